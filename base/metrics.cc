@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <array>
 #include <cstdio>
+#include <cstdlib>
 #include <iterator>
+#include <utility>
 
 #include "base/check.h"
 #include "base/settings.h"
@@ -22,12 +24,18 @@ using M = Metric;
 
 constexpr MetricSpec kTable[] = {
     // id, name, type, roles, labels, doc
-    {M::build_info, "chainring_build_info", gauge, kRoles, "version role", "Always 1; says which release runs here."},
+    {M::build_info, "chainring_build_info", gauge, kRoles, "version role name",
+     "Always 1; says which release runs here, and what the process is called in the cluster."},
+    {M::wire_version, "chainring_wire_version", gauge, kRoles, "",
+     "Processes of one wire version work together, whatever their release."},
     {M::uptime, "chainring_uptime_seconds", gauge, kRoles, "", "Time since the process started."},
     {M::process_cpu, "chainring_process_cpu_seconds_total", counter, kRoles, "mode",
      "Processor time that the process has used, by mode: user, system."},
     {M::process_memory, "chainring_process_resident_memory_bytes", gauge, kRoles, "",
      "Memory of the process as the system counts it."},
+    {M::open_files, "chainring_open_files", gauge, kRoles, "", "Files and sockets that the process has open."},
+    {M::open_files_max, "chainring_open_files_max", gauge, kRoles, "",
+     "How many the system lets it open: ulimit -n, LimitNOFILE."},
     {M::clients, "chainring_clients", gauge, kRoles, "", "Clients that are connected."},
     {M::clients_max, "chainring_clients_max", gauge, kRoles, "", "Clients that may be connected: maxclients."},
     {M::client_memory, "chainring_client_memory_bytes", gauge, kRoles, "",
@@ -56,6 +64,8 @@ constexpr MetricSpec kTable[] = {
      "Requests for single slots that routers sent here and that were executed, by name."},
     {M::node_request_duration, "chainring_node_request_duration_seconds", histogram, kNode, "",
      "From the turn that read a router's request to the one that answered it: mostly waiting for the chain."},
+    {M::node_execution, "chainring_node_execution_seconds_total", counter, kNode, "command",
+     "Time that commands were executed, without waiting, by name: their share of the time that the node has worked."},
     {M::node_requests_bounced, "chainring_node_requests_bounced_total", counter, kNode, "",
      "Routers' requests that were sent back because their slot was not served here."},
     {M::node_member_reads, "chainring_node_member_reads_total", counter, kNode, "",
@@ -70,6 +80,11 @@ constexpr MetricSpec kTable[] = {
     {M::node_data, "chainring_node_data_bytes", gauge, kNode, "",
      "Memory that counts against maxmemory: keys and values of all slots held, and all that is kept for them."},
     {M::node_data_max, "chainring_node_data_max_bytes", gauge, kNode, "", "The limit of that: maxmemory; 0: none."},
+    {M::node_evicts, "chainring_node_evicts", gauge, kNode, "",
+     "1 while maxmemory-policy gives up keys: such a cache is full by design; 0 under noeviction."},
+    {M::node_writes_refused, "chainring_node_writes_refused_total", counter, kNode, "reason",
+     "Writes that were refused, by reason: memory (maxmemory is reached here), chain_memory (another member of the "
+     "slot's chain is near its own), size (the command would change too much at once)."},
     {M::node_hits, "chainring_node_keyspace_hits_total", counter, kNode, "", "Keys that were looked up and found."},
     {M::node_misses, "chainring_node_keyspace_misses_total", counter, kNode, "",
      "Keys that were looked up and not found."},
@@ -123,6 +138,8 @@ constexpr MetricSpec kTable[] = {
      "1 while there is a link to the node, for each node in the table's chains."},
     {M::router_node_backlog, "chainring_router_node_backlog_bytes", gauge, kRouter, "node",
      "Bytes that wait to leave on the link to the node."},
+    {M::router_node_duration, "chainring_router_node_duration_seconds", histogram, kRouter, "node kind",
+     "From sending a request to the node until its reply, by kind: read shows the node, write its whole chains."},
     {M::coordinator_leads, "chainring_coordinator_leads", gauge, kCoordinator, "",
      "1 at the leading coordinator; the sum over all is 1, but for elections."},
     {M::coordinator_term, "chainring_coordinator_term", gauge, kCoordinator, "",
@@ -138,13 +155,27 @@ constexpr MetricSpec kTable[] = {
     {M::coordinator_slots, "chainring_coordinator_slots", gauge, kCoordinator, "state",
      "Slots by state: served, changing, short (fewer copies than wanted), lost, standing (nobody of the chain has a "
      "lease), unassigned; at the leader alone."},
+    {M::coordinator_copies, "chainring_coordinator_copies", gauge, kCoordinator, "",
+     "How many members each chain should have, as far as there are as many nodes."},
+    {M::coordinator_stopped, "chainring_coordinator_stopped", gauge, kCoordinator, "",
+     "1 after RING SHUTDOWN, until the next start has a table."},
+    {M::coordinator_routers, "chainring_coordinator_routers", gauge, kCoordinator, "",
+     "Routers that the leader hears; at the leader alone."},
+    {M::coordinator_reshard_slots, "chainring_coordinator_reshard_slots", gauge, kCoordinator, "state",
+     "Slots of the change of the ring under way: total, left (still to be changed), copying; at the leader alone."},
+    {M::coordinator_reshard_copied, "chainring_coordinator_reshard_copied_bytes", gauge, kCoordinator, "",
+     "Bytes that were copied since that change began; at the leader alone."},
     {M::coordinator_lease_grants, "chainring_coordinator_lease_grants_total", counter, kCoordinator, "",
      "Leases that this coordinator has granted or renewed."},
     {M::coordinator_locks, "chainring_coordinator_locks", gauge, kCoordinator, "", "Locks that are held."},
     {M::coordinator_lock_grants, "chainring_coordinator_lock_grants_total", counter, kCoordinator, "",
      "Grants of locks since the cluster was founded."},
+    {M::coordinator_clock_ahead, "chainring_coordinator_clock_ahead_seconds", gauge, kCoordinator, "",
+     "By how much the wall clock here is ahead of the time of keys, the median of the coordinators' clocks."},
     {M::coordinator_disk_syncs, "chainring_coordinator_disk_sync_duration_seconds", histogram, kCoordinator, "",
      "How long the disk took to make writes durable."},
+    {M::coordinator_disk_free, "chainring_coordinator_disk_free_bytes", gauge, kCoordinator, "",
+     "Space that is left for the coordinator's directory."},
 };
 static_assert(std::size(kTable) == kMetricCount);
 static_assert(
@@ -186,6 +217,21 @@ void append_escaped(std::string& out, std::string_view label) {
   }
 }
 
+// `name="value",...`; value_of(i) is that of the i-th label.
+template <class ValueOf>
+std::string labels_text(const MetricSpec& spec, ValueOf&& value_of) {
+  std::string text;
+  std::string_view names = spec.labels;
+  for (size_t i = 0; !names.empty(); ++i) {
+    const size_t end = std::min(names.find(' '), names.size());
+    append_text(text, text.empty() ? "" : ",", names.substr(0, end), "=\"");
+    append_escaped(text, value_of(i));
+    text.push_back('"');
+    names.remove_prefix(std::min(end + 1, names.size()));
+  }
+  return text;
+}
+
 std::string role_names(uint8_t roles) {
   if (roles == kRoles) return "all";
   return roles == kNode ? "node" : roles == kRouter ? "router" : "coordinator";
@@ -199,56 +245,84 @@ const MetricSpec& MetricsWriter::begin(Metric metric) {
   const MetricSpec& spec = kTable[static_cast<size_t>(metric)];
   const char mark = static_cast<char>(metric);
   if (!done_.empty() && done_.back() == mark) return spec;
+  finish();
   ASSERT(done_.find(mark) == std::string::npos, "the samples of a metric stand together");
   done_.push_back(mark);
   append_text(text_, "# HELP ", spec.name, ' ', spec.doc, "\n# TYPE ", spec.name, ' ', type_name(spec.type), '\n');
   return spec;
 }
 
-void MetricsWriter::sample(const MetricSpec& spec, std::string_view suffix, Labels labels, std::string_view value) {
-  append_text(text_, spec.name, suffix);
-  std::string_view names = spec.labels;
-  for (const std::string_view label : labels) {
-    ASSERT(!names.empty(), "a sample has the labels that its metric declares");
-    const size_t end = std::min(names.find(' '), names.size());
-    append_text(text_, names.size() == spec.labels.size() ? '{' : ',', names.substr(0, end), "=\"");
-    append_escaped(text_, label);
-    text_.push_back('"');
-    names.remove_prefix(std::min(end + 1, names.size()));
+bool MetricsWriter::is_beyond_limit() {
+  if (series_ < kSeriesMax) {
+    ++series_;
+    return false;
   }
-  ASSERT(names.empty(), "a sample has all the labels that its metric declares");
-  if (labels.size() > 0) text_.push_back('}');
+  return true;
+}
+
+// Writes what the last metric's samples beyond the limit add up to.
+void MetricsWriter::finish() {
+  series_ = 0;
+  if (rest_ == 0 && rest_histogram_.count() == 0) return;
+  const MetricSpec& spec = kTable[static_cast<uint8_t>(done_.back())];
+  const std::string labels = labels_text(spec, [](size_t) { return std::string_view("others"); });
+  if (spec.type == MetricType::histogram) {
+    write_histogram(spec, std::exchange(rest_histogram_, {}), labels);
+  } else {
+    sample(spec, "", labels, concat(std::exchange(rest_, 0)));
+  }
+}
+
+std::string MetricsWriter::text_of(const MetricSpec& spec, Labels labels) {
+  const auto declared = static_cast<size_t>(std::count(spec.labels.begin(), spec.labels.end(), ' '));
+  ASSERT(labels.size() == (spec.labels.empty() ? 0 : declared + 1), "a sample has the labels that its metric declares");
+  return labels_text(spec, [&](size_t i) { return labels.begin()[i]; });
+}
+
+void MetricsWriter::sample(const MetricSpec& spec, std::string_view suffix, std::string_view labels,
+                           std::string_view value) {
+  append_text(text_, spec.name, suffix);
+  if (!labels.empty()) append_text(text_, '{', labels, '}');
   append_text(text_, ' ', value, '\n');
 }
 
 void MetricsWriter::value(Metric metric, uint64_t value, Labels labels) {
   const MetricSpec& spec = begin(metric);
   ASSERT(spec.type != MetricType::histogram, "a histogram is written whole");
-  sample(spec, "", labels, concat(value));
+  if (is_beyond_limit()) {
+    rest_ += value;
+  } else {
+    sample(spec, "", text_of(spec, labels), concat(value));
+  }
 }
 
 void MetricsWriter::seconds(Metric metric, Micros duration, Labels labels) {
   const MetricSpec& spec = begin(metric);
   ASSERT(spec.type != MetricType::histogram, "a histogram is written whole");
-  sample(spec, "", labels, seconds_text(static_cast<uint64_t>(std::max<Micros>(duration, 0))));
+  sample(spec, "", text_of(spec, labels),
+         concat(duration < 0 ? "-" : "", seconds_text(static_cast<uint64_t>(std::abs(duration)))));
 }
 
 void MetricsWriter::histogram(Metric metric, const LatencyHistogram& counts, Labels labels) {
   const MetricSpec& spec = begin(metric);
-  ASSERT(spec.type == MetricType::histogram && labels.size() <= 1, "a histogram is declared as one, with one label");
-  std::string own;  // its label
-  if (labels.size() == 1) {
-    append_text(own, spec.labels, "=\"");
-    append_escaped(own, *labels.begin());
-    own.append("\",");
+  ASSERT(spec.type == MetricType::histogram, "a histogram is declared as one");
+  if (is_beyond_limit()) {
+    rest_histogram_ += counts;
+  } else {
+    write_histogram(spec, counts, text_of(spec, labels));
   }
+}
+
+void MetricsWriter::write_histogram(const MetricSpec& spec, const LatencyHistogram& counts, std::string_view labels) {
+  const std::string_view comma = labels.empty() ? "" : ",";
   uint64_t count = 0;
   for (size_t i = 0; i + 1 < LatencyHistogram::kBuckets; ++i) {
     count += counts.bucket(i);
-    append_text(text_, spec.name, "_bucket{", own, "le=\"", seconds_text(uint64_t{1} << i), "\"} ", count, '\n');
+    append_text(text_, spec.name, "_bucket{", labels, comma, "le=\"", seconds_text(uint64_t{1} << i), "\"} ", count,
+                '\n');
   }
   count += counts.bucket(LatencyHistogram::kBuckets - 1);
-  append_text(text_, spec.name, "_bucket{", own, "le=\"+Inf\"} ", count, '\n');
+  append_text(text_, spec.name, "_bucket{", labels, comma, "le=\"+Inf\"} ", count, '\n');
   sample(spec, "_sum", labels, seconds_text(counts.sum_us()));
   sample(spec, "_count", labels, concat(count));
 }
@@ -267,7 +341,9 @@ std::string metrics_markdown() {
       "table; a router while it knows the leading coordinator and is linked with the head of every slot; a "
       "coordinator\n"
       "while it leads or knows who does. Durations are counted in buckets of powers of two, from 1 microsecond to 8\n"
-      "seconds, by the clock reading of each turn of the event loop: what is answered within one turn counts as 0.\n\n"
+      "seconds, by the clock reading of each turn of the event loop: what is answered within one turn counts as 0. Of "
+      "each\n"
+      "metric with labels there are at most 512 series; what is beyond is added up under the label `others`.\n\n"
       "| metric | type | labels | of | what it is |\n| --- | --- | --- | --- | --- |\n";
   for (const MetricSpec& spec : kTable) {
     append_text(out, "| `", spec.name, "` | ", type_name(spec.type), " | ", spec.labels, " | ", role_names(spec.roles),

@@ -41,10 +41,12 @@ struct MetricSpec {
 [[nodiscard]] std::string metrics_markdown();  // docs/metrics.md
 
 // Writes the text of the page /metrics.
-// Thread-safety: none. REQUIRES: all samples of one metric are written together, with a value for each of its labels.
+// Thread-safety: none. Limits: kSeriesMax series of a metric; the values of further ones are added up under the label
+// `others`. REQUIRES: all samples of one metric are written together, with a value for each of its labels.
 class MetricsWriter {
  public:
   using Labels = std::initializer_list<std::string_view>;
+  static constexpr size_t kSeriesMax = 512;  // more than there are commands
 
   // For counters and gauges.
   void value(Metric metric, uint64_t value, Labels labels = {});
@@ -52,14 +54,25 @@ class MetricsWriter {
   // For histograms of durations, in seconds.
   void histogram(Metric metric, const LatencyHistogram& counts, Labels labels = {});
 
-  [[nodiscard]] const std::string& text() const { return text_; }
+  // REQUIRES: nothing more is written.
+  [[nodiscard]] const std::string& text() {
+    finish();
+    return text_;
+  }
 
  private:
   const MetricSpec& begin(Metric metric);
-  void sample(const MetricSpec& spec, std::string_view suffix, Labels labels, std::string_view value);
+  void finish();
+  [[nodiscard]] bool is_beyond_limit();
+  [[nodiscard]] static std::string text_of(const MetricSpec& spec, Labels labels);
+  void sample(const MetricSpec& spec, std::string_view suffix, std::string_view labels, std::string_view value);
+  void write_histogram(const MetricSpec& spec, const LatencyHistogram& counts, std::string_view labels);
 
   std::string text_;
-  std::string done_;  // the metrics written so far, one byte each
+  std::string done_;   // the metrics written so far, one byte each
+  size_t series_ = 0;  // of the last one
+  uint64_t rest_ = 0;  // the sum of its series beyond the limit
+  LatencyHistogram rest_histogram_;
 };
 
 }  // namespace chainring

@@ -71,3 +71,6 @@ CHAINRING_SETTING(latency_monitor_threshold)
 CHAINRING_SETTING(replica_read_only)
 CHAINRING_SETTING(cluster_enabled)
 CHAINRING_SETTING(snapshot_entries)
+#define CHAINRING_ACCEPTED(id, name, type, initial, least, greatest, choices) CHAINRING_SETTING(id)
+#include "base/accepted_settings.inc"
+#undef CHAINRING_ACCEPTED

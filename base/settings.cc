@@ -5,6 +5,7 @@
 #include "base/ids.h"
 #include "base/keyspace_events.h"
 #include "base/output_limits.h"
+#include "base/process_name.h"
 #include "base/size.h"
 #include "base/text.h"
 #include "base/utf8.h"
@@ -21,8 +22,6 @@ constexpr uint8_t kEverywhere = kRoles | kUpCommand;
 constexpr int64_t kHourMs = 3600 * 1000;
 constexpr int64_t kTextBytesMax = 4096;
 constexpr size_t kAddressesMax = 64;
-constexpr size_t kNameBytesMax = 64;
-constexpr int64_t kTwoFsyncsMs = 20;  // how long a coordinator's disk may take within one lease (R6)
 
 constexpr int64_t kPortMax = 65535;
 constexpr std::string_view kAutomatic = "auto", kNone = "none";  // values of a derived_port
@@ -32,6 +31,7 @@ constexpr std::string_view kDefaultOutputLimits =
     "normal 268435456 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60";
 
 constexpr bool kLive = true, kAtStart = false;
+constexpr bool kShared = true, kIdle = true;
 
 using enum SettingType;
 using S = Setting;
@@ -72,7 +72,8 @@ constexpr SettingSpec kTable[] = {
     {S::initial_nodes, "initial-nodes", integer, kCoordinator, "0", 0, 1000, kAtStart, false, "",
      "How many nodes must have registered before the first table is made; 0 waits for RING ADD."},
     {S::on_loss, "on-loss", choice, kCoordinator | kUpCommand, "wait", 0, 0, kAtStart, false, "wait|empty",
-     "When every copy of a slot is lost: wait for an operator, or serve the slot again, empty."},
+     "When every copy of some slots is lost: wait for an operator, or serve them again, empty. A cluster that has lost "
+     "all begins again in any case."},
     {S::founding, "founding", choice, kCoordinator, "new", 0, 0, kAtStart, false, "new|recover",
      "What coordinators with empty directories do: found a new cluster, or wait for chainring recover."},
     {S::lock_prefixes, "lock-prefixes", text, kEverywhere, "lock:,redlock:", 0, 0, kAtStart, false, "",
@@ -91,56 +92,60 @@ constexpr SettingSpec kTable[] = {
      kLive, false, "", "How long a request may wait while its slot is not served, in milliseconds."},
     {S::busy_reply_threshold, "busy-reply-threshold", milliseconds, kNode | kRouter | kUpCommand, "5000", 0, kHourMs,
      kLive, false, "",
-     "After how many milliseconds of a script others who want its keys are told so by an error; 0 is never."},
+     "After how many milliseconds of a script others who want its keys are told so by an error; 0 is never.", kShared},
     {S::repair_after_ms, "repair-after-ms", milliseconds, kCoordinator | kUpCommand, "60000", 100, 24 * kHourMs,
      kAtStart, false, "", "How long an absent node keeps its place before its slots get new copies, in milliseconds."},
-    {S::drain_timeout_ms, "drain-timeout-ms", milliseconds, kNode | kUpCommand, "25000", 0, kHourMs, kLive, false, "",
-     "How long a node that was asked to end serves on until others have taken over its slots, in milliseconds."},
-    {S::copy_rate, "copy-rate", bytes, kNode | kUpCommand, "0", 0, INT64_MAX, kLive, false, "",
-     "How many bytes a second a node copies to those that join chains; 0 is without limit."},
+    {S::drain_timeout_ms, "drain-timeout-ms", milliseconds, kNode | kRouter | kUpCommand, "25000", 0, kHourMs, kLive,
+     false, "",
+     "How long a process that was asked to end serves on, in milliseconds: a node until others have taken over its "
+     "slots, "
+     "a router until what is under way is answered.",
+     kShared},
+    {S::copy_rate, "copy-rate", bytes, kNode | kRouter | kUpCommand, "0", 0, INT64_MAX, kLive, false, "",
+     "How many bytes a second a node copies to those that join chains; 0 is without limit.", kShared},
     {S::maxclients, "maxclients", integer, kEverywhere, "10000", 1, 1000000, kLive, false, "",
      "How many clients may be connected to one process."},
     {S::maxmemory, "maxmemory", bytes, kNode | kRouter | kUpCommand, "0", 0, INT64_MAX, kLive, false, "",
-     "How many bytes of data a node may hold; 0 is without limit."},
+     "How many bytes of data a node may hold; 0 is without limit.", kShared},
     {S::maxmemory_policy, "maxmemory-policy", choice, kRoles | kUpCommand, "noeviction", 0, 0, kLive, false,
      "noeviction|allkeys-lru|volatile-lru|allkeys-lfu|volatile-lfu|allkeys-random|volatile-random|volatile-ttl",
-     "Which keys a node gives up at maxmemory; noeviction: none, and writes that need memory are refused."},
-    {S::maxmemory_samples, "maxmemory-samples", integer, kNode | kUpCommand, "5", 1, 64, kLive, false, "",
-     "How many keys are looked at for each one that is given up."},
-    {S::lfu_log_factor, "lfu-log-factor", integer, kNode | kUpCommand, "10", 0, INT32_MAX, kLive, false, "",
-     "How slowly OBJECT FREQ grows with uses. Eviction weighs uses in another way."},
-    {S::lfu_decay_time, "lfu-decay-time", integer, kNode | kUpCommand, "1", 0, INT32_MAX, kLive, false, "",
-     "After how many minutes without a use OBJECT FREQ falls by one; 0 is never."},
-    {S::compress_strings, "compress-strings", boolean, kNode | kUpCommand, "yes", 0, 1, kLive, false, "",
-     "Whether a full cache compresses strings that are seldom used, so that it has to give up fewer keys."},
+     "Which keys a node gives up at maxmemory; noeviction: none, and writes that need memory are refused.", kShared},
+    {S::maxmemory_samples, "maxmemory-samples", integer, kNode | kRouter | kUpCommand, "5", 1, 64, kLive, false, "",
+     "How many keys are looked at for each one that is given up.", kShared},
+    {S::lfu_log_factor, "lfu-log-factor", integer, kNode | kRouter | kUpCommand, "10", 0, INT32_MAX, kLive, false, "",
+     "How slowly OBJECT FREQ grows with uses. Eviction weighs uses in another way.", kShared},
+    {S::lfu_decay_time, "lfu-decay-time", integer, kNode | kRouter | kUpCommand, "1", 0, INT32_MAX, kLive, false, "",
+     "After how many minutes without a use OBJECT FREQ falls by one; 0 is never.", kShared},
+    {S::compress_strings, "compress-strings", boolean, kNode | kRouter | kUpCommand, "yes", 0, 1, kLive, false, "",
+     "Whether a full cache compresses strings that are seldom used, so that it has to give up fewer keys.", kShared},
     {S::timeout, "timeout", integer, kEverywhere, "0", 0, 31536000, kLive, false, "",
      "After how many idle seconds a client is disconnected; 0 is never."},
     {S::databases, "databases", integer, kRoles, "16", 16, 16, kAtStart, true, "", "How many databases there are."},
-    {S::hash_max_listpack_entries, "hash-max-listpack-entries", integer, kNode | kUpCommand, "512", 0, INT64_MAX, kLive,
-     false, "", "How many fields a hash may have that is stored as a listpack."},
-    {S::hash_max_listpack_value, "hash-max-listpack-value", bytes, kNode | kUpCommand, "64", 0, INT64_MAX, kLive, false,
-     "", "How long the fields and values of a hash in a listpack may be, in bytes."},
-    {S::list_max_listpack_size, "list-max-listpack-size", integer, kNode | kUpCommand, "-2", INT32_MIN, INT32_MAX,
-     kLive, false, "",
-     "How much of a list is stored together: so many elements, or 4, 8, 16, 32 or 64 KiB for -1 to -5."},
-    {S::list_compress_depth, "list-compress-depth", integer, kNode | kUpCommand, "0", 0, INT32_MAX, kLive, false, "",
-     "Accepted for Redis' configurations; lists are not compressed."},
-    {S::set_max_intset_entries, "set-max-intset-entries", integer, kNode | kUpCommand, "512", 0, INT64_MAX, kLive,
-     false, "", "How many numbers a set may have that is stored as an intset."},
-    {S::set_max_listpack_entries, "set-max-listpack-entries", integer, kNode | kUpCommand, "128", 0, INT64_MAX, kLive,
-     false, "", "How many members a set may have that is stored as a listpack."},
-    {S::set_max_listpack_value, "set-max-listpack-value", bytes, kNode | kUpCommand, "64", 0, INT64_MAX, kLive, false,
-     "", "How long the members of a set in a listpack may be, in bytes."},
-    {S::zset_max_listpack_entries, "zset-max-listpack-entries", integer, kNode | kUpCommand, "128", 0, INT64_MAX, kLive,
-     false, "", "How many members a sorted set may have that is stored as a listpack."},
-    {S::zset_max_listpack_value, "zset-max-listpack-value", bytes, kNode | kUpCommand, "64", 0, INT64_MAX, kLive, false,
-     "", "How long the members of a sorted set in a listpack may be, in bytes."},
-    {S::stream_node_max_bytes, "stream-node-max-bytes", bytes, kNode | kUpCommand, "4096", 0, INT64_MAX, kLive, false,
-     "", "How many bytes of a stream are stored together; 0 is without limit."},
-    {S::stream_node_max_entries, "stream-node-max-entries", integer, kNode | kUpCommand, "100", 0, INT64_MAX, kLive,
-     false, "", "How many entries of a stream are stored together; 0 is without limit."},
-    {S::hll_sparse_max_bytes, "hll-sparse-max-bytes", bytes, kNode | kUpCommand, "3000", 0, INT64_MAX, kLive, false, "",
-     "How long a HyperLogLog may be in its short form, in bytes."},
+    {S::hash_max_listpack_entries, "hash-max-listpack-entries", integer, kNode | kRouter | kUpCommand, "512", 0,
+     INT64_MAX, kLive, false, "", "How many fields a hash may have that is stored as a listpack.", kShared},
+    {S::hash_max_listpack_value, "hash-max-listpack-value", bytes, kNode | kRouter | kUpCommand, "64", 0, INT64_MAX,
+     kLive, false, "", "How long the fields and values of a hash in a listpack may be, in bytes.", kShared},
+    {S::list_max_listpack_size, "list-max-listpack-size", integer, kNode | kRouter | kUpCommand, "-2", INT32_MIN,
+     INT32_MAX, kLive, false, "",
+     "How much of a list is stored together: so many elements, or 4, 8, 16, 32 or 64 KiB for -1 to -5.", kShared},
+    {S::list_compress_depth, "list-compress-depth", integer, kNode | kRouter | kUpCommand, "0", 0, INT32_MAX, kLive,
+     false, "", "Accepted for Redis' configurations; lists are not compressed.", kShared},
+    {S::set_max_intset_entries, "set-max-intset-entries", integer, kNode | kRouter | kUpCommand, "512", 0, INT64_MAX,
+     kLive, false, "", "How many numbers a set may have that is stored as an intset.", kShared},
+    {S::set_max_listpack_entries, "set-max-listpack-entries", integer, kNode | kRouter | kUpCommand, "128", 0,
+     INT64_MAX, kLive, false, "", "How many members a set may have that is stored as a listpack.", kShared},
+    {S::set_max_listpack_value, "set-max-listpack-value", bytes, kNode | kRouter | kUpCommand, "64", 0, INT64_MAX,
+     kLive, false, "", "How long the members of a set in a listpack may be, in bytes.", kShared},
+    {S::zset_max_listpack_entries, "zset-max-listpack-entries", integer, kNode | kRouter | kUpCommand, "128", 0,
+     INT64_MAX, kLive, false, "", "How many members a sorted set may have that is stored as a listpack.", kShared},
+    {S::zset_max_listpack_value, "zset-max-listpack-value", bytes, kNode | kRouter | kUpCommand, "64", 0, INT64_MAX,
+     kLive, false, "", "How long the members of a sorted set in a listpack may be, in bytes.", kShared},
+    {S::stream_node_max_bytes, "stream-node-max-bytes", bytes, kNode | kRouter | kUpCommand, "4096", 0, INT64_MAX,
+     kLive, false, "", "How many bytes of a stream are stored together; 0 is without limit.", kShared},
+    {S::stream_node_max_entries, "stream-node-max-entries", integer, kNode | kRouter | kUpCommand, "100", 0, INT64_MAX,
+     kLive, false, "", "How many entries of a stream are stored together; 0 is without limit.", kShared},
+    {S::hll_sparse_max_bytes, "hll-sparse-max-bytes", bytes, kNode | kRouter | kUpCommand, "3000", 0, INT64_MAX, kLive,
+     false, "", "How long a HyperLogLog may be in its short form, in bytes.", kShared},
     {S::proto_max_bulk_len, "proto-max-bulk-len", bytes, kEverywhere, "536870912", kMiB, 512 * kMiB, kLive, false, "",
      "The longest single argument of a request, in bytes."},
     {S::client_query_buffer_limit, "client-query-buffer-limit", bytes, kEverywhere, "1073741824", kMiB, kGiB, kLive,
@@ -152,9 +157,10 @@ constexpr SettingSpec kTable[] = {
     {S::maxmemory_clients, "maxmemory-clients", bytes_or_percent, kEverywhere, "0", 0, INT64_MAX, kLive, false, "",
      "How many bytes all clients together may use, or how many percent of maxmemory (5%); beyond it the biggest are "
      "disconnected; 0 is without limit."},
-    {S::tcp_keepalive, "tcp-keepalive", integer, kEverywhere, "300", 0, 32767, kAtStart, false, "",
+    {S::tcp_keepalive, "tcp-keepalive", integer, kEverywhere, "300", 0, 32767, kLive, false, "",
      "After how many silent seconds a connection is probed, so that one whose other end is gone is noticed; 0 is "
-     "never."},
+     "never.",
+     kShared},
     {S::io_uring, "io-uring", boolean, kEverywhere, "yes", 0, 1, kAtStart, false, "",
      "Whether sockets are served by io_uring, which takes less processor time than epoll, where the system has and "
      "allows it (Linux 6.1); INFO tells which it is as multiplexing_api. Linux counts the time in which such a "
@@ -173,8 +179,9 @@ constexpr SettingSpec kTable[] = {
      "under way is spread anyway."},
     {S::lock_count_max, "lock-count-max", integer, kCoordinator | kUpCommand, "1000000", 1, 100000000, kAtStart, false,
      "", "How many locks may exist; the same at every coordinator."},
-    {S::loglevel, "loglevel", choice, kEverywhere, "info", 0, 0, kAtStart, false, "debug|info|warning|error",
-     "The least important lines that are logged."},
+    {S::loglevel, "loglevel", choice, kEverywhere, "info", 0, 0, kLive, false,
+     "debug|info|warning|error|verbose|notice",
+     "The least important lines that are logged; verbose and notice are Redis' names for info.", kShared},
     {S::logfile, "logfile", text, kRoles, "", 0, 0, kAtStart, false, "",
      "Where the log goes; empty is the standard error output. The file is rotated."},
     {S::save, "save", text, kRoles, "", 0, 0, kAtStart, true, "", "Snapshots on disk; there are none."},
@@ -182,11 +189,12 @@ constexpr SettingSpec kTable[] = {
      "An append-only file; there is none."},
     {S::notify_keyspace_events, "notify-keyspace-events", text, kRoles, "", 0, 0, kLive, false, "",
      "Which changes of keys all nodes tell on channels, by Redis' letters: `Ex` for what expires, `AKE` for nearly "
-     "all."},
+     "all.",
+     kShared},
     {S::slowlog_log_slower_than, "slowlog-log-slower-than", integer, kRoles, "10000", -1, 3600000000, kLive, false, "",
-     "From how many microseconds on a command is noted for SLOWLOG; -1 is never."},
+     "From how many microseconds on a command is noted for SLOWLOG; -1 is never.", kShared},
     {S::slowlog_max_len, "slowlog-max-len", integer, kRoles, "128", 0, 100000, kLive, false, "",
-     "How many commands SLOWLOG keeps."},
+     "How many commands SLOWLOG keeps.", kShared},
     {S::latency_monitor_threshold, "latency-monitor-threshold", integer, kRoles, "0", 0, 3600000, kLive, false, "",
      "From how many milliseconds on a command is noted for LATENCY LATEST, HISTORY, GRAPH and DOCTOR; 0 is never."},
     {S::replica_read_only, "replica-read-only", boolean, kRoles, "yes", 0, 1, kAtStart, true, "",
@@ -195,6 +203,10 @@ constexpr SettingSpec kTable[] = {
      "Whether clients should speak Redis Cluster to this process: to nodes only."},
     {S::snapshot_entries, "snapshot-entries", integer, kCoordinator | kUpCommand, "20000", 100, 100000000, kAtStart,
      false, "", "After how many log entries a coordinator writes a snapshot and shortens its log."},
+#define CHAINRING_ACCEPTED(id, name, type, initial, least, greatest, choices) \
+  {S::id, name, type, kRoles, initial, least, greatest, kLive, false, choices, "Changes nothing here.", kShared, kIdle},
+#include "base/accepted_settings.inc"
+#undef CHAINRING_ACCEPTED
 };
 static_assert(std::size(kTable) == kSettingCount);
 static_assert(
@@ -215,6 +227,18 @@ constexpr RoleDefault kRoleDefaults[] = {
     {S::port, kNodeRole, "7401"},  {S::port, kRouterRole, "7379"},         {S::port, kCoordinatorRole, "7301"},
     {S::port, kUpCommand, "7379"}, {S::cluster_enabled, kNodeRole, "yes"}, {S::dir, kUpCommand, "./chainring-data"},
 };
+
+constexpr SettingAlias kAliases[] = {{"slave-read-only", S::replica_read_only},
+                                     {"slave-lazy-flush", S::replica_lazy_flush},
+                                     {"slave-priority", S::replica_priority},
+                                     {"slave-serve-stale-data", S::replica_serve_stale_data},
+                                     {"repl-ping-slave-period", S::repl_ping_replica_period},
+                                     {"lua-time-limit", S::busy_reply_threshold},
+                                     {"hash-max-ziplist-entries", S::hash_max_listpack_entries},
+                                     {"hash-max-ziplist-value", S::hash_max_listpack_value},
+                                     {"list-max-ziplist-size", S::list_max_listpack_size},
+                                     {"zset-max-ziplist-entries", S::zset_max_listpack_entries},
+                                     {"zset-max-ziplist-value", S::zset_max_listpack_value}};
 
 const SettingSpec& spec_of(Setting id) { return kTable[static_cast<size_t>(id)]; }
 
@@ -250,15 +274,6 @@ std::optional<int64_t> parse_boolean(std::string_view text) {
   return std::nullopt;
 }
 
-bool is_name(std::string_view text) {
-  if (text.empty() || text.size() > kNameBytesMax) return false;
-  for (const char c : text) {
-    const bool letter_or_digit = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-    if (!letter_or_digit && c != '_' && c != '.' && c != '-') return false;
-  }
-  return true;
-}
-
 std::optional<std::vector<Settings::NamedAddress>> parse_addresses(std::string_view text) {
   std::vector<Settings::NamedAddress> addresses;
   for (const std::string_view part : split(text, ',')) {
@@ -274,104 +289,11 @@ bool is_shown_elsewhere(Setting id) {
   return id == S::name || id == S::bind || id == S::announce_host || id == S::failure_host || id == S::failure_zone;
 }
 
-bool is_loopback(std::string_view host) {
-  if (host == "localhost" || host == "::1") return true;
-  return host.starts_with("127.") && host.find_first_not_of("0123456789.") == std::string_view::npos;
-}
-
-bool is_wildcard(std::string_view host) { return host == "0.0.0.0" || host == "::" || host == "*"; }
-
 bool is_one_of(std::string_view value, std::string_view choices) {
   for (const std::string_view choice : split(choices, '|')) {
     if (value == choice) return true;
   }
   return false;
-}
-
-// Collects the violations of validate(), one per line.
-class Violations {
- public:
-  template <class... Parts>
-  void require(bool holds, const Parts&... parts) {
-    if (holds) return;
-    if (!lines_.empty()) lines_.push_back('\n');
-    append_text(lines_, parts...);
-  }
-  [[nodiscard]] Status status() && {
-    return lines_.empty() ? Status() : Status(ErrorCode::invalid_argument, std::move(lines_));
-  }
-
- private:
-  std::string lines_;
-};
-
-void check_identity(const Settings& settings, Violations& violations) {
-  const std::string_view name = settings.text(S::name);
-  violations.require(!name.empty(), "name: is missing; give this process a name of its own, for example --name n1");
-  violations.require(name.empty() || is_name(name), "name: '", name,
-                     "' is not allowed: 1 to 64 of the characters A-Z a-z 0-9 _ . -");
-  const auto coordinators = settings.addresses(S::coordinators);
-  violations.require(!coordinators.empty(),
-                     "coordinators: is missing; name them all, for example "
-                     "--coordinators c1=127.0.0.1:7301,c2=127.0.0.1:7302,c3=127.0.0.1:7303");
-  bool all_named = true;
-  for (const auto& coordinator : coordinators) {
-    all_named = all_named && !coordinator.name.empty();
-  }
-  if (settings.role() != kCoordinatorRole || coordinators.empty()) return;
-  violations.require(all_named, "coordinators: every one needs its name, as in c1=127.0.0.1:7301");
-}
-
-void check_secrets(const Settings& settings, Violations& violations) {
-  const auto is_set = [&settings](Setting id) { return !settings.text(id).empty(); };
-  violations.require(is_set(S::requirepass) || !is_set(S::requirepass_previous),
-                     "requirepass-previous: is of no use without requirepass");
-  violations.require(is_set(S::peer_secret) || is_set(S::requirepass) || !is_set(S::peer_secret_previous),
-                     "peer-secret-previous: is of no use without peer-secret");
-}
-
-void check_exposure(const Settings& settings, Violations& violations) {
-  const std::string_view bind = settings.text(S::bind);
-  violations.require(
-      settings.text(S::http_port) != kAutomatic || settings.number(S::port) + kHttpPortOffset <= kPortMax,
-      "http-port: port + ", kHttpPortOffset, " is no port; give a port, or none");
-  if (is_loopback(bind)) return;
-  violations.require(!settings.text(S::requirepass).empty(), "bind: refusing to listen on ", bind,
-                     ", which others can reach, without a password: set requirepass, or bind to 127.0.0.1");
-  violations.require(!settings.text(S::peer_secret).empty(), "bind: refusing to listen on ", bind,
-                     ", which others can reach, without a secret among peers: set peer-secret to the same text at "
-                     "every process of the cluster, or bind to 127.0.0.1");
-  violations.require(!is_wildcard(bind) || !settings.text(S::announce_host).empty(),
-                     "announce-host: is missing; with bind ", bind,
-                     " the others must be told an address at which to reach this process");
-}
-
-// These rules hold for every role, because the requests of every process wait while a node or a leader is replaced.
-void check_times(const Settings& settings, Violations& violations) {
-  const int64_t lease = settings.number(S::lease_ms);
-  const int64_t heartbeat = settings.number(S::heartbeat_ms);
-  const int64_t election = settings.number(S::election_ms);
-  violations.require(settings.number(S::drift_margin_ms) < lease,
-                     "drift-margin-ms: ", settings.number(S::drift_margin_ms), " must be less than lease-ms, ", lease);
-  violations.require(lease > heartbeat + 2 * election + kTwoFsyncsMs, "lease-ms: ", lease,
-                     " must be more than heartbeat-ms (", heartbeat, ") + 2 x election-ms (", 2 * election, ") + ",
-                     kTwoFsyncsMs, " ms for the coordinators' disks, or nodes lose their leases when a leader does");
-  const int64_t pause = 2 * election + lease + settings.number(S::drift_margin_ms);
-  violations.require(settings.number(S::request_timeout_ms) > pause,
-                     "request-timeout-ms: ", settings.number(S::request_timeout_ms),
-                     " must be more than 2 x election-ms + lease-ms + drift-margin-ms (", pause,
-                     "), or the loss of a node is an error and not a pause");
-}
-
-void check_coordination(const Settings& settings, Violations& violations) {
-  const int64_t lease = settings.number(S::lease_ms);
-  const int64_t election = settings.number(S::election_ms);
-  const int64_t raft_heartbeat = settings.number(S::raft_heartbeat_ms);
-  violations.require(2 * raft_heartbeat < election, "raft-heartbeat-ms: ", raft_heartbeat,
-                     " must be less than half of election-ms, ", election);
-  violations.require(settings.number(S::repair_after_ms) >= lease,
-                     "repair-after-ms: ", settings.number(S::repair_after_ms), " must not be less than lease-ms, ",
-                     lease);
 }
 
 }  // namespace
@@ -413,8 +335,13 @@ const SettingSpec* find_setting(std::string_view name) {
   for (const SettingSpec& spec : kTable) {
     if (equals_ignoring_case(spec.name, name)) return &spec;
   }
+  for (const SettingAlias& alias : kAliases) {
+    if (equals_ignoring_case(alias.name, name)) return &spec_of(alias.setting);
+  }
   return nullptr;
 }
+
+std::span<const SettingAlias> setting_aliases() { return kAliases; }
 
 std::string_view default_value(const SettingSpec& spec, Role role) {
   for (const RoleDefault& entry : kRoleDefaults) {
@@ -495,12 +422,23 @@ Status Settings::set(Setting id, std::string_view value) {
         return refuse(spec, value, "expected a ", spec.type == SettingType::bytes ? "size" : "whole number", " from ",
                       spec.least, " to ", spec.greatest);
       }
+      if (id == S::maxclients && *number > clients_possible_) {  // in Redis' words
+        return {ErrorCode::resource_exhausted,
+                concat("The operating system is not able to handle the specified number of clients, try with ",
+                       clients_possible_)};
+      }
       canonical = std::to_string(*number);
       break;
   }
   values_[static_cast<size_t>(id)] = std::move(canonical);
   numbers_[static_cast<size_t>(id)] = number.value_or(0);
   return {};
+}
+
+void Settings::limit_clients(int64_t most) {
+  clients_possible_ = most;
+  if (number(S::maxclients) <= most) return;
+  ASSERT(set(S::maxclients, std::to_string(most)).ok(), "there is room for one client");
 }
 
 std::string_view Settings::text(Setting id) const { return values_[static_cast<size_t>(id)]; }
@@ -529,16 +467,6 @@ std::string_view Settings::announced_host() const {
 std::vector<Settings::NamedAddress> Settings::addresses(Setting id) const {
   ASSERT(spec_of(id).type == SettingType::address_list, "only address lists hold addresses");
   return *parse_addresses(text(id));
-}
-
-Status Settings::validate() const {
-  Violations violations;
-  check_secrets(*this, violations);
-  check_exposure(*this, violations);
-  if (role_ != kUpCommand) check_identity(*this, violations);
-  check_times(*this, violations);
-  if (role_ == kCoordinatorRole || role_ == kUpCommand) check_coordination(*this, violations);
-  return std::move(violations).status();
 }
 
 std::optional<Settings::NamedAddress> parse_address(std::string_view part) {

@@ -52,10 +52,22 @@ struct SettingSpec {
   bool fixed;                // always the default; exists because clients ask for it with CONFIG GET
   std::string_view choices;  // "empty|wait"
   std::string_view doc;      // one sentence, with unit
+  bool shared = false;       // CONFIG SET at a router changes it in the whole cluster (R56)
+  bool idle = false;         // changes nothing, and exists because clients set it
 };
 
+// CONFIG SET NAME default, at a router: each process has the value of its own again. No shared setting takes this text.
+inline constexpr std::string_view kOwnValue = "default";
+
+// A further name that Redis has for a setting.
+struct SettingAlias {
+  std::string_view name;
+  Setting setting;
+};
+[[nodiscard]] std::span<const SettingAlias> setting_aliases();
+
 [[nodiscard]] std::span<const SettingSpec> setting_table();
-[[nodiscard]] const SettingSpec* find_setting(std::string_view name);
+[[nodiscard]] const SettingSpec* find_setting(std::string_view name);              // by any of its names
 [[nodiscard]] std::string_view default_value(const SettingSpec& spec, Role role);  // a few differ by role
 [[nodiscard]] std::string allowed_values(const SettingSpec& spec);                 // "yes, no"
 [[nodiscard]] std::string settings_markdown();                                     // docs/settings.md
@@ -77,6 +89,8 @@ class Settings {
   // Checks type and bounds. The message of an error names the setting, the given value and the allowed values. A
   // refused value changes nothing. Sizes may end in b, k, kb, m, mb, g or gb as in Redis.
   [[nodiscard]] Status set(Setting id, std::string_view value);
+  // The system has room for so many clients: lowers maxclients to that, and set() refuses more.
+  void limit_clients(int64_t most);
   // The value as CONFIG GET returns it: booleans are yes or no, sizes are plain bytes.
   [[nodiscard]] std::string_view text(Setting id) const;
   [[nodiscard]] int64_t number(Setting id) const;  // integers, bytes, milliseconds, booleans (0/1)
@@ -107,6 +121,7 @@ class Settings {
   std::array<std::string, kSettingCount> values_;
   std::array<int64_t, kSettingCount> numbers_{};
   OutputLimits output_limits_{};
+  int64_t clients_possible_ = INT64_MAX;
 };
 
 // Parses "name=host:port", "host:port" or "name=[::1]:port"; nullopt for anything else and for bad names.

@@ -3,11 +3,12 @@
 // Thread-safety: plain values.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 namespace chainring {
 
-using Micros = int64_t;  // of the monotonic clock (CLOCK_BOOTTIME), which also runs while the machine is suspended
+using Micros = int64_t;  // of the monotonic clock (io/real_clock.h), which also runs while the machine is suspended
 using Millis = int64_t;  // of the wall clock, since 1970, or a duration where the name says so
 
 inline constexpr Micros kNever = INT64_MAX;
@@ -15,10 +16,18 @@ inline constexpr Micros kMicrosPerMilli = 1000;
 inline constexpr Micros kMicrosPerSecond = 1'000'000;
 inline constexpr Millis kMillisPerSecond = 1000;
 
+// The time of keys is told to nodes, which carry it on and differ a little. So it must not go back from one use to the
+// next (R12). Only when it is so much earlier have the coordinators' clocks been set back, and then it follows.
+inline constexpr Millis kSetBackFrom = 10 * kMillisPerSecond;
+[[nodiscard]] constexpr Millis no_earlier(Millis before, Millis now) {
+  return before - now < kSetBackFrom ? std::max(before, now) : now;
+}
+
 // One reading of both clocks. The event loop reads them once in each turn, after it has read all sockets (R5).
 struct Now {
   Micros mono = 0;
   Millis wall = 0;
+  Micros worked = 0;  // how long the last turn took, until the loop waited again; 0: not known
 };
 
 }  // namespace chainring

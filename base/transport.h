@@ -48,6 +48,9 @@ class Transport {
   // Returns the port that was bound (for port 0, the one chosen).
   [[nodiscard]] virtual Result<uint16_t> listen(const Address& address) = 0;
 
+  // From now on new connections are refused. Those that are there stay.
+  virtual void stop_listening() = 0;
+
   // Always returns an id. The outcome arrives as an event, `connected` or `closed`.
   virtual ConnId connect(const Address& address) = 0;
 
@@ -65,6 +68,10 @@ class Transport {
   // How many bytes the system took after it first had no room for them, since the connection was made. While this
   // number grows the other end is reading, even if it sends nothing. 0 for a dead id.
   [[nodiscard]] virtual uint64_t backlog_sent(ConnId conn) const = 0;
+
+  // Whether an accepted connection has taken one of the last places, which this process needs for itself. It is to be
+  // told so, and closed at once.
+  [[nodiscard]] virtual bool is_surplus(ConnId /*conn*/) const { return false; }
 
   // Backpressure: with false, nothing more is read from the peer, and the kernel's buffers fill up.
   virtual void set_reading(ConnId conn, bool reading) = 0;

@@ -12,10 +12,12 @@ chainring_library(cli
     cluster_plan.cc
     command_line.cc
     config_file.cc
+    config_hint.cc
     config_rewrite.cc
     confirm.cc
     control_socket.cc
     coordinator_survey.cc
+    find_cluster.cc
     interrupt.cc
     local_cluster.cc
     lost_report.cc
@@ -32,6 +34,8 @@ chainring_library(cli
     ring_change.cc
     ring_connection.cc
     role_runner.cc
+    secret.cc
+    secret_input.cc
     serve_empty.cc
     service_manager.cc
     status.cc

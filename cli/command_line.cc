@@ -15,6 +15,7 @@
 #include "cli/config_file.h"
 #include "cli/suggest.h"
 #include "cli/system.h"
+#include "protocol/frame.h"
 #include "session/version.h"
 
 namespace chainring::cli {
@@ -56,7 +57,7 @@ class SettingOptions {
     app.add_option("--config", config_file_, "A TOML file with settings by the same names; options override it.")
         ->type_name("FILE");
     for (const SettingSpec& spec : setting_table()) {
-      if ((spec.roles & role) == 0 || spec.fixed) continue;
+      if ((spec.roles & role) == 0 || spec.fixed || spec.idle) continue;
       const std::string_view initial = default_value(spec, role);
       const std::string from = spec.type == SettingType::secret ? concat(" [$", environment_name(spec), "]") : "";
       const std::string doc = concat(spec.doc, initial.empty() ? from : concat(" [", initial, "]"));
@@ -71,7 +72,7 @@ class SettingOptions {
       if (Status read = apply_config_file(config_file_, settings, given); !read.ok()) return read;
       secrets_in_file_ = secrets_among(given);
     }
-    if (Status read = apply_environment(settings, given, config_file_); !read.ok()) return read;
+    if (Status read = apply_environment(settings, given); !read.ok()) return read;
     for (const auto& [id, value] : values_) {
       if (app_->count(concat("--", spec_name(id))) == 0) continue;
       if (Status set = settings.set(id, value); !set.ok()) {
@@ -83,6 +84,7 @@ class SettingOptions {
   }
 
   [[nodiscard]] const std::string& config_file() const { return config_file_; }
+  [[nodiscard]] const std::set<Setting>& from_environment() const { return from_environment_; }
 
   // What the operator should know of the settings that resolve() has read.
   [[nodiscard]] std::vector<std::string> warnings() const {
@@ -92,7 +94,7 @@ class SettingOptions {
   }
 
  private:
-  static Status apply_environment(Settings& settings, std::set<Setting>& given, const std::string& config_file) {
+  Status apply_environment(Settings& settings, std::set<Setting>& given) {
     for (const SettingSpec& spec : setting_table()) {
       if (spec.type != SettingType::secret || (spec.roles & settings.role()) == 0) continue;
       const std::string name = environment_name(spec);
@@ -100,13 +102,14 @@ class SettingOptions {
       if (value == nullptr) continue;
       if (*value == '\0' && !settings.text(spec.id).empty()) {
         return Status(ErrorCode::invalid_argument,
-                      concat(name, ": is empty, and would remove the ", spec.name, " that ", config_file,
+                      concat(name, ": is empty, and would remove the ", spec.name, " that ", config_file_,
                              " gives; unset the variable, or remove the line from the file"));
       }
       if (Status set = settings.set(spec.id, value); !set.ok()) {
         return Status(ErrorCode::invalid_argument, concat(name, ": ", set.message()));
       }
       given.insert(spec.id);
+      from_environment_.insert(spec.id);
     }
     return {};
   }
@@ -122,9 +125,26 @@ class SettingOptions {
 
   const CLI::App* app_;
   std::string config_file_;
-  std::string secrets_in_file_;            // "requirepass and peer-secret"
+  std::string secrets_in_file_;  // "requirepass and peer-secret"
+  std::set<Setting> from_environment_;
   std::map<Setting, std::string> values_;  // CLI11 keeps references to the values, and a map does not move them
 };
+
+// The options of every command that asks a running cluster.
+void add_cluster_options(CLI::App& to, ClusterOptions& options) {
+  to.add_option("--host", options.host, "Of a router or a coordinator. [$CHAINRING_HOST; else it is found by itself]")
+      ->envname("CHAINRING_HOST")
+      ->type_name("HOST");
+  to.add_option("--port", options.port, "Of it. [$CHAINRING_PORT; else it is found by itself]")
+      ->envname("CHAINRING_PORT")
+      ->type_name("N")
+      ->check(CLI::Range(1, 65535));
+  to.add_option("--password", options.password, "The cluster's requirepass. [$REDISCLI_AUTH; else as it is found]")
+      ->envname("REDISCLI_AUTH")
+      ->type_name("TEXT");
+  to.add_option("--dir", options.directory, "Where `chainring up` runs the cluster, if it does. [./chainring-data]")
+      ->type_name("DIR");
+}
 
 // The command line of `chainring reshard VERB`.
 class ReshardParser {
@@ -163,17 +183,7 @@ class ReshardParser {
   using Kind = RingChange::Kind;
 
   void add_options() {
-    app_->add_option("--host", command_.host, "Of a router or a coordinator. [of the cluster in --dir, or 127.0.0.1]")
-        ->type_name("HOST");
-    app_->add_option("--port", command_.port, "Of it. [of the cluster in --dir, or 7379]")
-        ->type_name("N")
-        ->check(CLI::Range(1, 65535));
-    app_->add_option("--password", command_.password, "The cluster's requirepass. [$REDISCLI_AUTH]")
-        ->envname("REDISCLI_AUTH")
-        ->type_name("TEXT");
-    app_->add_option("--dir", command_.directory,
-                     "Where `chainring up` runs the cluster, if it does. [./chainring-data]")
-        ->type_name("DIR");
+    add_cluster_options(*app_, command_);
     app_->add_flag("--no-wait", command_.no_wait, "End when the change has begun; show no progress.");
     app_->add_flag("--watch", command_.watch, "With status: until nothing moves any more.");
     app_->add_flag("--json", command_.json, "With plan and status: the JSON of docs/status.md, for programs.");
@@ -220,14 +230,18 @@ class ReshardParser {
 struct Parser {
   Parser() {
     app.require_subcommand(1);
-    app.set_version_flag("--version", concat("chainring ", session::kChainringVersion));
+    app.set_version_flag("--version",
+                         concat("chainring ", session::kChainringVersion, "\nwire version ", protocol::kWireVersion));
     app.footer("Every command tells its options with --help. Settings are described in docs/settings.md.");
     add_up();
-    add_endpoint(*status, status_command.host, status_command.port, status_command.password);
+    add_cluster_options(*status, status_command);
     status->add_flag("--json", status_command.json, "The JSON of docs/status.md instead of tables.");
     status->add_flag("--watch", status_command.watch, "Again each second, until Ctrl-C.");
     add_rules();
     add_serve_empty();
+    add_secret(*password, password_command);
+    add_secret(*secret, secret_command);
+    secret_command.of_peers = true;
     add_recover();
   }
 
@@ -241,18 +255,10 @@ struct Parser {
     up->add_flag("--no-restart", up_command.no_restart, "Leave processes that end by themselves ended.");
   }
 
-  static void add_endpoint(CLI::App& to, std::string& host, uint16_t& port, std::string& password) {
-    to.add_option("--host", host, "Of a router or a coordinator. [127.0.0.1]")->type_name("HOST");
-    to.add_option("--port", port, "Of it. [7379]")->type_name("N")->check(CLI::Range(1, 65535));
-    to.add_option("--password", password, "The cluster's requirepass. [$REDISCLI_AUTH]")
-        ->envname("REDISCLI_AUTH")
-        ->type_name("TEXT");
-  }
-
   void add_rules() {
     rules->require_subcommand(1);
     rules->fallthrough();  // options may also follow the verb
-    add_endpoint(*rules, rules_command.host, rules_command.port, rules_command.password);
+    add_cluster_options(*rules, rules_command);
     rules->footer(
         "A rule says which part of a key without a {tag} is its tag: bull:(*):** keeps all keys of one BullMQ queue "
         "in\n"
@@ -272,7 +278,7 @@ struct Parser {
   }
 
   void add_serve_empty() {
-    add_endpoint(*serve_empty, serve_empty_command.host, serve_empty_command.port, serve_empty_command.password);
+    add_cluster_options(*serve_empty, serve_empty_command);
     serve_empty
         ->add_option("--gone", serve_empty_command.gone,
                      "An absent node that will never run again; may be given several times.")
@@ -281,6 +287,16 @@ struct Parser {
     serve_empty->footer(
         "A slot is lost when nobody of its chain is left. It is served again, empty, by this command alone, once, and\n"
         "for good. Who is only absent may be frozen or cut off and goes on when it is back: see docs/operations.md.");
+  }
+
+  static void add_secret(CLI::App& to, SecretCommand& command) {
+    add_cluster_options(to, command);
+    to.add_flag("--generate", command.generate, "Draw the new one, and print it.");
+    to.add_flag("--yes", command.yes, "Do not ask, and forget the old one at once.");
+    to.footer(
+        "The new one is read without echo, or is the first line of standard input. First every process accepts both.\n"
+        "The old one is forgotten when you say that it is not needed any more. Whatever was interrupted is done by\n"
+        "running the command again with the same new one.");
   }
 
   void add_recover() {
@@ -306,6 +322,8 @@ struct Parser {
   CLI::App* reshard = app.add_subcommand("reshard", "Add, remove and weigh nodes while the cluster serves.");
   CLI::App* rules = app.add_subcommand("rules", "List, add and remove the rules that place keys together.");
   CLI::App* serve_empty = app.add_subcommand("serve-empty", "Serve slots again whose every copy is lost, empty.");
+  CLI::App* password = app.add_subcommand("password", "Change the clients' password at all processes.");
+  CLI::App* secret = app.add_subcommand("secret", "Change the peers' secret at all processes.");
   CLI::App* recover = app.add_subcommand("recover", "Go on with the nodes after the loss of all coordinators.");
   CLI::App* node = app.add_subcommand("node", "Run one node: it holds data.");
   CLI::App* router = app.add_subcommand("router", "Run one router: clients use it like one Redis.");
@@ -318,6 +336,7 @@ struct Parser {
   StatusCommand status_command;
   RulesCommand rules_command;
   ServeEmptyCommand serve_empty_command;
+  SecretCommand password_command, secret_command;
   RecoverCommand recover_command;
   std::string recover_nodes, recover_coordinators;
   ReshardParser reshard_parser{*reshard};
@@ -362,9 +381,10 @@ Status usage_error(const CLI::App& app, const CLI::ParseError& error, const std:
 }
 
 Result<Invocation> role_invocation(Role role, SettingOptions& options) {
-  RoleCommand command{Settings(role), options.config_file(), {}};
+  RoleCommand command{Settings(role), options.config_file(), {}, {}};
   std::set<Setting> given;
   if (Status resolved = options.resolve(command.settings, given); !resolved.ok()) return resolved;
+  command.from_environment = options.from_environment();
   command.warnings = options.warnings();
   return Invocation(std::move(command));
 }
@@ -396,6 +416,8 @@ Result<Invocation> invocation(Parser& parser) {
   if (parser.status->parsed()) return Invocation(parser.status_command);
   if (parser.rules->parsed()) return Invocation(parser.rules_command);
   if (parser.serve_empty->parsed()) return Invocation(parser.serve_empty_command);
+  if (parser.password->parsed()) return Invocation(parser.password_command);
+  if (parser.secret->parsed()) return Invocation(parser.secret_command);
   if (parser.recover->parsed()) return recover_invocation(parser);
   if (parser.reshard->parsed()) return parser.reshard_parser.invocation();
   UpCommand& up = parser.up_command;

@@ -11,6 +11,7 @@
 
 #include "base/settings.h"
 #include "cli/command_doc.h"
+#include "cli/find_cluster.h"
 #include "cli/ring_change.h"
 
 namespace chainring::cli {
@@ -20,6 +21,7 @@ inline constexpr int kDone = 0, kFailed = 1, kUsedWrongly = 2;  // exit statuses
 struct RoleCommand {
   Settings settings;  // file, environment, then options; validated
   std::string config_file;
+  std::set<Setting> from_environment;
   std::vector<std::string> warnings;  // for the log
 };
 
@@ -34,44 +36,37 @@ struct UpCommand {
   std::vector<std::string> warnings;  // for standard error
 };
 
-struct StatusCommand {
-  std::string host = "127.0.0.1";
-  uint16_t port = 7379;
-  std::string password;
+struct StatusCommand : ClusterOptions {
   bool json = false;
   bool watch = false;
 };
 
-struct ReshardCommand {
+struct ReshardCommand : ClusterOptions {
   enum class Verb { change, plan, pause, resume, cancel, status };
   Verb verb = Verb::status;
   // For `change`, and for a `plan` of a named change. When a node is added without a name, `chainring up` chooses it.
   std::optional<RingChange> change;
-  // The default is the cluster that `up` runs in `directory`, or else 127.0.0.1 and 7379.
-  std::optional<std::string> host;
-  std::optional<uint16_t> port;
-  std::string password;
-  std::string directory = "./chainring-data";  // the directory of `chainring up`
   bool json = false;
   bool watch = false;
   bool no_wait = false;
 };
 
-struct RulesCommand {
+struct RulesCommand : ClusterOptions {
   enum class Verb { list, add, remove };
   Verb verb = Verb::list;
   std::string pattern;  // for add and remove
-  std::string host = "127.0.0.1";
-  uint16_t port = 7379;
-  std::string password;
 };
 
-struct ServeEmptyCommand {
+struct ServeEmptyCommand : ClusterOptions {
   std::vector<std::string> gone;  // names of absent nodes that will never come back
   bool yes = false;               // do not ask for confirmation
-  std::string host = "127.0.0.1";
-  uint16_t port = 7379;
-  std::string password;
+};
+
+// `chainring password` and `chainring secret`.
+struct SecretCommand : ClusterOptions {
+  bool of_peers = false;  // the peers' secret, not the clients' password
+  bool generate = false;  // draw the new value; otherwise it is read from standard input
+  bool yes = false;       // do not ask for confirmation
 };
 
 struct RecoverCommand {
@@ -87,7 +82,7 @@ struct ShowText {  // --help, --version
 };
 
 using Invocation = std::variant<ShowText, RoleCommand, UpCommand, StatusCommand, ReshardCommand, RulesCommand,
-                                ServeEmptyCommand, RecoverCommand>;
+                                ServeEmptyCommand, SecretCommand, RecoverCommand>;
 
 // `arguments` does not include the program's name. An error says what is wrong and what would be right; the program
 // then exits with kUsedWrongly.

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
+#include "cli/config_hint.h"
 #include "cli/suggest.h"
 #include "cli/system.h"
 #include "cli/toml_text.h"
@@ -90,7 +91,10 @@ std::string apply_one(const TomlEntry& entry, Settings& settings, std::set<Setti
 
 Status apply_config(std::string_view text, const std::string& file, Settings& settings, std::set<Setting>& given) {
   const Result<std::vector<TomlEntry>> entries = parse_toml(text, file);
-  if (!entries) return entries.status();
+  if (!entries) {
+    const std::string hint = explain_config(text, file, settings.role());
+    return hint.empty() ? entries.status() : Status(ErrorCode::invalid_argument, hint);
+  }
   std::string mistakes;
   for (const TomlEntry& entry : *entries) {
     const std::string mistake = apply_one(entry, settings, given);
@@ -108,7 +112,7 @@ Status apply_config_file(const std::string& file, Settings& settings, std::set<S
   if (text->size() > kFileBytesMax) {
     return Status(ErrorCode::invalid_argument, concat(file, " is longer than 1 MiB, so no configuration file"));
   }
-  return apply_config(decode_file(*text), file, settings, given);
+  return apply_config(config_text(*text), file, settings, given);
 }
 
 std::string toml_value(const SettingSpec& spec, std::string_view value) {

@@ -6,6 +6,7 @@
 #include <system_error>
 #include <vector>
 
+#include "base/check.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/config_file.h"
@@ -15,10 +16,10 @@
 namespace chainring::cli {
 namespace {
 
-// The key under which the file has a setting: names are not case-sensitive.
+// The key under which the file has a setting: names are not case-sensitive, and some settings have several.
 std::string key_of(const SettingSpec& spec, const std::vector<TomlEntry>& entries) {
   const auto found = std::find_if(entries.begin(), entries.end(),
-                                  [&](const TomlEntry& entry) { return equals_ignoring_case(entry.key, spec.name); });
+                                  [&](const TomlEntry& entry) { return find_setting(entry.key) == &spec; });
   return found == entries.end() ? std::string(spec.name) : found->key;
 }
 
@@ -32,12 +33,22 @@ bool differ(const Settings& before, const Settings& now) {
                      [&](const SettingSpec& spec) { return is_rewritten(spec, before, now); });
 }
 
+bool has_secret(std::string_view text, const std::string& file) {
+  const Result<std::vector<TomlEntry>> entries = parse_toml(text, file);
+  return entries && std::any_of(entries->begin(), entries->end(), [](const TomlEntry& entry) {
+           const SettingSpec* spec = find_setting(entry.key);
+           return spec != nullptr && spec->type == SettingType::secret;
+         });
+}
+
 Status write_changes(const std::string& file, const Settings& before, const Settings& now) {
   const Result<std::string> text = read_file(file);
   if (!text) return text.status();
-  const Result<std::string> rewritten = rewritten_config(decode_file(*text), file, before, now);
+  const Result<std::string> rewritten = rewritten_config(config_text(*text), file, before, now);
   if (!rewritten) return rewritten.status();
-  return *rewritten == *text ? Status() : replace_file(file, *rewritten);
+  const bool is_private = has_secret(*rewritten, file);
+  const bool is_right = *rewritten == *text && !(is_private && all_can_read(file));
+  return is_right ? Status() : replace_file(file, *rewritten, is_private ? ReadableBy::group : ReadableBy::as_before);
 }
 
 }  // namespace
@@ -65,10 +76,15 @@ Result<std::string> rewritten_config(std::string_view text, const std::string& f
 }
 
 Status ConfigRewriter::rewrite(const Settings& now) {
+  Settings wanted = now;
+  for (const Setting id : from_environment_) {
+    const Status kept = wanted.set(id, written_.text(id));
+    ASSERT(kept.ok(), "a setting takes the value that it had");
+  }
   for (;;) {
     const bool begins = !writing_.valid();
     if (begins) {
-      asked_ = now;
+      asked_ = wanted;
       try {
         writing_ = std::async(std::launch::async, write_changes, file_, written_, asked_);
       } catch (const std::system_error& error) {
@@ -81,7 +97,7 @@ Status ConfigRewriter::rewrite(const Settings& now) {
     }
     Status outcome = writing_.get();
     if (outcome.ok()) written_ = asked_;
-    if (begins || !outcome.ok() || !differ(asked_, now)) return outcome;
+    if (begins || !outcome.ok() || !differ(asked_, wanted)) return outcome;
   }
 }
 

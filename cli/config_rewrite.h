@@ -3,6 +3,7 @@
 #pragma once
 
 #include <future>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -23,15 +24,24 @@ class ConfigRewriter {
   // Less than a lease: the caller's event loop waits for the disk.
   static constexpr Micros kPatience = 100 * kMicrosPerMilli;
 
-  ConfigRewriter(std::string file, const Settings& at_start, Micros patience = kPatience)
-      : file_(std::move(file)), written_(at_start), asked_(at_start), patience_(patience) {}
+  // Settings that are `from_environment` are not written: the environment overrides the file at the next start, and a
+  // secret that was kept out of files stays out.
+  ConfigRewriter(std::string file, const Settings& at_start, std::set<Setting> from_environment = {},
+                 Micros patience = kPatience)
+      : file_(std::move(file)),
+        from_environment_(std::move(from_environment)),
+        written_(at_start),
+        asked_(at_start),
+        patience_(patience) {}
 
-  // Replaces the file atomically, with its owner and permissions as far as the system allows. A slow disk is waited for
+  // Replaces the file atomically, with its owner and permissions as far as the system allows; but a file with a secret
+  // is for its owner and group alone. A slow disk is waited for
   // on a thread of its own: after `patience` the error is outcome_unknown, and the next call tells the outcome.
   [[nodiscard]] Status rewrite(const Settings& now);
 
  private:
   const std::string file_;
+  const std::set<Setting> from_environment_;
   Settings written_;  // as of the start or the last rewrite
   Settings asked_;    // what the thread writes
   const Micros patience_;

@@ -43,6 +43,17 @@ std::vector<SurveyedCoordinator> parse_coordinators(std::string_view list, std::
   return found;
 }
 
+std::string awaited_text(const std::vector<SurveyedCoordinator>& coordinators) {
+  std::string out;
+  for (const SurveyedCoordinator& one : coordinators) {
+    if (!one.awaits.empty()) append_text(out, one.name, " waits for ", one.awaits, ".\n");
+  }
+  if (out.empty()) return out;
+  return concat(out,
+                "A group is founded when all that the setting `coordinators` names have been heard. Start these, or, "
+                "when one was replaced, correct the setting at every process and start the coordinators again.\n");
+}
+
 std::string survey_text(const std::vector<SurveyedCoordinator>& coordinators) {
   if (coordinators.empty()) return {};
   TextTable table({"COORDINATOR", "ADDRESS", "STATE"});
@@ -57,6 +68,7 @@ std::string survey_text(const std::vector<SurveyedCoordinator>& coordinators) {
   const size_t majority = coordinators.size() / 2 + 1;
   std::string out = concat(running, " of ", coordinators.size(), " coordinators run, and ", majority,
                            " have to lead the cluster:\n", table.text());
+  if (const std::string awaited = awaited_text(coordinators); !awaited.empty()) return concat(out, awaited);
   if (running < majority) {
     return concat(out, "Start ", missing, " again, each with its own directory. Nothing is served until ", majority,
                   " run.\n");
@@ -66,17 +78,22 @@ std::string survey_text(const std::vector<SurveyedCoordinator>& coordinators) {
                 "network between them, and their logs.\n");
 }
 
+void ask_coordinators(std::vector<SurveyedCoordinator>& coordinators) {
+  for (SurveyedCoordinator& one : coordinators) {
+    const Result<std::string> answer = info_of(one.endpoint, kSurveyTimeout);
+    one.state = answer ? info_field(*answer, "chainring_coordinator_state") : std::string();
+    one.awaits = answer ? info_field(*answer, "chainring_awaited_coordinators") : std::string();
+    if (!answer) one.trouble = std::string(without_error_code(answer.status().message()));
+    if (answer && one.state.empty()) one.trouble = "something else answers there";
+  }
+}
+
 std::string survey_coordinators(const RedisEndpoint& asked) {
   const Result<std::string> info = info_of(asked, kFirstSurveyTimeout);
   if (!info) return {};
   std::vector<SurveyedCoordinator> found =
       parse_coordinators(info_field(*info, "chainring_coordinators"), asked.password);
-  for (SurveyedCoordinator& one : found) {
-    const Result<std::string> answer = info_of(one.endpoint, kSurveyTimeout);
-    if (answer) one.state = info_field(*answer, "chainring_coordinator_state");
-    if (!answer) one.trouble = std::string(without_error_code(answer.status().message()));
-    if (answer && one.state.empty()) one.trouble = "something else answers there";
-  }
+  ask_coordinators(found);
   return survey_text(found);
 }
 

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <utility>
 
 #include "base/text.h"
 #include "cli/system.h"
@@ -52,7 +53,7 @@ std::vector<std::string> environment_without_secrets() {
 }  // namespace
 
 LocalCluster::LocalCluster(ClusterPlan plan, bool restart, LinePrinter print)
-    : plan_(std::move(plan)), print_(std::move(print)), restart_(restart) {
+    : plan_(std::move(plan)), print_(std::move(print)), executable_(own_executable()), restart_(restart) {
   for (const PlannedProcess& process : plan_.processes) members_.push_back({process});
 }
 
@@ -97,6 +98,7 @@ Status LocalCluster::add_node(const PlannedProcess& node, const UpCommand& up, M
   Member member{node};
   if (Status prepared = prepare(member, up); !prepared.ok()) return prepared;
   if (Status started = start(member, now); !started.ok()) return started;
+  note_pid(member);
   plan_.processes.push_back(node);
   members_.push_back(std::move(member));
   return {};
@@ -121,11 +123,8 @@ void LocalCluster::remove_stopped_members() {
   std::erase_if(plan_.processes, [&](const PlannedProcess& process) { return !has(process.name); });
 }
 
-Status LocalCluster::start_all(Micros now) {
-  for (Member& member : members_) {
-    if (Status started = start(member, now); !started.ok()) return started;
-  }
-  return {};
+void LocalCluster::start_all(Micros now) {
+  for (Member& member : members_) start_or_wait(member, now);
 }
 
 Status LocalCluster::start(Member& member, Micros now) {
@@ -133,13 +132,39 @@ Status LocalCluster::start(Member& member, Micros now) {
   std::vector<std::string> arguments{"chainring", std::string(role_name(process.role)), "--config",
                                      config_path(process)};
   arguments.insert(arguments.end(), member.options.begin(), member.options.end());
-  const Result<pid_t> pid =
-      start_child({own_executable(), std::move(arguments), member.environment, output_path(process)});
+  const Result<pid_t> pid = start_child({executable_, std::move(arguments), member.environment, output_path(process)});
   if (!pid) return pid.status();
   member.pid = *pid;
   member.started_at = now;
   member.restart_at = kNever;
-  return write_file(pid_path(process), concat(*pid, '\n'));
+  return {};
+}
+
+// The program may be missing while it is built again, and the system may lack processes or space on the disk. The
+// other children serve on, so this one waits.
+bool LocalCluster::start_or_wait(Member& member, Micros now) {
+  const Status started = start(member, now);
+  if (started.ok()) {
+    note_pid(member);
+  } else {
+    start_later(member, started.message(), now);
+  }
+  return started.ok();
+}
+
+void LocalCluster::start_later(Member& member, std::string_view why, Micros now) {
+  member.restart_delay =
+      member.restart_delay == 0 ? kFirstRestartDelay : std::min(2 * member.restart_delay, kLongestRestartDelay);
+  member.restart_at = now + member.restart_delay;
+  print_(concat(role_name(member.process.role), ' ', member.process.name, " will be started again in ",
+                member.restart_delay / kMicrosPerMilli, " ms; ", why));
+}
+
+// The file is for the operator. While it cannot be written, check_child() tries again.
+void LocalCluster::note_pid(Member& member) {
+  const Status noted = write_file(pid_path(member.process), concat(member.pid, '\n'));
+  const bool was_told = std::exchange(member.lacks_pid_file, !noted.ok());
+  if (!noted.ok() && !was_told) print_(concat(noted.message(), "; it is tried again"));
 }
 
 Status LocalCluster::check_children(Micros now) {
@@ -157,6 +182,7 @@ Status LocalCluster::check_child(Member& member, Micros now) {
     const std::optional<ChildExit> end = reap_child(pid);
     if (!end) {
       if (member.kill_at <= now) ::kill(pid, SIGKILL);
+      if (member.lacks_pid_file) note_pid(member);
       return {};
     }
     clear_pid(member);
@@ -165,8 +191,9 @@ Status LocalCluster::check_child(Member& member, Micros now) {
     return on_child_exit(member, *end, now);
   }
   if (member.restart_at > now) return {};
-  if (Status status = start(member, now); !status.ok()) return status;
-  print_(concat(role_name(process.role), ' ', process.name, " was started again, pid ", member.pid));
+  if (start_or_wait(member, now)) {
+    print_(concat(role_name(process.role), ' ', process.name, " was started again, pid ", member.pid));
+  }
   return {};
 }
 
@@ -176,13 +203,8 @@ Status LocalCluster::on_child_exit(Member& member, const ChildExit& end, Micros 
                   concat(member.process.name, " could not start: ", output_tail(member.process)));
   }
   if (!restart_) return {};
-  const bool was_stable = now - member.started_at >= kStableAfter;
-  member.restart_delay = was_stable || member.restart_delay == 0
-                             ? kFirstRestartDelay
-                             : std::min(2 * member.restart_delay, kLongestRestartDelay);
-  member.restart_at = now + member.restart_delay;
-  print_(concat(role_name(member.process.role), ' ', member.process.name, " will be started again in ",
-                member.restart_delay / kMicrosPerMilli, " ms; its log is ", member.process.directory, "/log"));
+  if (now - member.started_at >= kStableAfter) member.restart_delay = 0;
+  start_later(member, concat("its log is ", member.process.directory, "/log"), now);
   return {};
 }
 

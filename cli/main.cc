@@ -6,6 +6,7 @@
 #include "cli/role_runner.h"
 #include "cli/roles.h"
 #include "cli/rules.h"
+#include "cli/secret.h"
 #include "cli/serve_empty.h"
 #include "cli/status.h"
 #include "cli/up.h"
@@ -23,6 +24,7 @@ struct Runner {
   int operator()(const StatusCommand& status) const { return run_status(status); }
   int operator()(const RulesCommand& rules) const { return run_rules(rules); }
   int operator()(const ServeEmptyCommand& serve_empty) const { return run_serve_empty(serve_empty); }
+  int operator()(const SecretCommand& secret) const { return run_secret(secret); }
   int operator()(const RecoverCommand& recover) const { return run_recover(recover); }
   int operator()(const ReshardCommand& reshard) const { return run_reshard(reshard); }
 };

@@ -27,6 +27,7 @@ std::string error(const Status& status) { return error(status.message()); }
 }  // namespace
 
 std::string shape_path(const std::string& directory) { return directory + "/cluster.toml"; }
+std::string peer_secret_path(const std::string& directory) { return directory + "/peer-secret"; }
 
 RemovalStep removal_step(const StatusReport& report, std::string_view node) {
   const RingChange removal{RingChange::Kind::remove, std::string(node), 0};
@@ -34,7 +35,7 @@ RemovalStep removal_step(const StatusReport& report, std::string_view node) {
   return is_in_effect(removal, report) ? RemovalStep::stop : RemovalStep::stay;
 }
 
-NodeManager::NodeManager(LocalCluster& cluster, const UpCommand& up, std::string directory, ClusterShape shape,
+NodeManager::NodeManager(LocalCluster& cluster, UpCommand& up, std::string directory, ClusterShape shape,
                          LinePrinter print, LinePrinter announce)
     : cluster_(cluster),
       up_(up),
@@ -54,7 +55,11 @@ std::string NodeManager::answer(std::span<const std::string_view> words, Micros 
     const Status retired = retire(words[2]);
     return retired.ok() ? "+OK\r\n" : error(retired);
   }
-  return error("expected CLUSTER, NODE ADD or NODE RETIRE name");
+  if (words.size() >= 4 && words.size() % 2 == 0 && is(0, "CONFIG") && is(1, "SET")) {
+    const Status set = set_secrets(words.subspan(2));
+    return set.ok() ? "+OK\r\n" : error(set);
+  }
+  return error("expected CLUSTER, NODE ADD, NODE RETIRE name or CONFIG SET secret value");
 }
 
 Result<ClusterShape> NodeManager::one_more() const {
@@ -95,6 +100,25 @@ Status NodeManager::retire(std::string_view name) {
   if (rest.nodes.empty()) return Status(ErrorCode::invalid_argument, concat(name, " is the last node"));
   leaving_.insert(std::string(name));
   ask_at_ = 0;
+  return {};
+}
+
+Status NodeManager::set_secrets(std::span<const std::string_view> pairs) {
+  UpCommand changed = up_;
+  for (size_t i = 0; i < pairs.size(); i += 2) {
+    const SettingSpec* spec = find_setting(pairs[i]);
+    if (spec == nullptr || spec->type != SettingType::secret) {
+      return Status(ErrorCode::invalid_argument, concat("'", pairs[i], "' is no secret"));
+    }
+    if (Status set = changed.settings.set(spec->id, pairs[i + 1]); !set.ok()) return set;
+    changed.given.insert(spec->id);
+  }
+  const std::string file = peer_secret_path(directory_);
+  const std::string_view secret = changed.settings.text(Setting::peer_secret);
+  if (read_file(file).ok() && !secret.empty()) {
+    if (Status written = write_file(file, concat(secret, '\n')); !written.ok()) return written;
+  }
+  up_ = std::move(changed);
   return {};
 }
 

@@ -17,6 +17,8 @@ namespace chainring::cli {
 
 // The path of cluster.toml in the cluster's directory.
 [[nodiscard]] std::string shape_path(const std::string& directory);
+// Of the file with the peers' secret that `up` has drawn.
+[[nodiscard]] std::string peer_secret_path(const std::string& directory);
 
 // What to do with the process of a node that is being removed from the ring.
 enum class RemovalStep {
@@ -28,15 +30,16 @@ enum class RemovalStep {
 
 class NodeManager {
  public:
-  // `up` outlives it. `shape` is the content of cluster.toml in `directory`. `announce` prints the endpoint of every
-  // node that is started here, as a line `node name host:port`.
-  NodeManager(LocalCluster& cluster, const UpCommand& up, std::string directory, ClusterShape shape, LinePrinter print,
+  // `up` outlives it; only its secrets change. `shape` is the content of cluster.toml in `directory`. `announce` prints
+  // the endpoint of every node that is started here, as a line `node name host:port`.
+  NodeManager(LocalCluster& cluster, UpCommand& up, std::string directory, ClusterShape shape, LinePrinter print,
               LinePrinter announce);
 
-  // Answers the requests of `chainring reshard` at the control socket, in RESP:
+  // Answers the requests of `chainring` commands at the control socket, in RESP:
   //   CLUSTER           -> the JSON of an UpReport
   //   NODE ADD          -> the name of a new node, which was started
   //   NODE RETIRE name  -> OK; the node will be stopped and removed from cluster.toml once it has left the ring
+  //   CONFIG SET name value ...  -> OK; secrets, for nodes that are added later and for the next start
   [[nodiscard]] std::string answer(std::span<const std::string_view> words, Micros now);
 
   // Stops the retired nodes that have left the ring. While there are retired nodes, it asks the ring about them, which
@@ -49,13 +52,14 @@ class NodeManager {
  private:
   [[nodiscard]] Result<std::string> add_node(Micros now);
   [[nodiscard]] Status retire(std::string_view name);
+  [[nodiscard]] Status set_secrets(std::span<const std::string_view> pairs);
   [[nodiscard]] std::string describe() const;
   [[nodiscard]] Result<ClusterShape> one_more() const;
   [[nodiscard]] Status save_shape(ClusterShape shape);
   [[nodiscard]] ClusterShape shape_without(const std::set<std::string>& names) const;
 
   LocalCluster& cluster_;
-  const UpCommand& up_;
+  UpCommand& up_;
   const std::string directory_;
   ClusterShape shape_;
   const LinePrinter print_;

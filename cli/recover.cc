@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "cli/confirm.h"
+#include "cli/coordinator_survey.h"
 #include "cli/interrupt.h"
 #include "cli/print.h"
 #include "cli/recovery_report.h"
@@ -75,15 +76,28 @@ class Recover {
   Result<std::string> ask_leader(const std::vector<std::string>& words) {
     const Micros end = io::read_mono() + kLeaderTimeout;
     Status last;
+    std::string awaited;
     do {
       for (RingConnection& ring : rings_) {
         Result<std::string> answer = ring.ask(words);
         if (answer || answer.status().code() == ErrorCode::invalid_argument) return answer;
         last = answer.status();
       }
+      if (std::string waits = awaited_founders(); waits != awaited) print_now(awaited = std::move(waits));
     } while (io::read_mono() < end && interrupts_.wait(kRecoverPollInterval));
+    if (!awaited.empty()) return Status(last.code(), "the new coordinators have not founded their group yet");
     return Status(last.code(), concat("the new coordinators have no leader; have they all been started, with empty ",
                                       "directories and --founding recover? ", last.message()));
+  }
+
+  // Whom the new coordinators wait for, as text.
+  std::string awaited_founders() const {
+    std::vector<SurveyedCoordinator> coordinators;
+    for (const Settings::NamedAddress& at : command_.coordinators) {
+      coordinators.push_back({at.name, {at.host, at.port, command_.password}, {}, {}});
+    }
+    ask_coordinators(coordinators);
+    return awaited_text(coordinators);
   }
 
   int found_generation(const RecoveryReport& plan) {

@@ -68,7 +68,9 @@ Result<RedisClient> RedisClient::connect(const RedisEndpoint& endpoint, Millis t
   RedisClient client(std::move(context));
   if (!endpoint.password.empty()) {
     const Result<RedisReply> answer = client.command({"AUTH", endpoint.password});
-    if (!answer) return answer.status();
+    // A server without a password takes commands all the same.
+    const bool needs_none = !answer && answer.status().message().find("without any password") != std::string::npos;
+    if (!answer && !needs_none) return answer.status();
   }
   return client;
 }

@@ -17,7 +17,6 @@
 namespace chainring::cli {
 namespace {
 
-constexpr uint16_t kDefaultPort = 7379;
 constexpr Millis kUpTimeout = 5000;
 constexpr Micros kAskEvery = kMicrosPerSecond / 4;
 constexpr Micros kSendFor = 30 * kMicrosPerSecond;     // how long to retry while there is no leader
@@ -33,27 +32,6 @@ int fail(std::string_view text) {
 }
 
 bool contains(const auto& list, const auto& item) { return std::find(list.begin(), list.end(), item) != list.end(); }
-
-// The cluster that `chainring up` runs in the directory; nullopt when the command is about another cluster.
-std::optional<UpReport> find_up(const ReshardCommand& command) {
-  Result<RedisClient> up = ControlSocket::connect(command.directory, kUpTimeout);
-  if (!up) return std::nullopt;
-  const auto answer = up->command({"CLUSTER"});
-  if (!answer) return std::nullopt;
-  Result<UpReport> report = parse_up(answer->text);
-  if (!report || report->routers.empty()) return std::nullopt;
-  if (command.host && *command.host != report->host) return std::nullopt;
-  if (command.port && !contains(report->routers, *command.port) && !contains(report->coordinators, *command.port)) {
-    return std::nullopt;
-  }
-  return *std::move(report);
-}
-
-RedisEndpoint endpoint_of(const ReshardCommand& command, const std::optional<UpReport>& up) {
-  const std::string host = up ? up->host : command.host.value_or("127.0.0.1");
-  const auto port = up ? static_cast<uint16_t>(up->routers.front()) : kDefaultPort;
-  return {host, command.port.value_or(port), command.password};
-}
 
 // How many copies every slot has. 0: not known.
 int64_t copies_held(const StatusReport& report) {
@@ -79,8 +57,8 @@ std::string outcome_text(const RingChange& change, int64_t held) {
 
 class Reshard {
  public:
-  explicit Reshard(const ReshardCommand& command)
-      : command_(command), up_(find_up(command)), ring_(endpoint_of(command, up_)) {}
+  Reshard(const ReshardCommand& command, FoundCluster found)
+      : command_(command), up_(std::move(found.up)), ring_(std::move(found.endpoint), std::move(found.origin)) {}
 
   int run() {
     switch (command_.verb) {
@@ -311,10 +289,7 @@ class Reshard {
         End::silent);
   }
 
-  int fail_asking(const Status& status) const {
-    const bool there = status.code() == ErrorCode::invalid_argument;
-    return fail(concat(there ? "" : concat(ring_.where(), ": "), explain_error(status)));
-  }
+  int fail_asking(const Status& status) const { return fail(ring_.explain(status)); }
 
   int send_and_print(const std::string& word, std::string_view done) {
     const Result<std::string> answer = ring_.ask({word});
@@ -372,6 +347,6 @@ class Reshard {
 
 }  // namespace
 
-int run_reshard(const ReshardCommand& command) { return Reshard(command).run(); }
+int run_reshard(const ReshardCommand& command) { return Reshard(command, find_cluster(command)).run(); }
 
 }  // namespace chainring::cli

@@ -76,6 +76,15 @@ Result<StatusReport> RingConnection::status() {
   return json ? parse_status(*json) : Result<StatusReport>(json.status());
 }
 
-std::string RingConnection::where() const { return concat(endpoint_.host, ':', endpoint_.port); }
+std::string RingConnection::where() const {
+  return concat(endpoint_.host, ':', endpoint_.port, origin_.empty() ? "" : concat(" (", origin_, ")"));
+}
+
+std::string RingConnection::explain(const Status& error) const {
+  const std::string_view message = error.message();
+  const bool kept_out = message.starts_with("NOAUTH") || message.starts_with("WRONGPASS");
+  const bool refused = error.code() == ErrorCode::invalid_argument && !kept_out;
+  return concat(refused ? "" : concat(where(), ": "), explain_error(error));
+}
 
 }  // namespace chainring::cli

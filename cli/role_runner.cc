@@ -6,7 +6,10 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <filesystem>
 #include <fstream>
+#include <iterator>
+#include <utility>
 
 #include "base/text.h"
 #include "base/utf8.h"
@@ -24,7 +27,15 @@ namespace chainring::cli {
 namespace {
 
 constexpr Micros kFiguresEvery = 100 * kMicrosPerMilli;
-constexpr rlim_t kOwnFiles = 64;  // for logs, disk and peers, in addition to the clients' sockets
+// Open files for logs, disk and peers, in addition to the clients' sockets: the first number, or where the system
+// allows few, half of them, but never less than the second one.
+constexpr rlim_t kOwnFiles = 64;
+constexpr rlim_t kOwnFilesMin = 40;
+constexpr rlim_t kFreeFiles = 12;  // of these, so many never go to those who connect
+
+constexpr std::string_view kPrivateName =
+    "' stands for a loopback address in this machine's /etc/hosts, so that no other host reaches this process; correct "
+    "that line, or bind to an address";
 
 Micros micros(const timeval& time) { return time.tv_sec * kMicrosPerSecond + time.tv_usec; }
 
@@ -34,10 +45,21 @@ void refresh(session::ProcessFigures& figures) {
     figures.cpu_user = micros(usage.ru_utime);
     figures.cpu_system = micros(usage.ru_stime);
   }
+  const int64_t page_bytes = ::sysconf(_SC_PAGESIZE);
+  figures.system_memory_bytes = ::sysconf(_SC_PHYS_PAGES) * page_bytes;
   std::ifstream statm("/proc/self/statm");
   int64_t pages = 0;
   int64_t resident = 0;
-  if (statm >> pages >> resident) figures.rss_bytes = resident * ::sysconf(_SC_PAGESIZE);
+  if (statm >> pages >> resident) figures.rss_bytes = resident * page_bytes;
+}
+
+// Looks at every open file, so it is only called for who asks.
+void count_files(session::ProcessFigures& figures) {
+  std::error_code failed;
+  const std::filesystem::directory_iterator files("/proc/self/fd", failed);
+  if (!failed) figures.open_files = static_cast<uint64_t>(std::distance(begin(files), end(files))) - 1;  // but for this
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) == 0) figures.open_files_max = limit.rlim_cur;
 }
 
 // Does beside a role what a Process cannot do itself. It refreshes the system's figures for INFO (processor time,
@@ -63,8 +85,12 @@ class MeasuredProcess final : public Process {
     if (now.mono < refresh_at_) return;
     refresh(figures_);
     refresh_at_ = now.mono + kFiguresEvery;
+    if (!serves_) figures_.startup_bytes = figures_.rss_bytes;
     const Status health = process_.health(now);
-    if (!service_socket_.empty()) tell_service_manager(service_socket_, service_.next(health, now.mono));
+    if (!service_socket_.empty()) {
+      service_.update(health, now.mono,
+                      [&](std::string_view text) { return tell_service_manager(service_socket_, text); });
+    }
     if (serves_ || !health.ok()) return;
     serves_ = true;
     log_.info("serving");
@@ -111,21 +137,43 @@ session::RoleFacts facts_of_this_process(const std::string& config_file, const s
   return facts;
 }
 
-// Raises the limit of open files as far as the system allows. Logs a warning when that is too low for maxclients.
-void raise_file_limit(int64_t clients, Log& log) {
+// Raises a limit as far as the system allows. Returns what it is then.
+template <class Resource>
+rlim_t raise_limit(Resource resource) {
   rlimit limit{};
-  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
-  limit.rlim_cur = limit.rlim_max;
-  static_cast<void>(::setrlimit(RLIMIT_NOFILE, &limit));
-  const rlim_t wanted = static_cast<rlim_t>(clients) + kOwnFiles;
-  if (limit.rlim_max >= wanted) return;
-  log.warning(concat("maxclients is ", clients, ", but the system allows ", limit.rlim_max,
-                     " open files; raise the limit (ulimit -n ", wanted, ") or lower maxclients"));
+  if (::getrlimit(resource, &limit) != 0) return RLIM_INFINITY;
+  const rlim_t before = std::exchange(limit.rlim_cur, limit.rlim_max);
+  return ::setrlimit(resource, &limit) == 0 ? limit.rlim_max : before;
 }
 
-io::HttpResponse page(const Process& process, std::string_view path, Now now) {
+// Lowers maxclients to what so many open files allow.
+Status fit_clients(Settings& settings, rlim_t files, Log& log) {
+  const rlim_t own = std::clamp(files / 2, kOwnFilesMin, kOwnFiles);
+  const auto clients = static_cast<rlim_t>(settings.number(Setting::maxclients));
+  const rlim_t wanted = clients + kOwnFiles;
+  if (files <= own) {
+    return {ErrorCode::resource_exhausted, concat("the system allows ", files, " open files, and this process needs ",
+                                                  own, " for itself; raise the limit (ulimit -n ", wanted, ")")};
+  }
+  const rlim_t possible = files - own;
+  settings.limit_clients(static_cast<int64_t>(std::min<rlim_t>(possible, INT64_MAX)));
+  if (clients <= possible) return {};
+  log.warning(concat("maxclients is ", clients, ", but the system allows ", files, " open files: it is lowered to ",
+                     possible, "; raise the limit (ulimit -n ", wanted, ") or lower maxclients"));
+  return {};
+}
+
+// Which way sockets go.
+void log_sockets(const io::Network& network, const Settings& settings, Log& log) {
+  if (network.has_ring()) return log.info("sockets go by io_uring");
+  const bool unwanted = settings.number(Setting::io_uring) == 0;
+  log.info(concat("sockets go by epoll: ", unwanted ? "io-uring is no" : network.ring_trouble()));
+}
+
+io::HttpResponse page(const Process& process, session::ProcessFigures& figures, std::string_view path, Now now) {
   constexpr std::string_view kText = "text/plain; charset=utf-8";
   if (path == "/metrics") {
+    count_files(figures);
     MetricsWriter writer;
     process.metrics(now, writer);
     return {200, "text/plain; version=0.0.4; charset=utf-8", writer.text()};
@@ -139,12 +187,13 @@ io::HttpResponse page(const Process& process, std::string_view path, Now now) {
 }
 
 // Serves HTTP about `process`, unless the settings switch it off.
-Status serve_http(io::Loop& loop, const Settings& settings, const Process& process, Log& log) {
+Status serve_http(io::Loop& loop, const Settings& settings, const Process& process, session::ProcessFigures& figures,
+                  Log& log) {
   const std::optional<uint16_t> wanted = settings.http_port();
   if (!wanted) return {};
   const Result<uint16_t> port =
       loop.serve_http({std::string(settings.text(Setting::bind)), *wanted},
-                      [&process](std::string_view path, Now now) { return page(process, path, now); });
+                      [&](std::string_view path, Now now) { return page(process, figures, path, now); });
   if (!port) return Status(port.status().code(), concat(port.status().message(), " with --http-port"));
   log.info(concat("HTTP (/metrics, /healthz) at port ", *port));
   return {};
@@ -174,7 +223,7 @@ int fail(const Status& status, Log* log) {
 }  // namespace
 
 int run_role(const RoleCommand& command, const RoleFactory& make) {
-  const Settings& settings = command.settings;
+  Settings settings = command.settings;
   const std::string log_file(settings.text(Setting::logfile));
   const auto logger = io::open_logger(
       {std::string(settings.text(Setting::name)), log_file, io::log_level(settings.text(Setting::loglevel))});
@@ -182,28 +231,45 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   io::Logger& log = **logger;
   Log* const log_beside_stderr = log_file.empty() ? nullptr : &log;
 
+  const rlim_t files = raise_limit(RLIMIT_NOFILE);
+  raise_limit(RLIMIT_MEMLOCK);  // for io_uring
   io::NetworkOptions network;
+  if (files < (rlim_t{1} << 30)) network.accepts_below = static_cast<int>(files - std::min(files, kFreeFiles));
   network.keepalive_seconds = static_cast<int>(settings.number(Setting::tcp_keepalive));
   network.ring = settings.number(Setting::io_uring) != 0;
   network.local_sockets = settings.number(Setting::local_sockets) != 0;
+  const std::string bind(settings.text(Setting::bind));
+  network.lookup = io::look_up_beside(bind);
   io::Loop loop(log, network);
   loop.watch_signals();
   loop.watch_hangup([&] { reopen_log(log, settings); });
   log.info(introduction(settings));
   for (const std::string& warning : command.warnings) log.warning(warning);
-  raise_file_limit(settings.number(Setting::maxclients), log);
+  if (io::is_private_name(bind)) {
+    log.warning(concat("bind: '", bind, kPrivateName));
+  }
+  if (Status fits = fit_clients(settings, files, log); !fits.ok()) return fail(fits, log_beside_stderr);
+  log_sockets(loop.transport(), settings, log);
 
   SeededRandom random(io::read_entropy());
   session::ProcessFigures figures;
-  ConfigRewriter rewriter(command.config_file, settings);
+  ConfigRewriter rewriter(command.config_file, settings, command.from_environment);
   session::RoleFacts facts = facts_of_this_process(command.config_file, figures);
+  for (const Setting id : command.from_environment) {
+    append_text(facts.from_environment, facts.from_environment.empty() ? "" : ",",
+                setting_table()[static_cast<size_t>(id)].name);
+  }
   if (loop.transport().has_ring()) facts.multiplexing_api = "io_uring";
   if (!command.config_file.empty()) {
     facts.rewrite_config = [&](const Settings& now) { return rewriter.rewrite(now); };
   }
+  facts.settings_changed = [&](const Settings& now) {
+    log.set_min_level(io::log_level(now.text(Setting::loglevel)));
+    loop.transport().set_keepalive(static_cast<int>(now.number(Setting::tcp_keepalive)));
+  };
   const auto role = make(RoleParts{settings, loop.transport(), random, log, std::move(facts)});
   if (!role) return fail(role.status(), log_beside_stderr);
-  MeasuredProcess process(**role, figures, log, [&] { return serve_http(loop, settings, **role, log); });
+  MeasuredProcess process(**role, figures, log, [&] { return serve_http(loop, settings, **role, figures, log); });
   const Status outcome = loop.run(process);
   log.write_counts();
   if (!outcome.ok()) return fail(outcome, log_beside_stderr);

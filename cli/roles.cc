@@ -34,6 +34,7 @@ class DurableCoordinator final : public Process {
   void metrics(Now now, MetricsWriter& out) const override {
     coordinator_.metrics(now, out);
     out.histogram(Metric::coordinator_disk_syncs, disk_->sync_durations());
+    out.value(Metric::coordinator_disk_free, disk_->free_bytes());
   }
   Status health(Now now) const override { return coordinator_.health(now); }
 

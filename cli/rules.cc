@@ -27,9 +27,8 @@ std::vector<std::string> request_of(const RulesCommand& command) {
 }
 
 // Repeats the request while the answer is "unavailable". That is safe: a rule is added or removed only once.
-Result<RedisReply> ask(const RulesCommand& command) {
+Result<RedisReply> ask(const RulesCommand& command, RedisEndpoint endpoint) {
   Result<RedisReply> answer = Status(ErrorCode::unavailable, "no answer");
-  RedisEndpoint endpoint{command.host, command.port, command.password};
   for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
     Result<RedisClient> client = RedisClient::connect(endpoint, kRulesReplyTimeout);
     if (!client) return client.status();
@@ -56,9 +55,11 @@ std::string outcome_text(const RulesCommand& command, const RedisReply& answer) 
 }  // namespace
 
 int run_rules(const RulesCommand& command) {
-  const Result<RedisReply> answer = ask(command);
+  const FoundCluster found = find_cluster(command);
+  const Result<RedisReply> answer = ask(command, found.endpoint);
   if (!answer) {
-    std::fputs(concat("chainring rules: ", explain_error(answer.status()), '\n').c_str(), stderr);
+    const RingConnection asked(found.endpoint, found.origin);
+    std::fputs(concat("chainring rules: ", asked.explain(answer.status()), '\n').c_str(), stderr);
     return kFailed;
   }
   std::fputs(outcome_text(command, *answer).c_str(), stdout);

@@ -24,9 +24,10 @@ std::string joined_by_spaces(const std::vector<std::string>& words) {
 }  // namespace
 
 int run_serve_empty(const ServeEmptyCommand& command) {
-  RingConnection ring({command.host, command.port, command.password});
+  const FoundCluster found = find_cluster(command);
+  RingConnection ring(found.endpoint, found.origin);
   const Result<std::string> json = ring.ask({"LOST"});
-  if (!json) return serve_empty_failed(explain_error(json.status()));
+  if (!json) return serve_empty_failed(ring.explain(json.status()));
   const Result<LostReport> report = parse_lost(*json);
   if (!report) return serve_empty_failed(report.status().message());
   if (report->slots == 0) {
@@ -53,7 +54,7 @@ int run_serve_empty(const ServeEmptyCommand& command) {
   if (!command.gone.empty()) words.push_back("GONE");
   words.insert(words.end(), command.gone.begin(), command.gone.end());
   const Result<std::string> answer = ring.ask(words);
-  if (!answer) return serve_empty_failed(explain_error(answer.status()));
+  if (!answer) return serve_empty_failed(ring.explain(answer.status()));
   std::fputs(concat(given.count, " slots begin again, empty; `chainring status` shows when they are served\n").c_str(),
              stdout);
   return kDone;

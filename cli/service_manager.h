@@ -3,6 +3,7 @@
 // Thread-safety: none; the thread of the event loop owns a ServiceReport.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -22,8 +23,10 @@ class ServiceReport {
 
   explicit ServiceReport(Micros started_at) : late_at_(started_at + kReadyWithin) {}
 
-  // What is to be sent now, or "" when it was said before. `health` is that of the process.
-  [[nodiscard]] std::string next(const Status& health, Micros now);
+  // Gives `send` what has not been said yet. When that returns false, the same is said again by the next call. `health`
+  // is that of the process.
+  using Send = std::function<bool(std::string_view text)>;
+  void update(const Status& health, Micros now, const Send& send);
   [[nodiscard]] bool told_ready() const { return ready_; }
 
  private:
@@ -35,7 +38,8 @@ class ServiceReport {
 // $NOTIFY_SOCKET, or "" when nobody wants to know. Removes it from the environment, for it is not meant for children.
 [[nodiscard]] std::string take_service_socket();
 
-// Sends one datagram there. A service manager that has gone is no fault of this process: errors are ignored.
-void tell_service_manager(const std::string& socket, std::string_view text);
+// Sends one datagram there. Returns false when that has to be tried again: the manager has not read what others have
+// sent it, or the system lacks something. Nothing is to be done when the manager has gone.
+[[nodiscard]] bool tell_service_manager(const std::string& socket, std::string_view text);
 
 }  // namespace chainring::cli

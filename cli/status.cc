@@ -23,17 +23,17 @@ Result<std::string> describe(const StatusCommand& command, RingConnection& ring)
 }
 
 // When no coordinator leads, each of them is asked by itself.
-std::string error_text(const StatusCommand& command, const RingConnection& ring, const Status& status) {
+std::string error_text(const RedisEndpoint& asked, const RingConnection& ring, const Status& status) {
   std::string text = concat("no status from ", ring.where(), ": ", explain_error(status), '\n');
   if (status.code() == ErrorCode::invalid_argument) return text;
-  return concat(text, survey_coordinators({command.host, command.port, command.password}));
+  return concat(text, survey_coordinators(asked));
 }
 
-int watch(const StatusCommand& command, RingConnection& ring) {
+int watch(const StatusCommand& command, const RedisEndpoint& asked, RingConnection& ring) {
   Interrupts interrupts;
   do {
     const Result<std::string> text = describe(command, ring);
-    const std::string shown = text ? *text : error_text(command, ring, text.status());
+    const std::string shown = text ? *text : error_text(asked, ring, text.status());
     std::fputs(concat(command.json ? "" : kHomeAndClear, shown).c_str(), stdout);
     if (std::fflush(stdout) != 0) return kFailed;  // the reader of a pipe has ended
   } while (interrupts.wait(kMicrosPerSecond));
@@ -43,11 +43,12 @@ int watch(const StatusCommand& command, RingConnection& ring) {
 }  // namespace
 
 int run_status(const StatusCommand& command) {
-  RingConnection ring({command.host, command.port, command.password});
-  if (command.watch) return watch(command, ring);
+  const FoundCluster found = find_cluster(command);
+  RingConnection ring(found.endpoint, found.origin);
+  if (command.watch) return watch(command, found.endpoint, ring);
   const Result<std::string> text = describe(command, ring);
   if (!text) {
-    std::fputs(concat("chainring: ", error_text(command, ring, text.status())).c_str(), stderr);
+    std::fputs(concat("chainring: ", error_text(found.endpoint, ring, text.status())).c_str(), stderr);
     return kFailed;
   }
   std::fputs(text->c_str(), stdout);

@@ -87,6 +87,11 @@ void take(const json::object& from, StatusReport::Problem& to) {
   take(from, "next", to.next);
 }
 
+void take(const json::object& from, StatusReport::Setting& to) {
+  take(from, "name", to.name);
+  take(from, "value", to.value);
+}
+
 void take(const json::object& from, StatusReport::Router& to) {
   take(from, "name", to.name);
   take(from, "host", to.host);
@@ -191,6 +196,7 @@ Result<StatusReport> parse_status(std::string_view text) {
   take(root, "leader", report.leader);
   take(root, "term", report.term);
   take(root, "copies", report.copies);
+  take(root, "wire_version", report.wire_version);
   take_all(root, "coordinators", report.coordinators);
   take_all(root, "members", report.members);
   take_all(root, "routers", report.routers);
@@ -206,6 +212,8 @@ Result<StatusReport> parse_status(std::string_view text) {
   take(locks, "count", report.locks);
   take(locks, "token", report.lock_token);
   take(object_at(root, "reshard"), report.reshard);
+  take_all(root, "settings", report.settings);
+  take(root, "pause_ms", report.pause_ms);
   take_all(root, "problems", report.problems);
   return report;
 }

@@ -78,6 +78,7 @@ struct StatusReport {
   int64_t generation = 0, version = 0;
   std::string leader;  // empty: none
   int64_t term = 0, copies = 0;
+  int64_t wire_version = -1;  // -1: not known
   std::vector<Coordinator> coordinators;
   std::vector<Member> members;
   std::vector<Router> routers;
@@ -85,6 +86,12 @@ struct StatusReport {
   int64_t slots_assigned = 0, slots_served = 0, slots_changing = 0, slots_lost = 0, slots_standing = 0, slots_short = 0;
   int64_t locks = 0, lock_token = 0;
   ReshardReport reshard;
+  // Set at a router for all processes.
+  struct Setting {
+    std::string name, value;
+  };
+  std::vector<Setting> settings;
+  int64_t pause_ms = 0;  // what is left of CLIENT PAUSE
   // What is wrong, and what to do next.
   struct Problem {
     std::string kind, what, next;

@@ -5,6 +5,7 @@
 #include "cli/reshard_text.h"
 #include "cli/status_report.h"
 #include "cli/text_table.h"
+#include "cli/toml_text.h"
 
 namespace chainring::cli {
 namespace {
@@ -53,6 +54,7 @@ std::string members_text(const StatusReport& report) {
 // Explains the state of a member that is not "up".
 std::string explain_state(const StatusReport::Member& member) {
   if (member.state == "joining") {
+    if (member.slots == 0 && member.placed) return "has a place in the ring, and waits for its slots";
     return member.slots == 0 ? "has registered and is not in the ring; `chainring reshard add` gives it slots"
                              : "is being given slots";
   }
@@ -106,12 +108,25 @@ std::string slots_text(const StatusReport& report) {
   return out;
 }
 
-// Slots that are not served have lines of their own above.
+// Lost slots have a line of their own above.
 std::string problems_text(const StatusReport& report) {
   std::string out;
   for (const auto& problem : report.problems) {
-    if (problem.kind.starts_with("slots_")) continue;
+    if (problem.kind == "slots_lost") continue;
     append_text(out, "PROBLEM: ", problem.what, ". Next: ", problem.next, ".\n");
+  }
+  return out;
+}
+
+std::string settings_text(const StatusReport& report) {
+  std::string out;
+  for (const auto& one : report.settings) {
+    append_text(out, "setting of all processes: ", one.name, " = ", toml_quoted(one.value),
+                ", by CONFIG SET at a router. It overrides their files; CONFIG SET ", one.name, " default ends that\n");
+  }
+  if (report.pause_ms > 0) {
+    append_text(out, "clients are paused for ", report.pause_ms / 1000,
+                " s more; CLIENT UNPAUSE at a router ends that\n");
   }
   return out;
 }
@@ -142,7 +157,9 @@ std::string to_text(const StatusReport& report) {
   append_text(out, coordinators_text(report), '\n', members_text(report), explanations_text(report), '\n');
   if (!report.routers.empty()) append_text(out, routers_text(report), '\n');
   append_text(out, slots_text(report), problems_text(report), "reshard: ", reshard_text(report.reshard), '\n',
-              moves_text(report), "locks: ", report.locks, " held, last token ", report.lock_token, '\n');
+              moves_text(report), "locks: ", report.locks, " held, last token ", report.lock_token, '\n',
+              settings_text(report));
+  if (report.wire_version >= 0) append_text(out, "wire version: ", report.wire_version, '\n');
   return out;
 }
 
@@ -153,7 +170,8 @@ WaitReason startup_wait_reason(const StatusReport& report, int nodes) {
                          [&](const auto& member) { return ((member.state == states) || ...); });
   };
   // All nodes run by now. A node that still had the lost data would have its old place in the ring.
-  if (report.slots_lost > 0 && count("joining", "up") >= nodes) {
+  // When all slots are lost, the cluster begins again by itself.
+  if (report.slots_lost > 0 && report.slots_lost < kSlotCount && count("joining", "up") >= nodes) {
     return {concat("every copy of ", report.slots_lost,
                    " slots is lost, because the nodes that held them did not stop in order; to begin again with those "
                    "slots empty (locks are kept), start with --on-loss empty"),

@@ -74,10 +74,11 @@ Status write_file(const std::string& path, std::string_view contents) {
   return write_atomically(path, contents, nullptr);
 }
 
-Status replace_file(const std::string& path, std::string_view contents) {
+Status replace_file(const std::string& path, std::string_view contents, ReadableBy readers) {
   const std::unique_ptr<char, decltype(&std::free)> real(::realpath(path.c_str(), nullptr), &std::free);
   struct stat status{};
   if (real == nullptr || ::stat(real.get(), &status) != 0) return file_error("write", path);
+  if (readers == ReadableBy::group) status.st_mode &= ~static_cast<mode_t>(S_IRWXO);
   return write_atomically(real.get(), contents, &status);
 }
 

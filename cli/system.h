@@ -16,9 +16,12 @@ namespace chainring::cli {
 // Replaces the file atomically: after a crash it has either the old or the new contents. Only its owner can read it.
 [[nodiscard]] Status write_file(const std::string& path, std::string_view contents);
 
-// The same for a file that exists: it keeps its permissions, and its owner as far as the system allows. A symbolic link
-// stays, and the file is replaced to which it leads.
-[[nodiscard]] Status replace_file(const std::string& path, std::string_view contents);
+enum class ReadableBy { as_before, group };
+
+// The same for a file that exists: it keeps its permissions, but for those of all others with ReadableBy::group, and
+// its owner as far as the system allows. A symbolic link stays, and the file is replaced to which it leads.
+[[nodiscard]] Status replace_file(const std::string& path, std::string_view contents,
+                                  ReadableBy readers = ReadableBy::as_before);
 
 // Whether users other than the owner and its group can read the file.
 [[nodiscard]] bool all_can_read(const std::string& path);

@@ -49,7 +49,55 @@ size_t offset_of(std::string_view text, const toml::source_position& position) {
   return at;
 }
 
+constexpr std::string_view kNoBreakSpace = "\u00a0";
+
+// The length of the typographic quotation mark that begins the text; 0: none does.
+size_t quotation_mark(std::string_view text) {
+  for (const std::string_view mark :
+       {"\u201c", "\u201d", "\u201e", "\u201f", "\u00ab", "\u00bb", "\u2018", "\u2019", "\u201a", "\u2033"}) {
+    if (text.starts_with(mark)) return mark.size();
+  }
+  return 0;
+}
+
+// The length of the TOML text or comment that begins `text`, at least 1. A text that does not end in its line has
+// length 1.
+size_t skipped_length(std::string_view text) {
+  const char first = text.front();
+  if (first == '#') return std::min(text.find('\n'), text.size());
+  if (first != '"' && first != '\'') return 1;
+  const std::string triple(3, first);
+  if (text.starts_with(triple)) {
+    const size_t end = text.find(triple, 3);
+    return end == std::string_view::npos ? text.size() : end + 3;
+  }
+  for (size_t at = 1; at < text.size() && text[at] != '\n'; ++at) {
+    if (text[at] == first) return at + 1;
+    if (text[at] == '\\' && first == '"') ++at;
+  }
+  return 1;
+}
+
 }  // namespace
+
+std::string config_text(std::string bytes) {
+  std::string text = decode_file(std::move(bytes));
+  if (text.find('\n') == std::string::npos) std::replace(text.begin(), text.end(), '\r', '\n');
+  std::string plain;
+  for (size_t at = 0; at < text.size();) {
+    const std::string_view rest = std::string_view(text).substr(at);
+    if (rest.starts_with(kNoBreakSpace)) {
+      plain += ' ';
+      at += kNoBreakSpace.size();
+      continue;
+    }
+    const size_t mark = quotation_mark(rest);
+    const size_t length = mark != 0 ? mark : skipped_length(rest);
+    plain += mark != 0 ? "\"" : rest.substr(0, length);
+    at += length;
+  }
+  return plain;
+}
 
 Result<std::vector<TomlEntry>> parse_toml(std::string_view text, const std::string& file) {
   const toml::parse_result parsed = toml::parse(text, file);
@@ -74,6 +122,17 @@ Result<std::string> with_toml_value(std::string_view text, const std::string& fi
   const std::string_view newline = text.find("\r\n") == std::string_view::npos ? "\n" : "\r\n";
   const bool ended = text.empty() || text.ends_with('\n');
   return concat(text, ended ? "" : newline, key, " = ", value, newline);
+}
+
+std::string_view trimmed(std::string_view text) {
+  constexpr std::string_view kBlank = " \t\r\n";
+  const size_t first = text.find_first_not_of(kBlank);
+  return first == std::string_view::npos ? "" : text.substr(first, text.find_last_not_of(kBlank) + 1 - first);
+}
+
+std::string_view unquoted(std::string_view text) {
+  const bool quoted = text.size() > 1 && (text.front() == '"' || text.front() == '\'') && text.back() == text.front();
+  return quoted ? text.substr(1, text.size() - 2) : text;
 }
 
 std::string toml_quoted(std::string_view text) {

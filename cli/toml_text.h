@@ -19,6 +19,10 @@ struct TomlEntry {
   Value value;
 };
 
+// A file as people save it, as TOML in UTF-8: some programs write UTF-16 or end lines by a carriage return, and copied
+// text has quotation marks and no-break spaces that TOML does not know. Within TOML's own texts and comments they stay.
+[[nodiscard]] std::string config_text(std::string bytes);
+
 // The keys of the root table, in the order of the text. Errors begin with `file`:line.
 [[nodiscard]] Result<std::vector<TomlEntry>> parse_toml(std::string_view text, const std::string& file);
 
@@ -26,6 +30,12 @@ struct TomlEntry {
 // `value` is written in TOML.
 [[nodiscard]] Result<std::string> with_toml_value(std::string_view text, const std::string& file, std::string_view key,
                                                   std::string_view value);
+
+// Without the blanks and line ends around it.
+[[nodiscard]] std::string_view trimmed(std::string_view text);
+
+// Without a pair of plain quotation marks around it, if it has one.
+[[nodiscard]] std::string_view unquoted(std::string_view text);
 
 // The text as a TOML basic string: quoted and escaped.
 [[nodiscard]] std::string toml_quoted(std::string_view text);

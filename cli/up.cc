@@ -15,10 +15,10 @@
 #include "cli/local_cluster.h"
 #include "cli/node_manager.h"
 #include "cli/probe.h"
+#include "cli/secret_input.h"
 #include "cli/service_manager.h"
 #include "cli/system.h"
 #include "io/directory_lock.h"
-#include "io/entropy.h"
 #include "io/fd.h"
 #include "io/real_clock.h"
 
@@ -103,12 +103,12 @@ Result<std::optional<ClusterShape>> load_shape(const std::string& path) {
 Status choose_peer_secret(UpCommand& up, const std::string& directory) {
   const auto is_set = [&up](Setting id) { return !up.settings.text(id).empty(); };
   if (is_set(Setting::peer_secret) || is_set(Setting::requirepass)) return {};
-  const std::string path = concat(directory, "/peer-secret");
+  const std::string path = peer_secret_path(directory);
   const Result<std::string> stored = read_file(path);
   if (!stored && stored.status().code() != ErrorCode::not_found) return stored.status();
   std::string secret = stored ? stored->substr(0, stored->find('\n')) : std::string();
   if (secret.empty()) {
-    secret = concat(hex(io::read_entropy()), hex(io::read_entropy()));
+    secret = draw_secret();
     if (Status written = write_file(path, concat(secret, '\n')); !written.ok()) return written;
   }
   up.given.insert(Setting::peer_secret);
@@ -141,13 +141,13 @@ class ClusterRun {
         nodes_(nodes),
         signals_(signals),
         directory_(std::move(directory)),
-        password_(settings.text(Setting::requirepass)),
+        settings_(settings),
         losses_wait_(settings.text(Setting::on_loss) == "wait"),
         service_socket_(std::move(service_socket)) {}
 
   int go() {
-    Status status = cluster_.start_all(io::read_mono());
-    if (status.ok()) status = await_ready();
+    cluster_.start_all(io::read_mono());
+    Status status = await_ready();
     if (status.ok() && signals_.stops() == 0) status = serve();
     const int exit_status = status.ok() ? kDone : fail(status);
     stop(status.ok());
@@ -160,7 +160,7 @@ class ClusterRun {
     std::string told;
     while (signals_.stops() == 0) {
       if (Status checked = cluster_.check_children(io::read_mono()); !checked.ok()) return checked;
-      const WaitReason reason = probe_cluster(cluster_.plan(), password_);
+      const WaitReason reason = probe_cluster(cluster_.plan(), password());
       if (reason.needs_operator && losses_wait_) return Status(ErrorCode::unavailable, reason.what);
       if (reason.what.empty()) {
         Result<ControlSocket> control = ControlSocket::open(directory_);
@@ -168,8 +168,8 @@ class ClusterRun {
         control_.emplace(*std::move(control));
         cluster_.set_ready();
         ready_ = true;
-        print_endpoints(cluster_.plan(), !password_.empty());
-        tell_service_manager(service_socket_, kServesNotice);
+        print_endpoints(cluster_.plan(), !password().empty());
+        service_knows_ = tell_service_manager(service_socket_, kServesNotice);
         return {};
       }
       if (reason.what != told) print_progress(concat("waiting: ", reason.what));
@@ -187,6 +187,7 @@ class ClusterRun {
   Status serve() {
     while (signals_.stops() == 0) {
       const Micros now = io::read_mono();
+      if (!service_knows_) service_knows_ = tell_service_manager(service_socket_, kServesNotice);
       if (Status checked = cluster_.check_children(now); !checked.ok()) return checked;
       nodes_.check_leaving_nodes(now);
       if (signals_.take_hangup()) cluster_.signal_all(SIGHUP);  // each child opens its log file anew
@@ -203,7 +204,7 @@ class ClusterRun {
     cluster_.stop_restarting();
     if (orderly && ready_) {
       nodes_.save_for_next_start();
-      const Status told = announce_shutdown(cluster_.plan(), password_);
+      const Status told = announce_shutdown(cluster_.plan(), password());
       if (!told.ok()) print_progress(concat("the stop could not be recorded: ", told.message()));
     }
     end({kRouterRole, kNodeRole}, stops_before);
@@ -223,6 +224,8 @@ class ClusterRun {
     for (const Role role : roles) cluster_.signal_all(SIGKILL, role);
   }
 
+  [[nodiscard]] std::string password() const { return std::string(settings_.text(Setting::requirepass)); }
+
   int running(std::initializer_list<Role> roles) {
     int count = 0;
     for (const Role role : roles) count += cluster_.count_running(role);
@@ -233,10 +236,11 @@ class ClusterRun {
   NodeManager& nodes_;
   Signals& signals_;
   const std::string directory_;
-  const std::string password_;
+  const Settings& settings_;          // the secrets in it may change
   const bool losses_wait_;            // on-loss is "wait": lost slots wait for the operator
   const std::string service_socket_;  // where systemd waits for the cluster; may be empty
   bool ready_ = false;
+  bool service_knows_ = false;            // was told that the cluster is ready
   std::optional<ControlSocket> control_;  // while the cluster serves
 };
 

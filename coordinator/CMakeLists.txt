@@ -4,6 +4,7 @@ chainring_library(coordinator
     answers.cc
     barrier.cc
     change_meter.cc
+    cluster_clock.cc
     coordinator.cc
     coordinator_clients.cc
     coordinator_group.cc
@@ -15,7 +16,7 @@ chainring_library(coordinator
     coordinator_recover.cc
     coordinator_ring.cc
     coordinator_rules.cc
-    coordinator_scripts.cc
+    coordinator_shared.cc
     founding.cc
     suspect_tracker.cc
     group_change.cc
@@ -44,6 +45,7 @@ chainring_library(coordinator
     roster.cc
     rules_check.cc
     script_space.cc
+    shared_settings.cc
     state.cc
     state_lock_parts.cc
     state_locks.cc

@@ -72,6 +72,7 @@ Coordinator::~Coordinator() = default;
 
 Status Coordinator::start(Now now) {
   now_ = now;
+  secrets_ = session::secret_marks(settings_);
   Result<Identity> identity = load_identity(disk_, random_, self_.id);
   if (!identity.ok()) return identity.status();
   identity_ = *std::move(identity);
@@ -109,8 +110,8 @@ Status Coordinator::open_replica() {
 protocol::Probe Coordinator::probe() const {
   const bool founded = replica_ != nullptr && replica_->founded() && identity_.cluster_id != 0;
   const Address own = own_address();
-  return {self_.id, identity_.disk_id, founded,         founded ? identity_.cluster_id : 0,
-          own.host, own.port,          identity_.roster};
+  return {self_.id, identity_.disk_id, founded,   founded ? identity_.cluster_id : 0,   own.host,
+          own.port, identity_.roster,  now_.wall, clock_.known() ? clock_.at(now_) : 0, secrets_};
 }
 
 void Coordinator::on_probe(const protocol::Probe& probe) {
@@ -120,6 +121,11 @@ void Coordinator::on_probe(const protocol::Probe& probe) {
     try_to_found();
   }
   const bool of_this_cluster = probe.founded && probe.cluster_id == identity_.cluster_id;
+  if (of_this_cluster && find_disk(identity_.roster, probe.disk_id) != nullptr) {
+    clock_.on_reading(probe.disk_id, probe.wall_ms, now_.mono);
+    const bool counts = !clock_.known() || (!leading_ && probe.disk_id == following_);
+    if (counts && probe.time_ms != 0) clock_.follow(probe.time_ms, now_.mono);
+  }
   if (!of_this_cluster || probe.list.version <= identity_.roster.version || !well_formed(probe.list)) return;
   if (Status learned = adopt_roster(probe.list); !learned.ok()) end(std::move(learned));
 }
@@ -128,8 +134,7 @@ void Coordinator::try_to_found() {
   Status done;
   switch (founding_->decide()) {
     case Founding::Decision::wait: {
-      std::string missing;
-      for (const std::string& name : founding_->missing()) append_text(missing, missing.empty() ? "" : ", ", name);
+      const std::string missing = awaited_founders();
       if (missing != logged_missing_) {
         log_.info(
             concat(founding_->listed() ? "not founded yet" : "looking for the group that this coordinator shall join",
@@ -147,9 +152,6 @@ void Coordinator::try_to_found() {
       if (done.ok()) done = found(identity_.founders);
       break;
     case Founding::Decision::join_blank:
-      log_.warning(
-          concat("this directory is empty and the group was founded without it: it waits for RING COORDINATOR ADD ",
-                 self_.id, " ", own_address().host, ":", own_address().port));
       identity_.cluster_id = founding_->cluster_heard();
       done = save_identity(disk_, identity_);
       if (done.ok()) done = replica_->join_blank(now_.mono);
@@ -176,7 +178,7 @@ void Coordinator::turn(Now now, std::span<const NetEvent> events) {
   update_table_feeds();
   if (replica_->founded()) replica_->tick(now.mono);
   if (leading_) {
-    lock_service_.tick(now);
+    lock_service_.tick(cluster_now());
     lock_participant_.tick(now.mono);
   }
   for (const NetEvent& event : events) on_event(event);
@@ -187,6 +189,9 @@ void Coordinator::turn(Now now, std::span<const NetEvent> events) {
   if (leading_) run_as_leader();
   flush();
   sync_roster();
+  if (std::exchange(followed_shared_revision_, state_.shared_revision()) != state_.shared_revision()) {
+    clients_.follow(shared());
+  }
   log_outages();
   if (ready()) push_tables();
   memory_peak_ = std::max(memory_peak_, state_.snapshot_bytes());
@@ -204,7 +209,7 @@ void Coordinator::flush() {
 
 Micros Coordinator::next_wake() const {
   if (finished_) return kNever;
-  Micros next = std::min({links_.next_tick(probe().founded), clients_.next_tick(), relays_.next_tick(), stop_at_});
+  Micros next = std::min({links_.next_tick(), clients_.next_tick(), relays_.next_tick(), stop_at_});
   if (replica_->founded()) next = std::min(next, replica_->next_tick());
   if (state_.locks().has_dropped()) return now_.mono;
   if (!leading_) return next;
@@ -213,7 +218,7 @@ Micros Coordinator::next_wake() const {
   if (plan_index_ <= replica_->applied()) next = std::min({next, planner_.next_check(), mover_.next_check()});
   return std::min({next, lock_service_.next_tick(), lock_participant_.next_tick(), barrier_.next_repeat(), group_at_,
                    group_change_service_.next_tick(), orderly_stop_.next_check(), next_rules_tick(),
-                   next_scripts_tick()});
+                   next_shared_tick()});
 }
 
 void Coordinator::on_event(const NetEvent& event) {
@@ -281,7 +286,7 @@ void Coordinator::apply(const raft::Entry& entry) {
     lock_participant_.applied(entry.index, *applied);
   }
   on_ring_request_applied(entry.index, applied->ring_request);
-  if (applied->scripts) on_scripts_applied(entry.index, *applied->scripts);
+  if (applied->shared) on_shared_applied(entry.index, *applied->shared);
   rules_settled(applied->rules_outcome);
 }
 

@@ -25,6 +25,7 @@
 #include "base/transport.h"
 #include "coordinator/barrier.h"
 #include "coordinator/change_meter.h"
+#include "coordinator/cluster_clock.h"
 #include "coordinator/founding.h"
 #include "coordinator/group_change_service.h"
 #include "coordinator/group_links.h"
@@ -84,12 +85,14 @@ class Coordinator final : public Process,
     Micros heard_at = 0;
     std::string host;  // the address that it announces
     uint16_t port = 0;
-    protocol::NodeLoad load;               // of a node
-    uint64_t disk_id = 0;                  // of a coordinator; 0: not known yet
-    TableFeed tables;                      // active once the peer has sent a heartbeat or subscribed on this link
-    std::optional<uint32_t> bounced;       // the last attempt of which a request was bounced (R10)
-    std::optional<uint32_t> ring_bounced;  // the same for RING commands
-    uint64_t scripts_revision = 0;         // of a node: what it knows of scripts (R54)
+    protocol::NodeLoad load;                 // of a node
+    std::vector<protocol::NodeTimes> times;  // of a router: how long nodes take to answer it
+    protocol::SecretMarks secrets;           // as it told last
+    uint64_t disk_id = 0;                    // of a coordinator; 0: not known yet
+    TableFeed tables;                        // active once the peer has sent a heartbeat or subscribed on this link
+    std::optional<uint32_t> bounced;         // the last attempt of which a request was bounced (R10)
+    std::optional<uint32_t> ring_bounced;    // the same for RING commands
+    uint64_t shared_revision = 0;            // of nodes and routers: what they know of what all share (R54, R56)
     std::vector<protocol::RunningFunction> functions;  // of a node, as its last heartbeat said
     bool holds_name = false;         // of a coordinator: it is the one process of its name that is heard here
     bool logged_as_foreign = false;  // it is a coordinator outside the group, and that was logged
@@ -100,15 +103,16 @@ class Coordinator final : public Process,
     Incarnation incarnation = 0;
     Micros sent_at = 0;
     TableVersion obeyed = 0;
-    uint64_t scripts_revision = 0;
+    uint64_t shared_revision = 0;
     std::vector<std::string> wanted_scripts = {};
   };
-  // The answer to a command that took back or replaced what was loaded.
-  struct ScriptsAnswer {
+  // The answer to a command that changed what all processes share.
+  struct SharedAnswer {
     Origin origin;
     std::string reply;
-    uint64_t revision = 0;  // that all nodes have to know first
-    Micros until = 0;       // when none that does not can have a lease any more
+    uint64_t revision = 0;  // that all have to know first
+    Micros until = 0;       // when no node that does not can have a lease any more
+    Micros look_at = 0;     // when there is something new to see, unless a process says that it knows
   };
   // A node whose registration was proposed.
   struct Registration {
@@ -144,6 +148,7 @@ class Coordinator final : public Process,
   [[nodiscard]] Status open_replica();
   [[nodiscard]] protocol::Probe probe() const;
   void on_probe(const protocol::Probe& probe);
+  void settings_changed() override { secrets_ = session::secret_marks(settings_); }
   void try_to_found();
   [[nodiscard]] Status found(const Founders& founders);
   void flush();
@@ -161,6 +166,8 @@ class Coordinator final : public Process,
 
   // ---- coordinator_lead.cc: what the leader does
   [[nodiscard]] bool ready() const { return leading_ && state_.ring().founded(); }
+  // The turn's reading, with the time of keys in the place of this process's wall clock.
+  [[nodiscard]] Now cluster_now() const { return {now_.mono, clock_.at(now_)}; }
   void start_leading();
   void stop_leading();
   void schedule_checks();
@@ -176,6 +183,7 @@ class Coordinator final : public Process,
   void renew(const std::vector<IntendedRun>& runs);
   void check_suspects();
   void begin_round();
+  [[nodiscard]] bool begin_time(MemberId for_whom);
   void grant(const PendingGrant& pending);
   void push_tables();
   void update_table_feeds();
@@ -201,12 +209,15 @@ class Coordinator final : public Process,
   [[nodiscard]] GroupView group_view() const;
   [[nodiscard]] Status adopt_roster(const Roster& roster);
   void sync_roster();
+  void check_configured_list();
+  [[nodiscard]] std::string awaited_founders() const;
   void log_group_role();
   void advance_group_change();
   void take_step(const GroupStep& step);
   [[nodiscard]] std::optional<Roster> roster_as_announced() const;
   void change_group(const LockRequest& request);
   [[nodiscard]] CoordinatorStatus status_of(const ListedCoordinator& listed) const;
+  [[nodiscard]] std::optional<Millis> clock_ahead(raft::ServerId server) const;  // as ClusterClock::ahead()
 
   // ---- coordinator_peers.cc: nodes, routers, other coordinators
   void on_peer_handshake(ConnId conn);
@@ -232,8 +243,10 @@ class Coordinator final : public Process,
 
   // ---- coordinator_outages.cc: what the log says of missing coordinators
   void log_outages();
+  void log_strangers();
   void log_missing_leader();
   void log_missing_coordinators();
+  void log_odd_clocks();
   [[nodiscard]] bool is_heard(const ListedCoordinator& listed) const;
   [[nodiscard]] std::string missing_text(const ListedCoordinator& listed) const;
 
@@ -273,15 +286,20 @@ class Coordinator final : public Process,
   void check_rules_change();
   [[nodiscard]] Micros next_rules_tick() const;
 
-  // ---- coordinator_scripts.cc: SCRIPT, FUNCTION
-  void run_scripts(LockRequest request);
-  void on_scripts_applied(raft::Index index, const LockOutcome& outcome);
-  void tell_scripts_revision();
-  void tell_scripts_revision(ConnId conn);
+  // ---- coordinator_shared.cc: SCRIPT, FUNCTION, and what routers set for all
+  [[nodiscard]] static bool concerns_all(protocol::CommandId command);
+  void run_shared(LockRequest request);
+  void on_shared_applied(raft::Index index, const LockOutcome& outcome);
+  [[nodiscard]] protocol::Shared shared() const;  // without a pause
+  void tell_shared();
+  void tell_shared(ConnId conn, const PendingGrant& asked);
+  void tell_shared(const PendingGrant& pending);
   [[nodiscard]] const protocol::RunningFunction* longest_function() const;
-  void tell_scripts(ConnId conn, const PendingGrant& pending);
-  void answer_scripts();
-  [[nodiscard]] Micros next_scripts_tick() const;
+  // Of a revision that a peer names: a greater one is of an earlier generation of the cluster.
+  [[nodiscard]] uint64_t known_revision(uint64_t said) const { return said > state_.shared_revision() ? 0 : said; }
+  [[nodiscard]] Micros ignored_at(const Peer& peer, uint64_t revision) const;
+  void answer_shared();
+  [[nodiscard]] Micros next_shared_tick() const;
 
   // ---- LockService's log and sink
   Result<uint64_t> propose(std::string entry) override;
@@ -297,6 +315,7 @@ class Coordinator final : public Process,
   chainring::Log& log_;
   session::PeerIdentity self_;
   const std::vector<Settings::NamedAddress> configured_;  // coordinators, to find the group by
+  protocol::SecretMarks secrets_;                         // of settings_
   uint16_t port_ = 0;
   Now now_;  // the turn's reading
 
@@ -312,6 +331,7 @@ class Coordinator final : public Process,
   bool leading_ = false;
   raft::Term term_ = 0;
   raft::ServerId following_ = raft::kNobody;
+  ClusterClock clock_;
   LeaseBook leases_;
   Barrier barrier_;
   Planner planner_;
@@ -335,9 +355,10 @@ class Coordinator final : public Process,
   std::map<raft::Index, LockRequest> ring_requests_;      // of operators, proposed; whom to tell
   std::map<MemberId, raft::Index> leases_denied_;  // declared gone by an entry that is proposed: no lease meanwhile
   std::vector<PendingRulesReply> pending_rules_replies_;
-  std::map<raft::Index, LockRequest> scripts_requests_;  // proposed; whom to tell
-  std::vector<ScriptsAnswer> scripts_answers_;
-  uint64_t told_scripts_revision_ = 1;
+  std::map<raft::Index, LockRequest> shared_requests_;  // proposed; whom to tell
+  std::vector<SharedAnswer> shared_answers_;
+  uint64_t told_shared_revision_ = 1;
+  uint64_t followed_shared_revision_ = 1;  // by this process itself
   std::optional<PendingRecovery> recovery_;
   uint64_t memory_peak_ = 0;          // the greatest size of the state so far, in bytes
   raft::Index rules_index_ = 0;       // the last outcome of a change of the rules that was proposed
@@ -350,6 +371,7 @@ class Coordinator final : public Process,
   uint64_t proposed_digest_ = 0;      // the index of the last mark that was proposed
   uint32_t lost_slots_ = 0;           // that were told of in the log, as the next ones
   uint32_t standing_slots_ = 0;
+  Micros began_empty_at_ = kNever;  // when this leader let the whole cluster begin again without an operator's word
   bool plan_due_ = false;
   bool suspects_due_ = false;
   bool barrier_due_ = false;
@@ -361,9 +383,11 @@ class Coordinator final : public Process,
 
   Outage leader_outage_{kMicrosPerSecond, 5 * kMicrosPerSecond};
   std::map<uint64_t, Outage> coordinator_outages_;  // of the others, by disk id, while this coordinator leads
+  std::map<uint64_t, Outage> clock_outages_;        // the same of all coordinators' clocks
   std::string logged_missing_;                      // the coordinators that the log has named as missing
   std::optional<GroupRole> logged_role_;
-  Micros stop_at_ = kNever;  // when an orderly stop does not wait any longer
+  uint64_t compared_roster_ = 0;  // the version that the setting `coordinators` was last compared with
+  Micros stop_at_ = kNever;       // when an orderly stop does not wait any longer
   bool stopping_ = false;
   bool finished_ = false;
   Status broken_;  // found in the midst of a flush

@@ -65,7 +65,7 @@ void Coordinator::transaction(const session::ClientTransaction& transaction) {
 }
 
 void Coordinator::run(LockRequest request) {
-  if (concerns_scripts(request.spec->id)) return run_scripts(std::move(request));
+  if (concerns_all(request.spec->id)) return run_shared(std::move(request));
   switch (request.spec->id) {
     case CommandId::script_kill:
     case CommandId::function_kill:
@@ -154,6 +154,7 @@ void Coordinator::info(std::string_view section, session::InfoWriter& out) {
   if (!equals_ignoring_case(section, "chainring")) return;
   out.field("chainring_coordinator", self_.id);
   out.field("chainring_coordinator_state", state_text());
+  out.field("chainring_awaited_coordinators", awaited_founders());
   out.field(session::kCoordinatorsField, session::coordinator_list(addresses_to_ask(identity_.roster), settings_));
   out.field("chainring_leader", host_and_port(leading_ ? own_address() : leader_address()));
   out.field("chainring_term", static_cast<int64_t>(term_));

@@ -94,13 +94,60 @@ void Coordinator::sync_roster() {
     again_ = again_ || leading_;
   }
   log_group_role();
+  check_configured_list();
+}
+
+// After the loss of all disks the settings are all that is left to find the group by, and a coordinator that does not
+// run any more would be waited for.
+void Coordinator::check_configured_list() {
+  const Roster& roster = identity_.roster;
+  const bool changes = std::any_of(roster.coordinators.begin(), roster.coordinators.end(),
+                                   [](const auto& one) { return one.standing != Standing::member; });
+  if (changes || group_role() != GroupRole::voter ||
+      std::exchange(compared_roster_, roster.version) == roster.version) {
+    return;
+  }
+  std::string differences;
+  const auto add = [&](std::string_view what, const std::string& name) {
+    append_text(differences, differences.empty() ? "" : ", ", what, name);
+  };
+  for (const Settings::NamedAddress& one : configured_) {
+    if (find_name(roster, one.name) == nullptr) add("it names ", concat(one.name, ", which is no member"));
+  }
+  for (const ListedCoordinator& one : roster.coordinators) {
+    const auto same = std::find_if(configured_.begin(), configured_.end(),
+                                   [&](const Settings::NamedAddress& known) { return known.name == one.name; });
+    const std::string where = concat(one.name, " at ", one.host, ":", one.port);
+    if (same == configured_.end()) add("it lacks ", where);
+    if (same != configured_.end() && same->port != one.port) add("it has another port for ", where);
+  }
+  if (differences.empty()) return;
+  log_.warning(concat("the setting `coordinators` is not the list of the group: ", differences,
+                      ". Correct it at every process: new coordinators would wait for whom it names"));
+}
+
+// The configured coordinators that an unfounded group waits for: "c3 at 10.0.0.3:7301, ..."; else empty.
+std::string Coordinator::awaited_founders() const {
+  std::string awaited;
+  if (!founding_) return awaited;
+  for (const std::string& name : founding_->missing()) {
+    const auto at = std::find_if(configured_.begin(), configured_.end(),
+                                 [&](const Settings::NamedAddress& one) { return one.name == name; });
+    append_text(awaited, awaited.empty() ? "" : ", ", name);
+    if (at != configured_.end()) append_text(awaited, " at ", at->host, ":", at->port);
+  }
+  return awaited;
 }
 
 void Coordinator::log_group_role() {
   const GroupRole now = group_role();
   if (logged_role_ == now) return;
   const std::optional<GroupRole> before = std::exchange(logged_role_, now);
-  if (now == GroupRole::removed) {
+  if (now == GroupRole::waiting) {
+    log_.warning(
+        concat("this directory is empty and the group was founded without it: it waits for RING COORDINATOR ADD ",
+               self_.id, " ", own_address().host, ":", own_address().port));
+  } else if (now == GroupRole::removed) {
     log_.warning("this coordinator was taken out of the group and takes no part any more: stop it");
   } else if (now == GroupRole::learner) {
     log_.info("this coordinator follows the group as a learner: it gets a vote when it has caught up");
@@ -126,6 +173,7 @@ std::optional<Roster> Coordinator::roster_as_announced() const {
 
 void Coordinator::advance_group_change() {
   group_at_ = kNever;
+  group_change_service_.tell_who_waits(now_.mono);
   if (roster_index_ > replica_->applied()) return;  // checked again when it has been applied
   const GroupView view = group_view();
   if (std::optional<Roster> roster = roster_as_announced()) {
@@ -176,6 +224,10 @@ void Coordinator::change_group(const LockRequest& request) {
   group_change_service_.add(request.origin, request.resp, *whom, group_view(), now_.mono);
 }
 
+std::optional<Millis> Coordinator::clock_ahead(raft::ServerId server) const {
+  return server == identity_.disk_id ? clock_.own_ahead(now_) : clock_.ahead(server, now_.mono);
+}
+
 CoordinatorStatus Coordinator::status_of(const ListedCoordinator& listed) const {
   CoordinatorStatus status{listed.name,
                            listed.host,
@@ -195,6 +247,7 @@ CoordinatorStatus Coordinator::status_of(const ListedCoordinator& listed) const 
     status.applied = other == nullptr ? 0 : other->matched;
     status.last_heard_ms = heard_at < 0 ? -1 : (now_.mono - heard_at) / kMicrosPerMilli;
   }
+  status.clock_ahead_ms = clock_ahead(listed.disk_id);
   if (listed.standing == Standing::leaving && status.state != "unreachable") status.state = "leaving";
   for (const auto& [conn, peer] : peers_) {
     const bool has_its_name = peer.who.role == session::PeerRole::coordinator && peer.who.id == listed.name;

@@ -1,6 +1,7 @@
 // The leader's work in each turn: leases, plans, the barrier, tables.
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 #include "base/text.h"
@@ -28,7 +29,9 @@ void Coordinator::start_leading() {
   rules_check_.begin(now_.mono);
   coordinator_outages_.clear();
   barrier_.begin(state_.ring().ranges());
-  lock_service_.begin(replica_->heartbeat_note(), now_);
+  clock_.begin_leading();
+  clock_outages_.clear();
+  lock_service_.begin(replica_->heartbeat_note(), cluster_now());
   plan_index_ = activation_index_ = settings_index_ = roster_index_ = lapse_index_ = rules_index_ = 0;
   proposed_digest_ = state_.digest_mark().index;
   lost_slots_ = standing_slots_ = 0;
@@ -49,10 +52,10 @@ void Coordinator::stop_leading() {
   lock_service_.resign();
   lock_participant_.resign();
   for (const auto& [index, request] : std::exchange(ring_requests_, {})) outcome_unknown(request.origin);
-  for (const auto& [index, request] : std::exchange(scripts_requests_, {})) {
+  for (const auto& [index, request] : std::exchange(shared_requests_, {})) {
     answer(request.origin, protocol::ReplyStatus::unsettled, {});
   }
-  for (const ScriptsAnswer& one : std::exchange(scripts_answers_, {})) {
+  for (const SharedAnswer& one : std::exchange(shared_answers_, {})) {
     answer(one.origin, protocol::ReplyStatus::unsettled, {});
   }
   group_change_service_.resign();
@@ -75,6 +78,10 @@ void Coordinator::stop_leading() {
 
 void Coordinator::run_as_leader() {
   replica_->set_heartbeat_note(lock_service_.time());
+  if (const Millis ahead = clock_.steer(now_); std::abs(ahead) >= ClusterClock::kOddFrom) {
+    log_.warning(concat("the time of keys was ", clock_text(-ahead),
+                        " the coordinators' clocks for a minute, and follows them"));
+  }
   propose_own_settings();
   if (!ready()) return;
   advance_group_change();
@@ -84,7 +91,7 @@ void Coordinator::run_as_leader() {
   if (plan_due_ || now_.mono >= std::min(planner_.next_check(), mover_.next_check())) propose_plan();
   if (barrier_due_ || now_.mono >= barrier_.next_repeat()) advance_barrier();
   check_rules_change();
-  answer_scripts();
+  answer_shared();
   const DigestMark& mark = state_.digest_mark();
   if (mark.index != proposed_digest_ && propose_entry(encode_entry(DigestEntry{mark.index, mark.digest}))) {
     proposed_digest_ = mark.index;
@@ -213,6 +220,13 @@ void Coordinator::log_plan(const Plan& plan) {
   if (plan.intention) {
     uint32_t slots = 0;
     for (const IntendedRun& run : plan.intention->runs) slots += run.last - run.first + 1u;
+    const RingState& ring = state_.ring();
+    if (plan.intention->from_empty && slots == kSlotCount && !ring.ranges().empty() && !ring.stopped()) {
+      began_empty_at_ = now_.mono;
+      log_.warning(
+          "every process that held data has ended, and their names have new ones: the cluster begins again by itself, "
+          "EMPTY (locks are kept)");
+    }
     log_.info(concat("changing the chains of ", slots, " slots", plan.intention->from_empty ? ", from empty" : ""));
   }
 }
@@ -232,7 +246,8 @@ void Coordinator::log_lost_slots() {
     log_.error(concat("nobody is there for ", standing, " slots: they go on when one of their nodes comes back with ",
                       "what it holds; chainring serve-empty lists these nodes"));
   }
-  if (lost != std::exchange(lost_slots_, lost) && lost > 0) {
+  // When all are lost, the cluster begins again by itself.
+  if (lost != std::exchange(lost_slots_, lost) && lost > 0 && lost < kSlotCount) {
     log_.error(concat("every copy of ", lost,
                       " slots is lost: they are served again, empty, by an operator's word (chainring ",
                       "serve-empty), or with on-loss = \"empty\""));
@@ -302,6 +317,19 @@ void Coordinator::begin_round() {
   }
 }
 
+// No coordinator has carried the time of keys on. A member that has not been heard yet may have done so, and there may
+// be keys that it has (R12). Returns false while one is awaited.
+bool Coordinator::begin_time(MemberId for_whom) {
+  if (clock_.known()) return true;
+  const std::vector<Member>& members = state_.ring().members();
+  const bool awaits = std::any_of(members.begin(), members.end(), [&](const Member& member) {
+    const MemberId id = member.listed.id;
+    return id != for_whom && !leases_.lapsed(id, now_.mono) && !leases_.was_granted(id);
+  });
+  if (!awaits) clock_.begin(now_);
+  return !awaits;
+}
+
 void Coordinator::grant(const PendingGrant& pending) {
   const Member* member = state_.ring().find(pending.incarnation);
   if (member == nullptr || !may_be_granted(state_.ring(), *member, pending.obeyed)) return;
@@ -314,13 +342,14 @@ void Coordinator::grant(const PendingGrant& pending) {
   // The member may be asked for records that it alone holds, over the very link that is cut (R19). When its lease has
   // lapsed, the barrier no longer waits for it, and the member does not consider its records saved.
   if (leases_.is_excluded(id, now_.mono) && is_being_left(state_.ring(), id)) return;
+  if (!begin_time(id)) return;
   if (leases_.lapsed(id, now_.mono)) schedule_checks();
   leases_.grant(id, now_.mono);
-  tell_scripts(pending.conn, pending);
+  tell_shared(pending);
   ++counts_.lease_grants;
   protocol::append_frame(
       *out, protocol::FrameType::grant,
-      protocol::Grant{id, pending.sent_at, leases_.lease_us(), now_.wall, state_.ring().generation()}, {});
+      protocol::Grant{id, pending.sent_at, leases_.lease_us(), clock_.at(now_), state_.ring().generation()}, {});
 }
 
 void Coordinator::push_tables() {

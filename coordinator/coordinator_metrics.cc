@@ -1,5 +1,6 @@
 // A coordinator's /metrics and /healthz.
 
+#include <algorithm>
 #include <array>
 
 #include "coordinator/coordinator.h"
@@ -24,6 +25,13 @@ void slots_by_state(const RingState& ring, const StatusFacts& facts, MetricsWrit
   out.value(Metric::coordinator_slots, kSlotCount - counts.assigned, {"unassigned"});
 }
 
+void reshard(const RingState& ring, const StatusFacts& facts, MetricsWriter& out) {
+  out.value(Metric::coordinator_reshard_slots, std::max(ring.slots_left(), ring.slots_total()), {"total"});
+  out.value(Metric::coordinator_reshard_slots, ring.slots_left(), {"left"});
+  out.value(Metric::coordinator_reshard_slots, facts.moves.learning, {"copying"});
+  out.value(Metric::coordinator_reshard_copied, facts.copied.bytes);
+}
+
 // The number of grants so far: the part of the last fencing token below the cluster's generation (R26).
 uint64_t grants_of(uint64_t token) { return token & ((uint64_t{1} << kTokenGenerationShift) - 1); }
 
@@ -41,16 +49,24 @@ void Coordinator::metrics(Now now, MetricsWriter& out) const {
   }
   out.value(Metric::coordinator_leaderships, counts_.leaderships);
   members_by_state(ring, out);
-  if (ready()) slots_by_state(ring, status_facts(), out);  // only the leader knows the leases
+  out.value(Metric::coordinator_copies, ring.copies());
+  out.value(Metric::coordinator_stopped, ring.stopped() ? 1 : 0);
+  if (ready()) {  // only the leader knows the leases, the routers and what is copied
+    const StatusFacts facts = status_facts();
+    slots_by_state(ring, facts, out);
+    out.value(Metric::coordinator_routers, facts.routers.size());
+    reshard(ring, facts, out);
+  }
   out.value(Metric::coordinator_lease_grants, counts_.lease_grants);
   out.value(Metric::coordinator_locks, state_.locks().count());
   out.value(Metric::coordinator_lock_grants, grants_of(state_.locks().last_token()));
+  if (const auto ahead = clock_.own_ahead(now)) out.seconds(Metric::coordinator_clock_ahead, *ahead * kMicrosPerMilli);
 }
 
-Status Coordinator::health(Now) const {
+Status Coordinator::health(Now now) const {
   if (stopping_) return Status(ErrorCode::unavailable, "this coordinator is stopping");
   if (!replica_->founded()) return Status(ErrorCode::unavailable, "the group is not founded yet");
-  if (leading_ || !leader_address().host.empty()) return {};
+  if (leading_ || !leader_address().host.empty()) return clients_.health(now);
   return Status(ErrorCode::unavailable, "this coordinator knows no leader");
 }
 

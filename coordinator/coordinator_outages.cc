@@ -1,6 +1,7 @@
 // What the log says of coordinators that are missing: the beginning and the end of each outage, once (R2).
 
 #include <algorithm>
+#include <cstdlib>
 
 #include "base/text.h"
 #include "coordinator/coordinator.h"
@@ -23,10 +24,22 @@ std::string Coordinator::missing_text(const ListedCoordinator& listed) const {
   return concat(listed.name, " at ", listed.host, ":", listed.port, " (", trouble.empty() ? "silent" : trouble, ")");
 }
 
+// The group waits for all of them before it is founded.
+void Coordinator::log_strangers() {
+  for (const auto& other : links_.others()) {
+    const std::string_view trouble = other->link->trouble();
+    if (!trouble.starts_with(session::kStrangerTrouble) || !logged_refusals_.is_new(other->name, trouble)) continue;
+    log_.warning(session::no_coordinator(other->link->address(), trouble));
+  }
+}
+
 void Coordinator::log_outages() {
+  if (!replica_->founded()) log_strangers();
   if (finished_ || stopping_ || !replica_->founded() || group_role() != GroupRole::voter) return;
   log_missing_leader();
-  if (ready()) log_missing_coordinators();
+  if (!ready()) return;
+  log_missing_coordinators();
+  log_odd_clocks();
 }
 
 void Coordinator::log_missing_leader() {
@@ -65,6 +78,21 @@ void Coordinator::log_missing_coordinators() {
     } else if (change == Outage::Change::began) {
       log_.warning(concat("coordinator ", missing_text(one), " has been missing for ", outage.length(),
                           ": the others go on while a majority of all ", listed.size(), " runs"));
+    }
+  }
+}
+
+void Coordinator::log_odd_clocks() {
+  for (const ListedCoordinator& one : state_.ring().coordinators().coordinators) {
+    const std::optional<Millis> ahead = clock_ahead(one.disk_id);
+    if (!ahead) continue;
+    Outage& outage = clock_outages_.try_emplace(one.disk_id, kMicrosPerSecond, kMicrosPerSecond).first->second;
+    const Outage::Change change = outage.update(std::abs(*ahead) < ClusterClock::kOddFrom, now_.mono);
+    if (change == Outage::Change::ended) {
+      log_.info(concat("the clock of coordinator ", one.name, " is right again, after ", outage.length()));
+    } else if (change == Outage::Change::began) {
+      log_.warning(concat("the clock of coordinator ", one.name, " is ", clock_text(*ahead),
+                          " the time of keys, which goes by the median of the coordinators' clocks: set it right"));
     }
   }
 }

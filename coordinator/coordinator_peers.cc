@@ -104,6 +104,7 @@ void Coordinator::on_coordinator_frame(ConnId conn, Peer& peer, const protocol::
     peer.host = theirs->host;
     peer.port = theirs->port;
     peer.disk_id = theirs->disk_id;
+    peer.secrets = theirs->secrets;
     on_probe(*theirs);
     if (std::string* out = transport_.output(conn)) {
       protocol::append_frame(*out, protocol::FrameType::probe, probe(), {});
@@ -150,16 +151,19 @@ void Coordinator::on_heartbeat(ConnId conn, Peer& peer, std::string_view payload
   peer.host = heartbeat->host;
   peer.port = heartbeat->port;
   on_table_version(peer, heartbeat->obeyed);
+  // All coordinators were down, and the nodes went on.
+  if (!clock_.known() && heartbeat->time_ms != 0) clock_.follow(heartbeat->time_ms, now_.mono);
   const Member* const member = state_.ring().find(heartbeat->incarnation);
   if (member == nullptr) return register_member(conn, *heartbeat);
   if (heartbeat->leaving) start_draining(*member);
   suspects_due_ |= suspects_.accused({false, member->listed.id}, heartbeat->silent_members, now_.mono);
-  plan_due_ |= mover_.on_room_report(member->listed.id, heartbeat->full);
+  plan_due_ |= mover_.on_room_report(member->listed.id, heartbeat->room);
   peer.load = heartbeat->load;
-  peer.scripts_revision = heartbeat->scripts_revision;
+  peer.secrets = heartbeat->secrets;
+  peer.shared_revision = known_revision(heartbeat->shared_revision);
   peer.functions = heartbeat->functions;
   pending_grants_.push_back({conn, heartbeat->incarnation, heartbeat->sent_at, heartbeat->obeyed,
-                             heartbeat->scripts_revision, heartbeat->wanted_scripts});
+                             heartbeat->shared_revision, heartbeat->wanted_scripts});
 }
 
 // A peer that reports its table version wants newer tables.
@@ -218,14 +222,17 @@ void Coordinator::on_subscribe(ConnId conn, Peer& peer, std::string_view payload
   if (finished_) return;
   peer.host = subscribe->host;
   peer.port = subscribe->port;
+  peer.secrets = subscribe->secrets;
+  if (subscribe->tells_times) peer.times = subscribe->times;
   if (may_subscribe(conn, peer, subscribe->version)) on_table_version(peer, subscribe->version);
   suspects_due_ |= suspects_.accused({true, subscribe->incarnation}, subscribe->silent_members, now_.mono);
-  tell_scripts_revision(conn);
+  peer.shared_revision = known_revision(subscribe->shared_revision);
+  if (peer.shared_revision != state_.shared_revision()) tell_shared(conn, {});
   // A router has no lease. This grant only tells it that a leader is there and responds.
   if (std::string* out = transport_.output(conn)) {
-    protocol::append_frame(*out, protocol::FrameType::grant,
-                           protocol::Grant{kNoMember, 0, leases_.lease_us(), now_.wall, state_.ring().generation()},
-                           {});
+    protocol::append_frame(
+        *out, protocol::FrameType::grant,
+        protocol::Grant{kNoMember, 0, leases_.lease_us(), clock_.at(now_), state_.ring().generation()}, {});
   }
 }
 

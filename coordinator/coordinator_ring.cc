@@ -214,18 +214,26 @@ StatusFacts Coordinator::status_facts() const {
     const Member* const member =
         peer.who.role == session::PeerRole::node ? state_.ring().find(peer.who.incarnation) : nullptr;
     if (member != nullptr) facts.loads[member->listed.id] = peer.load;
+    if (peer.secrets != protocol::SecretMarks{}) {  // it has told
+      if (peer.secrets.peer_secret != secrets_.peer_secret) facts.other_peer_secret.insert(peer.who.id);
+      if (peer.secrets.password != secrets_.password) facts.other_password.insert(peer.who.id);
+    }
     if (peer.who.role != session::PeerRole::router || !peer.tables.wanted()) continue;
+    for (const protocol::NodeTimes& times : peer.times) facts.times[times.member].add(times);
     facts.routers.push_back({peer.who.id, peer.host, peer.port, peer.tables.has(), age_ms(peer.heard_at)});
   }
   std::sort(facts.routers.begin(), facts.routers.end(),
             [](const RouterStatus& a, const RouterStatus& b) { return a.name < b.name; });
   facts.lock_count = state_.locks().count();
   facts.lock_token = state_.locks().last_token();
+  facts.settings = state_.shared_settings().settings();
+  facts.pause_ms = state_.shared_settings().pause_left(lock_service_.time());
   facts.moves = mover_.progress();
   facts.copied = change_meter_.copied(mover_.copied());
   facts.change_ms = change_meter_.running(now_.mono) / kMicrosPerMilli;
   facts.moving_ms = change_meter_.moving(now_.mono) / kMicrosPerMilli;
   facts.last_change = change_meter_.last();
+  if (began_empty_at_ != kNever) facts.began_empty_ms = (now_.mono - began_empty_at_) / kMicrosPerMilli;
   return facts;
 }
 

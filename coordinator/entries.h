@@ -1,8 +1,9 @@
 // The entries of the coordinators' log. Each entry is one change of the replicated state.
 //
 // An entry is encoded as the version of the command set (R28), its type, and the fields of one of the structs below.
-// The meaning of an entry never changes within a version. A coordinator that does not know a version ends its process
-// rather than guess. Thread-safety: plain values.
+// The version is that of the wire, so that coordinators which talk to each other know the same entries. Entries of
+// earlier versions are read from disks: what a type means never changes, and something else takes another type. A
+// coordinator that does not know a version ends its process rather than guess. Thread-safety: plain values.
 #pragma once
 
 #include <cstdint>
@@ -14,12 +15,17 @@
 #include "base/time.h"
 #include "coordinator/lock_changes.h"
 #include "protocol/chain_messages.h"
+#include "protocol/frame.h"
 #include "protocol/messages.h"
 #include "protocol/transaction_messages.h"
 
 namespace chainring::coordinator {
 
-inline constexpr uint8_t kCommandSetVersion = 5;
+inline constexpr uint8_t kCommandSetVersion{protocol::kWireVersion};
+inline constexpr uint8_t kOldestCommandSet = 5;
+[[nodiscard]] constexpr bool is_known_command_set(uint8_t version) {
+  return version >= kOldestCommandSet && version <= kCommandSetVersion;
+}
 
 enum class EntryType : uint8_t {
   found = 1,
@@ -46,6 +52,7 @@ enum class EntryType : uint8_t {
   lock_changes = 25,
   lock_part = 26,
   lock_outcome = 27,
+  shared = 32,
 };
 
 // Settings that an operator changes by restarting the coordinators with other values; the leader proposes its own.
@@ -396,6 +403,25 @@ struct ScriptsEntry {
   template <class A>
   void fields(A& a) {
     a(verb, contents, replace, flush, sender, number, answered_below, sent);
+  }
+};
+
+// What a client sets at a router for all processes (R56).
+enum class SharedVerb : uint8_t { set = 1, pause = 2, unpause = 3, reset_statistics = 4 };
+struct SharedEntry {
+  static constexpr EntryType kType = EntryType::shared;
+  SharedVerb verb = SharedVerb::set;
+  Millis time = 0;                                // the leader's lock time
+  std::vector<protocol::SharedSetting> settings;  // of `set`; kOwnValue: each process has its own again
+  Millis pause_until = 0;                         // of `pause`, by the lock time
+  bool pauses_all = false;
+  Incarnation sender = 0;  // as a lock command's (R20)
+  uint64_t number = 0;
+  uint64_t answered_below = 0;
+  protocol::Sent sent = protocol::Sent::once;
+  template <class A>
+  void fields(A& a) {
+    a(verb, time, settings, pause_until, pauses_all, sender, number, answered_below, sent);
   }
 };
 

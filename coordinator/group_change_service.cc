@@ -100,7 +100,7 @@ void GroupChangeService::resign() {
 
 Micros GroupChangeService::next_tick() const {
   Micros next = lookup_until_;
-  for (const Waiting& waiting : waiting_) next = std::min(next, waiting.give_up_at);
+  for (const Waiting& waiting : waiting_) next = std::min({next, waiting.give_up_at, tell_at_});
   return next;
 }
 
@@ -173,6 +173,15 @@ void GroupChangeService::answer_settled(const GroupView& view, Micros now) {
     if (error) answer(waiting, *error);
     return error.has_value();
   });
+}
+
+// Routers and nodes give a request up after request-timeout-ms without a word.
+void GroupChangeService::tell_who_waits(Micros now) {
+  if (now < tell_at_) return;
+  tell_at_ = now + kTellInterval;
+  for (const Waiting& waiting : waiting_) {
+    if (waiting.origin.link != kNoConn) sink_.answer(waiting.origin, protocol::ReplyStatus::in_line, {});
+  }
 }
 
 GroupStep GroupChangeService::advance(const GroupView& view, Micros now) {

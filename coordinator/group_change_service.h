@@ -26,6 +26,7 @@ class GroupChangeService {
  public:
   static constexpr size_t kWaitingMax = 64;
   static constexpr Micros kLookupTimeout = 5 * kMicrosPerSecond;  // for an answer of the coordinator to add
+  static constexpr Micros kTellInterval = kMicrosPerSecond / 4;   // less than any request-timeout-ms
   static constexpr Micros kReplyTimeout =
       60 * kMicrosPerSecond;  // then the request is answered, and the change goes on
 
@@ -42,6 +43,8 @@ class GroupChangeService {
   // roster or the configuration, and each turn while a change is under way. A step that was not carried out is returned
   // again.
   [[nodiscard]] GroupStep advance(const GroupView& view, Micros now);
+  // Lets those wait on whose requests come from other processes. Call it at next_tick().
+  void tell_who_waits(Micros now);
   [[nodiscard]] Micros next_tick() const;
 
  private:
@@ -66,6 +69,7 @@ class GroupChangeService {
   LockService::Sink& sink_;
   std::vector<Waiting> waiting_;
   Micros lookup_until_ = kNever;
+  Micros tell_at_ = 0;
 };
 
 }  // namespace chainring::coordinator

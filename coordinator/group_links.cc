@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "coordinator/cluster_clock.h"
 
 namespace chainring::coordinator {
 namespace {
@@ -129,7 +130,8 @@ void GroupLinks::note_contact(const raft::Message& message, Micros now) {
 
 void GroupLinks::send_probe(Other& other, const protocol::Probe& probe, Micros now) {
   other.link->send(protocol::FrameType::probe, probe);
-  other.probe_at = now + probe_us_;
+  other.probe_at = now + (probe.founded && other.founded ? ClusterClock::kInterval : probe_us_);
+  other.told = probe.secrets;
 }
 
 // After a failed dial, tries the next address. The wait before the next dial stays the same.
@@ -144,8 +146,8 @@ void GroupLinks::tick(Other& other, Micros now, const session::PeerIdentity& our
   const bool had_connection = other.link->conn() != kNoConn;
   other.link->tick(now, ours);
   if (had_connection && other.link->conn() == kNoConn) try_next_address(other);
-  const bool both_founded = probe.founded && other.founded;
-  if (other.link->up() && !both_founded && now >= other.probe_at) send_probe(other, probe, now);
+  const bool is_due = now >= other.probe_at || other.told != probe.secrets;
+  if (other.link->up() && is_due) send_probe(other, probe, now);
 }
 
 void GroupLinks::tick(Micros now, const session::PeerIdentity& ours, const protocol::Probe& probe) {
@@ -153,11 +155,11 @@ void GroupLinks::tick(Micros now, const session::PeerIdentity& ours, const proto
   if (candidate_ != nullptr) tick(*candidate_, now, ours, probe);
 }
 
-Micros GroupLinks::next_tick(bool founded) const {
+Micros GroupLinks::next_tick() const {
   Micros next = kNever;
   const auto look_at = [&](const Other& other) {
     next = std::min(next, other.link->next_tick());
-    if (other.link->up() && !(founded && other.founded)) next = std::min(next, other.probe_at);
+    if (other.link->up()) next = std::min(next, other.probe_at);
   };
   for (const auto& other : others_) look_at(*other);
   if (candidate_ != nullptr) look_at(*candidate_);

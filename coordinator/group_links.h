@@ -37,6 +37,7 @@ class GroupLinks {
     raft::ServerId server = raft::kNobody;  // from the roster, or from its newest probe
     Address announced;                      // as announced by itself; empty host: not yet
     bool founded = false;                   // according to its newest probe
+    protocol::SecretMarks told;             // in the last probe that was sent to it
     std::string trouble;                    // what answers at its address instead
     Micros probe_at = 0;                    // when the next probe is sent to it
     Micros heard_at = -1;                   // time of its last frame; -1: never
@@ -46,7 +47,8 @@ class GroupLinks {
 
   // `configured`: all configured coordinators but this one. They are dialled until follow() names the group. Later
   // their addresses are tried when the roster's addresses do not work. A probe is repeated every `probe_us` until both
-  // ends are founded. A coordinator that is silent for `patience_us`, also when pinged, is dialled anew.
+  // ends are founded, and then as often as coordinators tell each other their clocks, and when the secrets have
+  // changed. A coordinator that is silent for `patience_us`, also when pinged, is dialled anew.
   GroupLinks(Transport& transport, Random& random, std::vector<Settings::NamedAddress> configured, Micros probe_us,
              Micros patience_us);
 
@@ -62,7 +64,7 @@ class GroupLinks {
   void stop_lookup() { candidate_.reset(); }
 
   void tick(Micros now, const session::PeerIdentity& ours, const protocol::Probe& probe);
-  [[nodiscard]] Micros next_tick(bool founded) const;
+  [[nodiscard]] Micros next_tick() const;
   [[nodiscard]] bool owns(ConnId conn) const;
   // `on_probe` is called for answers to probes. REQUIRES: owns(event.conn).
   void on_event(const NetEvent& event, Micros now, const session::PeerIdentity& ours, const protocol::Probe& probe,

@@ -18,6 +18,7 @@ namespace {
 
 // Elements that one attempt may look at. Ten instructions of a script count as one. It takes some milliseconds.
 constexpr size_t kElementsMax = 100'000;
+constexpr size_t kScriptBytesMax = size_t{128} << 20;
 constexpr std::string_view kTooLong = "ERR it took too long on lock keys; all that it did was undone";
 
 struct TookTooLong {};
@@ -106,6 +107,7 @@ LockChanges LockSpace::attempt(const LockAttempt& wanted, const LockSurroundings
       context.pacer = &attempt;
       context.scratch = &scratch;
       context.scripts = &attempt;
+      context.script_bytes_max = kScriptBytesMax;
       database_->execute(*command.spec, command.args, context, writer, ops);
     }
   } catch (const TookTooLong&) {

@@ -38,6 +38,36 @@ std::vector<IntendedRun> first_slots(const std::vector<IntendedRun>& runs, uint3
   return taken;
 }
 
+// Whether the slots would be lost with one more member, though they are to have more copies, or with those that end.
+bool is_last_copy(const RingState& ring, const protocol::TableRange& range) {
+  const auto stay = std::count_if(range.chain.begin(), range.chain.end(), [&](MemberId id) {
+    const Member* const member = ring.member(id);
+    return member != nullptr && !member->draining;
+  });
+  return stay == 0 || (stay == 1 && ring.copies() > 1);
+}
+
+// Nodes that were started again get the slots that their earlier incarnations had by the last target. These fit into as
+// much memory, while any others might not.
+void add_those_who_are_back(const RingState& ring, std::vector<ring::Chain>& chains) {
+  std::map<MemberId, MemberId> again;
+  for (const Member& member : ring.members()) {
+    const Member* const newest = ring.newest(member.listed.name);
+    if (newest != nullptr && newest != &member && newest->in_target()) again[member.listed.id] = newest->listed.id;
+  }
+  if (again.empty()) return;
+  for (const IntendedRun& run : ring.target()) {
+    for (const MemberId id : run.chain) {
+      const auto back = again.find(id);
+      if (back == again.end()) continue;
+      for (uint32_t slot = run.first; slot <= run.last; ++slot) {
+        const bool lacks_a_copy = chains[slot].size() < ring.copies() && !ring::contains(chains[slot], back->second);
+        if (lacks_a_copy) chains[slot].push_back(back->second);
+      }
+    }
+  }
+}
+
 }  // namespace
 
 std::vector<ring::Candidate> placed_candidates(const RingState& ring) {
@@ -59,7 +89,7 @@ std::vector<ring::Chain> chains_in_force(const RingState& ring) {
 void Mover::begin(MemberId newest) {
   learners_.clear();
   newest_at_begin_ = newest;
-  full_.clear();
+  short_of_room_.clear();
   min_statement_version_ = 0;
   forgetting_since_ = 0;  // an earlier leader may have taken goals back
   open_since_.clear();
@@ -94,8 +124,10 @@ Mover::Copied Mover::copied() const {
   return copied;
 }
 
-bool Mover::on_room_report(MemberId member, bool full) {
-  return full ? full_.insert(member).second : full_.erase(member) != 0;
+bool Mover::on_room_report(MemberId member, protocol::CopyRoom room) {
+  if (room == protocol::CopyRoom::any) return short_of_room_.erase(member) != 0;
+  const auto [known, is_new] = short_of_room_.try_emplace(member, room);
+  return std::exchange(known->second, room) != room || is_new;
 }
 
 // By now the proposed entry has been applied or lost. A lost entry took nothing back, so earlier statements of learners
@@ -113,7 +145,8 @@ TargetEntry Mover::target_of(const RingState& ring) {
   TargetEntry entry;
   entry.placement_revision = ring.placement_revision();
   const std::vector<ring::Candidate> members = placed_candidates(ring);
-  const std::vector<ring::Chain> in_force = chains_in_force(ring);
+  std::vector<ring::Chain> in_force = chains_in_force(ring);
+  add_those_who_are_back(ring, in_force);
   const std::vector<ring::Chain> target =
       members.empty() ? in_force : ring::target_table(members, ring.copies(), in_force);
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
@@ -205,9 +238,26 @@ std::optional<IntentionEntry> Mover::withdrawal(const RingState& ring, const Lea
 
 Mover::Work Mover::collect_work(const RingState& ring, const LeaseBook& leases, Micros now) const {
   Work work;
+  for (const auto& [id, room] : short_of_room_) {
+    if (room != protocol::CopyRoom::own) continue;
+    const Member* const member = ring.member(id);
+    const uint32_t size = member == nullptr ? 0 : ring.place_size(member->listed.name);
+    uint32_t held = 0;
+    for (const protocol::TableRange& range : ring.ranges()) {
+      if (ring::contains(range.chain, id)) held += slot_count(range);
+    }
+    work.own_left[id] = size - std::min(size, held);
+  }
   for_each_part(ring.ranges(), ring.target(),
                 [&](Slot first, Slot last, const protocol::TableRange& range, const IntendedRun& run) {
-                  classify(ring, leases, now, first, last, range, run.chain, work);
+                  if (range.next_epoch != 0) return classify(ring, leases, now, first, last, range, run.chain, work);
+                  for (uint32_t at = first; at <= last;) {
+                    Chain wanted;
+                    const auto from = static_cast<Slot>(at);
+                    const Slot through = chain_with_room(ring, range, run.chain, from, last, wanted, work);
+                    classify(ring, leases, now, from, through, range, wanted, work);
+                    at = through + 1u;
+                  }
                 });
   // Slots with few copies first.
   std::stable_sort(work.to_begin.begin(), work.to_begin.end(), [&](const IntendedRun& a, const IntendedRun& b) {
@@ -225,23 +275,49 @@ Mover::Work Mover::collect_work(const RingState& ring, const LeaseBook& leases, 
   return work;
 }
 
-// The target without new members that have no room, so that the other slots need not wait for them. Returns the chain
-// in force when there would be fewer copies than now.
-Chain Mover::chain_with_room(const RingState& ring, const protocol::TableRange& range, const Chain& target,
-                             Work& work) const {
-  Chain found;
-  for (const MemberId id : target) {
-    if (!full_.contains(id) || ring::contains(range.chain, id)) {
-      found.push_back(id);
-    } else {
-      work.awaited.insert(concat(describe_member(ring, id), " to have room"));
-    }
+// Whether a member that is to join the range's chain has room for a copy of slot `first`. Lowers `last` to the last
+// slot for which the answer is the same.
+bool Mover::has_room(const RingState& ring, MemberId member, const protocol::TableRange& range, Slot first, Slot& last,
+                     const Work& work) const {
+  const auto room = short_of_room_.find(member);
+  if (room == short_of_room_.end()) return true;
+  // What it has copied already needs no more room. Without a word since goals were last taken back, it may have.
+  const auto learner = learners_.find(member);
+  if (ring::contains(range.goal, member) && learner != learners_.end()) {
+    if (learner->second.obeyed < min_statement_version_ || has_learned(member, range.epoch, first, last)) return true;
   }
-  return found.size() < std::min(target.size(), range.chain.size()) ? range.chain : found;
+  if (room->second == protocol::CopyRoom::none) return false;
+  if (is_last_copy(ring, range)) return true;
+  const uint32_t left = work.own_left.at(member);
+  if (left > 0) last = static_cast<Slot>(std::min<uint32_t>(last, first + left - 1));
+  return left > 0;
+}
+
+// Sets `found` to the target of slot `first` without new members that have no room, so that the other slots need not
+// wait for them, or to the chain in force when there would be fewer copies than now. Returns the last slot for which it
+// is the same.
+Slot Mover::chain_with_room(const RingState& ring, const protocol::TableRange& range, const Chain& target, Slot first,
+                            Slot last, Chain& found, Work& work) const {
+  Chain without_room;
+  for (const MemberId id : target) {
+    const bool stays = ring::contains(range.chain, id) || has_room(ring, id, range, first, last, work);
+    (stays ? found : without_room).push_back(id);
+  }
+  const uint32_t slots = last - first + 1u;
+  for (const MemberId id : without_room) {
+    work.awaited.insert(concat(describe_member(ring, id), " to have room"));
+    work.without_room[id] += slots;
+  }
+  if (found.size() < std::min(target.size(), range.chain.size())) found = range.chain;
+  for (const MemberId id : found) {
+    const auto left = work.own_left.find(id);
+    if (left != work.own_left.end() && !ring::contains(range.chain, id)) left->second -= std::min(left->second, slots);
+  }
+  return last;
 }
 
 void Mover::classify(const RingState& ring, const LeaseBook& leases, Micros now, Slot first, Slot last,
-                     const protocol::TableRange& range, const Chain& target, Work& work) const {
+                     const protocol::TableRange& range, const Chain& wanted, Work& work) const {
   const uint32_t slots = last - first + 1u;
   if (range.next_epoch != 0) {
     // A chain may stand still for long. Other slots must get their missing copies meanwhile.
@@ -254,7 +330,6 @@ void Mover::classify(const RingState& ring, const LeaseBook& leases, Micros now,
     }
     return;
   }
-  const Chain wanted = chain_with_room(ring, range, target, work);
   if (range.chain == wanted) {
     if (!range.goal.empty()) append_run(work.to_forget, first, last, {});
     return;
@@ -291,30 +366,34 @@ void Mover::classify(const RingState& ring, const LeaseBook& leases, Micros now,
   }
 }
 
+// Whether the member has copied slot `first` under the epoch. Lowers `last` to the last slot for which the answer is
+// the same.
+bool Mover::has_learned(MemberId member, Epoch epoch, Slot first, Slot& last) const {
+  const auto learner = learners_.find(member);
+  if (learner == learners_.end()) return false;
+  const std::vector<protocol::LearnedRun>& runs = learner->second.runs;
+  const auto next =
+      std::find_if(runs.begin(), runs.end(), [&](const auto& run) { return run.last >= first && run.epoch == epoch; });
+  if (next == runs.end() || next->first > last) return false;
+  const bool learned = next->first <= first;
+  last = learned ? std::min(last, next->last) : static_cast<Slot>(next->first - 1);
+  return learned;
+}
+
 // Sets `learned` to whether all new members have copied slot `first`. Returns the last slot for which the answer is the
 // same.
-Slot Mover::learned_through(const protocol::TableRange& range, const Chain& wanted, Slot first, Slot last,
-                            bool& learned) const {
+Slot Mover::learned_through(const protocol::TableRange& range, const std::vector<MemberId>& wanted, Slot first,
+                            Slot last, bool& learned) const {
   learned = true;
   Slot learned_last = last;  // all have copied the slots up to here
   Slot missing_last = last;  // the first one that lacks `first` lacks the slots up to here
   for (const MemberId id : wanted) {
     if (ring::contains(range.chain, id)) continue;
-    const auto learner = learners_.find(id);
-    const protocol::LearnedRun* next = nullptr;  // the first run that ends at or behind `first`
-    if (learner != learners_.end()) {
-      for (const protocol::LearnedRun& run : learner->second.runs) {
-        if (run.last < first || run.epoch != range.epoch) continue;
-        next = &run;
-        break;
-      }
-    }
-    if (next != nullptr && next->first <= first) {
-      learned_last = std::min(learned_last, next->last);
-    } else {
-      learned = false;
-      if (next != nullptr && next->first <= last) missing_last = std::min<Slot>(missing_last, next->first - 1);
-    }
+    Slot through = last;
+    const bool has = has_learned(id, range.epoch, first, through);
+    Slot& bound = has ? learned_last : missing_last;
+    bound = std::min(bound, through);
+    learned = learned && has;
   }
   return learned ? learned_last : missing_last;
 }
@@ -322,6 +401,7 @@ Slot Mover::learned_through(const protocol::TableRange& range, const Chain& want
 void Mover::update_progress(const RingState& ring, const Work& work) {
   progress_ = {};
   progress_.learning = work.learning_slots + work.ready_slots;
+  progress_.without_room = work.without_room;
   const bool moving = progress_.learning + work.changing_slots + slots_of(work.to_begin) > 0;
   if (ring.slots_left() == 0 || moving) return;
   for (const std::string& who : work.awaited) {

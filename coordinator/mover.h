@@ -45,8 +45,9 @@ class Mover {
 
   // The state of the moves, for operators.
   struct Progress {
-    uint32_t learning = 0;  // slots with goals
-    std::string trouble;    // why nothing moves; empty: slots move, or need not
+    uint32_t learning = 0;                      // slots with goals
+    std::string trouble;                        // why nothing moves; empty: slots move, or need not
+    std::map<MemberId, uint32_t> without_room;  // how many slots wait for room at each member
   };
   // What learners have copied since this leader's first report from them. Only grows.
   struct Copied {
@@ -60,8 +61,8 @@ class Mover {
   // A learner's statement of what it has copied. Ignored when the learner did not know yet that goals were taken back:
   // it forgets what it copied for them, although the same goals may be set again.
   void on_learned(const protocol::Learned& statement);
-  // A member's heartbeat says whether it has no room for copies of further slots. Returns whether that has changed.
-  bool on_room_report(MemberId member, bool full);
+  // A member's heartbeat says for which copies of further slots it has room. Returns whether that has changed.
+  bool on_room_report(MemberId member, protocol::CopyRoom room);
   // The next proposal: at most one of the three. REQUIRES: everything proposed from earlier plans has been applied or
   // lost.
   [[nodiscard]] Plan plan(const RingState& ring, const LeaseBook& leases, Micros now);
@@ -81,6 +82,8 @@ class Mover {
     uint32_t learning_slots = 0;
     uint32_t changing_slots = 0;
     std::set<std::string> awaited;  // what the remaining slots wait for
+    std::map<MemberId, uint32_t> without_room;
+    std::map<MemberId, uint32_t> own_left;  // slots that a member may still get although it has room for its own alone
   };
   // The reports of one learner.
   struct Learner {
@@ -94,9 +97,13 @@ class Mover {
   [[nodiscard]] std::optional<IntentionEntry> withdrawal(const RingState& ring, const LeaseBook& leases, Micros now);
   [[nodiscard]] Work collect_work(const RingState& ring, const LeaseBook& leases, Micros now) const;
   void classify(const RingState& ring, const LeaseBook& leases, Micros now, Slot first, Slot last,
-                const protocol::TableRange& range, const std::vector<MemberId>& target, Work& work) const;
-  [[nodiscard]] std::vector<MemberId> chain_with_room(const RingState& ring, const protocol::TableRange& range,
-                                                      const std::vector<MemberId>& target, Work& work) const;
+                const protocol::TableRange& range, const std::vector<MemberId>& wanted, Work& work) const;
+  [[nodiscard]] Slot chain_with_room(const RingState& ring, const protocol::TableRange& range,
+                                     const std::vector<MemberId>& target, Slot first, Slot last,
+                                     std::vector<MemberId>& found, Work& work) const;
+  [[nodiscard]] bool has_room(const RingState& ring, MemberId member, const protocol::TableRange& range, Slot first,
+                              Slot& last, const Work& work) const;
+  [[nodiscard]] bool has_learned(MemberId member, Epoch epoch, Slot first, Slot& last) const;
   [[nodiscard]] Slot learned_through(const protocol::TableRange& range, const std::vector<MemberId>& wanted, Slot first,
                                      Slot last, bool& learned) const;
   void check_withdrawn_goals(const RingState& ring);
@@ -104,9 +111,9 @@ class Mover {
   void check_at(Micros when) { next_check_ = std::min(next_check_, when); }
 
   std::map<MemberId, Learner> learners_;
-  MemberId newest_at_begin_ = kNoMember;    // members up to this id may have copied slots under an earlier leader
-  std::set<MemberId> full_;                 // members without room for more slots
-  TableVersion min_statement_version_ = 0;  // statements made under older tables are ignored
+  MemberId newest_at_begin_ = kNoMember;  // members up to this id may have copied slots under an earlier leader
+  std::map<MemberId, protocol::CopyRoom> short_of_room_;  // members that have not room for every copy
+  TableVersion min_statement_version_ = 0;                // statements made under older tables are ignored
   // The ranges_version() at which the last plan proposed to take goals back; nullopt: it did not.
   std::optional<TableVersion> forgetting_since_;
   std::map<Epoch, Micros> open_since_;  // of planned changes: since when their barrier has been open

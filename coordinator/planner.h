@@ -23,7 +23,7 @@ namespace chainring::coordinator {
 
 struct PlannerOptions {
   size_t initial_nodes = 0;    // so many nodes must be up for the first table; 0: all that an operator has added
-  bool empty_on_loss = false;  // chains whose every member is gone begin again, empty
+  bool empty_on_loss = false;  // chains whose every member is gone begin again, empty, also when others are not lost
   Micros settle_us = 0;        // how long the members of a chain that stood still may take to return together
   Micros repair_after_us = 0;  // how long a member may be absent before it is struck from the target, or forgotten
 };
@@ -61,7 +61,7 @@ class Planner {
   void plan_states(const RingState& ring, const LeaseBook& leases, Micros now, Millis lock_time, Plan& plan);
   void plan_first_table(const RingState& ring, const LeaseBook& leases, Micros now, Plan& plan) const;
   void plan_failover(const RingState& ring, const LeaseBook& leases, Micros now, Plan& plan);
-  void plan_refounding(const RingState& ring, const LeaseBook& leases, Micros now, Plan& plan) const;
+  void plan_refounding(const RingState& ring, const LeaseBook& leases, Micros now, Plan& plan);
   [[nodiscard]] static Chain serving(const RingState& ring, const LeaseBook& leases, const Chain& chain, Micros now);
   [[nodiscard]] bool is_expected(MemberId id, Micros now);
   [[nodiscard]] bool may_drop_from_target(const RingState& ring, const LeaseBook& leases, Micros now);

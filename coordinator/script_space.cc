@@ -1,10 +1,12 @@
 #include "coordinator/script_space.h"
 
+#include <optional>
 #include <utility>
 
 #include "base/check.h"
 #include "base/text.h"
 #include "engine/rdb/rdb_libraries.h"
+#include "engine/script/first_line.h"
 #include "engine/script/library.h"
 #include "engine/script/sha1.h"
 #include "protocol/glob.h"
@@ -24,13 +26,18 @@ bool is_flush_mode(std::span<const std::string_view> args) {
          (args.size() == 3 && (equals_ignoring_case(args[2], "sync") || equals_ignoring_case(args[2], "async")));
 }
 
-Result<ScriptsEntry> plan_load(std::span<const std::string_view> args) {
+Result<ScriptsEntry> plan_load(std::span<const std::string_view> args, const engine::Catalogue& loaded) {
   ScriptsEntry entry;
   entry.verb = ScriptsVerb::load_library;
-  entry.replace = args.size() == 4 && equals_ignoring_case(args[2], "replace");
-  if (args.size() > 3 && !entry.replace) {
-    return Status(ErrorCode::invalid_argument, concat("ERR Unknown option given: ", args[2]));
+  for (const std::string_view option : args.subspan(2, args.size() - 3)) {
+    if (!equals_ignoring_case(option, "replace")) {
+      return Status(ErrorCode::invalid_argument, concat("ERR Unknown option given: ", option));
+    }
+    entry.replace = true;
   }
+  const Result<engine::FirstLine> line = engine::read_library_line(args.back());
+  if (!line.ok()) return line.status();
+  if (Status free = loaded.check_name(line->library_name, entry.replace); !free.ok()) return free;
   Result<engine::FunctionLibrary> library = engine::load_library(args.back());
   if (!library.ok()) return library.status();
   entry.contents = encode(*library);
@@ -72,16 +79,16 @@ Result<ScriptsEntry> plan_restore(std::span<const std::string_view> args) {
 }
 
 struct ListOptions {
-  std::string_view pattern = "*";
+  std::optional<std::string_view> pattern;
   bool with_code = false;
 };
 
 // The error, or nothing.
 std::string parse_list_options(std::span<const std::string_view> args, ListOptions& options) {
   for (size_t i = 2; i < args.size(); ++i) {
-    if (equals_ignoring_case(args[i], "withcode")) {
+    if (!options.with_code && equals_ignoring_case(args[i], "withcode")) {
       options.with_code = true;
-    } else if (!equals_ignoring_case(args[i], "libraryname")) {
+    } else if (options.pattern || !equals_ignoring_case(args[i], "libraryname")) {
       return concat("ERR Unknown argument ", args[i]);
     } else if (++i == args.size()) {
       return "ERR library name argument was not given";
@@ -149,7 +156,7 @@ bool takes_scripts_back(CommandId command) {
          command == CommandId::function_restore;
 }
 
-Result<ScriptsEntry> plan_scripts(const LockCommand& command) {
+Result<ScriptsEntry> plan_scripts(const LockCommand& command, const engine::Catalogue& loaded) {
   const std::span<const std::string_view> args = command.args;
   ScriptsEntry entry;
   switch (command.spec->id) {
@@ -165,7 +172,7 @@ Result<ScriptsEntry> plan_scripts(const LockCommand& command) {
       entry.verb = ScriptsVerb::flush_scripts;
       break;
     case CommandId::function_load:
-      return plan_load(args);
+      return plan_load(args, loaded);
     case CommandId::function_restore:
       return plan_restore(args);
     case CommandId::function_delete:
@@ -173,6 +180,10 @@ Result<ScriptsEntry> plan_scripts(const LockCommand& command) {
       entry.contents = args[2];
       break;
     case CommandId::function_flush:
+      if (args.size() > 3) {
+        return Status(ErrorCode::invalid_argument,
+                      "ERR unknown subcommand or wrong number of arguments for 'FLUSH'. Try FUNCTION HELP.");
+      }
       if (!is_flush_mode(args)) {
         return Status(ErrorCode::invalid_argument, "ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
       }
@@ -291,7 +302,8 @@ std::string ScriptSpace::read(const LockCommand& command, const protocol::Runnin
   ASSERT(error.empty(), "it was planned");
   std::vector<const engine::FunctionLibrary*> listed;
   for (const auto& [name, library] : catalogue_.libraries()) {
-    if (protocol::glob_match(options.pattern, name, protocol::GlobCase::ignored)) listed.push_back(library.get());
+    if (protocol::glob_match(options.pattern.value_or("*"), name, protocol::GlobCase::ignored))
+      listed.push_back(library.get());
   }
   reply.array(listed.size());
   for (const engine::FunctionLibrary* library : listed) {

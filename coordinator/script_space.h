@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/result.h"
@@ -23,7 +24,8 @@ namespace chainring::coordinator {
 [[nodiscard]] bool takes_scripts_back(protocol::CommandId command);
 // The entry for such a command. Compiles what it brings, so the leader alone calls it. An error is the text for the
 // client. Commands that only read become entries as well: their answer is what the log says there.
-[[nodiscard]] Result<ScriptsEntry> plan_scripts(const LockCommand& command);
+// `loaded`: what is there at present.
+[[nodiscard]] Result<ScriptsEntry> plan_scripts(const LockCommand& command, const engine::Catalogue& loaded);
 
 class ScriptSpace {
  public:
@@ -34,6 +36,9 @@ class ScriptSpace {
   [[nodiscard]] std::string read(const LockCommand& command, const protocol::RunningFunction* running = nullptr) const;
   // For nodes: what is loaded under a name, see protocol::Scripts.
   [[nodiscard]] protocol::Scripts::Known find(const std::string& name) const;
+
+  // Those that have declared that they only read, as protocol::Scripts::Known::name, sorted.
+  [[nodiscard]] std::vector<std::string> readers() const { return catalogue_.readers(); }
 
   // Grows when something that was loaded is taken back or replaced. Never 0.
   [[nodiscard]] uint64_t revision() const { return revision_; }

@@ -6,7 +6,8 @@
 namespace chainring::coordinator {
 namespace {
 
-constexpr uint32_t kSnapshotFormat = 7;
+constexpr uint32_t kSnapshotFormat = 8;
+constexpr uint32_t kFormatWithoutShared = 7;   // each process had settings of its own, and nodes' places no sizes
 constexpr uint32_t kFormatWithoutParts = 6;    // transactions over several slots had no locks
 constexpr uint32_t kFormatOfStrings = 5;       // locks had no elements yet
 constexpr uint32_t kFormatWithoutScripts = 4;  // nor were there scripts
@@ -46,7 +47,7 @@ Result<Applied> State::apply(uint64_t index, std::string_view entry) {
   uint8_t version = 0;
   EntryType type{};
   reader(version, type);
-  if (version != kCommandSetVersion) {
+  if (!is_known_command_set(version)) {
     return corrupt(index, concat("it is of command set ", version, ", this program runs ", kCommandSetVersion,
                                  "; start a newer program"));
   }
@@ -109,8 +110,13 @@ Result<Applied> State::apply(uint64_t index, std::string_view entry) {
       if (whole) ring_.apply(*applied.rules_outcome);
       break;
     case EntryType::scripts:
-      applied.scripts = run_scripts(index, reader);
-      whole = applied.scripts.has_value();
+      applied.shared = run_shared<ScriptsEntry>(index, reader, scripts_);
+      whole = applied.shared.has_value();
+      if (whole && !applied.shared->reply.resp.empty()) shared_settings_.note_changed_scripts(locks_.time());
+      break;
+    case EntryType::shared:
+      applied.shared = run_shared<SharedEntry>(index, reader, shared_settings_);
+      whole = applied.shared.has_value();
       break;
     case EntryType::lock_command:
       applied.lock = run_command(index, reader);
@@ -262,15 +268,16 @@ std::optional<LockOutcome> State::run_rules_request(ByteReader& reader) {
   return outcome;
 }
 
-std::optional<LockOutcome> State::run_scripts(uint64_t index, ByteReader& reader) {
-  ScriptsEntry entry;
+// What only reads has no reply here, and none that could be given again.
+template <class E, class Space>
+std::optional<LockOutcome> State::run_shared(uint64_t index, ByteReader& reader, Space& space) {
+  E entry;
   reader(entry);
   if (!reader.complete()) return std::nullopt;
   if (std::optional<LockOutcome> before = answered_before(entry.sender, entry.number, entry.sent)) return before;
   LockOutcome outcome;
-  outcome.reply.resp = scripts_.apply(entry);
-  const bool changes = entry.verb != ScriptsVerb::read;
-  if (changes && is_numbered(entry)) {
+  outcome.reply.resp = space.apply(entry);
+  if (!outcome.reply.resp.empty() && is_numbered(entry)) {
     answers_.record(entry.sender, entry.number, entry.answered_below, index, outcome.reply);
   }
   return outcome;
@@ -293,7 +300,7 @@ void State::update_digest(uint64_t index, const Applied& applied) {
   writer(digest_, index, ring_.version(), ring_.ranges_version(), locks_.time(), locks_.count(), locks_.last_token());
   if (applied.lock) writer(applied.lock->expired, applied.lock->reply);
   if (applied.ring_request) writer(applied.ring_request->expired, applied.ring_request->reply);
-  if (applied.scripts) writer(applied.scripts->expired, applied.scripts->reply);
+  if (applied.shared) writer(applied.shared->expired, applied.shared->reply);
   if (applied.part_kept) writer(*applied.part_kept);
   digest_ = protocol::key_hash(folded);
   if (index / kDigestEvery != mark_.index / kDigestEvery) mark_ = {index, digest_};
@@ -308,6 +315,8 @@ std::string State::snapshot() const {
   answers_.write(writer);
   scripts_.write(writer);
   locks_.write_parts(writer);
+  writer(shared_settings_);
+  writer(ring_.place_sizes());
   writer(protocol::key_hash(out));
   return out;
 }
@@ -326,7 +335,7 @@ Status State::restore(std::string_view snapshot) {
   uint32_t format = 0;
   uint8_t version = 0;
   reader(format, version);
-  if (format < kFormatWithoutScripts || format > kSnapshotFormat || version != kCommandSetVersion) {
+  if (format < kFormatWithoutScripts || format > kSnapshotFormat || !is_known_command_set(version)) {
     return corrupt_snapshot(concat("is of format ", format, " and command set ", version, "; start a newer program"));
   }
   State restored;
@@ -336,6 +345,7 @@ Status State::restore(std::string_view snapshot) {
   const bool has_scripts = format != kFormatWithoutScripts;
   if (has_scripts && !restored.scripts_.read(reader)) return corrupt_snapshot("is malformed");
   if (format > kFormatWithoutParts) restored.locks_.read_parts(reader);
+  if (format > kFormatWithoutShared) reader(restored.shared_settings_, restored.ring_.place_sizes());
   if (!reader.complete()) return corrupt_snapshot("is malformed");
   *this = std::move(restored);
   return {};

@@ -12,6 +12,7 @@
 #include "coordinator/answers.h"
 #include "coordinator/entries.h"
 #include "coordinator/script_space.h"
+#include "coordinator/shared_settings.h"
 #include "coordinator/state_locks.h"
 #include "coordinator/state_ring.h"
 
@@ -31,7 +32,7 @@ struct Applied {
   bool table_changed = false;
   std::optional<LockOutcome> lock;
   std::optional<LockOutcome> ring_request;
-  std::optional<LockOutcome> scripts;  // without a reply when it only reads
+  std::optional<LockOutcome> shared;  // what all processes share; without a reply when it only reads
   std::optional<RulesOutcomeEntry> rules_outcome;
   std::optional<bool> part_kept;  // of a LockPartEntry: false when the leader has to run it again
 };
@@ -58,6 +59,10 @@ class State {
   // For reads, which do not change it.
   [[nodiscard]] LockSpace& locks() { return locks_; }
   [[nodiscard]] const ScriptSpace& scripts() const { return scripts_; }
+  [[nodiscard]] const SharedSettings& shared_settings() const { return shared_settings_; }
+  // Grows when something changes that all processes have to know of: what was loaded is taken back, or they get other
+  // settings. Never 0.
+  [[nodiscard]] uint64_t shared_revision() const { return scripts_.revision() + shared_settings_.revision(); }
   [[nodiscard]] const Answers& answers() const { return answers_; }
   // The answer that this write got the first time; nullopt when it has not run before (R20).
   [[nodiscard]] std::optional<LockOutcome> answered_before(Incarnation sender, uint64_t number,
@@ -82,7 +87,8 @@ class State {
   [[nodiscard]] std::optional<LockOutcome> run_ring_request(uint64_t index, ByteReader& reader);
   // The answer is empty when the change has only begun.
   [[nodiscard]] std::optional<LockOutcome> run_rules_request(ByteReader& reader);
-  [[nodiscard]] std::optional<LockOutcome> run_scripts(uint64_t index, ByteReader& reader);
+  template <class E, class Space>
+  [[nodiscard]] std::optional<LockOutcome> run_shared(uint64_t index, ByteReader& reader, Space& space);
   [[nodiscard]] std::optional<LockOutcome> run_command(uint64_t index, ByteReader& reader);
   [[nodiscard]] std::optional<LockOutcome> run_transaction(uint64_t index, ByteReader& reader);
   [[nodiscard]] std::optional<LockOutcome> run_changes(uint64_t index, ByteReader& reader);
@@ -98,6 +104,7 @@ class State {
   RingState ring_;
   LockSpace locks_;
   ScriptSpace scripts_;
+  SharedSettings shared_settings_;
   Answers answers_;
   uint64_t digest_ = 0;
   DigestMark mark_;

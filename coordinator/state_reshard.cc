@@ -184,6 +184,7 @@ void RingState::apply(const TargetEntry& entry) {
   target_ = entry.runs;
   target_revision_ = entry.placement_revision;
   slots_total_ = slots_left();
+  refresh_states();
   end_change_when_done();
 }
 

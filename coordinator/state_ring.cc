@@ -60,21 +60,52 @@ size_t RingState::placed_count() const {
 
 // Derives the members' states from their places and slots. Returns whether any has changed.
 bool RingState::refresh_states() {
-  std::set<MemberId> holders;
-  for (const protocol::TableRange& range : ranges_) holders.insert(range.chain.begin(), range.chain.end());
+  std::map<MemberId, uint32_t> held;
+  for (const protocol::TableRange& range : ranges_) {
+    for (const MemberId id : range.chain) held[id] += slot_count(range);
+  }
   bool changed = false;
   for (Member& member : members_) {
     if (member.gone() || member.listed.state == MemberState::absent) continue;
     MemberState state = MemberState::joining;
     if (member.draining) {
       state = MemberState::leaving;
-    } else if (holders.contains(member.listed.id)) {
+    } else if (held.contains(member.listed.id)) {
       state = member.placed ? MemberState::up : MemberState::leaving;
     }
     changed = changed || state != member.listed.state;
     member.listed.state = state;
   }
+  measure_places(held);
   return changed;
+}
+
+// The place of a node that is away, or about to end, keeps its size for the next incarnation.
+void RingState::measure_places(const std::map<MemberId, uint32_t>& held) {
+  std::map<MemberId, uint32_t> wanted;
+  for (const IntendedRun& run : target_) {
+    for (const MemberId id : run.chain) wanted[id] += run.last - run.first + 1u;
+  }
+  std::map<std::string_view, uint32_t> sizes;  // of the names that are still listed
+  for (const Member& member : members_) {
+    const protocol::TableMember& listed = member.listed;
+    uint32_t& slots = sizes.try_emplace(listed.name, place_size(listed.name)).first->second;
+    if (member.gone() || member.draining || listed.state == MemberState::absent) continue;
+    if (target_revision_ == placement_revision_) slots = std::min(slots, wanted[listed.id]);
+    const auto now = held.find(listed.id);
+    if (now != held.end()) slots = std::max(slots, now->second);
+  }
+  std::vector<PlaceSize> measured;
+  for (const auto& [name, slots] : sizes) {
+    if (slots > 0) measured.push_back({std::string(name), slots});
+  }
+  place_sizes_ = std::move(measured);
+}
+
+uint32_t RingState::place_size(std::string_view name) const {
+  const auto at = std::lower_bound(place_sizes_.begin(), place_sizes_.end(), name,
+                                   [](const PlaceSize& place, std::string_view wanted) { return place.name < wanted; });
+  return at == place_sizes_.end() || at->name != name ? 0 : at->slots;
 }
 
 void RingState::apply(const FoundEntry& entry) {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -49,6 +50,18 @@ struct Member {
   [[nodiscard]] bool gone() const { return listed.state == protocol::MemberState::gone; }
   // Whether it is to have slots and is neither absent for too long, nor about to end, nor gone.
   [[nodiscard]] bool in_target() const { return placed && !dropped_from_target && !draining && !gone(); }
+};
+
+// How many slots a node had in its place, by its name. A later incarnation may take as many again into the last of its
+// memory (protocol::CopyRoom). More than the target gives to a node that is up do not count, nor do slots that it has
+// not had yet.
+struct PlaceSize {
+  std::string name;
+  uint32_t slots = 0;
+  template <class A>
+  void fields(A& a) {
+    a(name, slots);
+  }
 };
 
 // The unfinished change of the ring that operators asked for.
@@ -142,6 +155,7 @@ class RingState {
   // before the stop.
   [[nodiscard]] bool stopped() const { return stopped_; }
   [[nodiscard]] MemberId stopped_before() const { return stopped_before_; }
+  [[nodiscard]] uint32_t place_size(std::string_view name) const;  // PlaceSize::slots
   // The number of nodes that are to have slots, without those that are struck from the target.
   [[nodiscard]] size_t placed_count() const;
 
@@ -171,6 +185,9 @@ class RingState {
       ranges_version_, epochs_, next_member_, stopped_, stopped_before_, members_, ranges_, placement_revision_,
       target_revision_, target_, slots_total_, paused_, change_, rules_, rules_change_);
   }
+  // Beside fields(), for snapshots of earlier formats do not have them.
+  [[nodiscard]] std::vector<PlaceSize>& place_sizes() { return place_sizes_; }
+  [[nodiscard]] const std::vector<PlaceSize>& place_sizes() const { return place_sizes_; }
 
  private:
   Member* mutable_member(MemberId id);
@@ -181,6 +198,7 @@ class RingState {
   void restart_after_stop();
   void forget_gone();
   bool refresh_states();
+  void measure_places(const std::map<MemberId, uint32_t>& held);
   void inherit_place(Member& member);
   [[nodiscard]] bool is_named(MemberId id) const;  // in any range, including goals
   [[nodiscard]] bool holds_alone(const Member& leaving) const;
@@ -215,6 +233,7 @@ class RingState {
 
   std::vector<std::string> rules_;
   RulesChange rules_change_;
+  std::vector<PlaceSize> place_sizes_;  // by ascending name
 };
 
 }  // namespace chainring::coordinator

@@ -4,8 +4,10 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "base/utf8.h"
 #include "coordinator/json.h"
 #include "coordinator/status_problems.h"
+#include "protocol/frame.h"
 #include "ring/table.h"
 
 namespace chainring::coordinator {
@@ -55,6 +57,33 @@ std::string joined(const RingState& ring, const std::vector<MemberId>& chain) {
   return names;
 }
 
+void write_times(JsonWriter& json, std::string_view key, const protocol::AnswerTimes& times) {
+  json.key(key).begin_object().key("count").number(static_cast<int64_t>(times.count));
+  json.key("mean_us").number(static_cast<int64_t>(times.sum_us / std::max<uint64_t>(times.count, 1)));
+  json.key("p99_us").number(static_cast<int64_t>(times.p99_us)).end_object();
+}
+
+// All members of a chain answer reads, so the times of a slot are added up.
+void write_hot_slots(JsonWriter& json, const RingState& ring, const StatusFacts& facts) {
+  constexpr size_t kShownMax = 10;
+  std::map<Slot, int64_t> busy;
+  for (const auto& [member, load] : facts.loads) {
+    for (const protocol::HotSlot& hot : load.hot_slots) busy[hot.slot] += hot.busy_us;
+  }
+  std::vector<std::pair<Slot, int64_t>> hottest(busy.begin(), busy.end());
+  std::stable_sort(hottest.begin(), hottest.end(), [](const auto& a, const auto& b) { return a.second > b.second; });
+  hottest.resize(std::min(hottest.size(), kShownMax));
+  json.key("hot_slots").begin_array();
+  for (const auto& [slot, busy_us] : hottest) {
+    const auto range = std::find_if(ring.ranges().begin(), ring.ranges().end(),
+                                    [wanted = slot](const auto& one) { return one.last >= wanted; });
+    const bool headed = range != ring.ranges().end() && !range->chain.empty();
+    json.begin_object().key("slot").number(slot).key("busy_us_per_s").number(busy_us);
+    json.key("head").text(headed ? name_of(ring, range->chain.front()) : "").end_object();
+  }
+  json.end_array();
+}
+
 void write_members(JsonWriter& json, const RingState& ring, const StatusFacts& facts) {
   json.key("members").begin_array();
   for (size_t i = 0; i < ring.members().size(); ++i) {
@@ -77,6 +106,12 @@ void write_members(JsonWriter& json, const RingState& ring, const StatusFacts& f
       json.key("memory_bytes").number(static_cast<int64_t>(figures.memory));
       json.key("memory_max").number(static_cast<int64_t>(figures.memory_max));
       json.key("refuses_writes").boolean(figures.refuses_writes);
+      json.key("requests_per_s").number(static_cast<int64_t>(figures.requests));
+      json.key("busy_us_per_s").number(static_cast<int64_t>(figures.busy_us));
+    }
+    if (const auto known = facts.times.find(member.id); known != facts.times.end()) {
+      write_times(json, "reads", known->second.reads);
+      write_times(json, "writes", known->second.writes);
     }
     json.end_object();
   }
@@ -134,6 +169,16 @@ void write_reshard(JsonWriter& json, const RingState& ring, const StatusFacts& f
 std::string ago(int64_t ms) { return ms < 0 ? "never heard" : concat("heard ", ms, " ms ago"); }
 
 }  // namespace
+
+void NodeAnswers::add(const protocol::NodeTimes& told) {
+  const auto join = [](protocol::AnswerTimes& all, const protocol::AnswerTimes& more) {
+    all.count += more.count;
+    all.sum_us += more.sum_us;
+    all.p99_us = std::max(all.p99_us, more.p99_us);
+  };
+  join(reads, told.reads);
+  join(writes, told.writes);
+}
 
 SlotCounts count_slots(const RingState& ring, const std::vector<int64_t>& lease_ms) {
   const auto has_lease = [&](MemberId id) {
@@ -202,6 +247,11 @@ std::string status_text(const RingState& ring, const StatusFacts& facts) {
                 facts.moves.learning, " being copied", facts.moves.trouble.empty() ? "" : ", ", facts.moves.trouble,
                 "\n");
   }
+  append_text(out, "wire version: ", protocol::kWireVersion, "\n");
+  for (const protocol::SharedSetting& setting : facts.settings) {
+    append_text(out, "setting of all processes: ", setting.name, " ", printable(setting.value), "\n");
+  }
+  if (facts.pause_ms > 0) append_text(out, "clients are paused for ", facts.pause_ms, " ms\n");
   out.append("changes under way:\n");
   for (const protocol::TableRange& range : ring.ranges()) {
     if (range.next_epoch == 0) continue;
@@ -227,12 +277,14 @@ std::string status_json(const RingState& ring, const StatusFacts& facts) {
   json.key("cluster_id").text(hex(ring.cluster_id())).key("generation").number(static_cast<int64_t>(ring.generation()));
   json.key("version").number(static_cast<int64_t>(ring.version())).key("leader").text(facts.leader);
   json.key("term").number(static_cast<int64_t>(facts.term)).key("copies").number(ring.copies());
+  json.key("wire_version").number(protocol::kWireVersion);
   json.key("coordinators").begin_array();
   for (const CoordinatorStatus& coordinator : facts.coordinators) {
     json.begin_object();
     json.key("name").text(coordinator.name).key("host").text(coordinator.host).key("port").number(coordinator.port);
     json.key("state").text(coordinator.state).key("applied").number(static_cast<int64_t>(coordinator.applied));
     json.key("last_heard_ms").number(coordinator.last_heard_ms).key("voter").boolean(coordinator.voter);
+    if (coordinator.clock_ahead_ms) json.key("clock_ahead_ms").number(*coordinator.clock_ahead_ms);
     json.end_object();
   }
   json.end_array();
@@ -249,6 +301,7 @@ std::string status_json(const RingState& ring, const StatusFacts& facts) {
   json.key("assigned").number(slots.assigned).key("served").number(slots.served).key("changing").number(slots.changing);
   json.key("lost").number(slots.lost).key("standing").number(slots.standing).key("short").number(slots.short_of);
   json.end_object();
+  write_hot_slots(json, ring, facts);
   write_ranges(json, ring);
   json.key("reshard");
   write_reshard(json, ring, facts);
@@ -256,6 +309,12 @@ std::string status_json(const RingState& ring, const StatusFacts& facts) {
   json.key("count").number(static_cast<int64_t>(facts.lock_count));
   json.key("token").number(static_cast<int64_t>(facts.lock_token));
   json.end_object();
+  json.key("settings").begin_array();
+  for (const protocol::SharedSetting& setting : facts.settings) {
+    json.begin_object().key("name").text(setting.name).key("value").text(setting.value).end_object();
+  }
+  json.end_array();
+  json.key("pause_ms").number(facts.pause_ms);
   json.key("problems").begin_array();
   for (const StatusProblem& problem : find_problems(ring, facts)) {
     json.begin_object().key("kind").text(problem.kind).key("what").text(problem.what);

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,6 +30,7 @@ struct CoordinatorStatus {
   bool voter = true;
   // Where a process of this name runs that has another disk, and so is no member. No host: there is none.
   Address empty_at = {};
+  std::optional<Millis> clock_ahead_ms = {};  // of the time of keys (R12); nullopt: not known
 };
 
 struct RouterStatus {
@@ -37,6 +39,13 @@ struct RouterStatus {
   uint16_t port = 0;
   TableVersion version = 0;
   int64_t last_heard_ms = 0;
+};
+
+// How long a node takes to answer, over all routers.
+struct NodeAnswers {
+  protocol::AnswerTimes reads;
+  protocol::AnswerTimes writes;
+  void add(const protocol::NodeTimes& told);
 };
 
 // What RING STATUS reports besides the replicated state of the ring.
@@ -48,14 +57,20 @@ struct StatusFacts {
   std::vector<bool>
       renewed;  // of each of ring.members(): this leader has granted it a lease; before that its lease is only assumed
   std::map<MemberId, protocol::NodeLoad> loads;  // of members that this leader has heard
+  std::map<MemberId, NodeAnswers> times;         // of members that routers have asked of late
   std::vector<RouterStatus> routers;
+  // Names of processes whose secrets are not those of the leader.
+  std::set<std::string> other_password, other_peer_secret;
   uint64_t lock_count = 0;
   uint64_t lock_token = 0;
+  std::vector<protocol::SharedSetting> settings;  // that clients have set for all processes (R56)
+  Millis pause_ms = 0;                            // what is left of CLIENT PAUSE
   Mover::Progress moves;
   Mover::Copied copied;   // since the moving began
   int64_t change_ms = 0;  // how long the change of the ring has been under way, as far as this leader has seen
   int64_t moving_ms = 0;  // the same without pauses
   std::optional<ChangeMeter::Totals> last_change;
+  std::optional<int64_t> began_empty_ms;  // since this leader let the whole cluster begin again, empty
 };
 
 // Numbers of slots by state. A slot may count in several.

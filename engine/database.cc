@@ -271,6 +271,33 @@ KeyCounts Database::counts(std::span<const protocol::SlotRange> slots, uint8_t d
   return counts;
 }
 
+Millis Database::mean_ttl(std::span<const protocol::SlotRange> slots, uint8_t db, Millis now) const {
+  constexpr uint64_t kSampledMax = 1024;
+  const uint64_t step = counts(slots, db).expires / kSampledMax + 1;
+  uint64_t next = step / 2;  // in the heaps of all slots, as if they stood in a row
+  uint64_t sampled = 0;
+  double sum = 0;
+  for (const auto& [first, last] : slots) {
+    for (uint32_t slot = first; slot <= last && slot < kSlotCount; ++slot) {
+      const Keyspace* const keys = state_->store.keyspace(static_cast<Slot>(slot), db);
+      if (keys == nullptr) continue;
+      for (; next < keys->deadlines.size(); next += step) {
+        const Entry* const entry = keys->deadlines.at(next);
+        if (!entry->has_deadline()) continue;  // something in it expires
+        sum += static_cast<double>(std::max<Millis>(entry->deadline() - now, 0));
+        ++sampled;
+      }
+      next -= keys->deadlines.size();
+    }
+  }
+  return sampled == 0 ? 0 : static_cast<Millis>(sum / static_cast<double>(sampled));
+}
+
+Database::ScriptFigures Database::script_figures() const {
+  if (state_->scripts == nullptr) return {};
+  return {state_->scripts->remembered(), state_->scripts->memory_bytes()};
+}
+
 uint64_t Database::hash_of(std::string_view key) const { return state_->store.hash_of(key); }
 
 Millis Database::deadline_of(Slot slot, std::string_view key, uint8_t db) const {
@@ -353,5 +380,6 @@ uint64_t Database::digest(Slot slot) const {
 uint64_t Database::strings_compressed() const { return state_->store.strings_compressed(); }
 
 const Database::Statistics& Database::statistics() const { return state_->statistics; }
+void Database::reset_statistics() { state_->statistics = {}; }
 
 }  // namespace chainring::engine

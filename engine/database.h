@@ -63,6 +63,9 @@ struct ExecContext {
   std::string* scratch = nullptr;
   // Not owned; of EVAL, FCALL and the like. nullptr: nothing is loaded, and every key may be used.
   ScriptHost* scripts = nullptr;
+  bool in_script = false;  // a script has called the command
+  // Of a script's strings and tables: room for some values of kStringBytesMax, which a script copies to change them.
+  size_t script_bytes_max = size_t{2} << 30;
 };
 
 struct DatabaseOptions {
@@ -203,11 +206,14 @@ class Database {
   [[nodiscard]] std::vector<protocol::SlotRange> first_slots(std::span<const protocol::SlotRange> slots, uint8_t db,
                                                              size_t keys_max) const;
   [[nodiscard]] KeyCounts counts(std::span<const protocol::SlotRange> slots, uint8_t db) const;
+  // How long the keys with a deadline have left on average: exact for a thousand of them, else from a sample. 0 for
+  // none.
+  [[nodiscard]] Millis mean_ttl(std::span<const protocol::SlotRange> slots, uint8_t db, Millis now) const;
   [[nodiscard]] uint64_t memory_bytes() const;  // of keys, values and tables, by our own count
   // A digest of all keys, values, types and deadlines of the slot. It does not depend on the order of insertion.
   [[nodiscard]] uint64_t digest(Slot slot) const;
 
-  // Statistics for INFO, since construction.
+  // Statistics for INFO, since construction or the last reset.
   struct Statistics {
     uint64_t hits = 0;
     uint64_t misses = 0;
@@ -215,7 +221,14 @@ class Database {
     uint64_t evicted = 0;
   };
   [[nodiscard]] const Statistics& statistics() const;
+  void reset_statistics();
   [[nodiscard]] uint64_t strings_compressed() const;  // since construction
+  // For INFO: the scripts that were run lately, and the memory of Lua, which memory_bytes() does not count.
+  struct ScriptFigures {
+    uint64_t scripts = 0;
+    uint64_t bytes = 0;
+  };
+  [[nodiscard]] ScriptFigures script_figures() const;
 
  private:
   struct State;

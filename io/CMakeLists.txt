@@ -14,6 +14,7 @@ chainring_library(io
     logger.cc
     loop.cc
     network.cc
+    network_ring.cc
     poller.cc
     read_buffer.cc
     real_clock.cc

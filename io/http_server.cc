@@ -51,7 +51,9 @@ void HttpServer::turn(Now now, std::span<const NetEvent> events) {
   for (const NetEvent& event : events) {
     switch (event.kind) {
       case NetEvent::Kind::accepted:
-        if (requests_.size() >= kHttpConnectionsMax) close_oldest();
+        if (requests_.size() >= kHttpConnectionsMax || (transport_.is_surplus(event.conn) && !requests_.empty())) {
+          close_oldest();
+        }
         if (requests_.empty()) check_at_ = now.mono + kCheckInterval;
         requests_.emplace(event.conn, now.mono);
         break;

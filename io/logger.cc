@@ -81,8 +81,7 @@ LogLevel log_level(std::string_view name) {
   if (name == "debug") return LogLevel::debug;
   if (name == "warning") return LogLevel::warning;
   if (name == "error") return LogLevel::error;
-  ASSERT(name == "info", "the setting has checked it");
-  return LogLevel::info;
+  return LogLevel::info;  // also for Redis' `verbose` and `notice`
 }
 
 }  // namespace chainring::io

@@ -28,7 +28,7 @@ class Logger : public Log {
 // matter most. This is cheap enough, because the handling of requests does not log.
 [[nodiscard]] Result<std::unique_ptr<Logger>> open_logger(const LoggerOptions& options);
 
-// "debug", "info", "warning", "error" (the setting `loglevel`). REQUIRES: one of these.
+// Of a value of the setting `loglevel`.
 [[nodiscard]] LogLevel log_level(std::string_view name);
 
 }  // namespace chainring::io

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <utility>
 
 #include "io/real_clock.h"
 
@@ -9,21 +10,25 @@ namespace chainring::io {
 namespace {
 
 constexpr size_t kHttpInputBytesMax = size_t{4} * 1024 * 1024;
+constexpr int kOpenForHttp = 6;  // descriptors that are left to HTTP when clients have taken theirs
 constexpr Micros kWaitMax = 3600 * kMicrosPerSecond;  // even when there is nothing to wait for
 
 }  // namespace
 
-Loop::HttpEndpoint::HttpEndpoint(Poller& poller, Log& log, HttpServer::Pages pages)
-    : network(poller, log, {.input_bytes_max = kHttpInputBytesMax, .ring = false}), server(network, std::move(pages)) {}
+Loop::HttpEndpoint::HttpEndpoint(Poller& poller, Log& log, int accepts_below, HttpServer::Pages pages)
+    : network(poller, log, {.input_bytes_max = kHttpInputBytesMax, .ring = false, .accepts_below = accepts_below}),
+      server(network, std::move(pages)) {}
 
 Loop::Loop(Log& log, const NetworkOptions& options)
-    : log_(log), network_(std::make_unique<Network>(poller_, log, options)) {}
+    : log_(log),
+      http_accepts_below_(options.accepts_below + kOpenForHttp),
+      network_(std::make_unique<Network>(poller_, log, options)) {}
 
 Loop::~Loop() = default;
 
 Result<uint16_t> Loop::serve_http(const Address& address, HttpServer::Pages pages) {
   ASSERT(http_ == nullptr, "HTTP is served at one address");
-  http_ = std::make_unique<HttpEndpoint>(poller_, log_, std::move(pages));
+  http_ = std::make_unique<HttpEndpoint>(poller_, log_, http_accepts_below_, std::move(pages));
   return http_->network.listen(address);
 }
 
@@ -72,14 +77,18 @@ void Loop::turn(Process& process, Micros wait_max) {
   if (http_) deadline = std::min({deadline, http_->network.next_deadline(), http_->server.next_tick()});
   wait(deadline, wait_max);
 
-  const Now now = read_clocks();
+  Now now = read_clocks();
+  now.worked = worked_;
   log_.begin_turn(now.mono);
   const std::span<const NetEvent> events = network_->begin_turn(now.mono);
   if (stop_signals_ > 0 && !stop_requested_) {
     stop_requested_ = true;
     process.request_stop(now);
   }
-  if (!events.empty() || now.mono >= process.next_wake()) process.turn(now, events);
+  if (!events.empty() || now.mono >= process.next_wake()) {
+    turned_at_ = now.mono;
+    process.turn(now, events);
+  }
   network_->finish_turn();
   if (http_) turn_http(now);
 }
@@ -93,6 +102,7 @@ void Loop::turn_http(Now now) {
 
 void Loop::wait(Micros deadline, Micros wait_max) {
   const Micros now = read_mono();
+  if (const Micros began = std::exchange(turned_at_, 0); began != 0) worked_ = now - began;
   const Micros left = network_->has_events() || deadline <= now ? 0 : deadline - now;
   network_->wait(std::min({left, wait_max, kWaitMax}));
 }

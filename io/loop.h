@@ -46,7 +46,7 @@ class Loop {
  private:
   // Monitoring has a Network of its own, so that it does not mix with the process' connections or use their memory.
   struct HttpEndpoint {
-    HttpEndpoint(Poller& poller, Log& log, HttpServer::Pages pages);
+    HttpEndpoint(Poller& poller, Log& log, int accepts_below, HttpServer::Pages pages);
     Network network;
     HttpServer server;
   };
@@ -58,11 +58,14 @@ class Loop {
 
   Poller poller_;
   Log& log_;
+  const int http_accepts_below_;
   std::unique_ptr<Network> network_;
   std::unique_ptr<HttpEndpoint> http_;  // nullptr: HTTP is off
   std::optional<Signals> signals_;      // nullopt: signals do what they do by default
   std::unique_ptr<Watch> signal_watch_;
   std::function<void()> on_hangup_;
+  Micros turned_at_ = 0;  // when the turn began that has not ended yet; 0: there is none
+  Micros worked_ = 0;     // how long the process' last turn took
   int stop_signals_ = 0;
   bool stop_requested_ = false;
 };

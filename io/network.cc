@@ -15,6 +15,7 @@ namespace chainring::io {
 namespace {
 
 constexpr int kAcceptedPerTurnMax = 64;
+constexpr int kSurplusPerTurnMax = 2;  // of one listener; they are closed at the end of the turn
 constexpr Micros kAcceptPause = 100 * kMicrosPerMilli;
 constexpr Micros kAcceptWarningInterval = 10 * kMicrosPerSecond;
 constexpr Micros kConnectTimeout = 5 * kMicrosPerSecond;
@@ -27,11 +28,6 @@ const size_t kInlineCapacity = std::string().capacity();
 // Whether accept() failed because the system has no room for one more connection.
 bool lacks_resources(int error) { return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM; }
 
-Connection::Received outcome_of(int result) {
-  if (result > 0) return Connection::Received::bytes;
-  return result == 0 ? Connection::Received::end : Connection::Received::failed;
-}
-
 constexpr unsigned kIndexBits = 24;
 constexpr uint64_t kIndexMask = (uint64_t{1} << kIndexBits) - 1;
 
@@ -43,53 +39,14 @@ Network::Network(Poller& poller, Log& log, const NetworkOptions& options)
       options_(options),
       now_(read_mono()),
       resolver_(options.lookup),
-      resolved_watch_(poller, resolver_.fd(), &Network::on_resolved, this),
-      ring_(options.ring ? SocketRing::open(pool_, poller.fd()) : nullptr) {
+      resolved_watch_(poller, resolver_.fd(), &Network::on_resolved, this) {
   resolved_watch_.start(EPOLLIN);
+  open_ring();
 }
 
 Network::~Network() = default;
 
 // ---- turns of the loop
-
-void Network::wait(Micros at_most) {
-  if (ring_ == nullptr) return poller_.wait(at_most);
-  ask_ring();
-  ring_->wait(at_most);
-  take_from_ring();
-  if (ring_->has_other_events()) poller_.wait(0);
-}
-
-void Network::ask_ring() {
-  std::erase_if(leaving_, [](const Leaving& one) { return one.connection->state == Connection::State::closed; });
-  for (size_t i = 0; i < leaving_.size(); ++i) {
-    const Connection& connection = *leaving_[i].connection;
-    leaving_[i].result = static_cast<ssize_t>(connection.unsent());  // unless the ring says otherwise
-    ring_->send(i, connection.fd.number(), std::string_view(connection.output).substr(connection.sent));
-  }
-  for (const ConnId conn : to_cancel_) ring_->cancel_receive(conn);
-  to_cancel_.clear();
-  for (const ConnId conn : to_receive_) {
-    Connection* const connection = find_any(conn);
-    if (connection == nullptr) continue;
-    // Only now, since views of the input were valid until the end of the turn.
-    if (connection->held_bytes > 0 && connection->state == Connection::State::open) {
-      take_block(*connection, std::move(connection->held), std::exchange(connection->held_bytes, 0));
-    }
-    if (connection->state != Connection::State::closed) ring_->receive(conn, connection->fd.number());
-  }
-  to_receive_.clear();
-}
-
-void Network::take_from_ring() {
-  for (const SocketRing::Unsent& unsent : ring_->unsent()) leaving_[unsent.send].result = unsent.result;
-  for (const auto& [connection, result] : leaving_) {
-    const size_t unsent = connection->unsent();
-    on_sent(*connection, unsent, connection->note_sent(result));
-  }
-  leaving_.clear();
-  for (SocketRing::Received& received : ring_->received()) on_ring_received(received);
-}
 
 Micros Network::next_deadline() const {
   return deadlines_.empty() ? accept_again_at_ : std::min(deadlines_.top().at, accept_again_at_);
@@ -158,7 +115,8 @@ void Network::on_acceptable(void* listen_socket, uint32_t) {
 }
 
 void Network::accept_pending(ListenSocket& socket) {
-  for (int i = 0; i < kAcceptedPerTurnMax; ++i) {
+  int surplus = 0;
+  for (int i = 0; i < kAcceptedPerTurnMax && surplus < kSurplusPerTurnMax; ++i) {
     std::optional<Accepted> accepted = accept_one(socket.fd.number(), options_.keepalive_seconds);
     if (!accepted) {
       if (errno == EAGAIN || errno == EWOULDBLOCK) return;
@@ -166,6 +124,7 @@ void Network::accept_pending(ListenSocket& socket) {
       continue;  // an error of the new connection, which is gone (accept(2), "Error handling")
     }
     Connection& connection = add(std::move(accepted->fd), std::move(accepted->peer), Connection::State::open);
+    if (is_surplus(connection)) ++surplus;
     watch_readable(connection, true);
     queue_event(NetEvent::Kind::accepted, connection.id);
   }
@@ -307,38 +266,6 @@ void Network::on_received(Connection& connection, Connection::Received received)
   }
 }
 
-void Network::on_ring_received(SocketRing::Received& received) {
-  Connection* const connection = find_any(received.conn);
-  if (connection == nullptr) return pool_.give(std::move(received.block));
-  connection->receiving = false;
-  if (received.result == -ENOBUFS) {  // many connections had something at once
-    if (connection->wants_input) receive(*connection);
-  } else if (connection->state != Connection::State::open) {
-    pool_.give(std::move(received.block));
-    on_discarded(*connection, outcome_of(received.result));
-  } else if (!connection->reading) {
-    // set_reading(false) came too late. An end or an error is found again by the next receive.
-    connection->held = std::move(received.block);
-    connection->held_bytes = static_cast<size_t>(std::max(received.result, 0));
-  } else if (received.result <= 0) {
-    on_received(*connection, outcome_of(received.result));
-  } else {
-    take_block(*connection, std::move(received.block), static_cast<size_t>(received.result));
-  }
-  if (connection->state != Connection::State::closed) update_watch(*connection);
-}
-
-void Network::take_block(Connection& connection, Block block, size_t count) {
-  if (!has_room_for_input(connection)) return;
-  const size_t capacity_before = connection.input.capacity();
-  const bool is_full = count == block.size;
-  connection.take(std::move(block), count, pool_);
-  // More is likely to wait. Whatever else this finds, the ring finds it again, in the next turn.
-  if (is_full) static_cast<void>(connection.receive(pool_));
-  input_capacity_ += connection.input.capacity() - capacity_before;
-  queue_input_event(connection);
-}
-
 void Network::on_input_end(Connection& connection) {
   if (!connection.half_close_allowed) return close_with_event(connection);
   connection.peer_ended = true;
@@ -415,6 +342,15 @@ uint64_t Network::backlog_sent(ConnId conn) const {
   return connection == nullptr ? 0 : connection->backlog_sent();
 }
 
+bool Network::is_surplus(const Connection& connection) const {
+  return connection.fd.number() >= options_.accepts_below;
+}
+
+bool Network::is_surplus(ConnId conn) const {
+  const Connection* connection = find(conn);
+  return connection != nullptr && is_surplus(*connection);
+}
+
 void Network::flush(Connection& connection) {
   if (connection.state == Connection::State::connecting || connection.waits_for_writable) return;
   if (connection.unsent() == 0) return on_output_sent(connection);
@@ -478,6 +414,10 @@ void Network::close_after_flush(ConnId conn) {
 // So the sending side is closed first, and further input is read and discarded for a while.
 void Network::begin_lingering_close(Connection& connection) {
   connection.state = Connection::State::lingering;
+  if (is_surplus(connection)) {  // it gets no time, as others need its descriptor
+    static_cast<void>(connection.discard());
+    return close_silently(connection);
+  }
   if (connection.peer_ended || ::shutdown(connection.fd.number(), SHUT_WR) != 0) return close_silently(connection);
   set_deadline(connection, kLingerTimeout);
 }

@@ -36,6 +36,9 @@ struct NetworkOptions {
   bool ring = true;
   // Whether to use Unix sockets within the machine (io/local_socket.h).
   bool local_sockets = true;
+  // An accepted connection whose descriptor is not below this is surplus: see Transport::is_surplus(). The system gives
+  // the lowest free number, so that as many are always left for files, other processes and HTTP.
+  int accepts_below = 1 << 30;
   // Finds the addresses of host names, on threads beside the loop.
   HostLookup lookup = look_up_host;
 };
@@ -48,10 +51,15 @@ class Network final : public Transport {
   Network(const Network&) = delete;
   Network& operator=(const Network&) = delete;
 
+  // See NetworkOptions; for connections that are accepted from now on.
+  void set_keepalive(int seconds) { options_.keepalive_seconds = seconds; }
+
   // For the loop. A turn is wait(), begin_turn(), the process' turn, and finish_turn().
   // Waits for anything that the Poller watches, and for these connections.
   void wait(Micros at_most);
   [[nodiscard]] bool has_ring() const { return ring_ != nullptr; }
+  // Why there is none, although the options ask for it.
+  [[nodiscard]] const std::string& ring_trouble() const { return ring_trouble_; }
   // Whether events are waiting already, so that the loop must not wait for sockets.
   [[nodiscard]] bool has_events() const { return !pending_events_.empty(); }
   // The latest time for the next turn, because of the network's own deadlines.
@@ -61,12 +69,14 @@ class Network final : public Transport {
   void finish_turn();
 
   [[nodiscard]] Result<uint16_t> listen(const Address& address) override;
+  void stop_listening() override { listeners_.clear(); }
   ConnId connect(const Address& address) override;
   [[nodiscard]] std::string_view input(ConnId conn) const override;
   void consume(ConnId conn, size_t bytes) override;
   [[nodiscard]] std::string* output(ConnId conn) override;
   [[nodiscard]] size_t unsent(ConnId conn) const override;
   [[nodiscard]] uint64_t backlog_sent(ConnId conn) const override;
+  [[nodiscard]] bool is_surplus(ConnId conn) const override;
   void set_reading(ConnId conn, bool reading) override;
   void allow_half_close(ConnId conn, bool allowed) override;
   void close(ConnId conn) override;
@@ -103,6 +113,9 @@ class Network final : public Transport {
   static void on_ready(void* connection, uint32_t events);
   static void on_resolved(void* network, uint32_t events);
 
+  // network_ring.cc
+  void open_ring();
+  void leave_ring();
   void ask_ring();
   void take_from_ring();
   void on_ring_received(SocketRing::Received& received);
@@ -128,6 +141,7 @@ class Network final : public Transport {
   void on_deadline(Connection& connection);
 
   Connection& add(Fd fd, std::string peer, Connection::State state);
+  [[nodiscard]] bool is_surplus(const Connection& connection) const;
   [[nodiscard]] Connection* find_any(ConnId conn) const;  // also one that is only flushing or lingering
   [[nodiscard]] Connection* find(ConnId conn) const;      // one that the process may still use
   void queue_event(NetEvent::Kind kind, ConnId conn);
@@ -144,7 +158,7 @@ class Network final : public Transport {
 
   Poller& poller_;
   Log& log_;
-  const NetworkOptions options_;
+  NetworkOptions options_;
   Micros now_;
   uint64_t turn_ = 1;
 
@@ -171,6 +185,7 @@ class Network final : public Transport {
 
   BlockPool pool_;
   std::unique_ptr<SocketRing> ring_;  // nullptr: the Poller does it all
+  std::string ring_trouble_;
   std::vector<Leaving> leaving_;
   std::vector<ConnId> to_receive_;
   std::vector<ConnId> to_cancel_;

@@ -1,5 +1,6 @@
 #include "io/real_clock.h"
 
+#include <atomic>
 #include <ctime>
 
 #include "base/check.h"
@@ -7,17 +8,40 @@
 namespace chainring::io {
 namespace {
 
+// The kernel answers all of these clocks without a system call.
 timespec read(clockid_t clock) {
   timespec time{};
   ASSERT(::clock_gettime(clock, &time) == 0, "Linux has this clock");
   return time;
 }
 
+Micros read_micros(clockid_t clock) {
+  const timespec time = read(clock);
+  return time.tv_sec * kMicrosPerSecond + time.tv_nsec / 1000;
+}
+
+// How long the machine has been suspended since it was started. Two clocks tell it, which cannot be read at one moment:
+// a little more than before is the time between the two readings. Much more is a suspension, unless the process stood
+// still between them; then they are read again.
+Micros time_asleep() {
+  constexpr Micros kLeast = kMicrosPerMilli;
+  static std::atomic<Micros> known = 0;
+  for (;;) {
+    const Micros awake = read_micros(CLOCK_MONOTONIC);
+    const Micros asleep = read_micros(CLOCK_BOOTTIME) - awake;
+    Micros before = known.load(std::memory_order_relaxed);
+    if (asleep < before + kLeast) return before;
+    if (read_micros(CLOCK_MONOTONIC) - awake < kLeast / 2) known.compare_exchange_strong(before, asleep);
+  }
+}
+
 }  // namespace
 
 Micros read_mono() {
-  const timespec time = read(CLOCK_BOOTTIME);
-  return time.tv_sec * kMicrosPerSecond + time.tv_nsec / 1000;
+  // Read first: a process that is suspended or stopped in here gets a time that is too early, as if it had happened
+  // just afterwards, and never one that is too late.
+  const Micros awake = read_micros(CLOCK_MONOTONIC_RAW);
+  return awake + time_asleep();
 }
 
 Now read_clocks() {

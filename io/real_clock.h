@@ -6,7 +6,9 @@
 
 namespace chainring::io {
 
-// mono is CLOCK_BOOTTIME. It also runs while the machine is suspended, so a lease can end during that time. wall is
+// mono is CLOCK_MONOTONIC_RAW, whose pace NTP does not change: chrony slews the other clocks by up to 8 %, and leases
+// are compared with margins below that. The time that the machine was suspended is added, so a lease can end meanwhile.
+// mono never goes back. Waits of the system go by CLOCK_MONOTONIC, and may end that much too early or too late. wall is
 // CLOCK_REALTIME.
 [[nodiscard]] Now read_clocks();
 [[nodiscard]] Micros read_mono();

@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -27,6 +28,9 @@ Status disk_error(std::string_view what, std::string_view path, int error) {
     case ENOSPC:
     case EDQUOT:
       return Status(ErrorCode::resource_exhausted, concat(message, "; free some space"));
+    case EMFILE:
+    case ENFILE:
+      return Status(ErrorCode::resource_exhausted, concat(message, "; the disk is not at fault: raise `ulimit -n`"));
     default:
       return Status(ErrorCode::io_error, message);
   }
@@ -142,6 +146,11 @@ Status RealDisk::remove(std::string_view name) {
 Status RealDisk::sync_directory() {
   if (::fsync(directory_fd_.number()) != 0) return error("sync", "", errno);
   return {};
+}
+
+uint64_t RealDisk::free_bytes() const {
+  struct statvfs status{};
+  return ::fstatvfs(directory_fd_.number(), &status) == 0 ? uint64_t{status.f_bavail} * status.f_frsize : 0;
 }
 
 Status RealDisk::error(std::string_view what, std::string_view name, int number) const {

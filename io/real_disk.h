@@ -24,6 +24,8 @@ class RealDisk final : public Disk {
   [[nodiscard]] Status remove(std::string_view name) override;
   [[nodiscard]] Status sync_directory() override;
 
+  // For this process; 0 when the system does not tell.
+  [[nodiscard]] uint64_t free_bytes() const;
   // The durations of all syncs of files.
   [[nodiscard]] const LatencyHistogram& sync_durations() const { return *sync_durations_; }
 

@@ -36,6 +36,15 @@ class BlockedSignals {
 
 }  // namespace
 
+HostLookup look_up_beside(const std::string& bind, HostLookup lookup) {
+  const std::optional<SocketAddress> own = numeric_address({bind, 0});
+  if (!own || is_wildcard(*own)) return lookup;
+  return [own, lookup = std::move(lookup)](const std::string& host) {
+    const Result<SocketAddress> found = lookup(host);
+    return found.ok() && is_loopback(*found) && !is_localhost(host) ? *own : found;
+  };
+}
+
 struct Resolver::Shared {
   explicit Shared(HostLookup function) : lookup(std::move(function)), event(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) {
     ASSERT(event.is_open(), "a process has file descriptors left when it starts");

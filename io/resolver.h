@@ -18,6 +18,11 @@ namespace chainring::io {
 // Blocks until the address of a host is known, or the look-up has failed. Called on several threads at once.
 using HostLookup = std::function<Result<SocketAddress>(const std::string& host)>;
 
+// The look-up of a process that is bound to this address. Where a name stands for a loopback address (Debian gives one
+// to the machine's own name), processes of this machine are meant. They are bound as this one is, and not reached
+// there.
+[[nodiscard]] HostLookup look_up_beside(const std::string& bind, HostLookup lookup = look_up_host);
+
 class Resolver {
  public:
   static constexpr size_t kThreadsMax = 16;  // further look-ups wait for one of these to end

@@ -123,6 +123,24 @@ Result<SocketAddress> look_up_host(const std::string& host) {
                 concat(found.status().message(), "; check the name, /etc/hosts and the name server"));
 }
 
+bool is_loopback(const SocketAddress& address) {
+  if (address.any.sa_family == AF_INET6) return IN6_IS_ADDR_LOOPBACK(&address.v6.sin6_addr);
+  return ntohl(address.v4.sin_addr.s_addr) >> 24 == IN_LOOPBACKNET;
+}
+
+bool is_wildcard(const SocketAddress& address) {
+  if (address.any.sa_family == AF_INET6) return IN6_IS_ADDR_UNSPECIFIED(&address.v6.sin6_addr);
+  return address.v4.sin_addr.s_addr == INADDR_ANY;
+}
+
+bool is_localhost(std::string_view host) { return host.starts_with("localhost") || host.ends_with("localhost"); }
+
+bool is_private_name(const std::string& host) {
+  if (is_localhost(host) || numeric_address({host, 0})) return false;
+  const Result<SocketAddress> found = look_up_host(host);
+  return found.ok() && is_loopback(*found);
+}
+
 Result<Listener> open_listener(const Address& address) {
   const Result<SocketAddress> found = resolve(address.host, AI_PASSIVE);
   if (!found) {

@@ -7,6 +7,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "base/transport.h"
 #include "io/fd.h"
@@ -30,6 +31,12 @@ inline constexpr int kListenBacklog = 4096;
 [[nodiscard]] std::optional<SocketAddress> numeric_address(const Address& address);
 // Asks the system for the address of a host name; its port is 0. Blocks, for many seconds when no name server answers.
 [[nodiscard]] Result<SocketAddress> look_up_host(const std::string& host);
+[[nodiscard]] bool is_loopback(const SocketAddress& address);
+[[nodiscard]] bool is_wildcard(const SocketAddress& address);  // 0.0.0.0 or ::
+[[nodiscard]] bool is_localhost(std::string_view host);        // one of the names that always stand for loopback
+// Whether this is a host name other than localhost, and stands for a loopback address here. Debian gives 127.0.1.1 to
+// the machine's own name in /etc/hosts. Blocks when the host is a name.
+[[nodiscard]] bool is_private_name(const std::string& host);
 [[nodiscard]] uint16_t port_of(const SocketAddress& address);
 [[nodiscard]] SocketAddress with_port(SocketAddress address, uint16_t port);
 

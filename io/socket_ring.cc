@@ -6,10 +6,13 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
+#include <cstring>
 #include <new>
 
 #include "base/check.h"
+#include "base/text.h"
 
 namespace chainring::io {
 namespace {
@@ -31,20 +34,36 @@ __kernel_timespec timespec_of(Micros time) {
   return {time / kMicrosPerSecond, time % kMicrosPerSecond * kNanosPerMicro};
 }
 
-}  // namespace
-
-std::unique_ptr<SocketRing> SocketRing::open(BlockPool& pool, int other_events) {
-  std::unique_ptr<SocketRing> ring(new SocketRing(pool, other_events));
-  return ring->set_up() ? std::move(ring) : nullptr;
+std::string_view hint_for(int error) {
+  switch (error) {
+    case ENOMEM:
+      return "; more memory must be lockable (ulimit -l)";
+    case EPERM:
+      return "; the container or the system forbids it";
+    case ENOSYS:
+    case EINVAL:
+      return "; it needs Linux 6.1";
+    default:
+      return "";
+  }
 }
 
-bool SocketRing::set_up() {
+}  // namespace
+
+Result<std::unique_ptr<SocketRing>> SocketRing::open(BlockPool& pool, int other_events) {
+  std::unique_ptr<SocketRing> ring(new SocketRing(pool, other_events));
+  const int error = ring->set_up();
+  if (error == 0) return ring;
+  return Status(ErrorCode::unavailable, concat("io_uring: ", std::strerror(error), hint_for(error)));
+}
+
+int SocketRing::set_up() {
   io_uring_params params{};
   // Completions are worked on when wait() asks for them, and not whenever the system likes.
   params.flags = IORING_SETUP_SINGLE_ISSUER | IORING_SETUP_DEFER_TASKRUN | IORING_SETUP_CQSIZE;
   params.cq_entries = kCompletions;
   auto ring = std::make_unique<io_uring>();
-  if (io_uring_queue_init_params(kEntries, ring.get(), &params) != 0) return false;
+  if (const int made = io_uring_queue_init_params(kEntries, ring.get(), &params); made != 0) return -made;
   ring_.reset(ring.release());
   static_cast<void>(io_uring_register_ring_fd(ring_.get()));  // waits take less time with it
 
@@ -57,12 +76,14 @@ bool SocketRing::set_up() {
   description.ring_addr = reinterpret_cast<uint64_t>(offered_);
   description.ring_entries = kBlocks;
   description.bgid = kBlockGroup;
-  if (io_uring_register_buf_ring(ring_.get(), &description, 0) != 0) return false;
+  if (const int taken = io_uring_register_buf_ring(ring_.get(), &description, 0); taken != 0) return -taken;
   io_uring_buf_ring_init(offered_);
   blocks_.resize(kBlocks);
   for (size_t index = 0; index < kBlocks; ++index) offer(index);
-  return true;
+  return 0;
 }
+
+bool SocketRing::has_lost_any() const { return std::atomic_ref(*ring_->cq.koverflow).load() != 0; }
 
 SocketRing::~SocketRing() = default;
 

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/result.h"
 #include "base/time.h"
 #include "base/transport.h"
 #include "io/block_pool.h"
@@ -31,9 +32,9 @@ class SocketRing {
     int result;     // how many bytes were sent; or an errno, negative
   };
 
-  // nullptr where the system has no io_uring, or not enough of it (before Linux 6.1), or forbids it, as many containers
-  // do. `other_events` is a descriptor that wait() waits for, too. `pool` outlives it.
-  [[nodiscard]] static std::unique_ptr<SocketRing> open(BlockPool& pool, int other_events);
+  // An error where the system has no io_uring, or not enough of it (before Linux 6.1), or forbids it, as many
+  // containers do. `other_events` is a descriptor that wait() waits for, too. `pool` outlives it.
+  [[nodiscard]] static Result<std::unique_ptr<SocketRing>> open(BlockPool& pool, int other_events);
   ~SocketRing();
   SocketRing(const SocketRing&) = delete;
   SocketRing& operator=(const SocketRing&) = delete;
@@ -54,6 +55,8 @@ class SocketRing {
   [[nodiscard]] std::vector<Received>& received() { return received_; }
   [[nodiscard]] const std::vector<Unsent>& unsent() const { return unsent_; }
   [[nodiscard]] bool has_other_events() const { return has_other_events_; }
+  // Whether the system could not tell how some receives or sends ended. Then this ring is of no use any more.
+  [[nodiscard]] bool has_lost_any() const;
 
  private:
   struct RingDeleter {
@@ -61,7 +64,7 @@ class SocketRing {
   };
 
   SocketRing(BlockPool& pool, int other_events) : pool_(pool), other_events_(other_events) {}
-  [[nodiscard]] bool set_up();
+  [[nodiscard]] int set_up();  // 0, or an errno
   [[nodiscard]] io_uring_sqe& next_entry();
   void offer(size_t index);  // a new block
   void take_completions();

@@ -34,6 +34,7 @@ chainring_library(node LINK chainring_session chainring_engine chainring_ring ch
     serve/paced_run.cc
     serve/router_requests.cc
     serve/script_keys.cc
+    serve/slot_uses.cc
     serve/store.cc
     serve/store_parts.cc
     serve/store_eviction.cc

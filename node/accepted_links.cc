@@ -184,34 +184,12 @@ void AcceptedLinks::on_frame(ConnId conn, Peer& peer, const protocol::Frame& fra
       return requests_.on_slots_request(conn, frame.payload);
     case protocol::FrameType::stop_waiting:
       return requests_.on_stop_waiting(conn, frame.payload);
-    case protocol::FrameType::shared_settings:
-      return take_shared_settings(conn, peer, frame.payload);
     case protocol::FrameType::between_routers:
       return pass_on(conn, peer, frame);
     default:
       if (state_.owner.take_channel_frame(peer.who.incarnation, conn, frame)) return;
       if (state_.owner.take_transaction_frame(from, conn, frame)) return;
       return members_.on_chain_frame(from, peer.who.id, frame);
-  }
-}
-
-// What is news here may be so to other routers. One that has told all is answered in any case: it may have begun just
-// now, and waits for that.
-void AcceptedLinks::take_shared_settings(ConnId conn, const Peer& peer, std::string_view payload) {
-  const auto told = decode<protocol::SharedSettings>(payload);
-  if (!told) return;
-  const protocol::SharedSettings news{state_.take_shared_settings(told->settings), false};
-  const auto say = [&](ConnId link, const protocol::SharedSettings& said) {
-    std::string* const out = state_.transport.output(link);
-    if (out != nullptr) protocol::append_frame(*out, protocol::FrameType::shared_settings, said, {});
-  };
-  if (told->whole && peer.who.role == session::PeerRole::router) {
-    const bool more = state_.shared_settings.knows_more_than(*told);
-    say(conn, more ? protocol::SharedSettings{state_.shared_settings.all(), false} : protocol::SharedSettings());
-  }
-  if (news.settings.empty()) return;
-  for (const auto& [link, other] : peers_) {
-    if (link != conn && other.who.role == session::PeerRole::router) say(link, news);
   }
 }
 

@@ -76,7 +76,6 @@ class AcceptedLinks {
   void on_peer_event(const NetEvent& event, Peer& peer);
   [[nodiscard]] bool take_frames(ConnId conn, Peer& peer);  // false when they are malformed
   void on_frame(ConnId conn, Peer& peer, const protocol::Frame& frame);
-  void take_shared_settings(ConnId conn, const Peer& peer, std::string_view payload);
   void tell_memory_state(ConnId router);
   void pass_on(ConnId conn, const Peer& peer, const protocol::Frame& frame);  // what a router says to others
   void update_reading(ConnId conn, const Peer& peer);

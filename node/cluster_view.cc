@@ -1,8 +1,6 @@
 #include "node/cluster_view.h"
 
 #include <algorithm>
-#include <iterator>
-#include <map>
 #include <unordered_map>
 
 #include "base/text.h"
@@ -46,8 +44,8 @@ size_t count_slots(const std::vector<protocol::SlotRange>& ranges) {
   return slots;
 }
 
-// One node of a shard, as Redis 7 describes it. Chainring has no replication offset, so the field is 0.
-void write_shard_node(ReplyWriter& reply, const TableMember& member, std::string_view id, bool head) {
+// The node of a shard, as Redis 7 describes it. Chainring has no replication offset, so the field is 0.
+void write_shard_node(ReplyWriter& reply, const TableMember& member, std::string_view id) {
   reply.map(7);
   reply.bulk("id");
   reply.bulk(id);
@@ -58,7 +56,7 @@ void write_shard_node(ReplyWriter& reply, const TableMember& member, std::string
   reply.bulk("endpoint");
   reply.bulk(member.host);
   reply.bulk("role");
-  reply.bulk(head ? "master" : "replica");
+  reply.bulk("master");
   reply.bulk("replication-offset");
   reply.integer(0);
   reply.bulk("health");
@@ -93,7 +91,7 @@ bool ClusterView::urgent(const ring::Table& table) const {
   if (head_failed) return true;
   size_t shown = 0;
   for (const Run& run : runs_) {
-    if (is_alive(nodes_[run.chain.front()].member)) shown += count_slots({run.slots});
+    if (is_alive(nodes_[run.head].member)) shown += count_slots({run.slots});
   }
   return shown < kSlotCount && table.has_ranges();
 }
@@ -114,22 +112,13 @@ void ClusterView::show(const ring::Table& table, const TableMember& self) {
   for (const protocol::TableRange& range : table.message().ranges) {
     epoch_ = std::max(epoch_, range.epoch);
     if (range.chain.empty()) continue;
-    std::vector<size_t> chain;
-    for (const MemberId id : range.chain) chain.push_back(index.at(id));
-    // Clients do not care for the order behind the head, so it must not part ranges. It is another one for each head,
-    // since some clients prefer the first replica that is listed.
-    const auto behind_head = [&, head = chain.front()](size_t place) {
-      return (place + nodes_.size() - head) % nodes_.size();
-    };
-    std::sort(chain.begin(), chain.end(), [&](size_t a, size_t b) { return behind_head(a) < behind_head(b); });
-    Node& head = nodes_[chain.front()];
-    head.epoch = std::max(head.epoch, range.epoch);
-    protocol::append_run(head.headed, {range.first, range.last});
-    const bool same = !runs_.empty() && runs_.back().slots.last + 1 == range.first && runs_.back().chain == chain;
-    if (same) {
+    const size_t head = index.at(range.chain.front());
+    nodes_[head].epoch = std::max(nodes_[head].epoch, range.epoch);
+    protocol::append_run(nodes_[head].headed, {range.first, range.last});
+    if (!runs_.empty() && runs_.back().slots.last + 1 == range.first && runs_.back().head == head) {
       runs_.back().slots.last = range.last;
     } else {
-      runs_.push_back({{range.first, range.last}, std::move(chain)});
+      runs_.push_back({{range.first, range.last}, head});
     }
   }
   const bool listed = std::any_of(nodes_.begin(), nodes_.end(),
@@ -154,81 +143,43 @@ std::string_view ClusterView::nodes() {
   return nodes_text_;
 }
 
-void ClusterView::write_slots(ReplyWriter& reply, const protocol::SlotRange& range,
-                              std::span<const size_t> chain) const {
-  reply.array(2 + chain.size());
-  reply.integer(range.first);
-  reply.integer(range.last);
-  for (const size_t place : chain) {
+std::string ClusterView::make_slots(RespVersion version) const {
+  std::string out;
+  ReplyWriter reply(out, version);
+  reply.array(runs_.size());
+  for (const Run& run : runs_) {
+    const Node& head = nodes_[run.head];
+    reply.array(3);
+    reply.integer(run.slots.first);
+    reply.integer(run.slots.last);
     reply.array(4);
-    reply.bulk(nodes_[place].member.host);
-    reply.integer(nodes_[place].member.port);
-    reply.bulk(nodes_[place].id);
+    reply.bulk(head.member.host);
+    reply.integer(head.member.port);
+    reply.bulk(head.id);
     reply.map(0);  // other names of the node
   }
+  return out;
 }
 
-// Client libraries keep a node in the role in which it is listed first. Here most nodes are the head of some slots and
-// a replica of others. redis-py would take only the first head for a primary, and leave the others out of DBSIZE and
-// FLUSHALL. So one slot of each head is listed first, with the head in the places of all members of the chain. The
-// number of places stays that of the chain, since redis-py relies on it being the same for all slots of a head.
-std::string ClusterView::make_slots(RespVersion version) const {
-  std::vector<bool> met(nodes_.size());
-  std::vector<const Run*> introductions;
-  for (const Run& run : runs_) {
-    if (run.chain.size() > 1 && !met[run.chain.front()]) introductions.push_back(&run);
-    met[run.chain.front()] = true;
-  }
-  std::string rows;
-  ReplyWriter reply(rows, version);
-  size_t count = introductions.size();
-  for (const Run* run : introductions) {
-    const std::vector<size_t> alone(run->chain.size(), run->chain.front());
-    write_slots(reply, {run->slots.first, run->slots.first}, alone);
-  }
-  auto introduced = introductions.begin();
-  for (const Run& run : runs_) {
-    protocol::SlotRange range = run.slots;
-    if (introduced != introductions.end() && *introduced == &run) {
-      ++introduced;
-      if (range.first == range.last) continue;
-      ++range.first;
-    }
-    write_slots(reply, range, run.chain);
-    ++count;
-  }
-  std::string out;
-  ReplyWriter(out, version).array(count);
-  return out + rows;
-}
-
-// A shard has all slots of one chain, so each replica in it has all its slots. A node may be in several shards.
 std::string ClusterView::make_shards(RespVersion version) const {
-  std::map<std::vector<size_t>, std::vector<protocol::SlotRange>> shards;
-  std::vector<bool> placed(nodes_.size());
-  for (const Run& run : runs_) {
-    protocol::append_run(shards[run.chain], run.slots);
-    for (const size_t place : run.chain) placed[place] = true;
-  }
-  for (size_t place = 0; place < nodes_.size(); ++place) {
-    if (!placed[place] && nodes_[place].member.state != MemberState::gone) shards[{place}] = {};
+  std::vector<const Node*> shown;
+  for (const Node& node : nodes_) {
+    if (node.is_shown()) shown.push_back(&node);
   }
   std::string out;
   ReplyWriter reply(out, version);
-  reply.array(shards.size());
-  for (const auto& [chain, ranges] : shards) {
+  reply.array(shown.size());
+  for (const Node* const node : shown) {
     reply.map(2);
     reply.bulk("slots");
-    reply.array(2 * ranges.size());
-    for (const protocol::SlotRange& range : ranges) {
+    reply.array(2 * node->headed.size());
+    for (const protocol::SlotRange& range : node->headed) {
       reply.integer(range.first);
       reply.integer(range.last);
     }
     reply.bulk("nodes");
-    reply.array(chain.size());
-    for (const size_t place : chain) {
-      write_shard_node(reply, nodes_[place].member, nodes_[place].id, place == chain.front());
-    }
+    reply.array(1);
+    write_shard_node(reply, node->member, node->id);
   }
   return out;
 }
@@ -238,7 +189,7 @@ std::string ClusterView::make_nodes() const {
   std::string text;
   for (const Node& node : nodes_) {
     const TableMember& member = node.member;
-    if (member.state == MemberState::gone && node.headed.empty()) continue;
+    if (!node.is_shown()) continue;
     append_text(text, node.id, ' ', member.host, ':', member.port, '@', member.port, ' ',
                 member.incarnation == self_ ? "myself,master" : "master", is_alive(member) ? "" : ",fail", " - 0 0 ",
                 node.epoch, is_alive(member) ? " connected" : " disconnected");

@@ -1,5 +1,16 @@
 // The cluster as this node shows it to clients: CLUSTER SLOTS, SHARDS, NODES and INFO, made from a table.
 //
+// All of them tell the same: every node is a master, with the slots that it heads, and there are no replicas. Nodes do
+// have copies of each other's slots, and answer reads of them. But a library derives three things from the answer, and
+// each goes wrong when a node is master of some slots and replica of others:
+// - Who is asked for SCAN, KEYS, DBSIZE and FLUSHALL: each master, or one replica of each. A node answers these for the
+//   slots that it heads, whoever asks. So the masters together have every key once. Replicas that are picked for their
+//   masters may be the same node twice, and then the keys of another are missing (phpredis, redis-rb).
+// - The role of a node. Most libraries keep one for each address: the first that they meet (redis-py, node-redis), or
+//   the last.
+// - The slots of a master. Some keep one shard for each, so all that a node heads has to be in a single one.
+// A library that wants to read from replicas finds none, and reads from masters. Routers spread reads over the copies.
+//
 // Each answer is made once for a table, when it is first asked for, and kept as bytes. A planned change has many small
 // steps, and clients fetch everything again when they notice one. So planned steps are shown every kPlannedInterval at
 // most. A failed head is shown at once, since clients would run into it.
@@ -8,7 +19,6 @@
 #pragma once
 
 #include <array>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -57,17 +67,18 @@ class ClusterView {
     std::string id;
     std::vector<protocol::SlotRange> headed;
     Epoch epoch = 0;  // the greatest epoch of the chains that it heads
+
+    [[nodiscard]] bool is_shown() const { return member.state != protocol::MemberState::gone || !headed.empty(); }
   };
-  // Neighbouring slots with the same head and the same other members.
+  // Neighbouring slots with the same head.
   struct Run {
     protocol::SlotRange slots;
-    std::vector<size_t> chain;  // indices of nodes_: the head, then the others, ascending from the head and around
+    size_t head;  // index of nodes_
   };
 
   void show(const ring::Table& table, const protocol::TableMember& self);
   void add_node(const protocol::TableMember& member);
   [[nodiscard]] bool urgent(const ring::Table& table) const;
-  void write_slots(protocol::ReplyWriter& reply, const protocol::SlotRange& range, std::span<const size_t> chain) const;
   [[nodiscard]] std::string make_slots(protocol::RespVersion version) const;
   [[nodiscard]] std::string make_shards(protocol::RespVersion version) const;
   [[nodiscard]] std::string make_nodes() const;

@@ -1,4 +1,4 @@
-// The node's lease, and the wall clock that the coordinators' leader gives with it (R4, R5, R12).
+// The node's lease, and the time of keys that the coordinators' leader gives with it (R4, R5, R12).
 //
 // Pure. Thread-safety: none; one owner.
 #pragma once
@@ -16,7 +16,7 @@ class NodeLease {
   void grant(const protocol::Grant& grant, Now now) {
     if (!valid(now.mono)) ++number_;
     until_ = std::max(until_, grant.sent_at + grant.lease_us);
-    // The leader read its clock at some moment since the heartbeat left.
+    // The leader read the time at some moment since the heartbeat left.
     const Millis ours = wall_base_ == 0 ? 0 : advanced(now.mono);
     const Millis latest = grant.wall_ms + std::max<Micros>(0, now.mono - grant.sent_at) / kMicrosPerMilli;
     wall_least_ = wall(now.mono);
@@ -30,9 +30,9 @@ class NodeLease {
   [[nodiscard]] uint64_t number(Micros now) const { return valid(now) ? number_ : 0; }
   [[nodiscard]] Micros left(Micros now) const { return std::max<Micros>(0, until_ - now); }
   [[nodiscard]] Micros length() const { return length_; }  // of the newest lease; 0 before the first
-  // The leader's wall clock, advanced by this node's monotonic clock. It never goes back: when it was too fast, it
-  // stands still until the leader's clock has caught up. 0 before the first grant.
-  [[nodiscard]] Millis wall(Micros now) const { return wall_base_ == 0 ? 0 : std::max(wall_least_, advanced(now)); }
+  // The time of keys, carried on by this node's monotonic clock. When it was a little too fast, it stands still until
+  // the leader's has caught up. 0 before the first grant.
+  [[nodiscard]] Millis wall(Micros now) const { return wall_base_ == 0 ? 0 : no_earlier(wall_least_, advanced(now)); }
 
  private:
   [[nodiscard]] Millis advanced(Micros now) const {
@@ -44,7 +44,7 @@ class NodeLease {
   uint64_t number_ = 0;
   Millis wall_base_ = 0;
   Micros wall_base_at_ = 0;
-  Millis wall_least_ = 0;  // the greatest time that wall() has returned
+  Millis wall_least_ = 0;  // what wall() returned before the last grant
 };
 
 }  // namespace chainring::node

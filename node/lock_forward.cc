@@ -90,6 +90,11 @@ bool LockForward::on_reply(const protocol::Reply& reply, std::string_view body, 
       leader_unsure_ = false;
       finish(at, protocol::error_reply(protocol::errors::kOutcomeUnknown));
       return true;
+    case protocol::ReplyStatus::in_line:
+      leader_unsure_ = false;
+      request.in_line = true;
+      request.deadline = std::max(request.deadline, now + kInLineFor);
+      return true;
     case protocol::ReplyStatus::unsettled:  // the leader that proposed it does not lead any more
       request.may_have_run = true;
       break;
@@ -98,7 +103,6 @@ bool LockForward::on_reply(const protocol::Reply& reply, std::string_view body, 
     case protocol::ReplyStatus::ask_head:   // not a status of lock requests
     case protocol::ReplyStatus::misplaced:  // neither are these
     case protocol::ReplyStatus::spans:
-    case protocol::ReplyStatus::in_line:
       break;
   }
   requeue(at->first, request);
@@ -120,16 +124,23 @@ void LockForward::finish(Requests::iterator at, std::string_view reply) {
 }
 
 void LockForward::tick(Micros now) {
-  while (!requests_.empty() && requests_.begin()->second.deadline <= now) {
-    const Request& request = requests_.begin()->second;
+  for (auto at = requests_.begin(); at != requests_.end();) {
+    const auto here = at++;
+    const Request& request = here->second;
+    if (request.deadline > now && request.in_line) continue;
+    if (request.deadline > now) return;  // and so are those of all behind it
     const bool unknown = request.number != 0 && (request.sent || request.may_have_run);
-    finish(requests_.begin(), protocol::error_reply(unknown ? protocol::errors::kOutcomeUnknown : kNotRun));
+    finish(here, protocol::error_reply(unknown ? protocol::errors::kOutcomeUnknown : kNotRun));
   }
 }
 
 Micros LockForward::next_tick() const {
   if (requests_.empty()) return kNever;
-  const Micros deadline = requests_.begin()->second.deadline;
+  Micros deadline = kNever;
+  for (const auto& [id, request] : requests_) {
+    deadline = std::min(deadline, request.deadline);
+    if (!request.in_line) break;
+  }
   const bool retries = leader_unsure_ && waiting_.size() == requests_.size();
   return retries && retry_at_ != 0 ? std::min(deadline, retry_at_) : deadline;
 }

@@ -43,6 +43,8 @@ class LockForward {
   static constexpr size_t kRequestBytesMax = size_t{64} << 20;
   // The time between two attempts when the leader is busy or the coordinator does not lead.
   static constexpr Micros kRetryInterval = 20 * kMicrosPerMilli;
+  // How long a request waits on after the leader has said that it is under way.
+  static constexpr Micros kInLineFor = kMicrosPerSecond;
 
   explicit LockForward(Receiver& receiver) : receiver_(receiver) {}
 
@@ -71,6 +73,7 @@ class LockForward {
     Micros deadline = 0;
     uint32_t attempt = 0;  // the attempt with which it was sent last
     Epoch term = 0;        // that it named then
+    bool in_line = false;  // the leader has said so: its deadline may be later than those behind it
     bool sent = false;
     bool may_have_run = false;  // it was sent, and its outcome is not known
     std::string bytes;

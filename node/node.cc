@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "session/name_taken.h"
+#include "session/peer_secrets.h"
 #include "session/slow_log.h"
 
 namespace chainring::node {
@@ -21,6 +22,12 @@ constexpr size_t kFreedKeysPerTurnMax = 400;
 constexpr Micros kFreeInterval = kMicrosPerMilli / 2;
 constexpr Micros kExpireInterval = 100 * kMicrosPerMilli;
 constexpr size_t kSlotsSweptAtOnce = 64;  // for silent senders; all slots take half a minute
+
+// How long a node that was asked to end waits for others who could take over its slots, such as one that is being
+// started again. When the whole cluster is stopped, nobody comes.
+constexpr Micros kWaitForOthers = 5 * kMicrosPerSecond;
+// A node goes on beyond drain-timeout-ms until it has copied nothing for so long.
+constexpr Micros kDrainGoesOn = 5 * kMicrosPerSecond;
 
 std::string text_or(std::string_view text, std::string_view otherwise) {
   return std::string(text.empty() ? otherwise : text);
@@ -76,6 +83,7 @@ Status Node::start(Now now) {
 void Node::turn(Now now, std::span<const NetEvent> events) {
   state_.now = now;
   state_.store.chains().note_time(now.mono);
+  state_.store.uses().begin_turn(now.worked);
   ++state_.turn;
   own_clients_.sessions().begin_turn(now);
   const std::vector<ConnId> waiting_links = accepted_links_.take_waiting();
@@ -107,14 +115,14 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
   check_drain();
   free_memory();
   if (!state_.store.chains().broken().ok()) end(state_.store.chains().broken());
-  if (stopping_) finished_ = true;
+  if (stopping_ && own_clients_.sessions().count() == 0) finished_ = true;
 }
 
 Micros Node::next_wake() const {
   const Micros now = state_.now.mono;
-  Micros next = std::min({heartbeat_at_, coordinator_.next_tick(), own_clients_.next_tick(), expire_at_, drained_by_,
-                          accepted_links_.next_tick(), member_links_.next_tick(), transactions_.next_tick(),
-                          channels_.next_tick(), router_requests_.next_give_up(),
+  Micros next = std::min({heartbeat_at_, coordinator_.next_tick(), own_clients_.next_tick(), expire_at_,
+                          drain_ends_at(), accepted_links_.next_tick(), member_links_.next_tick(),
+                          transactions_.next_tick(), channels_.next_tick(), router_requests_.next_give_up(),
                           state_.store.chains().next_message_at(), state_.store.waiters().next_call()});
   if (state_.serving() && state_.table.has_ranges()) {  // else evict() does nothing
     next = std::min(next, state_.store.own_room().goes_on() ? now : state_.room_requests.next_at());
@@ -130,7 +138,10 @@ Micros Node::next_wake() const {
 void Node::request_stop(Now now) {
   state_.now = now;
   if (drained_by_ != kNever) return;
-  drained_by_ = now.mono + state_.settings.number(Setting::drain_timeout_ms) * kMicrosPerMilli;
+  const Millis timeout = state_.settings.number(Setting::drain_timeout_ms);
+  drained_by_ = now.mono + timeout * kMicrosPerMilli;
+  drain_sent_ = state_.store.chains().copies().bytes_sent();
+  if (timeout != 0 && state_.store.chains().copies().any()) copying_until_ = now.mono + kDrainGoesOn;
   state_.heartbeat_due = true;  // it carries the request to leave
   if (is_in_a_chain()) state_.log.info("stopping: the slots are handed over to others first");
   check_drain();
@@ -143,16 +154,35 @@ bool Node::is_in_a_chain() const {
          std::any_of(ranges.begin(), ranges.end(), [&](const auto& range) { return ring::names(range, state_.self); });
 }
 
+// Whether there is another node that is not about to end, and a leader who could give it the slots.
+bool Node::anyone_takes_over() const {
+  if (!state_.serving() && coordinator_.none_runs()) return false;
+  const std::vector<protocol::TableMember>& members = state_.table.message().members;
+  return std::any_of(members.begin(), members.end(), [this](const protocol::TableMember& member) {
+    const bool stays = member.state == protocol::MemberState::up || member.state == protocol::MemberState::joining;
+    return stays && member.id != state_.self;
+  });
+}
+
+// Others in its chains do without this node at once. What is left in the end are slots of which it has the only copy.
 void Node::check_drain() {
   if (drained_by_ == kNever || stopping_) return;
-  const bool needed = is_in_a_chain();
-  if (needed && state_.now.mono < drained_by_) return;
-  if (needed && state_.settings.number(Setting::drain_timeout_ms) != 0) {
-    state_.log.warning("the slots could not be handed over in time; what only this node held is lost");
+  const Micros now = state_.now.mono;
+  if (is_in_a_chain()) {
+    const uint64_t sent = state_.store.chains().copies().bytes_sent();
+    if (std::exchange(drain_sent_, sent) != sent) copying_until_ = now + kDrainGoesOn;
+    alone_until_ = anyone_takes_over() ? kNever : std::min(alone_until_, now + kWaitForOthers);
+    if (now < drain_ends_at()) return;
+    if (state_.settings.number(Setting::drain_timeout_ms) != 0) {
+      state_.log.warning(now < alone_until_
+                             ? "the slots could not be handed over in time; what only this node held is lost"
+                             : "nobody is there to take over the slots; what only this node held is lost");
+    }
   }
   stopping_ = true;
   state_.log.info("stopping: clients are closed");
-  own_clients_.sessions().close_all();
+  state_.transport.stop_listening();
+  own_clients_.sessions().end_by(drained_by_);
 }
 
 void Node::end(Status why) {
@@ -163,7 +193,10 @@ void Node::end(Status why) {
 }
 
 void Node::on_event(const NetEvent& event) {
-  if (event.kind == NetEvent::Kind::accepted) return own_clients_.sessions().accepted(event.conn, state_.now);
+  if (event.kind == NetEvent::Kind::accepted) {
+    if (stopping_) return state_.transport.close(event.conn);
+    return own_clients_.sessions().accepted(event.conn, state_.now);
+  }
   if (coordinator_.owns(event.conn)) {
     const session::PeerLink::Change change = coordinator_.on_event(event, state_.now.mono, state_.identity);
     if (change == session::PeerLink::Change::up) {
@@ -193,8 +226,8 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
     case protocol::FrameType::table:
       if (const auto message = decode<protocol::TableMessage>(frame.payload)) adopt_table(*message);
       break;
-    case protocol::FrameType::scripts:
-      if (const auto said = decode<protocol::Scripts>(frame.payload)) on_scripts(*said);
+    case protocol::FrameType::shared:
+      if (const auto said = decode<protocol::Shared>(frame.payload)) on_shared(*said);
       break;
     case protocol::FrameType::name_taken:
       if (const auto taken = decode<protocol::NameTaken>(frame.payload); taken && state_.self == kNoMember) {
@@ -304,13 +337,15 @@ void Node::send_heartbeat() {
   heartbeat.sent_at = state_.now.mono;
   heartbeat.obeyed = state_.store.chains().obeyed();
   heartbeat.leaving = drained_by_ != kNever;
-  heartbeat.full = !state_.store.chains().learner().has_room();
+  heartbeat.room = state_.store.copy_room();
   heartbeat.silent_members = member_links_.silent_members();
   heartbeat.load = load();
-  heartbeat.scripts_revision = state_.scripts.revision();
+  heartbeat.time_ms = state_.lease.wall(state_.now.mono);
+  heartbeat.shared_revision = state_.shared_revision;
   heartbeat.wanted_scripts = state_.scripts.wanted();
   if (const PacedRun* run = state_.store.longest_function())
     heartbeat.functions.push_back(description_of(*run, state_.now.mono));
+  heartbeat.secrets = session::secret_marks(state_.settings);
   coordinator_.link().send(protocol::FrameType::heartbeat, heartbeat);
 }
 
@@ -336,7 +371,14 @@ void Node::log_outage() {
 const protocol::NodeLoad& Node::load() {
   if (state_.now.mono < load_until_) return load_;
   load_until_ = state_.now.mono + kMicrosPerSecond;
-  load_ = {0, state_.store.memory_bytes(), state_.memory_max(), state_.store.chains().acknowledgements().near_limit()};
+  SlotUses::Rates rates = state_.store.uses().sample(state_.now.mono);
+  load_ = {0,
+           state_.store.memory_bytes(),
+           state_.memory_max(),
+           state_.store.chains().acknowledgements().near_limit(),
+           rates.requests,
+           rates.busy_us,
+           std::move(rates.hottest)};
   const engine::Database* const database = state_.store.database();
   if (database == nullptr) return load_;
   const std::vector<protocol::SlotRange> headed = state_.store.chains().headed(state_.table.headed_by(state_.self));
@@ -411,13 +453,14 @@ void Node::copy_to_learners() {
 
 void Node::check_memory() {
   const Chains& chains = state_.store.chains();
-  const bool had_room = chains.learner().has_room();
+  const protocol::CopyRoom before = state_.store.copy_room();
   state_.store.check_memory(state_.memory_max(), state_.now.mono);
   accepted_links_.tell_memory_state(state_.store.memory_state(state_.memory_max()));
   memory_peak_ = std::max(memory_peak_, state_.store.memory_bytes());
-  if (chains.learner().has_room() == had_room) return;
+  const protocol::CopyRoom room = state_.store.copy_room();
+  if (room == before) return;
   state_.heartbeat_due = true;  // the coordinators give slots to members that have room
-  if (had_room && chains.learner().learns()) {
+  if (room == protocol::CopyRoom::none && chains.learner().learns()) {
     state_.log.warning(concat("no room for more slots: ", state_.store.memory_bytes(), " bytes of a maxmemory of ",
                               state_.memory_max(), " are used; what is being copied here is given up until there is"));
   }
@@ -446,9 +489,13 @@ void Node::update_backpressure() {
   accepted_links_.update_reading();
 }
 
-void Node::on_scripts(const protocol::Scripts& said) {
-  if (said.revision != state_.scripts.revision()) state_.heartbeat_due = true;  // the leader waits for this node's word
-  state_.scripts.learn(said);
+void Node::on_shared(const protocol::Shared& said) {
+  const bool news = std::exchange(state_.shared_revision, said.revision) != said.revision;
+  if (news) state_.heartbeat_due = true;  // the leader waits for this node's word
+  state_.store.chains().acknowledgements().note_revision(said.revision);
+  state_.scripts.learn(said.scripts);
+  state_.paused_until = said.pause_ms == 0 ? 0 : state_.now.mono + said.pause_ms * kMicrosPerMilli;
+  own_clients_.sessions().follow(said);
   own_clients_.note_change();
 }
 
@@ -486,6 +533,7 @@ void Node::release(Slot slot, const Destination& to, std::string_view reply) {
   if (to.message != protocol::FrameType{}) return transactions_.release(to.link, to.message, reply);
   if (to.link == kNoConn) return own_clients_.release(to, reply);
   router_requests_.release(slot, to, reply);
+  note_wait(state_.now.mono - to.came_at);
 }
 
 void Node::unsettled(Slot slot, const Destination& to) {
@@ -503,6 +551,10 @@ void Node::resumed(Slot slot, const Destination& to) {
   own_clients_.note_change();
   router_requests_.slot_freed();
   if (to.link == kNoConn) own_clients_.resumed(slot);
+}
+
+bool Node::pause_holds(const protocol::CommandSpec& command, std::span<const std::string_view> args) const {
+  return own_clients_.sessions().pause_holds(command, args);
 }
 
 bool Node::take_channel_frame(Incarnation from, ConnId via, const protocol::Frame& frame) {

@@ -8,6 +8,7 @@
 // all calls come from one event loop. Transport, Random and Log are not owned and outlive it.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -61,6 +62,8 @@ class Node final : public Process, private NodeState::Owner {
   void continue_runs();
   void call_waiters();
   [[nodiscard]] bool is_in_a_chain() const;
+  [[nodiscard]] bool anyone_takes_over() const;
+  [[nodiscard]] Micros drain_ends_at() const { return std::min(std::max(drained_by_, copying_until_), alone_until_); }
   void check_drain();
   void end(Status why);
 
@@ -68,7 +71,7 @@ class Node final : public Process, private NodeState::Owner {
   void on_coordinator_frame(const protocol::Frame& frame);
   void adopt_table(const protocol::TableMessage& message);
   [[nodiscard]] std::string why_gone() const;
-  void on_scripts(const protocol::Scripts& said);
+  void on_shared(const protocol::Shared& said);
   void talk_to_coordinator();
   void send_heartbeat();
   void log_outage();
@@ -85,12 +88,19 @@ class Node final : public Process, private NodeState::Owner {
   void check_memory();
   void free_memory();
 
+  // What a router's request has taken beyond the turn in which it came, it has waited.
+  void note_wait(Micros took) {
+    if (took >= kMicrosPerMilli) own_clients_.sessions().note_event("wait-chain", {}, took);
+  }
+
   // ---- NodeState::Owner
   void update_backpressure() override;
   void info(std::string_view section, session::InfoWriter& out) const override;
   size_t kill_scripts(std::span<const protocol::SlotRange> slots, bool functions) override {
     return state_.store.kill_scripts(slots, functions) + transactions_.home().kill_scripts(slots, functions);
   }
+  [[nodiscard]] bool pause_holds(const protocol::CommandSpec& command,
+                                 std::span<const std::string_view> args) const override;
   void release(Slot slot, const Destination& to, std::string_view reply) override;
   void unsettled(Slot slot, const Destination& to) override;
   void release_all(const Destination& to, std::span<const protocol::SlotRange> slots, std::string_view reply) override;
@@ -102,7 +112,10 @@ class Node final : public Process, private NodeState::Owner {
   void answer_as_head(const WriteAnswer& answer, bool committed) override {
     router_requests_.answer_as_head(answer, committed);
   }
-  void write_took(Micros took) override { router_requests_.write_took(took); }
+  void write_took(Micros took) override {
+    router_requests_.write_took(took);
+    note_wait(took);
+  }
   void dry_run_ended(uint64_t id, DryRun&& result) override { transactions_.dry_run_ended(id, std::move(result)); }
   [[nodiscard]] Micros run_on_channels(const protocol::CommandSpec& command, std::span<const std::string_view> args,
                                        const protocol::Published& origin, protocol::ReplyWriter& reply) override {
@@ -139,7 +152,11 @@ class Node final : public Process, private NodeState::Owner {
   bool freeing_goes_on_ = false;
   Micros free_at_ = 0;            // at the earliest
   bool copying_goes_on_ = false;  // there is more to copy, and room for it on the links
-  Micros drained_by_ = kNever;    // after a request to stop: the latest time for handing over the slots
+  // After a request to stop.
+  Micros drained_by_ = kNever;   // the latest time for handing over the slots
+  Micros copying_until_ = 0;     // the same while copies leave; 0: none did
+  Micros alone_until_ = kNever;  // how long it waits for somebody who could take them over; kNever: there is one
+  uint64_t drain_sent_ = 0;      // CopySource::bytes_sent()
   bool stopping_ = false;
   bool finished_ = false;
   Status outcome_;

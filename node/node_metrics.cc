@@ -41,6 +41,17 @@ void Node::info(std::string_view section, session::InfoWriter& out) const {
   if (equals_ignoring_case(section, "memory")) {
     out.bytes("used_memory", static_cast<int64_t>(state_.store.memory_bytes()));
     out.bytes("used_memory_peak", static_cast<int64_t>(std::max(memory_peak_, state_.store.memory_bytes())));
+    if (own_clients_.sessions().figures() != nullptr) out.process_memory(*own_clients_.sessions().figures());
+    const engine::Database::ScriptFigures run =
+        database == nullptr ? engine::Database::ScriptFigures() : database->script_figures();
+    const engine::Catalogue& loaded = state_.scripts.catalogue();
+    size_t functions = 0;
+    for (const auto& [name, library] : loaded.libraries()) functions += library->functions.size();
+    out.bytes("used_memory_dataset", database == nullptr ? 0 : static_cast<int64_t>(database->memory_bytes()));
+    out.bytes("used_memory_lua", static_cast<int64_t>(run.bytes));
+    out.field("number_of_cached_scripts", static_cast<int64_t>(std::max<uint64_t>(run.scripts, loaded.script_count())));
+    out.field("number_of_functions", static_cast<int64_t>(functions));
+    out.field("number_of_libraries", static_cast<int64_t>(loaded.libraries().size()));
   } else if (equals_ignoring_case(section, "stats") && database != nullptr) {
     out.field("expired_keys", static_cast<int64_t>(database->statistics().expired));
     out.field("evicted_keys", static_cast<int64_t>(database->statistics().evicted));
@@ -52,7 +63,9 @@ void Node::info(std::string_view section, session::InfoWriter& out) const {
     for (uint8_t db = 0; db < engine::kDatabaseCount; ++db) {
       const engine::KeyCounts counts = database->counts(headed, db);
       if (counts.keys == 0) continue;
-      out.field(concat("db", int{db}), concat("keys=", counts.keys, ",expires=", counts.expires, ",avg_ttl=0"));
+      const Millis mean_ttl = database->mean_ttl(headed, db, state_.lease.wall(state_.now.mono));
+      out.field(concat("db", int{db}),
+                concat("keys=", counts.keys, ",expires=", counts.expires, ",avg_ttl=", mean_ttl));
     }
   } else if (equals_ignoring_case(section, "chainring")) {
     out.field("chainring_member", state_.self);
@@ -78,12 +91,20 @@ void Node::metrics(Now now, MetricsWriter& out) const {
     if (count > 0) out.value(Metric::node_requests, count, {command.name});
   }
   out.histogram(Metric::node_request_duration, routed.durations);
+  for (const protocol::CommandSpec& command : protocol::command_table()) {
+    const uint64_t nanos = state_.store.uses().cpu_ns(command.id);
+    if (nanos > 0) out.seconds(Metric::node_execution, static_cast<Micros>(nanos / 1000), {command.name});
+  }
   out.value(Metric::node_requests_bounced, routed.bounced);
   out.value(Metric::node_member_reads, state_.store.member_reads());
   out.value(Metric::node_reads_referred, routed.referred);
   out.seconds(Metric::node_lease_left, state_.lease.left(now.mono));
   slots_and_keys(state_.store, out);
   out.value(Metric::node_data_max, state_.memory_max());
+  out.value(Metric::node_evicts, state_.settings.text(Setting::maxmemory_policy) == "noeviction" ? 0 : 1);
+  out.value(Metric::node_writes_refused, state_.store.refused().memory, {"memory"});
+  out.value(Metric::node_writes_refused, state_.store.refused().chain_memory, {"chain_memory"});
+  out.value(Metric::node_writes_refused, state_.store.refused().size, {"size"});
   const Chains& chains = state_.store.chains();
   out.value(Metric::node_records_sent, chains.counts().records_sent);
   out.value(Metric::node_records_applied, chains.counts().records_applied);
@@ -107,7 +128,7 @@ Status Node::health(Now now) const {
   if (state_.table.version() == 0)
     return Status(ErrorCode::unavailable, "this node knows no table yet: no coordinator leads");
   if (!state_.lease.valid(now.mono)) return Status(ErrorCode::unavailable, "this node has no lease");
-  return {};
+  return own_clients_.sessions().health(now);
 }
 
 }  // namespace chainring::node

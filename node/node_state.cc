@@ -28,17 +28,6 @@ void NodeState::apply_settings() {
                       number(Setting::lfu_decay_time), settings.number(Setting::compress_strings) != 0});
 }
 
-std::vector<protocol::SharedSetting> NodeState::take_shared_settings(const std::vector<protocol::SharedSetting>& told) {
-  std::vector<protocol::SharedSetting> news = shared_settings.merge(told);
-  for (const protocol::SharedSetting& setting : news) {
-    const SettingSpec* const spec = find_setting(setting.name);
-    const bool known = spec != nullptr && spec->live && (spec->roles & kNodeRole) != 0;
-    if (known) static_cast<void>(settings.set(spec->id, setting.value));  // the router has looked at the value
-  }
-  if (!news.empty()) apply_settings();
-  return news;
-}
-
 MemberId NodeState::member_of(Incarnation incarnation) const {
   for (const protocol::TableMember& member : table.message().members) {
     if (member.incarnation == incarnation && member.state != protocol::MemberState::gone) return member.id;

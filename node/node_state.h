@@ -9,7 +9,6 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
-#include <vector>
 
 #include "base/ids.h"
 #include "base/process.h"
@@ -28,7 +27,6 @@
 #include "ring/table.h"
 #include "session/clients.h"
 #include "session/peer.h"
-#include "session/shared_settings.h"
 
 namespace chainring::node {
 
@@ -41,6 +39,9 @@ struct NodeState {
     virtual void update_backpressure() = 0;
     // SCRIPT KILL, FUNCTION KILL: ends scripts whose slots, or first slots, are these. Returns how many.
     virtual size_t kill_scripts(std::span<const protocol::SlotRange> slots, bool functions) = 0;
+    // Whether CLIENT PAUSE WRITE holds the command back.
+    [[nodiscard]] virtual bool pause_holds(const protocol::CommandSpec& command,
+                                           std::span<const std::string_view> args) const = 0;
     // Adds the node's fields to a section of INFO.
     virtual void info(std::string_view section, session::InfoWriter& out) const = 0;
     // Runs PUBLISH, SPUBLISH or PUBSUB (node/channels/channels.h). Returns when the answer may leave; answer_at() sends
@@ -71,8 +72,6 @@ struct NodeState {
   }
   // Gives the store the settings that concern it. Call it when they have changed.
   void apply_settings();
-  // Clients of routers have changed these. Returns those that were news.
-  std::vector<protocol::SharedSetting> take_shared_settings(const std::vector<protocol::SharedSetting>& told);
 
   // The member that this process is, by the table; kNoMember when it is none, or is gone.
   [[nodiscard]] MemberId member_of(Incarnation incarnation) const;
@@ -90,7 +89,6 @@ struct NodeState {
   [[nodiscard]] bool ask_for_script(const std::string& name);
 
   Settings settings;  // CONFIG SET changes them
-  session::SharedSettings shared_settings;
   RoomRequests room_requests;
   Transport& transport;
   Random& random;
@@ -110,7 +108,9 @@ struct NodeState {
   // Any part changes these.
   Store store;
   KnownScripts scripts;
-  bool heartbeat_due = false;  // the next heartbeat leaves in this turn
+  uint64_t shared_revision = 0;  // of what all processes share (R56)
+  Micros paused_until = 0;       // the end of CLIENT PAUSE at routers
+  bool heartbeat_due = false;    // the next heartbeat leaves in this turn
 
   // Accepted links, by the process that dialled them. AcceptedLinks keeps them.
   std::unordered_map<Incarnation, ConnId> dialled_by;

@@ -22,7 +22,7 @@ function(unit name title)
 endfunction()
 unit(chainring-coordinator.service coordinator ROLE coordinator CONFIG coordinator STOP_SECONDS 15 OOM_SCORE -500)
 unit(chainring-node@.service "node %i" ROLE node CONFIG node-%i STOP_SECONDS 40 OOM_SCORE 0)
-unit(chainring-router.service router ROLE router CONFIG router STOP_SECONDS 15 OOM_SCORE 0)
+unit(chainring-router.service router ROLE router CONFIG router STOP_SECONDS 40 OOM_SCORE 0)
 
 # setting_file(<name> <permissions...>): unless there is one, which is somebody's.
 function(setting_file name)

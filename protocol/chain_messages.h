@@ -80,9 +80,10 @@ struct AckItem {
 };
 struct Ack {
   std::vector<AckItem> items;
+  uint64_t shared_revision = 0;  // Shared::revision, as the sender knows it: by which maxmemory it speaks (R56)
   template <class A>
   void fields(A& a) {
-    a(items);
+    a(items, shared_revision);
   }
 };
 

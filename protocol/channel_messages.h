@@ -89,6 +89,27 @@ struct Invalidated {
   }
 };
 
+// What a script has done, for clients that cache keys or MONITOR. From the node that runs it, to the process whose
+// client has sent it. What it has read comes before the reply, and before the word of any later change.
+struct ScriptRan {
+  struct Call {
+    uint8_t db = 0;
+    std::string_view request;  // as RESP
+    template <class A>
+    void fields(A& a) {
+      a(db, request);
+    }
+  };
+  uint64_t request = 0;   // its id on the link
+  bool read_all = false;  // more keys than can be named
+  std::vector<std::string_view> read;
+  std::vector<Call> calls;
+  template <class A>
+  void fields(A& a) {
+    a(request, read_all, read, calls);
+  }
+};
+
 // A client caches keys, and has asked that another one, of another router, is told of their changes (CLIENT TRACKING
 // with REDIRECT).
 struct Redirected {

@@ -272,7 +272,7 @@ void answer_list(Args args, ReplyWriter& reply) {
     }
   };
   if (args.size() == 2) {
-    list_if([](const CommandSpec& row) { return !is_subcommand(row); });
+    list_if([](const CommandSpec&) { return true; });
   } else if (args.size() != 5 || !equals_ignoring_case(args[2], "FILTERBY") || args[4].size() > kPatternBytesMax) {
     return reply.error(errors::kSyntax);
   } else if (equals_ignoring_case(args[3], "ACLCAT")) {

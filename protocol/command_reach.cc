@@ -1,5 +1,12 @@
 #include "protocol/command_reach.h"
 
+#include <algorithm>
+#include <vector>
+
+#include "base/text.h"
+#include "protocol/reply.h"
+#include "protocol/words.h"
+
 namespace chainring::protocol {
 namespace {
 
@@ -26,20 +33,30 @@ constexpr Difference kDifferences[] = {
     {"restore", "Entries of a stream that are pending for a consumer, but were deleted, are left out."},
     {"debug", "Only what test suites of clients use. SLEEP stops its own client alone."},
     {"config|set",
-     "At a router, maxmemory, maxmemory-policy, notify-keyspace-events and the settings of SLOWLOG are set for the "
-     "whole cluster, for as long as it runs; each node has the limit for itself."},
+     "At a router, settings that are marked *cluster* in settings.md are set for all processes, those that start "
+     "later included, over what their files say; OK means that all know. The value `default` takes this back. Each "
+     "node has maxmemory for itself."},
+    {"client|pause client|unpause",
+     "At a router they concern the clients of all processes, at a node its own. OK means that all know."},
+    {"config|resetstat", "At a router it resets what all processes have counted."},
     {"monitor",
      "At a router it shows what the clients of all routers send, those of others from a moment later on. What scripts "
-     "call is not shown: they run at nodes."},
-    {"client|kill client|list client|pause client|unblock client|unpause",
+     "on locks call is not shown."},
+    {"client|kill client|list client|unblock",
      "At a router they concern the clients of all routers, and in a transaction those of this one; at a node its own."},
     {"client|tracking", "REDIRECT names a client of any router, or of the same node."},
     {"dbsize flushall flushdb keys randomkey scan swapdb info pubsub|channels pubsub|numpat pubsub|numsub hello "
      "client|reply client|tracking",
      "A transaction cannot have them: its commands run in the slots of their keys."},
     {"latency|doctor latency|graph latency|histogram latency|history latency|latest latency|reset",
-     "The events are `command` and `fast-command`, and their times those from the request to the reply. Each process "
-     "has its own."},
+     "The events `command` and `fast-command` have the time from the request to the reply. The others take it apart: "
+     "`execution`, how long the process has worked without a pause; at a node `wait-chain`, how long a router's "
+     "request "
+     "has waited for others of its slot's chain; at a router `wait-slot`, until the slot had a head, and "
+     "`wait-node-NAME`, for the answer of that node. Each process has its own."},
+    {"cluster|slot-stats",
+     "A router answers for the whole cluster, with the reads of all members; a node for the slots that it heads, with "
+     "its own. `cpu-usec` is each slot's share of the time that nodes have worked since they began."},
     {"watch",
      "A change of the same name in another database counts, too: then EXEC does nothing, and the client tries again."},
     {"slowlog|get slowlog|len slowlog|reset",
@@ -57,13 +74,17 @@ constexpr Difference kDifferences[] = {
     {"wait", "It answers at once: an acknowledged write is on all members of its chain already."},
 };
 
-constexpr std::string_view kNoFiles = "Data lives in memory, and is kept by its copies; there is nothing to save.";
-constexpr std::string_view kNoReplicaCommands = "The coordinators decide who copies whom.";
-constexpr std::string_view kTables = "The coordinators decide which node has which slots: see RING.";
+constexpr std::string_view kNoFiles =
+    "Data lives in memory, and is kept by its copies, see RING COPIES. DUMP and RESTORE take single keys elsewhere.";
+constexpr std::string_view kNoReplicaCommands =
+    "The coordinators decide who copies whom. RING COPIES sets on how many nodes each slot is, and RING ADD and RING "
+    "REMOVE which nodes have slots.";
+constexpr std::string_view kTables =
+    "The coordinators decide which node has which slots: see RING ADD, RING REMOVE and RING WEIGHT.";
 
 constexpr Difference kAbsent[] = {
     {"acl|deluser acl|dryrun acl|genpass acl|load acl|log acl|save acl|setuser",
-     "There is one user, with one password for all."},
+     "There is one user, with one password for all: CONFIG SET requirepass."},
     {"bgrewriteaof bgsave lastsave save", kNoFiles},
     {"waitaof", kNoFiles},
     {"cluster|addslots cluster|addslotsrange cluster|bumpepoch cluster|delslots cluster|delslotsrange cluster|failover "
@@ -74,15 +95,21 @@ constexpr Difference kAbsent[] = {
     {"failover psync replconf replicaof slaveof sync", kNoReplicaCommands},
     {"memory|malloc-stats memory|purge", "They are about Redis' allocator."},
     {"migrate restore-asking", "Slots move by themselves, see RING RESHARD; DUMP and RESTORE move single keys."},
-    {"module", "There are no modules."},
+    {"module|load module|loadex module|unload", "There are no modules."},
     {"shutdown", "Processes end on SIGTERM, and a whole cluster by RING SHUTDOWN."},
 };
 
 }  // namespace
 
 bool is_cluster_command(const CommandSpec& command) {
+  if (command.id == CommandId::cluster_slot_stats) return false;  // a router asks all nodes
   return command.name == "cluster" || command.name.starts_with("cluster|") || command.id == CommandId::readonly ||
          command.id == CommandId::readwrite || command.id == CommandId::asking;
+}
+
+bool sets_for_all(CommandId command) {
+  return command == CommandId::config_set || command == CommandId::config_resetstat ||
+         command == CommandId::client_pause || command == CommandId::client_unpause;
 }
 
 bool goes_with_locks(const CommandSpec& command) { return command.group == "scripting" && takes_keys(command); }
@@ -119,5 +146,22 @@ bool runs_in_scripts(const CommandSpec& command) {
 
 std::span<const Difference> differences() { return kDifferences; }
 std::span<const Difference> absent_commands() { return kAbsent; }
+
+// The beginning is Redis' own, by which programs know that a command is missing.
+std::string unknown_command(std::span<const std::string_view> args) {
+  constexpr size_t kNameBytesMax = 64;
+  const CommandSpec* const container = find_command(args);
+  const std::string_view said = container == nullptr ? args[0] : args[1];
+  std::string error = container == nullptr ? errors::unknown_command(said, args.data() + 1, args.size() - 1)
+                                           : errors::unknown_subcommand(container->name, said);
+  std::string name = to_lower(said.substr(0, kNameBytesMax));
+  if (container != nullptr) name = concat(container->name, '|', name);
+  for (const Difference& group : kAbsent) {
+    const std::vector<std::string_view> names = split_words(group.command, ' ');
+    if (std::find(names.begin(), names.end(), name) == names.end()) continue;
+    return concat(error, error.ends_with(' ') ? "(" : " (", group.text, ')');
+  }
+  return error;
+}
 
 }  // namespace chainring::protocol

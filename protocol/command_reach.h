@@ -5,11 +5,15 @@
 #pragma once
 
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "protocol/command.h"
 
 namespace chainring::protocol {
+
+// Whether a router has the coordinators set it for the whole cluster (R56). A node does it for itself.
+[[nodiscard]] bool sets_for_all(CommandId command);
 
 // Whether the leader of the coordinators runs the command on lock keys, which it keeps.
 [[nodiscard]] bool runs_on_locks(const CommandSpec& command);
@@ -26,7 +30,10 @@ struct Difference {
   std::string_view text;     // what is different, and why
 };
 [[nodiscard]] std::span<const Difference> differences();
-// Commands of Redis 7.2 that are not here, and why. "acl" stands for all its subcommands.
+// Commands of Redis 7.2 that are not here, and what there is instead. "acl" stands for all its subcommands.
 [[nodiscard]] std::span<const Difference> absent_commands();
+// The error for a request of which find_command() knows nothing, or only the container. To a command of Redis it says
+// what there is instead.
+[[nodiscard]] std::string unknown_command(std::span<const std::string_view> args);
 
 }  // namespace chainring::protocol

@@ -15,42 +15,43 @@
 
 namespace chainring::protocol {
 
-inline constexpr uint32_t kWireVersion = 17;  // both ends must have the same one
+// Both ends of a link must have the same one. A change of the messages, or of the entries of the coordinators' log,
+// takes the next number; tests compare recorded bytes of both.
+inline constexpr uint32_t kWireVersion = 18;
 
 // Pinned: a number on the wire never changes its meaning.
 enum class FrameType : uint16_t {
-  raft = 1,              // coordinator <-> coordinator: raft/message.h
-  probe = 2,             // coordinator <-> coordinator, when a link begins: Probe
-  not_leader = 3,        // coordinator -> node, router: NotLeader
-  ping = 4,              // to a node, and between coordinators, by the side that connected: Ping
-  pong = 5,              // the other way: Ping
-  name_taken = 6,        // coordinator -> node, router, coordinator: NameTaken
-  heartbeat = 10,        // node -> coordinator: Heartbeat
-  grant = 11,            // coordinator -> node: Grant
-  table = 12,            // coordinator -> node, router: TableMessage
-  stopped = 13,          // node -> coordinator: Stopped
-  level = 14,            // coordinator -> node: Level
-  subscribe = 15,        // router -> coordinator: Subscribe
-  learned = 16,          // node -> coordinator: Learned
-  rules_checked = 17,    // node -> coordinator: RulesChecked
-  scripts = 18,          // coordinator -> node: Scripts
-  request = 20,          // router or node -> node or coordinator: Request
-  reply = 21,            // the other way: Reply
-  slots_request = 22,    // router -> node: SlotsRequest
-  slots_reply = 23,      // the other way: SlotsReply
-  write_reply = 24,      // tail -> router: WriteReply
-  try_again = 25,        // node -> router: TryAgain
-  stop_waiting = 26,     // router -> node: StopWaiting
-  shared_settings = 27,  // router <-> node: SharedSettings
-  memory_state = 28,     // node -> router: MemoryState
-  room_wanted = 29,      // member -> head: RoomWanted
-  records = 30,          // member -> successor: Records
-  ack = 31,              // successor -> predecessor: Ack
-  gap = 32,              // successor -> predecessor: Gap
-  copy_part = 33,        // tail -> learner: CopyPart, then ops
-  copy_end = 34,         // tail -> learner: CopyEnd
-  learn = 35,            // learner -> tail: Learn
-  ack_wanted = 36,       // member -> successor: AckWanted
+  raft = 1,            // coordinator <-> coordinator: raft/message.h
+  probe = 2,           // coordinator <-> coordinator, when a link begins and every second: Probe
+  not_leader = 3,      // coordinator -> node, router: NotLeader
+  ping = 4,            // to a node, and between coordinators, by the side that connected: Ping
+  pong = 5,            // the other way: Ping
+  name_taken = 6,      // coordinator -> node, router, coordinator: NameTaken
+  heartbeat = 10,      // node -> coordinator: Heartbeat
+  grant = 11,          // coordinator -> node: Grant
+  table = 12,          // coordinator -> node, router: TableMessage
+  stopped = 13,        // node -> coordinator: Stopped
+  level = 14,          // coordinator -> node: Level
+  subscribe = 15,      // router -> coordinator: Subscribe
+  learned = 16,        // node -> coordinator: Learned
+  rules_checked = 17,  // node -> coordinator: RulesChecked
+  shared = 18,         // coordinator -> node, router: Shared
+  request = 20,        // router or node -> node or coordinator: Request
+  reply = 21,          // the other way: Reply
+  slots_request = 22,  // router -> node: SlotsRequest
+  slots_reply = 23,    // the other way: SlotsReply
+  write_reply = 24,    // tail -> router: WriteReply
+  try_again = 25,      // node -> router: TryAgain
+  stop_waiting = 26,   // router -> node: StopWaiting
+  memory_state = 28,   // node -> router: MemoryState
+  room_wanted = 29,    // member -> head: RoomWanted
+  records = 30,        // member -> successor: Records
+  ack = 31,            // successor -> predecessor: Ack
+  gap = 32,            // successor -> predecessor: Gap
+  copy_part = 33,      // tail -> learner: CopyPart, then ops
+  copy_end = 34,       // tail -> learner: CopyEnd
+  learn = 35,          // learner -> tail: Learn
+  ack_wanted = 36,     // member -> successor: AckWanted
   // Between heads of slots: protocol/transaction_messages.h.
   claim = 40,        // home -> part: Claim
   prepare = 41,      // home -> part: Prepare
@@ -64,6 +65,7 @@ enum class FrameType : uint16_t {
   published = 52,        // node -> router or node: Published
   invalidated = 53,      // node -> router: Invalidated
   between_routers = 54,  // router -> node -> other routers: BetweenRouters
+  script_ran = 55,       // node -> router: ScriptRan
 };
 
 // Header: payload length u32, type u16, zero u16; little-endian.

@@ -9,10 +9,10 @@ namespace {
 
 using Args = std::span<const std::string_view>;
 
-// The keys behind the number at `at`.
-bool find_counted(Args args, size_t at, std::vector<size_t>& out) {
+// The keys behind the number at `at`, which is `least` or more.
+bool find_counted(Args args, size_t at, int64_t least, std::vector<size_t>& out) {
   const std::optional<int64_t> count = at < args.size() ? parse_int(args[at]) : std::nullopt;
-  if (!count || *count < 0 || static_cast<uint64_t>(*count) > args.size() - at - 1) return false;
+  if (!count || *count < least || static_cast<uint64_t>(*count) > args.size() - at - 1) return false;
   for (size_t i = 1; i <= static_cast<size_t>(*count); ++i) out.push_back(at + i);
   return true;
 }
@@ -60,7 +60,7 @@ bool key_positions(const CommandSpec& command, Args args, std::vector<size_t>& o
     case KeySearch::Kind::none:
       break;
     case KeySearch::Kind::count:
-      return find_counted(args, command.search.from, out);
+      return find_counted(args, command.search.from, (command.flags & kNoMandatoryKeys) != 0 ? 0 : 1, out);
     case KeySearch::Kind::streams:
       return find_streams(args, command.search.from, out);
     case KeySearch::Kind::store:

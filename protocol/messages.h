@@ -1,7 +1,7 @@
 // The payloads of frames. Fields are on the wire in the order in which they stand here. docs/wire.md has the encoding,
 // and which process sends which frame. Views in decoded messages point into the frame.
 //
-// Those of chains are in protocol/chain_messages.h.
+// Those of chains are in protocol/chain_messages.h, load and latency in protocol/load_messages.h.
 //
 // Thread-safety: plain values.
 #pragma once
@@ -14,6 +14,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "protocol/load_messages.h"
 #include "protocol/resp.h"
 
 namespace chainring::protocol {
@@ -99,18 +100,6 @@ struct Ping {
   void fields(A&) {}
 };
 
-// For RING STATUS; at most a second old.
-struct NodeLoad {
-  uint64_t keys = 0;            // in the slots that it heads
-  uint64_t memory = 0;          // bytes that count against memory_max
-  uint64_t memory_max = 0;      // the setting maxmemory; 0: no limit
-  bool refuses_writes = false;  // so near memory_max that writes that need memory are refused in all its slots (R11)
-  template <class A>
-  void fields(A& a) {
-    a(keys, memory, memory_max, refuses_writes);
-  }
-};
-
 // Registers the node and asks for a lease. Sent every heartbeat interval, and after the node has applied a new table.
 // A function that a node has been running for some time, for FUNCTION STATS.
 struct RunningFunction {
@@ -121,6 +110,24 @@ struct RunningFunction {
   void fields(A& a) {
     a(name, command, runs_for);
   }
+};
+
+// Numbers that are equal at processes with the same secrets, and tell nobody else anything (session/peer_secrets.h).
+struct SecretMarks {
+  uint64_t peer_secret = 0;
+  uint64_t password = 0;
+  friend bool operator==(const SecretMarks&, const SecretMarks&) = default;
+  template <class A>
+  void fields(A& a) {
+    a(peer_secret, password);
+  }
+};
+
+// The copies of further slots that a node has memory for (R11).
+enum class CopyRoom : uint8_t {
+  any,
+  own,   // of slots of its own place (RingState::place_size), and of those that have no other copy
+  none,  // it keeps those that are complete
 };
 
 struct Heartbeat {
@@ -134,21 +141,23 @@ struct Heartbeat {
   Micros sent_at = 0;       // by the node's monotonic clock; the lease runs from here (R4)
   TableVersion obeyed = 0;  // version of the newest table that the node has applied
   bool leaving = false;     // the node was asked to end and waits until other nodes serve its slots
-  bool full = false;        // the node has no room for copies of further slots (R11)
+  CopyRoom room = CopyRoom::any;
   // Members that owe the node an acknowledgement and have been silent for a lease (R19).
   std::vector<MemberId> silent_members;
   NodeLoad load;
-  uint64_t scripts_revision = 0;            // Scripts::revision, as the node knows it
+  uint64_t shared_revision = 0;             // Shared::revision, as the node knows it
   std::vector<std::string> wanted_scripts;  // as Scripts::Known::name (R54)
   std::vector<RunningFunction> functions;   // the one that has run for longest, if any
+  Millis time_ms = 0;                       // the time of keys, as the node carries it on (R12); 0: not known
+  SecretMarks secrets = {};
   template <class A>
   void fields(A& a) {
-    a(name, incarnation, host, port, failure_host, failure_zone, weight, sent_at, obeyed, leaving, full, silent_members,
-      load, scripts_revision, wanted_scripts, functions);
+    a(name, incarnation, host, port, failure_host, failure_zone, weight, sent_at, obeyed, leaving, room, silent_members,
+      load, shared_revision, wanted_scripts, functions, time_ms, secrets);
   }
 };
 
-// What is loaded of the scripts and functions that a heartbeat asks for (R54). It comes before the Grant.
+// What is loaded of the scripts and functions that a heartbeat asks for (R54).
 struct Scripts {
   struct Known {
     std::string name;  // 's' and the SHA1 of a script, or 'f' and the name of a function, in lower case
@@ -169,13 +178,39 @@ struct Scripts {
   }
 };
 
+// A setting that a client has changed for the whole cluster, by CONFIG SET at a router.
+struct SharedSetting {
+  std::string name;
+  std::string value;
+  template <class A>
+  void fields(A& a) {
+    a(name, value);
+  }
+  friend bool operator==(const SharedSetting&, const SharedSetting&) = default;
+};
+
+// What all processes share (R56). To a node it comes before the Grant.
+struct Shared {
+  uint64_t revision = 0;  // grows with every change that is in force only when its receivers know of it
+  Scripts scripts = {};
+  std::vector<SharedSetting> settings = {};  // by name; of all others each process has its own value
+  uint64_t resets = 0;                       // how often CONFIG RESETSTAT was called
+  Millis pause_ms = 0;                       // what is left of CLIENT PAUSE; 0: there is none
+  bool pauses_all = false;                   // it holds all commands; else those that write
+  std::vector<std::string> readers = {};     // during a pause: what is loaded and only reads, as Scripts::Known::name
+  template <class A>
+  void fields(A& a) {
+    a(revision, scripts, settings, resets, pause_ms, pauses_all, readers);
+  }
+};
+
 // A lease. It is valid while the node's monotonic clock is below sent_at + lease_us. A router gets a Grant without a
 // member as the answer to its Subscribe: it says that the leader is alive and how long leases are.
 struct Grant {
   MemberId member = kNoMember;
   Micros sent_at = 0;  // copied from the heartbeat that this Grant answers
   Micros lease_us = 0;
-  Millis wall_ms = 0;       // the leader's wall clock (R12)
+  Millis wall_ms = 0;       // the time of keys (R12)
   uint64_t generation = 0;  // generation of the cluster whose coordinators granted it (R2)
   template <class A>
   void fields(A& a) {
@@ -224,10 +259,14 @@ struct Subscribe {
   std::string host;
   uint16_t port = 0;
   TableVersion version = 0;              // version of the newest table that the router has
+  uint64_t shared_revision = 0;          // Shared::revision, as the router knows it
   std::vector<MemberId> silent_members;  // that owe the router a reply and have been silent for two leases (R19)
+  bool tells_times = false;              // about once a second
+  std::vector<NodeTimes> times = {};     // of nodes that were asked of late
+  SecretMarks secrets = {};
   template <class A>
   void fields(A& a) {
-    a(name, incarnation, host, port, version, silent_members);
+    a(name, incarnation, host, port, version, shared_revision, silent_members, tells_times, times, secrets);
   }
 };
 
@@ -337,6 +376,8 @@ enum RequestFlag : uint16_t {
   kRequestWaits = 1u << 10,
   // Its client caches what it reads, and has to be told of changes (CLIENT TRACKING).
   kRequestTracks = 1u << 11,
+  // Some client MONITORs, and is to see what the request's scripts call.
+  kRequestMonitored = 1u << 12,
 };
 [[nodiscard]] constexpr uint16_t request_flags(RespVersion resp, bool writes) {
   return static_cast<uint16_t>((resp == RespVersion::resp3 ? kRequestResp3 : 0) | (writes ? kRequestWrite : 0));
@@ -432,29 +473,6 @@ struct StopWaiting {
   template <class A>
   void fields(A& a) {
     a(slot, waiter);
-  }
-};
-
-// A setting that a client has changed for the whole cluster, by CONFIG SET at a router. Of two values the one with the
-// greater version is the later one.
-struct SharedSetting {
-  std::string name;
-  std::string value;
-  uint64_t version = 0;
-  template <class A>
-  void fields(A& a) {
-    a(name, value, version);
-  }
-  friend bool operator==(const SharedSetting&, const SharedSetting&) = default;
-};
-
-// What is new, or all of them when a link comes up (`whole`). Then who knows of newer ones answers by these.
-struct SharedSettings {
-  std::vector<SharedSetting> settings;
-  bool whole = false;
-  template <class A>
-  void fields(A& a) {
-    a(settings, whole);
   }
 };
 
@@ -555,9 +573,12 @@ struct Probe {
   std::string host;         // where the others can reach it
   uint16_t port = 0;
   CoordinatorList list;  // the newest list that it knows
+  Millis wall_ms = 0;    // its wall clock
+  Millis time_ms = 0;    // the time of keys, as it carries it on (R12); 0: not known
+  SecretMarks secrets = {};
   template <class A>
   void fields(A& a) {
-    a(name, disk_id, founded, cluster_id, host, port, list);
+    a(name, disk_id, founded, cluster_id, host, port, list, wall_ms, time_ms, secrets);
   }
 };
 

@@ -16,6 +16,7 @@ chainring_library(router
     route.cc
     router.cc
     router_channels.cc
+    router_leader.cc
     router_metrics.cc
     router_observing.cc
     router_scripts.cc router_transactions.cc

@@ -40,7 +40,7 @@ Outstanding& Dispatcher::keep(const Submission& submission) {
   free_.pop_back();
   request.place = submission.place;
   request.db = submission.db;
-  request.flags = submission.flags;
+  request.flags = submission.flags | more_flags_;
   request.may_have_run = false;
   request.misplaced = false;
   request.lost_at.fill(kNoMember);
@@ -91,6 +91,7 @@ void Dispatcher::submit(const Submission& submission, Micros now) {
 void Dispatcher::send(SlotQueue& queue, Outstanding& request, Lane& lane) {
   protocol::Request header = queue.header(request.place, request);
   queue.sent(request);
+  request.sent_at = now_;
   // A head that seems to be alone may know of a tail by now, to which this router has closed the link.
   const Lane& tail = *links_.chain(request.place).back();
   const bool head_answers = !tail.open() || &tail == &lane;
@@ -400,8 +401,7 @@ void Dispatcher::run_again(SlotQueue& queue, Outstanding& request, Micros now) {
 
 // Does whatever can be done for a parked place now.
 void Dispatcher::advance_parked(SlotQueue& queue, Micros now) {
-  if (!queue.parked()) return;
-  if (queue.out() > 0) return;  // this is called again when those come back
+  if (!queue.parked() || queue.out() > 0) return;  // this is called again when those come back
   if (misplaced_ > 0) return_misplaced(queue);
   if (receiver_.has_scripts_again()) postpone_behind_scripts(queue);
   Outstanding* const first = queue.first_waiting();

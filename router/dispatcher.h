@@ -76,6 +76,8 @@ class Dispatcher {
   // From how long on a request is slow.
   void set_slow_after(Micros duration) { slow_after_ = duration; }
   void begin_turn(Micros now) { now_ = now; }
+  // Whether somebody sees what scripts call.
+  void set_monitored(bool monitored) { more_flags_ = monitored ? protocol::kRequestMonitored : 0; }
 
   void submit(const Submission& submission, Micros now);
   // The member that would be asked for a read of the slot now; nullptr while nobody can be asked.
@@ -203,6 +205,7 @@ class Dispatcher {
   Random& random_;
   size_t read_locality_ = 0;
   Micros slow_after_ = kNever;
+  uint16_t more_flags_ = 0;        // of each request
   Micros now_ = 0;                 // of this turn
   std::vector<SlotQueue> queues_;  // one for each place; neither this nor parking_ is ever resized
   std::vector<Parking> parking_;

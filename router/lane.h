@@ -14,6 +14,7 @@
 #include "base/time.h"
 #include "base/transport.h"
 #include "protocol/frame.h"
+#include "router/answer_times.h"
 #include "router/outstanding.h"
 
 namespace chainring::router {
@@ -79,6 +80,9 @@ class Lane {
   [[nodiscard]] bool check_silence(Micros now);
   [[nodiscard]] Micros next_silence_check() const { return unanswered_ == 0 ? kNever : inactive_since_ + kSilentAfter; }
 
+  [[nodiscard]] AnswerTimes& times() { return times_; }
+  [[nodiscard]] const AnswerTimes& times() const { return times_; }
+
   // Bytes that waited to leave: at the last send(), and now.
   [[nodiscard]] size_t backlog() const { return backlog_; }
   [[nodiscard]] size_t unsent() const { return open() ? transport_.unsent(conn_) : 0; }
@@ -91,6 +95,7 @@ class Lane {
   const MemberId member_;
   ConnId conn_ = kNoConn;
   size_t backlog_ = 0;
+  AnswerTimes times_;
   // By id, from first_id_ on: nullptr for an item that was answered out of order, &forgotten_ for one that was
   // forgotten and is still owed.
   Fifo<InFlight*> window_;

@@ -1,6 +1,7 @@
 #include "router/merge.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "base/bytes.h"
@@ -132,7 +133,8 @@ std::string WideMerge::take() {
   return out;
 }
 
-void NodeFigures::add(std::string_view section, std::string_view text) {
+void NodeFigures::add(std::string_view section, std::string_view text, std::string_view host) {
+  if (section == kSlotStats) return add_slots(text);
   while (!text.empty()) {
     const size_t end = std::min(text.find('\n'), text.size());
     std::string_view line = text.substr(0, end);
@@ -145,8 +147,9 @@ void NodeFigures::add(std::string_view section, std::string_view text) {
     if (section == "keyspace") {
       add_database(name, value);
     } else if (const std::optional<int64_t> number = parse_int(value)) {
-      auto& fields = sections_[std::string(section)];
-      fields[std::string(name)] += *number;
+      if (name == "total_system_memory" && !hosts_.emplace(host).second) continue;
+      int64_t& figure = sections_[std::string(section)][std::string(name)];
+      figure = name.starts_with("number_of_") ? std::max(figure, *number) : figure + *number;
     }
   }
 }
@@ -172,7 +175,30 @@ void NodeFigures::add_database(std::string_view name, std::string_view fields) {
   Keyspace& sum = keyspace_[static_cast<uint32_t>(*index)];
   sum.keys += found.keys;
   sum.expires += found.expires;
-  sum.ttl_sum += average * found.expires;
+  sum.ttl_sum += static_cast<double>(average) * static_cast<double>(found.expires);
+}
+
+// All members of a chain answer reads, so the figures of a slot come from several nodes.
+void NodeFigures::add_slots(std::string_view encoded) {
+  const auto told = decode<protocol::SlotFiguresList>(encoded);
+  if (!told) return;
+  slots_.resize(kSlotCount, protocol::SlotFigures{protocol::kNoSlot});
+  for (const protocol::SlotFigures& one : told->slots) {
+    if (one.slot >= kSlotCount) continue;
+    protocol::SlotFigures& sum = slots_[one.slot];
+    sum.slot = one.slot;
+    sum.keys += one.keys;
+    sum.cpu_us += one.cpu_us;
+    sum.bytes_in += one.bytes_in;
+    sum.bytes_out += one.bytes_out;
+  }
+}
+
+std::vector<protocol::SlotFigures> NodeFigures::slots() const {
+  std::vector<protocol::SlotFigures> all;
+  std::copy_if(slots_.begin(), slots_.end(), std::back_inserter(all),
+               [](const protocol::SlotFigures& one) { return one.slot != protocol::kNoSlot; });
+  return all;
 }
 
 const std::map<std::string, int64_t, std::less<>>* NodeFigures::section(std::string_view name) const {

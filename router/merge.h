@@ -6,12 +6,14 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/random.h"
 #include "protocol/reply.h"
+#include "protocol/slot_figures.h"
 #include "router/outstanding.h"
 
 namespace chainring::router {
@@ -81,27 +83,36 @@ class WideMerge {
   bool failed_ = false;
 };
 
-// The nodes' figures for INFO, added up. Sections: keyspace, memory, stats.
+// Stands for the nodes' answers to CLUSTER SLOT-STATS among the sections of INFO.
+inline constexpr std::string_view kSlotStats = "cluster slot-stats";
+
+// The nodes' figures for INFO, added up. Sections: keyspace, memory, stats, and kSlotStats.
 class NodeFigures {
  public:
   struct Keyspace {
     int64_t keys = 0;
     int64_t expires = 0;
-    int64_t ttl_sum = 0;  // avg_ttl of each node, weighted by its expires
+    double ttl_sum = 0;  // avg_ttl of each node, weighted by its expires
   };
 
-  // `text`: lines "name:value" of one node. Lines of a keyspace are "db0:keys=1,expires=0,avg_ttl=0". Values that are
-  // not numbers cannot be added up and are left out.
-  void add(std::string_view section, std::string_view text);
+  // `text`: lines "name:value" of one node at that host. Lines of a keyspace are "db0:keys=1,expires=0,avg_ttl=0".
+  // Values that are not numbers cannot be added up and are left out. The memory of a host counts once, and scripts,
+  // which all nodes share, as often as the node says that knows the most.
+  void add(std::string_view section, std::string_view text, std::string_view host);
 
   [[nodiscard]] const std::map<std::string, int64_t, std::less<>>* section(std::string_view name) const;
   [[nodiscard]] const std::map<uint32_t, Keyspace>& keyspace() const { return keyspace_; }
+  // Of each slot that a node has told of, ascending.
+  [[nodiscard]] std::vector<protocol::SlotFigures> slots() const;
 
  private:
   void add_database(std::string_view name, std::string_view fields);
+  void add_slots(std::string_view encoded);
 
   std::map<std::string, std::map<std::string, int64_t, std::less<>>, std::less<>> sections_;
   std::map<uint32_t, Keyspace> keyspace_;
+  std::vector<protocol::SlotFigures> slots_;  // by slot; kNoSlot where no node has told of it
+  std::set<std::string, std::less<>> hosts_;  // whose memory is counted
 };
 
 // The text of a bulk string reply; nullopt for any other reply.

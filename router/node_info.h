@@ -1,5 +1,6 @@
-// INFO and MEMORY STATS: asks every node for its figures, so that a router describes the cluster. Figures that do not
-// come within kInfoWaitMax are left out, because clients use INFO to find out whether a server is there at all.
+// INFO, MEMORY STATS and CLUSTER SLOT-STATS: asks every node for its figures, so that a router describes the cluster.
+// Figures that do not come within kInfoWaitMax are left out, because clients use INFO to find out whether a server is
+// there at all.
 //
 // Thread-safety: none.
 #pragma once
@@ -36,6 +37,11 @@ class NodeInfo final : public Operation {
   const std::vector<std::string> sections_;
   const Render render_;
   NodeFigures figures_;
+  struct Asked {
+    std::string_view section;
+    std::string host;
+  };
+  std::vector<Asked> asked_;  // a call's tag is its index here
   size_t missing_ = 0;
   Micros give_up_at_ = 0;
 };

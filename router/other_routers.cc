@@ -23,9 +23,7 @@ bool OtherRouters::concern(CommandId command) {
   switch (command) {
     case CommandId::client_kill:
     case CommandId::client_list:
-    case CommandId::client_pause:
     case CommandId::client_unblock:
-    case CommandId::client_unpause:
     case CommandId::slowlog_get:
     case CommandId::slowlog_len:
     case CommandId::slowlog_reset:

@@ -66,6 +66,7 @@ struct Outstanding : InFlight {
   uint32_t attempt = 0;           // the attempt under which it was sent last (R10)
   uint64_t number = 0;            // the number of a write (R20)
   Micros came_at = 0;
+  Micros sent_at = 0;  // the last time
   Micros deadline = 0;
   uint64_t client = 0;  // see protocol::Request
   Recipient to;

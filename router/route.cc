@@ -133,7 +133,8 @@ void route(const CommandSpec& command, Args args, const Placing& placing, Plan& 
 
 bool describes_nodes(protocol::CommandId command) {
   using protocol::CommandId;
-  return command == CommandId::info || command == CommandId::memory_stats || command == CommandId::memory_doctor;
+  return command == CommandId::info || command == CommandId::memory_stats || command == CommandId::memory_doctor ||
+         command == CommandId::cluster_slot_stats;
 }
 
 bool any_member_answers(const CommandSpec& command) {

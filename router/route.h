@@ -62,7 +62,7 @@ struct Plan {
 void route(const protocol::CommandSpec& command, std::span<const std::string_view> args, const Placing& placing,
            Plan& plan);
 
-// Whether the reply has figures of all nodes: INFO, and MEMORY about the whole of it.
+// Whether the reply has figures of all nodes: INFO, MEMORY about the whole of it, CLUSTER SLOT-STATS.
 [[nodiscard]] bool describes_nodes(protocol::CommandId command);
 
 // Whether any member of a chain answers the command as the head would. Not so for commands that tell how one member

@@ -8,12 +8,13 @@
 #include "protocol/messages.h"
 #include "protocol/reply.h"
 #include "router/blocking.h"
+#include "router/every_router.h"
 #include "router/fanout.h"
 #include "router/flush.h"
 #include "router/scan.h"
 #include "router/scripts_command.h"
+#include "router/settings_command.h"
 #include "router/split.h"
-#include "session/name_taken.h"
 
 namespace chainring::router {
 namespace {
@@ -22,8 +23,6 @@ namespace {
 constexpr size_t kClusterWideMax = 256;
 // While clients are held back: how often the router checks whether they still must be.
 constexpr Micros kHoldRecheck = kMicrosPerMilli;
-// After so many heartbeats without any answer from the leader, the next coordinator is tried.
-constexpr int64_t kSilentHeartbeatsMax = 5;
 
 std::string draw_run_id(Random& random) {
   constexpr std::string_view kDigits = "0123456789abcdef";
@@ -68,7 +67,6 @@ Status Router::start(Now now) {
   port_ = *port;
   clients_.set_port(port_);
   leader_heard_ = now.mono;
-  hold_first_writes(now);
   links_.tick(now.mono, identity_);
   return {};
 }
@@ -80,6 +78,7 @@ void Router::turn(Now now, std::span<const NetEvent> events) {
   const int64_t slow_after = settings_.number(Setting::slowlog_log_slower_than);
   dispatcher_.set_slow_after(slow_after < 0 ? kNever : slow_after);
   dispatcher_.begin_turn(now.mono);
+  dispatcher_.set_monitored(clients_.shows_commands());
   clients_.begin_turn(now);
   for (const NetEvent& event : events) on_event(event);
   check_leader();
@@ -121,8 +120,10 @@ Micros Router::next_wake() const {
 
 void Router::request_stop(Now now) {
   now_ = now;
-  stopping_ = true;
-  clients_.close_all();
+  if (std::exchange(stopping_, true)) return;
+  log_.info("stopping: what is under way is answered, and new clients are refused");
+  transport_.stop_listening();
+  clients_.end_by(now.mono + settings_.number(Setting::drain_timeout_ms) * kMicrosPerMilli);
 }
 
 // ---- requests of clients ----------------------------------------------------------------------------------------
@@ -137,7 +138,13 @@ void Router::request(const session::ClientRequest& request) {
 
 void Router::start_request(const session::ClientRequest& request, Micros deadline) {
   if (request.command->id == protocol::CommandId::explain) return explain(request);
-  if (OtherRouters::concern(request.command->id)) return ask_all_routers(request, deadline);
+  if (OtherRouters::concern(request.command->id)) {
+    return begin(std::make_unique<EveryRouter>(services_, request, deadline, other_routers_));
+  }
+  if (protocol::sets_for_all(request.command->id)) {
+    auto settings = std::make_unique<SettingsCommand>(services_, request, deadline);
+    return settings->stays_here() ? begin(std::move(settings)) : begin_alone(std::move(settings), request.alone);
+  }
   route(*request.command, request.args, Placing{lock_prefixes_, table_.placement()}, plan_);
   if (request.written != nullptr && protocol::may_write(*request.command)) note_places(*request.written);
   if (request.tracks && !can_track()) clients_.distrust(request.ticket);
@@ -397,14 +404,14 @@ void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
       return on_slots_reply(lane, frame.payload);
     case protocol::FrameType::try_again:
       return on_try_again(lane, frame.payload);
+    case protocol::FrameType::script_ran:
+      return on_script_ran(lane, frame.payload);
     case protocol::FrameType::invalidated:
     case protocol::FrameType::listeners_known:
     case protocol::FrameType::published:
       return on_channel_frame(lane, frame);
     case protocol::FrameType::memory_state:
       return on_memory_state(lane.member(), frame.payload);
-    case protocol::FrameType::shared_settings:
-      return on_shared_settings(lane, frame.payload);
     case protocol::FrameType::between_routers:
       return on_other_router(lane, frame.payload);
     case protocol::FrameType::table:
@@ -413,10 +420,8 @@ void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
     case protocol::FrameType::name_taken:
       if (from_leader) on_name_taken(frame.payload);
       return;
-    case protocol::FrameType::scripts:
-      if (const auto said = decode<protocol::Scripts>(frame.payload); from_leader && said) {
-        if (std::exchange(script_flushes_, said->flushes) != said->flushes) eval_texts_.clear();
-      }
+    case protocol::FrameType::shared:
+      if (const auto said = decode<protocol::Shared>(frame.payload); from_leader && said) on_shared(*said);
       return;
     case protocol::FrameType::grant:
       if (const auto grant = decode<protocol::Grant>(frame.payload); from_leader && grant) {
@@ -441,6 +446,7 @@ void Router::on_reply(Lane& lane, std::string_view payload) {
     // When no leader is named, the answer to the next Subscribe tells more.
     if (Address leader = session::parse_address(body); !leader.host.empty()) links_.set_leader_hint(std::move(leader));
   }
+  if (reply.status == protocol::ReplyStatus::done) note_answer(lane, static_cast<Outstanding&>(*item));
   dispatcher_.on_reply(static_cast<Outstanding&>(*item), reply, body, now_.mono);
 }
 
@@ -455,6 +461,7 @@ void Router::on_write_reply(std::string_view payload) {
   auto& request = static_cast<Outstanding&>(*item);
   if (request.place != reply.slot || request.number != reply.number) return;
   static_cast<void>(head->take(reply.id));
+  if (reply.status == protocol::ReplyStatus::done) note_answer(*head, request);
   dispatcher_.on_reply(request, {reply.id, reply.epoch, reply.status}, body, now_.mono);
 }
 
@@ -481,7 +488,7 @@ void Router::on_item_lost(InFlight& item, const Lane& lane) {
 }
 
 void Router::on_open(Lane& lane) {
-  &lane == &links_.leader() ? subscribe() : share_settings(lane);
+  if (&lane == &links_.leader()) subscribe();
   dispatcher_.on_open(now_.mono);
   retry_operations();
 }
@@ -534,61 +541,5 @@ void Router::adopt_table(std::string_view payload) {
   retry_operations();
   log_.debug(concat("table ", table_.version(), " is in use"));
 }
-
-// A router that has a table is known by its name already.
-void Router::on_name_taken(std::string_view payload) {
-  const auto taken = decode<protocol::NameTaken>(payload);
-  if (!taken || table_.version() != 0 || stopping_) return;
-  outcome_ = session::name_taken(identity_, {taken->host, taken->port});
-  log_.error(outcome_.message());
-  request_stop(now_);
-}
-
-// Without a leader, leases end, and then no node serves anything.
-void Router::log_outage() {
-  const Micros granted_at = links_.granted_at();
-  const bool grants = granted_at > 0 && now_.mono - granted_at <= kSilentHeartbeatsMax * heartbeat();
-  switch (leader_outage_.update(grants, now_.mono)) {
-    case Outage::Change::none:
-      return;
-    case Outage::Change::ended:
-      return log_.info(concat("a coordinator leads again, after ", leader_outage_.length(), ": requests go on"));
-    case Outage::Change::began:
-      break;
-  }
-  const Address& asked = links_.leader_address();
-  log_.warning(concat("no leading coordinator has answered for ", leader_outage_.length(),
-                      ": until one does, locks wait, and with the nodes' leases all reads and writes. Asked last: ",
-                      asked.host, ":", asked.port, "; `chainring status` shows which coordinators run"));
-}
-
-void Router::check_leader() {
-  log_outage();
-  if (!links_.leader().open()) {
-    leader_heard_ = now_.mono;
-    return;
-  }
-  if (now_.mono >= subscribe_at_) subscribe();
-  if (now_.mono - leader_heard_ <= kSilentHeartbeatsMax * heartbeat()) return;
-  log_.info("the leading coordinator is silent; another one is asked");
-  leader_heard_ = now_.mono;
-  links_.suspect_leader(now_.mono);
-}
-
-void Router::subscribe() {
-  subscribe_at_ = now_.mono + heartbeat();
-  protocol::Subscribe message;
-  message.name = settings_.text(Setting::name);
-  message.incarnation = identity_.incarnation;
-  message.host = settings_.announced_host();
-  message.port = port_;
-  message.version = table_.version();
-  for (const Lane* lane : links_.silent_node_lanes(now_.mono)) {
-    if (dispatcher_.waits_for(*lane)) message.silent_members.push_back(lane->member());
-  }
-  links_.tell_leader(protocol::FrameType::subscribe, message);
-}
-
-Micros Router::heartbeat() const { return settings_.number(Setting::heartbeat_ms) * kMicrosPerMilli; }
 
 }  // namespace chainring::router

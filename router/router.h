@@ -20,6 +20,7 @@
 #include "base/random.h"
 #include "base/settings.h"
 #include "base/transport.h"
+#include "protocol/command_reach.h"
 #include "ring/table.h"
 #include "router/dispatcher.h"
 #include "router/eval_texts.h"
@@ -35,7 +36,6 @@
 #include "session/clients.h"
 #include "session/listener_links.h"
 #include "session/peer.h"
-#include "session/shared_settings.h"
 
 namespace chainring::router {
 
@@ -95,7 +95,10 @@ class Router final : public Process, private session::Backend, private Links::Ha
                                std::span<const std::string_view> args) const override;
   void stop_waiting(session::ClientId client) override { waiting_keys_.remove(client); }
   [[nodiscard]] bool carries_channels() const override { return true; }
-  void settings_changed(std::span<const std::string_view> pairs) override;
+  [[nodiscard]] bool sets_for_all(protocol::CommandId command) const override {
+    return protocol::sets_for_all(command);
+  }
+  [[nodiscard]] const std::string* script_text(std::string_view sha1) override { return eval_texts_.text_of(sha1); }
   [[nodiscard]] bool is_out_of_memory(session::Place place) const override;
   void info(std::string_view section, session::InfoWriter& out) override;
   [[nodiscard]] bool gathers(protocol::CommandId command) const override;
@@ -145,6 +148,8 @@ class Router final : public Process, private session::Backend, private Links::Ha
   void hold_back(session::ClientId client, size_t parked_before);
   void release_holds();
   void on_reply(Lane& lane, std::string_view payload);
+  void note_answer(Lane& lane, const Outstanding& request);
+  void tell_times(protocol::Subscribe& message);
   void wait_on(InFlight& item);
   void on_write_reply(std::string_view payload);
   void on_slots_reply(Lane& lane, std::string_view payload);
@@ -155,13 +160,9 @@ class Router final : public Process, private session::Backend, private Links::Ha
   [[nodiscard]] bool carry_here(const session::ClientRequest& request);
   void tell_listeners();
   void on_other_router(Lane& lane, std::string_view payload);
-  void on_shared_settings(Lane& lane, std::string_view payload);
-  void tell_settings(const protocol::SharedSettings& news);
-  void share_settings(Lane& node);
-  void ask_all_routers(const session::ClientRequest& request, Micros deadline);
-  void hold_first_writes(Now now);
-  void take_over_pause();
+  void on_shared(const protocol::Shared& said);
   [[nodiscard]] bool can_track() const;
+  void on_script_ran(Lane& lane, std::string_view payload);
   void forget_keys_of_lost_heads();
   [[nodiscard]] bool can_wait(const protocol::CommandSpec& command) const;
   void on_item_lost(InFlight& item, const Lane& lane);
@@ -207,9 +208,7 @@ class Router final : public Process, private session::Backend, private Links::Ha
   session::ListenerLinks listener_links_;
   OwnChannels own_channels_;
   OtherRouters other_routers_;
-  session::SharedSettings shared_settings_;
-  bool knows_settings_ = false;   // some node has told what is shared
-  bool merges_settings_ = false;  // a CONFIG SET of another router's client is being executed
+  uint64_t shared_revision_ = 0;  // of what all processes share (R56)
   Services services_;
   Operations splits_;  // their legs have deadlines, so they need no timer themselves
   Operations wide_;
@@ -220,6 +219,8 @@ class Router final : public Process, private session::Backend, private Links::Ha
   NodeFigures figures_;  // in use only while INFO is written
 
   Micros subscribe_at_ = 0;
+  Micros tell_times_at_ = 0;
+  Micros times_period_ends_ = 0;
   Micros leader_heard_ = 0;  // when the leader was last heard, or when the wait for it began
   Outage leader_outage_{kMicrosPerSecond, 5 * kMicrosPerSecond};
   bool stopping_ = false;

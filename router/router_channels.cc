@@ -33,6 +33,15 @@ void Router::on_channel_frame(Lane& lane, const protocol::Frame& frame) {
   }
 }
 
+// When the reply has overtaken it, there are only commands to show.
+void Router::on_script_ran(Lane& lane, std::string_view payload) {
+  const auto ran = decode<protocol::ScriptRan>(payload);
+  if (!ran) return;
+  const InFlight* const item = lane.find(ran->request);
+  const bool waits = item != nullptr && item->kind == InFlight::Kind::request;
+  clients_.script_ran(waits ? static_cast<const Outstanding*>(item)->to.ticket : session::Ticket(), *ran);
+}
+
 // PUBLISH, when this router carries the channel by itself. Returns false when the channel's head has to. That is so,
 // too, behind a request of the client that is not answered: it may be a message on its way through the head (R10).
 bool Router::carry_here(const session::ClientRequest& request) {

@@ -1,5 +1,8 @@
 // The router's metrics and health, for /metrics and /healthz.
 
+#include <map>
+#include <string_view>
+
 #include "base/text.h"
 #include "router/router.h"
 
@@ -32,13 +35,18 @@ void Router::metrics(Now now, MetricsWriter& out) const {
   out.value(Metric::router_wide, wide_.size());
   out.value(Metric::router_slots_served, served_slots(links_));
   out.value(Metric::router_leader_link, links_.leader().open() ? 1 : 0);
-  const auto name_of = [&](const Lane& lane) { return std::string_view(table_.member(lane.member())->name); };
-  links_.for_each_node([&](const Lane& lane) { out.value(Metric::router_node_link, lane.open(), {name_of(lane)}); });
-  links_.for_each_node(
-      [&](const Lane& lane) { out.value(Metric::router_node_backlog, lane.unsent(), {name_of(lane)}); });
+  // A chain that stands still may name an earlier incarnation, too. The later one is the node.
+  std::map<std::string_view, const Lane*> nodes;
+  links_.for_each_node([&](const Lane& lane) { nodes[table_.member(lane.member())->name] = &lane; });
+  for (const auto& [name, lane] : nodes) out.value(Metric::router_node_link, lane->open() ? 1 : 0, {name});
+  for (const auto& [name, lane] : nodes) out.value(Metric::router_node_backlog, lane->unsent(), {name});
+  for (const auto& [name, lane] : nodes) {
+    out.histogram(Metric::router_node_duration, lane->times().all(false), {name, "read"});
+    out.histogram(Metric::router_node_duration, lane->times().all(true), {name, "write"});
+  }
 }
 
-Status Router::health(Now) const {
+Status Router::health(Now now) const {
   const auto unhealthy = [](std::string why) { return Status(ErrorCode::unavailable, std::move(why)); };
   if (stopping_) return unhealthy("this router is stopping");
   if (!table_.has_ranges())
@@ -46,7 +54,7 @@ Status Router::health(Now) const {
   if (!links_.leader().open()) return unhealthy("this router has no link to a leading coordinator");
   const uint64_t served = served_slots(links_);
   if (served < kSlotCount) return unhealthy(concat(kSlotCount - served, " of ", kSlotCount, " slots are not served"));
-  return {};
+  return clients_.health(now);
 }
 
 }  // namespace chainring::router

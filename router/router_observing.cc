@@ -2,15 +2,14 @@
 // routers.
 
 #include <algorithm>
-#include <array>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "base/text.h"
+#include "protocol/slot_figures.h"
 #include "protocol/transaction.h"
 #include "ring/explain.h"
-#include "router/every_router.h"
 #include "router/node_info.h"
 #include "router/router.h"
 #include "session/coordinator_list.h"
@@ -31,6 +30,29 @@ void Router::took_long(const Outstanding& request, Micros duration) {
   protocol::RequestParser parser;
   if (parser.parse(request.bytes) != protocol::RequestParser::State::ready) return;
   clients_.note_slow(request.to.ticket, parser.args(), duration, server);
+}
+
+// Apart: waiting here, until the slot had a head, and waiting for the node.
+void Router::note_answer(Lane& lane, const Outstanding& request) {
+  const Micros took = now_.mono - request.sent_at;
+  lane.times().add(request.is_write(), took);
+  const Micros waited = request.sent_at - request.came_at;
+  if (std::max(took, waited) < kMicrosPerMilli) return;
+  clients_.note_event("wait-slot", {}, waited);
+  const protocol::TableMember* const node = table_.member(lane.member());
+  if (node != nullptr) clients_.note_event("wait-node-", node->name, took);
+}
+
+void Router::tell_times(protocol::Subscribe& message) {
+  tell_times_at_ = now_.mono + kMicrosPerSecond;
+  const bool begins = now_.mono >= times_period_ends_;
+  if (begins) times_period_ends_ = now_.mono + AnswerTimes::kPeriod;
+  message.tells_times = true;
+  for (Lane* const lane : links_.open_node_lanes()) {
+    if (begins) lane->times().begin_period();
+    const protocol::NodeTimes times{lane->member(), lane->times().recent(false), lane->times().recent(true)};
+    if (times.reads.count + times.writes.count > 0) message.times.push_back(times);
+  }
 }
 
 void Router::explain(const session::ClientRequest& request) {
@@ -54,11 +76,21 @@ int64_t Router::replicas(std::span<const session::Place> written) const {
 }
 
 bool Router::gathers(protocol::CommandId command) const {
-  return describes_nodes(command) || OtherRouters::concern(command);
+  return describes_nodes(command) || OtherRouters::concern(command) || protocol::sets_for_all(command);
 }
 
 std::unique_ptr<Operation> Router::node_info(const session::ClientRequest& request, Micros deadline) {
   std::vector<std::string> args(request.args.begin(), request.args.end());
+  if (request.command->id == protocol::CommandId::cluster_slot_stats) {
+    return std::make_unique<NodeInfo>(services_, request, deadline, std::vector<std::string>{std::string(kSlotStats)},
+                                      [resp = request.resp, args = std::move(args)](const NodeFigures& figures) {
+                                        const std::vector<std::string_view> views(args.begin(), args.end());
+                                        std::string text;
+                                        protocol::ReplyWriter reply(text, resp);
+                                        protocol::answer_slot_stats(views, figures.slots(), reply);
+                                        return text;
+                                      });
+  }
   std::vector<std::string> sections = {"memory", "keyspace"};
   if (request.command->id == protocol::CommandId::info) sections.assign(args.begin() + 1, args.end());
   return std::make_unique<NodeInfo>(services_, request, deadline, std::move(sections),
@@ -74,7 +106,8 @@ std::unique_ptr<Operation> Router::node_info(const session::ClientRequest& reque
 void Router::info(std::string_view section, session::InfoWriter& out) {
   if (section == "keyspace") {
     for (const auto& [db, sum] : figures_.keyspace()) {
-      const int64_t average_ttl = sum.expires == 0 ? 0 : sum.ttl_sum / sum.expires;
+      const auto average_ttl =
+          sum.expires == 0 ? 0 : static_cast<int64_t>(sum.ttl_sum / static_cast<double>(sum.expires));
       out.field(concat("db", db), concat("keys=", sum.keys, ",expires=", sum.expires, ",avg_ttl=", average_ttl));
     }
   } else if (section == "chainring") {
@@ -87,12 +120,21 @@ void Router::info(std::string_view section, session::InfoWriter& out) {
     out.field("chainring_parked_bytes", static_cast<int64_t>(dispatcher_.parked_bytes()));
     out.field("chainring_reads_from_heads", static_cast<int64_t>(dispatcher_.reads().at_heads));
     out.field("chainring_reads_from_others", static_cast<int64_t>(dispatcher_.reads().at_others));
+    for (const Lane* const lane : links_.open_node_lanes()) {
+      const protocol::AnswerTimes reads = lane->times().recent(false);
+      const protocol::AnswerTimes writes = lane->times().recent(true);
+      const auto mean = [](const protocol::AnswerTimes& times) {
+        return times.sum_us / std::max<uint64_t>(times.count, 1);
+      };
+      out.field(concat("chainring_node_", table_.member(lane->member())->name),
+                concat("reads=", reads.count, ",usec_per_read=", mean(reads), ",p99_usec_read=", reads.p99_us,
+                       ",writes=", writes.count, ",usec_per_write=", mean(writes), ",p99_usec_write=", writes.p99_us));
+    }
   } else if (const auto* fields = figures_.section(section)) {
     for (const auto& [name, value] : *fields) {
-      // The likes of maxmemory are the router's own settings and have been written already.
-      if (section == "memory" && !name.starts_with("used_memory")) continue;
-      if (section == "memory") out.bytes(name, value);
-      if (section != "memory") out.field(name, value);
+      if (name == "maxmemory") continue;  // was written already, see memory_limit()
+      const bool is_size = section == "memory" && !name.starts_with("number_of_");
+      is_size ? out.bytes(name, value) : out.field(name, value);
     }
   }
 }
@@ -106,71 +148,11 @@ void Router::on_other_router(Lane& lane, std::string_view payload) {
   if (Operation* const caller = other_routers_.on_frame(lane, said, tail, now_.mono)) retire_if_finished(*caller);
 }
 
-// Those that run now take part in a pause at once. Its end is shared for those that begin later.
-void Router::ask_all_routers(const session::ClientRequest& request, Micros deadline) {
-  const protocol::CommandId command = request.command->id;
-  const Micros paused_until = clients_.pause().until;
-  begin(std::make_unique<EveryRouter>(services_, request, deadline, other_routers_));
-  const session::Pause pause = clients_.pause();
-  if (command != protocol::CommandId::client_unpause && pause.until == paused_until) return;
-  const Millis left = (pause.until - now_.mono) / kMicrosPerMilli;
-  const std::string end = concat(pause.until == 0 ? 0 : now_.wall + left, pause.all ? " all" : " write");
-  const std::array<std::string_view, 2> pair = {session::SharedSettings::kPause, end};
-  tell_settings({shared_settings_.take(pair, now_.wall), false});
-}
-
-// There may be a CLIENT PAUSE of which this router does not know yet. So writes wait until it has heard from a node,
-// but not for long: there may be none.
-void Router::hold_first_writes(Now now) {
-  constexpr std::array<std::string_view, 4> kHold = {"CLIENT", "PAUSE", "1000", "WRITE"};
-  clients_.begin_turn(now);
-  static_cast<void>(clients_.run(0, kHold, protocol::RespVersion::resp2));
-}
-
-void Router::take_over_pause() {
-  const std::string told = shared_settings_.pause();
-  const Millis left = parse_int(told.substr(0, told.find(' '))).value_or(0) - now_.wall;
-  const std::string length = concat(left);
-  const std::array<std::string_view, 4> args = {"CLIENT", "PAUSE", length, told.ends_with(" all") ? "ALL" : "WRITE"};
-  constexpr std::array<std::string_view, 2> kEnd = {"CLIENT", "UNPAUSE"};
-  static_cast<void>(clients_.run(0, kEnd, protocol::RespVersion::resp2));
-  if (left > 0) static_cast<void>(clients_.run(0, args, protocol::RespVersion::resp2));
-}
-
-void Router::settings_changed(std::span<const std::string_view> pairs) {
-  if (!merges_settings_) tell_settings({shared_settings_.take(pairs, now_.wall), false});
-}
-
-void Router::on_shared_settings(Lane& lane, std::string_view payload) {
-  const auto told = decode<protocol::SharedSettings>(payload);
-  if (!told) return;
-  const protocol::SharedSettings news{shared_settings_.merge(told->settings), false};
-  bool changes_pause = !std::exchange(knows_settings_, true);
-  if (!news.settings.empty()) {
-    std::vector<std::string_view> args = {"CONFIG", "SET"};
-    for (const protocol::SharedSetting& setting : news.settings) {
-      const bool pauses = setting.name == session::SharedSettings::kPause;
-      changes_pause = changes_pause || pauses;
-      if (!pauses) args.insert(args.end(), {setting.name, setting.value});
-    }
-    merges_settings_ = true;
-    // That router has looked at the values.
-    if (args.size() > 2) static_cast<void>(clients_.run(0, args, protocol::RespVersion::resp2));
-    merges_settings_ = false;
-    tell_settings(news);
-  }
-  if (changes_pause) take_over_pause();
-  if (shared_settings_.knows_more_than(*told)) share_settings(lane);
-}
-
-void Router::tell_settings(const protocol::SharedSettings& news) {
-  if (news.settings.empty()) return;
-  for (Lane* const lane : links_.open_node_lanes()) lane->tell(protocol::FrameType::shared_settings, news);
-}
-
-// The node answers by what is newer. So a router that has just begun learns all.
-void Router::share_settings(Lane& node) {
-  node.tell(protocol::FrameType::shared_settings, protocol::SharedSettings{shared_settings_.all(), true});
+void Router::on_shared(const protocol::Shared& said) {
+  const bool news = std::exchange(shared_revision_, said.revision) != said.revision;
+  if (news) subscribe_at_ = now_.mono;  // the leader waits for this router's word
+  if (std::exchange(script_flushes_, said.scripts.flushes) != said.scripts.flushes) eval_texts_.clear();
+  clients_.follow(said);
 }
 
 int64_t Router::memory_limit() const {

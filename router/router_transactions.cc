@@ -48,8 +48,9 @@ void Router::transaction(const session::ClientTransaction& transaction) {
 
 std::unique_ptr<Operation> Router::spanning(const session::ClientRequest& request, Micros deadline) {
   if (request.tracks) clients_.distrust(request.ticket);  // no head tells of what it reads
-  const uint16_t flags =
+  uint16_t flags =
       protocol::request_flags(request.resp, protocol::may_write(*request.command)) | protocol::kRequestSingle;
+  if (request.tracks) flags |= protocol::kRequestTracks;
   const Place place = plan_.place;
   const std::string payload = single_transaction(request.bytes);
   return std::make_unique<LoneRequest>(services_, request, deadline, place, spanning_flags(flags),

@@ -1,7 +1,7 @@
 find_package(OpenSSL 3.0 REQUIRED COMPONENTS Crypto)
 
 chainring_library(session
-  LINK chainring_base chainring_protocol
+  LINK chainring_base chainring_protocol chainring_engine
   PRIVATE OpenSSL::Crypto
   SOURCES
     acl_commands.cc
@@ -27,7 +27,9 @@ chainring_library(session
     session_limits.cc
     session_metrics.cc
     session_observing.cc
+    session_shared.cc
     session_transactions.cc
+    setting_overrides.cc
     statistics.cc
     subscriptions.cc
     tracking.cc

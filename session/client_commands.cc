@@ -1,12 +1,12 @@
 // CLIENT and its subcommands.
 #include <algorithm>
-#include <limits>
 #include <optional>
 #include <string>
 
 #include "base/text.h"
 #include "session/commands.h"
 #include "session/names.h"
+#include "session/pause.h"
 
 namespace chainring::session {
 namespace {
@@ -253,22 +253,9 @@ void reply_mode(CommandContext& call) {
 }
 
 void pause(CommandContext& call) {
-  bool all = true;
-  if (call.args.size() == 4) {
-    const auto mode = parse_switch(call.args[3], "all", "write");
-    if (!mode) return call.reply.error("ERR CLIENT PAUSE mode must be WRITE or ALL");
-    all = *mode;
-  } else if (call.args.size() > 4) {
-    return call.reply.error("ERR CLIENT PAUSE mode must be WRITE or ALL");
-  }
-  const auto length_ms = parse_int(call.args[2]);
-  const Micros now = call.session.now().mono;
-  constexpr int64_t kLengthMaxMs = std::numeric_limits<Micros>::max() / kMicrosPerMilli / 2;
-  if (!length_ms || *length_ms > kLengthMaxMs) {
-    return call.reply.error("ERR timeout is not an integer or out of range");
-  }
-  if (*length_ms < 0) return call.reply.error("ERR timeout is negative");
-  call.session.pause(now + *length_ms * kMicrosPerMilli, all);
+  const Result<PauseRequest> asked = parse_pause(call.args);
+  if (!asked.ok()) return call.reply.error(asked.status().message());
+  call.session.pause(call.session.now().mono + asked->length * kMicrosPerMilli, asked->all);
   call.reply.ok();
 }
 

@@ -34,7 +34,11 @@ void Clients::note_slow(Ticket ticket, std::span<const std::string_view> args, M
                         std::string_view server) {
   state_->session.note_slow(ticket, args, duration, server);
 }
+void Clients::note_event(std::string_view event, std::string_view of, Micros duration) {
+  state_->session.note_event(event, of, duration);
+}
 void Clients::invalidate(const protocol::Invalidated& invalidated) { state_->session.invalidate(invalidated); }
+void Clients::script_ran(Ticket ticket, const protocol::ScriptRan& ran) { state_->session.script_ran(ticket, ran); }
 void Clients::distrust(Ticket ticket) { state_->session.tracking().distrust(ticket.client, ticket.place); }
 void Clients::forget_keys(const std::function<bool(std::string_view key)>& gone) { state_->session.forget_keys(gone); }
 size_t Clients::tracked_keys() const { return state_->session.tracking().keys(); }
@@ -44,7 +48,10 @@ Micros Clients::next_tick() const { return state_->session.next_tick(); }
 void Clients::hold(ClientId client) { state_->session.hold(client); }
 void Clients::release(ClientId client) { state_->session.release(client); }
 void Clients::close_all() { state_->session.close_all(); }
+void Clients::end_by(Micros latest) { state_->session.end_by(latest); }
 size_t Clients::count() const { return state_->session.client_count(); }
+Status Clients::health(Now now) const { return state_->session.health(now); }
+const ProcessFigures* Clients::figures() const { return state_->session.facts().figures; }
 void Clients::begin_turn(Now now) { state_->session.begin_turn(now); }
 void Clients::metrics(Now now, MetricsWriter& out) const { write_metrics(state_->session, now, out); }
 void Clients::set_port(uint16_t port) { state_->session.set_port(port); }
@@ -54,7 +61,13 @@ std::string Clients::run(ClientId caller, std::span<const std::string_view> args
 }
 
 void Clients::keep_monitored(bool keep) { state_->session.keep_monitored(keep); }
-Pause Clients::pause() const { return state_->session.present_pause(); }
+SettingForAll Clients::set_for_all(std::span<const std::string_view> args) {
+  return split_setting(state_->session, args);
+}
+void Clients::follow(const protocol::Shared& said) { state_->session.follow(said); }
+bool Clients::pause_holds(const protocol::CommandSpec& command, std::span<const std::string_view> args) const {
+  return state_->session.pause_holds(command, args);
+}
 std::vector<protocol::Redirected> Clients::take_redirected() { return state_->session.take_redirected(); }
 bool Clients::tell_redirected(const protocol::Redirected& redirected) {
   return state_->session.tell_redirected(redirected);
@@ -65,5 +78,6 @@ void Clients::redirect_is_broken(const protocol::Redirected& redirected) {
 std::string Clients::take_monitored() { return state_->session.take_monitored(); }
 void Clients::show_monitored(std::string_view lines) { state_->session.show_monitored(lines); }
 bool Clients::any_monitors() const { return state_->session.any_monitors(); }
+bool Clients::shows_commands() const { return state_->session.shows_commands(); }
 
 }  // namespace chainring::session

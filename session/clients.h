@@ -22,6 +22,7 @@
 #include "base/transport.h"
 #include "protocol/channel_messages.h"
 #include "protocol/command.h"
+#include "protocol/messages.h"
 #include "protocol/reply.h"
 #include "session/written_places.h"
 
@@ -84,12 +85,24 @@ struct ClientTransaction {
   bool names_client = false;
 };
 
+// Figures that only the system knows and that change. The owner of the event loop keeps them up to date.
+struct ProcessFigures {
+  int64_t rss_bytes = 0;
+  int64_t startup_bytes = 0;        // of these, when the process began to serve
+  int64_t system_memory_bytes = 0;  // of the whole host
+  Micros cpu_user = 0;
+  Micros cpu_system = 0;
+  uint64_t open_files = 0;  // these two as of the last request for /metrics
+  uint64_t open_files_max = 0;
+};
+
 // A section of INFO under construction.
 class InfoWriter {
  public:
   void field(std::string_view name, std::string_view value);
   void field(std::string_view name, int64_t value);
-  void bytes(std::string_view name, int64_t value);  // also writes <name>_human: "used_memory_human:1.50M"
+  void bytes(std::string_view name, int64_t value);    // also writes <name>_human: "used_memory_human:1.50M"
+  void process_memory(const ProcessFigures& figures);  // used_memory_rss, used_memory_startup and total_system_memory
   // The value that was written for a field, when that is a whole number; nullopt when it was not written.
   [[nodiscard]] std::optional<int64_t> number(std::string_view name) const;
   std::string& out() { return out_; }
@@ -138,15 +151,18 @@ class Backend {
   virtual void client_gone(ClientId client) = 0;
   // INFO: adds the role's fields to a section ("memory", "stats", "replication", "keyspace", "chainring" ...). The
   // session has already written: all of "server", "clients", "cpu", "persistence", "modules", "errorstats" and
-  // "cluster"; of "memory" the settings maxmemory and maxmemory_policy and the process's rss; of "stats" connections,
-  // commands and network; of "replication" all that Redis tells. So the role adds used_memory, used_memory_peak,
-  // keyspace_hits, db0 ... mem_fragmentation_ratio is computed from used_memory.
+  // "cluster"; of "memory" the settings maxmemory and maxmemory_policy; of "stats" connections, commands and network;
+  // of "replication" all that Redis tells. So the role adds used_memory, used_memory_peak, keyspace_hits, db0 ... The
+  // session adds what follows from these, and the process's own memory unless the role has written process_memory().
   virtual void info(std::string_view section, InfoWriter& out) = 0;
   // CONFIG RESETSTAT: sets the counters that info() adds to "stats" back to 0.
   virtual void reset_stats() {}
-  // CONFIG SET has changed settings.
-  // `pairs`: names and values, as in CONFIG SET.
-  virtual void settings_changed(std::span<const std::string_view> /*pairs*/) {}
+  // CONFIG SET has changed settings, here or for all processes.
+  virtual void settings_changed() {}
+  // Whether a command of protocol::sets_for_all() does so here (routers). Then the Backend gets it as a request.
+  [[nodiscard]] virtual bool sets_for_all(protocol::CommandId /*command*/) const { return false; }
+  // The text of a script, if it is known here; else nullptr.
+  [[nodiscard]] virtual const std::string* script_text(std::string_view /*sha1*/) { return nullptr; }
   // Whether other processes have a part in the reply to this command, which is the session's own. Then the Backend gets
   // it as a request, and runs this process's part by Clients::run() (routers).
   [[nodiscard]] virtual bool gathers(protocol::CommandId /*command*/) const { return false; }
@@ -157,13 +173,6 @@ class Backend {
   // How many members beside the head have all acknowledged writes to these places. An empty list stands for all places
   // of this process. For WAIT and INFO replication.
   [[nodiscard]] virtual int64_t replicas(std::span<const Place> written) const = 0;
-};
-
-// Figures that only the system knows and that change. The owner of the event loop keeps them up to date.
-struct ProcessFigures {
-  int64_t rss_bytes = 0;
-  Micros cpu_user = 0;
-  Micros cpu_system = 0;
 };
 
 // Facts of the role and its process. The views and `figures` outlive the Clients.
@@ -180,8 +189,11 @@ struct RoleFacts {
   std::string_view multiplexing_api = "epoll";
   std::string executable;
   std::string config_file;
+  std::string from_environment;  // names of settings: "requirepass,peer-secret"
   // CONFIG REWRITE: writes the settings that have changed into config_file. Empty without such a file.
   std::function<Status(const Settings&)> rewrite_config;
+  // CONFIG SET: for what concerns the process beside its role, such as its log. May be empty.
+  std::function<void(const Settings&)> settings_changed;
   Micros started_at = 0;  // monotonic
   const ProcessFigures* figures = nullptr;
 };
@@ -193,6 +205,12 @@ struct RoleFacts {
 struct Pause {
   Micros until = 0;  // monotonic
   bool all = false;  // false: only writes wait
+};
+
+// What a router does with a command of protocol::sets_for_all().
+struct SettingForAll {
+  std::vector<std::string> told;  // the command for the coordinators' leader; empty: it concerns this process alone
+  std::vector<std::string> own;   // the command that this process runs when the leader has agreed; empty: none
 };
 
 class Clients {
@@ -243,8 +261,12 @@ class Clients {
   void listeners_known(uint64_t version);
   // For SLOWLOG: a request of the client has taken so long. `server`: who has answered it.
   void note_slow(Ticket ticket, std::span<const std::string_view> args, Micros duration, std::string_view server);
+  // For LATENCY: the event `event` + `of` has taken so long. It is noted from latency-monitor-threshold on.
+  void note_event(std::string_view event, std::string_view of, Micros duration);
   // Gives the message to the clients that listen.
   int64_t deliver(const protocol::Published& published);
+  // What the scripts of this request have done. What they have read comes before complete().
+  void script_ran(Ticket ticket, const protocol::ScriptRan& ran);
   // These keys have changed: clients that cache them are told to forget them.
   void invalidate(const protocol::Invalidated& invalidated);
   // What clients of other processes are to be told instead of those here that cache the keys, since the last call.
@@ -258,7 +280,6 @@ class Clients {
   // Clients are told to forget the cached keys for which `gone` is true, since nobody tells of their changes any more.
   void forget_keys(const std::function<bool(std::string_view key)>& gone);
   [[nodiscard]] size_t tracked_keys() const;
-  [[nodiscard]] Pause pause() const;
 
   // Call it at the end of each turn, but before the role's own end of the turn. It applies limits and resumes clients
   // that were held back, and their requests go to the Backend from here.
@@ -270,8 +291,15 @@ class Clients {
   void hold(ClientId client);
   void release(ClientId client);
 
-  void close_all();  // for an orderly stop: flushes and closes
+  void close_all();  // flushes and closes, whatever is under way
+  // For an orderly stop: answers what has come, takes nothing more, and closes each client behind its last reply. Who
+  // waits in a blocking command is answered as if its time were up. Clients that are left at that time are closed. It
+  // is done when count() is 0. REQUIRES: accepted() is not called any more.
+  void end_by(Micros latest);
   [[nodiscard]] size_t count() const;
+  // An error while clients are refused because there are too many.
+  [[nodiscard]] Status health(Now now) const;
+  [[nodiscard]] const ProcessFigures* figures() const;  // of RoleFacts
 
   // The metrics that every role has.
   void metrics(Now now, MetricsWriter& out) const;
@@ -279,6 +307,13 @@ class Clients {
   // Runs one of the session's own commands, and returns its reply. `caller`: the client that has sent it, or 0 for one
   // of another process. INFO and MEMORY take the Backend's figures from Backend::info().
   [[nodiscard]] std::string run(ClientId caller, std::span<const std::string_view> args, protocol::RespVersion resp);
+
+  // REQUIRES: `args` is a command of protocol::sets_for_all(). One that is wrong is left to run().
+  [[nodiscard]] SettingForAll set_for_all(std::span<const std::string_view> args);
+  // The leader's word of what all processes share (R56).
+  void follow(const protocol::Shared& said);
+  // Whether CLIENT PAUSE WRITE holds the command back.
+  [[nodiscard]] bool pause_holds(const protocol::CommandSpec& command, std::span<const std::string_view> args) const;
 
   // MONITOR for clients of other processes: the session keeps the lines that they would see, kMonitoredBytesMax at most
   // between two calls of take_monitored().
@@ -288,6 +323,8 @@ class Clients {
   // Shows such lines of another process to this one's clients that MONITOR.
   void show_monitored(std::string_view lines);
   [[nodiscard]] bool any_monitors() const;
+  // Whether clients of this or another process see what is asked here.
+  [[nodiscard]] bool shows_commands() const;
 
  private:
   struct State;

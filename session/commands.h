@@ -41,6 +41,8 @@ inline void set_handler(HandlerTable& table, protocol::CommandId id, Handler han
   table[static_cast<size_t>(id)] = handler;
 }
 
+// See Clients::set_for_all().
+[[nodiscard]] SettingForAll split_setting(Session& session, std::span<const std::string_view> args);
 // The text of INFO. An empty list of sections gives Redis' default sections.
 [[nodiscard]] std::string info_text(Session& session, std::span<const std::string_view> sections);
 // The reply to MEMORY STATS: the fields of Redis for which there are figures here.

@@ -87,6 +87,7 @@ Micros CoordinatorLink::leaderless_until() const {
 
 PeerLink::Change CoordinatorLink::on_event(const NetEvent& event, Micros now, const PeerIdentity& ours) {
   const PeerLink::Change change = link_.on_event(event, now, ours);
+  if (change == PeerLink::Change::up) refusals_ = 0;
   if (link_.conn() == kNoConn) lost(now);
   return change;
 }
@@ -153,9 +154,13 @@ void CoordinatorLink::leader_unknown(Micros now) {
 
 void CoordinatorLink::lost(Micros now) {
   const std::string at = concat(link_.address().host, ':', link_.address().port);
-  if (link_.trouble().starts_with(kRefusedTrouble) && logged_refusals_.is_new(at, link_.trouble())) {
-    log_.warning(concat("coordinator ", at, " refuses this process (told once): ", link_.trouble()));
+  const std::string_view trouble = link_.trouble();
+  const bool is_stranger = trouble.starts_with(kStrangerTrouble);
+  if ((is_stranger || trouble.starts_with(kRefusedTrouble)) && logged_refusals_.is_new(at, trouble)) {
+    log_.warning(is_stranger ? no_coordinator(link_.address(), trouble)
+                             : concat("coordinator ", at, " refuses this process (told once): ", trouble));
   }
+  refusals_ = link_.timed_out() ? 0 : refusals_ + 1;
   avoid(now, link_.timed_out(), link_.failed_relayed());
   dial_next(now);
 }

@@ -48,6 +48,8 @@ class CoordinatorLink {
 
   [[nodiscard]] PeerLink& link() { return link_; }
   [[nodiscard]] bool up() const { return link_.up(); }
+  // Whether no coordinator runs, as far as this process can know: all were dialled in vain, and none was merely silent.
+  [[nodiscard]] bool none_runs() const { return refusals_ >= coordinators_.size(); }
 
  private:
   void lost(Micros now);
@@ -73,6 +75,7 @@ class CoordinatorLink {
   // longer.
   size_t dials_ = 0;
   BackOff back_off_;
+  size_t refusals_ = 0;               // dials in a row that were refused at once
   uint64_t generation_ = 0;           // leaders of older generations are not followed
   bool leads_ = false;                // the present coordinator has sent a frame that only a leader sends
   Micros leaderless_since_ = kNever;  // since when the present coordinator has not known who leads

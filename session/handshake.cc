@@ -20,7 +20,8 @@ constexpr size_t kProofsMax = 4;
 constexpr std::string_view kPeerCommand = "PEER";
 constexpr std::string_view kRelay = "relay";
 constexpr std::string_view kDialler = "dialler", kAcceptor = "acceptor";
-constexpr std::string_view kNoPeer = "what answers there is not a peer";
+constexpr std::string_view kRefusal = "ERR peer refused: ";
+constexpr std::string_view kFull = "ERR max number of clients";  // said before it is known who comes
 
 constexpr std::array kRoles = {PeerRole::node, PeerRole::router, PeerRole::coordinator};
 
@@ -142,7 +143,18 @@ bool clusters_differ(const PeerIdentity& ours, const PeerIdentity& theirs) {
   return ours.cluster_id != 0 && theirs.cluster_id != 0 && ours.cluster_id != theirs.cluster_id;
 }
 
-Status refused_peer(ErrorCode code, std::string_view why) { return Status(code, concat("ERR peer refused: ", why)); }
+Status refused_peer(ErrorCode code, std::string_view why) { return Status(code, concat(kRefusal, why)); }
+
+Status not_a_peer(std::string_view answer) {
+  const std::string_view what = answer.starts_with('-')       ? "a Redis server"
+                                : answer.starts_with("HTTP/") ? "a web server"
+                                                              : "not a peer";
+  return Status(ErrorCode::corrupt, concat(kStrangerTrouble, what));
+}
+
+std::string no_coordinator(const Address& at, std::string_view trouble) {
+  return concat("no coordinator is at ", at.host, ':', at.port, " (told once): ", trouble, "; correct coordinators");
+}
 
 // ---- the dialler's part ---------------------------------------------------------------------------------------------
 
@@ -162,10 +174,12 @@ std::string DialHandshake::begin(const PeerIdentity& ours, const PeerTarget& tar
 }
 
 Result<std::string> DialHandshake::on_line(std::string_view line, const PeerIdentity& ours) {
-  if (line.starts_with('-')) return Status(ErrorCode::permission_denied, concat(kRefusedTrouble, line.substr(1)));
+  if (line.starts_with('-') && (line.substr(1).starts_with(kRefusal) || line.substr(1).starts_with(kFull))) {
+    return Status(ErrorCode::permission_denied, concat(kRefusedTrouble, line.substr(1)));
+  }
   const std::vector<std::string_view> words = split_words(line);
   const size_t expected = step_ == Step::asked ? 3 : 7;
-  if (words.size() != expected || words[0] != "+PEER") return Status(ErrorCode::corrupt, std::string(kNoPeer));
+  if (words.size() != expected || words[0] != "+PEER") return not_a_peer(line);
   if (step_ == Step::asked) {
     if (Status version = check_version(words[1]); !version.ok()) return version;
     words_.emplace_back(words[2]);

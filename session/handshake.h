@@ -65,6 +65,13 @@ struct PeerTarget {
 
 // An error begins so when the other end refused the handshake, or did not prove itself.
 inline constexpr std::string_view kRefusedTrouble = "refused: ";
+// An error begins so when the other end is no process of a cluster. Its own words are not repeated: they may differ
+// each time, and such an error is told once.
+inline constexpr std::string_view kStrangerTrouble = "what answers there is ";
+// `answer`: how its first line begins.
+[[nodiscard]] Status not_a_peer(std::string_view answer);
+// What the log says when it was found at the address of a coordinator.
+[[nodiscard]] std::string no_coordinator(const Address& at, std::string_view trouble);
 [[nodiscard]] Status refused_peer(ErrorCode code, std::string_view why);
 
 // ---- the dialler's part ---------------------------------------------------------------------------------------------

@@ -22,11 +22,13 @@ std::string human_bytes(int64_t bytes) {
   return text.data();
 }
 
-std::string two_decimals(double value) {
+std::string with_decimals(int decimals, double value) {
   std::array<char, 32> text;
-  std::snprintf(text.data(), text.size(), "%.2f", value);
+  std::snprintf(text.data(), text.size(), "%.*f", decimals, value);
   return text.data();
 }
+std::string two_decimals(double value) { return with_decimals(2, value); }
+std::string three_decimals(double value) { return with_decimals(3, value); }
 
 double ratio(int64_t part, int64_t whole) {
   return whole == 0 ? 0 : static_cast<double>(part) / static_cast<double>(whole);
@@ -68,6 +70,7 @@ void server(Session& session, InfoWriter& out) {
   out.field("io_threads_active", 0);
   out.field("chainring_version", kChainringVersion);
   out.field("chainring_role", facts.role_name);
+  if (!facts.from_environment.empty()) out.field("chainring_from_environment", facts.from_environment);
 }
 
 void clients(Session& session, InfoWriter& out) {
@@ -88,16 +91,19 @@ void memory(Session& session, InfoWriter& out) {
   out.field("mem_clients_normal", static_cast<int64_t>(session.client_memory()));
   zeros(out, {"mem_clients_slaves", "mem_cluster_links", "mem_aof_buffer", "mem_replication_backlog",
               "mem_total_replication_buffers", "mem_not_counted_for_evict", "active_defrag_running",
-              "lazyfree_pending_objects", "lazyfreed_objects", "number_of_cached_scripts", "number_of_functions",
-              "number_of_libraries"});
+              "lazyfree_pending_objects", "lazyfreed_objects"});
 }
 
-// Data is not persisted, but clients and frameworks wait for loading:0.
-void persistence(Session&, InfoWriter& out) {
+// Data is not persisted, but clients and frameworks wait for loading:0. As in Redis, the last save counts from the
+// start.
+void persistence(Session& session, InfoWriter& out) {
+  const Now now = session.now();
   zeros(out, {"loading", "async_loading", "current_cow_peak", "current_cow_size", "current_cow_size_age"});
   out.field("current_fork_perc", "0.00");
   zeros(out, {"current_save_keys_processed", "current_save_keys_total", "rdb_changes_since_last_save",
-              "rdb_bgsave_in_progress", "rdb_last_save_time"});
+              "rdb_bgsave_in_progress"});
+  out.field("rdb_last_save_time",
+            now.wall / kMillisPerSecond - (now.mono - session.facts().started_at) / kMicrosPerSecond);
   out.field("rdb_last_bgsave_status", "ok");
   out.field("rdb_last_bgsave_time_sec", -1);
   out.field("rdb_current_bgsave_time_sec", -1);
@@ -119,6 +125,9 @@ void stats(Session& session, InfoWriter& out) {
   out.field("instantaneous_ops_per_sec", session.commands_per_second());
   count("total_net_input_bytes", counters.net_input_bytes);
   count("total_net_output_bytes", counters.net_output_bytes);
+  constexpr double kKilo = 1024;
+  out.field("instantaneous_input_kbps", two_decimals(static_cast<double>(session.input_per_second()) / kKilo));
+  out.field("instantaneous_output_kbps", two_decimals(static_cast<double>(session.output_per_second()) / kKilo));
   count("rejected_connections", counters.rejected_connections);
   count("evicted_clients", counters.evicted_clients);
   count("client_query_buffer_limit_disconnections", counters.query_limit_closed);
@@ -128,6 +137,10 @@ void stats(Session& session, InfoWriter& out) {
   count("pubsub_channels", session.subscriptions().names(protocol::ChannelKind::channel));
   count("pubsub_patterns", session.subscriptions().names(protocol::ChannelKind::pattern));
   count("pubsubshard_channels", session.subscriptions().names(protocol::ChannelKind::shard));
+  count("tracking_total_keys", session.tracking().keys());
+  count("tracking_total_items", session.tracking().items());
+  count("tracking_total_prefixes", session.tracking().prefixes());
+  out.field("expired_stale_perc", "0.00");  // keys that have expired are found by their deadlines
   zeros(out, {"acl_access_denied_cmd",
               "acl_access_denied_key",
               "acl_access_denied_channel",
@@ -148,9 +161,7 @@ void stats(Session& session, InfoWriter& out) {
               "current_active_defrag_time",
               "total_eviction_exceeded_time",
               "current_eviction_exceeded_time",
-              "tracking_total_keys",
-              "tracking_total_items",
-              "tracking_total_prefixes",
+              "expired_time_cap_reached_count",
               "unexpected_error_replies",
               "dump_payload_sanitizations",
               "io_threaded_reads_processed",
@@ -175,6 +186,8 @@ void cpu(Session& session, InfoWriter& out) {
   out.field("used_cpu_user", seconds(figures->cpu_user));
   out.field("used_cpu_sys_children", seconds(0));
   out.field("used_cpu_user_children", seconds(0));
+  out.field("used_cpu_sys_main_thread", seconds(figures->cpu_system));  // there is no other
+  out.field("used_cpu_user_main_thread", seconds(figures->cpu_user));
 }
 
 void command_stats(Session& session, InfoWriter& out) {
@@ -196,21 +209,46 @@ void error_stats(Session& session, InfoWriter& out) {
   }
 }
 
+void latency_stats(Session& session, InfoWriter& out) {
+  for (const protocol::CommandSpec& command : protocol::command_table()) {
+    const LatencyHistogram* const durations = session.counters().durations_of(command.id);
+    if (durations == nullptr) continue;
+    const auto below = [durations](double part) { return three_decimals(durations->quantile(part)); };
+    out.field(concat("latency_percentiles_usec_", command.name),
+              concat("p50=", below(0.5), ",p99=", below(0.99), ",p99.9=", below(0.999)));
+  }
+}
+
 void cluster(Session& session, InfoWriter& out) { out.field("cluster_enabled", session.speaks_cluster() ? 1 : 0); }
 
 void nothing(Session&, InfoWriter&) {}
 
-// Written after the role's used_memory: redis-cli --stat reads the first field whose name begins with that.
-void resident_memory(const Session& session, InfoWriter& out) {
-  if (session.facts().figures == nullptr) return;
-  const int64_t rss = session.facts().figures->rss_bytes;
-  out.bytes("used_memory_rss", rss);
-  const auto used = out.number("used_memory");
-  if (!used || *used <= 0) return;
-  out.field("mem_fragmentation_ratio", two_decimals(ratio(rss, *used)));
-  out.field("mem_fragmentation_bytes", rss - *used);
-  const int64_t peak = out.number("used_memory_peak").value_or(*used);
-  out.field("used_memory_peak_perc", two_decimals(100 * ratio(*used, peak)) + '%');
+// The process's own memory, unless the role has written it, as a router does for its nodes.
+void add_process_memory(const Session& session, InfoWriter& out) {
+  const ProcessFigures* const figures = session.facts().figures;
+  if (figures != nullptr && !out.number("used_memory_rss")) out.process_memory(*figures);
+}
+
+// What follows from the role's figures. A router has those of its nodes: their memory, not its own. Written after the
+// role's used_memory: redis-cli --stat reads the first field whose name begins with that.
+void derived_memory(const Session& session, InfoWriter& out) {
+  add_process_memory(session, out);
+  for (const std::string_view name : {"number_of_cached_scripts", "number_of_functions", "number_of_libraries"}) {
+    if (!out.number(name)) out.field(name, 0);
+  }
+  const int64_t used = out.number("used_memory").value_or(0);
+  if (used <= 0) return;
+  const int64_t peak = out.number("used_memory_peak").value_or(used);
+  const int64_t dataset = out.number("used_memory_dataset").value_or(used);
+  out.field("used_memory_peak_perc", two_decimals(100 * ratio(used, peak)) + '%');
+  out.field("used_memory_dataset_perc", two_decimals(100 * ratio(dataset, used)) + '%');
+  out.field("used_memory_overhead", used - dataset);
+  const std::optional<int64_t> rss = out.number("used_memory_rss");
+  if (!rss) return;
+  // used_memory is that of the data, and an empty process takes some, too.
+  const int64_t accounted = used + out.number("used_memory_startup").value_or(0);
+  out.field("mem_fragmentation_ratio", two_decimals(ratio(*rss, accounted)));
+  out.field("mem_fragmentation_bytes", *rss - accounted);
 }
 
 // The keys in all databases, from "db0:keys=3,expires=1,avg_ttl=0" and the like.
@@ -241,6 +279,7 @@ constexpr Section kSections[] = {
     {"modules", "Modules", nothing, true},
     {"commandstats", "Commandstats", command_stats, false},
     {"errorstats", "Errorstats", error_stats, true},
+    {"latencystats", "Latencystats", latency_stats, false},
     {"cluster", "Cluster", cluster, true},
     {"chainring", "Chainring", nothing, true},
     {"keyspace", "Keyspace", nothing, true},
@@ -275,33 +314,42 @@ void InfoWriter::bytes(std::string_view name, int64_t value) {
   field(concat(name, "_human"), human_bytes(value));
 }
 
+void InfoWriter::process_memory(const ProcessFigures& figures) {
+  bytes("used_memory_rss", figures.rss_bytes);
+  bytes("used_memory_startup", figures.startup_bytes);
+  bytes("total_system_memory", figures.system_memory_bytes);
+}
+
 void write_memory_stats(Session& session, protocol::ReplyWriter& reply) {
   InfoWriter figures, keyspace;
   session.backend().info("memory", figures);
   session.backend().info("keyspace", keyspace);
   const int64_t used = figures.number("used_memory").value_or(0);
   const int64_t peak = figures.number("used_memory_peak").value_or(used);
-  const int64_t rss = session.facts().figures == nullptr ? 0 : session.facts().figures->rss_bytes;
+  add_process_memory(session, figures);
+  const int64_t rss = figures.number("used_memory_rss").value_or(0);
+  const int64_t startup = figures.number("used_memory_startup").value_or(0);
+  const int64_t dataset = figures.number("used_memory_dataset").value_or(used);
   const int64_t keys = count_keys(keyspace.out());
   const std::pair<std::string_view, int64_t> numbers[] = {
       {"peak.allocated", peak},
       {"total.allocated", used},
-      {"startup.allocated", 0},
+      {"startup.allocated", startup},
       {"replication.backlog", 0},
       {"clients.slaves", 0},
       {"clients.normal", static_cast<int64_t>(session.client_memory())},
       {"cluster.links", 0},
       {"aof.buffer", 0},
-      {"lua.caches", 0},
+      {"lua.caches", figures.number("used_memory_lua").value_or(0)},
       {"functions.caches", 0},
-      {"overhead.total", 0},
+      {"overhead.total", used - dataset},
       {"keys.count", keys},
-      {"keys.bytes-per-key", keys == 0 ? 0 : used / keys},
-      {"dataset.bytes", used},
-      {"fragmentation.bytes", rss - used}};
-  const std::pair<std::string_view, double> ratios[] = {{"dataset.percentage", used == 0 ? 0 : 100},
+      {"keys.bytes-per-key", keys == 0 ? 0 : dataset / keys},
+      {"dataset.bytes", dataset},
+      {"fragmentation.bytes", rss - used - startup}};
+  const std::pair<std::string_view, double> ratios[] = {{"dataset.percentage", 100 * ratio(dataset, used)},
                                                         {"peak.percentage", 100 * ratio(used, peak)},
-                                                        {"fragmentation", ratio(rss, used)}};
+                                                        {"fragmentation", ratio(rss, used + startup)}};
   reply.map(std::size(numbers) + std::size(ratios));
   for (const auto& [name, value] : numbers) {
     reply.bulk(name);
@@ -349,7 +397,7 @@ std::string info_text(Session& session, std::span<const std::string_view> sectio
     append_text(out.out(), out.out().empty() ? "" : "\r\n", "# ", section.title, "\r\n");
     section.write(session, out);
     session.backend().info(section.name, out);
-    if (section.write == memory) resident_memory(session, out);
+    if (section.write == memory) derived_memory(session, out);
   }
   return std::move(out.out());
 }

@@ -124,10 +124,11 @@ void doctor(CommandContext& call) {
   }
   if (!events.empty()) {
     text.append(
-        "\nSLOWLOG GET names the slow commands, and at a router the nodes that answered them. INFO commandstats has "
-        "how "
-        "long each command takes. A router's times include the way to the nodes, and waiting for a slot that had no "
-        "head: `chainring status` tells whether one has none now.\n");
+        "\nThe time of a command is spent on what the other events name: `execution` is this process at work, `wait-` "
+        "is waiting for others. SLOWLOG GET names the slow commands, and at a router the nodes that answered them. "
+        "INFO "
+        "commandstats has how long each command takes, INFO chainring at a router how long each node does. `wait-slot` "
+        "means that a slot had no head: `chainring status` tells whether one has none now.\n");
   }
   call.reply.verbatim(text);
 }

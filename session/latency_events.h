@@ -1,5 +1,5 @@
 // When something took longer than latency-monitor-threshold, for LATENCY: of each event the last kSamplesMax seconds in
-// which it did.
+// which it did. Events beyond kEventsMax are not kept.
 //
 // Thread-safety: none; owned by the Session.
 #pragma once
@@ -19,6 +19,7 @@ namespace chainring::session {
 class LatencyEvents {
  public:
   static constexpr size_t kSamplesMax = 160;  // as Redis keeps
+  static constexpr size_t kEventsMax = 1000;  // a router has one for each node
 
   struct Sample {
     int64_t at = 0;  // seconds since 1970
@@ -30,9 +31,9 @@ class LatencyEvents {
   };
   using Events = std::map<std::string, Event, std::less<>>;
 
-  // `event`: one of a few names that the code gives.
-  void add(std::string_view event, Millis at, int64_t ms) {
-    Event& known = events_.try_emplace(std::string(event)).first->second;
+  void add(const std::string& event, Millis at, int64_t ms) {
+    if (events_.size() >= kEventsMax && !events_.contains(event)) return;
+    Event& known = events_[event];
     known.most_ms = std::max(known.most_ms, ms);
     const int64_t second = at / 1000;
     if (!known.samples.empty() && known.samples.back().at == second) {

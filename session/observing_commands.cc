@@ -17,6 +17,9 @@ using protocol::CommandId;
 void slowlog_get(CommandContext& call) {
   constexpr int64_t kDefaultCount = 10;
   const auto count = call.args.size() > 2 ? parse_int(call.args[2]) : kDefaultCount;
+  if (call.args.size() > 3) {
+    return call.reply.error("ERR unknown subcommand or wrong number of arguments for 'GET'. Try SLOWLOG HELP.");
+  }
   if (!count || *count < -1) return call.reply.error("ERR count should be greater than or equal to -1");
   const std::deque<SlowLog::Entry>& entries = call.session.slow_log().entries();
   const size_t shown = *count < 0 ? entries.size() : std::min(entries.size(), static_cast<size_t>(*count));

@@ -24,12 +24,16 @@ std::string host_of(const std::string& address) { return address.substr(0, addre
 }  // namespace
 
 bool LoggedRefusals::is_new(std::string_view peer, std::string_view why) {
-  constexpr size_t kToldMax = 64;
-  const auto known = last_refusals_.find(std::string(peer));
-  if (known != last_refusals_.end() && known->second == why) return false;
-  if (last_refusals_.size() >= kToldMax) last_refusals_.clear();
-  last_refusals_[std::string(peer)] = why;
+  constexpr size_t kToldMax = 4096;  // as many as a cluster has members
+  std::pair refusal{std::string(peer), std::string(why)};
+  if (told_.contains(refusal)) return false;
+  if (told_.size() >= kToldMax) told_.clear();
+  told_.insert(std::move(refusal));
   return true;
+}
+
+void LoggedRefusals::accepted(std::string_view peer) {
+  std::erase_if(told_, [peer](const auto& refusal) { return refusal.first == peer; });
 }
 
 std::optional<PeerIdentity> answer_peer(Transport& transport, Log& log, LoggedRefusals& logged, ConnId conn,
@@ -208,7 +212,7 @@ void PeerLink::continue_handshake(Micros now, const PeerIdentity& ours) {
     const std::string_view input = transport_.input(conn_);
     const size_t end = input.substr(0, kHandshakeReplyBytesMax).find("\r\n");
     if (end == std::string_view::npos) {
-      if (input.size() >= kHandshakeReplyBytesMax) fail("what answers there is not a peer", now);
+      if (input.size() >= kHandshakeReplyBytesMax) fail(std::string(not_a_peer(input).message()), now);
       return;
     }
     const Result<std::string> next = handshake_.on_line(input.substr(0, end), ours);

@@ -4,11 +4,12 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/process.h"
 #include "base/random.h"
@@ -19,16 +20,16 @@
 
 namespace chainring::session {
 
-// Remembers which refusals have been logged, because a refused peer dials again and again. Bounded: beyond 64 of them
+// Remembers which refusals have been logged, because a refused peer dials again and again. Bounded: beyond 4096 of them
 // it forgets all and begins anew.
 class LoggedRefusals {
  public:
   // Whether this refusal is new since the peer was last accepted. `peer` is the peer's name for itself, or its host.
   bool is_new(std::string_view peer, std::string_view why);
-  void accepted(std::string_view peer) { last_refusals_.erase(std::string(peer)); }
+  void accepted(std::string_view peer);
 
  private:
-  std::map<std::string, std::string> last_refusals_;  // the last refusal of each peer
+  std::set<std::pair<std::string, std::string>> told_;  // peer and reason
 };
 
 // Answers a finished handshake on `conn`: accepts the peer, or sends an error and closes the connection after it.

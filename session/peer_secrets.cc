@@ -4,6 +4,8 @@
 #include <openssl/hmac.h>
 
 #include <array>
+#include <cstring>
+#include <set>
 
 #include "base/check.h"
 #include "base/text.h"
@@ -41,6 +43,24 @@ std::string to_hex(std::string_view bytes) {
 // Pinned: processes of one cluster derive the same secret.
 std::string secret_from_password(std::string_view password) { return hmac(password, "chainring peer secret", {}); }
 
+// What the two settings hold, in an order that does not tell which has which.
+std::vector<std::string> texts_of(const Settings& settings, Setting now, Setting previous) {
+  std::set<std::string> texts = {std::string(settings.text(now)), std::string(settings.text(previous))};
+  texts.erase("");
+  return {texts.begin(), texts.end()};
+}
+
+uint64_t mark_of(const std::vector<std::string>& keys, std::string_view label, std::span<const std::string> texts) {
+  std::string key;
+  for (const std::string& part : std::set<std::string>(keys.begin(), keys.end())) {
+    append_text(key, part.size(), ':', part);
+  }
+  const std::string digest = hmac(key, label, texts);
+  uint64_t mark = 0;
+  std::memcpy(&mark, digest.data(), sizeof mark);
+  return mark;
+}
+
 }  // namespace
 
 std::vector<std::string> PeerSecrets::accepted() const {
@@ -54,13 +74,19 @@ std::vector<std::string> PeerSecrets::accepted() const {
       if (!text(password).empty()) secrets.push_back(secret_from_password(text(password)));
     }
   }
-  if (!text(Setting::peer_secret_previous).empty()) secrets.emplace_back(text(Setting::peer_secret_previous));
   if (secrets.empty()) secrets.emplace_back();
+  if (!text(Setting::peer_secret_previous).empty()) secrets.emplace_back(text(Setting::peer_secret_previous));
   return secrets;
 }
 
 std::string peer_proof(std::string_view secret, std::string_view side, std::span<const std::string> words) {
   return to_hex(hmac(secret, side, words));
+}
+
+protocol::SecretMarks secret_marks(const Settings& settings) {
+  return {mark_of(texts_of(settings, Setting::peer_secret, Setting::peer_secret_previous), "mark of secrets", {}),
+          mark_of(PeerSecrets(settings).accepted(), "mark of passwords",
+                  texts_of(settings, Setting::requirepass, Setting::requirepass_previous))};
 }
 
 std::string draw_nonce(const PeerSecrets& secrets, Random& random) {

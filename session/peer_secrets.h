@@ -14,6 +14,7 @@
 
 #include "base/random.h"
 #include "base/settings.h"
+#include "protocol/messages.h"
 
 namespace chainring::session {
 
@@ -35,6 +36,10 @@ class PeerSecrets {
 // The HMAC-SHA256 of the words under the secret, in hex. `side` separates proofs that are given for different purposes.
 [[nodiscard]] std::string peer_proof(std::string_view secret, std::string_view side,
                                      std::span<const std::string> words);
+
+// Tells other processes whether they have the same password and peers' secret, previous ones included. Who knows no
+// secret of the cluster cannot even try guesses of its password on the marks.
+[[nodiscard]] protocol::SecretMarks secret_marks(const Settings& settings);
 
 // A number that is used once, in hex. Who does not know the secret cannot predict it, even from other numbers that
 // `random` has drawn.

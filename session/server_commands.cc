@@ -18,19 +18,6 @@ using protocol::CommandId;
 
 // ---- CONFIG -----------------------------------------------------------------------------------------------------
 
-// Further names that Redis has for a setting.
-struct Alias {
-  std::string_view name;
-  Setting setting;
-};
-constexpr Alias kAliases[] = {{"slave-read-only", Setting::replica_read_only},
-                              {"lua-time-limit", Setting::busy_reply_threshold},
-                              {"hash-max-ziplist-entries", Setting::hash_max_listpack_entries},
-                              {"hash-max-ziplist-value", Setting::hash_max_listpack_value},
-                              {"list-max-ziplist-size", Setting::list_max_listpack_size},
-                              {"zset-max-ziplist-entries", Setting::zset_max_listpack_entries},
-                              {"zset-max-ziplist-value", Setting::zset_max_listpack_value}};
-
 bool is_ours(const SettingSpec& spec, const Settings& settings) { return (spec.roles & settings.role()) != 0; }
 
 bool is_peer_secret(Setting id) { return id == Setting::peer_secret || id == Setting::peer_secret_previous; }
@@ -40,19 +27,7 @@ bool is_shown(const SettingSpec& spec, const Settings& settings) {
   return is_ours(spec, settings) && !is_peer_secret(spec.id);
 }
 
-// A client may change the peers' secret only when it knows the present one, and names it as one of the two new values.
-// Otherwise every client with the password could let processes of its own join the cluster.
-bool may_change_peer_secret(const Settings& settings, const Settings& changed) {
-  const std::string_view present = settings.text(Setting::peer_secret);
-  const bool is_named = secrets_equal(present, changed.text(Setting::peer_secret)) ||
-                        secrets_equal(present, changed.text(Setting::peer_secret_previous));
-  return present.empty() || is_named;
-}
-
 const SettingSpec* find_own_setting(std::string_view name, const Settings& settings) {
-  for (const Alias& alias : kAliases) {
-    if (equals_ignoring_case(alias.name, name)) name = setting_table()[static_cast<size_t>(alias.setting)].name;
-  }
   const SettingSpec* spec = find_setting(name);
   return spec != nullptr && is_ours(*spec, settings) ? spec : nullptr;
 }
@@ -68,12 +43,30 @@ void config_get(CommandContext& call) {
     if (wanted && is_shown(spec, settings)) found.emplace_back(name, settings.text(spec.id));
   };
   for (const SettingSpec& spec : setting_table()) add_if_wanted(spec.name, spec);
-  for (const Alias& alias : kAliases) add_if_wanted(alias.name, setting_table()[static_cast<size_t>(alias.setting)]);
+  for (const SettingAlias& alias : setting_aliases()) add_if_wanted(alias.name, *find_setting(alias.name));
   call.reply.map(found.size());
   for (const auto& [name, value] : found) {
     call.reply.bulk(name);
     call.reply.bulk(value);
   }
+}
+
+// A client may change the peers' secret only when it knows the present one, and names it as one of the two new values;
+// or when it keeps the previous one, by naming it. Otherwise every client with the password could let processes of its
+// own join the cluster. To forget the previous one lets nobody in.
+bool may_change_peer_secret(const Settings& settings, std::span<const std::string_view> pairs) {
+  const std::string_view present = settings.text(Setting::peer_secret);
+  const std::string_view previous = settings.text(Setting::peer_secret_previous);
+  bool lets_in = false, is_named = present.empty();
+  for (size_t i = 0; i < pairs.size(); i += 2) {
+    const Setting id = find_own_setting(pairs[i], settings)->id;
+    if (!is_peer_secret(id)) continue;
+    const std::string_view value = pairs[i + 1];
+    const bool is_previous = id == Setting::peer_secret_previous;
+    lets_in |= !is_previous || !value.empty();
+    is_named |= secrets_equal(present, value) || (is_previous && !previous.empty() && secrets_equal(previous, value));
+  }
+  return is_named || !lets_in;
 }
 
 std::string config_failure(std::string_view name, std::string_view why) {
@@ -93,31 +86,37 @@ std::string set_all(Settings& settings, std::span<const std::string_view> pairs)
       return config_failure(pairs[i], "duplicate parameter");
     }
     seen.push_back(spec->id);
+    const bool taken_back = settings.role() == kRouterRole && spec->shared && pairs[i + 1] == kOwnValue;
+    if (taken_back) continue;
     const Status status = settings.set(spec->id, pairs[i + 1]);
     if (!status.ok()) return config_failure(pairs[i], status.message());
   }
   return {};
 }
 
+// The error that CONFIG SET gets, or empty. `changed`: a copy of the settings, so that either all change or none.
+std::string refuse_change(const Settings& settings, std::span<const std::string_view> args, Settings& changed) {
+  if (args.size() % 2 != 0) return std::string(protocol::errors::kSyntax);
+  if (std::string error = set_all(changed, args.subspan(2)); !error.empty()) return error;
+  const Status rules = changed.validate();
+  const bool breaks_rules = !rules.ok() && settings.validate().ok();
+  return breaks_rules ? concat("ERR CONFIG SET failed - ", rules.message()) : std::string();
+}
+
 void config_set(CommandContext& call) {
-  if (call.args.size() % 2 != 0) return call.reply.error(protocol::errors::kSyntax);
   Settings& settings = call.session.settings();
-  Settings changed = settings;  // a copy, so that either all settings change or none
-  const std::string error = set_all(changed, call.args.subspan(2));
+  Settings changed = settings;
+  const std::string error = refuse_change(settings, call.args, changed);
   if (!error.empty()) return call.reply.error(error);
-  if (!may_change_peer_secret(settings, changed)) {
+  if (!may_change_peer_secret(settings, call.args.subspan(2))) {
     call.session.note_failed_login(call.client);
     return call.reply.error(
         "ERR CONFIG SET failed - give the present peer-secret, too: CONFIG SET peer-secret NEW peer-secret-previous "
         "PRESENT");
   }
-  const Status rules = changed.validate();
-  if (!rules.ok() && settings.validate().ok()) {
-    return call.reply.error(concat("ERR CONFIG SET failed - ", rules.message()));
-  }
   settings = std::move(changed);
-  call.session.apply_limits();
-  call.session.backend().settings_changed(call.args.subspan(2));
+  call.session.overrides().note_own(call.args.subspan(2), settings);
+  call.session.settings_changed();
   call.reply.ok();
 }
 
@@ -186,11 +185,38 @@ void lolwut(CommandContext& call) {
   call.reply.verbatim(concat(kPicture, "Redis ver. ", kRedisVersion, ", Chainring ver. ", kChainringVersion, '\n'));
 }
 
+void module_list(CommandContext& call) { call.reply.array(0); }
+
 void memory_stats(CommandContext& call) { write_memory_stats(call.session, call.reply); }
 
 void memory_doctor(CommandContext& call) { call.reply.verbatim(memory_advice(call.session)); }
 
 }  // namespace
+
+SettingForAll split_setting(Session& session, std::span<const std::string_view> args) {
+  const std::vector<std::string> whole(args.begin(), args.end());
+  const CommandId command = protocol::find_command(args)->id;
+  if (command == CommandId::client_unpause) return {whole, whole};  // a transaction may have paused clients here alone
+  if (command != CommandId::config_set) return {whole, {}};
+  Settings& settings = session.settings();
+  Settings changed = settings;
+  const bool refused =
+      !refuse_change(settings, args, changed).empty() || !may_change_peer_secret(settings, args.subspan(2));
+  if (refused) return {{}, whole};
+  SettingForAll split = {{"CONFIG", "SET"}, {"CONFIG", "SET"}};
+  for (size_t i = 2; i < args.size(); i += 2) {
+    const SettingSpec& spec = *find_setting(args[i]);
+    std::vector<std::string>& part = spec.shared ? split.told : split.own;
+    part.insert(part.end(), {std::string(spec.name), std::string(args[i + 1])});
+    // Who looks for what is wrong with the coordinators needs the log of this process.
+    if (spec.id != Setting::loglevel) continue;
+    session.overrides().set_early(spec.id, args[i + 1], settings);
+    session.settings_changed();
+  }
+  if (split.told.size() == 2) split.told.clear();
+  if (split.own.size() == 2) split.own.clear();
+  return split;
+}
 
 void add_server_commands(HandlerTable& table) {
   for (const CommandId id : {CommandId::command, CommandId::command_count, CommandId::command_docs,
@@ -202,7 +228,7 @@ void add_server_commands(HandlerTable& table) {
        {CommandId::client_help, CommandId::config_help, CommandId::memory_help, CommandId::object_help,
         CommandId::ring_help, CommandId::cluster_help, CommandId::xgroup_help, CommandId::xinfo_help,
         CommandId::script_help, CommandId::function_help, CommandId::pubsub_help, CommandId::acl_help,
-        CommandId::latency_help, CommandId::slowlog_help}) {
+        CommandId::latency_help, CommandId::slowlog_help, CommandId::module_help}) {
     set_handler(table, id, help);
   }
   set_handler(table, CommandId::config_get, config_get);
@@ -216,6 +242,7 @@ void add_server_commands(HandlerTable& table) {
   set_handler(table, CommandId::lolwut, lolwut);
   set_handler(table, CommandId::memory_doctor, memory_doctor);
   set_handler(table, CommandId::memory_stats, memory_stats);
+  set_handler(table, CommandId::module_list, module_list);
 }
 
 }  // namespace chainring::session

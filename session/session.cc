@@ -29,11 +29,6 @@ bool is_http(std::string_view name) {
   return equals_ignoring_case(name, "post") || equals_ignoring_case(name, "host:");
 }
 
-std::string unknown_subcommand(std::string_view container, std::string_view name) {
-  constexpr size_t kShownBytesMax = 128;  // as Redis cuts it
-  return concat("ERR unknown subcommand '", name.substr(0, kShownBytesMax), "'. Try ", to_upper(container), " HELP.");
-}
-
 // Whether the command runs at once, even after MULTI.
 bool acts_at_once(CommandId id) {
   return id == CommandId::exec || id == CommandId::discard || id == CommandId::multi || id == CommandId::watch ||
@@ -44,14 +39,16 @@ bool is_subscribe(CommandId id) {
   return id == CommandId::subscribe || id == CommandId::psubscribe || id == CommandId::ssubscribe;
 }
 
-// In RESP2 a client that listens cannot tell replies from messages, so it may send little else.
-bool may_run_while_listening(const CommandSpec& command) {
-  return (command.group == "pubsub" && command.routing == protocol::Routing::session) ||
-         command.id == CommandId::ping || command.id == CommandId::quit || command.id == CommandId::reset;
+// SUBSCRIBE, UNSUBSCRIBE and their kin. What answers them belongs to the messages, so CLIENT REPLY does not silence it.
+bool changes_subscriptions(CommandId id) {
+  if (id == CommandId::count_) return false;
+  const CommandSpec& command = protocol::command(id);
+  return (command.flags & protocol::kPubSub) != 0 && command.routing == protocol::Routing::session;
 }
 
-bool would_write(const Client& client, const CommandSpec& command) {
-  return protocol::may_write(command) || (command.id == CommandId::exec && client.transaction.writes());
+// In RESP2 a client that listens cannot tell replies from messages, so it may send little else.
+bool may_run_while_listening(CommandId id) {
+  return changes_subscriptions(id) || id == CommandId::ping || id == CommandId::quit || id == CommandId::reset;
 }
 
 }  // namespace
@@ -71,8 +68,8 @@ Session::Session(Settings& settings, Transport& transport, Random& random, Log& 
 void Session::accepted(ConnId conn, Now now) {
   now_ = now;
   const auto clients_max = static_cast<size_t>(settings_.number(Setting::maxclients));
-  if (by_id_.size() >= clients_max + kUnadmittedMax) {
-    ++counters_.rejected_connections;
+  if (by_id_.size() >= clients_max + kUnadmittedMax || transport_.is_surplus(conn)) {
+    note_turned_away();
     if (std::string* out = transport_.output(conn)) append_text(*out, '-', too_many_clients(), "\r\n");
     transport_.close_after_flush(conn);
     return;
@@ -130,7 +127,7 @@ bool Session::admit(Client& client) {
     ++admitted_;
     return true;
   }
-  ++counters_.rejected_connections;
+  note_turned_away();
   close_after_replies(client);
   answer_error(client, too_many_clients());
   return false;
@@ -204,13 +201,6 @@ void Session::forget(Client& client) {
   backend_.client_gone(id);
 }
 
-void Session::close_all() {
-  for (Client* client : clients()) {
-    transport_.close_after_flush(client->conn);
-    forget(*client);
-  }
-}
-
 Client* Session::find(ClientId id) {
   if (current_ != nullptr && current_->id == id) return current_;
   const auto found = by_id_.find(id);
@@ -240,7 +230,7 @@ Clients::Outcome Session::serve(Client& client) {
     if (client.dead || client.closing || client.stalled) break;
     const RequestParser::State state = client.parser.parse(input.substr(taken));
     if (state == RequestParser::State::need_more) {
-      if (client.ended) close_after_replies(client);
+      if (client.ended || winding_up_) close_after_replies(client);
       break;
     }
     if (state == RequestParser::State::error && client.parser.too_big()) {
@@ -295,8 +285,7 @@ Session::Verdict Session::execute(Client& client, std::span<const std::string_vi
     return Verdict::executed;
   }
   const std::string error = refusal(client, command, args);
-  const bool paused = now_.mono < pause_.until;
-  if (error.empty() && paused && (pause_.all || would_write(client, *command))) {
+  if (error.empty() && is_paused(client, *command, args)) {
     client.postponed = true;
     stall(client);
     return Verdict::postponed;
@@ -319,10 +308,10 @@ Session::Verdict Session::execute(Client& client, std::span<const std::string_vi
 
 std::string Session::refusal(const Client& client, const CommandSpec* command,
                              std::span<const std::string_view> args) const {
-  if (command == nullptr) return protocol::errors::unknown_command(args[0], args.data() + 1, args.size() - 1);
+  if (command == nullptr) return protocol::unknown_command(args);
   const bool cluster_disabled = !speaks_cluster() && protocol::is_cluster_command(*command) && args.size() > 1;
   const bool is_container = (command->flags & protocol::kContainer) != 0;
-  if (is_container && args.size() > 1 && !cluster_disabled) return unknown_subcommand(command->name, args[1]);
+  if (is_container && args.size() > 1 && !cluster_disabled) return protocol::unknown_command(args);
   if (!cluster_disabled && !protocol::arity_fits(*command, args.size())) {
     return protocol::errors::wrong_arity(command->name);
   }
@@ -330,7 +319,7 @@ std::string Session::refusal(const Client& client, const CommandSpec* command,
   if (needs_auth && !client.authenticated && password_needed()) return std::string(protocol::errors::kNoAuth);
   if (!speaks_cluster() && protocol::is_cluster_command(*command))
     return "ERR This instance has cluster support disabled";
-  if (client.resp == protocol::RespVersion::resp2 && !may_run_while_listening(*command) &&
+  if (client.resp == protocol::RespVersion::resp2 && !may_run_while_listening(command->id) &&
       subscriptions_.any(client.id)) {
     return concat("ERR Can't execute '", command->name,
                   "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
@@ -344,7 +333,7 @@ void Session::run(Client& client, const CommandSpec& command, std::span<const st
   client.last_command = &command;
   ++counters_.commands;
   ++counters_.calls[static_cast<size_t>(command.id)];
-  if (!monitors_.empty() || keeps_monitored_) show_to_monitors(client, command, args);
+  if (shows_commands()) show_to_monitors(command, args, client.db, transport_.peer_name(client.conn));
   if (command.id == CommandId::exec) return exec(client);
   if (client.transaction.open() && !acts_at_once(command.id)) return queue(client, command, args);
   if (is_subscribe(command.id)) return subscribe(client, command, args);
@@ -397,7 +386,8 @@ void Session::answer_error(Client& client, std::string_view text) {
 void Session::answer(Client& client, std::string_view reply) { complete(client, open_place(client), reply); }
 
 uint64_t Session::open_place(Client& client) const {
-  const uint64_t place = client.replies.open(client.replies_off || client.skip_this);
+  const bool muted = (client.replies_off || client.skip_this) && !changes_subscriptions(running_);
+  const uint64_t place = client.replies.open(muted);
   client.arrivals.came(place, running_, now_.mono);
   return place;
 }
@@ -451,7 +441,7 @@ void Session::complete(Client& client, uint64_t place, std::string_view reply) {
   } else {
     return;  // the connection is gone, and its `closed` event is about to come
   }
-  if (tracking_.clients() > 0) tell_behind_reply(client, place);
+  if (tracking_.clients() > 0) tell_behind_reply(client, place, reply.starts_with('-'));
   check_output(client);
   if (client.closing) remove_if_done(client);
   if (client.stalled) schedule_resume(client);
@@ -479,6 +469,7 @@ void Session::wait_for_turn(Client& client) {
 // Clients that have used up their share of the last turn go on at the end of this one, after the others.
 void Session::begin_turn(Now now) {
   now_ = now;
+  if (now.worked >= kMicrosPerMilli) note_event("execution", {}, now.worked);
   ++turn_;
   for (const ClientId id : std::exchange(waiting_for_turn_, {})) {
     Client* client = find(id);
@@ -529,25 +520,14 @@ void Session::release(ClientId id) {
   schedule_resume(*client);
 }
 
-void Session::pause(Micros until, bool all) {
-  const bool paused = now_.mono < pause_.until;
-  pause_.until = paused ? std::max(pause_.until, until) : until;
-  pause_.all = all || (paused && pause_.all);
-}
-
-void Session::unpause() {
-  pause_ = {};
-  for (const auto& [id, client] : by_id_) {
-    if (!std::exchange(client->postponed, false)) continue;
-    schedule_resume(*client);
-  }
-}
-
 void Session::flush(Now now) {
   now_ = now;
-  rate_.sample(counters_.commands, now.mono);
-  if (pause_.until != 0 && now.mono >= pause_.until) unpause();
+  command_rate_.sample(counters_.commands, now.mono);
+  input_rate_.sample(counters_.net_input_bytes, now.mono);
+  output_rate_.sample(counters_.net_output_bytes, now.mono);
+  end_pauses();
   end_login_delays();
+  if (end_by_ != kNever) wind_up();
   continue_blocked();
   wake_sleeping();
   resume_all();
@@ -558,11 +538,11 @@ void Session::flush(Now now) {
 
 Micros Session::next_tick() const {
   if (!resuming_.empty() || !waiting_for_turn_.empty() || !dead_.empty()) return 0;
-  if (!trying_.empty() || !gave_up_waiting_.empty()) return 0;
+  if (!trying_.empty() || !gave_up_waiting_.empty() || (end_by_ != kNever && !winding_up_)) return 0;
   const Micros delay_ends = login_delays_.empty() ? kNever : login_delays_.begin()->first;
   const Micros sleep_ends = sleeping_.empty() ? kNever : sleeping_.begin()->first;
-  return std::min({clients_need_checks() ? check_at_ : kNever, pause_.until != 0 ? pause_.until : kNever, delay_ends,
-                   blocked_.next_due(), sleep_ends});
+  return std::min(
+      {clients_need_checks() ? check_at_ : kNever, pause_ends(), delay_ends, blocked_.next_due(), sleep_ends, end_by_});
 }
 
 // ---- state that commands change ---------------------------------------------------------------------------------
@@ -582,11 +562,6 @@ void Session::set_authenticated(Client& client, bool authenticated) {
 
 void Session::apply_limits() {
   for (const auto& [id, client] : by_id_) set_authenticated(*client, client->authenticated);
-}
-
-int64_t Session::commands_per_second() {
-  rate_.sample(counters_.commands, now_.mono);
-  return rate_.per_second();
 }
 
 void Session::reset_statistics() {

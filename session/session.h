@@ -21,6 +21,7 @@
 #include "session/client.h"
 #include "session/clients.h"
 #include "session/latency_events.h"
+#include "session/setting_overrides.h"
 #include "session/slow_log.h"
 #include "session/statistics.h"
 #include "session/subscriptions.h"
@@ -47,6 +48,7 @@ class Session {
   void hold(ClientId id);
   void release(ClientId id);
   void close_all();
+  void end_by(Micros latest) { end_by_ = latest; }
   void set_port(uint16_t port) { port_ = port; }
   void set_now(Now now) { now_ = now; }
   void begin_turn(Now now);
@@ -62,12 +64,16 @@ class Session {
   [[nodiscard]] uint16_t port() const { return port_; }
   [[nodiscard]] bool speaks_cluster() const { return facts_.mode == "cluster"; }
   [[nodiscard]] size_t client_count() const { return by_id_.size(); }
+  [[nodiscard]] Status health(Now now) const;
   [[nodiscard]] size_t memory_of(const Client& client) const;
   [[nodiscard]] size_t client_memory() const;  // of all of them
   [[nodiscard]] Client* find(ClientId id);     // nullptr when the client is gone
   // All clients, in the order in which they connected.
   [[nodiscard]] std::vector<Client*> clients() const;
-  [[nodiscard]] int64_t commands_per_second();
+  // Over the last 1.6 seconds.
+  [[nodiscard]] int64_t commands_per_second() { return sampled(command_rate_, counters_.commands); }
+  [[nodiscard]] int64_t input_per_second() { return sampled(input_rate_, counters_.net_input_bytes); }
+  [[nodiscard]] int64_t output_per_second() { return sampled(output_rate_, counters_.net_output_bytes); }
   // The largest buffers of a single client over the last seconds, in bytes.
   [[nodiscard]] uint64_t input_peak() const { return input_peak_.peak(now_.mono); }
   [[nodiscard]] uint64_t output_peak() const { return output_peak_.peak(now_.mono); }
@@ -77,8 +83,8 @@ class Session {
   [[nodiscard]] bool password_needed() const;
   // The client gave a wrong password. From the second time on its next request waits, longer with each failure.
   void note_failed_login(Client& client);
-  // Call it after settings were changed: gives all clients the new limits.
-  void apply_limits();
+  // Call it after settings were changed: gives all clients the new limits, and tells the role and the process.
+  void settings_changed();
   // Closes without waiting for replies or output, as soon as no caller works with the client.
   void kill(Client& client);
   // Takes no more requests of the client, and closes when the replies to the earlier ones have left.
@@ -86,10 +92,13 @@ class Session {
   [[nodiscard]] Subscriptions& subscriptions() { return subscriptions_; }
   [[nodiscard]] SlowLog& slow_log() { return slow_log_; }
   void note_slow(Ticket ticket, std::span<const std::string_view> args, Micros duration, std::string_view server);
+  void note_event(std::string_view event, std::string_view of, Micros duration);
   void add_monitor(Client& client);
   void keep_monitored(bool keep) { keeps_monitored_ = keep; }
   [[nodiscard]] std::string take_monitored() { return std::exchange(monitored_, {}); }
   void show_monitored(std::string_view lines);
+  [[nodiscard]] bool shows_commands() const { return !monitors_.empty() || keeps_monitored_; }
+  void script_ran(Ticket ticket, const protocol::ScriptRan& ran);
   [[nodiscard]] bool any_monitors();
   [[nodiscard]] LatencyEvents& latency_events() { return latency_events_; }
   [[nodiscard]] std::string run_for(ClientId caller, std::span<const std::string_view> args,
@@ -110,7 +119,9 @@ class Session {
   int64_t deliver(const protocol::Published& published);
   void pause(Micros until, bool all);
   void unpause();
-  [[nodiscard]] const Pause& present_pause() const { return pause_; }
+  void follow(const protocol::Shared& said);
+  [[nodiscard]] bool pause_holds(const protocol::CommandSpec& command, std::span<const std::string_view> args) const;
+  [[nodiscard]] SettingOverrides& overrides() { return overrides_; }
   // CLIENT UNBLOCK. Returns whether the client waited.
   bool unblock(ClientId id, bool with_error);
   // In a blocking command, or held back by CLIENT PAUSE.
@@ -131,6 +142,7 @@ class Session {
   Clients::Outcome serve(Client& client);
   Verdict execute(Client& client, std::span<const std::string_view> args, std::string_view bytes);
   bool admit(Client& client);
+  void note_turned_away();
   // The error that the request gets instead of being executed; empty for none.
   [[nodiscard]] std::string refusal(const Client& client, const protocol::CommandSpec* command,
                                     std::span<const std::string_view> args) const;
@@ -158,8 +170,8 @@ class Session {
 
   void subscribe(Client& client, const protocol::CommandSpec& command, std::span<const std::string_view> args);
 
-  void show_to_monitors(const Client& client, const protocol::CommandSpec& command,
-                        std::span<const std::string_view> args);
+  void show_to_monitors(const protocol::CommandSpec& command, std::span<const std::string_view> args, uint8_t db,
+                        std::string_view address);
   void ask_backend(Client& client, const protocol::CommandSpec& command, std::span<const std::string_view> args,
                    std::string_view bytes);
   void note_duration(protocol::CommandId command, Micros duration);
@@ -172,6 +184,15 @@ class Session {
 
   void push_behind_confirmation(ClientId client, std::string_view text);
 
+  // ---- session_shared.cc
+  void apply_limits();
+  [[nodiscard]] bool is_paused(const Client& client, const protocol::CommandSpec& command,
+                               std::span<const std::string_view> args) const;
+  [[nodiscard]] bool only_reads(const protocol::CommandSpec& command, std::span<const std::string_view> args) const;
+  void end_pauses();
+  [[nodiscard]] Micros pause_ends() const;
+  void resume_postponed();
+
   // ---- tracking_commands.cc
   void track(Client& client, std::span<const std::string_view> args);
   void start_tracking(Client& client, uint64_t place, Tracking::Mode mode);
@@ -183,8 +204,9 @@ class Session {
   [[nodiscard]] bool track_request(Ticket ticket, const protocol::CommandSpec& command,
                                    std::span<const std::string_view> args);
   [[nodiscard]] bool track_transaction(Ticket ticket, std::string_view payload);  // the same
-  void tell_behind_reply(const Client& client, uint64_t place);
-  void tell_to_forget(ClientId client, const std::vector<std::string>* keys);
+  void tell_behind_reply(const Client& client, uint64_t place, bool failed);
+  void tell_changes(ClientId client, const std::vector<std::string>& keys);
+  void tell_to_forget(ClientId client, const std::vector<std::string>* keys);  // in one message
   void tell_changed(const Client& receiver, bool instead, const std::vector<std::string>* keys);
 
   // ---- session_blocking.cc
@@ -197,6 +219,10 @@ class Session {
   void end_blocking(Client& client, std::string answer);
   void continue_blocked();
 
+  int64_t sampled(RecentRate& rate, uint64_t counted) {
+    rate.sample(counted, now_.mono);
+    return rate.per_second();
+  }
   void complete(Client& client, uint64_t place, std::string_view reply);
   [[nodiscard]] uint64_t open_place(Client& client) const;
   void check_output(Client& client);
@@ -210,6 +236,7 @@ class Session {
   void remove_if_done(Client& client);
   void remove_dead();
   void forget(Client& client);
+  void wind_up();
   void check_clients();
   [[nodiscard]] bool clients_need_checks() const;
   void close_for_its_query(Client& client);
@@ -238,12 +265,17 @@ class Session {
   protocol::CommandId running_ = protocol::CommandId::count_;  // the command that is being executed
   ClientId last_id_ = 0;
   size_t admitted_ = 0;
+  Micros full_until_ = 0;
   std::vector<Dead> dead_;
   std::vector<ClientId> resuming_;
   uint64_t turn_ = 0;
   std::vector<ClientId> waiting_for_turn_;
   std::vector<std::string> peer_args_;
-  Pause pause_;
+  Pause pause_;                       // of this process's clients
+  Pause shared_pause_;                // of all processes, as the next ones
+  std::vector<std::string> readers_;  // see protocol::Shared
+  uint64_t resets_ = 0;
+  SettingOverrides overrides_;
   std::multimap<Micros, ClientId> login_delays_;  // by their end
   // Answers to SUBSCRIBE that wait until the nodes know of this version.
   struct Unconfirmed {
@@ -273,13 +305,15 @@ class Session {
   BlockedClients blocked_;
   std::vector<ClientId> trying_;           // their blocking commands are sent again at the end of the turn
   std::vector<ClientId> gave_up_waiting_;  // the Backend is still to be told
+  Micros end_by_ = kNever;                 // of end_by()
+  bool winding_up_ = false;                // nothing more is read
   Micros check_at_ = 0;                    // next check of idle times and of soft limits
   size_t client_bytes_ = 0;                // memory of all clients; never less than the true value
   RecentPeak input_peak_;
   RecentPeak output_peak_;
 
   Counters counters_;
-  CommandRate rate_;
+  RecentRate command_rate_, input_rate_, output_rate_;
   std::string scratch_;       // the reply of the session's command that is being executed
   std::string inline_bytes_;  // an inline command as RESP
 };

@@ -92,6 +92,9 @@ bool Session::unblock(ClientId id, bool with_error) {
 }
 
 void Session::continue_blocked() {
+  if (winding_up_) {  // for all that wait the time is up
+    for (const Client* client : clients()) static_cast<void>(unblock(client->id, false));
+  }
   for (const ClientId id : std::exchange(gave_up_waiting_, {})) backend_.stop_waiting(id);
   const BlockedClients::Due due = blocked_.take_due(now_.mono);
   for (const ClientId id : due.over) static_cast<void>(unblock(id, false));

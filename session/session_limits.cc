@@ -1,4 +1,5 @@
-// The limits on clients, as Redis has them: output and query buffers, memory of all clients together, idle time.
+// The limits on clients, as Redis has them: output and query buffers, memory of all clients together, idle time. And
+// the end of them all.
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -14,6 +15,7 @@ namespace {
 constexpr size_t kClientBytes = 1024;
 static_assert(sizeof(Client) <= kClientBytes);
 constexpr Micros kUnadmittedTimeout = kMicrosPerSecond;
+constexpr Micros kFullFor = kMicrosPerSecond;  // a process that has refused a client counts as full for so long
 constexpr Micros kCheckInterval = kMicrosPerSecond;
 // The delay after the second failed login of a client. It doubles with each further one, up to 10 s.
 constexpr Micros kLoginDelay = 10 * kMicrosPerMilli;
@@ -27,6 +29,18 @@ constexpr size_t kClientMemoryLimitMin = size_t{128} * 1024;
 std::string_view Session::too_many_clients() const {
   return speaks_cluster() ? "ERR max number of clients + cluster connections reached"
                           : "ERR max number of clients reached";
+}
+
+void Session::note_turned_away() {
+  ++counters_.rejected_connections;
+  full_until_ = now_.mono + kFullFor;
+}
+
+Status Session::health(Now now) const {
+  const int64_t clients_max = settings_.number(Setting::maxclients);
+  if (admitted_ < static_cast<size_t>(clients_max) && now.mono >= full_until_) return {};
+  return {ErrorCode::resource_exhausted,
+          concat(admitted_, " clients are connected, and maxclients is ", clients_max, ": further ones are refused")};
 }
 
 protocol::RequestLimits Session::request_limits(bool authenticated) const {
@@ -181,6 +195,33 @@ void Session::check_clients() {
     const bool idle = timeout > 0 && !waits && now_.mono - client->active_at > timeout;
     if (idle) ++counters_.idle_closed;
     if (idle || (unadmitted && now_.mono - client->created_at >= kUnadmittedTimeout)) kill(*client);
+  }
+}
+
+// ---- the end of the process -----------------------------------------------------------------------------------------
+
+void Session::close_all() {
+  for (Client* client : clients()) {
+    transport_.close_after_flush(client->conn);
+    forget(*client);
+  }
+}
+
+// What has come is executed and answered, as if every client had closed its sending side behind it.
+void Session::wind_up() {
+  if (now_.mono >= end_by_) {
+    end_by_ = kNever;
+    return close_all();
+  }
+  if (std::exchange(winding_up_, true)) return;
+  for (Client* client : clients()) {
+    transport_.set_reading(client->conn, false);
+    if (client->postponed) {  // what CLIENT PAUSE holds back has not begun
+      close_after_replies(*client);
+      remove_if_done(*client);
+    } else if (!client->stalled) {
+      static_cast<void>(serve(*client));
+    }
   }
 }
 

@@ -1,17 +1,22 @@
 #include "session/session_metrics.h"
 
+#include "protocol/frame.h"
 #include "session/version.h"
 
 namespace chainring::session {
 namespace {
 
-void process(const RoleFacts& facts, Now now, MetricsWriter& out) {
-  out.value(Metric::build_info, 1, {kChainringVersion, facts.role_name});
+void process(const Session& session, Now now, MetricsWriter& out) {
+  const RoleFacts& facts = session.facts();
+  out.value(Metric::build_info, 1, {kChainringVersion, facts.role_name, session.settings().text(Setting::name)});
+  out.value(Metric::wire_version, protocol::kWireVersion);
   out.seconds(Metric::uptime, now.mono - facts.started_at);
   if (facts.figures == nullptr) return;
   out.seconds(Metric::process_cpu, facts.figures->cpu_user, {"user"});
   out.seconds(Metric::process_cpu, facts.figures->cpu_system, {"system"});
   out.value(Metric::process_memory, static_cast<uint64_t>(facts.figures->rss_bytes));
+  out.value(Metric::open_files, facts.figures->open_files);
+  out.value(Metric::open_files_max, facts.figures->open_files_max);
 }
 
 void by_command(Metric metric, const std::array<uint64_t, protocol::kCommandCount>& counts, MetricsWriter& out) {
@@ -24,7 +29,7 @@ void by_command(Metric metric, const std::array<uint64_t, protocol::kCommandCoun
 }  // namespace
 
 void write_metrics(const Session& session, Now now, MetricsWriter& out) {
-  process(session.facts(), now, out);
+  process(session, now, out);
   const Counters& counters = session.counters();
   out.value(Metric::clients, session.client_count());
   out.value(Metric::clients_max, static_cast<uint64_t>(session.settings().number(Setting::maxclients)));

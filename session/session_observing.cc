@@ -59,8 +59,8 @@ void Session::add_monitor(Client& client) {
 }
 
 // Neither passwords nor what operators do is shown.
-void Session::show_to_monitors(const Client& client, const protocol::CommandSpec& command,
-                               std::span<const std::string_view> args) {
+void Session::show_to_monitors(const protocol::CommandSpec& command, std::span<const std::string_view> args, uint8_t db,
+                               std::string_view address) {
   const bool secret = (command.flags & (protocol::kAdmin | protocol::kNoAuth)) != 0;
   const bool hidden = (command.flags & protocol::kSkipMonitor) != 0 && !protocol::takes_keys(command);
   if (secret || hidden) return;
@@ -72,7 +72,7 @@ void Session::show_to_monitors(const Client& client, const protocol::CommandSpec
   std::string line = concat('+', now_.wall / 1000, '.');
   const std::string micros = concat(now_.wall % 1000 * kMicrosPerMilli);
   line.append(6 - std::min<size_t>(micros.size(), 6), '0');
-  append_text(line, micros, " [", static_cast<int>(client.db), ' ', transport_.peer_name(client.conn), ']');
+  append_text(line, micros, " [", static_cast<int>(db), ' ', address, ']');
   for (const std::string_view arg : args) {
     line.push_back(' ');
     append_quoted(line, arg);
@@ -80,6 +80,16 @@ void Session::show_to_monitors(const Client& client, const protocol::CommandSpec
   line.append("\r\n");
   if (keeps_monitored_ && fits) monitored_.append(line);
   show_monitored(line);
+}
+
+void Session::script_ran(Ticket ticket, const protocol::ScriptRan& ran) {
+  for (const protocol::ScriptRan::Call& call : ran.calls) {
+    protocol::RequestParser parser;
+    const bool whole = parser.parse(call.request) == protocol::RequestParser::State::ready && !parser.args().empty();
+    const CommandSpec* const command = whole ? protocol::find_command(parser.args()) : nullptr;
+    if (command != nullptr) show_to_monitors(*command, parser.args(), call.db, "lua");
+  }
+  tracking_.script_read(ticket.client, ticket.place, ran.read_all, ran.read);
 }
 
 void Session::show_monitored(std::string_view lines) {
@@ -116,12 +126,17 @@ void Session::note_answered_at_once(const Client& client, std::span<const std::s
   note_slow({client.id, 0}, without_secrets(args), 0, {});
 }
 
-void Session::note_duration(CommandId command, Micros duration) {
+void Session::note_event(std::string_view event, std::string_view of, Micros duration) {
   const int64_t threshold = settings_.number(Setting::latency_monitor_threshold);
   const int64_t length = duration / kMicrosPerMilli;
-  if (threshold == 0 || length < threshold || command == CommandId::count_) return;
+  if (threshold == 0 || length < threshold) return;
+  latency_events_.add(of.empty() ? std::string(event) : concat(event, of), now_.wall, length);
+}
+
+void Session::note_duration(CommandId command, Micros duration) {
+  if (command == CommandId::count_) return;
   const bool fast = (protocol::command(command).flags & protocol::kFast) != 0;
-  latency_events_.add(fast ? "fast-command" : "command", now_.wall, length);
+  note_event(fast ? "fast-command" : "command", {}, duration);
 }
 
 std::string Session::run_for(ClientId caller, std::span<const std::string_view> args, protocol::RespVersion resp) {

@@ -27,7 +27,7 @@ bool runs_in_transaction(CommandId id) {
 }
 
 // Whether the command concerns the scripts of the whole cluster.
-bool is_wide(const CommandSpec& command) {
+bool concerns_scripts(const CommandSpec& command) {
   const bool reaches_all =
       command.routing == protocol::Routing::coordinator || command.routing == protocol::Routing::all_slots;
   return command.group == "scripting" && reaches_all;
@@ -95,8 +95,9 @@ void Session::queue(Client& client, const CommandSpec& command, std::span<const 
     transaction.fail();
     answer_error(client, error);
   };
-  const bool own = find_handler(command.id) != nullptr;
-  const bool wide = !own && is_wide(command);
+  const bool sets = backend_.sets_for_all(command.id);
+  const bool own = !sets && find_handler(command.id) != nullptr;
+  const bool wide = sets || (!own && concerns_scripts(command));
   // Its confirmation comes later than the others' replies.
   const bool subscribes = !own && (command.id == CommandId::client_tracking ||
                                    (command.group == "pubsub" && command.routing == protocol::Routing::session));
@@ -206,7 +207,7 @@ void Session::finish_exec(Client& client, uint64_t place, std::string_view reply
   size_t wide = 0;
   const std::string merged =
       client.transaction.merge(reply, [&](const CommandSpec& command, auto args, std::string& out) {
-        const Handler handler = find_handler(command.id);
+        const Handler handler = backend_.sets_for_all(command.id) ? nullptr : find_handler(command.id);
         if (handler == nullptr) {
           out.append(client.transaction.wide_replies()[wide++]);
           return;

@@ -11,11 +11,11 @@ constexpr size_t kErrorCodeBytesMax = 32;
 
 }  // namespace
 
-void CommandRate::sample(uint64_t commands, Micros now) {
+void RecentRate::sample(uint64_t counted, Micros now) {
   const Micros passed = now - last_at_;
   if (passed < kSampleInterval) return;
   // A counter that was reset meanwhile has counted from 0.
-  const uint64_t more = commands >= last_commands_ ? commands - last_commands_ : commands;
+  const uint64_t more = counted >= last_counted_ ? counted - last_counted_ : counted;
   const auto rate = static_cast<int64_t>(more * kMicrosPerSecond / static_cast<uint64_t>(passed));
   // After a pause, one reading fills in for all samples that were missed.
   const auto count = std::min(static_cast<size_t>(passed / kSampleInterval), kSamples);
@@ -23,11 +23,11 @@ void CommandRate::sample(uint64_t commands, Micros now) {
     samples_[next_] = rate;
     next_ = (next_ + 1) % kSamples;
   }
-  last_commands_ = commands;
+  last_counted_ = counted;
   last_at_ = now;
 }
 
-int64_t CommandRate::per_second() const {
+int64_t RecentRate::per_second() const {
   return std::accumulate(samples_.begin(), samples_.end(), int64_t{0}) / static_cast<int64_t>(kSamples);
 }
 

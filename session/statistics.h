@@ -17,18 +17,18 @@
 
 namespace chainring::session {
 
-// Commands per second over the last 1.6 seconds, computed as Redis does: the mean of 16 samples, each over 100 ms or
-// more.
-class CommandRate {
+// How much a counter has grown per second over the last 1.6 seconds, computed as Redis does: the mean of 16 samples,
+// each over 100 ms or more.
+class RecentRate {
  public:
-  void sample(uint64_t commands, Micros now);
+  void sample(uint64_t counted, Micros now);
   [[nodiscard]] int64_t per_second() const;
 
  private:
   static constexpr size_t kSamples = 16;
   std::array<int64_t, kSamples> samples_{};
   size_t next_ = 0;
-  uint64_t last_commands_ = 0;
+  uint64_t last_counted_ = 0;
   Micros last_at_ = 0;
 };
 

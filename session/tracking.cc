@@ -1,6 +1,7 @@
 #include "session/tracking.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace chainring::session {
@@ -27,8 +28,32 @@ std::vector<ClientId> Tracking::all_clients() const {
 }
 
 void Tracking::read(ClientId client, uint64_t place, std::vector<std::string> keys) {
-  for (const std::string& key : keys) ++keys_[key][client];
+  for (const std::string& key : keys) {
+    const auto [reader, is_new] = keys_[key].try_emplace(client, 0);
+    ++reader->second;
+    items_ += is_new ? 1 : 0;
+  }
   clients_.at(client).open[place].reads = std::move(keys);
+}
+
+void Tracking::read_by_script(ClientId client, uint64_t place, std::vector<std::string> named) {
+  Request& request = clients_.at(client).open[place];
+  request.runs_scripts = true;
+  request.named = std::move(named);
+}
+
+void Tracking::script_read(ClientId client, uint64_t place, bool all, std::span<const std::string_view> keys) {
+  const auto at = clients_.find(client);
+  if (at == clients_.end()) return;
+  const auto found = at->second.open.find(place);
+  if (found == at->second.open.end()) return;
+  Request& request = found->second;
+  request.runs_scripts = false;
+  request.all_changed = request.all_changed || all;
+  for (const std::string_view key : keys) {
+    ++keys_[std::string(key)][client];
+    request.reads.emplace_back(key);
+  }
 }
 
 void Tracking::write(ClientId client, uint64_t place, std::vector<std::string> keys) {
@@ -43,7 +68,7 @@ void Tracking::distrust(ClientId client, uint64_t place) {
   if (request != at->second.open.end()) request->second.distrusted = true;
 }
 
-Tracking::Forgotten Tracking::answered(ClientId client, uint64_t place) {
+Tracking::Forgotten Tracking::answered(ClientId client, uint64_t place, bool failed) {
   const auto at = clients_.find(client);
   if (at == clients_.end()) return {};
   const auto request = at->second.open.find(place);
@@ -56,11 +81,15 @@ Tracking::Forgotten Tracking::answered(ClientId client, uint64_t place) {
     const auto reader = readers->second.find(client);
     if (reader != readers->second.end() && reader->second > 0) --reader->second;
   }
-  if (done.all_changed) return {true, {}};
+  // An earlier head has run the scripts, and is lost.
+  const bool unknown = done.runs_scripts && !done.distrusted && !failed;
+  if (done.all_changed || unknown) return {true, {}};
+  if (done.runs_scripts && done.distrusted) done.changed.insert(done.named.begin(), done.named.end());
   if (done.distrusted) done.changed.insert(done.reads.begin(), done.reads.end());
   Forgotten forget{false, {done.changed.begin(), done.changed.end()}};
   if (forget.keys.empty() && keys_.size() > kKeysMax) {
     forget.keys.push_back(keys_.begin()->first);
+    items_ -= keys_.begin()->second.size();
     keys_.erase(keys_.begin());
   }
   return forget;
@@ -72,12 +101,13 @@ void Tracking::note_all_changed() {
   }
 }
 
-// Who is reading the key stays, and is told again behind the reply.
+// Who is reading the key stays, and is told again behind the reply. A client that has gone over to BCAST mode since it
+// read the key is told by its prefixes.
 std::vector<ClientId> Tracking::take(std::string_view key, Readers& readers) {
   std::vector<ClientId> told;
-  std::erase_if(readers, [&](const auto& reader) {
+  items_ -= std::erase_if(readers, [&](const auto& reader) {
     const auto client = clients_.find(reader.first);
-    if (client == clients_.end()) return true;
+    if (client == clients_.end() || client->second.mode.broadcasts) return true;
     told.push_back(reader.first);
     for (auto& [place, request] : client->second.open) {
       const std::vector<std::string>& reads = request.reads;
@@ -125,6 +155,24 @@ std::vector<ClientId> Tracking::broadcast(std::string_view key) const {
     const bool wants = std::any_of(prefixes.begin(), prefixes.end(),
                                    [key](const std::string& prefix) { return key.starts_with(prefix); });
     if (wants) told.push_back(id);
+  }
+  return told;
+}
+
+std::vector<std::vector<std::string>> Tracking::messages(ClientId client, std::vector<std::string> keys) const {
+  const Mode& mode = clients_.at(client).mode;
+  std::vector<std::vector<std::string>> told;
+  if (!mode.broadcasts) {
+    for (std::string& key : keys) told.push_back({std::move(key)});
+    return told;
+  }
+  std::sort(keys.begin(), keys.end());
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  for (const std::string& prefix : mode.prefixes) {
+    std::vector<std::string> fitting;
+    std::copy_if(keys.begin(), keys.end(), std::back_inserter(fitting),
+                 [&prefix](const std::string& key) { return key.starts_with(prefix); });
+    if (!fitting.empty()) told.push_back(std::move(fitting));
   }
   return told;
 }

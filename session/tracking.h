@@ -13,6 +13,7 @@
 #include <functional>
 #include <map>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -31,22 +32,26 @@ class Tracking {
     bool opts_in = false;
     bool opts_out = false;
     bool no_loop = false;
-    bool caching = false;    // CLIENT CACHING came, for the next command
-    ClientId redirect = 0;   // who is told instead; 0: the client itself
-    bool elsewhere = false;  // that is a client of another process,
-    bool broken = false;     // which was not found
-    std::vector<std::string> prefixes;
+    bool caching = false;               // CLIENT CACHING came, for the next command
+    ClientId redirect = 0;              // who is told instead; 0: the client itself
+    bool elsewhere = false;             // that is a client of another process,
+    bool broken = false;                // which was not found
+    std::vector<std::string> prefixes;  // sorted, each once
   };
   [[nodiscard]] Mode* mode(ClientId client);  // nullptr: it does not track
   void start(ClientId client, Mode mode) { clients_[client].mode = std::move(mode); }
   void stop(ClientId client);
   [[nodiscard]] size_t clients() const { return clients_.size(); }
   [[nodiscard]] size_t keys() const { return keys_.size(); }
+  [[nodiscard]] size_t items() const { return items_; }  // each key counts for each of its readers
   [[nodiscard]] size_t prefixes() const;
   [[nodiscard]] std::vector<ClientId> all_clients() const;
 
   // The request at this place of the client's order reads these keys.
   void read(ClientId client, uint64_t place, std::vector<std::string> keys);
+  // It runs scripts, which read other keys: script_read() tells which. When nobody can, it is `named`.
+  void read_by_script(ClientId client, uint64_t place, std::vector<std::string> named);
+  void script_read(ClientId client, uint64_t place, bool all, std::span<const std::string_view> keys);
   // It changes these, or all keys.
   void write(ClientId client, uint64_t place, std::vector<std::string> keys);
   void write_all(ClientId client, uint64_t place) { clients_.at(client).open[place].writes_all = true; }
@@ -57,8 +62,8 @@ class Tracking {
     bool all = false;
     std::vector<std::string> keys;
   };
-  // The request was answered. Returns what to forget behind the reply.
-  [[nodiscard]] Forgotten answered(ClientId client, uint64_t place);
+  // The request was answered; `failed`: by an error, which nobody caches. Returns what to forget behind the reply.
+  [[nodiscard]] Forgotten answered(ClientId client, uint64_t place, bool failed);
 
   // Any key may have changed, also those that are being read.
   void note_all_changed();
@@ -68,6 +73,9 @@ class Tracking {
   [[nodiscard]] bool tells_behind(ClientId client, std::string_view key);
   // The same for all keys.
   [[nodiscard]] bool tells_all_behind(ClientId client);
+  // What to tell a client of these keys, message by message: of a single key each, as Redis does, or in BCAST mode of
+  // all keys with one prefix. REQUIRES: it tracks.
+  [[nodiscard]] std::vector<std::vector<std::string>> messages(ClientId client, std::vector<std::string> keys) const;
   // Clients in BCAST mode that have a prefix of the key.
   [[nodiscard]] std::vector<ClientId> broadcast(std::string_view key) const;
   // The same as changed() for all keys that `gone` names, by client.
@@ -79,6 +87,8 @@ class Tracking {
     std::vector<std::string> reads;
     std::vector<std::string> writes;  // sorted
     bool writes_all = false;
+    bool runs_scripts = false;                   // and nobody has told yet what they read
+    std::vector<std::string> named;              // by those
     bool distrusted = false;                     // all that it reads is told behind the reply,
     bool all_changed = false;                    // or that all keys have changed,
     std::set<std::string, std::less<>> changed;  // or else these
@@ -93,6 +103,7 @@ class Tracking {
 
   std::unordered_map<ClientId, Client> clients_;
   std::map<std::string, Readers, std::less<>> keys_;
+  size_t items_ = 0;
 };
 
 }  // namespace chainring::session

@@ -173,11 +173,13 @@ void Session::track(Client& client, std::span<const std::string_view> args) {
 
 void Session::start_tracking(Client& client, uint64_t place, Mode mode) {
   const Mode* const present = tracking_.mode(client.id);
-  if (mode.broadcasts && mode.prefixes.empty() && present == nullptr) mode.prefixes.emplace_back();
+  if (mode.broadcasts && mode.prefixes.empty()) mode.prefixes.emplace_back();
   for (const std::string& prefix : mode.prefixes) {
     static_cast<void>(subscriptions_.add(client.id, Kind::prefix, prefix));
   }
   if (present != nullptr) mode.prefixes.insert(mode.prefixes.end(), present->prefixes.begin(), present->prefixes.end());
+  std::sort(mode.prefixes.begin(), mode.prefixes.end());
+  mode.prefixes.erase(std::unique(mode.prefixes.begin(), mode.prefixes.end()), mode.prefixes.end());
   const bool waits = mode.broadcasts;
   tracking_.start(client.id, std::move(mode));
   if (!waits) return complete(client, place, "+OK\r\n");
@@ -234,15 +236,18 @@ bool Session::track_request(Ticket ticket, const protocol::CommandSpec& command,
   }
   if (!protocol::takes_keys(command)) return false;
   const bool caches = caches_reads(ticket.client);
-  const bool reads = (command.flags & protocol::kReadonly) != 0 || command.group == "scripting";
+  const bool runs_script = command.group == "scripting";
   std::vector<std::string> keys = keys_of(command, args);
-  if (keys.empty()) return false;
+  if (keys.empty() && !runs_script) return false;
   if (protocol::may_write(command)) tracking_.write(ticket.client, ticket.place, keys);
-  if (!caches || !reads) return false;
-  tracking_.read(ticket.client, ticket.place, std::move(keys));
-  if (protocol::touches_other_keys(command) && command.group != "scripting") {
-    tracking_.distrust(ticket.client, ticket.place);
+  if (!caches) return false;
+  if (runs_script) {
+    tracking_.read_by_script(ticket.client, ticket.place, std::move(keys));
+    return true;
   }
+  if ((command.flags & protocol::kReadonly) == 0) return false;
+  tracking_.read(ticket.client, ticket.place, std::move(keys));
+  if (protocol::touches_other_keys(command)) tracking_.distrust(ticket.client, ticket.place);
   return true;
 }
 
@@ -252,24 +257,34 @@ bool Session::track_transaction(Ticket ticket, std::string_view payload) {
   ASSERT(transaction.ok(), "the session queues whole commands");
   std::vector<std::string> read;
   std::vector<std::string> written;
+  std::vector<std::string> named;  // by scripts
+  bool runs_scripts = false;
   for (const protocol::QueuedCommand& command : transaction->commands) {
     const std::vector<std::string> keys = keys_of(*command.spec, command.args);
+    if (command.spec->group == "scripting") {
+      runs_scripts = true;
+      named.insert(named.end(), keys.begin(), keys.end());
+    }
     if ((command.spec->flags & protocol::kReadonly) != 0) read.insert(read.end(), keys.begin(), keys.end());
     if (protocol::may_write(*command.spec)) written.insert(written.end(), keys.begin(), keys.end());
   }
   if (!written.empty()) tracking_.write(ticket.client, ticket.place, std::move(written));
-  if (!caches_reads(ticket.client) || read.empty()) return false;
+  if (!caches_reads(ticket.client) || (read.empty() && !runs_scripts)) return false;
   tracking_.read(ticket.client, ticket.place, std::move(read));
+  if (runs_scripts) tracking_.read_by_script(ticket.client, ticket.place, std::move(named));
   return true;
 }
 
 bool Session::tracks(ClientId client) { return tracking_.mode(client) != nullptr; }
 
-void Session::tell_behind_reply(const Client& client, uint64_t place) {
-  const Tracking::Forgotten forgotten = tracking_.answered(client.id, place);
-  if (forgotten.all || !forgotten.keys.empty()) {
-    tell_to_forget(client.id, forgotten.all ? nullptr : &forgotten.keys);
-  }
+void Session::tell_behind_reply(const Client& client, uint64_t place, bool failed) {
+  const Tracking::Forgotten forgotten = tracking_.answered(client.id, place, failed);
+  if (forgotten.all) return tell_to_forget(client.id, nullptr);
+  if (!forgotten.keys.empty()) tell_changes(client.id, forgotten.keys);
+}
+
+void Session::tell_changes(ClientId client, const std::vector<std::string>& keys) {
+  for (const std::vector<std::string>& message : tracking_.messages(client, keys)) tell_to_forget(client, &message);
 }
 
 // `keys` is nullptr for all keys.
@@ -353,7 +368,7 @@ void Session::invalidate(const protocol::Invalidated& invalidated) {
       told[client].emplace_back(changed.key);
     }
   }
-  for (const auto& [client, keys] : told) tell_to_forget(client, &keys);
+  for (const auto& [client, keys] : told) tell_changes(client, keys);
 }
 
 void Session::forget_keys(const std::function<bool(std::string_view key)>& gone) {

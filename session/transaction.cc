@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "protocol/resp.h"
+#include "session/pause.h"
 
 namespace chainring::session {
 namespace {
@@ -42,6 +43,7 @@ void Transaction::queue(const protocol::CommandSpec& command, std::span<const st
   if (own) ++own_;
   if (place) add_place(*place, spans);
   writes_ = writes_ || protocol::may_write(command);
+  waits_for_pause_ = waits_for_pause_ || session::waits_for_pause(command);
   runs_scripts_ = runs_scripts_ || (command.group == "scripting" && protocol::takes_keys(command));
 }
 

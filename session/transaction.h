@@ -59,6 +59,7 @@ class Transaction {
   [[nodiscard]] size_t count() const { return commands_.size(); }
   [[nodiscard]] size_t bytes() const { return bytes_.size(); }
   [[nodiscard]] bool writes() const { return writes_; }
+  [[nodiscard]] bool waits_for_pause() const { return waits_for_pause_; }  // see session/pause.h
   [[nodiscard]] bool runs_scripts() const { return runs_scripts_; }
   // Whether the session answers some of the commands, and whether a request to the cluster is needed at all.
   [[nodiscard]] bool has_own() const { return own_ > 0; }
@@ -96,6 +97,7 @@ class Transaction {
   bool open_ = false;
   bool failed_ = false;
   bool writes_ = false;
+  bool waits_for_pause_ = false;
   bool watch_lost_ = false;
   bool spans_ = false;
   std::optional<Place> place_;

@@ -78,6 +78,15 @@ struct Op {
 
 inline void append_op(std::string& out, const Op& op) { ByteWriter{out}(op); }
 
+// Calls visit(database, key) for each key that the op changes: COPY only reads its first one. REQUIRES:
+// !changes_whole_slot(op.code).
+template <class Visit>
+void for_each_changed_key(const Op& op, Visit&& visit) {
+  if (op.code != OpCode::copy) visit(op.db, op.key);
+  const bool names_two = op.code == OpCode::rename || op.code == OpCode::copy;
+  if (names_two) visit(static_cast<uint8_t>(op.payload[0]), op.payload.substr(1));
+}
+
 // Appends ops on one key. Lifetime: that of `out` and the key.
 class KeyOps {
  public:

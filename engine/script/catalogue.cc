@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "engine/script/first_line.h"
 #include "engine/script/sha1.h"
 
 namespace chainring::engine {
@@ -50,11 +51,28 @@ void Catalogue::clear_scripts() {
   ++script_flushes_;
 }
 
-Status Catalogue::add_library(FunctionLibrary library, bool replace) {
-  const auto old = libraries_.find(library.name);
-  if (old != libraries_.end() && !replace) {
-    return {ErrorCode::already_exists, concat("ERR Library '", library.name, "' already exists")};
+std::vector<std::string> Catalogue::readers() const {
+  std::vector<std::string> names;
+  for (const auto& [name, library] : by_function_) {
+    for (const LibraryFunction& function : library->functions) {
+      if ((function.flags & kNoWrites) != 0 && equals_ignoring_case(function.name, name))
+        names.push_back(concat('f', name));
+    }
   }
+  for (const auto& [sha1, text] : scripts_) {
+    if (only_reads(*text)) names.push_back(concat('s', sha1));
+  }
+  return names;
+}
+
+Status Catalogue::check_name(std::string_view library, bool replace) const {
+  if (replace || !libraries_.contains(library)) return {};
+  return {ErrorCode::already_exists, concat("ERR Library '", library, "' already exists")};
+}
+
+Status Catalogue::add_library(FunctionLibrary library, bool replace) {
+  if (Status free = check_name(library.name, replace); !free.ok()) return free;
+  const auto old = libraries_.find(library.name);
   for (const LibraryFunction& function : library.functions) {
     const auto other = by_function_.find(to_lower(function.name));
     if (other == by_function_.end() || other->second->name == library.name) continue;

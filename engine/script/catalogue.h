@@ -65,10 +65,16 @@ class Catalogue {
 
   // FUNCTION LOAD. The error is the text for the client: a library or a function of this name is there already.
   [[nodiscard]] Status add_library(FunctionLibrary library, bool replace);
+  // The first of these, which Redis looks at before it runs the library's text.
+  [[nodiscard]] Status check_name(std::string_view library, bool replace) const;
   [[nodiscard]] bool remove_library(std::string_view name);
   void clear_libraries();
   // Functions are found in upper and lower case, libraries only as they are written.
   [[nodiscard]] std::shared_ptr<const FunctionLibrary> library_of(std::string_view function) const;
+
+  // What has declared that it only reads: 's' and the SHA1 of scripts, 'f' and the name of functions in lower case.
+  // Sorted.
+  [[nodiscard]] std::vector<std::string> readers() const;
 
   using Libraries = std::map<std::string, std::shared_ptr<const FunctionLibrary>, std::less<>>;
   [[nodiscard]] const Libraries& libraries() const { return libraries_; }

@@ -136,7 +136,7 @@ int load_pieces(lua_State* lua) {
     const char* piece = lua_tolstring(lua, -1, &size);
     if (piece == nullptr) return luaL_error(lua, "reader function must return a string");
     if (size == 0) break;
-    if (text.size() + size > Interpreter::kMemoryMax) return luaL_error(lua, "not enough memory");
+    if (text.size() + size > Interpreter::of(lua).memory_max()) return luaL_error(lua, "not enough memory");
     text.append(piece, size);
     lua_pop(lua, 1);
   }
@@ -230,9 +230,8 @@ int seed_random(lua_State* lua) {
   return 0;
 }
 
-// Time stands still in a script.
 int clock_seconds(lua_State* lua) {
-  lua_pushnumber(lua, static_cast<double>(Interpreter::of(lua).activity().now() % (24 * 3600 * 1000)) / 1000);
+  lua_pushnumber(lua, static_cast<double>(Interpreter::of(lua).activity().clock()) / kMicrosPerSecond);
   return 1;
 }
 

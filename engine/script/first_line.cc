@@ -74,6 +74,11 @@ Result<FirstLine> read_script_line(std::string_view text) {
   return line;
 }
 
+bool only_reads(std::string_view script) {
+  const Result<FirstLine> line = read_script_line(script);
+  return line.ok() && (line->flags & kNoWrites) != 0;
+}
+
 Result<FirstLine> read_library_line(std::string_view text) {
   if (!text.starts_with("#!")) return refused("ERR Missing library metadata");
   const size_t end = text.find('\n');
@@ -81,7 +86,8 @@ Result<FirstLine> read_library_line(std::string_view text) {
   FirstLine line;
   line.present = true;
   line.code = text.substr(end);
-  const std::vector<std::string> words = words_of(text.substr(2, end - 2));
+  const std::vector<std::string> words = words_of(text.substr(0, end));
+  if (words.empty()) return refused("ERR Invalid library metadata");
   bool named = false;
   for (size_t i = 1; i < words.size(); ++i) {
     const std::string_view word = words[i];
@@ -94,9 +100,8 @@ Result<FirstLine> read_library_line(std::string_view text) {
   }
   if (!named) return refused("ERR Library name was not given");
   if (!is_library_name(line.library_name)) return refused(std::string(kBadLibraryName));
-  if (words.empty() || !equals_ignoring_case(words.front(), "lua")) {
-    return refused(concat("ERR Engine '", words.front(), "' not found"));
-  }
+  const std::string_view engine = std::string_view(words.front()).substr(2);
+  if (!equals_ignoring_case(engine, "lua")) return refused(concat("ERR Engine '", engine, "' not found"));
   return line;
 }
 

@@ -20,6 +20,8 @@ struct FirstLine {
 
 [[nodiscard]] Result<FirstLine> read_script_line(std::string_view text);
 [[nodiscard]] Result<FirstLine> read_library_line(std::string_view text);
+// Whether the script has declared that it only reads.
+[[nodiscard]] bool only_reads(std::string_view script);
 
 // The flag of this name; 0 when there is none.
 [[nodiscard]] uint8_t script_flag(std::string_view name);

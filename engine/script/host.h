@@ -4,10 +4,13 @@
 // Thread-safety: that of the database.
 #pragma once
 
+#include <cstdint>
+#include <span>
 #include <string_view>
 
 #include "base/result.h"
 #include "engine/script/catalogue.h"
+#include "protocol/command.h"
 
 namespace chainring::engine {
 
@@ -21,6 +24,9 @@ class ScriptHost {
   // is undone, and the error's message is the reply. The host may note which slot the key is in, and let the script run
   // there. A key that is admitted is in ExecContext::slot, if there is one.
   [[nodiscard]] virtual Status admit(std::string_view key, uint8_t db) = 0;
+  // The script calls this command, whose keys were admitted.
+  virtual void calls(const protocol::CommandSpec& /*command*/, std::span<const std::string_view> /*args*/,
+                     uint8_t /*db*/) {}
   // Whether commands that need memory are refused, in scripts that do not allow for it.
   [[nodiscard]] virtual bool out_of_memory() const = 0;
   // redis.log(): `level` from 0 (debug) to 3 (warning). Clients can write as much as they like.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <utility>
 
 #include "base/check.h"
 #include "base/text.h"
@@ -20,6 +21,10 @@ int period_for(size_t memory) {
   if (memory <= kSmallMemory) return kPeriodMax;
   return std::max(1, static_cast<int>(kPeriodMax * kSmallMemory / memory));
 }
+
+// One instruction can fill much memory. That counts as others that take as long.
+constexpr size_t kLongText = size_t{64} << 10;
+constexpr size_t kBytesPerInstruction = 64;
 
 // What C functions do is told in pieces of this size.
 constexpr size_t kWorkPiece = 10'000;
@@ -41,6 +46,7 @@ void* Interpreter::allocate(void* self, void* block, size_t old_size, size_t new
     return nullptr;
   }
   const size_t used = interpreter.used_ - old_size + new_size;
+  if (new_size > old_size + kLongText) interpreter.filled_ += new_size - old_size;
   if (new_size > old_size && used > interpreter.limit_) return nullptr;
   void* moved = std::realloc(block, new_size);
   if (moved == nullptr) return new_size > old_size ? nullptr : block;
@@ -96,7 +102,7 @@ bool Interpreter::run(Activity& activity, lua_CFunction body, void* argument) {
   }
   lua_pushvalue(lua_, kBody);
   lua_pushlightuserdata(lua_, argument);
-  limit_ = kMemoryMax;
+  limit_ = activity.memory_max();
   alarm_ = std::max(2 * used_, kSmallMemory);
   const int status = lua_pcall(lua_, 1, 0, kFailureHandler);
   // Without a message the handler was not called: there was no memory, or no stack for it.
@@ -158,7 +164,7 @@ int Interpreter::note_failure(lua_State* lua) {
 void Interpreter::count(lua_State* lua, lua_Debug*) {
   Interpreter& self = of(lua);
   const int period = period_for(self.used_);
-  const size_t spent = static_cast<size_t>(self.period_);
+  const size_t spent = static_cast<size_t>(self.period_) + std::exchange(self.filled_, 0) / kBytesPerInstruction;
   if (period != self.period_) {
     self.period_ = period;
     lua_sethook(lua, count, LUA_MASKCOUNT, period);

@@ -32,7 +32,10 @@ class Activity {
   // About so many instructions have run since the last time. Returns whether to go on. May not throw.
   [[nodiscard]] virtual bool spend(size_t instructions) = 0;
   [[nodiscard]] virtual uint64_t random() = 0;
-  [[nodiscard]] virtual Millis now() const = 0;
+  // For os.clock(): the processor's time, which goes on with the instructions.
+  [[nodiscard]] virtual Micros clock() const = 0;
+  // Of its strings and tables. When it needs more, it gets Lua's error "not enough memory".
+  [[nodiscard]] virtual size_t memory_max() const { return size_t{128} << 20; }
 };
 
 // A function that a library has registered while it was loaded.
@@ -43,9 +46,6 @@ struct RegisteredFunction {
 
 class Interpreter {
  public:
-  // Of one script's strings and tables. A script that needs more gets Lua's error "not enough memory".
-  static constexpr size_t kMemoryMax = size_t{128} << 20;
-
   Interpreter();
   ~Interpreter();
   Interpreter(const Interpreter&) = delete;
@@ -58,6 +58,8 @@ class Interpreter {
   }
   [[nodiscard]] lua_State* lua() const { return lua_; }
   [[nodiscard]] size_t memory_bytes() const { return used_; }
+  // What the activity may use. Texts that are put together outside of Lua's memory have the same limit.
+  [[nodiscard]] size_t memory_max() const { return limit_; }
   // Frees a part of what no script can reach any more. Returns whether that ended a round over all memory.
   bool collect_some();
   // How many rounds have ended since the last run.
@@ -155,6 +157,7 @@ class Interpreter {
   size_t alarm_ = SIZE_MAX;  // when more is used, the next instruction is counted
   int period_ = 0;           // instructions between two counts
   size_t worked_ = 0;
+  size_t filled_ = 0;  // bytes of long texts since the last count
   int rounds_ = 0;
   lua_CFunction body_ = nullptr;  // on the stack, with its upvalues
   bool ended_ = false;

@@ -137,7 +137,7 @@ class ShortRun final : public Activity {
     return spent_ <= kInstructionsMax;
   }
   uint64_t random() override { return 0; }
-  Millis now() const override { return 0; }
+  Micros clock() const override { return static_cast<Micros>(spent_); }
 
  private:
   static constexpr size_t kInstructionsMax = 2'000'000;

@@ -41,7 +41,7 @@ class Packer {
 
   // Takes the value on top of the stack.
   void pack_top(int depth) {
-    if (out_.size() > Interpreter::kMemoryMax) luaL_error(lua_, "not enough memory");
+    if (out_.size() > Interpreter::of(lua_).memory_max()) luaL_error(lua_, "not enough memory");
     switch (lua_type(lua_, -1)) {
       case LUA_TSTRING:
         pack_string();

@@ -25,21 +25,18 @@ constexpr std::string_view kOtherSlot =
     "ERR Script attempted to access keys that do not hash to the same slot; all that it did was undone";
 constexpr std::string_view kWriteInReadOnly = "ERR Write commands are not allowed from read-only scripts.";
 
+// Room for replies that an interpreter keeps.
+constexpr size_t kKeptReplyBytesMax = size_t{1} << 20;
 // Compiled scripts that an interpreter keeps.
 constexpr size_t kCompiledMax = 1000;
 // Instructions of Lua that take about as long as a command's work on one element.
 constexpr size_t kInstructionsPerElement = 10;
 
-// Redis' form of numbers as arguments: integers without an exponent.
+// Redis' form of numbers as arguments: that of replies, but zero has no sign, and what is not a number has one.
 std::string number_text(double value) {
-  constexpr double kIntegerEnd = 9223372036854775808.0;  // 2^63
   std::string text;
-  if (value >= -kIntegerEnd && value < kIntegerEnd && value == std::floor(value) &&
-      !(value == 0 && std::signbit(value))) {
-    append_text(text, static_cast<int64_t>(value));
-  } else {
-    protocol::append_number(text, value);
-  }
+  if (std::isnan(value) && std::signbit(value)) text.push_back('-');
+  protocol::append_number(text, value == 0 ? 0 : value);
   return text;
 }
 
@@ -75,6 +72,7 @@ Run::Run(Call& call, Interpreter& interpreter, std::string_view name, uint8_t fl
       context_(call.context),
       reply_begin_(call.reply.out().size()) {
   if (context_.pacer != nullptr) context_.pacer = this;
+  context_.in_script = true;
 }
 
 void Run::execute(const Script& script) {
@@ -178,8 +176,10 @@ int Run::call(lua_State* lua, bool raises) {
   if (error.empty()) error = refusal(command);
   if (error.empty()) {
     if (!may_touch_keys(*command) || !run_command(*command)) return interpreter_.end(lua);
+    lua_settop(lua, 0);  // as many arguments as unpack() gives leave no room for the reply
     if (!room.reply.starts_with('-')) {
       push_reply(lua, room.reply);
+      if (room.reply.capacity() > kKeptReplyBytesMax) room.reply = {};
       return 1;
     }
     error = std::string_view(room.reply).substr(1, room.reply.size() - 3);
@@ -257,6 +257,7 @@ bool Run::may_touch_keys(const protocol::CommandSpec& command) {
 // Leaves the command's reply in the room. Returns false when the script has to end.
 bool Run::run_command(const protocol::CommandSpec& command) {
   Interpreter::Room& room = interpreter_.room;
+  if (host_ != nullptr) host_->calls(command, room.args, context_.db);
   room.reply.clear();
   room.scratch.clear();
   protocol::ReplyWriter reply(room.reply, version_);
@@ -304,8 +305,8 @@ bool Run::fits_record() {
 // ---- bounds -------------------------------------------------------------------------------------------------------
 
 bool Run::spend(size_t instructions) {
-  if (call_.context.pacer != nullptr) return give_way(instructions / kInstructionsPerElement + 1);
   instructions_ += instructions;
+  if (call_.context.pacer != nullptr) return give_way(instructions / kInstructionsPerElement + 1);
   if (instructions_ <= kInstructionsMax) return true;
   refuse(kTookTooLong);
   return false;
@@ -324,7 +325,15 @@ bool Run::give_way(size_t elements) {
   return given_up_ == nullptr;
 }
 
+// Processors run about so many instructions of Lua.
+Micros Run::clock() const {
+  constexpr size_t kInstructionsPerMicro = 100;
+  constexpr Millis kDay = Millis{24} * 3600 * kMillisPerSecond;
+  return context_.now % kDay * kMicrosPerMilli + static_cast<Micros>(instructions_ / kInstructionsPerMicro);
+}
+
 void Run::pace(size_t elements) {
+  instructions_ += elements * kInstructionsPerElement;
   if (!give_way(elements)) throw GivenUp();
 }
 

@@ -47,7 +47,8 @@ class Run final : public Activity, private Pacer {
 
   [[nodiscard]] bool spend(size_t instructions) override;
   [[nodiscard]] uint64_t random() override { return context_.random == nullptr ? 0 : context_.random->next(); }
-  [[nodiscard]] Millis now() const override { return context_.now; }
+  [[nodiscard]] Micros clock() const override;
+  [[nodiscard]] size_t memory_max() const override { return context_.script_bytes_max; }
 
  private:
   void pace(size_t elements) override;  // of the commands that the script calls
@@ -84,7 +85,7 @@ class Run final : public Activity, private Pacer {
   size_t ops_bytes_before_ = 0;
   uint64_t changes_ = 0;
   std::optional<uint64_t> microseconds_;  // once the script has asked for the time
-  size_t instructions_ = 0;
+  size_t instructions_ = 0;               // with the work of commands
   bool compiled_ = true;
   std::exception_ptr given_up_;
 };

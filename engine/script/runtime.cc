@@ -80,6 +80,20 @@ void ScriptRuntime::give_back(std::unique_ptr<Interpreter> interpreter) {
   (littered ? littered_ : idle_).push_back(std::move(interpreter));
 }
 
+size_t ScriptRuntime::remembered() const {
+  return recent_.by_sha1.size() +
+         static_cast<size_t>(std::count_if(older_.by_sha1.begin(), older_.by_sha1.end(),
+                                           [this](const auto& script) { return !recent_.has(script.first); }));
+}
+
+size_t ScriptRuntime::memory_bytes() const {
+  size_t bytes = 0;
+  for (const auto* const interpreters : {&idle_, &littered_}) {
+    for (const auto& interpreter : *interpreters) bytes += interpreter->memory_bytes();
+  }
+  return bytes;
+}
+
 bool ScriptRuntime::free_some() {
   if (littered_.empty()) return false;
   Interpreter& interpreter = *littered_.back();

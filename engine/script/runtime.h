@@ -50,6 +50,11 @@ class ScriptRuntime {
   // Frees a part of what scripts have left behind. Returns whether there is more.
   bool free_some();
 
+  // For INFO: the memory of the interpreters that run nothing now, and how many scripts EVALSHA finds without their
+  // being loaded.
+  [[nodiscard]] size_t memory_bytes() const;
+  [[nodiscard]] size_t remembered() const;
+
   // What TIME tells a script. Scripts of the same millisecond are told different times, since some use it as a name.
   [[nodiscard]] uint64_t microseconds(Millis now);
 

@@ -92,7 +92,7 @@ int all_matches(lua_State* lua) {
 }
 
 void append_limited(lua_State* lua, std::string& out, std::string_view bytes) {
-  if (out.size() + bytes.size() > Interpreter::kMemoryMax) luaL_error(lua, "not enough memory");
+  if (out.size() + bytes.size() > Interpreter::of(lua).memory_max()) luaL_error(lua, "not enough memory");
   out.append(bytes);
 }
 
@@ -180,7 +180,7 @@ int repeat(lua_State* lua) {
   const auto times = static_cast<size_t>(std::max(luaL_checkint(lua, 2), 0));
   std::string out;
   if (times > 0 && !text.empty()) {
-    if (text.size() > Interpreter::kMemoryMax / times) return luaL_error(lua, "not enough memory");
+    if (text.size() > Interpreter::of(lua).memory_max() / times) return luaL_error(lua, "not enough memory");
     out.reserve(text.size() * times);
     if (text.size() == 1) {
       out.assign(times, text.front());

@@ -169,7 +169,7 @@ int pack_values(lua_State* lua) {
     } else {
       format.control(option.name);
     }
-    if (out.size() > Interpreter::kMemoryMax) return luaL_error(lua, "not enough memory");
+    if (out.size() > Interpreter::of(lua).memory_max()) return luaL_error(lua, "not enough memory");
   }
   lua_pushlstring(lua, out.data(), out.size());
   return 1;

@@ -105,6 +105,9 @@ std::optional<ReadOptions> parse_read(Call& call, bool reads_group) {
   for (size_t i = 1; i < call.args.size() && options.first_key == 0; ++i) {
     const size_t more = call.args.size() - i - 1;
     if (more > 0 && call.option(i, "block")) {
+      if (call.context.in_script) {
+        return fail(concat("ERR ", call.args[0], " command is not allowed with BLOCK option from scripts"));
+      }
       if (!parse_timeout(call, ++i)) return std::nullopt;
     } else if (more > 0 && call.option(i, "count")) {
       int64_t count = 0;

@@ -87,7 +87,10 @@ void Acknowledgements::send(Outgoing& out) {
   uses_.clear();
   unanswered_.clear();
   at_once_ = false;
-  for (const auto& [to, ack] : acks) out.add(to, ChainMessage::Way::accepted, protocol::FrameType::ack, ack);
+  for (auto& [to, ack] : acks) {
+    ack.shared_revision = revision_;
+    out.add(to, ChainMessage::Way::accepted, protocol::FrameType::ack, ack);
+  }
 }
 
 // ---- memory (R11) ---------------------------------------------------------------------------------------------------
@@ -102,14 +105,24 @@ void Acknowledgements::set_near_limit(bool near_limit) {
 
 // A successor may activate an epoch before this member does, so words of later epochs are kept. A member that speaks
 // under the present epoch and is not the successor is a learner, or has left the chain.
-void Acknowledgements::on_pressure_report(MemberId from, const protocol::AckItem& item) {
+void Acknowledgements::on_pressure_report(MemberId from, const protocol::AckItem& item, uint64_t revision) {
   const SlotState& state = slots_[item.slot];
   if (item.epoch < state.epoch) return;
   if (item.epoch == state.epoch && from != state.successor) return;
   if (!item.memory_pressure && pressure_.empty()) return;
   const bool before = reports_pressure(item.slot);
-  pressure_.update(item.slot, from, item.epoch, item.memory_pressure);
+  pressure_.update(item.slot, from, item.epoch, item.memory_pressure && revision >= revision_, revision);
   if (reports_pressure(item.slot) != before) add_at_once(item.slot);
+}
+
+void Acknowledgements::note_revision(uint64_t revision) {
+  if (std::exchange(revision_, revision) == revision) return;
+  pressure_.forget_under(revision, [&](Slot slot) { add_at_once(slot); });
+  if (!near_limit_ && pressure_.empty()) return;
+  for (uint32_t number = 0; number < kSlotCount; ++number) {
+    const auto slot = static_cast<Slot>(number);
+    if (slots_[slot].acknowledges() && reports_pressure(slot)) add_at_once(slot);
+  }
 }
 
 void Acknowledgements::forget_words_of(MemberId member) {

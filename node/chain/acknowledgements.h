@@ -65,7 +65,12 @@ class Acknowledgements {
   [[nodiscard]] bool pressure_behind(Slot slot) const { return pressure_.any(slot, slots_[slot].epoch); }
   [[nodiscard]] bool reports_pressure(Slot slot) const { return near_limit_ || pressure_behind(slot); }
 
-  void on_pressure_report(MemberId from, const protocol::AckItem& item);
+  // `revision`: protocol::Ack::shared_revision.
+  void on_pressure_report(MemberId from, const protocol::AckItem& item, uint64_t revision);
+  // maxmemory may have changed with this revision of what all processes share. What was said under an earlier one does
+  // not count any more, and is said again where it still holds. So when all know of the change, no head refuses writes
+  // because of the old limit (R56).
+  void note_revision(uint64_t revision);
   // The slot has a new epoch.
   void forget_before(Slot slot, Epoch epoch) { pressure_.forget_before(slot, epoch); }
   // The link to `member` is new. A word counts until it is taken back, so it has to be said again.
@@ -90,6 +95,7 @@ class Acknowledgements {
   std::map<Slot, std::vector<uint64_t>> uses_;
   MemoryPressure pressure_;
   bool near_limit_ = false;
+  uint64_t revision_ = 0;
 };
 
 }  // namespace chainring::node

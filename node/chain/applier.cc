@@ -20,7 +20,7 @@ bool Applier::apply(SlotState& state, const protocol::RecordHead& head, const Re
   }
   ++applied_;
   state.applied = head.sequence;
-  state.last_time = std::max(state.last_time, head.time);
+  state.last_time = head.time;
   return true;
 }
 

@@ -57,12 +57,12 @@ std::vector<protocol::SlotRange> Chains::headed(std::span<const protocol::SlotRa
   return ranges;
 }
 
-Millis Chains::execution_time(Slot slot, Millis now) const { return std::max(now, slots_[slot].last_time); }
+Millis Chains::execution_time(Slot slot, Millis now) const { return no_earlier(slots_[slot].last_time, now); }
 
 Sequence Chains::append(const LocalRecord& record) {
   ASSERT(heads(record.slot, 0), "only the active head makes records");
   SlotState& state = slots_[record.slot];
-  ASSERT(record.time >= state.last_time, "time within a slot never goes back (R12)");
+  ASSERT(record.time == no_earlier(state.last_time, record.time), "time within a slot never goes back (R12)");
   protocol::RecordHead head;
   head.slot = record.slot;
   head.epoch = state.epoch;
@@ -305,7 +305,7 @@ Status Chains::on_ack(MemberId from, std::string_view payload) {
     SlotState& state = slots_[item.slot];
     if (from == kNoMember) continue;
     if (state.tail()) copies_.acknowledged(item.slot, item.epoch, from, item.committed);
-    acknowledgements_.on_pressure_report(from, item);
+    acknowledgements_.on_pressure_report(from, item, ack->shared_revision);
     if (!state.active() || item.epoch != state.epoch || from != state.successor) continue;
     if (item.committed > state.applied) return Status(ErrorCode::corrupt, "ack of a record that was never sent");
     commit_to(item.slot, item.committed, item);

@@ -101,8 +101,9 @@ class Chains {
   [[nodiscard]] Epoch epoch(Slot slot) const { return slots_[slot].epoch; }
   // The slots among `wanted` of which this member is the active head.
   [[nodiscard]] std::vector<protocol::SlotRange> headed(std::span<const protocol::SlotRange> wanted) const;
-  // Wall time for an execution on the slot: `now`, but never less than at an earlier one (R12).
+  // The time of keys for an execution on the slot: no earlier than that of the last one (R12).
   [[nodiscard]] Millis execution_time(Slot slot, Millis now) const;
+  [[nodiscard]] Millis last_execution(Slot slot) const { return slots_[slot].last_time; }  // of one that left a record
 
   // Makes one command's ops the slot's next record (R8). The database has applied them already. A chain of one member
   // has committed it when this returns. REQUIRES: heads(slot, 0).

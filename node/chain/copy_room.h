@@ -1,6 +1,8 @@
-// Decides whether a member has memory for copies of slots that it does not serve yet (R11, R17). It has none when less
-// than an eighth of `maxmemory` is free, which is well before heads refuse writes because of it. It has some again when
-// a quarter is free, after a wait. The wait grows when the memory was used up soon after the last one.
+// Decides for which copies of slots that it does not serve yet a member has memory (R11, R17). For copies in general it
+// has none when less than an eighth of `maxmemory` is free, which is well before heads refuse writes because of it. The
+// copies that protocol::CopyRoom::own names may use the room up to there, since the cluster held them before in as much
+// memory. The member has room again when a little more is free, after a wait. The wait grows when the memory was used
+// up soon after the last one.
 //
 // Pure: time is an argument. Thread-safety: none; one owner.
 #pragma once
@@ -9,33 +11,55 @@
 #include <cstdint>
 
 #include "base/time.h"
+#include "protocol/messages.h"
 
 namespace chainring::node {
+
+// A member is near its limit, and writes are refused, when less than one part in kNearLimitParts of it is free.
+inline constexpr uint64_t kNearLimitParts = 32;
 
 class CopyRoom {
  public:
   static constexpr Micros kFirstWait = kMicrosPerSecond;
   static constexpr Micros kWaitMax = 60 * kMicrosPerSecond;
 
-  // Whether there is room when `bytes` of `max` are used. `max` 0 means no limit.
-  bool update(uint64_t bytes, uint64_t max, Micros now) {
-    const bool fits = max == 0 || bytes <= max - max / (has_room_ ? 8 : 4);
-    if (has_room_ && !fits) {
-      const bool again = wait_ != 0 && now - waits_until_ < kForgivenAfterWaits * wait_;
-      wait_ = again ? std::min(2 * wait_, kWaitMax) : kFirstWait;
-      waits_until_ = now + wait_;
-      has_room_ = false;
-    } else if (!has_room_ && fits && now >= waits_until_) {
-      has_room_ = true;
-    }
-    return has_room_;
+  // The room when `bytes` of `max` are used. `max` 0 means no limit.
+  protocol::CopyRoom update(uint64_t bytes, uint64_t max, Micros now) {
+    const uint64_t free = max == 0 ? UINT64_MAX : max - std::min(bytes, max);
+    const bool for_any = any_.update(free, max / 8, max / 4, now);
+    const bool for_own = own_.update(free, kept_free(max), kept_free(max) + margin(max), now);
+    return for_any ? protocol::CopyRoom::any : for_own ? protocol::CopyRoom::own : protocol::CopyRoom::none;
   }
+  // What copies of any kind leave free. Those that arrive in one turn must not make the member refuse writes.
+  [[nodiscard]] static uint64_t kept_free(uint64_t max) { return max / kNearLimitParts + margin(max); }
 
  private:
   static constexpr Micros kForgivenAfterWaits = 10;
-  bool has_room_ = true;
-  Micros wait_ = 0;
-  Micros waits_until_ = 0;
+  static constexpr uint64_t kMarginMax = uint64_t{4} << 20;
+  static uint64_t margin(uint64_t max) { return std::min(max / 128, kMarginMax); }
+
+  class Bound {
+   public:
+    // Whether there is room: from `again` free bytes on, until fewer than `least` are free.
+    bool update(uint64_t free, uint64_t least, uint64_t again, Micros now) {
+      const bool fits = free >= (has_room_ ? least : again);
+      if (has_room_ && !fits) {
+        const bool soon = wait_ != 0 && now - waits_until_ < kForgivenAfterWaits * wait_;
+        wait_ = soon ? std::min(2 * wait_, kWaitMax) : kFirstWait;
+        waits_until_ = now + wait_;
+        has_room_ = false;
+      } else if (!has_room_ && fits && now >= waits_until_) {
+        has_room_ = true;
+      }
+      return has_room_;
+    }
+
+   private:
+    bool has_room_ = true;
+    Micros wait_ = 0;
+    Micros waits_until_ = 0;
+  };
+  Bound any_, own_;
 };
 
 }  // namespace chainring::node

@@ -93,6 +93,8 @@ class CopySource {
             const std::function<SlotSummary(Slot)>& summary);
   // Whether work() has more to send, given room on the links.
   [[nodiscard]] bool has_work() const { return has_work_; }
+  // Whether a copy is under way, also while its link has no room.
+  [[nodiscard]] bool any() const { return unfinished_ > 0; }
   [[nodiscard]] std::vector<ChainMessage> take_messages();
 
   [[nodiscard]] uint64_t bytes_sent() const { return bytes_sent_; }

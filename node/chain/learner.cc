@@ -54,7 +54,7 @@ void Learner::send(Outgoing& out) {
     const Learning& learning = *state.learning;
     auto at = std::find_if(asking.begin(), asking.end(), [&](const auto& one) { return one.first == learning.source; });
     if (at == asking.end()) at = asking.insert(at, {learning.source, {}});
-    const TableVersion since = has_room_ ? learning.since : 0;
+    const TableVersion since = has_room() || learning.copied ? learning.since : 0;
     protocol::append_run(at->second.runs, protocol::LearnRun{slot, slot, learning.epoch, since});
   });
   for (const auto& [source, learn] : asking) {
@@ -75,13 +75,14 @@ void Learner::reset(Slot slot) {
   observer_.dropped(slot, false);
 }
 
-void Learner::set_room(bool has_room) {
-  if (std::exchange(has_room_, has_room) == has_room) return;
+void Learner::set_room(Room room) {
+  if (room == room_ || (room == Room::for_complete && room_ == Room::none)) return;
+  room_ = room;
   ask();
-  if (has_room) return;
+  if (room == Room::enough) return;
   for_each_slot([this](Slot slot, const SlotState&) {
     SlotState& state = slots_[slot];
-    if (!state.follows()) return;
+    if (!state.follows() || (state.learning->copied && room_ == Room::for_complete)) return;
     reset(slot);
     state.learning->stream = state.learning->next_part = 0;
     if (std::exchange(state.learning->copied, false)) learned_due_ = true;
@@ -90,7 +91,7 @@ void Learner::set_room(bool has_room) {
 
 template <class Message>
 SlotState* Learner::state_for(MemberId from, const Message& message) {
-  if (message.slot >= kSlotCount || !applier_.broken().ok() || !has_room_) return nullptr;
+  if (message.slot >= kSlotCount || !applier_.broken().ok() || !has_room()) return nullptr;
   SlotState& state = slots_[message.slot];
   if (!state.follows() || from == kNoMember || from != state.learning->source) return nullptr;
   return message.epoch == state.learning->epoch ? &state : nullptr;

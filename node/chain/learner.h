@@ -36,11 +36,16 @@ class Learner {
   // source may be new.
   void ask() { asks_ = learns(); }
 
-  // Sets whether there is memory for the slots that this member is to learn. While there is none, their sources are
+  // Sets whether there is memory for the slots that this member is to learn. While there is not enough, the sources are
   // told to wait and the partial copies are deleted, so that copies never bring a member near its limit. Slots in a
   // barrier keep what they have, since this member has stated it to the coordinators (R15).
-  void set_room(bool has_room);
-  [[nodiscard]] bool has_room() const { return has_room_; }
+  enum class Room : uint8_t {
+    enough,
+    for_complete,  // copies that are complete stay, and can join their chains
+    none,          // these are deleted, too
+  };
+  void set_room(Room room);
+  [[nodiscard]] bool has_room() const { return room_ == Room::enough; }
 
   // ---- for Chains
 
@@ -71,7 +76,7 @@ class Learner {
   uint64_t learned_bytes_ = 0;
   bool learned_due_ = false;
   bool asks_ = false;
-  bool has_room_ = true;
+  Room room_ = Room::enough;
 };
 
 }  // namespace chainring::node

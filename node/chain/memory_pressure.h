@@ -16,11 +16,12 @@ class MemoryPressure {
  public:
   // Notes what a member says. It may speak under an epoch that is not in force here yet. A word that comes late, from
   // an earlier epoch than the member's last one, is ignored.
-  void update(Slot slot, MemberId member, Epoch epoch, bool memory_pressure) {
+  // `revision`: of the settings by which it speaks.
+  void update(Slot slot, MemberId member, Epoch epoch, bool memory_pressure, uint64_t revision = 0) {
     const auto at = reports_.find({slot, member});
-    if (at != reports_.end() && at->second > epoch) return;
+    if (at != reports_.end() && at->second.epoch > epoch) return;
     if (memory_pressure) {
-      reports_[{slot, member}] = epoch;
+      reports_[{slot, member}] = {epoch, revision};
     } else if (at != reports_.end()) {
       reports_.erase(at);
     }
@@ -28,7 +29,7 @@ class MemoryPressure {
 
   [[nodiscard]] bool any(Slot slot, Epoch epoch) const {
     for (auto at = first_of(slot); at != reports_.end() && at->first.first == slot; ++at) {
-      if (at->second == epoch) return true;
+      if (at->second.epoch == epoch) return true;
     }
     return false;
   }
@@ -37,14 +38,31 @@ class MemoryPressure {
   // Forgets words about the slot from epochs before `epoch`.
   void forget_before(Slot slot, Epoch epoch) {
     for (auto at = first_of(slot); at != reports_.end() && at->first.first == slot;) {
-      at = at->second < epoch ? reports_.erase(at) : std::next(at);
+      at = at->second.epoch < epoch ? reports_.erase(at) : std::next(at);
     }
   }
   // Forgets all words of the member, and calls lost(slot) for each slot that had one.
   template <class Lost>
   void forget(MemberId member, Lost&& lost) {
+    forget_if([member](const auto& report) { return report.first.second == member; }, lost);
+  }
+  // The same of all words that were said by settings of earlier revisions.
+  template <class Lost>
+  void forget_under(uint64_t revision, Lost&& lost) {
+    forget_if([revision](const auto& report) { return report.second.revision < revision; }, lost);
+  }
+
+ private:
+  struct Word {
+    Epoch epoch = 0;
+    uint64_t revision = 0;
+  };
+  using Reports = std::map<std::pair<Slot, MemberId>, Word>;
+
+  template <class Fits, class Lost>
+  void forget_if(Fits&& fits, Lost&& lost) {
     for (auto at = reports_.begin(); at != reports_.end();) {
-      if (at->first.second != member) {
+      if (!fits(*at)) {
         ++at;
         continue;
       }
@@ -53,9 +71,6 @@ class MemoryPressure {
       lost(slot);
     }
   }
-
- private:
-  using Reports = std::map<std::pair<Slot, MemberId>, Epoch>;
   [[nodiscard]] Reports::const_iterator first_of(Slot slot) const { return reports_.lower_bound({slot, kNoMember}); }
 
   Reports reports_;

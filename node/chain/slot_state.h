@@ -30,8 +30,8 @@ struct alignas(64) SlotState {
   Epoch promised = 0;  // >= epoch; the slot is active while they are equal
   Sequence applied = 0;
   Sequence committed = 0;
-  Sequence whole_slot = 0;  // last record that touches every key
-  Millis last_time = 0;
+  Sequence whole_slot = 0;           // last record that touches every key
+  Millis last_time = 0;              // of the last record
   MemberId predecessor = kNoMember;  // for a learner: its source
   MemberId successor = kNoMember;
   MemberId head = kNoMember;

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/text.h"
-#include "engine/change/ops.h"
+#include "engine/change/told_changes.h"
 #include "protocol/glob.h"
 
 namespace chainring::node {
@@ -150,22 +150,22 @@ Micros Channels::run(const protocol::CommandSpec& command, std::span<const std::
 }
 
 void Channels::keys_changed(Slot slot, std::string_view ops, const Origin& by) {
-  const auto tell = [&](std::string_view key) {
+  const auto tell = [&](uint8_t, std::string_view key) {
     invalidations_.changed(slot, key, state_.store.database()->hash_of(key), by);
     if (!listeners_.any_prefix()) return;
     for (const ConnId link : listeners_.by_prefix(key)) invalidations_.tell(link, key, by);
   };
-  engine::for_each_op(ops, [&](const engine::Op& op, std::string_view) {
-    if (engine::is_message(op.code) || op.db == engine::kNotesDatabase) return;
-    if (engine::changes_whole_slot(op.code)) {
-      invalidations_.changed_all(slot);
-      for (const ConnId link : listeners_.by_prefix(std::nullopt)) invalidations_.tell_all(link);
-      return;
-    }
-    tell(op.key);
-    const bool names_two = op.code == engine::OpCode::rename || op.code == engine::OpCode::copy;
-    if (names_two) tell(op.payload.substr(1));
-  });
+  const auto tell_all = [&] {
+    invalidations_.changed_all(slot);
+    for (const ConnId link : listeners_.by_prefix(std::nullopt)) invalidations_.tell_all(link);
+  };
+  engine::for_each_told_change(ops, tell, tell_all);
+}
+
+void Channels::script_ran(const Destination& to, protocol::ScriptRan&& ran) {
+  if (to.link == kNoConn) return clients_.script_ran(to.ticket, ran);
+  ran.request = to.request;
+  if (std::string* out = state_.transport.output(to.link)) protocol::append_frame(*out, FrameType::script_ran, ran, {});
 }
 
 void Channels::tell_invalidations() {

@@ -67,6 +67,7 @@ class Channels final : public engine::Audience, public KeyObserver {
     invalidations_.read(slot, hashes, by.link);
   }
   void keys_changed(Slot slot, std::string_view ops, const Origin& by) override;
+  void script_ran(const Destination& to, protocol::ScriptRan&& ran) override;
 
   // Call it once in a turn, behind Clients::flush().
   void update();

@@ -85,6 +85,9 @@ void ClusterCommands::answer(const session::ClientRequest& request) {
     case CommandId::cluster_getkeysinslot:
       list_keys_in_slot(request, reply);
       break;
+    case CommandId::cluster_slot_stats:
+      protocol::answer_slot_stats(request.args, state_.store.slot_figures(Store::Shown::headed), reply);
+      break;
     case CommandId::cluster_links:
       reply.array(0);
       break;

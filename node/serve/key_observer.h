@@ -1,4 +1,5 @@
-// Hears at the head of each slot which keys are read by clients that cache them, and which keys change.
+// Hears at the head of each slot which keys are read by clients that cache them, which keys change, and what scripts
+// do.
 //
 // Thread-safety: none.
 #pragma once
@@ -9,6 +10,8 @@
 
 #include "base/ids.h"
 #include "base/transport.h"
+#include "node/serve/outbox.h"
+#include "protocol/channel_messages.h"
 
 namespace chainring::node {
 
@@ -27,6 +30,8 @@ class KeyObserver {
   // `hashes`: of the keys, by engine::Database::hash_of().
   virtual void keys_read(Slot slot, std::span<const uint64_t> hashes, const Origin& by) = 0;
   virtual void keys_changed(Slot slot, std::string_view ops, const Origin& by) = 0;
+  // `to`: where the reply to the script's request goes, later.
+  virtual void script_ran(const Destination& to, protocol::ScriptRan&& ran) = 0;
 };
 
 }  // namespace chainring::node

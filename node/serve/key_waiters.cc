@@ -144,9 +144,7 @@ void KeyWaiters::changed(Slot slot, std::string_view ops) {
       return;
     }
     if (!engine::may_end_waiting(op.code)) return;
-    touch(slot, op.db, op.key);
-    const bool names_two = op.code == engine::OpCode::rename || op.code == engine::OpCode::copy;
-    if (names_two) touch(slot, static_cast<uint8_t>(op.payload[0]), op.payload.substr(1));
+    engine::for_each_changed_key(op, [&](uint8_t db, std::string_view key) { touch(slot, db, key); });
   });
 }
 
@@ -189,6 +187,14 @@ void KeyWaiters::call_early(Queue& queue, uint64_t elements, Micros now, std::ve
   }
 }
 
+// An entry of a stream is for all of them.
+void KeyWaiters::call_readers(Queue& queue, bool any_entry, Micros now, std::vector<Turn>& turns) {
+  for (auto next = queue.waiting.begin(); next != queue.waiting.end();) {
+    const Entries::iterator reader = next++->second;
+    if (any_entry || reader->second.wish.needs_keys) call(reader, now, turns);
+  }
+}
+
 std::vector<KeyWaiters::Turn> KeyWaiters::call(Micros now, const Count& count) {
   std::vector<Turn> turns = std::exchange(forgotten_, {});
   give_up_late(now);
@@ -198,12 +204,12 @@ std::vector<KeyWaiters::Turn> KeyWaiters::call(Micros now, const Count& count) {
     const auto found = queues->second.find(name);
     if (found == queues->second.end()) continue;
     Queue& queue = found->second;
-    if (shares(std::get<engine::ValueType>(name))) {
-      while (!queue.waiting.empty()) call(queue.waiting.begin()->second, now, turns);
-      continue;
-    }
     const Line& some = !queue.waiting.empty() ? queue.waiting : !queue.coming.empty() ? queue.coming : queue.late;
     const uint64_t elements = count(some.begin()->second->second.wish, std::get<std::string>(name));
+    if (shares(std::get<engine::ValueType>(name))) {
+      call_readers(queue, elements > 0, now, turns);
+      continue;
+    }
     call_early(queue, elements, now, turns);
     const auto is_next = [&queue, elements] {
       return queue.coming.size() < elements || queue.waiting.begin()->first < queue.coming.begin()->first;

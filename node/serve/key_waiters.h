@@ -43,9 +43,10 @@ class KeyWaiters {
     uint8_t db = 0;
     engine::ValueType type = engine::ValueType::list;
     std::vector<std::string> keys;
+    bool needs_keys = false;  // it is called, too, when a key goes or gets another type: XREADGROUP
     friend bool operator==(const Wish&, const Wish&) = default;
   };
-  // The number of elements of a list or a sorted set that is there, else 0; of a stream any number.
+  // The number of elements of a value of that type, 0 when there is none.
   using Count = std::function<uint64_t(const Wish& wish, std::string_view key)>;
 
   // It waits from now on. If it waits for the same already, it keeps its place and can be called again. Returns false
@@ -126,6 +127,7 @@ class KeyWaiters {
   void give_up_late(Micros now);
   void note_called(Entries::iterator at, Micros now);
   void call(Entries::iterator at, Micros now, std::vector<Turn>& turns);
+  void call_readers(Queue& queue, bool any_entry, Micros now, std::vector<Turn>& turns);
   void call_early(Queue& queue, uint64_t elements, Micros now, std::vector<Turn>& turns);
   [[nodiscard]] static bool shares(engine::ValueType type) { return type == engine::ValueType::stream; }
 

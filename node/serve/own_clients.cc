@@ -98,8 +98,10 @@ Execution OwnClients::execution_for(const session::ClientRequest& request) const
   execution.args = request.args;
   execution.db = request.db;
   execution.resp = request.resp;
+  execution.bytes = request.bytes.size();
   execution.now = state_.lease.wall(state_.now.mono);
   execution.memory_max = state_.memory_max();
+  execution.monitored = clients_.shows_commands();
   execution.to.ticket = request.ticket;
   execution.to.came_at = request.came_at;
   execution.to.reads = reads_only(*request.command);
@@ -333,8 +335,8 @@ void OwnClients::refuse_behind_scripts() {
 // The request was checked when it came, so it is complete and its command exists.
 void OwnClients::run_parked(const ParkedRequest& parked) {
   if (parked.transaction) {
-    return transaction(
-        {parked.ticket, parked.slot, parked.writes, parked.bytes, parked.db, parked.resp, parked.came_at});
+    return transaction({parked.ticket, parked.slot, parked.writes, parked.bytes, parked.db, parked.resp, parked.came_at,
+                        false, false, false, parked.tracks});
   }
   parser_.next();
   const bool whole = parser_.parse(parked.bytes) == protocol::RequestParser::State::ready;
@@ -463,8 +465,11 @@ void OwnClients::transaction(const session::ClientTransaction& transaction) {
   requested.slot = slot;
   requested.db = transaction.db;
   requested.resp = transaction.resp;
+  requested.bytes = transaction.payload.size();
   requested.now = state_.lease.wall(state_.now.mono);
   requested.memory_max = state_.memory_max();
+  requested.tracks = transaction.tracks;
+  requested.monitored = clients_.shows_commands();
   requested.to.ticket = transaction.ticket;
   requested.to.came_at = transaction.came_at;
   requested.to.reads = !transaction.writes;
@@ -488,6 +493,7 @@ ParkedRequest OwnClients::parked_of(const session::ClientTransaction& transactio
   parked.came_at = transaction.came_at;
   parked.deadline = transaction.came_at + state_.request_timeout();
   parked.transaction = true;
+  parked.tracks = transaction.tracks;
   parked.writes = transaction.writes;
   parked.bytes = transaction.payload;
   return parked;

@@ -93,7 +93,11 @@ class OwnClients final : private session::Backend {
   [[nodiscard]] bool is_out_of_memory(session::Place place) const override {
     return place < kSlotCount && state_.store.refuses_growth(static_cast<Slot>(place), state_.memory_max());
   }
-  void settings_changed(std::span<const std::string_view> /*pairs*/) override { state_.apply_settings(); }
+  void settings_changed() override { state_.apply_settings(); }
+  void reset_stats() override { state_.store.reset_statistics(); }
+  [[nodiscard]] const std::string* script_text(std::string_view sha1) override {
+    return state_.scripts.catalogue().find_script(sha1).get();
+  }
   void info(std::string_view section, session::InfoWriter& out) override { state_.owner.info(section, out); }
   [[nodiscard]] int64_t replicas(std::span<const session::Place> written) const override;
 

@@ -60,6 +60,9 @@ class PacedRun final : private engine::Pacer, private Fiber::Task {
 
   [[nodiscard]] const engine::ExecContext& context() const { return context_; }
   [[nodiscard]] std::span<const protocol::QueuedCommand> commands() const { return commands_; }
+  [[nodiscard]] protocol::CommandId command() const {
+    return transaction_ ? protocol::CommandId::exec : commands_.front().spec->id;
+  }
   // Steps that were not used.
   [[nodiscard]] size_t steps_left() const { return steps_left_; }
 

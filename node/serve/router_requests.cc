@@ -121,6 +121,7 @@ RequestContext RouterRequests::context_of(const Sender& sender, const protocol::
   requested.memory_max = state_.memory_max();
   requested.may_span = true;
   requested.tracks = (request.flags & protocol::kRequestTracks) != 0;
+  requested.monitored = (request.flags & protocol::kRequestMonitored) != 0;
   requested.client = request.client;
   requested.to = destination_of(sender, request, came_at);
   return requested;
@@ -142,7 +143,8 @@ void RouterRequests::run_transaction(Sender& sender, const protocol::Request& re
     if (wait_for_script(sender, request, command, came_at, name)) return;
     return bounce(sender, request, protocol::ReplyStatus::bounced);
   }
-  const RequestContext requested = context_of(sender, request, came_at);
+  RequestContext requested = context_of(sender, request, came_at);
+  requested.bytes = command.size();
   const bool spans = (request.flags & protocol::kRequestSpans) != 0;
   if (!spans && !in_turn) {
     const std::optional<uint64_t> place = state_.store.line_up(*transaction, requested);
@@ -232,6 +234,13 @@ void RouterRequests::give_up_early() {
 
 void RouterRequests::run_request(Sender& sender, const protocol::Request& request, std::string_view command,
                                  Micros came_at, bool in_turn) {
+  if (is_paused(request, command)) {
+    const uint64_t revision = state_.shared_revision;
+    const bool waits =
+        waiting_.add_first(request.slot, {sender.link, came_at, encode(request).append(command), {}, 0, revision});
+    if (!waits) bounce(sender, request, protocol::ReplyStatus::bounced);
+    return;
+  }
   if ((request.flags & protocol::kRequestTransaction) != 0) {
     return run_transaction(sender, request, command, came_at, in_turn);
   }
@@ -253,6 +262,7 @@ void RouterRequests::run_request(Sender& sender, const protocol::Request& reques
   if (!whole) return refuse(protocol::errors::wrong_arity(spec->name));
 
   Execution execution{requested, spec, parser_.args()};
+  execution.bytes = command.size();
   execution.anywhere = true;
   if ((request.flags & protocol::kRequestWaits) != 0) execution.waiter = request.client;
   execution.looks = spec->id == protocol::CommandId::lindex;
@@ -293,6 +303,12 @@ void RouterRequests::on_slots_request(ConnId link, std::string_view payload) {
     if (section == "memory") lines.field("maxmemory", static_cast<int64_t>(state_.memory_max()));
     std::string body;
     protocol::ReplyWriter(body, protocol::resp_of(request.flags)).bulk(lines.out());
+    return release_all(to, served, body);
+  }
+  if (spec != nullptr && spec->id == protocol::CommandId::cluster_slot_stats) {
+    std::string body;
+    protocol::ReplyWriter(body, protocol::resp_of(request.flags))
+        .bulk(encode(protocol::SlotFiguresList{state_.store.slot_figures(Store::Shown::served)}));
     return release_all(to, served, body);
   }
   const bool kills = spec != nullptr &&
@@ -374,6 +390,23 @@ void RouterRequests::release_all(const Destination& to, std::span<const protocol
                          protocol::SlotsReply{to.request, {slots.begin(), slots.end()}}, reply);
 }
 
+// Whether the request is a write during CLIENT PAUSE, whose router did not know of that when it sent it.
+bool RouterRequests::is_paused(const protocol::Request& request, std::string_view command) {
+  if (state_.now.mono >= state_.paused_until || is_replica_read(request)) return false;
+  if ((request.flags & protocol::kRequestTransaction) != 0) {
+    const Result<protocol::Transaction> transaction = protocol::parse_transaction(command, request.db);
+    return transaction.ok() && std::any_of(transaction->commands.begin(), transaction->commands.end(),
+                                           [this](const protocol::QueuedCommand& queued) {
+                                             return state_.owner.pause_holds(*queued.spec, queued.args);
+                                           });
+  }
+  parser_.next();
+  if (parser_.parse(command) != protocol::RequestParser::State::ready || parser_.args().empty()) return false;
+  const protocol::CommandSpec* const spec = protocol::find_command(parser_.args());
+  return spec != nullptr && protocol::arity_fits(*spec, parser_.args().size()) &&
+         state_.owner.pause_holds(*spec, parser_.args());
+}
+
 void RouterRequests::wait_for_slot(Sender& sender, const protocol::Request& request, std::string_view payload) {
   const Destination to = destination_of(sender, request, state_.now.mono);
   if (state_.store.answer_there(request.slot, sender.incarnation, request.number, to)) return;
@@ -394,9 +427,9 @@ void RouterRequests::tell_who_waits() {
   for (const auto& [slot, to] : state_.store.suspended()) tell(slot, to.link, to.request, to.came_at);
   for (const auto& [slot, queue] : waiting_.slots()) {
     const bool busy = state_.store.is_busy(slot);
-    std::set<ConnId> held;  // what came behind a request that waits for keys waits for that (R10)
+    std::set<ConnId> held;  // what came behind a request that waits for something else waits for that, too (R10)
     for (const WaitingRequests::Request& waits : queue) {
-      if (waits.place != 0) held.insert(waits.link);
+      if (waits.place != 0 || waits.paused != 0) held.insert(waits.link);
       if (!busy && !held.contains(waits.link)) continue;
       protocol::Request request;
       std::string_view command;
@@ -434,12 +467,13 @@ void RouterRequests::serve_slot(Slot slot, size_t& left) {
     const bool busy = state_.store.is_busy(slot);
     const bool unread = !next.script.empty() && state_.scripts.is_wanted(next.script);
     const bool locked = next.place != 0 && !locks.may_go(slot, next.place);
+    const bool paused = next.paused == state_.shared_revision && state_.now.mono < state_.paused_until;
     const Micros patience = state_.request_timeout() * (locked ? NodeState::kPatience : 1);
-    const bool late = !busy && next.came_at + patience <= state_.now.mono;
+    const bool late = !busy && !paused && next.came_at + patience <= state_.now.mono;
     std::string_view error;
     if (busy) error = state_.busy_error(slot, next.came_at);
     if (locked && late) error = protocol::errors::kKeysInUse;
-    if ((busy || unread || locked) && error.empty() && !late) {
+    if ((busy || unread || locked || paused) && error.empty() && !late) {
       held.push_back(next.link);
       ++index;
       continue;

@@ -111,6 +111,7 @@ class RouterRequests {
   void wait_for_slot(Sender& sender, const protocol::Request& request, std::string_view payload);
   [[nodiscard]] bool wait_for_script(const Sender& sender, const protocol::Request& request, std::string_view command,
                                      Micros came_at, const std::string& name);
+  [[nodiscard]] bool is_paused(const protocol::Request& request, std::string_view command);
   void wait_for_keys(Sender& sender, const protocol::Request& request, std::string_view command, Micros came_at,
                      uint64_t place);
   void keep_early(const Sender& sender, const protocol::Request& request, std::string_view command);

@@ -4,12 +4,15 @@
 #include <utility>
 
 #include "protocol/lock_keys.h"
+#include "protocol/resp.h"
 
 namespace chainring::node {
 namespace {
 
-constexpr size_t kSearchedMax = 16;  // so few are looked through
-constexpr size_t kKeysMax = 65'536;  // of more keys a record names none
+constexpr size_t kSearchedMax = 16;                  // so few are looked through
+constexpr size_t kKeysMax = 65'536;                  // of more keys a record names none
+constexpr size_t kCalledBytesMax = size_t{1} << 20;  // of the commands that are told
+constexpr size_t kAroundWordBytes = 32;
 constexpr std::string_view kOtherSlot =
     "ERR Script attempted to access keys that do not hash to the same slot; all that it did was undone";
 constexpr std::string_view kLockAmongOthers =
@@ -31,6 +34,44 @@ void ScriptKeys::begin(const Surroundings& surroundings, Slot slot, std::vector<
   whole_slot_ = hashes_.empty() && !anywhere;
   unsettled_ = false;
   out_of_memory_ = out_of_memory;
+  note_calls(false, false);
+}
+
+void ScriptKeys::note_calls(bool reads, bool all) {
+  notes_reads_ = reads;
+  notes_calls_ = all;
+  read_all_ = false;
+  read_.clear();
+  read_bytes_ = 0;
+  called_.clear();
+  called_bytes_ = 0;
+}
+
+// Of too many commands, or too long ones, who watches misses some.
+void ScriptKeys::calls(const protocol::CommandSpec& command, std::span<const std::string_view> args, uint8_t db) {
+  size_t bytes = 0;
+  for (const std::string_view arg : args) bytes += arg.size() + kAroundWordBytes;
+  if (notes_calls_ && called_bytes_ + bytes <= kCalledBytesMax) {
+    Called called{db, {}};
+    protocol::append_request(called.request, args);
+    called_bytes_ += bytes;
+    called_.push_back(std::move(called));
+  }
+  if (!notes_reads_ || read_all_ || (command.flags & protocol::kReadonly) == 0) return;
+  std::vector<size_t> positions;
+  protocol::key_positions(command, args, positions);
+  for (const size_t position : positions) {
+    if (read_.emplace(args[position]).second) read_bytes_ += args[position].size();
+  }
+  read_all_ = read_.size() > kKeysMax || read_bytes_ > kLackingBytesMax;
+  if (read_all_) read_.clear();
+}
+
+bool ScriptKeys::ran(protocol::ScriptRan& ran) const {
+  ran.read_all = read_all_;
+  ran.read.assign(read_.begin(), read_.end());
+  for (const Called& called : called_) ran.calls.push_back({called.db, called.request});
+  return notes_reads_ || !called_.empty();
 }
 
 void ScriptKeys::begin_gathered(const Surroundings& surroundings, std::vector<uint64_t> gathered, bool out_of_memory) {

@@ -5,7 +5,10 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
+#include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,6 +20,8 @@
 #include "engine/script/catalogue.h"
 #include "engine/script/host.h"
 #include "node/transaction/key_locks.h"
+#include "protocol/channel_messages.h"
+#include "protocol/command.h"
 #include "protocol/placement_rules.h"
 
 namespace chainring::node {
@@ -54,9 +59,15 @@ class ScriptKeys final : public engine::ScriptHost {
   // changed.
   [[nodiscard]] bool unsettled() const { return unsettled_; }
 
+  // What the script reads and calls is noted from now on, as far as somebody wants to know it.
+  void note_calls(bool reads, bool all);
+  // Whether there is anything that was noted. Lifetime of `ran`: that of this object, until it begins again.
+  [[nodiscard]] bool ran(protocol::ScriptRan& ran) const;
+
   [[nodiscard]] const engine::Catalogue& catalogue() const override { return *around_.loaded; }
   [[nodiscard]] Status admit(std::string_view key, uint8_t db) override;
   [[nodiscard]] bool out_of_memory() const override { return out_of_memory_; }
+  void calls(const protocol::CommandSpec& command, std::span<const std::string_view> args, uint8_t db) override;
 
  private:
   void note(uint64_t hash);
@@ -74,6 +85,18 @@ class ScriptKeys final : public engine::ScriptHost {
   bool whole_slot_ = false;
   bool unsettled_ = false;
   bool out_of_memory_ = false;
+
+  struct Called {
+    uint8_t db = 0;
+    std::string request;
+  };
+  bool notes_reads_ = false;
+  bool notes_calls_ = false;
+  bool read_all_ = false;
+  std::set<std::string, std::less<>> read_;
+  size_t read_bytes_ = 0;
+  std::vector<Called> called_;
+  size_t called_bytes_ = 0;
 };
 
 }  // namespace chainring::node

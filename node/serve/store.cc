@@ -17,11 +17,8 @@ constexpr std::string_view kCommandTooLong = "ERR the command is too long to be 
 // Bytes of an op beside one of its arguments: the name, the numbers and the lengths.
 constexpr size_t kAroundArgBytes = 64;
 
-// A member is near its limit when less than one part in kNearLimitParts of it is free. That part is for writes that are
-// on their way. The member is not near any more when twice as much is free, so that small changes around the bound are
-// not reported each time.
-constexpr uint64_t kNearLimitParts = 32;
-
+// The part that is free near the limit is for writes that are on their way. The member is not near any more when twice
+// as much is free, so that small changes around the bound are not reported each time.
 bool is_near_limit(uint64_t bytes, uint64_t max, bool was_near) {
   const uint64_t left = (was_near ? 2 : 1) * (max / kNearLimitParts);
   return max != 0 && bytes > max - left;
@@ -112,6 +109,10 @@ bool Store::out_of_memory(uint32_t command_flags, const RequestContext& requeste
          !makes_room(requested, bytes);
 }
 
+void Store::count_out_of_memory(const RequestContext& requested) {
+  ++(is_full(requested.memory_max) ? refused_.memory : refused_.chain_memory);
+}
+
 bool Store::refuses_growth(Slot slot, uint64_t memory_max) const {
   return eviction_.policy == engine::EvictionPolicy::noeviction &&
          (is_full(memory_max) || chains_.acknowledgements().pressure_behind(slot));
@@ -124,8 +125,18 @@ void Store::check_memory(uint64_t memory_max, Micros now) {
   // A cache stays nearly full. It is only short of memory beyond the limit, when room is not made fast enough.
   const uint64_t limit = evicts ? memory_max + memory_max / kNearLimitParts : memory_max;
   told.set_near_limit(is_near_limit(bytes, limit, told.near_limit()));
-  // Where keys are given up, room for copies is made that way, up to the limit itself (R48).
-  chains_.learner().set_room(copy_room_.update(bytes, evicts ? memory_max + memory_max / 7 : memory_max, now));
+  if (evicts) {
+    // Where keys are given up, room for copies is made that way, up to the limit itself (R48).
+    const bool fits = copy_room_.update(bytes, memory_max + memory_max / 7, now) == protocol::CopyRoom::any;
+    room_ = fits ? protocol::CopyRoom::any : protocol::CopyRoom::none;
+    return chains_.learner().set_room(fits ? Learner::Room::enough : Learner::Room::none);
+  }
+  room_ = copy_room_.update(bytes, memory_max, now);
+  if (room_ != protocol::CopyRoom::none) return chains_.learner().set_room(Learner::Room::enough);
+  // What is deleted now is free a little later.
+  const uint64_t kept = bytes - (database_ ? database_->garbage_bytes() : 0);
+  const bool complete_fit = chains_.learner().has_room() || !is_near_limit(kept, memory_max, false);
+  chains_.learner().set_room(complete_fit ? Learner::Room::for_complete : Learner::Room::none);
 }
 
 // The bound follows from what the engine promises of ops (Database::execute).
@@ -150,8 +161,10 @@ bool Store::execute(const Execution& execution) {
   if (execution.command->id == protocol::CommandId::watch) {
     watch(execution);
   } else if (out_of_memory(execution.command->flags, execution, bytes_of(execution.args))) {
+    count_out_of_memory(execution);
     refuse(execution, protocol::errors::kOutOfMemory);
   } else if (!fits_record(execution)) {
+    ++refused_.size;
     refuse(execution, kCommandTooLong);
   } else if (const Turn turn = line_up_for_elements(execution); turn != Turn::now) {
     if (turn == Turn::later) reply_null(execution);
@@ -184,6 +197,7 @@ void Store::run(const Execution& execution) {
   context.slots = here;  // for FLUSHALL
   context.may_keep_results = true;
   database_->execute(*execution.command, execution.args, context, writer, ops_);
+  uses_.note(execution.slot, execution.command->id, execution.bytes, reply_.size());
   settle(execution, context.now);
 }
 
@@ -266,7 +280,7 @@ void Store::send_message(Slot slot, Sequence record, const protocol::Published& 
 
 Sequence Store::append(const LocalRecord& record) {
   const Sequence sequence = chains_.append(record);
-  watches_.changed(record.slot, record.key_hashes, sequence);
+  if (watches_.any()) note_changes(record.slot, record.ops, sequence);
   if (waiters_.any(record.slot)) waiters_.changed(record.slot, record.ops);
   if (observer_ != nullptr && observer_->observes()) observer_->keys_changed(record.slot, record.ops, origin_);
   return sequence;
@@ -301,6 +315,7 @@ bool Store::read(const Execution& execution, Millis margin) {
   database_->execute(*execution.command, execution.args, context, writer, ops_);
   ASSERT(ops_.empty(), "a read of keys that have not expired changes nothing");
   ++member_reads_;
+  uses_.note(execution.slot, execution.command->id, execution.bytes, reply_.size());
   if (eviction_.policy != engine::EvictionPolicy::noeviction) note_member_read(execution.slot);
   reply_when(execution.slot, rests_on(execution, key_hashes_), execution.to);
   return true;
@@ -313,6 +328,7 @@ std::vector<protocol::SlotRange> Store::slice(std::vector<protocol::SlotRange> s
 }
 
 void Store::execute_over(std::vector<protocol::SlotRange> slots, const Execution& execution) {
+  uses_.note_other_work();
   reply_.clear();
   ops_.clear();
   protocol::ReplyWriter writer(reply_, execution.resp);
@@ -349,6 +365,21 @@ void Store::execute_over(std::vector<protocol::SlotRange> slots, const Execution
     for (const auto& [slot, newest] : needs) chains_.want_commit(slot, newest);
     outbox_.hold_all(needs, std::move(slots), execution.to, reply_);
   }
+}
+
+std::vector<protocol::SlotFigures> Store::slot_figures(Shown shown) const {
+  std::vector<protocol::SlotFigures> all;
+  for (uint32_t number = 0; number < kSlotCount && database_; ++number) {
+    const auto slot = static_cast<Slot>(number);
+    const bool heads = chains_.heads(slot, 0);
+    if (!heads && (shown == Shown::headed || !chains_.view(slot).active)) continue;
+    const SlotUses::Use& use = uses_.of(slot);
+    protocol::SlotFigures& figures =
+        all.emplace_back(protocol::SlotFigures{slot, 0, use.cpu_ns / 1000, use.bytes_in, use.bytes_out});
+    const std::array here = {protocol::SlotRange{slot, slot}};
+    for (uint8_t db = 0; db < engine::kDatabaseCount && heads; ++db) figures.keys += database_->counts(here, db).keys;
+  }
+  return all;
 }
 
 size_t Store::expire(std::span<const protocol::SlotRange> headed, Millis now, size_t keys_max) {

@@ -28,6 +28,7 @@
 #include "node/serve/outbox.h"
 #include "node/serve/own_room.h"
 #include "node/serve/paced_run.h"
+#include "node/serve/slot_uses.h"
 #include "node/serve/watched_keys.h"
 #include "node/transaction/key_locks.h"
 #include "node/transaction/slot_notes.h"
@@ -35,6 +36,7 @@
 #include "protocol/command.h"
 #include "protocol/placement_rules.h"
 #include "protocol/reply.h"
+#include "protocol/slot_figures.h"
 #include "protocol/transaction.h"
 #include "ring/table.h"
 
@@ -203,6 +205,9 @@ class Store final : private ChainObserver {
   // SCRIPT KILL and FUNCTION KILL: undoes the scripts that run in these slots, and answers them by Redis' error. Those
   // that have written, too, since nothing of them stays. Returns their number.
   size_t kill_scripts(std::span<const protocol::SlotRange> slots, bool functions);
+  // Tells the process that sent it what a script has read and called, as far as that wants to know. Call it before the
+  // answer.
+  void tell_calls(RequestContext& requested, const ScriptKeys& script);
   // Who hears what is published within transactions and scripts. Not owned.
   void use_audience(engine::Audience& audience) { audience_ = &audience; }
   [[nodiscard]] engine::Audience* audience() const { return audience_; }
@@ -227,6 +232,19 @@ class Store final : private ChainObserver {
   void note_time(Millis now) {
     if (database_) database_->note_time(now);
   }
+
+  // What each slot holds and costs: those that this node heads, or all that it serves.
+  enum class Shown : uint8_t { headed, served };
+  [[nodiscard]] std::vector<protocol::SlotFigures> slot_figures(Shown shown) const;
+  [[nodiscard]] SlotUses& uses() { return uses_; }
+  [[nodiscard]] const SlotUses& uses() const { return uses_; }
+  // Writes that were refused.
+  struct Refused {
+    uint64_t memory = 0;        // this node has reached its maxmemory
+    uint64_t chain_memory = 0;  // another member of the slot's chain is near its own
+    uint64_t size = 0;          // they would have changed too much at once
+  };
+  [[nodiscard]] const Refused& refused() const { return refused_; }
 
   // See Outbox.
   void give_up_clients(Micros came_by) { outbox_.give_up_clients(came_by, sink_); }
@@ -256,6 +274,9 @@ class Store final : private ChainObserver {
   // lease.
   void evict(uint64_t memory_max, Now now);
   [[nodiscard]] const engine::Database* database() const { return database_.get(); }
+  void reset_statistics() {
+    if (database_) database_->reset_statistics();
+  }
   // Frees the memory of about `keys_max` keys of slots that were dropped or flushed. Returns whether there are more.
   bool free_some(size_t keys_max) { return database_ && database_->free_some(keys_max); }
   [[nodiscard]] size_t held() const { return outbox_.count(); }
@@ -270,6 +291,7 @@ class Store final : private ChainObserver {
   // the heads of the slots that it follows refuse writes that need memory (R11). Long before that, copies of slots that
   // are not served here yet have to wait (CopyRoom).
   void check_memory(uint64_t memory_max, Micros now);
+  [[nodiscard]] protocol::CopyRoom copy_room() const { return room_; }   // as of check_memory()
   [[nodiscard]] uint64_t member_reads() const { return member_reads_; }  // the number of reads that read() has answered
 
  private:
@@ -306,6 +328,7 @@ class Store final : private ChainObserver {
   [[nodiscard]] static std::string_view error_for(KeysAt keys);
   // Whether a command that needs memory has to be refused. Under a policy of eviction, room is made for `bytes` first.
   [[nodiscard]] bool out_of_memory(uint32_t command_flags, const RequestContext& requested, uint64_t bytes);
+  void count_out_of_memory(const RequestContext& requested);
   [[nodiscard]] static uint64_t bytes_of(std::span<const std::string_view> args);
   [[nodiscard]] static uint64_t bytes_of(const protocol::Transaction& transaction);
   // A member that is no head has answered a read of key_hashes_ (R49).
@@ -328,7 +351,7 @@ class Store final : private ChainObserver {
   [[nodiscard]] std::unique_ptr<PacedRun> idle_run();
   void begin_script(PacedRun& run, const RequestContext& requested);
   [[nodiscard]] size_t steps_for_one() const;
-  void after_steps(std::unique_ptr<PacedRun> run, PacedRun::State state);
+  void after_steps(std::unique_ptr<PacedRun> run, PacedRun::State state, size_t steps);
   void end(PacedRun& run, PacedRun::State state);
   void give_up(PacedRun& given_up);
   void give_up_changed(const ring::Table& table, MemberId self);
@@ -353,6 +376,8 @@ class Store final : private ChainObserver {
 
   // ---- store_transactions.cc
   void watch(const Execution& execution);
+  // For clients that watch keys: the record has these ops.
+  void note_changes(Slot slot, std::string_view ops, Sequence sequence);
   // Whether a change of the placement rules under way would move one of the transaction's keys.
   [[nodiscard]] bool unsettled(const protocol::Transaction& transaction);
   // The same for all keys of a transaction. With an `error` it cannot be executed anywhere.
@@ -399,6 +424,7 @@ class Store final : private ChainObserver {
   Outbox outbox_;
   Chains chains_;
   CopyRoom copy_room_;
+  protocol::CopyRoom room_ = protocol::CopyRoom::any;
   WatchedKeys watches_;
   KeyWaiters waiters_;
   bool came_early_ = false;
@@ -417,6 +443,8 @@ class Store final : private ChainObserver {
   std::vector<protocol::SlotRange> headed_;  // as of the table with this version
   TableVersion headed_as_of_ = 0;
   uint64_t member_reads_ = 0;
+  SlotUses uses_;
+  Refused refused_;
   std::deque<std::unique_ptr<PacedRun>> suspended_;  // one at most for each slot; the next to go on comes first
   std::bitset<kSlotCount> busy_slots_;               // of suspended_
   std::vector<std::unique_ptr<PacedRun>> idle_runs_;

@@ -108,7 +108,10 @@ Store::PartCheck Store::check_part(const protocol::Transaction& part, const Requ
   if (keys != KeysAt::here || would_move(ops)) return check;
   check.fits = true;
   const uint32_t flags = part.flags() | (needs_memory && !ops.empty() ? uint32_t{protocol::kDenyOom} : 0);
-  if (out_of_memory(flags, requested, bytes_of(part) + ops.size())) check.refusal = protocol::errors::kOutOfMemory;
+  if (out_of_memory(flags, requested, bytes_of(part) + ops.size())) {
+    count_out_of_memory(requested);
+    check.refusal = protocol::errors::kOutOfMemory;
+  }
   if (!part.marks.empty()) static_cast<void>(expire_slot(requested.slot, requested.now));
   std::vector<uint64_t> watched;
   check.unchanged = unchanged(requested.slot, part.marks, watched);
@@ -129,8 +132,9 @@ void Store::dry_run(const protocol::Transaction& part, const RequestContext& req
   run->script = nullptr;
   run->finds_keys = false;
   run->rules_number = rules_number_;
-  const PacedRun::State state = run->start(part, requested, context, PacedRun::Changes::undone, steps_for_one());
-  after_steps(std::move(run), state);
+  const size_t steps = steps_for_one();
+  const PacedRun::State state = run->start(part, requested, context, PacedRun::Changes::undone, steps);
+  after_steps(std::move(run), state, steps);
 }
 
 void Store::end_dry_run(PacedRun& run, PacedRun::State state) {
@@ -151,9 +155,7 @@ void Store::end_dry_run(PacedRun& run, PacedRun::State state) {
 std::vector<uint64_t> Store::keys_of(std::string_view ops) const {
   std::vector<uint64_t> keys;
   engine::for_each_op(ops, [&](const engine::Op& op, std::string_view) {
-    keys.push_back(database_->hash_of(op.key));
-    const bool names_two = op.code == engine::OpCode::rename || op.code == engine::OpCode::copy;
-    if (names_two) keys.push_back(database_->hash_of(op.payload.substr(1)));
+    engine::for_each_changed_key(op, [&](uint8_t, std::string_view key) { keys.push_back(database_->hash_of(key)); });
   });
   return keys;
 }
@@ -205,13 +207,13 @@ void Store::send_when(Slot slot, Sequence needs, const Destination& to, std::str
 Millis Store::expired_by(Slot slot) {
   if (expiries_.empty()) expiries_.resize(kSlotCount);
   auto& [epoch, by] = expiries_[slot];
-  if (std::exchange(epoch, chains_.epoch(slot)) != epoch) by = std::max(by, chains_.execution_time(slot, 0));
+  if (std::exchange(epoch, chains_.epoch(slot)) != epoch) by = no_earlier(by, chains_.last_execution(slot));
   return by;
 }
 
 void Store::note_expiry(Slot slot, Millis now) {
   if (expiries_.empty()) expiries_.resize(kSlotCount);
-  expiries_[slot].by = std::max(expiries_[slot].by, now);
+  expiries_[slot].by = no_earlier(expiries_[slot].by, now);
 }
 
 void Store::refresh_notes(Slot slot) {

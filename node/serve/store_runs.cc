@@ -137,8 +137,9 @@ void Store::run_paced(const Execution& execution, const engine::ExecContext& con
   run->key_hashes.swap(key_hashes_);
   run->finds_keys = run->script != nullptr || uses_patterns;
   if (run->finds_keys) begin_script(*run, execution);
-  const PacedRun::State state = run->start(execution, context, changes, steps_for_one());
-  after_steps(std::move(run), state);
+  const size_t steps = steps_for_one();
+  const PacedRun::State state = run->start(execution, context, changes, steps);
+  after_steps(std::move(run), state, steps);
 }
 
 void Store::run_paced(const protocol::Transaction& transaction, const RequestContext& requested,
@@ -155,8 +156,9 @@ void Store::run_paced(const protocol::Transaction& transaction, const RequestCon
   run->rules_number = rules_number_;
   run->key_hashes.swap(key_hashes_);
   if (run->finds_keys) begin_script(*run, requested);
-  const PacedRun::State state = run->start(transaction, requested, context, PacedRun::Changes::undone, steps_for_one());
-  after_steps(std::move(run), state);
+  const size_t steps = steps_for_one();
+  const PacedRun::State state = run->start(transaction, requested, context, PacedRun::Changes::undone, steps);
+  after_steps(std::move(run), state, steps);
 }
 
 void Store::begin_script(PacedRun& run, const RequestContext& requested) {
@@ -164,11 +166,29 @@ void Store::begin_script(PacedRun& run, const RequestContext& requested) {
   run.script_keys.begin(
       {database_.get(), loaded_scripts_, &placement_, &lock_prefixes_, locks_.any(requested.slot) ? &locks_ : nullptr},
       requested.slot, std::move(run.key_hashes), anywhere, out_of_memory(protocol::kDenyOom, requested, kScriptBytes));
+  if (run.script != nullptr) run.script_keys.note_calls(requested.tracks, requested.monitored);
+}
+
+// What the client has read has to be known there before the reply, so the head sends that as well.
+void Store::tell_calls(RequestContext& requested, const ScriptKeys& script) {
+  protocol::ScriptRan ran;
+  if (observer_ == nullptr || !script.ran(ran)) return;
+  if (requested.tracks && chains_.heads(requested.slot, 0)) {
+    std::vector<uint64_t> read;
+    for (const std::string_view key : ran.read) {
+      if (placement_.slot_of(key) == requested.slot) read.push_back(database_->hash_of(key));
+    }
+    observer_->keys_read(requested.slot, read, {requested.to.link, requested.client});
+  }
+  if (requested.tracks) requested.tail_answers = false;
+  observer_->script_ran(requested.to, std::move(ran));
 }
 
 size_t Store::steps_for_one() const { return std::max(steps_left_, kStepsLeast); }
 
-void Store::after_steps(std::unique_ptr<PacedRun> run, PacedRun::State state) {
+// `steps`: that it was given.
+void Store::after_steps(std::unique_ptr<PacedRun> run, PacedRun::State state, size_t steps) {
+  uses_.note_elements(run->requested.slot, run->command(), steps - run->steps_left());
   steps_left_ = std::min(steps_left_, run->steps_left());
   if (state == PacedRun::State::suspended) {
     busy_slots_[run->requested.slot] = true;
@@ -196,10 +216,15 @@ void Store::end(PacedRun& run, PacedRun::State state) {
   if (std::exchange(run.was_suspended, false)) sink_.resumed(requested.slot, requested.to);
   if (std::exchange(run.killed, false)) return refuse(requested, killed_error(run.reply));
   if (undone) return sink_.undone(requested.slot, requested.to, wanted);
-  if (state == PacedRun::State::too_long) return refuse(requested, kTooMuch);
+  if (state == PacedRun::State::too_long) {
+    ++refused_.size;
+    return refuse(requested, kTooMuch);
+  }
+  if (run.script != nullptr) tell_calls(run.requested, run.script_keys);
   reply_.swap(run.reply);
   key_hashes_.swap(run.key_hashes);
   std::swap(ops_, run.ops);
+  uses_.note(requested.slot, run.command(), requested.bytes, reply_.size());
   if (!run.member_read) return settle(requested, run.context().now);
   ASSERT(ops_.empty(), "a read of keys that have not expired changes nothing");
   reply_when(requested.slot, chains_.rests_on(requested.slot, key_hashes_), requested.to);
@@ -212,8 +237,9 @@ void Store::continue_runs() {
     suspended_.pop_front();
     busy_slots_[run->requested.slot] = false;
     run->was_suspended = true;
-    const PacedRun::State state = run->resume(steps_left_);
-    after_steps(std::move(run), state);
+    const size_t steps = steps_left_;
+    const PacedRun::State state = run->resume(steps);
+    after_steps(std::move(run), state, steps);
   }
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/bytes.h"
 #include "base/text.h"
+#include "engine/change/told_changes.h"
 #include "node/serve/store.h"
 
 namespace chainring::node {
@@ -19,12 +20,16 @@ struct WatchMark {
   Sequence as_of = 0;  // no key has changed after this record, which is committed when the mark is sent
   uint64_t rules_number =
       0;  // number of the placement rules: under other rules a key may be in another slot, and change there
+  uint8_t db = 0;
   std::vector<uint64_t> key_hashes;
   template <class A>
   void fields(A& a) {
-    a(kind, slot, epoch, as_of, rules_number, key_hashes);
+    a(kind, slot, epoch, as_of, rules_number, db, key_hashes);
   }
 };
+
+// A key of one database, as WatchedKeys knows it.
+uint64_t watched_name(uint8_t db, uint64_t key_hash) { return key_hash + db * uint64_t{0x9e3779b97f4a7c15}; }
 
 bool runs_in_transaction(const protocol::CommandSpec& command) {
   using protocol::Routing;
@@ -45,11 +50,20 @@ void Store::watch(const Execution& execution) {
   mark.epoch = chains_.epoch(slot);
   mark.as_of = std::max(needs, chains_.committed(slot));
   mark.rules_number = rules_number_;
+  mark.db = execution.db;
   mark.key_hashes = key_hashes_;
-  for (const uint64_t hash : key_hashes_) watches_.watch(slot, hash, mark.as_of);
+  for (const uint64_t hash : key_hashes_) watches_.watch(slot, watched_name(mark.db, hash), mark.as_of);
   reply_.clear();
   protocol::ReplyWriter(reply_, execution.resp).bulk(encode(mark));
   reply_when(slot, needs, execution.to);
+}
+
+void Store::note_changes(Slot slot, std::string_view ops, Sequence sequence) {
+  const auto changed = [&](uint8_t db, std::string_view key) {
+    const uint64_t name[] = {watched_name(db, database_->hash_of(key))};
+    watches_.changed(slot, name, sequence);
+  };
+  engine::for_each_told_change(ops, changed, [&] { watches_.changed(slot, {}, sequence); });
 }
 
 std::optional<Slot> Store::slot_of_mark(std::string_view mark) {
@@ -77,7 +91,9 @@ bool Store::unchanged(Slot slot, const std::vector<std::string>& marks, std::vec
     // Under another epoch another member may have been head meanwhile, and watches_ does not know its changes.
     if (mark->epoch != chains_.epoch(slot)) unchanged = false;
     if (mark->rules_number != rules_number_) unchanged = false;
-    for (const uint64_t hash : mark->key_hashes) unchanged = unchanged && watches_.unchanged(slot, hash, mark->as_of);
+    for (const uint64_t hash : mark->key_hashes) {
+      unchanged = unchanged && watches_.unchanged(slot, watched_name(mark->db, hash), mark->as_of);
+    }
   }
   return unchanged;
 }
@@ -123,6 +139,7 @@ std::string Store::refusal(const protocol::Transaction& transaction, const Reque
   if (!error.empty()) return error;
   if (keys != KeysAt::here) return std::string(error_for(keys));
   if (out_of_memory(transaction.flags(), requested, bytes_of(transaction))) {
+    count_out_of_memory(requested);
     return concat(protocol::errors::kExecAbort, protocol::errors::kOutOfMemory);
   }
   return {};
@@ -155,6 +172,7 @@ bool Store::execute(const protocol::Transaction& transaction, const RequestConte
     return true;
   }
   execute_all(*database_, transaction.commands, context, requested.resp, reply_, ops_);
+  uses_.note(slot, protocol::CommandId::exec, requested.bytes, reply_.size());
   settle(requested, context.now);
   return true;
 }

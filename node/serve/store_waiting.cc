@@ -20,6 +20,7 @@ KeyWaiters::Waiter waiter_of(const RequestContext& requested) { return {requeste
 // A command that moves an element waits for its first key alone.
 KeyWaiters::Wish Store::wish_of(const Execution& execution) const {
   KeyWaiters::Wish wish{execution.slot, execution.db, awaited_type(*execution.command), {}};
+  wish.needs_keys = execution.command->id == protocol::CommandId::xreadgroup;
   std::vector<size_t> positions;
   protocol::key_positions(*execution.command, execution.args, positions);
   const std::optional<protocol::BlockingCall> call = protocol::parse_blocking(*execution.command, execution.args);

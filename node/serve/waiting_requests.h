@@ -1,4 +1,5 @@
-// Requests of routers for slots that are busy with an execution that takes long, or for locked keys. Those of one link
+// Requests of routers for slots that are busy with an execution that takes long, or for locked keys, and writes during
+// CLIENT PAUSE. Those of one link
 // and slot are executed in the order in which they came (R10, R50, T12).
 //
 // Thread-safety: none; one owner. Memory: kBytesMax at most.
@@ -27,6 +28,7 @@ class WaitingRequests {
     std::string payload;  // of the frame
     std::string script;   // it waits for what is known of this (KnownScripts); empty: for its slot
     uint64_t place = 0;   // in the line for locked keys (KeyLocks); 0: in none
+    uint64_t paused = 0;  // CLIENT PAUSE holds it back, as of this NodeState::shared_revision; 0: it does not
   };
   using Queue = std::deque<Request>;  // never empty
 

@@ -1,9 +1,9 @@
 // At the head of a slot: when the keys have changed that clients WATCH. It may report a change of a key that has not
 // changed, but never miss a change.
 //
-// A key is known by its slot and hash (node/chain/slot_key.h), and a time by the sequence number in its slot. It is not
-// known which clients watch, so keys are not taken out when a client stops watching. Beyond the limit, the keys that
-// were watched longest ago are forgotten, and then count as changed.
+// A key is known by its slot and a hash of its name and database (node/chain/slot_key.h), and a time by the sequence
+// number in its slot. It is not known which clients watch, so keys are not taken out when a client stops watching.
+// Beyond the limit, the keys that were watched longest ago are forgotten, and then count as changed.
 //
 // Pure. Thread-safety: none; one owner. Keeps at most 2 * kKeysMax keys.
 #pragma once
@@ -27,6 +27,9 @@ class WatchedKeys {
 
   WatchedKeys() : whole_slots_(kSlotCount) {}
 
+  // Whether a key is watched at all. Changes before that need not be noted.
+  [[nodiscard]] bool any() const { return !younger_.empty() || !older_.empty(); }
+
   // From now on changes of the key are noted. `as_of`: the key has not changed after this record.
   void watch(Slot slot, uint64_t key_hash, Sequence as_of) {
     // A slot that was dropped and copied anew begins again with small sequence numbers. Greater ones are outdated.
@@ -44,8 +47,7 @@ class WatchedKeys {
     if (!added) at->second = std::min(at->second, last_change);
   }
 
-  // A record changed these keys, or the whole slot when there are none. REQUIRES: called for each record of a slot
-  // while its keys are watched here.
+  // A record changed these keys, or the whole slot when there are none.
   void changed(Slot slot, std::span<const uint64_t> key_hashes, Sequence sequence) {
     if (key_hashes.empty()) whole_slots_[slot] = sequence;
     if (younger_.empty() && older_.empty()) return;
@@ -56,7 +58,7 @@ class WatchedKeys {
   }
 
   // Whether it is certain that the key has not changed since the record `as_of`.
-  // REQUIRES: watch(slot, key_hash, as_of) was called, and since then changed() for each record.
+  // REQUIRES: watch(slot, key_hash, as_of) was called, and since then changed() for each record that changes keys.
   [[nodiscard]] bool unchanged(Slot slot, uint64_t key_hash, Sequence as_of) const {
     if (whole_slots_[slot] > as_of) return false;
     const SlotKey key{slot, key_hash};

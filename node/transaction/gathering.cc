@@ -53,6 +53,7 @@ Gathering::State Gathering::start(const protocol::Transaction& transaction, cons
   run_.script = script == transaction.commands.end() ? nullptr : script->spec;
   run_.finds_keys = true;
   run_.script_keys.begin_gathered(around, std::move(keys), false);
+  if (run_.script != nullptr) run_.script_keys.note_calls(requested.tracks, requested.monitored);
   return after(run_.start(transaction, requested, context, PacedRun::Changes::undone, kStepsPerTurn));
 }
 
@@ -91,8 +92,7 @@ std::map<Slot, std::string> Gathering::ops(const protocol::Placement& placement,
   }
   std::set<Name> changed;
   engine::for_each_op(all, [&](const engine::Op& op, std::string_view) {
-    changed.emplace(op.db, op.key);
-    if (names_two(op)) changed.insert(second_name(op));
+    engine::for_each_changed_key(op, [&](uint8_t db, std::string_view key) { changed.emplace(db, key); });
   });
   for (const auto& [db, key] : changed) {
     engine::TextScratch scratch;

@@ -55,6 +55,7 @@ class Gathering {
   // The ops of each slot that changes, by the rules in force. Messages go with `home`.
   [[nodiscard]] std::map<Slot, std::string> ops(const protocol::Placement& placement, Slot home) const;
   [[nodiscard]] const std::vector<std::string>& lacking() const { return run_.script_keys.lacking(); }
+  [[nodiscard]] const ScriptKeys& script_keys() const { return run_.script_keys; }
 
  private:
   using Name = std::pair<uint8_t, std::string>;  // database and key

@@ -78,7 +78,7 @@ void Home::attempt(Running& running) {
   running.id = {home, state_.store.chains().epoch(home), ++last_number_};
   attempts_[running.id.number] = &running;
   const Millis now = running.keeps_time ? running.requested.now : state_.lease.wall(state_.now.mono);
-  running.requested.now = std::max(now, running.not_before);
+  running.requested.now = no_earlier(running.not_before, now);
   ++counts_.attempts;
   bool settled = true;
   if (const std::string error = find_parts(running, settled); !error.empty()) return refuse(running, error);
@@ -262,7 +262,7 @@ void Home::on_vote(ConnId via, const protocol::Vote& vote) {
       return again(running, kPause);
     case Verdict::later:
       running.keeps_time = false;
-      running.not_before = std::max(running.not_before, parse_int(vote.body).value_or(0));
+      running.not_before = no_earlier(running.not_before, parse_int(vote.body).value_or(0));
       return again(running, 0);
     case Verdict::changed: {
       std::string null;
@@ -334,6 +334,7 @@ void Home::after_step(Running& running, Gathering::State state) {
     case Gathering::State::done:
       break;
   }
+  if (running.script != nullptr) state_.store.tell_calls(running.requested, running.gathering->script_keys());
   running.reply = running.gathering->reply();
   std::map<Slot, std::string> ops = running.gathering->ops(state_.table.placement(), running.requested.slot);
   running.changes = !ops.empty();

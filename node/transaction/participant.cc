@@ -33,7 +33,7 @@ void Participant::vote(ConnId via, const protocol::TransactionId& id, Slot slot,
 
 bool Participant::is_too_late(ConnId via, const protocol::TransactionId& id, Slot slot, Millis now) {
   const Millis expired_by = state_.store.expired_by(slot);
-  if (expired_by <= now) return false;
+  if (no_earlier(expired_by, now) == now) return false;
   release(slot, id);
   vote(via, id, slot, Verdict::later, concat(expired_by));
   return true;

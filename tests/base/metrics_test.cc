@@ -37,24 +37,26 @@ TEST_CASE("MetricsWriter: one header for all samples of a metric, labels escaped
   out.value(Metric::error_replies, 3, {"ERR"});
   out.value(Metric::error_replies, 1, {"a\"b\\c\nd"});
   out.seconds(Metric::uptime, 1'000'001);
-  out.seconds(Metric::node_lease_left, -5);
-  CHECK(out.text() ==
-        "# HELP chainring_error_replies_total Error replies to clients, by their first word.\n"
-        "# TYPE chainring_error_replies_total counter\n"
-        "chainring_error_replies_total{code=\"ERR\"} 3\n"
-        "chainring_error_replies_total{code=\"a\\\"b\\\\c\\nd\"} 1\n"
-        "# HELP chainring_uptime_seconds Time since the process started.\n"
-        "# TYPE chainring_uptime_seconds gauge\n"
-        "chainring_uptime_seconds 1.000001\n"
-        "# HELP chainring_node_lease_left_seconds How long the node may serve without another renewal; 0: it may not.\n"
-        "# TYPE chainring_node_lease_left_seconds gauge\n"
-        "chainring_node_lease_left_seconds 0.000000\n");
+  out.seconds(Metric::coordinator_clock_ahead, -5);
+  CHECK(
+      out.text() ==
+      "# HELP chainring_error_replies_total Error replies to clients, by their first word.\n"
+      "# TYPE chainring_error_replies_total counter\n"
+      "chainring_error_replies_total{code=\"ERR\"} 3\n"
+      "chainring_error_replies_total{code=\"a\\\"b\\\\c\\nd\"} 1\n"
+      "# HELP chainring_uptime_seconds Time since the process started.\n"
+      "# TYPE chainring_uptime_seconds gauge\n"
+      "chainring_uptime_seconds 1.000001\n"
+      "# HELP chainring_coordinator_clock_ahead_seconds By how much the wall clock here is ahead of the time of keys, "
+      "the median of the coordinators' clocks.\n"
+      "# TYPE chainring_coordinator_clock_ahead_seconds gauge\n"
+      "chainring_coordinator_clock_ahead_seconds -0.000005\n");
 }
 
 TEST_CASE("MetricsWriter: several labels stand in the order of their declaration") {
   MetricsWriter out;
-  out.value(Metric::build_info, 1, {"0.1.0", "node"});
-  CHECK(has(out.text(), "chainring_build_info{version=\"0.1.0\",role=\"node\"} 1\n"));
+  out.value(Metric::build_info, 1, {"0.1.0", "node", "n1"});
+  CHECK(has(out.text(), "chainring_build_info{version=\"0.1.0\",role=\"node\",name=\"n1\"} 1\n"));
 }
 
 TEST_CASE("MetricsWriter.histogram: buckets are cumulative, and each duration is below its bound") {
@@ -78,6 +80,39 @@ TEST_CASE("MetricsWriter.histogram: buckets are cumulative, and each duration is
   CHECK(has(text, line("_bucket{le=\"+Inf\"} 7\n")));
   CHECK(has(text, line("_sum 100.004024\n")));
   CHECK(has(text, line("_count 7\n")));
+}
+
+TEST_CASE("MetricsWriter: what is beyond the limit of series is added up") {
+  MetricsWriter out;
+  LatencyHistogram one;
+  one.add(3);
+  for (size_t i = 0; i < MetricsWriter::kSeriesMax + 3; ++i) {
+    out.histogram(Metric::router_node_duration, one, {std::to_string(i), "read"});
+  }
+  for (size_t i = 0; i < MetricsWriter::kSeriesMax + 2; ++i) {
+    out.value(Metric::router_node_backlog, 5, {std::to_string(i)});
+  }
+  out.value(Metric::clients, 1);
+  const std::string_view text = out.text();
+  CHECK(has(text, "chainring_router_node_duration_seconds_count{node=\"511\",kind=\"read\"} 1\n"));
+  CHECK(has(text, "chainring_router_node_duration_seconds_bucket{node=\"others\",kind=\"others\",le=\"+Inf\"} 3\n"));
+  CHECK_FALSE(has(text, "node=\"512\""));
+  CHECK(has(text, "chainring_router_node_backlog_bytes{node=\"others\"} 10\n# HELP chainring_clients "));
+}
+
+TEST_CASE("LatencyHistogram: percentiles, sums and differences") {
+  LatencyHistogram times;
+  CHECK(times.below_us(99) == 0);
+  times.add(100, 98);
+  times.add(5000, 2);
+  CHECK(times.count() == 100);
+  CHECK(times.below_us(50) == 128);
+  CHECK(times.below_us(98) == 128);
+  CHECK(times.below_us(99) == 8192);
+  LatencyHistogram more = times;
+  more += times;
+  CHECK(more.since(times).sum_us() == times.sum_us());
+  CHECK(more.since(times).count() == 100);
 }
 
 TEST_CASE("metrics_markdown: docs/metrics.md is what the table says") {

@@ -12,6 +12,7 @@ chainring_test(cli_test
     config_rewrite_test.cc
     control_socket_test.cc
     coordinator_survey_test.cc
+    find_cluster_test.cc
     local_up.cc
     operator_reports_test.cc
     program.cc

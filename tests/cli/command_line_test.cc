@@ -4,6 +4,8 @@
 
 #include <fstream>
 
+#include "base/text.h"
+#include "protocol/frame.h"
 #include "session/version.h"
 #include "tests/cli/program.h"
 
@@ -36,7 +38,8 @@ std::string refused(const std::vector<std::string>& arguments) {
 
 TEST_CASE("parse_command_line: help and version are texts, for every command") {
   CHECK(contains(parsed<ShowText>({"--help"}).text, "coordinator"));
-  CHECK(parsed<ShowText>({"--version"}).text == "chainring " + std::string(session::kChainringVersion) + "\n");
+  CHECK(parsed<ShowText>({"--version"}).text ==
+        concat("chainring ", session::kChainringVersion, "\nwire version ", protocol::kWireVersion, "\n"));
   for (const char* command : {"up", "node", "router", "coordinator", "status", "reshard", "serve-empty", "recover"}) {
     CHECK(contains(parsed<ShowText>({command, "--help"}).text, "Usage: "));
   }
@@ -49,7 +52,7 @@ TEST_CASE("parse_command_line: every setting of a role is an option, with its de
     for (const SettingSpec& spec : setting_table()) {
       INFO(command << " " << spec.name);
       const bool counted = role == kUpCommand && spec.id == Setting::coordinators;  // there it is how many
-      const bool has = counted || ((spec.roles & role) != 0 && !spec.fixed);
+      const bool has = counted || ((spec.roles & role) != 0 && !spec.fixed && !spec.idle);
       CHECK(contains(help, "  --" + std::string(spec.name) + " ") == has);
     }
   }
@@ -141,14 +144,28 @@ TEST_CASE("parse_command_line: up knows what was asked for and what was not") {
 
 TEST_CASE("parse_command_line: status") {
   const auto plain = parsed<StatusCommand>({"status"});
-  CHECK(plain.host == "127.0.0.1");
-  CHECK(plain.port == 7379);
+  CHECK_FALSE(plain.host.has_value());
+  CHECK_FALSE(plain.port.has_value());
   CHECK_FALSE(plain.json);
   const auto asked = parsed<StatusCommand>({"status", "--json", "--watch", "--host", "h", "--port", "1"});
   CHECK(asked.json);
   CHECK(asked.watch);
   CHECK(asked.host == "h");
   CHECK(asked.port == 1);
+  const EnvironmentVariable host("CHAINRING_HOST", "by-variable"), port("CHAINRING_PORT", "7");
+  CHECK(parsed<StatusCommand>({"status"}).host == "by-variable");
+  CHECK(parsed<StatusCommand>({"status"}).port == 7);
+  CHECK(parsed<StatusCommand>({"status", "--host", "h"}).host == "h");
+}
+
+TEST_CASE("parse_command_line: password and secret take no value, for ps would show it") {
+  CHECK_FALSE(parsed<SecretCommand>({"password"}).of_peers);
+  const auto secret = parsed<SecretCommand>({"secret", "--generate", "--yes", "--port", "1"});
+  CHECK(secret.of_peers);
+  CHECK(secret.generate);
+  CHECK(secret.yes);
+  CHECK(secret.port == 1);
+  CHECK_FALSE(refused({"secret", "new-one"}).empty());
 }
 
 TEST_CASE("parse_command_line: serve-empty and recover") {

@@ -2,6 +2,7 @@
 
 #include <fstream>
 
+#include "base/text.h"
 #include "tests/cli/program.h"
 
 namespace chainring::cli {
@@ -96,6 +97,41 @@ TEST_CASE("apply_config_file: a file that a program of Windows has saved is read
   std::string wide = "\xff\xfe";
   for (const char c : std::string_view("failure-zone = \"z\xfcr\"\r\n")) wide.append({c, '\0'});
   CHECK(failure_zone(wide) == "zür");
+  for (const std::string_view typed : {"“zür”", "„zür“", "«zür»", "‘zür’", "“zür\""}) {
+    INFO(typed);
+    CHECK(failure_zone(concat("# “typed” in a word processor\r\nfailure-zone = ", typed, "\r\nname = 'n1'\r\n")) ==
+          "zür");
+  }
+  CHECK(failure_zone("# one line\rfailure-zone\u00a0=\u00a0\"z\u00a0r\"\rname = \"n1\"\r") == "z\u00a0r");
+  CHECK(failure_zone("failure-zone = \"“z\\\"ür”\"\n") == "“z\"ür”");  // in TOML's own quotation marks they stay
+  CHECK(failure_zone("failure-zone = '''“zür”'''\n") == "“zür”");
+}
+
+TEST_CASE("apply_config: texts without quotation marks, with the lines that are right") {
+  CHECK(apply("name = n1\nport = 7401\nmaxmemory = 8GiB  # of 16\nio-uring = no\nrequirepass = hidden\n").mistakes ==
+        "n.toml:1: not in the notation of TOML; write: name = \"n1\"\n"
+        "n.toml:3: not in the notation of TOML; write: maxmemory = \"8GiB\"\n"
+        "n.toml:4: not in the notation of TOML; write: io-uring = false\n"
+        "n.toml:5: not in the notation of TOML; write: requirepass = \"...\"  # what line 5 says");
+  CHECK(apply("maxmemory = \"8GiB\"").settings.number(Setting::maxmemory) == int64_t{8} << 30);
+  CHECK(contains(apply("name = n1\nport = many\n").mistakes, "n.toml:2: port: 'many' is not allowed"));
+}
+
+TEST_CASE("apply_config: a file of Redis is called that, with the TOML that says the same") {
+  const std::string mistakes =
+      apply(
+          "# Redis configuration\nbind 127.0.0.1 -::1\nport 6379\nsave 900 1\nappendonly yes\nappendfsync always\n"
+          "maxmemory 2gb\nmaxmemory-policy allkeys-lru\ntimeout 0\nrequirepass \"hidden\"\nsave 300 10\n")
+          .mistakes;
+  CHECK(contains(mistakes,
+                 "n.toml is a configuration file of Redis, and this program reads TOML. In TOML the same is:\n"));
+  CHECK(contains(mistakes, "\nport = 6379\n"));
+  CHECK(contains(mistakes, "\nmaxmemory = \"2gb\"\n"));
+  CHECK(contains(mistakes, "\nmaxmemory-policy = \"allkeys-lru\""));
+  CHECK(contains(mistakes, "\nrequirepass = \"...\"  # what line 10 says"));
+  CHECK(contains(mistakes, "\nNot taken over: "));
+  CHECK_FALSE(contains(mistakes, "timeout"));  // it is the default
+  CHECK_FALSE(contains(mistakes, "hidden"));
 }
 
 TEST_CASE("apply_config_file: a file that is not there is named") {

@@ -67,7 +67,7 @@ TEST_CASE("ConfigRewriter: replaces the file behind a link, with its permissions
   REQUIRE(::chmod(file.c_str(), 0640) == 0);
   std::filesystem::create_symlink(file, link);
   const Settings start(kNodeRole);
-  ConfigRewriter rewriter(link, start, kPatient);
+  ConfigRewriter rewriter(link, start, {}, kPatient);
   REQUIRE(rewriter.rewrite(changed(start, {{Setting::timeout, "7"}})).ok());
   CHECK(*read_file(file) == "timeout = 7\n");
   CHECK(std::filesystem::is_symlink(link));
@@ -82,12 +82,36 @@ TEST_CASE("ConfigRewriter: replaces the file behind a link, with its permissions
   CHECK(contains(gone.message(), link));
 }
 
+TEST_CASE("ConfigRewriter: others cannot read a file with a secret, and what the environment gave stays out of it") {
+  const TempDirectory directory;
+  const std::string file = directory.path() + "/n.toml";
+  std::ofstream(file) << "timeout = 1\n";
+  const auto mode = [&] {
+    struct stat status{};
+    REQUIRE(::stat(file.c_str(), &status) == 0);
+    return status.st_mode & 0777;
+  };
+  REQUIRE(::chmod(file.c_str(), 0644) == 0);
+  const Settings start(kNodeRole);
+  ConfigRewriter rewriter(file, start, {Setting::peer_secret}, kPatient);
+  const Settings hidden = changed(start, {{Setting::timeout, "7"}, {Setting::peer_secret, "of the environment"}});
+  REQUIRE(rewriter.rewrite(hidden).ok());
+  CHECK(*read_file(file) == "timeout = 7\n");
+  CHECK(mode() == 0644);
+  REQUIRE(rewriter.rewrite(changed(hidden, {{Setting::requirepass, "new"}})).ok());
+  CHECK(*read_file(file) == "timeout = 7\nrequirepass = \"new\"\n");
+  CHECK(mode() == 0640);
+  REQUIRE(::chmod(file.c_str(), 0644) == 0);
+  REQUIRE(rewriter.rewrite(changed(hidden, {{Setting::requirepass, "new"}})).ok());  // nothing has changed
+  CHECK(mode() == 0640);
+}
+
 TEST_CASE("ConfigRewriter: a slow disk is not waited for, and the outcome can be asked for") {
   const TempDirectory directory;
   const std::string file = directory.path() + "/n.toml";
   REQUIRE(::mkfifo(file.c_str(), 0600) == 0);  // reading it blocks until somebody writes
   const Settings start(kNodeRole);
-  ConfigRewriter rewriter(file, start, 0);
+  ConfigRewriter rewriter(file, start, {}, 0);
   const Status unknown = rewriter.rewrite(changed(start, {{Setting::timeout, "7"}}));
   REQUIRE_FALSE(unknown.ok());
   CHECK(unknown.code() == ErrorCode::outcome_unknown);

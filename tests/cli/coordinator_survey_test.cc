@@ -28,6 +28,10 @@ TEST_CASE("survey_text: names who runs, and what to start while there is no majo
   text = survey_text(found);
   CHECK(contains(text, "2 of 3 coordinators run"));
   CHECK(contains(text, "check the network"));
+  found[0].awaits = "c3 at h:7303";
+  text = survey_text(found);
+  CHECK(contains(text, "\nc1 waits for c3 at h:7303.\n"));
+  CHECK_FALSE(contains(text, "check the network"));
   CHECK(survey_text({}).empty());
 }
 

@@ -40,7 +40,9 @@ void drain(io::Fd& fd, std::string& to) {
 
 }  // namespace
 
-Program::Program(const std::vector<std::string>& arguments) {
+std::string program_path() { return CHAINRING_DOUBLE; }
+
+Program::Program(const std::vector<std::string>& arguments, const std::string& path) {
   std::vector<char*> argv{const_cast<char*>("chainring")};
   for (const std::string& argument : arguments) argv.push_back(const_cast<char*>(argument.c_str()));
   argv.push_back(nullptr);
@@ -51,7 +53,7 @@ Program::Program(const std::vector<std::string>& arguments) {
   if (pid_ == 0) {
     ::dup2(out_pipe.writing.number(), STDOUT_FILENO);
     ::dup2(err_pipe.writing.number(), STDERR_FILENO);
-    ::execv(CHAINRING_DOUBLE, argv.data());
+    ::execv(path.c_str(), argv.data());
     ::_exit(127);
   }
   out_fd_ = std::move(out_pipe.reading);

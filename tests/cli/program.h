@@ -17,9 +17,11 @@
 
 namespace chainring::cli {
 
+[[nodiscard]] std::string program_path();
+
 class Program {
  public:
-  explicit Program(const std::vector<std::string>& arguments);
+  explicit Program(const std::vector<std::string>& arguments, const std::string& path = program_path());
   ~Program();  // kills it if it still runs
 
   // Reads both outputs until `holds` returns true. Returns false when the program ends first, or after half a minute.

@@ -60,6 +60,9 @@ TEST_CASE("parse_status: every field of docs/status.md arrives") {
   CHECK(report.reshard.slots_left == 4096);
   CHECK(report.members[0].keys == 70000);
   CHECK(report.members[0].memory_max == 42000000);
+  REQUIRE(report.settings.size() == 1);
+  CHECK(report.settings[0].value == "1073741824");
+  CHECK(report.pause_ms == 5000);
   REQUIRE(report.problems.size() == 2);
   CHECK(report.problems[1].next == "start it again");
 }
@@ -97,16 +100,21 @@ TEST_CASE("to_text: every state of a member but up is explained") {
     StatusReport::Member member;
     member.name = std::string("the-") + state;
     member.state = state;
+    member.placed = false;
     report.members.push_back(member);
   }
   report.members.push_back(report.members[1]);
   report.members.back().name = "the-receiving";
   report.members.back().slots = 7;
+  report.members.push_back(report.members[1]);
+  report.members.back().name = "the-placed";
+  report.members.back().placed = true;
   const std::string text = to_text(report);
   CHECK_FALSE(contains(text, "the-up has"));
   CHECK(contains(text,
                  "\n  the-joining has registered and is not in the ring; `chainring reshard add` gives it slots\n"));
   CHECK(contains(text, "\n  the-receiving is being given slots\n"));
+  CHECK(contains(text, "\n  the-placed has a place in the ring, and waits for its slots\n"));
   CHECK(contains(text, "\n  the-absent has lost its lease; "));
   CHECK(contains(text, "\n  the-leaving gives its slots away"));
   CHECK(contains(text, "\n  the-gone will not come back"));

@@ -84,6 +84,44 @@ TEST_CASE("chainring up: a child that is killed is started again") {
   CHECK_FALSE(runs(after));
 }
 
+TEST_CASE("chainring up: while the program is built again a child that has died waits, and gets the new one") {
+  const TempDirectory directory;
+  const std::string program = directory.path() + "/chainring";
+  std::filesystem::copy_file(program_path(), program);
+  Program up(up_arguments(directory, free_port()), program);
+  REQUIRE(until_ready(up));
+  const std::vector<pid_t> others = {pid_of(directory, "n1"), pid_of(directory, "n3"), pid_of(directory, "r1")};
+  std::filesystem::remove(program);
+  ::kill(pid_of(directory, "n2"), SIGKILL);
+  REQUIRE(up.until([&] {
+    return contains(up.err, "node n2 will be started again in 1000 ms; cannot run " + program + ": No such file");
+  }));
+  CHECK(std::all_of(others.begin(), others.end(), runs));
+  std::filesystem::copy_file(program_path(), program);
+  REQUIRE(up.until([&] { return contains(up.err, "node n2 was started again, pid "); }));
+  CHECK(std::filesystem::read_symlink("/proc/" + std::to_string(pid_of(directory, "n2")) + "/exe") == program);
+  CHECK(std::all_of(others.begin(), others.end(), runs));
+  up.signal(SIGTERM);
+  CHECK(up.wait() == 0);
+}
+
+TEST_CASE("chainring up: a pid file that cannot be written for a while is written later") {
+  const TempDirectory directory;
+  Program up(up_arguments(directory, free_port()));
+  REQUIRE(until_ready(up));
+  const std::string in_the_way = directory.path() + "/data/n2/pid.new";
+  std::filesystem::create_directory(in_the_way);
+  ::kill(pid_of(directory, "n2"), SIGKILL);
+  REQUIRE(up.until([&] { return contains(up.err, "node n2 was started again, pid "); }));
+  CHECK(contains(up.err, "cannot write " + in_the_way + ": Is a directory; it is tried again\n"));
+  CHECK(pid_of(directory, "n2") == 0);
+  std::filesystem::remove(in_the_way);
+  CHECK(eventually([&] { return runs(pid_of(directory, "n2")); }));
+  up.signal(SIGTERM);
+  CHECK(up.wait() == 0);
+  CHECK(up.err.find("it is tried again") == up.err.rfind("it is tried again"));
+}
+
 TEST_CASE("chainring up --no-restart: a child that is killed stays away, and the stop is as orderly") {
   const TempDirectory directory;
   std::vector<std::string> arguments = up_arguments(directory, free_port());

@@ -16,6 +16,8 @@ PROGRAMS = {
     "node-redis, RESP3": ["nodes_node_redis.js", "3"],
     "redis-py": ["nodes_redis_py.py"],
 }
+# Of these libraries only what they make of the list of nodes is tried.
+CHECKED = PROGRAMS | {"redis-rb": ["nodes_redis_rb.rb"], "phpredis": ["nodes_phpredis.php"]}
 NODES = 4
 MOVE_SECONDS = 60
 
@@ -84,10 +86,10 @@ class Nodes(unittest.TestCase):
     def play(self, name, what):
         """Starts a client program that checks everything once, or loads until it is told to stop."""
         ports = ",".join(str(port) for role, port in CLUSTER.endpoints().values() if role == "node")
-        return Program(*PROGRAMS[name], what, HEADS=str(NODES), NODE_PORTS=ports)
+        return Program(*CHECKED[name], what, HEADS=str(NODES), NODE_PORTS=ports)
 
     def check_libraries(self):
-        for name in PROGRAMS:
+        for name in CHECKED:
             self.assertEqual(run_cli(CLUSTER.port, "FLUSHALL").stdout, "OK\n")
             with self.subTest(name), self.play(name, "checks") as program:
                 program.finish()

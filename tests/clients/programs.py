@@ -20,6 +20,10 @@ def command_of(program, arguments):
     path = os.path.join(FOLDER, program)
     if program.endswith(".js"):
         return ["node", path, *arguments]
+    if program.endswith(".rb"):
+        return ["ruby", path, *arguments]
+    if program.endswith(".php"):
+        return ["php", path, *arguments]
     if program.endswith(".py"):
         return [DEBIAN_PYTHON, path, *arguments]
     return [program, *arguments]

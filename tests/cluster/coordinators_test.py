@@ -1,4 +1,6 @@
-"""The coordinators change while clients lock and write: locks stay held, tokens grow, the cluster serves on."""
+"""The coordinators change while clients lock and write: locks stay held, tokens grow, the cluster serves on.
+
+[G13]"""
 
 import os
 import shutil

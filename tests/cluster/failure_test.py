@@ -1,4 +1,6 @@
-"""Nodes that die and stay away. What comes back, or dies while clients work, is tests/torture's."""
+"""Nodes that die and stay away. What comes back, or dies while clients work, is tests/torture's.
+
+[G2]"""
 
 import os
 import signal

@@ -138,17 +138,18 @@ class Client:
 class Cluster:
     """`chainring up` and what it prints. Use as a context manager."""
 
-    def __init__(self, *options, directory=None, port=None, environment=None):
+    def __init__(self, *options, directory=None, port=None, environment=None, run_by=()):
         self.environment = {**os.environ, **(environment or {})}
         self.port = port or free_base_port()
         self.own_directory = directory is None
         self.directory = directory or tempfile.mkdtemp(prefix="chainring-test-")
         self.options = [str(option) for option in options]
+        self.run_by = run_by  # a command that runs the one behind it
         self.lines = []
         self.process = None
 
     def start(self, ready_within=60.0):
-        command = [BINARY, "up", "--port", str(self.port), "--dir", self.directory, *self.options]
+        command = [*self.run_by, BINARY, "up", "--port", str(self.port), "--dir", self.directory, *self.options]
         self.lines = []
         self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                                         start_new_session=True, env=self.environment)

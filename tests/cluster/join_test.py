@@ -6,20 +6,18 @@ import subprocess
 import tempfile
 import unittest
 
-from harness import BINARY, Client, RedisError, SharedCluster, free_base_port, wait_for
+from harness import BINARY, Client, RedisError, RedisServer, SharedCluster, free_base_port, wait_for
 
 
-class OneMoreRouter:
-    """A router beside those of `up`, started by hand."""
+class OneMore:
+    """A process beside those of `up`, started by hand. Its own address is known before it runs."""
 
-    def __init__(self, cluster, environment):
-        self.port = free_base_port()
+    def __init__(self, role, coordinators, environment, port=None):
+        self.port = port or free_base_port()
         self.directory = tempfile.TemporaryDirectory(prefix="chainring-test-")
         self.log = os.path.join(self.directory.name, "log")
-        coordinators = ",".join(f"127.0.0.1:{port}" for role, port in cluster.endpoints().values()
-                                if role == "coordinator")
         self.process = subprocess.Popen(
-            [BINARY, "router", "--name", "extra", "--port", str(self.port), "--http-port", "none", "--logfile",
+            [BINARY, role, "--name", "extra", "--port", str(self.port), "--http-port", "none", "--logfile",
              self.log, "--dir", self.directory.name, "--coordinators", coordinators], env=environment)
 
     def told(self):
@@ -36,6 +34,26 @@ class OneMoreRouter:
         self.process.terminate()
         self.process.wait(20)
         self.directory.cleanup()
+
+
+class OneMoreRouter(OneMore):
+    def __init__(self, cluster, environment):
+        coordinators = ",".join(f"127.0.0.1:{port}" for role, port in cluster.endpoints().values()
+                                if role == "coordinator")
+        super().__init__("router", coordinators, environment)
+
+
+class Strangers(unittest.TestCase):
+    def test_a_redis_in_the_list_of_coordinators_is_named_once(self):
+        with RedisServer() as redis:
+            port = free_base_port()
+            line = f"no coordinator is at 127.0.0.1:{redis.port} (told once): what answers there is a Redis server"
+            with OneMore("router", f"127.0.0.1:{redis.port}", None) as router, \
+                    OneMore("coordinator", f"extra=127.0.0.1:{port},c2=127.0.0.1:{redis.port}", None, port) as other:
+                wait_for("the router to miss a leader", lambda: "no leading coordinator has answered" in router.told())
+                for process in (router, other):
+                    self.assertEqual(process.told().count("told once"), 1, process.told())
+                    self.assertIn(line, process.told())
 
 
 class Join(SharedCluster):

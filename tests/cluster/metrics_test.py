@@ -1,6 +1,7 @@
 """/metrics and /healthz of every role, read as strictly as Prometheus' text format is written down."""
 
 import http.client
+import json
 import os
 import re
 import signal
@@ -25,7 +26,7 @@ def get(port, path, method="GET"):
 
 
 LABEL = r'([a-z_]+)="((?:[^"\\\n]|\\["\\n])*)"'
-SAMPLE = re.compile(rf"([a-z_]+)(?:\{{({LABEL}(?:,{LABEL})*)\}})? (\d+(?:\.\d+)?)")
+SAMPLE = re.compile(rf"([a-z_]+)(?:\{{({LABEL}(?:,{LABEL})*)\}})? (-?\d+(?:\.\d+)?)")
 
 
 def parse(text):
@@ -57,7 +58,7 @@ def parse(text):
     return types, samples
 
 
-def value(text, name, **labels):
+def value(text, name, /, **labels):
     """The sum of the samples of this name that have these labels."""
     found = [number for sample, its, number in parse(text)[1] if sample == name and labels.items() <= its.items()]
     if not found:
@@ -138,6 +139,40 @@ class Metrics(SharedCluster):
         self.assertEqual(value(leaders[0], "chainring_coordinator_members", state="up"), 3)
         self.assertGreaterEqual(value(leaders[0], "chainring_coordinator_lock_grants_total"), 1)
         self.assertGreater(value(leaders[0], "chainring_coordinator_disk_sync_duration_seconds_count"), 0)
+
+    def test_the_hottest_slot_and_the_nodes_latency_are_found(self):
+        key = "{hot}key"
+        with self.cluster.client() as client:
+            slot = client.call("EXPLAIN", key)[1]
+            client.call("SET", key, "v" * 1000)
+
+            def slots():
+                return {number: dict(zip((name.decode() for name in figures[::2]), figures[1::2]))
+                        for number, figures in client.call("CLUSTER", "SLOT-STATS", "SLOTSRANGE", "0", "16383")}
+
+            before = slots()  # others have used this cluster, too
+            for _ in range(20):
+                client.pipeline([["GET", key]] * 500)
+            after = slots()
+            self.assertEqual(max(after, key=lambda one: after[one]["cpu-usec"] - before[one]["cpu-usec"]), slot)
+            ordered = client.call("CLUSTER", "SLOT-STATS", "ORDERBY", "cpu-usec", "LIMIT", "100")
+            self.assertIn(slot, [number for number, _ in ordered])
+            figures = after[slot]
+            self.assertEqual(figures["key-count"], 1)
+            self.assertGreater(figures["cpu-usec"], 0)
+            self.assertGreater(figures["network-bytes-out"], 10_000_000)
+
+            def told():
+                status = json.loads(client.call("RING", "STATUS", "JSON"))
+                nodes = [node for node in status["members"] if node.get("reads", {}).get("count")]
+                return nodes and [hot["slot"] for hot in status["hot_slots"]][:1] == [slot]
+
+            wait_for("the leader to hear of load", told)
+        router = self.metrics("r1")
+        self.assertGreaterEqual(value(router, "chainring_router_node_duration_seconds_count", kind="read"), 10_000)
+        self.assertEqual(value(router, "chainring_build_info", name="r1"), 1)
+        self.assertGreater(value(router, "chainring_open_files"), 5)
+        self.assertGreater(value(router, "chainring_open_files_max"), value(router, "chainring_open_files"))
 
     def test_only_get_and_head_of_two_pages(self):
         port = self.http_port("r1")

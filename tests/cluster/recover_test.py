@@ -1,4 +1,6 @@
-"""What only an operator can decide: slots whose every copy is lost, and a cluster without any of its coordinators."""
+"""What only an operator can decide: slots whose every copy is lost, and a cluster without any of its coordinators.
+
+[R31]"""
 
 import contextlib
 import glob
@@ -111,6 +113,20 @@ class LostSlots(unittest.TestCase):
             self.assertEqual(read_all(cluster), [f"w{i}".encode() for i in range(KEYS)])
 
 
+class WholeClusterEnds(unittest.TestCase):
+    def test_all_are_asked_to_end_and_the_next_start_begins_by_itself(self):
+        with Cluster("--no-restart") as cluster:
+            write_all(cluster, "v")
+            pids = cluster.pids()
+            for pid in pids:
+                os.kill(pid, signal.SIGTERM)
+            wait_for("all to end", lambda: not any(alive(pid) for pid in pids), 15)  # not for drain-timeout-ms
+            cluster.stop()
+            cluster.start()
+            self.assertEqual(read_all(cluster), [None] * KEYS)
+            self.assertIn("the cluster began again, empty", operator("status", "--port", cluster.port).stdout)
+
+
 class LostCoordinators(unittest.TestCase):
     def lose_coordinators(self, cluster):
         """All at once; copies of what they had are kept."""
@@ -124,12 +140,16 @@ class LostCoordinators(unittest.TestCase):
 
     @staticmethod
     def log(cluster, name):
-        with open(os.path.join(cluster.directory, f"{name}.log"), encoding="utf-8") as file:
+        with open(os.path.join(cluster.directory, name), encoding="utf-8") as file:
             return file.read()
 
+    @staticmethod
+    def words(cluster, *options, nodes=("n1", "n2", "n3")):
+        return ("recover", "--nodes", ",".join(address(cluster, name) for name in nodes), "--coordinators",
+                ",".join(f"{name}={address(cluster, name)}" for name in COORDINATORS), *options)
+
     def recover(self, cluster, *options, nodes=("n1", "n2", "n3"), stdin=""):
-        return operator("recover", "--nodes", ",".join(address(cluster, name) for name in nodes), "--coordinators",
-                        ",".join(f"{name}={address(cluster, name)}" for name in COORDINATORS), *options, stdin=stdin)
+        return operator(*self.words(cluster, *options, nodes=nodes), stdin=stdin)
 
     def recover_when_leases_are_over(self, cluster, *options, stdin=""):
         def run():
@@ -163,7 +183,7 @@ class LostCoordinators(unittest.TestCase):
 
             # An old coordinator, from its directory, at another port: it is of another group, and grants nothing.
             old, _ = new.start("c1", os.path.join(cluster.directory, "old-c1"), port=cluster.port - 72)
-            wait_for("it to be refused", lambda: "refused coordinator c1 at" in self.log(cluster, "c2-1"))
+            wait_for("it to be refused", lambda: "refused coordinator c1 at" in self.log(cluster, "c2-1.log"))
             with Client(cluster.port - 72) as client:
                 with self.assertRaisesRegex(RedisError, "NOTLEADER"):
                     client.call("RING", "STATUS")
@@ -173,6 +193,23 @@ class LostCoordinators(unittest.TestCase):
             again = self.recover(cluster, "--yes")
             self.assertEqual(again.returncode, 1)
             self.assertIn("these coordinators have a cluster", again.stderr)
+
+    def test_status_and_recover_say_whom_new_coordinators_wait_for(self):
+        with Cluster(*OPTIONS) as cluster, Coordinators(cluster, "--founding", "recover") as new:
+            write_all(cluster, "v")
+            self.lose_coordinators(cluster)
+            for name in ("c1", "c2"):
+                new.start(name, os.path.join(cluster.directory, f"new-{name}"))
+            wait_for("the leases to end", lambda: "no coordinator has granted a lease" in self.log(cluster, "n1/log"))
+            waits = f"c1 waits for c3 at {address(cluster, 'c3')}"
+            port = cluster.endpoints()["c1"][1]
+            wait_for("the status to name c3", lambda: waits in operator("status", "--port", port).stderr)
+            with subprocess.Popen([BINARY, *self.words(cluster, "--yes")], stdout=subprocess.PIPE, text=True) as run:
+                self.assertTrue(any(waits in line for line in run.stdout))
+                new.start("c3", os.path.join(cluster.directory, "new-c3"))
+                self.assertEqual(run.wait(60), 0, run.stdout.read())
+            wait_for("all slots to be served", lambda: served(cluster))
+            self.assertEqual(read_all(cluster), [f"v{i}".encode() for i in range(KEYS)])
 
     def test_all_old_coordinators_come_back_to_nodes_of_the_next_generation(self):
         with Cluster(*OPTIONS) as cluster, Coordinators(cluster, "--founding", "recover") as others:

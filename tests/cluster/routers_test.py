@@ -111,8 +111,10 @@ class Routers(unittest.TestCase):
         listener.call("PSUBSCRIBE", "__keyevent@0__:*")
         self.there.call("CONFIG", "SET", "notify-keyspace-events", "KE$", "maxmemory", "512mb")
         events = self.there.call("CONFIG", "GET", "notify-keyspace-events")
-        wait_for("the other router to know",
-                 lambda: self.here.call("CONFIG", "GET", "notify-keyspace-events") == events)
+        self.assertEqual(self.here.call("CONFIG", "GET", "notify-keyspace-events"), events)
+        for node in ("n1", "n2", "n3"):
+            with CLUSTER.client(node) as client:
+                self.assertEqual(client.call("CONFIG", "GET", "maxmemory"), [b"maxmemory", b"536870912"])
         before = {name: CLUSTER.pid(name) for name in ("r2", "n1")}
         for pid in before.values():
             os.kill(pid, signal.SIGKILL)
@@ -129,7 +131,31 @@ class Routers(unittest.TestCase):
                 return None
         wait_for("the new router to know", lambda: value_at("r2", "notify-keyspace-events") == events[1])
         wait_for("the new node to know", lambda: value_at("n1", "maxmemory") == b"536870912")
-        self.here.call("CONFIG", "SET", "notify-keyspace-events", "", "maxmemory", "0")
+        self.assertIn({"name": "maxmemory", "value": "536870912"}, CLUSTER.status()["settings"])
+        self.here.call("CONFIG", "SET", "notify-keyspace-events", "default", "maxmemory", "default")
+        self.assertEqual(value_at("n1", "maxmemory"), b"0")
+
+    def test_settings_that_applications_send_are_taken_and_the_log_heeds_its_level(self):
+        for names, value in ((("loglevel",), "warning"), (("hz", "hash-max-ziplist-entries"), "11"),
+                             (("loglevel",), "default"), (("hz", "hash-max-ziplist-entries"), "12"),
+                             (("stop-writes-on-bgsave-error", "activedefrag"), "no")):
+            for name in names:
+                self.assertEqual(self.here.call("CONFIG", "SET", name, value), "OK")
+        self.assertEqual(self.there.call("CONFIG", "GET", "hz"), [b"hz", b"12"])
+        with open(os.path.join(CLUSTER.directory, "n1", "log"), encoding="utf-8") as file:
+            log = file.read()
+        self.assertNotIn("hz is '11'", log)
+        self.assertIn("hz is '12' in the whole cluster", log)
+
+    def test_ok_means_that_the_next_write_knows_it(self):
+        for number in range(200):  # each node has some
+            self.here.call("SET", f"some{number}", "v")
+        for number in range(20):
+            self.there.call("CONFIG", "SET", "maxmemory", "1")
+            with self.assertRaisesRegex(RedisError, "OOM"):
+                self.here.call("SET", f"k{number}", "v" * 100)
+            self.there.call("CONFIG", "SET", "maxmemory", "default")
+            self.assertEqual(self.here.call("SET", f"k{number}", "v" * 100), "OK")
 
 
 if __name__ == "__main__":

@@ -1,4 +1,6 @@
-"""Scripts through a router: what redis-py builds on them while a process dies, and one that never ends."""
+"""Scripts through a router: what redis-py builds on them while a process dies, and one that never ends.
+
+[R53]"""
 
 import hashlib
 import os

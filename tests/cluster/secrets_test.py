@@ -1,4 +1,6 @@
-"""The password and the peers' secret: what they keep out, and that nothing shows them."""
+"""The password and the peers' secret: what they keep out, and that nothing shows them.
+
+[G14]"""
 
 import json
 import os
@@ -99,19 +101,19 @@ class Secrets(SharedCluster):
 
     def relink(self, password, name="n1"):
         """Freezes a node for longer than its lease, so that all its links are made anew."""
-        def is_up():
-            with self.cluster.client() as client:
-                client.call("AUTH", password)
-                members = json.loads(client.call("RING", "STATUS", "JSON"))["members"]
-            return [member["state"] for member in members if member["name"] == name] == ["up"]
-
         pid = self.cluster.pid(name)
         os.kill(pid, signal.SIGSTOP)
         try:
-            wait_for(f"{name} to be missed", lambda: not is_up())
+            wait_for(f"{name} to be missed", lambda: not self.is_up(password, name))
         finally:
             os.kill(pid, signal.SIGCONT)
-        wait_for(f"{name} to be back", is_up)
+        wait_for(f"{name} to be back", lambda: self.is_up(password, name))
+
+    def is_up(self, password, name):
+        with self.cluster.client() as client:
+            client.call("AUTH", password)
+            members = json.loads(client.call("RING", "STATUS", "JSON"))["members"]
+        return [member["state"] for member in members if member["name"] == name] == ["up"]
 
     def test_both_secrets_are_changed_under_load(self):
         for before, after in (((PASSWORD, SECRET), ("next-password", "next-secret")),
@@ -131,6 +133,69 @@ class Secrets(SharedCluster):
                 self.assertEqual(load.errors, [])
             with self.cluster.client() as client:
                 self.assertTrue(self.refused(client, "AUTH", before[0]).startswith("WRONGPASS"))
+
+    def chainring(self, *words, typed="", password=PASSWORD):
+        """One of the program's commands, which finds `up` by its folder."""
+        where = ("--dir", self.cluster.directory, "--port", str(self.port))
+        return subprocess.run([BINARY, *words, *where], input=typed, capture_output=True,
+                              text=True, timeout=60, check=False, env={**os.environ, "REDISCLI_AUTH": password})
+
+    def problems(self, password=PASSWORD):
+        """Their kinds; None while nobody answers."""
+        run = self.chainring("status", "--json", password=password)
+        return [problem["kind"] for problem in json.loads(run.stdout)["problems"]] if run.returncode == 0 else None
+
+    def test_two_commands_change_both_secrets_under_load(self):
+        with Load(self.cluster, PASSWORD) as load:
+            load.await_rounds(5)
+            run = self.chainring("password", typed="by-command\n")
+            self.assertIn("processes accept the new password", run.stdout, run.stderr)
+            load.await_rounds(5)  # with the old one
+            wait_for("the same secrets everywhere", lambda: self.problems() == [])
+            load.password = "by-command"
+            load.await_rounds(2)
+            run = self.chainring("password", "--yes", typed="by-command\n")  # knows the old one only
+            self.assertEqual((run.returncode, run.stderr), (0, ""))
+            run = self.chainring("secret", typed="secret-by-command\n", password="by-command")
+            self.assertEqual((run.returncode, run.stderr), (0, ""))
+            self.assertIn("the old peers' secret is forgotten everywhere", run.stdout)
+            self.relink("by-command")
+            load.await_rounds(5)
+            self.assertEqual(load.errors, [])
+        pid = self.cluster.pid("r1")
+        os.kill(pid, signal.SIGKILL)
+        self.cluster.new_pid("r1", pid)  # its next life reads what was written for it
+        wait_for("the same secrets everywhere", lambda: self.problems("by-command") == [])
+        with self.cluster.client() as client:
+            self.assertTrue(self.refused(client, "AUTH", PASSWORD).startswith("WRONGPASS"))
+        for command, before, now in (("password", "by-command", PASSWORD), ("secret", PASSWORD, SECRET)):
+            run = self.chainring(command, "--yes", typed=f"{now}\n", password=before)
+            self.assertEqual((run.returncode, run.stderr), (0, ""))
+
+    def test_a_change_that_broke_off_is_a_problem_and_is_done_by_doing_it_again(self):
+        with self.cluster.client("c1") as client:
+            client.call("AUTH", PASSWORD)
+            client.call("CONFIG", "SET", "requirepass", "half-way", "requirepass-previous", PASSWORD)
+            client.call("CONFIG", "SET", "peer-secret", "half-way", "peer-secret-previous", SECRET)
+        wait_for("the problem", lambda: self.problems() == ["peer_secrets_differ"])
+        self.assertEqual(self.chainring("secret", typed=f"{SECRET}\n").returncode, 0)
+        wait_for("the other problem", lambda: self.problems() == ["passwords_differ"])
+        self.assertEqual(self.chainring("password", "--yes", typed=f"{PASSWORD}\n").returncode, 0)
+        wait_for("no problem", lambda: self.problems() == [])
+
+    def test_who_does_not_answer_is_named_and_the_old_secret_stays(self):
+        pid = self.cluster.pid("n1")
+        os.kill(pid, signal.SIGSTOP)
+        try:
+            run = self.chainring("secret", "--yes", typed="not-everywhere\n")
+        finally:
+            os.kill(pid, signal.SIGCONT)
+        self.assertEqual(run.returncode, 1)
+        self.assertIn("n1 at 127.0.0.1:", run.stderr)
+        self.assertIn("run this again", run.stderr)
+        wait_for("n1 to be back", lambda: self.is_up(PASSWORD, "n1"))
+        self.assertEqual(self.chainring("secret", typed=f"{SECRET}\n").returncode, 0)
+        wait_for("no problem", lambda: self.problems() == [])
 
     def test_nothing_shows_them(self):
         with self.cluster.client() as client:

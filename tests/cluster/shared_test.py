@@ -1,7 +1,9 @@
-"""The tests of several modules on one cluster: what they ask for are the default settings."""
+"""The tests of several modules on one cluster: what they ask for are the default settings.
+
+[G7] [R1] [R23]"""
 
 from harness import run_together
 
 # Those that kill processes come last.
 run_together("clients_test", "metrics_test", "bad_input_test", "transactions_test", "dump_test", "rules_test",
-             "join_test", "names_test")
+             "join_test", "names_test", "few_files_test")

@@ -154,7 +154,7 @@ TEST_CASE("Barrier.advance: without the tail a new member gets it from whoever h
   f.expect(f.advance(), 1, {0, 3, 4, 5});
 }
 
-TEST_CASE("Barrier.advance: an old member that has neither stated nor lapsed holds everything up") {
+TEST_CASE("Barrier.advance: an old member that has neither stated nor lapsed holds everything up", "[R15]") {
   LossFixture f;
   f.lapsed.clear();
   const Epoch epoch = f.change({{0, 1, {2, 3}}});
@@ -261,7 +261,7 @@ TEST_CASE("Barrier.advance: when no old member is left, less than what one of th
   REQUIRE(f.activations() == std::vector<Epoch>{epoch});
 }
 
-TEST_CASE("Barrier.advance: slots of which nobody is left hold up no others of their epoch") {
+TEST_CASE("Barrier.advance: slots of which nobody is left hold up no others of their epoch", "[R18]") {
   BarrierFixture f(3);
   f.place({1, 2});
   const Epoch epoch = f.change({{0, 4, {2}}});

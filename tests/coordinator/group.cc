@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "protocol/command_reach.h"
 #include "protocol/resp.h"
 #include "ring/table.h"
 
@@ -66,6 +67,8 @@ void FakeNode::heartbeat() {
   heartbeat.failure_host = identity_.id;
   heartbeat.sent_at = now_.mono;
   heartbeat.obeyed = std::max(table_.version(), obeyed_before);
+  heartbeat.time_ms = time(now_.mono);
+  heartbeat.shared_revision = unaware ? 0 : shared_.revision;
   link_.link().send(protocol::FrameType::heartbeat, heartbeat);
   state_stops();
 }
@@ -96,6 +99,11 @@ void FakeNode::on_frame(const protocol::Frame& frame) {
       if (member.incarnation == identity_.incarnation) self_ = member.id;
     }
     heartbeat();  // says at once what it obeys
+  } else if (frame.type == protocol::FrameType::shared) {
+    const auto said = decode<protocol::Shared>(frame.payload);
+    if (!said) return;
+    if (said->revision != shared_.revision) heartbeat_at_ = now_.mono;
+    shared_ = *said;
   } else if (frame.type == protocol::FrameType::name_taken) {
     const auto taken = decode<protocol::NameTaken>(frame.payload);
     if (taken) name_holder_ = {taken->host, taken->port};
@@ -103,6 +111,7 @@ void FakeNode::on_frame(const protocol::Frame& frame) {
     const auto grant = decode<protocol::Grant>(frame.payload);
     if (!grant || grant->member != self_) return;
     lease_until_ = std::max(lease_until_, grant->sent_at + grant->lease_us);
+    time_base_ = grant->wall_ms - now_.mono / kMicrosPerMilli;
     ++grants_;
   } else if (frame.type == protocol::FrameType::level) {
     const auto level = decode<protocol::Level>(frame.payload);
@@ -143,7 +152,7 @@ size_t FakeRouter::call(std::string_view line, uint64_t number_again) {
   }
   protocol::append_request(call.command, args);
   const protocol::CommandSpec* spec = protocol::find_command(args);
-  if (spec != nullptr && protocol::may_write(*spec)) {
+  if (spec != nullptr && (protocol::may_write(*spec) || protocol::sets_for_all(spec->id))) {
     call.number = number_again != 0 ? number_again : ++last_number_;
     call.flags = protocol::kRequestWrite;
   }
@@ -170,8 +179,9 @@ void FakeRouter::turn(Now now, std::span<const NetEvent> events) {
   link_.tick(now.mono, identity_);
   if (now.mono >= subscribe_at_) {
     subscribe_at_ = now.mono + kHeartbeat;
-    link_.link().send(protocol::FrameType::subscribe, protocol::Subscribe{identity_.id, identity_.incarnation,
-                                                                          "127.0.0.1", port_, table_.version, accused});
+    link_.link().send(protocol::FrameType::subscribe,
+                      protocol::Subscribe{identity_.id, identity_.incarnation, "127.0.0.1", port_, table_.version,
+                                          unaware ? 0 : shared_revision_, accused});
   }
   send_calls();
 }
@@ -187,7 +197,7 @@ void FakeRouter::send_calls() {
     if (call.number != 0 && !call.reply) answered_below = std::min(answered_below, call.number);
   }
   for (Call& call : calls_) {
-    const bool waiting = call.sent_as != 0 && now_.mono - call.sent_at < kPatience;
+    const bool waiting = call.sent_as != 0 && now_.mono - call.sent_at < patience;
     if (call.reply || call.refused || waiting) continue;
     protocol::Request request;
     request.id = call.sent_as = ++last_request_;
@@ -215,6 +225,11 @@ void FakeRouter::on_frame(const protocol::Frame& frame) {
     if (taken) name_holder_ = {taken->host, taken->port};
     return;
   }
+  if (frame.type == protocol::FrameType::shared) {
+    const auto said = decode<protocol::Shared>(frame.payload);
+    if (said && std::exchange(shared_revision_, said->revision) != said->revision) subscribe_at_ = now_.mono;
+    return;
+  }
   if (frame.type != protocol::FrameType::reply) return;
   protocol::Reply reply;
   ByteReader reader(frame.payload);
@@ -228,6 +243,9 @@ void FakeRouter::on_frame(const protocol::Frame& frame) {
         break;
       case protocol::ReplyStatus::expired:
         call.refused = reply.status;
+        break;
+      case protocol::ReplyStatus::in_line:
+        ++call.in_line;
         break;
       default:
         if (call.attempt == attempt_) ++attempt_;

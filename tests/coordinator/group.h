@@ -2,6 +2,7 @@
 // the protocol that coordinators see.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <map>
 #include <memory>
@@ -28,13 +29,14 @@ class UnheardLog final : public Log {
   void write(LogLevel, std::string_view) override {}
 };
 
-// Keeps the errors.
+// Keeps the errors and warnings.
 class ErrorLog final : public Log {
  public:
   void write(LogLevel level, std::string_view text) override {
     if (level == LogLevel::error) errors.emplace_back(text);
+    if (level == LogLevel::warning) warnings.emplace_back(text);
   }
-  std::vector<std::string> errors;
+  std::vector<std::string> errors, warnings;
 };
 
 // A node without data. Each slot has a sequence number that the test sets, and levelling changes it at once.
@@ -53,6 +55,8 @@ class FakeNode final : public Process {
   [[nodiscard]] const ring::Table& table() const { return table_; }
   [[nodiscard]] bool has_lease(Micros now) const { return now < lease_until_; }
   [[nodiscard]] uint64_t grants() const { return grants_; }
+  // The time of keys that it was told, carried on by its clock; 0: it was told none.
+  [[nodiscard]] Millis time(Micros now) const { return time_base_ == 0 ? 0 : time_base_ + now / kMicrosPerMilli; }
   // Whether it serves the slot as head.
   [[nodiscard]] bool serves(Slot slot, Micros now) const;
   void hold(Slot slot, Sequence applied) { applied_[slot] = applied; }
@@ -62,7 +66,9 @@ class FakeNode final : public Process {
   [[nodiscard]] bool is_relayed() { return link_.link().is_relayed(); }
   // The holder of its name, when it was refused because of that.
   [[nodiscard]] const std::optional<Address>& name_holder() const { return name_holder_; }
-  bool mute = false;               // neither obeys tables nor states stops
+  bool mute = false;     // neither obeys tables nor states stops
+  bool unaware = false;  // never says that it knows what all processes share
+  [[nodiscard]] const protocol::Shared& shared() const { return shared_; }
   TableVersion obeyed_before = 0;  // the version that it reports until it obeys a table
   std::function<void(const protocol::LevelItem&)> on_level;
 
@@ -82,8 +88,10 @@ class FakeNode final : public Process {
   Micros heartbeat_at_ = 0;
   Micros heard_at_ = 0;
   uint64_t grants_ = 0;
+  Millis time_base_ = 0;
   std::vector<Sequence> applied_ = std::vector<Sequence>(kSlotCount);
   std::vector<protocol::LevelItem> levels_;
+  protocol::Shared shared_;
   std::optional<Address> name_holder_;
 };
 
@@ -108,6 +116,7 @@ class FakeRouter final : public Process {
     uint64_t sent_as = 0;  // the request id of the last try; 0: not sent on this link
     Micros sent_at = 0;
     int tries = 0;
+    int in_line = 0;  // how often the leader has said so
     std::optional<std::string> reply;
     std::optional<protocol::ReplyStatus> refused;  // expired
   };
@@ -117,8 +126,10 @@ class FakeRouter final : public Process {
   [[nodiscard]] const protocol::TableMessage& table() const { return table_; }
   [[nodiscard]] const std::optional<Address>& name_holder() const { return name_holder_; }  // as a FakeNode's
   void send_again() { drop_ = true; }                                                       // as if the link had broken
-  bool forget_answers = false;    // it never acknowledges answers
-  std::vector<MemberId> accused;  // sent with its subscriptions
+  bool forget_answers = false;              // it never acknowledges answers
+  bool unaware = false;                     // as a FakeNode
+  Micros patience = 200 * kMicrosPerMilli;  // for a reply, before it sends the request again
+  std::vector<MemberId> accused;            // sent with its subscriptions
   [[nodiscard]] bool is_relayed() { return link_.link().is_relayed(); }
 
  private:
@@ -130,6 +141,7 @@ class FakeRouter final : public Process {
   UnheardLog log_;
   session::CoordinatorLink link_;
   protocol::TableMessage table_;
+  uint64_t shared_revision_ = 0;
   std::deque<Call> calls_;
   Now now_;
   uint64_t last_request_ = 0;
@@ -207,6 +219,13 @@ class Group {
 
   // Errors that coordinators have logged since the last call.
   [[nodiscard]] std::vector<std::string> errors() { return std::exchange(log_.errors, {}); }
+  [[nodiscard]] std::vector<std::string> warnings() { return std::exchange(log_.warnings, {}); }
+
+  // Whether one of them has logged a warning with this text.
+  [[nodiscard]] bool warned(std::string_view text) const {
+    return std::any_of(log_.warnings.begin(), log_.warnings.end(),
+                       [&](const std::string& line) { return line.find(text) != std::string::npos; });
+  }
 
   sim::World world;
 

@@ -2,6 +2,7 @@
 
 #include "tests/coordinator/group.h"
 
+#include <algorithm>
 #include <catch2/catch.hpp>
 
 namespace chainring::coordinator {
@@ -36,10 +37,13 @@ TEST_CASE("Group: a coordinator is added, votes, and counts") {
   group.start(fourth);
   group.pass(kMicrosPerSecond);
   REQUIRE(group.voters() == "c1 c2 c3");
+  REQUIRE_FALSE(group.warned("is not the list of the group"));
   REQUIRE(group.ask(group.add_command(fourth)) == "+OK\r\n");
   REQUIRE(group.voters() == "c1 c2 c3 c4");
   REQUIRE(group.asked_about("c1 c2 c3 c4"));
   REQUIRE(group.ask(group.add_command(fourth)) == "+OK\r\n");
+  // The others' settings were written before.
+  REQUIRE(group.warned("`coordinators` is not the list of the group: it lacks c4 at 127.0.0.1:7304. Correct it"));
   // Three of four are a majority only with the new one.
   group.kill(group.leader_index() == 0 ? 1 : 0);
   REQUIRE(group.ask("GET lock:before") == "$4\r\nheld\r\n");
@@ -54,6 +58,7 @@ TEST_CASE("Group: one that is added before it runs is looked for, one that never
   const size_t call = group.router().call(group.add_command(fourth));
   group.pass(2 * kMicrosPerSecond);
   REQUIRE_FALSE(group.router().calls(call).reply);
+  REQUIRE(group.router().calls(call).in_line > 3);  // or a router would give it up
   group.start(fourth);
   REQUIRE(group.within(2 * kMicrosPerSecond, [&] { return group.router().calls(call).reply == "+OK\r\n"; }));
 
@@ -65,6 +70,21 @@ TEST_CASE("Group: one that is added before it runs is looked for, one that never
   CAPTURE(refused);
   REQUIRE(refused.starts_with("-ERR no coordinator c5 to add at 127.0.0.1:7305: connection refused"));
   REQUIRE(group.voters() == "c1 c2 c3 c4");
+}
+
+TEST_CASE("Group: a coordinator that waits to be added says so at every start, once") {
+  Founded group;
+  const size_t fourth = group.new_coordinator();
+  for (int start = 1; start <= 3; ++start) {
+    CAPTURE(start);
+    group.start(fourth);
+    group.pass(kMicrosPerSecond);
+    const std::vector<std::string> warnings = group.warnings();
+    REQUIRE(std::count_if(warnings.begin(), warnings.end(), [&](const std::string& warning) {
+              return warning.ends_with(concat("it waits for ", group.add_command(fourth)));
+            }) == 1);
+    group.kill(fourth);
+  }
 }
 
 TEST_CASE("Group: what answers at the address has to be who is to be added") {

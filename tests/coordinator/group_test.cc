@@ -128,7 +128,8 @@ TEST_CASE("Group: chains go on without a node that died, its next life is anothe
   REQUIRE(group.all_served());
 }
 
-TEST_CASE("Group: one that is unknown and has an old table is no new member before it has obeyed the newest (R1)") {
+TEST_CASE("Group: one that is unknown and has an old table is no new member before it has obeyed the newest (R1)",
+          "[R1]") {
   Serving group;
   FakeNode& forgotten = group.node("n4");
   forgotten.mute = true;
@@ -297,7 +298,8 @@ TEST_CASE("Group: coordinators hear each other soon after a cut, whenever TCP wo
   REQUIRE(group.within(2 * kMicrosPerSecond, [&] { return group.leader() != nullptr; }));
 }
 
-TEST_CASE("Group: a node whose link to the leader is cut goes on with leases and tables through a follower (R4, R19)") {
+TEST_CASE("Group: a node whose link to the leader is cut goes on with leases and tables through a follower (R4, R19)",
+          "[R19]") {
   const uint64_t seed = GENERATE(range<uint64_t>(1, 11));
   CAPTURE(seed);
   Serving group({.seed = seed});
@@ -385,7 +387,7 @@ TEST_CASE("Group: who goes round is carried by a coordinator, and to a coordinat
   REQUIRE(refused->trouble == "refused: ERR peer refused: who is to be reached is not of this cluster");
 }
 
-TEST_CASE("Group: after an orderly stop it begins with empty slots at new epochs, and with the locks (R32)") {
+TEST_CASE("Group: after an orderly stop it begins with empty slots at new epochs, and with the locks (R32)", "[R32]") {
   Serving group;
   group.ask("SET lock:kept me");
   Epoch before = 0;
@@ -467,18 +469,32 @@ TEST_CASE("Group: nobody from before an orderly stop is granted a lease while sl
 }
 
 TEST_CASE(
-    "Group: without an orderly stop, lost slots wait for a word, or begin empty when that was said before (R18)") {
-  const bool empty = GENERATE(false, true);
-  Serving group({.settings = {{Setting::on_loss, empty ? "empty" : "wait"}}});
+    "Group: when all nodes were killed, the cluster begins again by itself, and who only sleeps is awaited (R18)") {
+  constexpr std::string_view kBegins = "the cluster begins again by itself, EMPTY";
+  Serving group;
+  group.world.pause(group.node_host("n1"), 8 * kMicrosPerSecond);
+  for (const char* name : {"n2", "n3"}) group.kill_node(name);
+  for (const char* name : {"n2", "n3"}) group.node(name);
+  group.pass(4 * kMicrosPerSecond);
+  REQUIRE_FALSE(group.all_served());
+  const std::string status = group.ask("RING STATUS JSON");
+  REQUIRE(status.find("they wait for n1\"") != std::string::npos);
+  REQUIRE(status.find("chainring serve-empty --gone n1\"") != std::string::npos);
+  REQUIRE(group.within(6 * kMicrosPerSecond, [&] { return group.all_served(); }));
+  REQUIRE_FALSE(group.warned(kBegins));
+
+  const Epoch before = group.leader()->state().ring().last_epoch();
   for (const char* name : {"n1", "n2", "n3"}) group.kill_node(name);
   for (const char* name : {"n1", "n2", "n3"}) group.node(name);
-  group.pass(3 * kMicrosPerSecond);
-  REQUIRE(group.all_served() == empty);
-  if (!empty) REQUIRE(group.ask("RING STATUS JSON").find("\"lost\":16384") != std::string::npos);
+  REQUIRE(group.within(3 * kMicrosPerSecond, [&] { return group.all_served(); }));
+  REQUIRE(group.leader()->state().ring().range_of(0).epoch > before);
+  REQUIRE(group.chain_of(0).size() >= 2);  // who registers a moment later gets copies
+  REQUIRE(group.warned(kBegins));
+  REQUIRE(group.ask("RING STATUS JSON").find("\"kind\":\"began_empty\"") != std::string::npos);
 }
 
 TEST_CASE("Group: that every copy of slots is lost is an error in the log, once of each leader (R18)") {
-  Serving group;
+  Serving group({.settings = {{Setting::copies, "1"}}});
   const auto errors_are = [&](std::string_view begins) {
     const std::vector<std::string> errors = group.errors();
     CAPTURE(errors);
@@ -492,13 +508,13 @@ TEST_CASE("Group: that every copy of slots is lost is an error in the log, once 
   group.pass(2 * kMicrosPerSecond);
   REQUIRE(group.all_served());
 
-  for (const char* name : {"n1", "n2", "n3"}) group.kill_node(name);
-  for (const char* name : {"n1", "n2", "n3"}) group.node(name);
+  group.kill_node("n1");
+  group.node("n1");
   group.pass(3 * kMicrosPerSecond);
-  errors_are("every copy of 16384 slots is lost");
+  errors_are("every copy of 546");  // a third of all
   group.kill(group.leader_index());
   group.pass(3 * kMicrosPerSecond);
-  errors_are("every copy of 16384 slots is lost");
+  errors_are("every copy of 546");
 }
 
 TEST_CASE("Group: lost slots are served empty by an operator's word, and who comes back late serves nothing (R18)") {
@@ -524,11 +540,6 @@ TEST_CASE("Group: lost slots are served empty by an operator's word, and who com
     }
   }
   REQUIRE(group.chain_of(0) == std::vector<std::string>{"n4"});
-  // The word was for what was lost then.
-  group.kill_node("n4");
-  group.node("n4");
-  group.pass(3 * kMicrosPerSecond);
-  REQUIRE(group.ask("RING STATUS JSON").find("\"lost\":16384") != std::string::npos);
 }
 
 TEST_CASE("Group: nobody is granted a lease while the entry that gives it up is on its way (R18)") {

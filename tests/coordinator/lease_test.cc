@@ -9,7 +9,7 @@ namespace {
 
 constexpr Micros kPatience = 1234;
 
-TEST_CASE("LeaseBook.lapsed: not before the lease and the margin for drift have passed since the grant") {
+TEST_CASE("LeaseBook.lapsed: not before the lease and the margin for drift have passed since the grant", "[R4]") {
   RingFixture f(1);
   f.grant({1});
   f.now += RingFixture::kLease + RingFixture::kMargin - 1;
@@ -37,7 +37,8 @@ TEST_CASE("LeaseBook.lapsed: a member that was never granted a lease has none") 
 }
 
 TEST_CASE(
-    "LeaseBook.begin: a new leader counts everybody's lease as granted when it began to lead, and then is patient") {
+    "LeaseBook.begin: a new leader counts everybody's lease as granted when it began to lead, and then is patient",
+    "[R4]") {
   RingFixture f(3);
   f.set_state(3, protocol::MemberState::gone);
   f.leases.begin(f.ring.members(), f.now, kPatience);
@@ -64,7 +65,7 @@ TEST_CASE("LeaseBook.begin: what an earlier leadership knew is forgotten") {
   REQUIRE(f.leases.ends(2) == f.now + RingFixture::kLease + kPatience + RingFixture::kMargin);
 }
 
-TEST_CASE("may_be_granted: not while a stopped is owed for a change that names the member") {
+TEST_CASE("may_be_granted: not while a stopped is owed for a change that names the member", "[R4]") {
   RingFixture f(3);
   f.place({1, 2});
   const TableVersion placed = f.ring.version();
@@ -101,7 +102,7 @@ TEST_CASE("may_be_granted: one that missed a change owes its promise also after 
   REQUIRE(may_be_granted(f.ring, *f.ring.member(1), intended));
 }
 
-TEST_CASE("may_be_granted: never to an incarnation that a later one has replaced, or that is gone (R1)") {
+TEST_CASE("may_be_granted: never to an incarnation that a later one has replaced, or that is gone (R1)", "[R1]") {
   RingFixture f(2);
   f.place({1, 2});
   f.add("n1");

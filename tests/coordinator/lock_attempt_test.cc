@@ -93,7 +93,7 @@ TEST_CASE("Lock scripts: Redisson's lock is a hash that counts") {
   REQUIRE(f.state.locks().count() == 0);
 }
 
-TEST_CASE("Lock scripts: what a script has read may have changed before its entry is applied (R10, R53)") {
+TEST_CASE("Lock scripts: what a script has read may have changed before its entry is applied (R10, R53)", "[R53]") {
   Scripting f;
   f.submit("SET lock:other 1");
   f.link = 6;
@@ -109,7 +109,7 @@ TEST_CASE("Lock scripts: what a script has read may have changed before its entr
   REQUIRE(f.answers[write].second == "+OK\r\n");
 }
 
-TEST_CASE("Lock scripts: one that is sent to the next leader runs once (R20, R53)") {
+TEST_CASE("Lock scripts: one that is sent to the next leader runs once (R20, R53)", "[R53]") {
   Scripting f;
   const std::string count = "return redis.call('incr', KEYS[1])";
   const uint64_t first = f.eval(count, {"lock:n"}, {}, 1);

@@ -136,7 +136,7 @@ TEST_CASE("Locks in a group: the death of the leader leaves a lock held, and its
   REQUIRE(held <= 4 * kMicrosPerSecond + 1500 * kMicrosPerMilli);  // only the time without a leader was not counted
 }
 
-TEST_CASE("Locks in a group: no change of leader makes a lock shorter") {
+TEST_CASE("Locks in a group: no change of leader makes a lock shorter", "[R25]") {
   const uint64_t seed = GENERATE(range<uint64_t>(1, 6));
   CAPTURE(seed);
   Locking group({.seed = seed});
@@ -164,7 +164,7 @@ TEST_CASE("Locks in a group: a restart of everybody keeps locks, their time stoo
   REQUIRE(group.within(5 * kMicrosPerSecond, [&] { return group.ask("EXISTS lock:a") == ":0\r\n"; }));
 }
 
-TEST_CASE("Locks in a group: after a restart of everybody a lock has the time that it had left (R25)") {
+TEST_CASE("Locks in a group: after a restart of everybody a lock has the time that it had left (R25)", "[R25]") {
   Locking group;
   group.ask("SET lock:a me NX PX 60000");
   group.pass(55 * kMicrosPerSecond);
@@ -271,7 +271,7 @@ TEST_CASE("Coordinator: what comes behind a request that was sent back does not 
   REQUIRE(group.ask("GET lock:a") == "$6\r\nsecond\r\n");
 }
 
-TEST_CASE("Locks in a group: a late copy of a write that an earlier leader has refused does not run (R20)") {
+TEST_CASE("Locks in a group: a late copy of a write that an earlier leader has refused does not run (R20)", "[R20]") {
   Locking group;
   const Epoch refused_in = group.leader()->replica()->term();
   group.ask("SET lock:a other");  // so `me` is told no, which leaves no entry
@@ -333,7 +333,7 @@ TEST_CASE("Coordinator: a write that says that it may have run is not run again 
   REQUIRE(group.within(kMicrosPerSecond, [&] { return link.reply(next) == "0 :1\r\n"; }));
 }
 
-TEST_CASE("Locks in a group: tokens grow over changes of leader (R26)") {
+TEST_CASE("Locks in a group: tokens grow over changes of leader (R26)", "[G9]") {
   Locking group;
   uint64_t last = 0;
   for (int i = 0; i < 4; ++i) {
@@ -345,7 +345,7 @@ TEST_CASE("Locks in a group: tokens grow over changes of leader (R26)") {
   REQUIRE(group.ask("LOCK LIST").starts_with("*4"));
 }
 
-TEST_CASE("Locks in a group: polling for a lock that is held leaves no entry in the log (R30)") {
+TEST_CASE("Locks in a group: polling for a lock that is held leaves no entry in the log (R30)", "[R30]") {
   Locking group;
   group.ask("SET lock:a me NX PX 60000");
   const raft::Index before = group.leader()->replica()->applied();

@@ -84,7 +84,7 @@ struct Spanning : LockServiceFixture, LockParticipant::Links {
 
 }  // namespace
 
-TEST_CASE("Locks in a transaction: they change with its outcome, and others wait until then (T3, T8)") {
+TEST_CASE("Locks in a transaction: they change with its outcome, and others wait until then (T3, T8)", "[T3][T9]") {
   Spanning f;
   f.run("SET lock:a me NX PX 5000");
   const uint64_t token = f.state.locks().find(0, "lock:a")->token;
@@ -210,7 +210,7 @@ TEST_CASE("Locks in a transaction: the parts are in snapshots, and a new leader 
   CHECK(next.finished == 1);
 }
 
-TEST_CASE("Locks in a transaction: only the leader takes part, and only an entry proves the end") {
+TEST_CASE("Locks in a transaction: only the leader takes part, and only an entry proves the end", "[T5]") {
   Spanning f;
   const std::string work = transaction_payload({"GET lock:a"});
   protocol::Prepare prepare;

@@ -9,7 +9,7 @@ namespace {
 
 using protocol::ReplyStatus;
 
-TEST_CASE("LockService: a write does not overtake what its client asked before it (R10)") {
+TEST_CASE("LockService: a write does not overtake what its client asked before it (R10)", "[R10]") {
   LockServiceFixture f;
   f.run("SET lock:a other");
   const uint64_t poll = f.submit("SET lock:a me NX"), read = f.submit("GET lock:a"), del = f.submit("DEL lock:a");
@@ -85,7 +85,7 @@ TEST_CASE("LockService: many polls for one lock on one link are answered in one 
   REQUIRE(f.log.size() == 1);
 }
 
-TEST_CASE("LockService: of many polls behind a release the first gets the only entry (R30)") {
+TEST_CASE("LockService: of many polls behind a release the first gets the only entry (R30)", "[R30]") {
   LockServiceFixture f;
   f.run("SET lock:a other");
   f.submit("GET lock:a");

@@ -20,7 +20,8 @@ struct RetryFixture : LockServiceFixture {
   }
 };
 
-TEST_CASE("LockService: a write without an entry is settled by the next entry of its sender, for every leader (R20)") {
+TEST_CASE("LockService: a write without an entry is settled by the next entry of its sender, for every leader (R20)",
+          "[R20]") {
   RetryFixture f;
   f.submit("LOCK RELEASE lock:a me", 1);
   f.confirm();

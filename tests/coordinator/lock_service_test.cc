@@ -78,7 +78,7 @@ TEST_CASE("LockService.confirmed: what has come free in the meantime is proposed
   REQUIRE(f.answers[id].second == "+OK\r\n");
 }
 
-TEST_CASE("LockService: an answer that rests on an expiry first commits the time (R25)") {
+TEST_CASE("LockService: an answer that rests on an expiry first commits the time (R25)", "[R25]") {
   LockServiceFixture f;
   f.run("SET lock:a me PX 100");
   f.now.mono += 150 * kMicrosPerMilli;  // no tick yet that would move the time on by itself
@@ -252,7 +252,8 @@ TEST_CASE("LockService.submit: what no log ever takes is answered, and not sent 
   REQUIRE(f.run("SET lock:a me", 2) == "+OK\r\n");
 }
 
-TEST_CASE("LockService.submit: what is as long as may be runs, although it is longer when it is proposed (R25)") {
+TEST_CASE("LockService.submit: what is as long as may be runs, although it is longer when it is proposed (R25)",
+          "[R28]") {
   LockServiceFixture f;
   const size_t others = std::string_view("SETlock:aEXAT9999999999").size();
   const std::string value(kLockCommandBytesMax - others, 'v');
@@ -265,7 +266,7 @@ TEST_CASE("LockService.submit: what is as long as may be runs, although it is lo
   REQUIRE(f.answers[longer].second.starts_with("-ERR a command on lock keys may have at most"));
 }
 
-TEST_CASE("LockService.submit: so does a transaction, whose commands all become longer (R25)") {
+TEST_CASE("LockService.submit: so does a transaction, whose commands all become longer (R25)", "[R28]") {
   LockServiceFixture f;
   f.run("SET lock:a me");
   const std::string line = concat("EXPIREAT lock:", std::string(2000, 'a'), " 9999999999");

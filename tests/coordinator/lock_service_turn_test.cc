@@ -57,7 +57,8 @@ struct TurnFixture : LockServiceFixture {
 };
 
 TEST_CASE(
-    "LockService: walks that find nothing take of a turn what they look at, in the order in which they came (R13)") {
+    "LockService: walks that find nothing take of a turn what they look at, in the order in which they came (R13)",
+    "[R13]") {
   TurnFixture f(1000);
   const std::vector<uint64_t> lists = f.submit_many(100, "LOCK LIST MATCH zzz*");
   REQUIRE(f.turns_for(lists, kTurn / 1000 + 1) >= 100 * 1000 / kTurn);

@@ -28,7 +28,7 @@ std::string visible(std::string_view resp) {
 }
 
 // testdata/locks.txt: "> command" and the reply behind it; "@ ms" moves the lock time on; "# remark".
-TEST_CASE("Locks: the transcript") {
+TEST_CASE("Locks: the transcript", "[G9]") {
   const std::string path = std::string(CHAINRING_TESTDATA) + "/locks.txt";
   std::ifstream file(path);
   REQUIRE(file.good());
@@ -50,7 +50,7 @@ TEST_CASE("Locks: the transcript") {
   REQUIRE(played == expected);
 }
 
-TEST_CASE("Locks.token: each grant takes the next one, renewal and re-entry keep theirs (R26)") {
+TEST_CASE("Locks.token: each grant takes the next one, renewal and re-entry keep theirs (R26)", "[G9][R26]") {
   LockFixture f;
   f.run("SET lock:a me NX PX 1000");
   const uint64_t first = f.token("lock:a");

@@ -87,7 +87,7 @@ TEST_CASE("RingState.apply: given-up slots begin empty at a new epoch, the other
   }
 }
 
-TEST_CASE("RingState.apply: the word to serve slots empty is no standing order") {
+TEST_CASE("RingState.apply: the word to serve slots empty is no standing order", "[R18]") {
   LostFixture f;
   f.come_back_empty();
   const Result<ServeEmptyEntry> word = f.plan({"0-9"});

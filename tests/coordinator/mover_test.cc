@@ -150,7 +150,8 @@ TEST_CASE("Mover.plan: who is set aside is not taught before its time is over (R
   REQUIRE(f.step().goals);
 }
 
-TEST_CASE("Mover.plan: a node that is added learns its slots before it is in their chains, a batch at a time") {
+TEST_CASE("Mover.plan: a node that is added learns its slots before it is in their chains, a batch at a time",
+          "[R16]") {
   MoverFixture f;
   const MemberId added = f.add("n4");
   f.grant_all();
@@ -253,7 +254,7 @@ TEST_CASE("Mover.plan: a removed node gives all its slots away and is idle then"
   REQUIRE(f.wish(ReshardVerb::add, "n2"));
 }
 
-TEST_CASE("Mover.plan: a planned change that stays open is taken back, and tried again with more time (R14)") {
+TEST_CASE("Mover.plan: a planned change that stays open is taken back, and tried again with more time (R14)", "[G12]") {
   MoverFixture f;
   f.add("n4");
   f.grant_all();
@@ -399,8 +400,8 @@ TEST_CASE("Mover.plan: who has no room is taught nothing, holds up no others, an
   const MemberId full = f.add("n4");
   f.grant_all();
   f.set_goals();
-  CHECK(f.mover.on_room_report(full, true));
-  CHECK_FALSE(f.mover.on_room_report(full, true));
+  CHECK(f.mover.on_room_report(full, protocol::CopyRoom::none));
+  CHECK_FALSE(f.mover.on_room_report(full, protocol::CopyRoom::none));
   const Mover::Plan plan = f.step();
   REQUIRE(plan.goals);
   for (const IntendedRun& run : plan.goals->runs) REQUIRE(run.chain.empty());
@@ -414,7 +415,7 @@ TEST_CASE("Mover.plan: who has no room is taught nothing, holds up no others, an
   CHECK(f.slots_of(roomy) > kSlotCount / 4);
   CHECK(f.slots_of(full) == 0);
 
-  CHECK(f.mover.on_room_report(full, false));
+  CHECK(f.mover.on_room_report(full, protocol::CopyRoom::any));
   f.run();
   CHECK(f.slots_of(full) > kSlotCount / 3);
 }
@@ -423,7 +424,7 @@ TEST_CASE("Mover.plan: a slot gets the copies that there is room for, and never 
   MoverFixture f(1);
   const MemberId full = f.add("n2"), roomy = f.add("n3");
   f.grant_all();
-  f.mover.on_room_report(full, true);
+  f.mover.on_room_report(full, protocol::CopyRoom::none);
   REQUIRE(f.wish(ReshardVerb::add, "n2"));
   REQUIRE(f.wish(ReshardVerb::add, "n3"));
   f.go_on();
@@ -432,10 +433,67 @@ TEST_CASE("Mover.plan: a slot gets the copies that there is room for, and never 
   REQUIRE(f.wish(ReshardVerb::remove, "n3"));  // which only the full one could replace
   f.go_on();
   CHECK(f.slots_of(roomy) == kSlotCount);
-  f.mover.on_room_report(full, false);
+  f.mover.on_room_report(full, protocol::CopyRoom::any);
   f.go_on();
   CHECK(f.slots_of(roomy) == 0);
   CHECK(f.slots_of(full) == kSlotCount);
+}
+
+TEST_CASE("Mover.plan: a node that is back gets as many slots as it had, with room for its own alone (R11)", "[R11]") {
+  RepairFixture f(4);
+  const uint32_t before = f.slots_of(1);
+  f.pass(RepairFixture::kRepair / 5, {2, 3, 4});
+  REQUIRE(f.slots_of(1) == 0);
+  const MemberId again = f.add("n1");
+  f.mover.on_room_report(again, protocol::CopyRoom::own);
+  f.mover.on_room_report(2, protocol::CopyRoom::own);
+  f.pass(4 * RepairFixture::kRepair, {again, 2, 3, 4});
+  CHECK(f.slots_of(again) == before);
+  CHECK(f.copies({again, 2, 3, 4}) == std::map<size_t, uint32_t>{{3, kSlotCount}});
+}
+
+TEST_CASE("Mover.plan: who has room for its own slots alone takes over from others only what has one copy left (R11)") {
+  RepairFixture f(3, 2);
+  const uint32_t before = f.slots_of(1);
+  for (const MemberId id : {1, 2}) f.mover.on_room_report(id, protocol::CopyRoom::own);
+  f.pass(8 * RepairFixture::kRepair, {1, 2});  // 3 never comes back
+  CHECK(f.copies({1, 2}) == std::map<size_t, uint32_t>{{2, kSlotCount}});
+  CHECK(f.slots_of(1) > before);
+
+  RepairFixture g(4);
+  const uint32_t held = g.slots_of(1);
+  for (const MemberId id : {1, 2, 3}) g.mover.on_room_report(id, protocol::CopyRoom::own);
+  g.pass(8 * RepairFixture::kRepair, {1, 2, 3});
+  CHECK(g.slots_of(1) == held);
+  CHECK(g.mover.progress().trouble == "waiting for node n1 to have room, node n2 to have room, node n3 to have room");
+  const std::map<MemberId, uint32_t> missing = g.mover.progress().without_room;
+  CHECK(missing.at(1) + missing.at(2) + missing.at(3) == 3 * kSlotCount - 3 * held);
+}
+
+TEST_CASE("Mover.plan: copies that are complete join their chains when the room is used up (R11)") {
+  MoverFixture f;
+  const MemberId full = f.add("n4");
+  f.grant_all();
+  f.set_goals();
+  protocol::Learned some;
+  some.member = full;
+  some.obeyed = f.ring.version();
+  for (const protocol::TableRange& range : f.ring.ranges()) {
+    if (!ring::contains(range.goal, full)) continue;
+    some.runs.push_back({range.first, range.first, range.epoch});
+    break;
+  }
+  f.mover.on_learned(some);
+  f.mover.on_room_report(full, protocol::CopyRoom::none);
+  for (int round = 0; round < 10; ++round) {
+    f.step();
+    f.pass_barriers();
+    some.obeyed = f.ring.version();
+    f.mover.on_learned(some);
+    f.now += Mover::kReadyWait;
+    f.grant_all();
+  }
+  CHECK(f.slots_of(full) == 1);
 }
 
 TEST_CASE("Mover.plan: says for whom slots wait that stand still in the midst of a change") {

@@ -23,7 +23,7 @@ struct ServingNodes : Group {
   std::vector<std::string> ends;
 };
 
-TEST_CASE("Group: copies of all nodes are refused, and the nodes notice nothing") {
+TEST_CASE("Group: copies of all nodes are refused, and the nodes notice nothing", "[R1]") {
   ServingNodes group;
   group.pass(kMicrosPerSecond);
   const TableVersion before = group.leader()->state().ring().version();

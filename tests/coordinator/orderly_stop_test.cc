@@ -52,7 +52,8 @@ TEST_CASE("OrderlyStop.lapsed: when everybody goes on") {
   REQUIRE(f.lapses_after({1, 2, 3}) >= StopFixture::kSoonest);
 }
 
-TEST_CASE("OrderlyStop.lapsed: when one goes on long after the last one has ended, however slowly they ended") {
+TEST_CASE("OrderlyStop.lapsed: when one goes on long after the last one has ended, however slowly they ended",
+          "[R32]") {
   StopFixture f;
   f.ring.apply(ShutdownEntry{});
   const Micros slowly = OrderlyStop::kLapsesAfter * 9 / 10;

@@ -146,7 +146,7 @@ TEST_CASE("Planner.plan: a change that can finish is not disturbed by whoever co
   REQUIRE(f.ring.ranges()[0].chain == Chain{2, 3});
 }
 
-TEST_CASE("Planner.plan: the last copy is never removed (R18)") {
+TEST_CASE("Planner.plan: the last copy is never removed (R18)", "[R18]") {
   PlannerFixture f(1);
   f.place({1});
   f.grant({1});
@@ -279,13 +279,14 @@ TEST_CASE("Planner.plan: a later incarnation makes an earlier one gone, when its
   REQUIRE(f.intended(0) == Chain{2, 3});
 }
 
-TEST_CASE("Planner.plan: a chain whose every incarnation is gone stands, or begins empty when that is wanted (R18)") {
+TEST_CASE("Planner.plan: a chain whose every incarnation is gone stands, or begins empty when that is wanted (R18)",
+          "[R18]") {
   const bool empty_on_loss = GENERATE(false, true);
-  PlannerFixture f(2, 0, empty_on_loss);
-  f.place({1, 2});
+  PlannerFixture f(3, 0, empty_on_loss);
+  f.activate(f.intend({{0, 99, {1, 2}}, {100, kSlotCount - 1, {3}}}, true));
   const MemberId again1 = f.add("n1"), again2 = f.add("n2");
   f.let_leases_end();
-  f.grant({again1, again2});
+  f.grant({again1, again2, 3});
   f.settle();
   REQUIRE(f.state(1) == MemberState::gone);
   if (!empty_on_loss) {
@@ -293,10 +294,32 @@ TEST_CASE("Planner.plan: a chain whose every incarnation is gone stands, or begi
     REQUIRE(f.intended(0).empty());
   } else {
     REQUIRE(f.ring.ranges()[0].chain.empty());
-    Chain chain = f.intended(0);
-    std::sort(chain.begin(), chain.end());
-    REQUIRE(chain == Chain{again1, again2});
+    REQUIRE(f.intended(0).size() == 3);
   }
+  REQUIRE(f.ring.range_of(100).chain == Chain{3});
+}
+
+TEST_CASE(
+    "Planner.plan: when every member of every chain is gone, all begins again, and who is absent is awaited (R18)",
+    "[R18]") {
+  PlannerFixture f(3);
+  f.activate(f.intend({{0, 99, {1, 2}}, {100, kSlotCount - 1, {2, 3}}}, true));
+  const MemberId again1 = f.add("n1"), again2 = f.add("n2");
+  for (int i = 0; i < 3; ++i) {  // longer than kRepair
+    f.now += kRepair / 2;
+    f.grant({again1, again2});
+    f.settle();
+    REQUIRE(f.ring.range_of(0).chain == Chain{1, 2});
+    REQUIRE(f.intended(0).empty());
+  }
+  const MemberId again3 = f.add("n3");
+  f.settle();
+  REQUIRE(f.intended(0).empty());  // it has no lease yet
+  f.grant({again3});
+  f.settle();
+  REQUIRE(f.ring.range_of(0).chain.empty());
+  REQUIRE(f.intended(0).size() == 3);
+  REQUIRE(f.intended(100).size() == 3);
 }
 
 TEST_CASE("Planner.plan: after an orderly stop no lapse is acted on until the nodes are back as new ones (R32)") {
@@ -501,7 +524,7 @@ TEST_CASE("Planner.plan: who dies between its registration and its first lease k
   REQUIRE(f.ring.placed_count() == 1);
 }
 
-TEST_CASE("Planner.plan: leaders that follow each other go on with the time for which somebody is absent") {
+TEST_CASE("Planner.plan: leaders that follow each other go on with the time for which somebody is absent", "[G2]") {
   AbsentSecond f;
   const Micros absent_from = f.now;
   const bool comes_back = GENERATE(false, true);

@@ -81,7 +81,7 @@ TEST_CASE("Recovery: an empty group waits for the order, and goes on with the no
   REQUIRE(group.within(2 * kMicrosPerSecond, [&] { return group.all_served(); }));
 }
 
-TEST_CASE("Recovery: nothing is granted before a full lease has passed since the order (R31)") {
+TEST_CASE("Recovery: nothing is granted before a full lease has passed since the order (R31)", "[R31]") {
   Recovering group;
   group.start_empty();
   group.pass(2 * kMicrosPerSecond);
@@ -119,7 +119,7 @@ TEST_CASE("Recovery: is refused while a lease runs, where slots are not covered,
   REQUIRE(group.recover("FOUND", group.statements()).find("these coordinators have a cluster") != std::string::npos);
 }
 
-TEST_CASE("Recovery: an old group whose disks come back is refused, and ends (R2, R31)") {
+TEST_CASE("Recovery: an old group whose disks come back is refused, and ends (R2, R31)", "[R2]") {
   Recovering group;
   group.start_empty();
   REQUIRE(group.recover("FOUND", group.statements()) == "+OK\r\n");

@@ -114,7 +114,8 @@ TEST_CASE("evaluate_statements: what cannot be recovered from is refused") {
   REQUIRE_FALSE(weigh({}).ok());
 }
 
-TEST_CASE("RingState.apply: a recovered generation goes on with the members and a barrier for every slot (R31)") {
+TEST_CASE("RingState.apply: a recovered generation goes on with the members and a barrier for every slot (R31)",
+          "[R31]") {
   Lost lost;
   lost.intend({{0, 49, {2}}});  // which some have promised
   const RingState& old = lost.ring;

@@ -75,7 +75,7 @@ TEST_CASE("RingState.check: what is wrong with a rule is said") {
   CHECK(f.ring.check({RulesVerb::remove, "never added"}).ok());
 }
 
-TEST_CASE("RulesCheck.decide: new rules come into force when every head has looked and every member knows") {
+TEST_CASE("RulesCheck.decide: new rules come into force when every head has looked and every member knows", "[R23]") {
   Fixture f;
   CHECK_FALSE(f.judge().has_value());
   f.ring.apply(kAdd);

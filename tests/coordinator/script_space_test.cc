@@ -18,12 +18,12 @@ class Loaded {
  public:
   std::string ask(std::vector<std::string_view> args) {
     const LockCommand command{protocol::find_command(args), args};
-    const Result<ScriptsEntry> entry = plan_scripts(command);
+    const Result<ScriptsEntry> entry = plan_scripts(command, state.scripts().catalogue());
     if (!entry.ok()) return protocol::error_reply(entry.status().message());
     const Result<Applied> applied = state.apply(++index_, encode_entry(*entry));
     REQUIRE(applied.ok());
-    REQUIRE(applied->scripts);
-    const std::string& reply = applied->scripts->reply.resp;
+    REQUIRE(applied->shared);
+    const std::string& reply = applied->shared->reply.resp;
     return reply.empty() ? state.scripts().read(command) : reply;
   }
   State state;
@@ -34,7 +34,7 @@ class Loaded {
 
 }  // namespace
 
-TEST_CASE("ScriptSpace: scripts are loaded, found and forgotten") {
+TEST_CASE("ScriptSpace: scripts are loaded, found and forgotten", "[R54]") {
   Loaded loaded;
   const std::string sha1 = engine::sha1_hex("return 1");
   CHECK(loaded.ask({"SCRIPT", "LOAD", "return 1"}) == concat("$40\r\n", sha1, "\r\n"));
@@ -65,6 +65,25 @@ TEST_CASE("ScriptSpace: a library is replaced only when that is asked for, and n
   CHECK(loaded.ask({"FUNCTION", "LIST"}) == "*0\r\n");
 }
 
+TEST_CASE("ScriptSpace: odd arguments of FUNCTION get the errors of redis-server") {
+  Loaded loaded;
+  REQUIRE(loaded.ask({"FUNCTION", "LOAD", "REPLACE", "replace", kLibrary}) == "$1\r\nl\r\n");
+  const std::pair<std::vector<std::string_view>, std::string_view> cases[] = {
+      {{"LIST", "WITHCODE", "WITHCODE"}, "ERR Unknown argument WITHCODE"},
+      {{"LIST", "LIBRARYNAME", "a", "LIBRARYNAME", "b"}, "ERR Unknown argument LIBRARYNAME"},
+      {{"LOAD", "REPLACE", "x", kLibrary}, "ERR Unknown option given: x"},
+      {{"LOAD", "#!lua name=l\nerror('not run')"}, "ERR Library 'l' already exists"},
+      {{"LOAD", "#! name=x\nreturn 1"}, "ERR Engine '' not found"},
+      {{"LOAD", "#!lua name='x\nreturn 1"}, "ERR Invalid library metadata"},
+      {{"FLUSH", "SYNC", "x"}, "ERR unknown subcommand or wrong number of arguments for 'FLUSH'. Try FUNCTION HELP."},
+  };
+  for (const auto& [words, error] : cases) {
+    std::vector<std::string_view> args = {"FUNCTION"};
+    args.insert(args.end(), words.begin(), words.end());
+    CHECK(loaded.ask(args) == protocol::error_reply(error));
+  }
+}
+
 TEST_CASE("ScriptSpace: FUNCTION DUMP gives what redis-server gives, and RESTORE takes all libraries or none") {
   Loaded loaded;
   // As redis-server 7.0.15 dumps it.
@@ -86,23 +105,11 @@ TEST_CASE("ScriptSpace: FUNCTION DUMP gives what redis-server gives, and RESTORE
         "-ERR DUMP payload version or checksum are wrong\r\n");
 }
 
-TEST_CASE("State.restore: takes snapshots of format 4, which have no scripts, and its own") {
+TEST_CASE("State.restore: scripts and libraries are in snapshots") {
   Loaded loaded;
-  const std::string empty = State().snapshot();
-  std::string scripts;
-  ByteWriter writer(scripts);
-  ScriptSpace().write(writer);
-  writer.varint(0);  // parts of transactions, which format 4 does not have either
-  std::string before;
-  ByteWriter{before}(uint32_t{4});
-  before.append(empty, before.size(), empty.size() - before.size() - scripts.size() - sizeof(uint64_t));
-  ByteWriter{before}(protocol::key_hash(before));
-  State restored;
-  REQUIRE(restored.restore(before).ok());
-  CHECK(restored.snapshot() == empty);
-
   loaded.ask({"SCRIPT", "LOAD", "return 1"});
   loaded.ask({"FUNCTION", "LOAD", kLibrary});
+  State restored;
   REQUIRE(restored.restore(loaded.state.snapshot()).ok());
   CHECK(restored.snapshot() == loaded.state.snapshot());
   CHECK(restored.scripts().find("ff").loaded);

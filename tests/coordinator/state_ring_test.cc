@@ -43,7 +43,7 @@ TEST_CASE("RingState.apply: each incarnation is a member of its own, once (R1)")
   REQUIRE_FALSE(f.ring.superseded(*f.ring.member(3)));
 }
 
-TEST_CASE("RingState.apply: an intention stands beside the chain in force until it is activated (R14)") {
+TEST_CASE("RingState.apply: an intention stands beside the chain in force until it is activated (R14)", "[R14]") {
   RingFixture f(3);
   const Epoch first = f.intend({{0, kSlotCount - 1, {1, 2, 3}}}, true);
   REQUIRE(f.ring.ranges().size() == 1);
@@ -176,7 +176,8 @@ TEST_CASE("RingState.apply: after an orderly stop the next table begins from emp
   check_table(f.ring);
 }
 
-TEST_CASE("RingState.apply: what was to begin empty does so only while the cluster is stopped as it was (R32)") {
+TEST_CASE("RingState.apply: what was to begin empty does so only while the cluster is stopped as it was (R32)",
+          "[R32]") {
   RingFixture f(3);
   f.place({1, 2});
   f.activate(f.intend({{0, 4, {3}}}));

@@ -1,6 +1,7 @@
 // The replicated state as a whole: determinism, snapshots, digests, entries that cannot be run (R20, R28).
 
 #include "base/random.h"
+#include "protocol/slot.h"
 #include "tests/coordinator/lock_fixture.h"
 
 #include <catch2/catch.hpp>
@@ -284,10 +285,26 @@ TEST_CASE("State.apply: an operator's wish is refused in one line, whatever it n
   REQUIRE(reply.size() < 1024);
 }
 
+TEST_CASE("State: the log and the snapshots of earlier command sets are read (R28)") {
+  LockFixture f;
+  std::string older = encode_entry(LockTimeEntry{5});
+  older[0] = static_cast<char>(kOldestCommandSet);
+  REQUIRE(f.state.apply(2, older).ok());
+  const std::string snapshot = f.state.snapshot();
+  older = snapshot.substr(0, snapshot.size() - sizeof(uint64_t));
+  older[sizeof(uint32_t)] = static_cast<char>(kOldestCommandSet);
+  ByteWriter{older}(protocol::key_hash(older));
+  State restored;
+  REQUIRE(restored.restore(older).ok());
+  REQUIRE(restored.snapshot() == snapshot);
+}
+
 TEST_CASE("State.apply: entries that this program cannot run are refused, not guessed (R28)") {
   LockFixture f;
   std::string newer = encode_entry(LockTimeEntry{5});
   newer[0] = static_cast<char>(kCommandSetVersion + 1);
+  REQUIRE_FALSE(f.state.apply(2, newer).ok());
+  newer[0] = static_cast<char>(kOldestCommandSet - 1);
   REQUIRE_FALSE(f.state.apply(2, newer).ok());
   std::string unknown = encode_entry(LockTimeEntry{5});
   unknown[1] = 99;
@@ -312,6 +329,31 @@ TEST_CASE("State.apply: whose state has left the path is told by the digest (R28
   const Result<Applied> differs = f.state.apply(f.index + 3, encode_entry(DigestEntry{mark.index, mark.digest + 1}));
   REQUIRE_FALSE(differs.ok());
   REQUIRE(differs.status().code() == ErrorCode::corrupt);
+}
+
+TEST_CASE("State.restore: takes snapshots of format 7, and learns the sizes of the nodes' places again") {
+  Twin twin;
+  twin.apply(encode_entry(found_entry()));
+  twin.apply(encode_entry(register_entry("n1", 5)));
+  const RingState& ring = twin.state.ring();
+  const auto change_all = [&](bool from_empty) {
+    twin.apply(encode_entry(IntentionEntry{{{0, kSlotCount - 1, {1}}}, from_empty, ring.ranges_version()}));
+    twin.apply(encode_entry(ActivationEntry{ring.last_epoch()}));
+  };
+  change_all(true);
+  REQUIRE(ring.place_size("n1") == kSlotCount);
+
+  const std::string now = twin.state.snapshot();
+  const size_t added =
+      encode(twin.state.shared_settings()).size() + encode(ring.place_sizes()).size() + sizeof(uint64_t);
+  std::string before;
+  ByteWriter{before}(uint32_t{7});
+  before.append(now, before.size(), now.size() - before.size() - added);
+  ByteWriter{before}(protocol::key_hash(before));
+  REQUIRE(twin.state.restore(before).ok());
+  REQUIRE(ring.ranges().size() == 1);
+  change_all(false);
+  REQUIRE(ring.place_size("n1") == kSlotCount);
 }
 
 TEST_CASE("State.restore: a damaged snapshot is refused and changes nothing") {

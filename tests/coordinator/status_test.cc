@@ -1,7 +1,9 @@
 #include "coordinator/status.h"
+#include "base/text.h"
 #include "coordinator/json.h"
 #include "coordinator/reshard_plan.h"
 #include "coordinator/status_problems.h"
+#include "protocol/frame.h"
 #include "tests/coordinator/ring_fixture.h"
 
 #include <catch2/catch.hpp>
@@ -30,9 +32,10 @@ bool mentions(std::string_view text, std::string_view part) { return text.find(p
 
 TEST_CASE("status_json: the documented object, word for word") {
   StatusFixture f;
-  REQUIRE(
-      status_json(f.ring, f.facts) ==
-      R"({"cluster_id":"c1","generation":1,"version":7,"leader":"c1","term":4,"copies":3,)"
+  const std::string expected = concat(
+      R"({"cluster_id":"c1","generation":1,"version":7,"leader":"c1","term":4,"copies":3,"wire_version":)",
+      protocol::kWireVersion,
+      R"(,)"
       R"("coordinators":[{"name":"c1","host":"127.0.0.1","port":7301,"state":"leader","applied":12,"last_heard_ms":0,)"
       R"("voter":true},)"
       R"({"name":"c2","host":"127.0.0.1","port":7302,"state":"unreachable","applied":9,"last_heard_ms":-1,)"
@@ -45,24 +48,25 @@ TEST_CASE("status_json: the documented object, word for word") {
       R"({"id":3,"name":"n3","incarnation":"67","host":"host-n3","port":7401,"state":"up","lease_ms":0,)"
       R"("renewed":true,"head_slots":0,"slots":16384,"weight":100,"placed":true,"failure_host":"host-n3","zone":""}],)"
       R"("routers":[{"name":"r1","host":"127.0.0.1","port":7379,"version":7,"last_heard_ms":40}],)"
-      R"("slots":{"assigned":16384,"served":0,"changing":100,"lost":0,"standing":0,"short":0},)"
+      R"("slots":{"assigned":16384,"served":0,"changing":100,"lost":0,"standing":0,"short":0},"hot_slots":[],)"
       R"("ranges":[{"first":0,"last":99,"epoch":1,"chain":["n1","n2","n3"],"next_epoch":2,"next_chain":["n1","n2"],)"
       R"("goal":[]},)"
       R"({"first":100,"last":16383,"epoch":1,"chain":["n1","n2","n3"],"next_epoch":0,"next_chain":[],)"
       R"("goal":[]}],"reshard":{"state":"moving","change":"","slots_total":0,"slots_left":0,"copying":0,)"
       R"("keys_copied":0,)"
       R"("bytes_copied":0,"running_ms":0,"left_ms":0,"trouble":""},)"
-      R"("locks":{"count":2,"token":77},"problems":[{"kind":"coordinator_missing",)"
+      R"("locks":{"count":2,"token":77},"settings":[],"pause_ms":0,"problems":[{"kind":"coordinator_missing",)"
       R"("what":"coordinator c2 at 127.0.0.1:7302 does not answer: 1 of 2 take part, and 2 are needed",)"
       R"("next":"start it again; when its disk is lost, start it with an empty directory"}]})");
+  REQUIRE(status_json(f.ring, f.facts) == expected);
 }
 
 TEST_CASE("find_problems: refused writes, and a coordinator with an empty directory, with the next step") {
   StatusFixture f;
   f.facts.lease_ms = {1, 1, 1};
   f.facts.coordinators[1].empty_at = {"10.0.0.9", 7302};
-  f.facts.loads[1] = {5, 900, 1000, false};
-  f.facts.loads[2] = {6, 990, 1000, true};
+  f.facts.loads[1] = {5, 900, 1000, false, 0, 0, {}};
+  f.facts.loads[2] = {6, 990, 1000, true, 0, 0, {}};
   const std::vector<StatusProblem> problems = find_problems(f.ring, f.facts);
   REQUIRE(problems.size() == 2);
   CHECK(problems[0].kind == "writes_refused");
@@ -70,7 +74,38 @@ TEST_CASE("find_problems: refused writes, and a coordinator with an empty direct
   CHECK(problems[1].kind == "coordinator_empty");
   CHECK(mentions(problems[1].next, "RING COORDINATOR ADD c2 10.0.0.9:7302"));
   const std::string json = status_json(f.ring, f.facts);
-  CHECK(mentions(json, R"("zone":"","keys":6,"memory_bytes":990,"memory_max":1000,"refuses_writes":true})"));
+  CHECK(mentions(json, R"("zone":"","keys":6,"memory_bytes":990,"memory_max":1000,"refuses_writes":true,)"));
+}
+
+TEST_CASE("status_json: load and latency of nodes, and the hottest slots") {
+  StatusFixture f;
+  f.facts.loads[1] = {5, 900, 1000, false, 1200, 300'000, {{7, 90'000}, {8, 50'000}}};
+  f.facts.loads[2] = {6, 990, 1000, false, 800, 250'000, {{8, 60'000}}};
+  f.facts.times[2].add({2, {10, 1000, 128}, {}});
+  f.facts.times[2].add({2, {30, 9000, 4096}, {5, 5000, 2048}});
+  const std::string json = status_json(f.ring, f.facts);
+  CHECK(mentions(json, R"("requests_per_s":1200,"busy_us_per_s":300000})"));
+  CHECK(mentions(json, R"("busy_us_per_s":250000,"reads":{"count":40,"mean_us":250,"p99_us":4096},)"
+                       R"("writes":{"count":5,"mean_us":1000,"p99_us":2048}})"));
+  CHECK(mentions(json, R"("hot_slots":[{"slot":8,"busy_us_per_s":110000,"head":"n1"},)"
+                       R"({"slot":7,"busy_us_per_s":90000,"head":"n1"}])"));
+}
+
+TEST_CASE("find_problems: processes with other secrets than the leader") {
+  StatusFixture f;
+  f.facts.lease_ms = {1, 1, 1};
+  f.facts.coordinators.pop_back();
+  f.facts.other_password = {"n2", "r1"};
+  std::vector<StatusProblem> problems = find_problems(f.ring, f.facts);
+  REQUIRE(problems.size() == 1);
+  CHECK(problems[0].kind == "passwords_differ");
+  CHECK(mentions(problems[0].what, "n2, r1 and the leader c1"));
+  CHECK(mentions(problems[0].next, "chainring password"));
+  f.facts.other_peer_secret = {"n3"};  // then nobody can tell whether the passwords differ, too
+  problems = find_problems(f.ring, f.facts);
+  REQUIRE(problems.size() == 1);
+  CHECK(problems[0].kind == "peer_secrets_differ");
+  CHECK(mentions(problems[0].what, "n3 and the leader c1"));
 }
 
 TEST_CASE("find_problems: lost slots and those without a lease") {

@@ -50,7 +50,7 @@ TEST_CASE("SuspectTracker.decide: of a link with one accuser the accused end goe
   CHECK(f.wait == SuspectTracker::kFirstWait);
 }
 
-TEST_CASE("SuspectTracker.decide: the end of more accused links goes, also when it is the one who accuses") {
+TEST_CASE("SuspectTracker.decide: the end of more accused links goes, also when it is the one who accuses", "[R19]") {
   GrayFixture f(4);
   f.accuse(1, {2, 3});
   f.accuse(4, {1});

@@ -78,7 +78,7 @@ struct Copying {
 
 }  // namespace
 
-TEST_CASE("copy_out: a copy made while keys are written, renamed and flushed is exact at its end") {
+TEST_CASE("copy_out: a copy made while keys are written, renamed and flushed is exact at its end", "[R17][R33][R35]") {
   const uint64_t seed = GENERATE(range<uint64_t>(1, 60));
   CAPTURE(seed);
   Copying f(seed);

@@ -69,7 +69,7 @@ TEST_CASE("SlotMinimum: finds the due slots of a range, and the least of all") {
   }
 }
 
-TEST_CASE("Database.expire: removes what is due, in the slots given, up to the limit, with an op for each") {
+TEST_CASE("Database.expire: removes what is due, in the slots given, up to the limit, with an op for each", "[G8]") {
   Session session;
   session.Line("set {a}1 v px 10");
   session.Line("set {a}2 v px 20");
@@ -127,6 +127,24 @@ TEST_CASE("Database.expire: of very long keys fewer at once, so that what is rec
   CHECK(ops.slots().front().bytes.size() < 19 * kMiB);
   CHECK(session.database.expire(kAllSlots, session.now, 1000, ops) == 2);
   CHECK(session.database.expire(kAllSlots, session.now, 1000, ops) == 0);
+}
+
+TEST_CASE("Database.mean_ttl: of the keys that expire, exact for few and near the truth for many") {
+  Session session;
+  CHECK(session.database.mean_ttl(kAllSlots, 0, session.now) == 0);
+  session.Line("set a v px 1000");
+  session.Line("set b v px 3000");
+  session.Line("set c v");
+  session.Line("hset h f v");
+  session.Line("hpexpire h 9000 fields 1 f");
+  CHECK(session.database.mean_ttl(kAllSlots, 0, session.now) == 2000);
+  CHECK(session.database.mean_ttl(kAllSlots, 0, session.now + 2000) == 500);  // a has expired, and is still there
+  CHECK(session.database.mean_ttl(kAllSlots, 1, session.now) == 0);
+  session.db = 1;
+  for (int i = 0; i < 20'000; ++i) session.Run({"set", concat(i % 100, i), "v", "px", concat(1 + i)});
+  const Millis mean = session.database.mean_ttl(kAllSlots, 1, session.now);
+  CHECK(mean > 9'000);
+  CHECK(mean < 11'000);
 }
 
 TEST_CASE("Database: deadlines follow every change of their key") {

@@ -141,7 +141,7 @@ TEST_CASE("elements: a member that applies the ops of random commands stays equa
   }
 }
 
-TEST_CASE("elements: a copy made in small pieces while values change is exact at its end") {
+TEST_CASE("elements: a copy made in small pieces while values change is exact at its end", "[R33]") {
   for (const Family& family : families()) {
     for (uint64_t seed = 1; seed <= 40; ++seed) {
       INFO(family.name << ", seed " << seed);
@@ -218,7 +218,7 @@ struct Undoable {
   Millis now = 1'000'000'000'000;
 };
 
-TEST_CASE("elements: changes that are undone leave no trace") {
+TEST_CASE("elements: changes that are undone leave no trace", "[R51]") {
   for (const Family& family : families()) {
     for (uint64_t seed = 1; seed <= 30; ++seed) {
       INFO(family.name << ", seed " << seed);

@@ -339,7 +339,7 @@ TEST_CASE("lcs_fits: bounds the table by bytes") {
 
 }  // namespace
 
-TEST_CASE("commands that would change too much at once are refused, and change nothing (R36)") {
+TEST_CASE("commands that would change too much at once are refused, and change nothing (R36)", "[R36]") {
   Session session;
   const std::string key(size_t{1} << 20, 'k');  // each of BITFIELD's writes is an op with the key
   std::vector<std::string_view> args = {"bitfield", key};

@@ -43,8 +43,8 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       return check_message<protocol::Heartbeat>(payload);
     case grant:
       return check_message<protocol::Grant>(payload);
-    case scripts:
-      return check_message<protocol::Scripts>(payload);
+    case shared:
+      return check_message<protocol::Shared>(payload);
     case table:
       return check_message<protocol::TableMessage>(payload);
     case stopped:
@@ -71,8 +71,6 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       return check_message<protocol::TryAgain>(payload);
     case stop_waiting:
       return check_message<protocol::StopWaiting>(payload);
-    case shared_settings:
-      return check_message<protocol::SharedSettings>(payload);
     case memory_state:
       return check_message<protocol::MemoryState>(payload);
     case room_wanted:
@@ -113,6 +111,8 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       return check_message<protocol::Invalidated>(payload);
     case between_routers:
       return check_message<protocol::BetweenRouters>(payload);
+    case script_ran:
+      return check_message<protocol::ScriptRan>(payload);
   }
 }
 

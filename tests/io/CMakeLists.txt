@@ -12,7 +12,9 @@ chainring_test(io_test
     loop_test.cc
     many_connections_test.cc
     read_buffer_test.cc
+    real_clock_test.cc
     resolving_test.cc
+    socket_ring_test.cc
     support.cc
     transfer_test.cc)
 

@@ -82,9 +82,10 @@ TEST_CASE("Network.close_after_flush: a client that has shut down its sending si
 }
 
 TEST_CASE("Network.close_after_flush: a client that never reads is cut off after a bounded time") {
+  const std::string text = pattern(32 << 20);  // before the last turn, from which deadlines count
   World world;
   auto [client, conn] = world.accept(world.listen());
-  world.net().output(conn)->append(pattern(32 << 20));
+  world.net().output(conn)->append(text);
   world.net().close_after_flush(conn);
   world.loop.turn(world.process, 0);
   const Micros begun = read_mono();
@@ -94,13 +95,13 @@ TEST_CASE("Network.close_after_flush: a client that never reads is cut off after
   world.net().finish_turn();
   CHECK(world.net().next_deadline() == kNever);
   REQUIRE(world.until([&, &c = client] { return !c.receive(); }));
-  CHECK(client.received.size() < (32u << 20));
+  CHECK(client.received.size() < text.size());
 }
 
 TEST_CASE("Network.close_after_flush: a client that reads slowly gets all, however long it takes") {
+  const std::string text = pattern(32 << 20);  // before the last turn, from which deadlines count
   World world;
   auto [client, conn] = world.accept(world.listen());
-  const std::string text = pattern(32 << 20);
   world.net().output(conn)->append(text);
   world.net().close_after_flush(conn);
   const Micros first_deadline = world.net().next_deadline();

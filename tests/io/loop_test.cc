@@ -35,7 +35,8 @@ TEST_CASE("Loop: a next_wake() that has passed lets sockets be read all the same
   REQUIRE(world.until([&] { return world.process.counts[NetEvent::Kind::input] == 1; }));
 }
 
-TEST_CASE("Loop: a turn's clock is read after its sockets, so that nothing is judged by a time before it came (R5)") {
+TEST_CASE("Loop: a turn's clock is read after its sockets, so that nothing is judged by a time before it came (R5)",
+          "[R5]") {
   NetworkOptions options;
   options.input_bytes_max = 1;  // so that the loop says something while it reads a socket
   World world(options);
@@ -52,6 +53,22 @@ TEST_CASE("Loop: a turn's clock is read after its sockets, so that nothing is ju
   REQUIRE(world.until([&] { return world.process.counts[NetEvent::Kind::closed] == 1; }));
   REQUIRE(world.log.lines.size() == 1);
   CHECK(world.process.last_turn.mono >= came_at);
+}
+
+TEST_CASE("Loop: each turn is told how long the last one took") {
+  constexpr Micros kLength = 3 * kMicrosPerMilli;
+  World world;
+  world.process.on_event = [&](const NetEvent&) {
+    for (const Micros began = read_mono(); read_mono() < began + kLength;) {
+    }
+  };
+  const uint16_t port = world.listen();
+  Client client(port);
+  REQUIRE(world.until([&] { return world.process.turns == 1; }));
+  CHECK(world.process.last_turn.worked == 0);
+  world.process.wake = read_mono();
+  REQUIRE(world.until([&] { return world.process.turns == 2; }));
+  CHECK(world.process.last_turn.worked >= kLength);
 }
 
 TEST_CASE("Loop.run: starts, turns until finished, and gives the outcome") {

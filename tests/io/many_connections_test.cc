@@ -1,4 +1,5 @@
 // What goes wrong only while many connections have something at once.
+#include <fcntl.h>
 #include <sys/resource.h>
 
 #include <algorithm>
@@ -60,6 +61,37 @@ TEST_CASE("Network: beside many busy clients a quiet one, a new one and a signal
   CHECK(heard);
   CHECK(world.process.accepted.size() == accepted + 1);
   CHECK(world.process.stop_requests == 1);
+}
+
+TEST_CASE("Network: who connects gets an answer when descriptors run out, and the last ones stay free") {
+  constexpr size_t kRoom = 20, kClients = 100;
+  std::deque<std::optional<Client>> clients;
+  const auto lowest_free = [] { return Fd(::open("/dev/null", O_RDONLY | O_CLOEXEC)).number(); };
+  const int first = lowest_free();
+  constexpr int kOwn = 10;  // of the World
+  World world({.accepts_below = first + kOwn + static_cast<int>(kClients + kRoom)});
+  const uint16_t port = world.listen();
+  size_t kept = 0;
+  world.process.on_event = [&](const NetEvent& event) {
+    if (event.kind != NetEvent::Kind::accepted) return;
+    if (!world.net().is_surplus(event.conn)) {
+      ++kept;
+      return;
+    }
+    world.net().output(event.conn)->append("full");
+    world.net().close_after_flush(event.conn);
+  };
+  for (size_t i = 0; i < kClients; ++i) clients.emplace_back(std::in_place, port)->send("PING");
+  REQUIRE(world.until([&] { return world.process.accepted.size() == kClients; }));
+  CHECK(kept >= kRoom);
+  CHECK(kept < kRoom + kOwn);
+  CHECK(lowest_free() <= first + kOwn + static_cast<int>(kClients + kRoom));  // none of those refused lingers
+  size_t told = 0;
+  for (auto& client : clients) {
+    client->receive();
+    if (client->received == "full" && client->ended) ++told;
+  }
+  CHECK(told == kClients - kept);
 }
 
 TEST_CASE("Network: when many clients vanish while all are answered, the others get their answers") {

@@ -93,6 +93,24 @@ TEST_CASE("Network.connect: attempts for one name share a look-up, and a closed 
   CHECK(names.asked() == 1);
 }
 
+TEST_CASE(
+    "look_up_beside: a name that stands for loopback means the address that this machine's processes are bound to") {
+  const auto found = [](const std::string& bind, const std::string& host) {
+    const HostLookup hosts_file = [](const std::string& name) -> Result<SocketAddress> {
+      if (name == "host3") return unknown_host();
+      return *numeric_address({name == "host2" ? "10.0.0.2" : "127.0.1.1", 0});
+    };
+    const Result<SocketAddress> address = look_up_beside(bind, hosts_file)(host);
+    return address.ok() ? to_text(*address) : std::string(address.status().message());
+  };
+  CHECK(found("10.0.0.1", "host1") == "10.0.0.1:0");
+  CHECK(found("127.0.0.1", "host1") == "127.0.0.1:0");
+  CHECK(found("10.0.0.1", "host2") == "10.0.0.2:0");
+  CHECK(found("10.0.0.1", "host3") == unknown_host().message());
+  CHECK(found("10.0.0.1", "localhost") == "127.0.1.1:0");
+  CHECK(found("0.0.0.0", "host1") == "127.0.1.1:0");  // who is bound to all addresses is reached there, too
+}
+
 TEST_CASE("HostCache: one look-up at a time, and again when the answer is old") {
   HostCache hosts;
   HostCache::Found found = hosts.find("n1", 0);

@@ -3,19 +3,19 @@
 Each *.txt here holds mutations, with empty lines between them:
 
     name: table-with-gaps          what the table of results calls it
-    file: ring/table.cc
-    before:
-    |  if (range.first != expected_first) {
-    after:
-    |  if (range.first < expected_first) {
+    breaks: R14                    the guarantees and rules of docs/consistency.md that the tests then find broken
+    in: Table::from_message        a function, with its class and without namespaces
+    before: range.first != expected_first
+    after: range.first < expected_first
     target: ring_test              what has to be built
     test: Table.from_message       tests whose name matches have to fail, or
     sim: 200                       each of five searches of the cluster simulator has to find it within so many seeds;
                                    the table says how many it took in the middle; "200 --calm" plays that course
 
-Text blocks are the lines behind the bars; `before` has to occur once in the file. A second change stands under
-`before2` and `after2`, and its file under `file2` when it is another one. All work is done on a copy below
-build/mutate, and each test is first seen to pass on the code as it is. Exits 1 when a mutation survives.
+`before` has to occur once in the functions of that name, however it is broken into lines; `after` may be empty. Text of
+several lines follows on lines of its own, behind bars. A second change stands under `in2`, `before2` and `after2`. All
+work is done on a copy below build/mutate, and each test is first seen to pass on the code as it is. Exits 1 when a
+mutation survives.
 """
 
 import argparse
@@ -30,6 +30,8 @@ import subprocess
 import sys
 import time
 
+import functions
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 NOT_COPIED = {".git", "build", "chainring-data", "node_modules", "__pycache__"}
@@ -43,10 +45,11 @@ SEARCH_SEEDS_APART = 10_000
 @dataclasses.dataclass
 class Mutation:
     name: str = ""
-    file: str = ""
+    breaks: str = ""
+    in_: str = ""
     before: str = ""
     after: str = ""
-    file2: str = ""
+    in2: str = ""
     before2: str = ""
     after2: str = ""
     target: str = ""
@@ -58,8 +61,10 @@ class Mutation:
             return [SIMULATOR, "--seeds", "3", *self.sim.split()[1:]]
         return ["ctest", "--test-dir", build, "--no-tests=error", "--stop-on-failure", "-R", self.test]
 
-    def files(self):
-        return sorted({self.file, self.file2 or self.file})
+    def edits(self):
+        """Functions, and what to replace in them by what."""
+        edits = ((self.in_, self.before, self.after), (self.in2, self.before2, self.after2))
+        return [edit for edit in edits if edit[0]]
 
 
 class BadMutation(Exception):
@@ -84,42 +89,65 @@ def parse(text, source):
             current, block = None, None
         else:
             key, colon, value = line.partition(":")
-            if not colon or key not in Mutation.__dataclass_fields__:
+            field = "in_" if key == "in" else key
+            if not colon or field not in Mutation.__dataclass_fields__:
                 raise BadMutation(f"{where}: '{key}' is none of {', '.join(Mutation.__dataclass_fields__)}")
             current = current or Mutation()
             block = key if key in ("before", "after", "before2", "after2") else None
-            if block is None:
-                setattr(current, key, value.strip())
+            setattr(current, field, value.strip())
     return mutations
 
 
 def require_whole(mutation, where):
-    for key in ("name", "file", "before", "target"):
+    for key in ("name", "in_", "before", "target"):
         if not getattr(mutation, key):
-            raise BadMutation(f"{where}: a mutation without '{key}:' ends here")
+            raise BadMutation(f"{where}: a mutation without '{key.strip('_')}:' ends here")
     if bool(mutation.test) == bool(mutation.sim):
         raise BadMutation(f"{where}: {mutation.name} needs one of 'test:' and 'sim:'")
 
 
-def mutate(text, mutation, file=None):
-    """The text of one of its files, by default the first, with the mutation. Raises BadMutation if it does not fit."""
-    file = file or mutation.file
-    for changed, before, after in (
-        (mutation.file, mutation.before, mutation.after),
-        (mutation.file2 or mutation.file, mutation.before2, mutation.after2),
-    ):
-        if not before or changed != file:
-            continue
-        count = text.count(before)
-        if count != 1:
-            raise BadMutation(f"{mutation.name}: '{before}' occurs {count} times in {file}, not once")
-        text = text.replace(before, after)
-    return text
+class Code:
+    """The product's sources, and the simulator's, by their paths."""
+
+    def __init__(self, texts):
+        self.texts = texts
+        self.parsed = {}
+
+    def place(self, name, function, before):
+        """The one place of this code in functions of this name: (path, first, end). Raises BadMutation."""
+        last = re.compile(re.escape(function.split("::")[-1]) + r"\s*\(")
+        places = []
+        for path, text in self.texts.items():
+            if path not in self.parsed and last.search(text):
+                self.parsed[path] = functions.Source(text)
+            source = self.parsed.get(path)
+            for each in source.functions if source else ():
+                if each.name == function:
+                    places += [(path, *span) for span in source.find(each, before)]
+        if len(places) != 1:
+            raise BadMutation(f"{name}: '{before}' occurs {len(places)} times in {function}, not once")
+        return places[0]
+
+    def mutate(self, mutation):
+        """The texts of the files that it changes. Raises BadMutation if it does not fit."""
+        changed = {}
+        places = [(self.place(mutation.name, function, before), after) for function, before, after in mutation.edits()]
+        for (path, first, end), after in sorted(places, reverse=True):  # from the end, so that offsets stay true
+            text = changed.get(path, self.texts[path])
+            changed[path] = text[:first] + after.rstrip("\n") + text[end:]
+        return changed
 
 
-def require_fitting(mutation):
-    for file in mutation.files():
-        mutate(read(os.path.join(ROOT, file)), mutation, file)
+def load_code(root=ROOT):
+    texts = {}
+    for folder, names, files in os.walk(root):
+        inside = os.path.relpath(folder, root)
+        names[:] = [name for name in names if name not in NOT_COPIED and (inside != "tests" or name == "sim")]
+        for file in files:
+            if file.endswith((".h", ".cc")):
+                path = os.path.join(folder, file)
+                texts[os.path.relpath(path, root)] = read(path)
+    return Code(texts)
 
 
 def read(path):
@@ -171,6 +199,7 @@ class Workshop:
         self.build_folder = os.path.join(folder, "build")
         self.jobs = str(jobs)
         copy_tree(ROOT, self.tree)
+        self.code = load_code(self.tree)
         if not os.path.exists(os.path.join(self.build_folder, "build.ninja")):
             # Without warnings: what a mutation leaves unused is not what it is about.
             options = ["-G", "Ninja", "-DCMAKE_BUILD_TYPE=RelWithDebInfo", "-DCMAKE_CXX_FLAGS=-w"]
@@ -219,9 +248,9 @@ class Workshop:
 
     def judge(self, mutation):
         """Tries one mutation and puts its files back. Says how it went."""
-        originals = {file: read(os.path.join(self.tree, file)) for file in mutation.files()}
-        for file, original in originals.items():
-            write(os.path.join(self.tree, file), mutate(original, mutation, file))
+        mutated = self.code.mutate(mutation)
+        for file, text in mutated.items():
+            write(os.path.join(self.tree, file), text)
         try:
             if self.build(mutation.target.split()).returncode != 0:
                 return "DOES NOT BUILD"
@@ -230,8 +259,8 @@ class Workshop:
             passed = self.test(mutation.command(self.build_folder))
             return {True: "SURVIVED", False: "caught", None: "caught (hangs)"}[passed]
         finally:
-            for file, original in originals.items():
-                write(os.path.join(self.tree, file), original)
+            for file in mutated:
+                write(os.path.join(self.tree, file), self.code.texts[file])
 
 
 def write(path, text):
@@ -258,10 +287,11 @@ def run(arguments):
             raise BadMutation(f"there is no mutation {name}; --list names them")
     if arguments.names:
         mutations = [mutation for mutation in mutations if mutation.name in arguments.names]
+    code = load_code()
     for mutation in mutations:
-        require_fitting(mutation)
+        code.mutate(mutation)
     if arguments.list:
-        print("\n".join(f"{mutation.name}: {mutation.file}" for mutation in mutations))
+        print("\n".join(f"{mutation.name}: {mutation.in_}" for mutation in mutations))
         return 0
 
     print(f"building and testing the code as it is, for {len(mutations)} mutations", flush=True)

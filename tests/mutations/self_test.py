@@ -1,69 +1,92 @@
-"""Tests of run.py: what it reads, and that it refuses what does not fit."""
+"""Tests of run.py and functions.py: what they read, and that they refuse what does not fit."""
 
 import unittest
 
+import functions
 import run
 
 GOOD = """# a comment
 name: a
-file: f.cc
+breaks: R1
+in: A::f
 before:
-|  if (x)
-|    y();
-after:
-|  y();
+| if (x)
+|   y();
+after: y();
 target: t
 test: T
+"""
+CODE = """#define F() {
+namespace n {
+template <class T> struct A : B<T> {
+  explicit A(int x) : x_{x}, y_(x) { f(); }
+  // Not f() { if (x) y(); }
+  int f() const { if (x) { y(); } return 0; }
+  void f(int);
+  int x_ = [] { return 1; }();
+};
+template <class T>
+void A<T>::f(int) {
+  if (x)  // says why
+      y();
+}
+int f() { if (x) y(); }
+}
 """
 
 
 class Parse(unittest.TestCase):
-    def test_reads_text_blocks_with_their_indentation(self):
+    def test_reads_lines_and_blocks(self):
         (mutation,) = run.parse(GOOD, "x.txt")
-        self.assertEqual(mutation.before, "  if (x)\n    y();\n")
-        self.assertEqual(mutation.after, "  y();\n")
-        self.assertEqual((mutation.name, mutation.test), ("a", "T"))
+        self.assertEqual(mutation.before, " if (x)\n   y();\n")
+        self.assertEqual((mutation.after, mutation.name, mutation.breaks, mutation.test), ("y();", "a", "R1", "T"))
 
     def test_reads_several(self):
         self.assertEqual(len(run.parse(GOOD + "\n\n" + GOOD, "x.txt")), 2)
 
-    def test_an_empty_after_takes_the_lines_away(self):
-        (mutation,) = run.parse(GOOD.replace("|  y();\n", ""), "x.txt")
-        self.assertEqual(run.mutate("a\n  if (x)\n    y();\nb\n", mutation), "a\nb\n")
-
     def test_refuses_what_is_not_whole(self):
         for bad in (
-            GOOD.replace("file: f.cc\n", ""),
+            GOOD.replace("in: A::f\n", ""),
             GOOD.replace("test: T\n", ""),
             GOOD + "sim: 9\n",
-            GOOD.replace("file:", "flie:"),
+            GOOD.replace("in:", "inn:"),
             "|  text\n",
         ):
             self.assertRaises(run.BadMutation, run.parse, bad, "x.txt")
 
 
+class Functions(unittest.TestCase):
+    def test_are_found_with_their_classes(self):
+        names = [function.name for function in functions.Source(CODE).functions]
+        self.assertEqual(names, ["A::A", "A::f", "A::f", "f"])
+
+
 class Mutate(unittest.TestCase):
-    def test_refuses_text_that_is_not_there_or_twice(self):
-        (mutation,) = run.parse(GOOD, "x.txt")
-        self.assertRaises(run.BadMutation, run.mutate, "nothing\n", mutation)
-        self.assertRaises(run.BadMutation, run.mutate, mutation.before * 2, mutation)
+    def mutate(self, text, change=""):
+        (mutation,) = run.parse(GOOD + change, "x.txt")
+        return run.Code({"f.cc": text}).mutate(mutation)
+
+    def test_finds_code_however_it_is_broken_into_lines(self):
+        changed = self.mutate(CODE)["f.cc"]
+        self.assertIn("void A<T>::f(int) {\n  y();\n}", changed)
+        self.assertIn("int f() { if (x) y(); }", changed)
+
+    def test_refuses_code_that_is_not_there_or_twice(self):
+        self.assertRaises(run.BadMutation, self.mutate, "int g() { if (x) y(); }")
+        self.assertRaises(run.BadMutation, self.mutate, "int A::f() { if (x) y(); if (x) y(); }")
 
     def test_makes_a_second_change(self):
-        (mutation,) = run.parse(GOOD.replace("target", "before2:\n|b\nafter2:\n|c\ntarget"), "x.txt")
-        self.assertEqual(run.mutate("a\n  if (x)\n    y();\nb\n", mutation), "a\n  y();\nc\n")
-
-    def test_makes_a_second_change_in_another_file(self):
-        (mutation,) = run.parse(GOOD.replace("target", "file2: g.cc\nbefore2:\n|b\nafter2:\n|c\ntarget"), "x.txt")
-        self.assertEqual(mutation.files(), ["f.cc", "g.cc"])
-        self.assertEqual(run.mutate("  if (x)\n    y();\nb\n", mutation), "  y();\nb\n")
-        self.assertEqual(run.mutate("a\nb\n", mutation, "g.cc"), "a\nc\n")
+        changed = self.mutate(CODE, "in2: A::A\nbefore2: f();\nafter2:\n")["f.cc"]
+        self.assertIn("y_(x) {  }", changed)
+        self.assertIn("void A<T>::f(int) {\n  y();\n}", changed)
 
 
 class All(unittest.TestCase):
     def test_fit_the_code(self):
+        code = run.load_code()
         for mutation in run.load_all():
             with self.subTest(mutation.name):
-                run.require_fitting(mutation)
+                code.mutate(mutation)
 
 
 if __name__ == "__main__":

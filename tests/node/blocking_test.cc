@@ -76,6 +76,46 @@ TEST_CASE("Node: a client that waits in a blocking command gets the next element
   CHECK(alone.scene.node.store().waiters().size() == 0);
 }
 
+TEST_CASE("Node: when a key goes or gets another type, who reads it in a group is told, and others wait on") {
+  constexpr std::string_view kWrongType = "-WRONGTYPE Operation against a key holding the wrong kind of value\r\n";
+  constexpr std::string_view kNoGroup =
+      "-NOGROUP No such key 's' or consumer group 'g' in XREADGROUP with GROUP option\r\n";
+  const std::pair<std::string_view, std::string_view> changes[] = {
+      {"DEL s", kNoGroup},         {"SET s x", kWrongType}, {"RENAME s {s}t", kNoGroup},     {"FLUSHALL", kNoGroup},
+      {"PEXPIREAT s 1", kNoGroup}, {"MOVE s 1", kNoGroup},  {"XGROUP DESTROY s g", kNoGroup}};
+  for (const auto& [change, error] : changes) {
+    INFO(change);
+    Alone alone;
+    Scene& scene = alone.scene;
+    const ConnId other = scene.client();
+    scene.say(other, "XGROUP CREATE s g $ MKSTREAM");
+    const ConnId in_group = scene.client();
+    const ConnId reads = scene.client();
+    CHECK(scene.say(in_group, "XREADGROUP GROUP g c BLOCK 0 STREAMS s >").empty());
+    CHECK(scene.say(reads, "XREAD BLOCK 0 STREAMS s 0").empty());
+    scene.say(other, change);
+    scene.settle();
+    CHECK(scene.net.take_output(in_group) == error);
+    CHECK(scene.net.take_output(reads).empty());
+    scene.say(other, "DEL s");
+    scene.say(other, "XADD s 1-1 f v");
+    scene.settle();
+    CHECK(scene.net.take_output(reads).starts_with("*1\r\n*2\r\n$1\r\ns\r\n"));
+  }
+  // Lists: nobody is served from another type, and an earlier key of another type is an error once the command runs.
+  Alone alone;
+  Scene& scene = alone.scene;
+  const ConnId other = scene.client();
+  const ConnId waits = scene.client();
+  CHECK(scene.say(waits, "BLPOP {q}a {q}b 0").empty());
+  scene.say(other, "SADD {q}a x");
+  scene.settle();
+  CHECK(scene.net.take_output(waits).empty());
+  scene.say(other, "RPUSH {q}b x");
+  scene.settle();
+  CHECK(scene.net.take_output(waits) == kWrongType);
+}
+
 TEST_CASE("Node: clients that wait are told when their slot is another node's") {
   Alone alone;
   const ConnId waits = alone.scene.client();
@@ -86,8 +126,8 @@ TEST_CASE("Node: clients that wait are told when their slot is another node's") 
   CHECK(alone.scene.net.take_output(waits).starts_with("-MOVED "));
 }
 
-TEST_CASE(
-    "Node: a router's clients are called in their order, and the next one when the first does not wait any more") {
+TEST_CASE("Node: a router's clients are called in their order, and the next one when the first does not wait any more",
+          "[R43]") {
   Alone alone;
   const ConnId router = alone.scene.router();
   alone.block(router, 1, 1, 71);

@@ -32,7 +32,7 @@ void lose_head(ChainWorld& world) {
 
 }  // namespace
 
-TEST_CASE("Chains: a record goes down the chain and its acknowledgement comes back up") {
+TEST_CASE("Chains: a record goes down the chain and its acknowledgement comes back up", "[G1]") {
   ChainWorld world(3);
   world.found({1, 2, 3});
   const Sequence sequence = world.execute(1, kSlot, "set a 1");
@@ -53,7 +53,7 @@ TEST_CASE("Chains: a chain of one commits at once") {
   CHECK(world.member(1).chains.uncommitted_bytes() == 0);
 }
 
-TEST_CASE("Chains: nothing is committed before the tail has applied it") {
+TEST_CASE("Chains: nothing is committed before the tail has applied it", "[R24]") {
   ChainWorld world(3);
   world.found({1, 2, 3});
   world.execute(1, kSlot, "x");
@@ -74,7 +74,7 @@ TEST_CASE("Chains: only the head of the active epoch heads a slot") {
   CHECK_FALSE(world.member(3).chains.heads(kSlot, 0));
 }
 
-TEST_CASE("Chains: a head takes no request from before another one (R20)") {
+TEST_CASE("Chains: a head takes no request from before another one (R20)", "[R20]") {
   ChainWorld world(2);
   const auto change = [&](Epoch to, std::vector<MemberId> chain) {
     world.publish(to - 1, world.range().chain, to, chain);
@@ -96,7 +96,7 @@ TEST_CASE("Chains: a head takes no request from before another one (R20)") {
   CHECK(chains.takes_request(5, 4));
 }
 
-TEST_CASE("Chains: a promise stops requests, records and acknowledgements of the old epoch (R15)") {
+TEST_CASE("Chains: a promise stops requests, records and acknowledgements of the old epoch (R15)", "[R15]") {
   ChainWorld world(3);
   world.found({1, 2, 3});
   world.execute(1, kSlot, "x");
@@ -126,7 +126,7 @@ TEST_CASE("Chains: an acknowledgement that comes after the promise commits nothi
   CHECK(world.member(1).chains.committed(kSlot) == 0);
 }
 
-TEST_CASE("Chains: levelling brings the new chain to the highest number, and activation commits it (R15)") {
+TEST_CASE("Chains: levelling brings the new chain to the highest number, and activation commits it (R15)", "[R15]") {
   ChainWorld world(3);
   lose_head(world);
   world.member(2).chains.on_level({2, {{kSlot, 3, 0, 2}}});
@@ -204,7 +204,7 @@ TEST_CASE("Chains: a learner asks again for a record of the epoch that makes it 
   CHECK(world.member(1).chains.committed(kSlot) == 1);
 }
 
-TEST_CASE("Chains: what a broken link lost is sent again when it comes up, and duplicates are dropped") {
+TEST_CASE("Chains: what a broken link lost is sent again when it comes up, and duplicates are dropped", "[R24]") {
   ChainWorld world(2);
   world.found({1, 2});
   world.execute(1, kSlot, "x");
@@ -231,7 +231,7 @@ TEST_CASE("Chains: a member that is not in the new chain drops the slot and keep
   CHECK(world.member(1).chains.view(kSlot).promised == 2);
 }
 
-TEST_CASE("Chains: an op that cannot be applied ends the member's part in its chains (R9)") {
+TEST_CASE("Chains: an op that cannot be applied ends the member's part in its chains (R9)", "[R9]") {
   ChainWorld world(2);
   world.found({1, 2});
   world.execute(1, kSlot, "poison");
@@ -241,7 +241,7 @@ TEST_CASE("Chains: an op that cannot be applied ends the member's part in its ch
   CHECK(world.member(1).chains.committed(kSlot) == 0);
 }
 
-TEST_CASE("Chains: a reply rests on the last uncommitted record of its own keys only (R7)") {
+TEST_CASE("Chains: a reply rests on the last uncommitted record of its own keys only (R7)", "[R7]") {
   ChainWorld world(2);
   world.found({1, 2});
   Chains& head = world.member(1).chains;
@@ -259,7 +259,7 @@ TEST_CASE("Chains: a reply rests on the last uncommitted record of its own keys 
   CHECK(rests({3}) == 0);
 }
 
-TEST_CASE("Chains: a sender's answers travel with the records (R20)") {
+TEST_CASE("Chains: a sender's answers travel with the records (R20)", "[R20]") {
   ChainWorld world(2);
   world.found({1, 2});
   world.execute(1, kSlot, "a", {1}, 77, 1, 1);

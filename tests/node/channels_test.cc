@@ -65,7 +65,7 @@ TEST_CASE("Node: when a router links anew, the listeners of its old link do not 
   CHECK(scene.say(scene.client(), "PUBLISH a x") == ":3\r\n");
 }
 
-TEST_CASE("Node: a message of a transaction or a script goes out when its record is committed") {
+TEST_CASE("Node: a message of a transaction or a script goes out when its record is committed", "[R55]") {
   Scene scene;
   scene.serve({kSelf, kOther});
   const ConnId successor = scene.successor();
@@ -111,7 +111,8 @@ bool hears(Scene& scene, ConnId link, protocol::FrameType type) {
 
 }  // namespace
 
-TEST_CASE("Node: a router whose clients alone listen and publish gets a lease, and others wait for its end (R55)") {
+TEST_CASE("Node: a router whose clients alone listen and publish gets a lease, and others wait for its end (R55)",
+          "[R55]") {
   using protocol::FrameType;
   Scene scene;
   scene.serve({kSelf});
@@ -225,7 +226,7 @@ void ask_tracked(Scene& scene, ConnId router, uint64_t id, const std::vector<std
 
 }  // namespace
 
-TEST_CASE("Node: routers are told of the next change of what their clients have read (R41)") {
+TEST_CASE("Node: routers are told of the next change of what their clients have read (R41)", "[R41]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId one = scene.router(0xa1);
@@ -244,6 +245,62 @@ TEST_CASE("Node: routers are told of the next change of what their clients have 
   ask_tracked(scene, one, 4, {"GET", "k"});
   scene.say(client, "FLUSHALL");
   CHECK(forgotten(scene, one) == Said{"*"});
+}
+
+TEST_CASE("Node: routers are told of no key that was only read, nor of what a stream's groups do") {
+  Scene scene;
+  scene.serve({kSelf});
+  const ConnId router = scene.router();
+  const ConnId client = scene.client();
+  scene.say(client, "XADD {t}k 1-1 f v");
+  scene.say(client, "XGROUP CREATE {t}k g 0");
+  ask_tracked(scene, router, 1, {"XLEN", "{t}k"});
+  scene.say(client, "COPY {t}k {t}d");
+  scene.say(client, "XREADGROUP GROUP g c STREAMS {t}k >");
+  scene.say(client, "XACK {t}k g 1-1");
+  CHECK(forgotten(scene, router).empty());
+  scene.say(client, "COPY {t}d {t}k REPLACE");
+  CHECK(forgotten(scene, router) == Said{"{t}k 0"});
+}
+
+TEST_CASE("Node: before the answer, routers hear which keys a script has read, named or not, and what it has called") {
+  Scene scene;
+  scene.serve({kSelf});
+  const ConnId router = scene.router();
+  protocol::Request request;
+  request.epoch = 1;
+  request.flags = protocol::kRequestTracks | protocol::kRequestMonitored | protocol::kRequestWrite;
+  request.attempt = 1;
+  request.number = 1;
+  constexpr std::string_view kScript = "redis.call('SET', KEYS[1], '1') return redis.call('GET', '{t}other')";
+  scene.ask(router, 7, {"EVAL", kScript, "1", "{t}k"}, request);
+  std::vector<protocol::FrameType> types;
+  for (const Frame& frame : scene.frames(router)) {
+    types.push_back(frame.type);
+    if (frame.type != protocol::FrameType::script_ran) continue;
+    const auto ran = decode<protocol::ScriptRan>(frame.payload);
+    REQUIRE(ran);
+    CHECK(ran->request == 7);
+    CHECK_FALSE(ran->read_all);
+    CHECK(ran->read == std::vector<std::string_view>{"{t}other"});
+    REQUIRE(ran->calls.size() == 2);
+    CHECK(ran->calls[0].request == "*3\r\n$3\r\nSET\r\n$4\r\n{t}k\r\n$1\r\n1\r\n");
+  }
+  CHECK(types == std::vector{protocol::FrameType::script_ran, protocol::FrameType::reply});
+  scene.say(scene.client(), "SET {t}other 1");
+  CHECK(forgotten(scene, router) == Said{"{t}other 0"});
+}
+
+TEST_CASE("Node: its own clients are told of keys that a script has read, also when it names none") {
+  Scene scene;
+  scene.serve({kSelf});
+  const ConnId caches = scene.client();
+  scene.say(caches, "HELLO 3");
+  CHECK(scene.say(caches, "CLIENT TRACKING ON") == "+OK\r\n");
+  CHECK(scene.say(caches, "EVAL \"return redis.call('GET', 'k')\" 0") == "_\r\n");
+  scene.say(scene.client(), "SET k 1");
+  scene.settle();
+  CHECK(scene.net.take_output(caches) == ">2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nk\r\n");
 }
 
 TEST_CASE("Node: routers with a prefix of the key are told of every change") {

@@ -66,69 +66,46 @@ TEST_CASE("cluster_node_id: 40 hexadecimal digits, another for each incarnation 
   CHECK(id != cluster_shard_id("n1", 7));
 }
 
-TEST_CASE("ClusterView.slots: heads first, then the other members, neighbours with one chain together") {
+TEST_CASE("ClusterView.slots: each slot has its head alone, and neighbours with one head are together") {
   ClusterView view = view_of(message(1, {{0, 49, 4, {1, 2}, 0, {}, {}},
-                                         {50, 99, 5, {1, 2}, 6, {2, 1}, {}},
+                                         {50, 99, 5, {1, 3, 2}, 6, {2, 1}, {}},
                                          {100, 199, 0, {}, 0, {}, {}},
-                                         {200, kSlotCount - 1, 3, {2}, 0, {}, {}}}));
-  CHECK(view.slots(RespVersion::resp2) == concat("*3\r\n*4\r\n:0\r\n:0\r\n", node_entry(1), node_entry(1),  //
-                                                 "*4\r\n:1\r\n:99\r\n", node_entry(1), node_entry(2),       //
-                                                 "*3\r\n:200\r\n:16383\r\n", node_entry(2)));
+                                         {200, 299, 3, {2}, 0, {}, {}},
+                                         {300, kSlotCount - 1, 3, {1, 2}, 0, {}, {}}}));
+  CHECK(view.slots(RespVersion::resp2) == concat("*3\r\n*3\r\n:0\r\n:99\r\n", node_entry(1),  //
+                                                 "*3\r\n:200\r\n:299\r\n", node_entry(2),     //
+                                                 "*3\r\n:300\r\n:16383\r\n", node_entry(1)));
   CHECK(view.slots(RespVersion::resp3).find("%0\r\n") != std::string_view::npos);
 }
 
-TEST_CASE("ClusterView.slots: neighbours that differ in the order behind the head are one range, with all replicas") {
-  ClusterView view = view_of(message(1, {{0, 9, 4, {2, 1, 3}, 0, {}, {}},
-                                         {10, 19, 4, {2, 3, 1}, 0, {}, {}},
-                                         {20, kSlotCount - 1, 4, {2, 3}, 0, {}, {}}}));
-  CHECK(view.slots(RespVersion::resp2) ==
-        concat("*3\r\n*5\r\n:0\r\n:0\r\n", node_entry(2), node_entry(2), node_entry(2), "*5\r\n:1\r\n:19\r\n",
-               node_entry(2), node_entry(3), node_entry(1), "*4\r\n:20\r\n:16383\r\n", node_entry(2), node_entry(3)));
-}
-
-TEST_CASE("ClusterView.slots: libraries meet every head as one, before they meet it as another member") {
-  ClusterView view = view_of(message(1, {{0, 9, 4, {1, 2, 3}, 0, {}, {}},
-                                         {10, 10, 4, {2, 1}, 0, {}, {}},
-                                         {11, 19, 4, {2, 3}, 0, {}, {}},
-                                         {20, kSlotCount - 1, 4, {3, 1}, 0, {}, {}}}));
-  CHECK(view.slots(RespVersion::resp2) == concat("*6\r\n",                                                           //
-                                                 "*5\r\n:0\r\n:0\r\n", node_entry(1), node_entry(1), node_entry(1),  //
-                                                 "*4\r\n:10\r\n:10\r\n", node_entry(2), node_entry(2),               //
-                                                 "*4\r\n:20\r\n:20\r\n", node_entry(3), node_entry(3),               //
-                                                 "*5\r\n:1\r\n:9\r\n", node_entry(1), node_entry(2), node_entry(3),  //
-                                                 "*4\r\n:11\r\n:19\r\n", node_entry(2), node_entry(3),               //
-                                                 "*4\r\n:21\r\n:16383\r\n", node_entry(3), node_entry(1)));
-}
-
-TEST_CASE("ClusterView.shards: one for each chain, with all that Redis 7 tells, and idle members") {
-  ClusterView view = view_of(message(1, {{0, 99, 4, {1, 2}, 0, {}, {}}, {100, kSlotCount - 1, 3, {2, 1}, 0, {}, {}}},
-                                     {member(1), member(2, MemberState::absent), member(3)}));
-  const auto node = [](MemberId id, std::string_view role, std::string_view health) {
+TEST_CASE("ClusterView.shards: one for each node, with all slots that it heads, as its only member") {
+  ClusterView view = view_of(message(
+      1, {{0, 99, 4, {1, 2}, 0, {}, {}}, {100, 199, 3, {2, 1}, 0, {}, {}}, {200, kSlotCount - 1, 3, {1, 3}, 0, {}, {}}},
+      {member(1), member(2, MemberState::absent), member(3)}));
+  const auto shard = [](std::string_view slots, MemberId id, std::string_view health) {
     const std::string host = concat("10.0.0.", id);
     std::string out;
     protocol::ReplyWriter reply(out, RespVersion::resp3);
+    reply.map(2);
+    reply.bulk("slots");
+    reply.raw(slots);
+    reply.bulk("nodes");
+    reply.array(1);
     reply.map(7);
     for (const std::string_view text : {"id", "port", "ip", "endpoint", "role", "replication-offset", "health"}) {
       reply.bulk(text);
       if (text == "id") reply.bulk(id_of(id));
       if (text == "port") reply.integer(7400 + id);
       if (text == "ip" || text == "endpoint") reply.bulk(host);
-      if (text == "role") reply.bulk(role);
+      if (text == "role") reply.bulk("master");
       if (text == "replication-offset") reply.integer(0);
       if (text == "health") reply.bulk(health);
     }
     return out;
   };
-  const auto shard = [](std::string_view slots, std::string_view nodes) {
-    return concat("%2\r\n$5\r\nslots\r\n", slots, "$5\r\nnodes\r\n", nodes);
-  };
-  CHECK(
-      view.shards(RespVersion::resp3) ==
-      concat("*3\r\n",
-             shard("*2\r\n:0\r\n:99\r\n", concat("*2\r\n", node(1, "master", "online"), node(2, "replica", "failed"))),
-             shard("*2\r\n:100\r\n:16383\r\n",
-                   concat("*2\r\n", node(2, "master", "failed"), node(1, "replica", "online"))),
-             shard("*0\r\n", concat("*1\r\n", node(3, "master", "online")))));
+  CHECK(view.shards(RespVersion::resp3) == concat("*3\r\n", shard("*4\r\n:0\r\n:99\r\n:200\r\n:16383\r\n", 1, "online"),
+                                                  shard("*2\r\n:100\r\n:199\r\n", 2, "failed"),
+                                                  shard("*0\r\n", 3, "online")));
 }
 
 TEST_CASE("ClusterView.nodes: every member is a master with the slots that it heads") {
@@ -174,7 +151,7 @@ TEST_CASE("ClusterView.follow: planned changes are shown at most every 100 ms, f
   CHECK(view.version() == 1);
   view.follow(planned, member(1), start + ClusterView::kPlannedInterval);
   CHECK(view.version() == 2);
-  CHECK(view.slots(RespVersion::resp2).starts_with("*2\r\n"));
+  CHECK(view.slots(RespVersion::resp2) == concat("*1\r\n*3\r\n:0\r\n:16383\r\n", node_entry(2)));
   SECTION("a client was told MOVED by what is not shown yet") {
     view.outdate();
     view.follow(table_of(message(3, two_chains(10))), member(1), start + ClusterView::kPlannedInterval + 1);

@@ -7,15 +7,30 @@ namespace {
 
 constexpr uint64_t kMax = 800;
 
-TEST_CASE("CopyRoom: none from 7/8 of maxmemory on, until a quarter is free again (R11)") {
+constexpr auto kAny = protocol::CopyRoom::any, kOwn = protocol::CopyRoom::own, kNone = protocol::CopyRoom::none;
+
+TEST_CASE("CopyRoom: from 7/8 of maxmemory on for a node's own slots alone, until a quarter is free again (R11)") {
   CopyRoom room;
   Micros now = 0;
-  CHECK(room.update(700, kMax, now));
-  CHECK_FALSE(room.update(701, kMax, now));
+  CHECK(room.update(700, kMax, now) == kAny);
+  CHECK(room.update(701, kMax, now) == kOwn);
   now += CopyRoom::kFirstWait;
-  CHECK_FALSE(room.update(601, kMax, now));
-  CHECK(room.update(600, kMax, now));
-  CHECK(room.update(700, kMax, now));
+  CHECK(room.update(601, kMax, now) == kOwn);
+  CHECK(room.update(600, kMax, now) == kAny);
+  CHECK(room.update(700, kMax, now) == kAny);
+}
+
+TEST_CASE("CopyRoom: none just before writes are refused, and again when a little more is free (R11)") {
+  CopyRoom room;
+  Micros now = 0;
+  const uint64_t most = kMax - CopyRoom::kept_free(kMax);
+  CHECK(most < kMax - kMax / kNearLimitParts);
+  CHECK(room.update(most, kMax, now) == kOwn);
+  CHECK(room.update(most + 1, kMax, now) == kNone);
+  CHECK(room.update(most - kMax / 16, kMax, now) == kNone);
+  now += CopyRoom::kFirstWait;
+  CHECK(room.update(most, kMax, now) == kNone);
+  CHECK(room.update(most - kMax / 64, kMax, now) == kOwn);
 }
 
 TEST_CASE(
@@ -25,8 +40,8 @@ TEST_CASE(
   Micros now = 0;
   const auto wait = [&] {
     const Micros since = now;
-    CHECK_FALSE(room.update(kMax, kMax, now));
-    while (!room.update(0, kMax, now)) now += CopyRoom::kFirstWait;
+    CHECK(room.update(kMax, kMax, now) == kNone);
+    while (room.update(0, kMax, now) != kAny) now += CopyRoom::kFirstWait;
     return now - since;
   };
   CHECK(wait() == CopyRoom::kFirstWait);
@@ -36,7 +51,7 @@ TEST_CASE(
   CHECK(wait() == CopyRoom::kWaitMax);
   now += 10 * CopyRoom::kWaitMax;
   CHECK(wait() == CopyRoom::kFirstWait);
-  CHECK(room.update(UINT64_MAX, 0, now));
+  CHECK(room.update(UINT64_MAX, 0, now) == kAny);
 }
 
 }  // namespace

@@ -15,7 +15,8 @@ const protocol::TransactionId kOne{1, 1, 1}, kTwo{1, 1, 2};
 
 }  // namespace
 
-TEST_CASE("KeyLocks: a claim keeps writers and other transactions away, a recorded lock also readers (T8, T11)") {
+TEST_CASE("KeyLocks: a claim keeps writers and other transactions away, a recorded lock also readers (T8, T11)",
+          "[T8]") {
   KeyLocks locks;
   CHECK(locks.is_free(kSlot, Keys{1}, Use::lock));
   locks.claim(kSlot, kOne, Keys{1, 2});
@@ -38,7 +39,7 @@ TEST_CASE("KeyLocks: a claim keeps writers and other transactions away, a record
   CHECK_FALSE(locks.any(kSlot));
 }
 
-TEST_CASE("KeyLocks: who needs the same keys goes in the order of arrival, others pass (T12)") {
+TEST_CASE("KeyLocks: who needs the same keys goes in the order of arrival, others pass (T12)", "[T12]") {
   KeyLocks locks;
   locks.claim(kSlot, kOne, Keys{1});
   const uint64_t first = locks.join(kSlot, Keys{1, 2}, Use::lock);

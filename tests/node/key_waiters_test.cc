@@ -22,8 +22,8 @@ constexpr Slot kPlace = 7;
 constexpr ConnId kLink = 3;
 
 struct World {
-  void wait(uint64_t id, std::vector<std::string> keys, ValueType type = ValueType::list) {
-    const bool added = waiters.add({kLink, id}, {kPlace, 0, type, std::move(keys)});
+  void wait(uint64_t id, std::vector<std::string> keys, ValueType type = ValueType::list, bool needs_keys = false) {
+    const bool added = waiters.add({kLink, id}, {kPlace, 0, type, std::move(keys), needs_keys});
     REQUIRE(added);
   }
   // Elements come to the key, or go.
@@ -61,7 +61,7 @@ struct World {
 
 }  // namespace
 
-TEST_CASE("KeyWaiters: as many are called as there are elements, in the order in which they came (R43)") {
+TEST_CASE("KeyWaiters: as many are called as there are elements, in the order in which they came (R43)", "[R43]") {
   World world;
   for (const uint64_t id : {11, 12, 13, 14}) world.wait(id, {"q"});
   CHECK(world.call().empty());
@@ -74,7 +74,7 @@ TEST_CASE("KeyWaiters: as many are called as there are elements, in the order in
   CHECK(world.call() == Called{13});
 }
 
-TEST_CASE("KeyWaiters: those that come before their turn wait for the ones that were there earlier (R45)") {
+TEST_CASE("KeyWaiters: those that come before their turn wait for the ones that were there earlier (R45)", "[R45]") {
   World world;
   for (const uint64_t id : {11, 12, 13, 14}) world.wait(id, {"q"});
   world.set("q", 4);
@@ -92,7 +92,7 @@ TEST_CASE("KeyWaiters: those that come before their turn wait for the ones that 
   CHECK(world.waiters.size() == 0);
 }
 
-TEST_CASE("KeyWaiters: who comes later does not take what others were called for (R45)") {
+TEST_CASE("KeyWaiters: who comes later does not take what others were called for (R45)", "[R45]") {
   World world;
   world.wait(11, {"q"});
   world.set("q", 1);
@@ -139,7 +139,7 @@ TEST_CASE("KeyWaiters: one that comes early for a key is called when another of 
   CHECK(world.comes(12, {"a", "b"}) == Verdict::takes);
 }
 
-TEST_CASE("KeyWaiters: one that does not come when it is called is passed over, but keeps its place (R45)") {
+TEST_CASE("KeyWaiters: one that does not come when it is called is passed over, but keeps its place (R45)", "[R45]") {
   World world;
   world.wait(11, {"q"});
   world.wait(12, {"q"});
@@ -178,6 +178,16 @@ TEST_CASE("KeyWaiters: all who read a stream are called for an entry, and none f
   // A try in vain is no reason for the next.
   world.wait(11, {"s"}, ValueType::stream);
   CHECK(world.call().empty());
+}
+
+TEST_CASE("KeyWaiters: when a stream goes, those are called who read in a group, and the others wait on") {
+  World world;
+  world.wait(11, {"s"}, ValueType::stream);
+  world.wait(12, {"s"}, ValueType::stream, true);
+  world.set("s", 0, OpCode::drop);
+  CHECK(world.call() == Called{12});
+  world.set("s", 1, engine::stream_op(engine::StreamOp::append));
+  CHECK(world.call() == Called{11});
 }
 
 TEST_CASE("KeyWaiters: keys that are renamed, copied or swapped in may end waiting") {

@@ -34,7 +34,8 @@ const std::string kAllOfThem = concat("*", 2 * kKeysOfSlot, "\r\n");
 
 }  // namespace
 
-TEST_CASE("Node clients: KEYS of more than a turn can walk over takes several, and others are served between them") {
+TEST_CASE("Node clients: KEYS of more than a turn can walk over takes several, and others are served between them",
+          "[R13]") {
   ManyKeys many;
   CHECK(many.scene.say(many.client, "KEYS *\r\nGET {a}10000").empty());
   CHECK(many.scene.node.next_wake() <= many.scene.now.mono);

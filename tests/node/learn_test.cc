@@ -82,7 +82,7 @@ TEST_CASE("Chains.learned: nothing is sent to who has not asked, and nothing is 
   CHECK(world.member(3).log.applied[5] == Lines{"a"});
 }
 
-TEST_CASE("Chains.learned: a link that broke on the way begins the slots again") {
+TEST_CASE("Chains.learned: a link that broke on the way begins the slots again", "[R17]") {
   LearnWorld world;
   for (int i = 0; i < 50; ++i) world.execute(1, 5, concat("r", i));
   world.deliver_all();
@@ -123,7 +123,7 @@ TEST_CASE(
   Member& learner = world.member(3);
   const CopySource& source = world.member(2).chains.copies();
   CHECK(learner.chains.learner().take_learned_due());
-  learner.chains.learner().set_room(false);
+  learner.chains.learner().set_room(Learner::Room::none);
   CHECK(learner.log.applied.empty());
   CHECK(learner.chains.learner().learned().runs.empty());
   CHECK(learner.chains.learner().take_learned_due());
@@ -139,10 +139,27 @@ TEST_CASE(
   CHECK(learner.log.applied.empty());
   CHECK(world.member(1).chains.committed(5) == 3);
 
-  learner.chains.learner().set_room(true);
+  learner.chains.learner().set_room(Learner::Room::enough);
   world.settle();
   CHECK(world.learned(1));
   CHECK(learner.log.applied[5] == Lines{"a", "b", "c"});
+}
+
+TEST_CASE("Learner.set_room: with room for complete copies alone, these stay and follow, and others wait (R11)") {
+  LearnWorld world;
+  world.execute(1, 5, "a");
+  world.deliver_all();
+  world.set_goal();
+  world.settle();
+  REQUIRE(world.learned(1));
+  Member& learner = world.member(3);
+  learner.chains.learner().set_room(Learner::Room::for_complete);
+  world.execute(1, 5, "b");
+  world.settle();
+  CHECK(world.learned(1));
+  CHECK(learner.log.applied[5] == Lines{"a", "b"});
+  learner.chains.learner().set_room(Learner::Room::none);
+  CHECK(learner.log.applied.empty());
 }
 
 TEST_CASE("Chains.set_room_for_copies: what is on its way to who has no room is not taken") {
@@ -150,12 +167,12 @@ TEST_CASE("Chains.set_room_for_copies: what is on its way to who has no room is 
   world.execute(1, 5, "a");
   world.deliver_all();
   world.set_goal();
-  world.member(3).chains.learner().set_room(false);  // it has asked before
+  world.member(3).chains.learner().set_room(Learner::Room::none);  // it has asked before
   world.deliver_all();
   CHECK(world.member(3).log.applied.empty());
   world.settle();
   CHECK_FALSE(world.learned(1));
-  world.member(3).chains.learner().set_room(true);
+  world.member(3).chains.learner().set_room(Learner::Room::enough);
   world.settle();
   CHECK(world.member(3).log.applied[5] == Lines{"a"});
 }
@@ -169,7 +186,7 @@ TEST_CASE("Chains.set_room_for_copies: a learner in a barrier keeps what it has 
   world.publish(1, {1, 2}, 2, {1, 2, 3}, {1, 2, 3});
   world.show_all();
   REQUIRE_FALSE(world.member(3).chains.stopped().empty());
-  world.member(3).chains.learner().set_room(false);
+  world.member(3).chains.learner().set_room(Learner::Room::none);
   world.publish(2, {1, 2, 3});
   world.show_all();
   world.execute(1, 5, "b");

@@ -60,7 +60,7 @@ TEST_CASE("NodeLease.wall: does not run ahead of the leader's for ever when the 
   }
 }
 
-TEST_CASE("NodeLease.wall: never goes back, and stands still until the leader's has caught up") {
+TEST_CASE("NodeLease.wall: does not go back a little, and stands still until the leader's has caught up") {
   NodeLease lease;
   lease.grant(granted(100, 5000), at(100));
   lease.grant(granted(200, 4950), at(200));  // it was 5100 here
@@ -74,4 +74,13 @@ TEST_CASE("NodeLease.wall: a grant that was long on its way says nothing of the 
   lease.grant(granted(100, 5000), at(100));
   lease.grant(granted(200, 5100), at(350));
   CHECK(lease.wall(at(350).mono) == 5250);
+}
+
+TEST_CASE("NodeLease.wall: goes back when the coordinators' clocks were set back by much") {
+  NodeLease lease;
+  lease.grant(granted(100, 90'000'000), at(100));
+  lease.grant(granted(200, 5000), at(200));
+  CHECK(lease.wall(at(200).mono) == 5000);
+  lease.grant(granted(300, 5100), at(300));
+  CHECK(lease.wall(at(400).mono) == 5200);
 }

@@ -159,6 +159,21 @@ TEST_CASE("LockForward: what leaves after a refusal is of a later attempt, which
   CHECK(rig.last_attempt == 2);
 }
 
+TEST_CASE("LockForward: what the leader says is under way waits on, and nothing behind it does") {
+  Rig rig;
+  for (session::ClientId client = 1; client <= 2; ++client) REQUIRE(rig.submit(client, true));
+  CHECK(rig.sent().size() == 2);
+  rig.now += 5 * kMicrosPerSecond / 2;
+  CHECK(rig.reply(1, ReplyStatus::in_line));
+  CHECK(rig.sent().empty());
+  CHECK(rig.locks.next_tick() == rig.now + kMicrosPerSecond / 2);  // the deadline of the second
+  rig.now = rig.locks.next_tick();
+  rig.locks.tick(rig.now);
+  CHECK(rig.answers().size() == 1);
+  CHECK(rig.reply(1, ReplyStatus::done, "a"));
+  CHECK(rig.answers() == Said{"1 a"});
+}
+
 TEST_CASE("LockForward: a leader of another term is told at once that its term is known (R20)") {
   Rig rig;
   for (session::ClientId client = 1; client <= 2; ++client) REQUIRE(rig.submit(client, true));

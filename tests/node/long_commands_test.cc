@@ -34,7 +34,7 @@ struct LongScene : Scene {
 
 }  // namespace
 
-TEST_CASE("Long commands: the node answers all other slots meanwhile, and its heartbeats go on (R50)") {
+TEST_CASE("Long commands: the node answers all other slots meanwhile, and its heartbeats go on (R50)", "[R50]") {
   LongScene scene;
   const ConnId router = scene.router();
   scene.ask(router, 1, kLong);
@@ -127,7 +127,8 @@ TEST_CASE("Long commands: a write that comes again meanwhile runs once, and is a
   CHECK(scene.say(scene.client_one, "GET {t}c") == "$1\r\n1\r\n");
 }
 
-TEST_CASE("Long commands: when the table takes the slot, what was begun is undone and may run elsewhere (R51)") {
+TEST_CASE("Long commands: when the table takes the slot, what was begun is undone and may run elsewhere (R51)",
+          "[R51]") {
   LongScene scene;
   const ConnId router = scene.router();
   const ConnId client = scene.client();
@@ -197,7 +198,7 @@ TEST_CASE("Long commands: a member gives up a read when a record comes, and the 
   }
 }
 
-TEST_CASE("Long commands: expiry and commands for all slots keep off the slot (R50)") {
+TEST_CASE("Long commands: expiry and commands for all slots keep off the slot (R50)", "[R50]") {
   LongScene scene;
   const ConnId router = scene.router();
   const ConnId client = scene.client();

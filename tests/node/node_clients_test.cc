@@ -73,7 +73,7 @@ TEST_CASE("Node clients: while the chain changes requests wait, and run in their
   CHECK(scene.net.take_output(client) == "+OK\r\n:2\r\n+PONG\r\n$2\r\n12\r\n");
 }
 
-TEST_CASE("Node clients: nothing of a client overtakes its request that waits (R10)") {
+TEST_CASE("Node clients: nothing of a client overtakes its request that waits (R10)", "[R10]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId client = scene.client();
@@ -103,7 +103,7 @@ TEST_CASE("Node clients: what waited is MOVED as soon as another member heads th
   CHECK(scene.net.take_output(client) == kMovedA);
 }
 
-TEST_CASE("Node clients: what waits too long is told to try again, and was not run") {
+TEST_CASE("Node clients: what waits too long is told to try again, and was not run", "[G10]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId client = scene.client();
@@ -179,7 +179,7 @@ TEST_CASE("Node clients: what a client that has gone asked for is not run any mo
 // ---- reads at any member
 // -------------------------------------------------------------------------------------------------------
 
-TEST_CASE("Node clients: reads are answered by any member, clean keys at once, dirty ones when committed") {
+TEST_CASE("Node clients: reads are answered by any member, clean keys at once, dirty ones when committed", "[G3]") {
   Middle middle;
   Scene& scene = middle.scene;
   CHECK(scene.say(middle.client, "GET a") == "$-1\r\n");
@@ -214,7 +214,7 @@ TEST_CASE("Node clients: a member's read needs a lease, and a chain that is acti
   CHECK(lapsed.scene.say(lapsed.client, "GET a") == kMovedA);
 }
 
-TEST_CASE("Node clients: only the head judges that a key has expired, or is about to (R12)") {
+TEST_CASE("Node clients: only the head judges that a key has expired, or is about to (R12)", "[R12]") {
   Middle middle;
   Scene& scene = middle.scene;
   middle.replicate(1, "a", "1", scene.now.wall + 1000);
@@ -287,7 +287,7 @@ TEST_CASE("Node clients: INFO memory has the greatest memory so far beside the p
   CHECK(info.find(concat("used_memory:", scene.node.store().memory_bytes(), "\r\n")) != std::string::npos);
 }
 
-TEST_CASE("Node clients: a FLUSHALL that may have been lost is not acknowledged (R7)") {
+TEST_CASE("Node clients: a FLUSHALL that may have been lost is not acknowledged (R7)", "[R7]") {
   Scene scene;
   scene.serve({kSelf, kOther}, 50 * kMicrosPerMilli);
   const ConnId client = scene.client();
@@ -304,7 +304,7 @@ TEST_CASE("Node clients: a FLUSHALL that may have been lost is not acknowledged 
   CHECK(scene.net.take_output(client) == kOutcomeUnknown);
 }
 
-TEST_CASE("Node clients: a FLUSHALL waits for slots that are between two chains") {
+TEST_CASE("Node clients: a FLUSHALL waits for slots that are between two chains", "[R7]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId client = scene.client();
@@ -319,7 +319,7 @@ TEST_CASE("Node clients: a FLUSHALL waits for slots that are between two chains"
   CHECK(scene.say(client, "GET a") == "$-1\r\n");
 }
 
-TEST_CASE("Node clients: a FLUSHALL of what has just been deleted waits for the deletion (R7)") {
+TEST_CASE("Node clients: a FLUSHALL of what has just been deleted waits for the deletion (R7)", "[R7]") {
   Scene scene;
   scene.serve({kSelf, kOther});
   const ConnId successor = scene.successor();
@@ -438,8 +438,9 @@ TEST_CASE("Node clients: CLUSTER tells the table and the keys of a slot") {
   CHECK(my_id.starts_with("$40\r\n"));
   const std::string id = my_id.substr(5, 40);
   CHECK(scene.say(client, "CLUSTER NODES").find(id + " 127.0.0.1:7401@7401 myself,master") != std::string::npos);
-  CHECK(scene.say(client, "CLUSTER SLOTS").starts_with("*2\r\n*4\r\n:0\r\n:0\r\n*4\r\n$9\r\n127.0.0.1\r\n:7401\r\n"));
-  CHECK(scene.say(client, "CLUSTER SHARDS").starts_with("*2\r\n*4\r\n$5\r\nslots\r\n"));
+  CHECK(
+      scene.say(client, "CLUSTER SLOTS").starts_with("*1\r\n*3\r\n:0\r\n:16383\r\n*4\r\n$9\r\n127.0.0.1\r\n:7401\r\n"));
+  CHECK(scene.say(client, "CLUSTER SHARDS").starts_with("*3\r\n*4\r\n$5\r\nslots\r\n*2\r\n:0\r\n:16383\r\n"));
   CHECK(scene.say(client, "CLUSTER INFO").find("cluster_state:ok") != std::string::npos);
   CHECK(scene.say(client, "CLUSTER KEYSLOT a") == ":15495\r\n");
   CHECK(scene.say(client, "CLUSTER LINKS") == "*0\r\n");

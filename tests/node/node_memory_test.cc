@@ -54,21 +54,24 @@ TEST_CASE("Node: says with a heartbeat at once when it has no room for copies an
   const ConnId client = scene.client();
   CHECK(scene.say(client, concat("SET a ", std::string(60'000, 'x'))) == "+OK\r\n");
   const uint64_t used = scene.node.store().memory_bytes();
-  const auto full = [&] {
-    std::vector<bool> said;
+  using protocol::CopyRoom;
+  const auto room = [&] {
+    std::vector<CopyRoom> said;
     for (const Frame& frame : scene.frames(scene.coordinator)) {
       if (frame.type == protocol::FrameType::heartbeat)
-        said.push_back(decode<protocol::Heartbeat>(frame.payload)->full);
+        said.push_back(decode<protocol::Heartbeat>(frame.payload)->room);
     }
     return said;
   };
-  full();
+  room();
   CHECK(scene.say(client, concat("CONFIG SET maxmemory ", used + used / 10)) == "+OK\r\n");
-  CHECK(full() == std::vector<bool>{true});
+  CHECK(room() == std::vector{CopyRoom::own});
+  CHECK(scene.say(client, concat("CONFIG SET maxmemory ", used + used / 40)) == "+OK\r\n");
+  CHECK(room() == std::vector{CopyRoom::none});
   CHECK(scene.say(client, "SET b 1") == "+OK\r\n");
   CHECK(scene.say(client, concat("CONFIG SET maxmemory ", 2 * used)) == "+OK\r\n");
   scene.pass(2 * kSecond);
-  CHECK_FALSE(full().back());
+  CHECK(room().back() == CopyRoom::any);
 }
 
 TEST_CASE("Node: a head takes no writes that need memory while its successor says that there is none (R11)") {
@@ -98,6 +101,28 @@ TEST_CASE("Node: a head takes no writes that need memory while its successor say
   tell(true, 1);
   CHECK(scene.net.take_output(client) == "+OK\r\n");
   CHECK(scene.say(client, "SET a 2") == kOutOfMemory);
+}
+
+TEST_CASE("Node: what a successor has said by an old maxmemory does not count when the head knows the new one (R56)") {
+  Scene scene;
+  scene.serve({kSelf, kOther});
+  const ConnId successor = scene.successor();
+  int keys = 0;  // those of one slot, so that no answer waits for another one's commit
+  const auto is_refused = [&] { return scene.say(scene.client(), concat("SET {a}", ++keys, " 1")) == kOutOfMemory; };
+  const auto say_short = [&](uint64_t revision) {
+    scene.send(successor, protocol::FrameType::ack, protocol::Ack{{{protocol::slot_of("a"), 1, 0, true}}, revision});
+    return is_refused();
+  };
+  const auto share = [&](uint64_t revision) {
+    scene.send(scene.coordinator, protocol::FrameType::shared, protocol::Shared{.revision = revision});
+    return is_refused();
+  };
+  CHECK(say_short(1));
+  CHECK(say_short(3));  // it knows more than this node
+  CHECK(share(3));
+  CHECK_FALSE(share(4));
+  CHECK_FALSE(say_short(3));
+  CHECK(say_short(4));
 }
 
 TEST_CASE("Node: rests while it frees a large value, unless memory is short") {

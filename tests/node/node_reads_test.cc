@@ -6,7 +6,7 @@
 using namespace chainring;
 using namespace chainring::node::test;
 
-TEST_CASE("Node reads: a member answers routers' reads, clean keys at once, dirty ones when committed (R7)") {
+TEST_CASE("Node reads: a member answers routers' reads, clean keys at once, dirty ones when committed (R7)", "[G3]") {
   Middle middle;
   Scene& scene = middle.scene;
   const ConnId router = scene.router();
@@ -31,7 +31,7 @@ TEST_CASE("Node reads: the head answers them too, in no order with what it has b
   CHECK(scene.replies(router) == Said{"4 1 1 "});  // the one for any member has let nothing pass
 }
 
-TEST_CASE("Node reads: who cannot answer sends the read to the head, and bounces nothing else for it (R5)") {
+TEST_CASE("Node reads: who cannot answer sends the read to the head, and bounces nothing else for it (R5)", "[R21]") {
   Middle middle;
   Scene& scene = middle.scene;
   const ConnId router = scene.router();

@@ -52,7 +52,7 @@ TEST_CASE("Node: a member that is gone is not dialled, since a later one may hav
 
 }  // namespace
 
-TEST_CASE("Node: serves its slots under a lease, and bounces when the lease is over (R5)") {
+TEST_CASE("Node: serves its slots under a lease, and bounces when the lease is over (R5)", "[R5]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf});
@@ -65,7 +65,7 @@ TEST_CASE("Node: serves its slots under a lease, and bounces when the lease is o
   CHECK(scene.replies(router) == Said{"3 1 1 "});
 }
 
-TEST_CASE("Node: the lease runs from the moment that its heartbeat was sent (R4)") {
+TEST_CASE("Node: the lease runs from the moment that its heartbeat was sent (R4)", "[R4]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.table(0, {}, 1, {kSelf});
@@ -116,7 +116,7 @@ TEST_CASE("Node: RING TABLE tells the newest table that was obeyed, and the leas
   CHECK(stated()->lease_left_us == 0);
 }
 
-TEST_CASE("Node: a write's reply waits for the tail, a read of another key does not (R7)") {
+TEST_CASE("Node: a write's reply waits for the tail, a read of another key does not (R7)", "[G4]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf, kOther});
@@ -129,7 +129,7 @@ TEST_CASE("Node: a write's reply waits for the tail, a read of another key does 
   CHECK(scene.replies(router) == Said{"1 0 1 +OK\r\n", "2 0 1 $1\r\n1\r\n"});
 }
 
-TEST_CASE("Node: a refused condition waits for what refused it (R7)") {
+TEST_CASE("Node: a refused condition waits for what refused it (R7)", "[R7]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf, kOther});
@@ -154,7 +154,7 @@ TEST_CASE("Node: a write that changed nothing is not answered ahead of earlier o
   CHECK(scene.replies(router) == Said{"1 0 1 +OK\r\n", "2 0 1 :0\r\n"});
 }
 
-TEST_CASE("Node: a write that comes twice runs once and is answered twice (R20)") {
+TEST_CASE("Node: a write that comes twice runs once and is answered twice (R20)", "[G5]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf});
@@ -166,7 +166,7 @@ TEST_CASE("Node: a write that comes twice runs once and is answered twice (R20)"
   CHECK(scene.replies(router) == Said{"3 0 1 :2\r\n", "4 3 1 "});
 }
 
-TEST_CASE("Node: a write that may have run is not run again when its sender was forgotten (R20)") {
+TEST_CASE("Node: a write that may have run is not run again when its sender was forgotten (R20)", "[R20]") {
   Scene scene;
   scene.serve({kSelf});
   const Increments increment{scene};
@@ -194,7 +194,8 @@ TEST_CASE("Node: senders of which nothing was heard for long stand in nobody's w
   CHECK(increment(scene.router(), 1, true) == Said{"1 0 1 :66\r\n"});
 }
 
-TEST_CASE("Node: a router's link that was not read for long is closed, and what came by it does not run (R20)") {
+TEST_CASE("Node: a router's link that was not read for long is closed, and what came by it does not run (R20)",
+          "[R20]") {
   constexpr Micros kLong = 180 * kSecond;
   Scene scene;
   scene.serve({kSelf}, 10 * kLong);
@@ -244,7 +245,7 @@ TEST_CASE("Node: a FLUSHALL of a slot that comes twice runs once (R20)") {
   CHECK(replies[5].ends_with("$1\r\n2\r\n"));
 }
 
-TEST_CASE("Node: what comes behind a bounced request of its slot does not overtake it (R10)") {
+TEST_CASE("Node: what comes behind a bounced request of its slot does not overtake it (R10)", "[G6]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.ask(router, 1, {"SET", "a", "1"}, 1, 1);
@@ -332,7 +333,7 @@ TEST_CASE("Node: a link that was dialled again silences the old one") {
   CHECK(scene.replies(fresh) == Said{"1 0 1 +OK\r\n"});
 }
 
-TEST_CASE("Node: a cluster-wide command is answered for the slots that are headed, and says which (R22)") {
+TEST_CASE("Node: a cluster-wide command is answered for the slots that are headed, and says which (R22)", "[R22]") {
   const bool heads = GENERATE(true, false);
   Scene scene;
   const ConnId router = scene.router();
@@ -360,7 +361,7 @@ TEST_CASE("Node: refuses peers of another cluster, and clients get MOVED for slo
   CHECK(scene.net.take_output(client) == "-MOVED 15495 127.0.0.1:7402\r\n");
 }
 
-TEST_CASE("Node: a key whose time is over is removed by a record of its own (R12)") {
+TEST_CASE("Node: a key whose time is over is removed by a record of its own (R12)", "[R12]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf, kOther});
@@ -380,7 +381,7 @@ TEST_CASE("Node: a key whose time is over is removed by a record of its own (R12
   CHECK(records->records[0].ops[0] == static_cast<char>(engine::OpCode::drop));
 }
 
-TEST_CASE("Node: a router that does not take its replies is not read, and goes on when it does (R11)") {
+TEST_CASE("Node: a router that does not take its replies is not read, and goes on when it does (R11)", "[R11]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf});
@@ -440,7 +441,7 @@ TEST_CASE("Node: what a router sent is not run when it has not taken its replies
   CHECK(scene.say(scene.client(), "STRLEN big") == ":1048576\r\n");
 }
 
-TEST_CASE("Node: replies that wait are bounded, also those to one batch of requests (R11)") {
+TEST_CASE("Node: replies that wait are bounded, also those to one batch of requests (R11)", "[R11]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf, kOther});
@@ -529,7 +530,7 @@ TEST_CASE("Node: carries a router's link to a member of its table, and to nobody
   CHECK(refusal.starts_with("-ERR peer refused: who is to be reached"));
 }
 
-TEST_CASE("Node: ends when it has lost its place, so that another incarnation can begin (R1)") {
+TEST_CASE("Node: ends when it has lost its place, so that another incarnation can begin (R1)", "[R1]") {
   Scene scene;
   scene.serve({kSelf, kOther});
   scene.self_state = protocol::MemberState::absent;
@@ -559,6 +560,45 @@ TEST_CASE("Node: ends in order when it has lost its place while it was asked to 
   scene.turn();
   CHECK(scene.node.finished());
   CHECK(scene.node.outcome().ok());
+}
+
+TEST_CASE("Node: when all others were asked to end, too, it waits for a few seconds that somebody comes back") {
+  Scene scene;
+  scene.serve({kSelf});
+  scene.other_state = scene.third_state = protocol::MemberState::leaving;
+  scene.table(1, {kSelf});
+  scene.node.request_stop(scene.now);
+  scene.pass(4 * kSecond);
+  REQUIRE_FALSE(scene.node.finished());
+  scene.other_state = protocol::MemberState::joining;
+  scene.table(1, {kSelf});
+  scene.pass(10 * kSecond);
+  REQUIRE_FALSE(scene.node.finished());
+  scene.other_state = protocol::MemberState::absent;
+  scene.table(1, {kSelf});
+  scene.pass(6 * kSecond);
+  CHECK(scene.node.finished());
+}
+
+TEST_CASE("Node: does not end while its only copies of slots are on their way to others") {
+  Scene scene;
+  scene.serve({kSelf});
+  const ConnId client = scene.client();
+  REQUIRE(scene.say(client, "CONFIG SET copy-rate 10000") == "+OK\r\n");
+  for (int i = 0; i < 60; ++i) {  // it copies some 16 KiB at once
+    REQUIRE(scene.say(client, concat("SET {a}", i, " ", std::string(1000, 'x'))) == "+OK\r\n");
+  }
+  REQUIRE(scene.say(client, "CONFIG SET drain-timeout-ms 1000") == "+OK\r\n");
+  scene.goal = {kOther};
+  scene.table(1, {kSelf});
+  const ConnId learner = scene.successor();
+  const Slot slot = protocol::slot_of("a");
+  scene.send(learner, protocol::FrameType::learn, protocol::Learn{{{slot, slot, 1, 1}}});
+  scene.node.request_stop(scene.now);
+  scene.pass(4 * kSecond);
+  REQUIRE_FALSE(scene.node.finished());
+  scene.pass(20 * kSecond);  // the other one takes nothing more
+  CHECK(scene.node.finished());
 }
 
 TEST_CASE("Node: answers a ping at once") {

@@ -65,7 +65,7 @@ TEST_CASE("Node: keys are placed by the rules of the newest table") {
   CHECK(replies[1] == "2 6 1 ");  // misplaced
 }
 
-TEST_CASE("Node: serves no key that a change of the rules would move, and all others") {
+TEST_CASE("Node: serves no key that a change of the rules would move, and all others", "[R23]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId client = scene.client(), other = scene.client(), router = scene.router();

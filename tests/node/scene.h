@@ -94,6 +94,7 @@ class Scene {
                        member(kThird, "n3", kThirdIncarnation, 7403)};
     message.members[0].state = self_state;
     message.members[1].state = other_state;
+    message.members[2].state = third_state;
     message.ranges = {{0, kSlotCount - 1, epoch, std::move(chain), next_epoch, std::move(next), goal}};
     send(coordinator, protocol::FrameType::table, message);
   }
@@ -259,6 +260,7 @@ class Scene {
   ConnId coordinator = kNoConn;
   protocol::MemberState self_state = protocol::MemberState::up;
   protocol::MemberState other_state = protocol::MemberState::up;
+  protocol::MemberState third_state = protocol::MemberState::up;
   std::vector<MemberId> goal;                          // the goal of all chains in later tables
   std::vector<std::string> rules;                      // the placement rules of later tables
   std::optional<std::vector<std::string>> next_rules;  // the rules that a change under way will bring

@@ -50,7 +50,7 @@ std::vector<std::string> wanted(Scene& scene) {
 
 }  // namespace
 
-TEST_CASE("Scripts: one in an endless loop stops no other slot, and SCRIPT KILL undoes what it wrote (R51)") {
+TEST_CASE("Scripts: one in an endless loop stops no other slot, and SCRIPT KILL undoes what it wrote (R51)", "[R51]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId runs = scene.client();
@@ -90,7 +90,7 @@ TEST_CASE("Scripts: after busy-reply-threshold others who want the slot are told
   CHECK(scene.replies(router) == Said{"1 8 1 ", "1 0 1 " + busy});
 }
 
-TEST_CASE("Scripts: replies and records go by the keys that were used, declared or not (R52)") {
+TEST_CASE("Scripts: replies and records go by the keys that were used, declared or not (R52)", "[R52]") {
   Scene scene;
   scene.serve({kSelf, kOther});
   const ConnId successor = scene.successor();
@@ -130,7 +130,7 @@ TEST_CASE("Scripts: what comes behind one that has to begin again does not run b
                                       concat("2 ", static_cast<int>(protocol::ReplyStatus::bounced), " 1 ")});
 }
 
-TEST_CASE("Scripts: nobody is told NOSCRIPT before the leader was asked (R54)") {
+TEST_CASE("Scripts: nobody is told NOSCRIPT before the leader was asked (R54)", "[R54]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId client = scene.client();
@@ -149,7 +149,8 @@ TEST_CASE("Scripts: nobody is told NOSCRIPT before the leader was asked (R54)") 
   said.asked_at = scene.now.mono;
   SECTION("it is loaded") {
     said.known = {{"s" + sha1, true, text}};
-    scene.send(scene.coordinator, protocol::FrameType::scripts, said);
+    scene.send(scene.coordinator, protocol::FrameType::shared,
+               protocol::Shared{.revision = said.revision, .scripts = said});
     scene.settle();
     const std::string one = scene.net.take_output(client);
     const Said two = scene.replies(router);
@@ -161,13 +162,15 @@ TEST_CASE("Scripts: nobody is told NOSCRIPT before the leader was asked (R54)") 
       said.revision = 2;
       said.flushes = 1;
       said.known.clear();
-      scene.send(scene.coordinator, protocol::FrameType::scripts, said);
+      scene.send(scene.coordinator, protocol::FrameType::shared,
+                 protocol::Shared{.revision = said.revision, .scripts = said});
       CHECK(tell(scene, client, {"EVALSHA", sha1, "1", "{t}a"}).empty());
     }
   }
   SECTION("it is not") {
     said.known = {{"s" + sha1, false, {}}};
-    scene.send(scene.coordinator, protocol::FrameType::scripts, said);
+    scene.send(scene.coordinator, protocol::FrameType::shared,
+               protocol::Shared{.revision = said.revision, .scripts = said});
     scene.settle();
     const std::string none = "-NOSCRIPT No matching script. Please use EVAL.\r\n";
     CHECK(scene.net.take_output(client) == none);
@@ -177,7 +180,7 @@ TEST_CASE("Scripts: nobody is told NOSCRIPT before the leader was asked (R54)") 
   }
 }
 
-TEST_CASE("Scripts: what comes behind a request that goes back to wait does not run before it (R10)") {
+TEST_CASE("Scripts: what comes behind a request that goes back to wait does not run before it (R10)", "[R10]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId other = scene.router(0xdef);
@@ -191,7 +194,8 @@ TEST_CASE("Scripts: what comes behind a request that goes back to wait does not 
     said.revision = 1;
     said.asked_at = scene.now.mono;
     said.known = {{"s" + names[index], true, texts[index]}};
-    scene.send(scene.coordinator, protocol::FrameType::scripts, said);
+    scene.send(scene.coordinator, protocol::FrameType::shared,
+               protocol::Shared{.revision = said.revision, .scripts = said});
     scene.settle();
   };
   send_words(scene, other, 1, slot, {"EVALSHA", names[0], "1", "{t}a"}, 1);

@@ -149,7 +149,7 @@ TEST_CASE("SenderLog: a retry that comes late finds room, and what came later st
   CHECK(log.find(9, 7, kAgain, kThen).verdict == Verdict::known);
 }
 
-TEST_CASE("SenderLog: a write of a forgotten sender that may have run is refused, and what is new is run") {
+TEST_CASE("SenderLog: a write of a forgotten sender that may have run is refused, and what is new is run", "[R20]") {
   SenderLog log;
   log.record(1000, 5, 5, 1, "ran", kThen);
   CHECK(log.find(1001, 1, kAgain, kThen).verdict == Verdict::fresh);  // nobody is forgotten: it has never run

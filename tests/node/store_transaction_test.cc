@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <deque>
 #include <initializer_list>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -153,7 +154,7 @@ class Head final : private StoreSink {
 
 }  // namespace
 
-TEST_CASE("Store.transaction: all its ops are one record with one number (R8)") {
+TEST_CASE("Store.transaction: all its ops are one record with one number (R8)", "[R8]") {
   Head head({kHead, kTail});
   CHECK(head.exec({"SET {t}a 1", "INCR {t}a", "GET {t}a", "DEL {t}b"}, {}, 5).empty());
   const auto records = head.sent();
@@ -166,7 +167,7 @@ TEST_CASE("Store.transaction: all its ops are one record with one number (R8)") 
   CHECK(head.replies == std::vector<std::string>{std::string(records[0].reply)});
 }
 
-TEST_CASE("Store.transaction: its reply waits for all keys that it read (R7)") {
+TEST_CASE("Store.transaction: its reply waits for all keys that it read (R7)", "[R8]") {
   Head head({kHead, kTail});
   head.ask("SET {t}b 1");
   CHECK(head.exec({"GET {t}a"}) == "*1\r\n$-1\r\n");
@@ -175,7 +176,7 @@ TEST_CASE("Store.transaction: its reply waits for all keys that it read (R7)") {
   CHECK(head.replies.back() == "*2\r\n$-1\r\n$1\r\n1\r\n");
 }
 
-TEST_CASE("Store.transaction: one that is sent again is answered and does not run again (R20)") {
+TEST_CASE("Store.transaction: one that is sent again is answered and does not run again (R20)", "[R8]") {
   Head head;
   const std::string first = head.exec({"INCR {t}a", "INCR {t}a"}, {}, 1);
   CHECK(first == "*2\r\n:1\r\n:2\r\n");
@@ -184,14 +185,14 @@ TEST_CASE("Store.transaction: one that is sent again is answered and does not ru
   CHECK(head.ask("GET {t}a") == "$1\r\n2\r\n");
 }
 
-TEST_CASE("Store.transaction: an error of one command stops none of the others") {
+TEST_CASE("Store.transaction: an error of one command stops none of the others", "[R8]") {
   Head head;
   head.ask("SET {t}a word");
   CHECK(head.exec({"INCR {t}a", "SET {t}b 1"}) == "*2\r\n-ERR value is not an integer or out of range\r\n+OK\r\n");
   CHECK(head.ask("GET {t}b") == "$1\r\n1\r\n");
 }
 
-TEST_CASE("Store.transaction: keys of another slot, and what is not for one slot, are refused whole") {
+TEST_CASE("Store.transaction: keys of another slot, and what is not for one slot, are refused whole", "[R8]") {
   Head head;
   CHECK(head.exec({"SET {t}a 1", "SET elsewhere 1"}).starts_with("-CROSSSLOT"));
   CHECK(head.exec({"SET {t}a 1", "FLUSHALL"}) == "-ERR 'flushall' is not executed in a transaction\r\n");
@@ -199,7 +200,7 @@ TEST_CASE("Store.transaction: keys of another slot, and what is not for one slot
   CHECK(head.ask("GET {t}a") == "$-1\r\n");
 }
 
-TEST_CASE("Store.transaction: without memory one that may need some is discarded") {
+TEST_CASE("Store.transaction: without memory one that may need some is discarded", "[R8]") {
   Head head;
   head.ask("SET {t}a 1");
   head.memory_max = 1;
@@ -208,7 +209,7 @@ TEST_CASE("Store.transaction: without memory one that may need some is discarded
   CHECK(head.exec({"GET {t}a", "DEL {t}a"}) == "*2\r\n$1\r\n1\r\n:1\r\n");
 }
 
-TEST_CASE("Store.transaction: a long reply is not part of the record, and its writes never run again (R20)") {
+TEST_CASE("Store.transaction: a long reply is not part of the record, and its writes never run again (R20)", "[R8]") {
   Head head({kHead, kTail});
   const std::string value(SenderLog::kRepliesBytesMax * 2 / 3, 'v');
   head.ask({"SET", "{t}a", value});
@@ -365,7 +366,7 @@ TEST_CASE("Store.watch: the mark waits for what the keys rest on, and names no r
   CHECK(as_of == head.store.chains().committed(head.slot));
 }
 
-TEST_CASE("Store.transaction: one that was not run stays so when it is sent again (R20)") {
+TEST_CASE("Store.transaction: one that was not run stays so when it is sent again (R20)", "[R8]") {
   Head head;
   const std::string mark = head.watch("{t}k");
   for (int i = 0; i < 1001; ++i) head.ask(concat("SET {t}", i, " x PX 1"));
@@ -375,7 +376,7 @@ TEST_CASE("Store.transaction: one that was not run stays so when it is sent agai
   CHECK(head.replies.back() == kNull);
 }
 
-TEST_CASE("Store.watch: under another epoch a mark says nothing any more") {
+TEST_CASE("Store.watch: under another epoch a mark says nothing any more", "[G7]") {
   Head head({kHead, kTail});
   const std::string mark = head.watch("{t}a");
   CHECK(head.exec({"GET {t}a"}, {mark}) == "*1\r\n$-1\r\n");
@@ -388,7 +389,108 @@ TEST_CASE("Store.watch: a malformed mark aborts") {
   CHECK(head.exec({"GET {t}a"}, {"?"}) == kNull);
 }
 
-TEST_CASE("WatchedKeys: keys that were forgotten count as changed") {
+namespace {
+
+// What changes the key k, and what does not: the answers of redis-server. Each line has what k holds before each of its
+// commands. Keys of one letter get the tag that they share.
+constexpr std::string_view kSetups = R"(
+string: SET k 5
+numbers: SADD k 1 2
+expiring: SET k v EX 100
+set: SADD k a b
+list: RPUSH k a b
+zset: ZADD k 1 a 2 b
+geo: GEOADD k 1 1 a
+hash: HSET k f 1
+stream: XADD k 1-1 f v; XADD k 2-1 f v; XGROUP CREATE k g 0
+pending: XADD k 1-1 f v; XGROUP CREATE k g 0; XREADGROUP GROUP g c STREAMS k >
+nothing:)";
+constexpr std::string_view kWatched = R"(
+string same; COPY k d; COPY k d REPLACE; GET k; TOUCH k; SET k 5 NX; SETNX k 5; GETEX k; GETEX k PERSIST; PERSIST k
+string same; EXPIRE k 10 XX; SETBIT k 0 0; BITFIELD k GET u8 0; BITFIELD k SET u8 0 53; BITOP AND d k; STRLEN k
+string same; LCS k n; DUMP k; RENAMENX s k; MSETNX k a d a
+string changed; SET k 5; APPEND k x; SETRANGE k 0 5; GETEX k EX 100; INCRBY k 0; INCRBYFLOAT k 0; GETDEL k; DEL k
+string changed; EXPIRE k 10; SETBIT k 0 1; BITOP AND k n; RENAME k d; RENAME s k; RENAMENX k d; MOVE k 3; MSET k 5
+string changed; PSETEX k 1000 5; GETSET k 5; PEXPIREAT k 1
+nothing same; SET k 5 XX; GETDEL k; DEL k; UNLINK k; EXPIRE k 10; BITOP AND k n; SINTERSTORE k n; SPOP k
+nothing same; SORT n STORE k; LMOVE k d LEFT LEFT; LPUSHX k a; LTRIM k 0 1; ZRANGESTORE k n 0 -1; ZPOPMIN k
+nothing same; XADD k NOMKSTREAM 3-1 f v; MOVE k 3
+expiring changed; GETEX k PERSIST; PERSIST k; EXPIRE k 100
+expiring same; EXPIRE k 100 LT
+nothing changed; SETBIT k 0 0; PFADD k; PFADD k a; XGROUP CREATE k h $ MKSTREAM
+set same; SADD k a; SREM k z; SMOVE k d zz; SMOVE s k a; SINTERSTORE d k; SUNIONSTORE d k; SDIFFSTORE d k; SPOP k 0
+set same; SORT k ALPHA STORE d
+set changed; SADD k c; SREM k a; SMOVE k d a; SINTERSTORE k n; SPOP k
+numbers same; SORT k STORE d
+list changed; LMOVE k d LEFT LEFT; LMOVE k k LEFT RIGHT; RPOPLPUSH k d; LPUSHX k a; LREM k 0 a; LSET k 0 a
+list changed; LTRIM k 1 -1; LINSERT k BEFORE a x
+list same; LREM k 0 z; LINSERT k BEFORE z x; LPOP k 0; SORT k ALPHA STORE d; LRANGE k 0 -1
+zset same; ZADD k 1 a; ZADD k NX 5 a; ZINCRBY k 0 a; ZADD k XX 5 z; ZRANGESTORE d k 0 -1; ZUNIONSTORE d 1 k
+zset same; ZINTERSTORE d 1 k; ZDIFFSTORE d 1 k; ZREM k z; ZREMRANGEBYRANK k 5 6; ZREMRANGEBYSCORE k 5 6; ZPOPMIN k 0
+zset changed; ZADD k 5 a; ZRANGESTORE k n 0 -1
+geo same; GEOSEARCHSTORE d k FROMLONLAT 1 1 BYRADIUS 10 km; GEORADIUS k 1 1 10 km STORE d; GEOADD k 1 1 a
+hash changed; HSET k f 1; HINCRBY k f 0; HINCRBYFLOAT k f 0
+hash same; HSETNX k f 1; HDEL k z; HGETALL k
+stream same; XREAD STREAMS k 0; XREADGROUP GROUP g c STREAMS k >; XREADGROUP GROUP g c STREAMS k 0
+stream same; XREADGROUP GROUP g c NOACK STREAMS k >; XGROUP CREATE k h $; XGROUP CREATECONSUMER k g c
+stream same; XGROUP SETID k g $; XGROUP DESTROY k g; XGROUP DESTROY k nog; XSETID k 9-1; XDEL k 9-9
+stream same; XTRIM k MAXLEN 100; XPENDING k g; XINFO STREAM k
+pending same; XACK k g 1-1; XACK k g 9-1; XCLAIM k g d 0 1-1; XAUTOCLAIM k g d 0 0; XCLAIM k g d 0 9-1
+pending same; XGROUP DELCONSUMER k g c
+stream changed; XDEL k 1-1; XTRIM k MAXLEN 0; XADD k 3-1 f v; XADD k NOMKSTREAM 3-1 f v)";
+
+std::vector<std::string> parts_of(std::string_view text, std::string_view between) {
+  std::vector<std::string> parts;
+  while (!text.empty()) {
+    const size_t end = std::min(text.find(between), text.size());
+    if (end > 0) parts.emplace_back(text.substr(0, end));
+    text.remove_prefix(std::min(end + between.size(), text.size()));
+  }
+  return parts;
+}
+
+// Keys stand behind the first word, and are one of these letters.
+std::string with_tags(std::string_view command) {
+  std::string tagged;
+  for (const std::string& word : parts_of(command, " ")) {
+    const bool is_key = word.size() == 1 && std::string_view("kdsn").find(word) != std::string_view::npos;
+    append_text(tagged, tagged.empty() ? "" : " ", is_key ? "{t}" : "", word);
+  }
+  return tagged;
+}
+
+}  // namespace
+
+TEST_CASE("Store.watch: only what changes a key counts as its change, as in Redis") {
+  std::map<std::string, std::vector<std::string>> setups;
+  for (const std::string& line : parts_of(kSetups, "\n")) {
+    setups[line.substr(0, line.find(':'))] = parts_of(line.substr(line.find(':') + 1), ";");
+  }
+  for (const std::string& line : parts_of(kWatched, "\n")) {
+    const std::vector<std::string> commands = parts_of(line, "; ");
+    const std::vector<std::string> kind = parts_of(commands.front(), " ");
+    for (size_t i = 1; i < commands.size(); ++i) {
+      INFO(line.substr(0, line.find(';')) << ": " << commands[i]);
+      Head head;
+      for (const std::string& setup : setups.at(kind[0])) head.exec({with_tags(setup)});
+      if (commands[i].find(" s ") != std::string::npos) head.exec({kind[0] == "set" ? "SADD {t}s a" : "SET {t}s x"});
+      const std::string mark = head.watch("{t}k");
+      head.exec({with_tags(commands[i])});
+      CHECK((head.exec({"EXISTS {t}k"}, {mark}) == kNull) == (kind[1] == "changed"));
+    }
+  }
+}
+
+TEST_CASE("Store.watch: the same name in another database is another key") {
+  Head head;
+  const std::string mark = head.watch("{t}k");
+  head.ask("SET {t}k 1", 3);
+  CHECK(head.exec({"GET {t}k"}, {mark}) == "*1\r\n$-1\r\n");
+  head.ask("SET {t}k 1", 0);
+  CHECK(head.exec({"GET {t}k"}, {mark}) == kNull);
+}
+
+TEST_CASE("WatchedKeys: keys that were forgotten count as changed", "[G7]") {
   WatchedKeys book;
   const uint64_t first = 1;
   book.watch(0, first, 5);

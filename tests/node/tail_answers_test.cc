@@ -38,7 +38,7 @@ using Answers = std::vector<std::string>;
 
 }  // namespace
 
-TEST_CASE("Chains: the tail answers routers' writes when it commits them, and nobody else does (R37)") {
+TEST_CASE("Chains: the tail answers routers' writes when it commits them, and nobody else does (R37)", "[R37]") {
   AnswerWorld world;
   world.write();
   world.deliver_one({1, 2});
@@ -61,7 +61,7 @@ TEST_CASE("Chains: the tail answers routers' writes when it commits them, and no
   CHECK(world.answers(3).empty());
 }
 
-TEST_CASE("Chains: the head answers what the tail could not (R38)") {
+TEST_CASE("Chains: the head answers what the tail could not (R38)", "[R38]") {
   AnswerWorld world;
   world.member(3).log.reaches_senders = false;
   world.write();
@@ -74,7 +74,7 @@ TEST_CASE("Chains: the head answers what the tail could not (R38)") {
   CHECK(world.answers(3) == Answers{"tail for 1: 12 +OK"});
 }
 
-TEST_CASE("Chains: the head answers again when the link broke by which it would have heard of it (R38)") {
+TEST_CASE("Chains: the head answers again when the link broke by which it would have heard of it (R38)", "[R38]") {
   const std::pair<MemberId, MemberId> links[] = {{1, 2}, {2, 3}};
   for (const auto& [dialler, other] : links) {
     AnswerWorld world;
@@ -90,7 +90,7 @@ TEST_CASE("Chains: the head answers again when the link broke by which it would 
   }
 }
 
-TEST_CASE("Chains: after a change of the chain the old head answers all that was not acknowledged (R38)") {
+TEST_CASE("Chains: after a change of the chain the old head answers all that was not acknowledged (R38)", "[R38]") {
   AnswerWorld world;
   world.write();
   world.deliver_one({1, 2});
@@ -104,7 +104,7 @@ TEST_CASE("Chains: after a change of the chain the old head answers all that was
   CHECK(world.answers(1).size() == 1);
 }
 
-TEST_CASE("Acknowledgements: wait for others, but not when somebody waits for the record (R39)") {
+TEST_CASE("Acknowledgements: wait for others, but not when somebody waits for the record (R39)", "[R39]") {
   AnswerWorld world;
   const auto deliver = [&] {
     while (world.pending()) world.deliver_one(world.busy_links().front());

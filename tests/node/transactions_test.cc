@@ -84,7 +84,7 @@ const std::string kBusy = "1 ", kMoved = "2 ";
 
 }  // namespace
 
-TEST_CASE("Participant: what has voted yes is hidden until the outcome, and then carried out (T3, T11)") {
+TEST_CASE("Participant: what has voted yes is hidden until the outcome, and then carried out (T3, T11)", "[T3][T11]") {
   Part part;
   part.scene.say(part.client, "SET a old");
   part.prepare(1, {"APPEND", "a", ".new"});
@@ -99,7 +99,7 @@ TEST_CASE("Participant: what has voted yes is hidden until the outcome, and then
   CHECK(part.scene.say(part.client, "GET a") == (committed ? "$7\r\nold.new\r\n" : "$3\r\nold\r\n"));
 }
 
-TEST_CASE("Participant: it votes only under its lease, its epoch and its claims (T1, T17)") {
+TEST_CASE("Participant: it votes only under its lease, its epoch and its claims (T1, T17)", "[T1]") {
   Part part;
   part.prepare(1, {"SET", "a", "1"}, false, 2);
   CHECK(part.vote() == kMoved);
@@ -114,7 +114,7 @@ TEST_CASE("Participant: it votes only under its lease, its epoch and its claims 
   CHECK(part.vote() == kMoved);
 }
 
-TEST_CASE("Participant: a part that comes late, from an earlier epoch of its slot, does not count (T17)") {
+TEST_CASE("Participant: a part that comes late, from an earlier epoch of its slot, does not count (T17)", "[T17]") {
   Part part;
   part.scene.table(1, {kSelf}, 2, {kSelf});
   part.scene.table(2, {kSelf});
@@ -125,7 +125,8 @@ TEST_CASE("Participant: a part that comes late, from an earlier epoch of its slo
   CHECK(part.vote() == yes("+OK\r\n"));
 }
 
-TEST_CASE("Participant: first attempts do not wait, claims wait in line and writers behind them (T12, T13)") {
+TEST_CASE("Participant: first attempts do not wait, claims wait in line and writers behind them (T12, T13)",
+          "[T12][T13]") {
   Part part;
   part.prepare(1, {"SET", "a", "1"});
   CHECK(part.vote() == yes("+OK\r\n"));
@@ -146,7 +147,7 @@ TEST_CASE("Participant: first attempts do not wait, claims wait in line and writ
   CHECK(part.scene.say(part.client, "GET a") == "$1\r\n4\r\n");
 }
 
-TEST_CASE("Participant: claims end with the link by which they came") {
+TEST_CASE("Participant: claims end with the link by which they came", "[T13]") {
   Part part;
   part.claim(1, "a", protocol::Claim::Kind::take);
   CHECK(part.vote() == "0 ");
@@ -157,7 +158,7 @@ TEST_CASE("Participant: claims end with the link by which they came") {
   CHECK(part.scene.net.take_output(part.client) == "+OK\r\n");
 }
 
-TEST_CASE("Participant: a locked key does not expire, and all slots judge by one time (T8, T16)") {
+TEST_CASE("Participant: a locked key does not expire, and all slots judge by one time (T8, T16)", "[T8][T16]") {
   Part part;
   part.home_epoch = 9;
   part.scene.say(part.client, "SET a 1 PX 100");
@@ -174,7 +175,7 @@ TEST_CASE("Participant: a locked key does not expire, and all slots judge by one
   CHECK(part.vote() == yes("$-1\r\n"));  // nothing has expired in its slot
 }
 
-TEST_CASE("Participant: time alone releases no lock (T3)") {
+TEST_CASE("Participant: time alone releases no lock (T3)", "[T3]") {
   Part part;
   part.home_epoch = 9;
   part.prepare(1, {"SET", "a", "1"});
@@ -184,7 +185,7 @@ TEST_CASE("Participant: time alone releases no lock (T3)") {
   CHECK(part.scene.net.take_output(part.client).empty());
 }
 
-TEST_CASE("Participant: a member without memory refuses before anything is decided (T15)") {
+TEST_CASE("Participant: a member without memory refuses before anything is decided (T15)", "[T15]") {
   Part part;
   part.scene.say(part.client, "SET b 1");
   REQUIRE(part.scene.say(part.client, "CONFIG SET maxmemory 1") == "+OK\r\n");
@@ -194,7 +195,7 @@ TEST_CASE("Participant: a member without memory refuses before anything is decid
   CHECK(part.scene.say(part.client, "GET a") == "$-1\r\n");
 }
 
-TEST_CASE("Participant: keys that a transaction is about to write count for a change of the rules (T9)") {
+TEST_CASE("Participant: keys that a transaction is about to write count for a change of the rules (T9)", "[T9]") {
   Part part;
   part.prepare(1, {"SET", "bull:q:1", "1"});
   CHECK(part.vote() == yes("+OK\r\n"));
@@ -209,7 +210,7 @@ TEST_CASE("Participant: keys that a transaction is about to write count for a ch
   CHECK(found);
 }
 
-TEST_CASE("Participant: another member of the chain sends reads of locked keys to the head (T11)") {
+TEST_CASE("Participant: another member of the chain sends reads of locked keys to the head (T11)", "[T11]") {
   Middle middle;
   const Slot slot = protocol::slot_of("a");
   std::string ops;
@@ -221,7 +222,8 @@ TEST_CASE("Participant: another member of the chain sends reads of locked keys t
   CHECK(middle.scene.replies(router) == Said{"1 5 1 "});
 }
 
-TEST_CASE("Home: a slot that has voted and hears nothing asks, and what home does not know was not committed (T4)") {
+TEST_CASE("Home: a slot that has voted and hears nothing asks, and what home does not know was not committed (T4)",
+          "[T4]") {
   Part part;
   part.prepare(1, {"SET", "a", "1"});
   CHECK(part.vote() == yes("+OK\r\n"));
@@ -265,7 +267,8 @@ struct Leading {
 
 }  // namespace
 
-TEST_CASE("Home: nobody hears of the decision before it is committed, and it is kept until all have done it (T2, T5)") {
+TEST_CASE("Home: nobody hears of the decision before it is committed, and it is kept until all have done it (T2, T5)",
+          "[T2][T5]") {
   Leading leading;
   leading.exec(1, 1, {{"INCR", "a"}, {"INCR", "b"}, {"INCR", "c"}});
   leading.commit("b", 1);
@@ -282,7 +285,8 @@ TEST_CASE("Home: nobody hears of the decision before it is committed, and it is 
   CHECK(leading.scene.node.store().decisions().empty());
 }
 
-TEST_CASE("Home: who waits for others is told so before its time-out, and is given up before it has run (T18)") {
+TEST_CASE("Home: who waits for others is told so before its time-out, and is given up before it has run (T18)",
+          "[T18]") {
   Leading leading;
   leading.exec(1, 1, {{"INCR", "a"}, {"INCR", "b"}});  // the other slot never commits its vote
   leading.exec(2, 2, {{"INCR", "c"}, {"INCR", "b"}}, protocol::kRequestSingle);
@@ -331,7 +335,7 @@ TEST_CASE("Home: a link that closes before a part was asked by it concerns the t
   CHECK(std::any_of(said.begin(), said.end(), [](const Frame& frame) { return frame.type == FrameType::claim; }));
 }
 
-TEST_CASE("Home: a transaction that comes again runs once, and gets its reply (T6)") {
+TEST_CASE("Home: a transaction that comes again runs once, and gets its reply (T6)", "[T6]") {
   Scene scene;
   scene.serve({kSelf, kOther});
   const ConnId successor = scene.successor();

@@ -37,7 +37,7 @@ struct Uncommitted {
 
 }  // namespace
 
-TEST_CASE("Node clients: SCAN, KEYS, DBSIZE and RANDOMKEY wait for what is uncommitted where they look (R7)") {
+TEST_CASE("Node clients: SCAN, KEYS, DBSIZE and RANDOMKEY wait for what is uncommitted where they look (R7)", "[G4]") {
   Uncommitted one;
   Scene& scene = one.scene;
   const Read& read = kReads[GENERATE(range(0, 4))];

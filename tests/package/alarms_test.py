@@ -35,11 +35,19 @@ def healthy():
         tell(instance, "chainring_clients_closed_total", f"5+1{ALWAYS}", reason="idle")
         tell(instance, "chainring_clients_closed_total", f"5+1{ALWAYS}", reason="login")
         tell(instance, "chainring_failed_logins_total", f"5+1{ALWAYS}")
+        tell(instance, "chainring_open_files", "200")
+        tell(instance, "chainring_open_files_max", "10064")
         for reason in ("output", "query", "memory"):
             tell(instance, "chainring_clients_closed_total", "3", reason=reason)
     for instance in COORDINATORS:
         tell(instance, "chainring_coordinator_leads", "1" if instance == "c1" else "0")
         tell(instance, "chainring_coordinator_leaderships_total", "2")
+        tell(instance, "chainring_coordinator_clock_ahead_seconds", "-0.01")
+        tell(instance, "chainring_coordinator_stopped", "0")
+        tell(instance, "chainring_coordinator_copies", "3")
+        tell(instance, "chainring_coordinator_members", "3", state="up")
+        tell(instance, "chainring_coordinator_routers", "2")
+        tell(instance, "chainring_coordinator_disk_free_bytes", "5000000000")
         for upper_bound in ("0.002048", "0.065536", "+Inf"):
             tell(instance, "chainring_coordinator_disk_sync_duration_seconds_bucket", f"0+10{ALWAYS}", le=upper_bound)
     for state in ("lost", "standing", "short"):  # known to the leader alone
@@ -49,15 +57,20 @@ def healthy():
         tell(instance, "chainring_node_data_bytes", "500")
         tell(instance, "chainring_node_data_max_bytes", "1000")
         tell(instance, "chainring_node_door_closed", "0")
+        tell(instance, "chainring_node_evicts", "0")
+        for reason in ("memory", "chain_memory", "size"):
+            tell(instance, "chainring_node_writes_refused_total", "3", reason=reason)
+        tell(instance, "chainring_node_slots", "5461", place="head")
+        tell(instance, "chainring_node_slots", "10923", place="follower")
     for instance in ROUTERS:
         tell(instance, "chainring_router_slots_served", "16384")
         tell(instance, "chainring_router_timeouts_total", "7")
     return series
 
 
-def changed(values, *patterns):
-    """The healthy cluster, with these values for the series that contain all patterns. There has to be one."""
-    series = healthy()
+def changed(values, *patterns, of=None):
+    """The healthy cluster, or `of`, with these values for the series that contain all patterns. There has to be one."""
+    series = of or healthy()
     found = [name for name in series if all(pattern in name for pattern in patterns)]
     assert found, patterns
     return {**series, **dict.fromkeys(found, values if "x" in values else f"{values}+0{ALWAYS}")}
@@ -72,12 +85,28 @@ def dead(*instances):
     return {**alive, **downs}
 
 
-def without_job(job):
-    return {name: values for name, values in healthy().items() if f'job="{job}"' not in name}
+def without_job(job, of=None):
+    return {name: values for name, values in (of or healthy()).items() if f'job="{job}"' not in name}
+
+
+def ended(*instances, of=None):
+    """These processes answer for five minutes, and then do not any more."""
+    series = dict(of or healthy())
+    for name, values in series.items():
+        if any(f'instance="{instance}"' in name for instance in instances):
+            first = values.split("+")[0]
+            series[name] = f"{first}+0x19 " + (f"0+0{ALWAYS}" if name.startswith("up{") else "stale")
+    return series
 
 
 ONE_DEAD_LEADER = {**dead("c1"),
                    'chainring_coordinator_leads{job="chainring-coordinator",instance="c2"}': f"1+0{ALWAYS}"}
+
+ALL = COORDINATORS + NODES + ROUTERS
+STOPPED = changed("1", "chainring_coordinator_stopped")
+REMOVED = changed("0", "chainring_node_slots", '"n3"')
+TWO_NODES = changed("2", "coordinator_members", of=changed("16384", '"short"'))
+FULL = changed("990", "data_bytes")
 
 # (what happens, the series, all alarms that ring then)
 CASES = [
@@ -97,14 +126,27 @@ CASES = [
     ("all nodes are dead", dead(*NODES), ["ChainringNodeNotServing"]),
     ("a node is nearly full", changed("851", "data_bytes", '"n1"'), ["ChainringNodeMemoryNearlyFull"]),
     ("a node without a limit", changed("0", "data_max_bytes"), []),
+    ("nodes are full and give up keys, as a cache does", changed("1", "node_evicts", of=FULL), []),
+    ("writes are refused", changed(f"0+1{ALWAYS}", "writes_refused", '"chain_memory"', '"n2"'),
+     ["ChainringWritesRefused"]),
+    ("a node ends", ended("n3"), ["ChainringNodeNotServing"]),
+    ("a node was removed, and ends", ended("n3", of=REMOVED), []),
+    ("two nodes, and three copies wanted", TWO_NODES, []),
+    ("all ends", ended(*ALL), ["ChainringCoordinatorDown", "ChainringNoLeader", "ChainringNodeNotServing",
+                               "ChainringRouterNotServing"]),
+    ("all ends after RING SHUTDOWN", ended(*ALL, of=STOPPED), []),
+    ("files are many", changed("9999", "chainring_open_files{", '"r1"'), ["ChainringOpenFilesNearlyFull"]),
+    ("a disk is full", changed("1000", "disk_free", '"c2"'), ["ChainringCoordinatorDiskNearlyFull"]),
     ("a node takes no requests", changed("1", "door_closed", '"n3"'), ["ChainringNodeBackpressure"]),
     ("a disk is slow", changed(f"0+1{ALWAYS}", "sync_duration", '"0.002048"', "c3"), ["ChainringCoordinatorDiskSlow"]),
     ("a disk is idle", changed("9", "sync_duration"), []),
+    ("a clock is a day behind", changed("-86400", "clock_ahead", '"c2"'), ["ChainringClockOdd"]),
     ("leaders change", changed(f"0+0.1{ALWAYS}", "leaderships_total"), ["ChainringLeaderChanges"]),
     ("clients are many", changed("9001", "chainring_clients{", '"r1"'), ["ChainringClientsNearlyFull"]),
     ("clients are closed", changed(f"0+1{ALWAYS}", "clients_closed", '"query"', '"n1"'), ["ChainringClientsClosed"]),
     ("a password is guessed", changed(f"0+20{ALWAYS}", "failed_logins", '"r1"'), ["ChainringWrongPasswords"]),
     ("the routers are no targets", without_job("chainring-router"), ["ChainringNotWatched"]),
+    ("there are no routers", without_job("chainring-router", of=changed("0", "coordinator_routers")), []),
 ]
 
 

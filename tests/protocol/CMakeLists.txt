@@ -4,7 +4,7 @@ chainring_test(protocol_test
   LINK chainring_protocol ${RAPIDCHECK}
   SOURCES blocking_test.cc command_docs_test.cc command_table_test.cc frame_test.cc glob_test.cc lock_keys_test.cc
           messages_test.cc placement_rules_test.cc reply_scan_test.cc reply_writer_test.cc request_parser_test.cc
-          slot_test.cc syntax_test.cc transaction_test.cc)
+          slot_figures_test.cc slot_test.cc syntax_test.cc transaction_test.cc)
 set_source_files_properties(command_docs_test.cc command_table_test.cc messages_test.cc PROPERTIES COMPILE_DEFINITIONS
   "CHAINRING_TESTDATA=\"${CMAKE_CURRENT_SOURCE_DIR}/testdata\";CHAINRING_DOCS=\"${PROJECT_SOURCE_DIR}/docs\"")
 

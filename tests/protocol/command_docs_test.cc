@@ -51,7 +51,7 @@ TEST_CASE("COMMAND: every answer is one well-formed reply in both versions") {
     CHECK(answer({"COMMAND"}, version).items.size() == count);
     CHECK(answer({"COMMAND", "INFO"}, version).items.size() == count);
     CHECK(answer({"COMMAND", "DOCS"}, version).items.size() == 2 * count);
-    CHECK(answer({"COMMAND", "LIST"}, version).items.size() == count);
+    CHECK(answer({"COMMAND", "LIST"}, version).items.size() == command_table().size());
     answer({"COMMAND", "HELP"}, version);
   }
 }
@@ -102,6 +102,9 @@ TEST_CASE("COMMAND LIST: by pattern, by category, by module") {
   CHECK(names(answer({"COMMAND", "LIST", "filterby", "aclcat", "BLOCKING"})) ==
         Strings{"blmove", "blmpop", "blpop", "brpop", "brpoplpush", "bzmpop", "bzpopmax", "bzpopmin", "wait", "xread",
                 "xreadgroup"});
+  const Strings all = names(answer({"COMMAND", "LIST"}));
+  CHECK(all.size() == command_table().size());
+  CHECK(std::find(all.begin(), all.end(), "client|list") != all.end());
   CHECK(answer({"COMMAND", "LIST", "FILTERBY", "MODULE", "json"}).items.empty());
   CHECK(answer({"COMMAND", "LIST", "FILTERBY", "ACLCAT", "nosuch"}).items.empty());
   CHECK(answer({"COMMAND", "LIST", "FILTERBY", "x", "y"}).text == "ERR syntax error");
@@ -150,7 +153,8 @@ TEST_CASE("COMMAND GETKEYS: keys, and what happens to them") {
   CHECK(used({"BITFIELD", "a", "GET", "u1", "0"}) == "a: RO access");
   CHECK(used({"BITFIELD", "a", "GET", "u1", "0", "SET", "u1", "0", "1"}) == "a: RW access update");
   CHECK(used({"EVAL", "x", "0"}).empty());
-  for (const Args& wrong : {Args{"LMPOP", "0", "a", "LEFT"}, Args{"ZUNIONSTORE", "d", "5", "a", "b"}}) {
+  for (const Args& wrong :
+       {Args{"LMPOP", "0", "a", "LEFT"}, Args{"ZUNIONSTORE", "d", "5", "a", "b"}, Args{"ZUNIONSTORE", "d", "0", "a"}}) {
     Args args = {"COMMAND", "GETKEYS"};
     args.insert(args.end(), wrong.begin(), wrong.end());
     CHECK(answer(args).text == "ERR Invalid arguments specified for command");

@@ -160,6 +160,7 @@ TEST_CASE("command_table: our own commands are marked by their version") {
   const std::vector<std::string_view> newer = {"client|no-touch",
                                                "client|setinfo",
                                                "cluster|myshardid",
+                                               "cluster|slot-stats",
                                                "delex",
                                                "delifeq",
                                                "hexpire",

@@ -25,7 +25,7 @@ void for_each_message(Visit visit) {
   visit("NameTaken", FrameType::name_taken, NameTaken{});
   visit("Heartbeat", FrameType::heartbeat, Heartbeat{});
   visit("Grant", FrameType::grant, Grant{});
-  visit("Scripts", FrameType::scripts, Scripts{});
+  visit("Shared", FrameType::shared, Shared{.settings = {SharedSetting{}}, .readers = {{}}});
   visit("TableMessage", FrameType::table, TableMessage{});
   visit("Stopped", FrameType::stopped, Stopped{});
   visit("Learned", FrameType::learned, Learned{});
@@ -39,7 +39,6 @@ void for_each_message(Visit visit) {
   visit("WriteReply", FrameType::write_reply, WriteReply{});
   visit("TryAgain", FrameType::try_again, TryAgain{});
   visit("StopWaiting", FrameType::stop_waiting, StopWaiting{});
-  visit("SharedSettings", FrameType::shared_settings, SharedSettings{{SharedSetting{}}, false});
   visit("MemoryState", FrameType::memory_state, MemoryState{});
   visit("RoomWanted", FrameType::room_wanted, RoomWanted{});
   visit("Records", FrameType::records, Records{});
@@ -60,6 +59,7 @@ void for_each_message(Visit visit) {
   visit("Published", FrameType::published, Published{});
   visit("Invalidated", FrameType::invalidated, Invalidated{});
   visit("BetweenRouters", FrameType::between_routers, BetweenRouters{});
+  visit("ScriptRan", FrameType::script_ran, ScriptRan{});
 }
 
 inline std::string hex(std::string_view bytes) {

@@ -19,6 +19,7 @@ chainring_test(router_test
     route_test.cc
     rules_test.cc
     scan_test.cc
+    settings_test.cc
     slot_queue_test.cc
     split_test.cc
     tracking_test.cc

@@ -80,7 +80,7 @@ TEST_CASE("Router: who waits asks the new head after a change, and again when a 
   CHECK(served.rig.requests(2).empty());
 }
 
-TEST_CASE("Router: what was taken for a client that has gone is given back (R44)") {
+TEST_CASE("Router: what was taken for a client that has gone is given back (R44)", "[R44]") {
   const auto pair_of = [](std::string_view key, std::string_view value) {
     return concat("*2\r\n$", key.size(), "\r\n", key, "\r\n", value);
   };

@@ -61,7 +61,7 @@ TEST_CASE("Router: with a lease it carries the messages of a channel by itself, 
   CHECK(rig.read(rig.listener).empty());
 }
 
-TEST_CASE("Router: a message does not pass an earlier one that is on its way through the head (R10, R55)") {
+TEST_CASE("Router: a message does not pass an earlier one that is on its way through the head (R10, R55)", "[R55]") {
   Channels rig;
   rig.request(rig.client, {"PUBLISH", "a", "x"});
   rig.request(rig.client, {"PUBLISH", "a", "x"});

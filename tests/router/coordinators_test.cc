@@ -12,7 +12,7 @@ using protocol::ReplyStatus;
 using test::Rig;
 
 TEST_CASE("Router: subscribes when the leader is linked and every heartbeat, naming the table that it has") {
-  Rig rig({.just_begun = true});
+  Rig rig;
   auto subscriptions = rig.subscriptions();
   REQUIRE(subscriptions.size() == 1);
   CHECK(subscriptions[0].name == "r1");
@@ -137,7 +137,8 @@ TEST_CASE("Router: a leader that is told another term than its own gets it at on
   CHECK(rig.requests(kNoMember).size() == 1);
 }
 
-TEST_CASE("Router: at its deadline a lock write is unknown when a leader had proposed it, else it was not executed") {
+TEST_CASE("Router: at its deadline a lock write is unknown when a leader had proposed it, else it was not executed",
+          "[G10]") {
   Rig rig;
   const ConnId client = rig.connect();
   rig.request(client, {"SET", "lock:a", "t", "NX"});

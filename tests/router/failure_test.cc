@@ -48,7 +48,8 @@ TEST_CASE("Router: requests that come before the first table wait for it") {
   CHECK(rig.read(client) == "+OK\r\n");
 }
 
-TEST_CASE("Router: a bounce parks the slot, the first request is sent again alone, the others follow its answer") {
+TEST_CASE("Router: a bounce parks the slot, the first request is sent again alone, the others follow its answer",
+          "[G11]") {
   Served served;
   Rig& rig = served.rig;
   for (const std::string_view value : {"a", "b", "c"}) rig.request(served.client, {"SET", kKey, value});
@@ -157,7 +158,7 @@ TEST_CASE("Router: what is out on a broken link goes to the new head, reads too,
   CHECK(rig.read(served.client) == concat("+a\r\n+", kKey, "\r\n+x\r\n+b\r\n+c\r\n"));
 }
 
-TEST_CASE("Router: a write waits for its client's read of the slot, and for nobody else's (R10)") {
+TEST_CASE("Router: a write waits for its client's read of the slot, and for nobody else's (R10)", "[G6][R10]") {
   Served served;
   Rig& rig = served.rig;
   const ConnId other = rig.connect();
@@ -198,7 +199,7 @@ TEST_CASE("Router: a link that breaks is dialled again, and its requests sent ag
   CHECK(rig.read(served.client) == ":1\r\n");
 }
 
-TEST_CASE("Router: the head answers a write when its tail cannot, or the head seems to be alone (R38)") {
+TEST_CASE("Router: the head answers a write when its tail cannot, or the head seems to be alone (R38)", "[R38]") {
   Rig rig;
   const auto head_answers = [&](const std::vector<MemberId>& chain) {
     rig.publish(rig.chain_table(chain));
@@ -285,7 +286,7 @@ struct Watched {
   ConnId client = kNoConn;
 };
 
-TEST_CASE("Router: a member that it cannot reach is reached through another, and nobody is accused (R19)") {
+TEST_CASE("Router: a member that it cannot reach is reached through another, and nobody is accused (R19)", "[R19]") {
   Watched watched;
   Rig& rig = watched.rig;
   rig.request(watched.client, {"SET", kKey, "a"});
@@ -411,7 +412,7 @@ TEST_CASE("Router: another incarnation at the address of a member gets none of i
   CHECK(rig.requests(1).size() == 1);
 }
 
-TEST_CASE("Router: a reply of an older epoch than it knows is dropped and the request sent again") {
+TEST_CASE("Router: a reply of an older epoch than it knows is dropped and the request sent again", "[R5]") {
   Served served;
   Rig& rig = served.rig;
   rig.request(served.client, {"SET", kKey, "a"});
@@ -473,7 +474,7 @@ TEST_CASE("Router: what had run before the head stopped does not let the parked 
 
 // ---- the end of patience
 
-TEST_CASE("Router: a request under which two members lapsed is not tried at a third (R13)") {
+TEST_CASE("Router: a request under which two members lapsed is not tried at a third (R13)", "[R13]") {
   const auto [deadly, reply] = GENERATE(table<std::vector<std::string_view>, std::string>({
       {{"SET", kKey, "1"}, kUnknown},
       {{"GETDEL", kKey}, kUnknown},
@@ -567,7 +568,7 @@ TEST_CASE("Router: a request that was never sent is CLUSTERDOWN at its deadline,
   CHECK(rig.router->outstanding() == 0);
 }
 
-TEST_CASE("Router: a write that was only bounced is CLUSTERDOWN") {
+TEST_CASE("Router: a write that was only bounced is CLUSTERDOWN", "[G10]") {
   Served served;
   Rig& rig = served.rig;
   rig.request(served.client, {"SET", kKey, "1"});

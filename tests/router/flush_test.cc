@@ -50,7 +50,7 @@ struct Pair {  // two nodes, half of the slots each
   Arrived left;
 };
 
-TEST_CASE("Router.FLUSHALL: every slot once, under a number, never the locks, and so many at once") {
+TEST_CASE("Router.FLUSHALL: every slot once, under a number, never the locks, and so many at once", "[R22]") {
   Pair pair;
   pair.rig.request(pair.client, {"FLUSHALL"});
   CHECK(pair.rig.router->outstanding() == Flush::kSlotsOut);

@@ -256,5 +256,29 @@ TEST_CASE("Router.request_stop: closes its clients and is finished") {
   CHECK(rig.transport.state(late) == test::FakeTransport::State::closed);
 }
 
+TEST_CASE("Router.request_stop: what is under way is answered first, and /healthz says that it ends") {
+  Rig rig;
+  rig.publish(rig.table({1}));
+  const ConnId client = rig.connect();
+  rig.send(client, "GET a\r\n");
+  const auto asked = rig.requests(1);
+  REQUIRE(asked.size() == 1);
+  rig.router->request_stop({rig.now(), 0});
+  rig.turn();
+  CHECK_FALSE(rig.router->finished());
+  CHECK(rig.transport.listeners().empty());
+  CHECK(rig.router->health({}).message() == "this router is stopping");
+  SECTION("it comes") {
+    rig.reply(1, asked[0].header.id, "+yes\r\n");
+    rig.turn();
+    CHECK(rig.read(client) == "+yes\r\n");
+  }
+  SECTION("it does not come within drain-timeout-ms") {
+    rig.advance(25'000);
+    rig.turn();
+  }
+  CHECK(rig.router->finished());
+}
+
 }  // namespace
 }  // namespace chainring::router

@@ -134,19 +134,23 @@ TEST_CASE("WideMerge.choice: never null while somebody has a key, and weighted b
 
 TEST_CASE("NodeFigures: keyspaces add up by database, numbers by name") {
   NodeFigures figures;
-  figures.add("keyspace", "db0:keys=1,expires=1,avg_ttl=100\r\ndb3:keys=5,expires=0,avg_ttl=0\r\n");
-  figures.add("keyspace", "# Keyspace\r\ndb0:keys=2,expires=3,avg_ttl=200\r\nnonsense\r\ndb:keys=1\r\n");
+  figures.add("keyspace", "db0:keys=1,expires=1,avg_ttl=100\r\ndb3:keys=5,expires=0,avg_ttl=0\r\n", "h1");
+  figures.add("keyspace", "# Keyspace\r\ndb0:keys=2,expires=3,avg_ttl=200\r\nnonsense\r\ndb:keys=1\r\n", "h1");
   REQUIRE(figures.keyspace().size() == 2);
   CHECK(figures.keyspace().at(0).keys == 3);
   CHECK(figures.keyspace().at(0).expires == 4);
   CHECK(figures.keyspace().at(0).ttl_sum == 700);
   CHECK(figures.keyspace().at(3).keys == 5);
 
-  figures.add("memory", "used_memory:10\r\nmaxmemory_policy:noeviction\r\n");
-  figures.add("memory", "used_memory:32\r\n");
+  figures.add("memory", "used_memory:10\r\nmaxmemory_policy:noeviction\r\nnumber_of_functions:2\r\n", "h1");
+  figures.add("memory", "used_memory:32\r\ntotal_system_memory:100\r\nnumber_of_functions:1\r\n", "h1");
+  figures.add("memory", "total_system_memory:100\r\n", "h1");
+  figures.add("memory", "total_system_memory:50\r\n", "h2");
   REQUIRE(figures.section("memory") != nullptr);
   CHECK(figures.section("memory")->at("used_memory") == 42);
-  CHECK(figures.section("memory")->size() == 1);
+  CHECK(figures.section("memory")->at("total_system_memory") == 150);
+  CHECK(figures.section("memory")->at("number_of_functions") == 2);
+  CHECK(figures.section("memory")->size() == 3);
   CHECK(figures.section("stats") == nullptr);
 }
 

@@ -219,9 +219,55 @@ TEST_CASE("Router reads: are counted by who was asked") {
   CHECK(value("chainring_router_reads_total{member=\"other\"} ") >= 1);
 }
 
+TEST_CASE("Router: how long each node takes is told in metrics, INFO, LATENCY, and to the leader") {
+  Rig rig({.settings = {{Setting::latency_monitor_threshold, "5"}}});
+  rig.accept_all();
+  rig.publish(rig.table({1, 2}));
+  const ConnId client = rig.connect();
+  const auto answer_after = [&](Millis time, const std::vector<std::string_view>& words) {
+    rig.request(client, words);
+    rig.advance(time);
+    for (const MemberId node : {MemberId{1}, MemberId{2}}) {
+      for (const Arrived& arrived : rig.requests(node)) rig.reply(node, arrived.header.id, "+OK\r\n");
+    }
+    CHECK(rig.read(client) == "+OK\r\n");
+  };
+  answer_after(20, {"GET", "{b}"});  // slot 3300, of the first half
+  answer_after(2, {"SET", "{b}", "1"});
+  answer_after(0, {"GET", "{a}"});  // slot 15495
+  MetricsWriter metrics;
+  rig.router->metrics({}, metrics);
+  const std::string text = metrics.text();
+  const auto has = [&](std::string_view line) { return text.find(line) != std::string::npos; };
+  const protocol::TableMember first = *rig.router->table().member(1);
+  const protocol::TableMember second = *rig.router->table().member(2);
+  const std::string_view name = "chainring_router_node_duration_seconds";
+  CHECK(has(concat(name, "_sum{node=\"", first.name, "\",kind=\"read\"} 0.02")));
+  CHECK(has(concat(name, "_count{node=\"", first.name, "\",kind=\"write\"} 1\n")));
+  CHECK(has(concat(name, "_count{node=\"", second.name, "\",kind=\"read\"} 1\n")));
+  CHECK(has(concat(name, "_count{node=\"", second.name, "\",kind=\"write\"} 0\n")));
+
+  rig.request(client, {"LATENCY", "LATEST"});
+  const std::string latest = rig.read(client);
+  CHECK(latest.find(concat("wait-node-", first.name)) != std::string::npos);
+  CHECK(latest.find(concat("wait-node-", second.name)) == std::string::npos);
+
+  static_cast<void>(rig.subscriptions());
+  rig.advance(1500);
+  std::vector<protocol::NodeTimes> told;
+  for (const protocol::Subscribe& said : rig.subscriptions()) {
+    if (said.tells_times) told = said.times;
+  }
+  REQUIRE(told.size() == 2);
+  CHECK(told[0].member == 1);
+  CHECK(told[0].reads.count == 1);
+  CHECK(told[0].reads.sum_us >= 20'000);
+  CHECK(told[0].writes.count == 1);
+}
+
 // ---- the order of one client (R10)
 
-TEST_CASE("Router reads: behind a write of the same client that is not answered they go to the head") {
+TEST_CASE("Router reads: behind a write of the same client that is not answered they go to the head", "[R10]") {
   Chain chain;
   Rig& rig = chain.rig;
   for (int i = 0; i < 20; ++i) {
@@ -314,7 +360,7 @@ TEST_CASE("Router reads: after a write was given up the head is asked first, whi
 
 // ---- members that cannot answer
 
-TEST_CASE("Router reads: what a member refers to the head goes there, and parks nothing (R12, R21)") {
+TEST_CASE("Router reads: what a member refers to the head goes there, and parks nothing (R12, R21)", "[R21]") {
   Chain chain;
   Rig& rig = chain.rig;
   const At read = chain.get_at(chain.client, 2);

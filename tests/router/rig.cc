@@ -41,7 +41,6 @@ Rig::Rig(const RigOptions& options) : random(options.seed) {
   accepts_ = options.linked;
   ASSERT(router->start(now_).ok(), "the fake transport listens");
   turn();
-  if (!options.just_begun) advance(kMillisPerSecond);
 }
 
 // ---- time
@@ -216,12 +215,6 @@ void Rig::take_frames(Peer& peer) {
       reader(said.message);
       said.tail = reader.rest();
       if (said.message.kind == protocol::BetweenRouters::Kind::call) said.args = parse_args(said.tail);
-    } else if (frame.type == protocol::FrameType::shared_settings) {
-      protocol::SharedSettings told;
-      reader(told);
-      peer.settings.insert(peer.settings.end(), told.settings.begin(), told.settings.end());
-      const protocol::SharedSettings answer{shared, false};
-      if (told.whole) send_frame(peer.conn, protocol::FrameType::shared_settings, answer);
     } else if (frame.type == protocol::FrameType::ping) {
       send_frame(peer.conn, protocol::FrameType::pong, protocol::Ping{});
     } else if (frame.type == protocol::FrameType::subscribe) {
@@ -297,6 +290,11 @@ void Rig::invalidate(MemberId member, std::string_view key, uint64_t by) {
   turn();
 }
 
+void Rig::tell(MemberId member, const protocol::ScriptRan& ran) {
+  send_frame(link(member), protocol::FrameType::script_ran, ran);
+  turn();
+}
+
 void Rig::tell(MemberId member, const protocol::Published& published) {
   send_frame(link(member), protocol::FrameType::published, published);
   turn();
@@ -323,13 +321,8 @@ void Rig::say(MemberId member, const protocol::BetweenRouters& message, std::str
   turn();
 }
 
-std::vector<protocol::SharedSetting> Rig::settings_told(MemberId member) {
-  Peer* peer = find(member);
-  return peer == nullptr ? std::vector<protocol::SharedSetting>() : std::exchange(peer->settings, {});
-}
-
-void Rig::tell_settings(MemberId member, const std::vector<protocol::SharedSetting>& settings) {
-  send_frame(link(member), protocol::FrameType::shared_settings, protocol::SharedSettings{settings, true});
+void Rig::share(const protocol::Shared& shared) {
+  send_frame(leader(), protocol::FrameType::shared, shared);
   turn();
 }
 

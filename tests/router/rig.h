@@ -42,8 +42,7 @@ class SilentLog final : public Log {
 struct RigOptions {
   uint64_t seed = 1;
   std::map<Setting, std::string> settings = {};
-  bool linked = true;       // the coordinators can be reached from the beginning
-  bool just_begun = false;  // writes wait for a node's first word, for a second at most
+  bool linked = true;  // the coordinators can be reached from the beginning
 };
 
 class Rig {
@@ -92,6 +91,7 @@ class Rig {
   void answer(MemberId member, const ArrivedCall& call, std::string_view body,
               std::optional<std::vector<protocol::SlotRange>> answered = std::nullopt);
   void know_listeners(MemberId member);  // all that the router has told
+  void tell(MemberId member, const protocol::ScriptRan& ran);
   void tell(MemberId member, const protocol::Published& published);
   void invalidate(MemberId member, std::string_view key, uint64_t by = 0);
   // There may be something for the client of this blocking command.
@@ -106,10 +106,8 @@ class Rig {
   };
   [[nodiscard]] std::vector<Said> said(MemberId member);
   void say(MemberId member, const protocol::BetweenRouters& message, std::string_view tail = {});
-  // The settings that the router has told this node, since the last call; and an answer.
-  [[nodiscard]] std::vector<protocol::SharedSetting> settings_told(MemberId member);
-  std::vector<protocol::SharedSetting> shared;  // what nodes answer to a router that tells all of its own
-  void tell_settings(MemberId member, const std::vector<protocol::SharedSetting>& settings);
+  // The leader says what all processes share.
+  void share(const protocol::Shared& shared);
   void break_link(MemberId member);
   void stop_reading(MemberId member);  // like a frozen process, until go_on_reading()
   void go_on_reading(MemberId member);
@@ -136,7 +134,6 @@ class Rig {
     std::vector<ArrivedCall> calls;
     std::vector<uint64_t> stopped;
     std::vector<Said> said;
-    std::vector<protocol::SharedSetting> settings;
     std::vector<protocol::Subscribe> subscriptions;
   };
   void meet_dials();

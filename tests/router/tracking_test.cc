@@ -29,7 +29,8 @@ ConnId caching_client(Rig& rig, const std::vector<std::string_view>& options = {
 
 }  // namespace
 
-TEST_CASE("Router: what a client caches is read at heads, and forgotten with the head that would tell of changes") {
+TEST_CASE("Router: what a client caches is read at heads, and forgotten with the head that would tell of changes",
+          "[R40][R41]") {
   const std::string near = key_in(0);
   const std::string far = key_in(16000);
   Rig rig;
@@ -75,6 +76,31 @@ TEST_CASE("Router: a client with NOLOOP is not told of what its own commands tak
     rig.reply(1, arrived[0].header.id, "$1\r\na\r\n");
     CHECK(rig.read(client) == "$1\r\na\r\n");
   }
+}
+
+TEST_CASE("Router: what a script has read is cached, and what it has called is shown to MONITOR") {
+  const std::string key = key_in(0);
+  Rig rig;
+  rig.publish(rig.table({1}));
+  const ConnId client = caching_client(rig);
+  static_cast<void>(rig.read(client));
+  const ConnId monitor = rig.connect();
+  rig.request(monitor, {"MONITOR"});
+  rig.advance(1);
+  rig.request(client, {"EVAL", "a script", "0"});
+  const auto arrived = rig.requests(1);
+  REQUIRE(arrived.size() == 1);
+  CHECK((arrived[0].header.flags & protocol::kRequestTracks) != 0);
+  CHECK((arrived[0].header.flags & protocol::kRequestMonitored) != 0);
+  static_cast<void>(rig.read(monitor));
+  std::string get;
+  protocol::append_request(get, std::vector<std::string_view>{"GET", key});
+  rig.tell(1, protocol::ScriptRan{arrived[0].header.id, false, {key}, {{3, get}}});
+  CHECK(rig.read(monitor).ends_with(concat(" [3 lua] \"GET\" \"", key, "\"\r\n")));
+  rig.reply(1, arrived[0].header.id, "$1\r\nv\r\n");
+  CHECK(rig.read(client) == "$1\r\nv\r\n");
+  rig.invalidate(1, key);
+  CHECK(rig.read(client) == told(key));
 }
 
 TEST_CASE("Router: a client does not keep what its own transaction has changed behind the read") {

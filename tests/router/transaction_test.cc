@@ -104,7 +104,8 @@ TEST_CASE("Router.transaction: locks alone go to the leader, and with other keys
   CHECK(led[0].header.slot == protocol::slot_of(kLowKey));
 }
 
-TEST_CASE("Router.transaction: over several slots it goes to the head of the first key's, alone of its client (T7)") {
+TEST_CASE("Router.transaction: over several slots it goes to the head of the first key's, alone of its client (T7)",
+          "[T7]") {
   Rig rig;
   rig.publish(rig.table({1, 2}));
   const ConnId client = rig.connect();
@@ -169,7 +170,8 @@ TEST_CASE("Router.transaction: a command with keys in several slots is a transac
   CHECK(rig.read(client) == "+OK\r\n");
 }
 
-TEST_CASE("Router.transaction: WATCH over several slots asks the head of each, and EXEC takes all marks along (T10)") {
+TEST_CASE("Router.transaction: WATCH over several slots asks the head of each, and EXEC takes all marks along (T10)",
+          "[T10]") {
   Rig rig;
   rig.publish(rig.table({1, 2}));
   const ConnId client = rig.connect();
@@ -275,7 +277,7 @@ TEST_CASE("Router.transaction: a second script behind one that begins again may 
   CHECK(rig.read(client) == "+EVAL\r\n+EVAL\r\n+GET\r\n+SET\r\n");
 }
 
-TEST_CASE("Router.transaction: several scripts of one client that begin again do so one after the other (T7)") {
+TEST_CASE("Router.transaction: several scripts of one client that begin again do so one after the other (T7)", "[T7]") {
   Rig rig;
   rig.publish(rig.table({1, 2}));
   run_before(rig, {"return 0", "return 1", "return 2"});

@@ -158,7 +158,8 @@ TEST_CASE("Router: when nobody answers, cluster-wide reads are CLUSTERDOWN") {
   CHECK(pair.rig.read(pair.client) == kDown);
 }
 
-TEST_CASE("Router: a cluster-wide command waits for its client's earlier requests, and the later ones for it (R10)") {
+TEST_CASE("Router: a cluster-wide command waits for its client's earlier requests, and the later ones for it (R10)",
+          "[R22]") {
   const std::string before = key_in(0);
   const std::string after = key_in(1);
   for (const std::string_view wide :
@@ -272,6 +273,26 @@ TEST_CASE("Router.INFO: keyspace, memory and stats are sums over the nodes, the 
     INFO(line);
     CHECK(info.find(line) != std::string::npos);
   }
+}
+
+TEST_CASE("Router: CLUSTER SLOT-STATS adds up what all members say of a slot") {
+  TwoNodes pair;
+  pair.rig.request(pair.client, {"CLUSTER", "SLOT-STATS", "ORDERBY", "cpu-usec", "LIMIT", "1"});
+  using protocol::SlotFigures;
+  std::vector<protocol::SlotFiguresList> told(2);
+  told[0].slots = {SlotFigures{5, 1, 10, 100, 7}, SlotFigures{6, 2, 11, 1, 1}};
+  told[1].slots = {SlotFigures{5, 0, 4, 10, 1}};
+  for (const MemberId node : {MemberId{1}, MemberId{2}}) {
+    const std::vector<ArrivedCall> calls = pair.rig.calls(node);
+    REQUIRE(calls.size() == 1);
+    CHECK(calls[0].args == std::vector<std::string>{"CLUSTER", "SLOT-STATS"});
+    pair.rig.answer(node, calls[0], bulk(encode(told[node - 1])));
+  }
+  CHECK(pair.rig.read(pair.client) ==
+        "*1\r\n*2\r\n:5\r\n*8\r\n$9\r\nkey-count\r\n:1\r\n$8\r\ncpu-usec\r\n:14\r\n"
+        "$16\r\nnetwork-bytes-in\r\n:110\r\n$17\r\nnetwork-bytes-out\r\n:8\r\n");
+  pair.rig.request(pair.client, {"CLUSTER", "SLOTS"});
+  CHECK(pair.rig.read(pair.client) == "-ERR This instance has cluster support disabled\r\n");
 }
 
 TEST_CASE("Router.INFO: sections that need no node are answered without one") {

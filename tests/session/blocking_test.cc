@@ -66,7 +66,8 @@ TEST_CASE("Clients: what came while a try was under way leads to the next one") 
   CHECK(scene.tries() == 1);
 }
 
-TEST_CASE("Clients: a blocking command ends with its time, and by CLIENT UNBLOCK, but not while a try is under way") {
+TEST_CASE("Clients: a blocking command ends with its time, and by CLIENT UNBLOCK, but not while a try is under way",
+          "[R44]") {
   Scene scene;
   const ConnId client = scene.connect();
   const ConnId other = scene.connect();

@@ -184,6 +184,19 @@ TEST_CASE("CLIENT REPLY: a reply that was asked for before OFF still comes, one 
   CHECK(rig.transport.take_output(conn) == concat(bulk("a"), kOk));
 }
 
+TEST_CASE("CLIENT REPLY: OFF and SKIP silence neither confirmations of subscriptions nor messages") {
+  const std::string_view silence = GENERATE("CLIENT REPLY OFF", "CLIENT REPLY SKIP");
+  Rig rig;
+  const ConnId conn = rig.connect();
+  rig.send(conn, request(silence) + request("SUBSCRIBE a"));
+  rig.clients.listeners_known(rig.clients.take_listener_changes().value().version);
+  CHECK(rig.transport.take_output(conn) == "*3\r\n$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n");
+  rig.clients.deliver({.kind = protocol::ChannelKind::channel, .channel = "a", .message = "m"});
+  CHECK(rig.transport.take_output(conn) == "*3\r\n$7\r\nmessage\r\n$1\r\na\r\n$1\r\nm\r\n");
+  CHECK(rig.ask(conn, "UNSUBSCRIBE a") == "*3\r\n$11\r\nunsubscribe\r\n$1\r\na\r\n:0\r\n");
+  CHECK(rig.ask(conn, "PING") == (silence == "CLIENT REPLY OFF" ? "" : "+PONG\r\n"));
+}
+
 TEST_CASE("CLIENT PAUSE, UNBLOCK, NO-EVICT, NO-TOUCH, GETREDIR, TRACKINGINFO") {
   Rig rig;
   const ConnId conn = rig.connect();

@@ -325,6 +325,20 @@ TEST_CASE("CoordinatorLink: a refusal is told once by each coordinator, with wha
   }
 }
 
+TEST_CASE("CoordinatorLink: a Redis in the list of coordinators is told of once, though its error repeats the nonce") {
+  Group group;
+  for (int i = 0; i < 50; ++i) {
+    group.refusal =
+        concat("-ERR unknown command 'PEER', with args beginning with: '17' '0' 'node' 'n1' '", i, "' \r\n");
+    group.run(kMicrosPerSecond / 5);
+  }
+  REQUIRE(group.log.warnings.size() == 3);
+  for (const std::string& warning : group.log.warnings) {
+    CHECK(warning.starts_with("no coordinator is at 10.0.0."));
+    CHECK(warning.ends_with(":7301 (told once): what answers there is a Redis server; correct coordinators"));
+  }
+}
+
 TEST_CASE("CoordinatorLink: who grants for an earlier generation is left, told once, and not obeyed (R31)") {
   Group group;
   group.leader = group.named = kFirst;
@@ -340,7 +354,7 @@ TEST_CASE("CoordinatorLink: who grants for an earlier generation is left, told o
   CHECK_FALSE(group.frames.empty());
 }
 
-TEST_CASE("CoordinatorLink: leases of another length than lease-ms are complained of, once (R6)") {
+TEST_CASE("CoordinatorLink: leases of another length than lease-ms are complained of, once (R6)", "[R6]") {
   Group group;
   group.leader = group.named = kFirst;
   group.run(kMicrosPerSecond);

@@ -135,7 +135,7 @@ TEST_CASE("Handshake: each end learns who the other is, and nobody sends the sec
   CHECK(handshake.said.find("the-secret") == std::string::npos);
 }
 
-TEST_CASE("Handshake: a process that does not know the secret is refused, and learns nothing of the cluster") {
+TEST_CASE("Handshake: a process that does not know the secret is refused, and learns nothing of the cluster", "[G14]") {
   const PeerIdentity acceptor = peer(PeerRole::node, "n1", "the-secret");
   for (const std::string guess : {"", "guess", "the-secret "}) {
     const Handshake handshake(peer(PeerRole::router, "r1", guess, 0xdead), {PeerRole::node}, acceptor);
@@ -153,16 +153,16 @@ TEST_CASE("Handshake: a listener that does not know the secret is left") {
   SeededRandom random(5);
   DialHandshake dialling;
   const Words words = words_of(dialling.begin(dialler, {PeerRole::coordinator, "x"}, nullptr, random));
-  const Result<std::string> proof = dialling.on_line("+PEER 17 5eed", dialler);
+  const Result<std::string> proof = dialling.on_line(concat("+PEER ", protocol::kWireVersion, " 5eed"), dialler);
   REQUIRE(proof.ok());
   // It sends back the proof that it was given.
-  const Result<std::string> end =
-      dialling.on_line(concat("+PEER 17 c1 coordinator x 33 ", words_of(*proof).at(1)), dialler);
+  const Result<std::string> end = dialling.on_line(
+      concat("+PEER ", protocol::kWireVersion, " c1 coordinator x 33 ", words_of(*proof).at(1)), dialler);
   CHECK(end.status().message() == "refused: it has not proved that it knows the peers' secret");
   CHECK_FALSE(dialling.done());
 }
 
-TEST_CASE("Handshake: a proof is good for one process and one handshake") {
+TEST_CASE("Handshake: a proof is good for one process and one handshake", "[G14]") {
   const PeerIdentity dialler = peer(PeerRole::coordinator, "c1", "s");
   const Handshake meant(dialler, {PeerRole::coordinator, "x"}, peer(PeerRole::coordinator, "x", "s"));
   REQUIRE(meant.refusal.empty());
@@ -219,7 +219,8 @@ TEST_CASE("PeerSecrets: processes talk at every step of a change, whichever dial
   const std::vector<Step> change =
       GENERATE(std::vector<Step>{{"", "", "old", ""}, {"", "", "new", "old"}, {"", "", "new", ""}},
                std::vector<Step>{{"old", "", "", ""}, {"new", "old", "", ""}, {"new", "", "", ""}},
-               std::vector<Step>{{"pass", "", "", ""}, {"pass", "", "", "new"}, {"pass", "", "new", ""}});
+               std::vector<Step>{{"pass", "", "", ""}, {"pass", "", "", "new"}, {"pass", "", "new", ""}},
+               std::vector<Step>{{"", "", "", ""}, {"", "", "", "new"}, {"", "", "new", "new"}, {"", "", "new", ""}});
   for (size_t step = 0; step + 1 < change.size(); ++step) {
     Settings before(kNodeRole), after(kNodeRole);
     const auto set = [](Settings& settings, const Step& to) {
@@ -240,6 +241,26 @@ TEST_CASE("draw_nonce: does not show the numbers that it was drawn from, and non
   CHECK(first.size() == 32);
   CHECK(draw_nonce(secrets, random) != first);
   CHECK(draw_nonce(PeerSecrets("t"), same) != first);
+}
+
+TEST_CASE("secret_marks: equal where the same secrets are accepted, whichever of them is the previous one") {
+  const auto marks = [](std::string_view password, std::string_view previous, std::string_view secret,
+                        std::string_view previous_secret) {
+    Settings settings(kNodeRole);
+    REQUIRE(settings.set(Setting::requirepass, password).ok());
+    REQUIRE(settings.set(Setting::requirepass_previous, previous).ok());
+    REQUIRE(settings.set(Setting::peer_secret, secret).ok());
+    REQUIRE(settings.set(Setting::peer_secret_previous, previous_secret).ok());
+    return secret_marks(settings);
+  };
+  const protocol::SecretMarks both = marks("p", "q", "s", "t");
+  CHECK(both == marks("q", "p", "t", "s"));
+  CHECK(marks("p", "", "s", "") == marks("p", "p", "s", "s"));
+  CHECK(both.password != marks("p", "", "s", "t").password);
+  CHECK(both.peer_secret == marks("p", "", "s", "t").peer_secret);
+  CHECK(both.peer_secret != marks("p", "q", "s", "").peer_secret);
+  CHECK(marks("p", "", "s", "").password != marks("p", "", "t", "").password);  // no guesses without the peers' secret
+  CHECK(marks("p", "", "", "").password != marks("q", "", "", "").password);
 }
 
 }  // namespace chainring::session

@@ -43,15 +43,15 @@ TEST_CASE("INFO: sections by name, default, all and everything") {
   constexpr std::string_view kDefault =
       "Server Clients Memory Persistence Stats Replication CPU Modules Errorstats Cluster Chainring Keyspace ";
   constexpr std::string_view kAll =
-      "Server Clients Memory Persistence Stats Replication CPU Modules Commandstats Errorstats Cluster Chainring "
-      "Keyspace ";
+      "Server Clients Memory Persistence Stats Replication CPU Modules Commandstats Errorstats Latencystats Cluster "
+      "Chainring Keyspace ";
   CHECK(titles(info(rig, conn)) == kDefault);
   CHECK(titles(info(rig, conn, "default")) == kDefault);
   CHECK(titles(info(rig, conn, "ALL")) == kAll);
   CHECK(titles(info(rig, conn, "everything")) == kAll);
   CHECK(titles(info(rig, conn, "SERVER")) == "Server ");
   CHECK(titles(info(rig, conn, "keyspace server")) == "Server Keyspace ");
-  CHECK(titles(info(rig, conn, "commandstats default")) == kAll);
+  CHECK(titles(info(rig, conn, "commandstats default latencystats")) == kAll);
   CHECK(info(rig, conn, "nothing").empty());
 }
 
@@ -79,6 +79,9 @@ TEST_CASE("INFO: what clients read on connect") {
                                                        {"used_memory_human", "1.50K"},
                                                        {"used_memory_rss_human", "3.00M"},
                                                        {"used_memory_peak_perc", "100.00%"},
+                                                       {"used_memory_dataset_perc", "100.00%"},
+                                                       {"total_system_memory_human", "8.00G"},
+                                                       {"number_of_functions", "0"},
                                                        {"mem_fragmentation_ratio", "2048.00"},
                                                        {"maxmemory", "0"},
                                                        {"maxmemory_human", "0B"},
@@ -119,6 +122,9 @@ TEST_CASE("INFO: commandstats has the time of each command, from its request to 
   const std::string text = info(rig, conn, "commandstats");
   CHECK(field(text, "cmdstat_get") == "calls=2,usec=500,usec_per_call=250.00,rejected_calls=0,failed_calls=1");
   CHECK(field(text, "cmdstat_set") == "calls=1,usec=300,usec_per_call=300.00,rejected_calls=0,failed_calls=0");
+  // Between 256 and 512 us, as if the durations were spread over these evenly.
+  CHECK(field(info(rig, conn, "latencystats"), "latency_percentiles_usec_set") ==
+        "p50=384.000,p99=509.440,p99.9=511.744");
 }
 
 TEST_CASE("MEMORY STATS: names and figures") {

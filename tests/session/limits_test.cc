@@ -33,6 +33,24 @@ TEST_CASE("Clients: beyond maxclients a client is refused, a peer is not") {
   CHECK(rig.ask(fourth, "PING") == kPong);
 }
 
+TEST_CASE("Clients.health: while clients are refused, a balancer is told to send them elsewhere") {
+  Rig rig;
+  rig.set(Setting::maxclients, "2");
+  rig.connect();
+  CHECK(rig.clients.health(rig.now).ok());
+  rig.transport.is_full = true;
+  const ConnId refused = rig.connect();
+  CHECK(rig.transport.take_output(refused) == "-ERR max number of clients reached\r\n");
+  CHECK_FALSE(rig.open(refused));
+  CHECK(rig.clients.health(rig.now).message() ==
+        "1 clients are connected, and maxclients is 2: further ones are refused");
+  rig.transport.is_full = false;
+  rig.pass(kMicrosPerSecond);
+  CHECK(rig.clients.health(rig.now).ok());
+  rig.connect();
+  CHECK_FALSE(rig.clients.health(rig.now).ok());
+}
+
 TEST_CASE("Clients: silent connections beyond maxclients are bounded in number and time") {
   Rig rig;
   rig.set(Setting::maxclients, "1");
@@ -320,6 +338,42 @@ TEST_CASE("Clients: CLIENT PAUSE WRITE lets reads pass, and CLIENT UNPAUSE ends 
   rig.turn();
   CHECK(rig.transport.take_output(conn) == bulk("v") + bulk("b"));
   CHECK(rig.ask(conn, "SET k w") == bulk("w"));
+}
+
+TEST_CASE("Clients: CLIENT PAUSE WRITE lets scripts pass that only read, and holds PFCOUNT, as Redis does") {
+  Rig rig;
+  const ConnId conn = rig.connect();
+  rig.ask(rig.connect(), "CLIENT PAUSE 100000 WRITE");
+  const std::string reader = "#!lua flags=no-writes\nreturn 1";
+  CHECK(rig.send(conn, request({"EVAL", reader, "0"})) == bulk("0"));
+  CHECK(rig.ask(conn, "EVAL_RO text 0") == bulk("0"));
+  CHECK(rig.ask(conn, "SCRIPT LOAD text") == bulk("text"));
+  CHECK(rig.ask(rig.connect(), "PFCOUNT k").empty());
+  CHECK(rig.ask(rig.connect(), "EVAL text 0").empty());
+  CHECK(rig.ask(rig.connect(), "FCALL f 0").empty());
+  const ConnId queued = rig.connect();
+  rig.send(queued, request("MULTI") + request("PFCOUNT k"));
+  CHECK(rig.ask(queued, "EXEC").empty());
+}
+
+TEST_CASE("Clients: a pause of all processes and one of this one hold commands back until both are over") {
+  Rig rig;
+  const ConnId conn = rig.connect();
+  rig.ask(rig.connect(), "CLIENT PAUSE 100000 WRITE");
+  rig.clients.follow({.pause_ms = 1000, .pauses_all = true});
+  CHECK(rig.ask(conn, "GET a").empty());
+  rig.pass(kMicrosPerSecond);
+  CHECK(rig.transport.take_output(conn) == bulk("a"));
+  CHECK(rig.ask(conn, "SET a b").empty());
+  rig.ask(rig.connect(), "CLIENT UNPAUSE");
+  CHECK(rig.transport.take_output(conn) == bulk("b"));
+}
+
+TEST_CASE("Clients: CONFIG RESETSTAT of another process's client resets what this one has counted, once") {
+  Rig rig;
+  rig.clients.follow({.resets = 1});
+  rig.clients.follow({.resets = 1});
+  CHECK(rig.backend.resets == 1);
 }
 
 TEST_CASE("Clients: before AUTH requests are small") {

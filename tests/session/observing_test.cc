@@ -180,6 +180,20 @@ TEST_CASE("LATENCY: from latency-monitor-threshold on, the longest of each secon
   CHECK(rig.ask(client, "LATENCY GRAPH command") == "-ERR No samples available for event 'command'\r\n");
 }
 
+TEST_CASE("LATENCY: a turn that took long is an event of its own, and stands for execution") {
+  Rig rig;
+  rig.set(Setting::latency_monitor_threshold, "50");
+  const ConnId client = rig.connect();
+  rig.now.worked = 70 * kMicrosPerMilli;
+  rig.pass(0);
+  rig.now.worked = 49 * kMicrosPerMilli;
+  rig.pass(0);
+  rig.now.worked = 0;
+  const std::string latest = rig.ask(client, "LATENCY LATEST");
+  CHECK(latest.starts_with("*1\r\n*4\r\n" + bulk("execution")));
+  CHECK(latest.ends_with(":70\r\n:70\r\n"));
+}
+
 TEST_CASE("MEMORY DOCTOR: it says what is out of the ordinary") {
   Rig rig;
   const ConnId client = rig.connect();

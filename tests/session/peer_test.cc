@@ -1,5 +1,6 @@
 // The PEER handshake and links that are kept.
 #include "session/peer.h"
+#include "protocol/frame.h"
 
 #include <optional>
 #include <string>
@@ -133,14 +134,17 @@ TEST_CASE("PeerLink: who refuses, answers nonsense or is of another cluster is l
     std::string answer;
     std::string trouble;
   };
-  const Case example =
-      GENERATE(Case{"-ERR peer refused: wrong peer secret\r\n", "refused: ERR peer refused: wrong peer secret"},
-               Case{"+OK\r\n", "what answers there is not a peer"},
-               Case{"HTTP/1.1 400 Bad Request\r\n", "what answers there is not a peer"},
-               Case{std::string(600, 'x'), "what answers there is not a peer"},
-               Case{"+PEER 8 5eed\r\n",
-                    "ERR peer refused: wire version 17 is spoken here, not '8'; run the same release everywhere"},
-               Case{"+PEER 17 c1 node n2 5 77\r\n", "what answers there is not a peer"});
+  const Case example = GENERATE(
+      Case{"-ERR peer refused: wrong peer secret\r\n", "refused: ERR peer refused: wrong peer secret"},
+      Case{"+OK\r\n", "what answers there is not a peer"},
+      Case{"HTTP/1.1 400 Bad Request\r\n", "what answers there is a web server"},
+      Case{"-ERR unknown command 'PEER', with args beginning with: '17'\r\n", "what answers there is a Redis server"},
+      Case{"-NOAUTH Authentication required.\r\n", "what answers there is a Redis server"},
+      Case{"-ERR max number of clients reached\r\n", "refused: ERR max number of clients reached"},
+      Case{std::string(600, 'x'), "what answers there is not a peer"},
+      Case{"+PEER 8 5eed\r\n", concat("ERR peer refused: wire version ", protocol::kWireVersion,
+                                      " is spoken here, not '8'; run the same release everywhere")},
+      Case{concat("+PEER ", protocol::kWireVersion, " c1 node n2 5 77\r\n"), "what answers there is not a peer"});
   LinkRig rig;
   const ConnId conn = rig.dialled();
   rig.transport.establish(conn);
@@ -188,7 +192,7 @@ struct WatchedLink : LinkRig {
 
 }  // namespace
 
-TEST_CASE("PeerLink.set_keepalive: one that says nothing is asked, and dialled anew without an answer") {
+TEST_CASE("PeerLink.set_keepalive: one that says nothing is asked, and dialled anew without an answer", "[R19]") {
   WatchedLink rig;
   const ConnId conn = rig.conn;
   const auto pass = [&](Micros time) {
@@ -378,6 +382,9 @@ TEST_CASE("answer_peer: a refusal is logged once for each peer, never with a sec
     words.push_back(peer_proof(secret, "dialler", words));
     return answer_peer(transport, log, told, conn, words, ours, 0, 8).has_value();
   };
+  LoggedRefusals in_turn;
+  for (const char* why : {"one reason", "another one"}) CHECK(in_turn.is_new("r1", why));
+  for (const char* why : {"one reason", "another one"}) CHECK_FALSE(in_turn.is_new("r1", why));
   for (int i = 0; i < 5; ++i) CHECK_FALSE(dial("r1", "a-guess"));
   REQUIRE(log.warnings.size() == 1);
   CHECK(log.warnings[0] ==

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "protocol/frame.h"
 #include "protocol/resp.h"
 #include "tests/session/rig.h"
 
@@ -219,8 +220,8 @@ TEST_CASE("Clients: a peer is asked to prove itself, and the role gets all that 
   Rig rig;
   rig.set(Setting::maxclients, "1");
   const ConnId conn = rig.connect();
-  const std::string challenge = rig.ask(conn, "PEER 17 ab router r1 cd 77 node -");
-  REQUIRE(challenge.starts_with("+PEER 17 "));
+  const std::string challenge = rig.ask(conn, concat("PEER ", protocol::kWireVersion, " ab router r1 cd 77 node -"));
+  REQUIRE(challenge.starts_with(concat("+PEER ", protocol::kWireVersion, " ")));
   CHECK(rig.peers.empty());
   CHECK(rig.ask(rig.connect(), "PING") == kPongReply);  // the peer takes no client's place
   rig.transport.receive(conn, request("PEER proof another") + "frames");
@@ -228,12 +229,12 @@ TEST_CASE("Clients: a peer is asked to prove itself, and the role gets all that 
   REQUIRE(rig.peers == std::vector<ConnId>{conn});
   const auto args = rig.clients.peer_args();
   const std::string nonce = challenge.substr(9, challenge.size() - 11);
-  CHECK(std::vector<std::string>(args.begin(), args.end()) == std::vector<std::string>{"PEER", "17", "ab", "router",
-                                                                                       "r1", "cd", "77", "node", "-",
-                                                                                       nonce, "proof", "another"});
+  CHECK(std::vector<std::string>(args.begin(), args.end()) ==
+        std::vector<std::string>{"PEER", concat(protocol::kWireVersion), "ab", "router", "r1", "cd", "77", "node", "-",
+                                 nonce, "proof", "another"});
   CHECK(rig.transport.input(conn) == "frames");
   const ConnId other = rig.connect();
-  const std::string again = rig.ask(other, "PEER 17 ab router r1 cd 77 node -");
+  const std::string again = rig.ask(other, concat("PEER ", protocol::kWireVersion, " ab router r1 cd 77 node -"));
   CHECK(again != challenge);
   rig.pass(2 * kMicrosPerSecond);
   CHECK_FALSE(rig.open(other));  // it does not answer
@@ -257,6 +258,53 @@ TEST_CASE("Clients.close_all: replies that are ready leave first") {
   CHECK(rig.transport.take_output(conn) == kPongReply);
   CHECK(rig.clients.count() == 0);
   CHECK(rig.backend.gone.size() == 1);
+}
+
+TEST_CASE("Clients.end_by: what has come is answered, and each client is closed behind its last reply") {
+  Rig rig;
+  rig.backend.at_once = false;
+  const ConnId idle = rig.connect();
+  const ConnId listener = rig.connect();
+  rig.ask(listener, "SUBSCRIBE a");
+  rig.clients.listeners_known(rig.clients.take_listener_changes().value().version);
+  static_cast<void>(rig.transport.take_output(listener));
+  const ConnId busy = rig.connect();
+  const ConnId waiting = rig.connect();
+  rig.ask(waiting, "BLPOP list 0");
+  rig.clients.complete(rig.backend.seen.back().ticket, "*-1\r\n");
+  rig.turn();
+  const ConnId popping = rig.connect();
+  rig.ask(popping, "BLPOP list 0");
+  const Ticket pop = rig.backend.seen.back().ticket;
+  const ConnId paused = rig.connect();
+  rig.ask(idle, "CLIENT PAUSE 100000 WRITE");
+  rig.ask(paused, "SET a 1");
+  rig.transport.receive(busy, request("GET a") + request("GET b") + request("PING") + "*2\r\n$3\r\nGET");
+  rig.clients.end_by(rig.now.mono + kMicrosPerSecond);
+  rig.turn();
+  for (const ConnId conn : {idle, listener, waiting, paused}) {
+    CHECK(rig.transport.take_output(conn) == (conn == waiting ? "*-1\r\n" : ""));
+    CHECK(rig.transport.state(conn) == test::FakeTransport::State::closed);
+  }
+  CHECK(rig.clients.count() == 2);
+  const auto& seen = rig.backend.seen;
+  rig.clients.complete(seen[seen.size() - 2].ticket, bulk("a"));
+  rig.clients.complete(pop, "*2\r\n$4\r\nlist\r\n$1\r\nx\r\n");
+  rig.turn();
+  CHECK(rig.transport.take_output(popping) == "*2\r\n$4\r\nlist\r\n$1\r\nx\r\n");
+  CHECK_FALSE(rig.open(popping));
+  REQUIRE(rig.open(busy));
+  SECTION("the last reply comes") {
+    rig.clients.complete(seen.back().ticket, bulk("b"));
+    rig.turn();
+    CHECK(rig.transport.take_output(busy) == concat(bulk("a"), bulk("b"), kPongReply));
+  }
+  SECTION("the time is over") {
+    rig.pass(kMicrosPerSecond);
+    CHECK(rig.transport.take_output(busy) == bulk("a"));
+  }
+  CHECK_FALSE(rig.open(busy));
+  CHECK(rig.clients.count() == 0);
 }
 
 }  // namespace chainring::session

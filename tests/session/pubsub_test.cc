@@ -35,7 +35,8 @@ std::string ask_and_confirm(Rig& rig, ConnId client, std::string_view words) {
 
 }  // namespace
 
-TEST_CASE("Clients: a subscription is confirmed when the nodes know of it, and messages come behind that (R42)") {
+TEST_CASE("Clients: a subscription is confirmed when the nodes know of it, and messages come behind that (R42)",
+          "[R42]") {
   Rig rig;
   const ConnId client = rig.connect();
   CHECK(rig.ask(client, "SUBSCRIBE a b").empty());
@@ -91,7 +92,7 @@ TEST_CASE("Clients: one that listens in RESP2 may send little else, until it sto
   CHECK(rig.ask(client, "GET k") == "$1\r\nk\r\n");
 }
 
-TEST_CASE("Clients: a message that is sent again comes once") {
+TEST_CASE("Clients: a message that is sent again comes once", "[R55]") {
   Rig rig;
   const ConnId client = rig.connect();
   ask_and_confirm(rig, client, "SUBSCRIBE a");

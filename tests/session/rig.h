@@ -105,7 +105,8 @@ struct Rig {
   SeededRandom random{7};
   ListedLog log;
   FakeBackend backend;
-  ProcessFigures figures{.rss_bytes = 3 << 20, .cpu_user = 1'500'000, .cpu_system = 250'000};
+  ProcessFigures figures{
+      .rss_bytes = 3 << 20, .system_memory_bytes = int64_t{8} << 30, .cpu_user = 1'500'000, .cpu_system = 250'000};
   Clients clients;
   Now now{.mono = 5 * kMicrosPerSecond, .wall = 1'700'000'000'123};
   std::vector<ConnId> peers;  // connections that became peers

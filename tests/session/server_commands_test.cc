@@ -35,9 +35,8 @@ TEST_CASE("CONFIG GET: names, patterns, several of them, case ignored") {
   CHECK(rig.ask(conn, "CONFIG GET nothing") == "*0\r\n");
   CHECK(names_in(rig.ask(conn, "CONFIG GET client-*")) ==
         std::vector<std::string>{"client-output-buffer-limit", "client-query-buffer-limit"});
-  CHECK(names_in(rig.ask(conn, "CONFIG GET save appendonly max* save")) ==
-        std::vector<std::string>{"appendonly", "maxclients", "maxmemory", "maxmemory-clients", "maxmemory-policy",
-                                 "save"});
+  CHECK(names_in(rig.ask(conn, "CONFIG GET save appendonly maxm*y save")) ==
+        std::vector<std::string>{"appendonly", "maxmemory", "maxmemory-eviction-tenacity", "maxmemory-policy", "save"});
   CHECK(rig.ask(conn, "CONFIG GET slave-read-only") == concat("*2\r\n", bulk("slave-read-only"), bulk("yes")));
   rig.ask(conn, "HELLO 3");
   CHECK(rig.ask(conn, "CONFIG GET databases") == concat("%1\r\n", bulk("databases"), bulk("16")));
@@ -62,10 +61,15 @@ TEST_CASE("CONFIG SET: the peers' secret is changed only by a client that knows 
   CHECK_FALSE(set("peer-secret mine"));
   CHECK_FALSE(set("peer-secret mine peer-secret-previous guess"));
   CHECK_FALSE(set("peer-secret-previous mine peer-secret guess"));
+  CHECK_FALSE(set("peer-secret-previous mine"));
+  CHECK_FALSE(set("peer-secret-previous mine maxclients 100"));
   CHECK(rig.settings.text(Setting::peer_secret) == "old");
   CHECK(set("peer-secret new peer-secret-previous old"));
   CHECK(rig.settings.text(Setting::peer_secret) == "new");
   CHECK_FALSE(set("peer-secret old"));
+  CHECK_FALSE(set("peer-secret newer"));
+  CHECK(set("peer-secret newer peer-secret-previous old"));  // begins anew after a change whose value was lost
+  CHECK(set("peer-secret new peer-secret-previous newer"));
   CHECK(rig.send(rig.connect(), request({"CONFIG", "SET", "peer-secret", "new", "peer-secret-previous", ""})) == kDone);
   CHECK(rig.settings.text(Setting::peer_secret_previous).empty());
 }
@@ -170,7 +174,23 @@ TEST_CASE("TIME, ROLE, WAIT") {
   CHECK(rig.ask(conn, "WAIT a 1") == "-ERR value is not an integer or out of range\r\n");
   CHECK(rig.ask(conn, "WAIT 0 a") == "-ERR timeout is not an integer or out of range\r\n");
   CHECK(rig.ask(conn, "WAIT 0 -1") == "-ERR timeout is negative\r\n");
-  CHECK(rig.ask(conn, "WAITAOF 0 0 0") == "-ERR unknown command 'WAITAOF', with args beginning with: '0' '0' '0' \r\n");
+  CHECK(
+      rig.ask(conn, "WAITAOF 0 0 0").starts_with("-ERR unknown command 'WAITAOF', with args beginning with: '0' '0'"));
+}
+
+TEST_CASE("Commands of Redis that are not here: the error names what there is instead") {
+  Rig rig("cluster");
+  const ConnId conn = rig.connect();
+  CHECK(rig.ask(conn, "SHUTDOWN NOSAVE") ==
+        "-ERR unknown command 'SHUTDOWN', with args beginning with: 'NOSAVE' (Processes end on SIGTERM, and a whole "
+        "cluster by RING SHUTDOWN.)\r\n");
+  CHECK(rig.ask(conn, "bgsave").starts_with("-ERR unknown command 'bgsave', with args beginning with: (Data lives"));
+  CHECK(rig.ask(conn, "REPLICAOF h 1").find("RING COPIES") != std::string::npos);
+  CHECK(rig.ask(conn, "CLUSTER FAILOVER")
+            .starts_with("-ERR unknown subcommand 'FAILOVER'. Try CLUSTER HELP. (The coordinators decide"));
+  CHECK(rig.ask(conn, "MODULE LOAD x") ==
+        "-ERR unknown subcommand 'LOAD'. Try MODULE HELP. (There are no modules.)\r\n");
+  CHECK(rig.ask(conn, "MODULE LIST") == "*0\r\n");
 }
 
 TEST_CASE("WAIT: is judged after the replies of the writes before it") {

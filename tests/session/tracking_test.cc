@@ -1,4 +1,5 @@
 // CLIENT TRACKING at the session: what clients are told, and in which order. The test plays the heads.
+#include <initializer_list>
 #include <string>
 #include <vector>
 
@@ -15,19 +16,28 @@ struct CachingScene : Rig {
     client = connect();
     ask(client, "HELLO 3");
   }
-  void change(std::string_view key, ClientId by = 0) {
+  void change(std::string_view key, ClientId by = 0) { change_all({key}, by); }
+  void change_all(std::initializer_list<std::string_view> keys, ClientId by = 0) {
     protocol::Invalidated told;
-    told.keys.push_back({key, by});
+    for (const std::string_view key : keys) told.keys.push_back({key, by});
     clients.invalidate(told);
+  }
+  void read_by_script(Ticket script, std::vector<std::string_view> keys) {
+    protocol::ScriptRan ran;
+    ran.read = std::move(keys);
+    clients.script_ran(script, ran);
   }
   std::string heard() { return transport.take_output(client); }
 
   ConnId client = kNoConn;
 };
 
-std::string forget(std::string_view key) {
-  return concat(">2\r\n$10\r\ninvalidate\r\n*1\r\n$", key.size(), "\r\n", key, "\r\n");
+std::string forget(std::initializer_list<std::string_view> keys) {
+  std::string message = concat(">2\r\n$10\r\ninvalidate\r\n*", keys.size(), "\r\n");
+  for (const std::string_view key : keys) message += bulk(key);
+  return message;
 }
+std::string forget(std::string_view key) { return forget({key}); }
 
 }  // namespace
 
@@ -47,7 +57,7 @@ TEST_CASE("Clients: one that caches what it reads is told of the next change, on
   CHECK(scene.heard().empty());
 }
 
-TEST_CASE("Clients: the word that a key has changed comes behind a reply that was under way (R40)") {
+TEST_CASE("Clients: the word that a key has changed comes behind a reply that was under way (R40)", "[R40]") {
   CachingScene scene;
   scene.ask(scene.client, "CLIENT TRACKING ON");
   scene.backend.at_once = false;
@@ -82,6 +92,7 @@ TEST_CASE("Clients: what a client has changed itself is told behind the reply, a
 
   // A script both reads and writes.
   const Ticket script = send("EVAL script 1 k");
+  scene.read_by_script(script, {"k"});
   scene.change("k", own);
   scene.clients.complete(script, ":1\r\n");
   CHECK(scene.heard() == ":1\r\n" + forget("k"));
@@ -106,6 +117,35 @@ TEST_CASE("Clients: what a client has changed itself is told behind the reply, a
   CHECK(scene.heard() == forget("k"));
   scene.clients.complete(late, "+OK\r\n");
   CHECK(scene.heard() == "+OK\r\n");
+}
+
+TEST_CASE("Clients: what a script has read is cached, whether the client has named it or not") {
+  CachingScene scene;
+  scene.ask(scene.client, "CLIENT TRACKING ON");
+  scene.backend.at_once = false;
+  const auto run = [&](std::string_view request) {
+    CHECK(scene.ask(scene.client, request).empty());
+    return scene.backend.seen.back().ticket;
+  };
+  const Ticket script = run("EVAL script 1 named");
+  scene.read_by_script(script, {"read", "changing"});
+  scene.change("changing");
+  CHECK(scene.heard() == forget("changing"));
+  scene.clients.complete(script, ":1\r\n");
+  CHECK(scene.heard() == ":1\r\n" + forget("changing"));  // it may have shown the old value
+  scene.change("named");
+  scene.change("read");
+  CHECK(scene.heard() == forget("read"));
+
+  // Nobody says what was read: not of locks, nor of a script that an earlier head has run. An error shows nothing.
+  const Ticket on_lock = run("EVAL script 1 lock:a");
+  scene.clients.distrust(on_lock);
+  scene.clients.complete(on_lock, ":1\r\n");
+  CHECK(scene.heard() == ":1\r\n" + forget("lock:a"));
+  scene.clients.complete(run("EVAL script 0"), "-ERR no\r\n");
+  CHECK(scene.heard() == "-ERR no\r\n");
+  scene.clients.complete(run("EVAL script 0"), ":1\r\n");
+  CHECK(scene.heard() == ":1\r\n>2\r\n$10\r\ninvalidate\r\n_\r\n");
 }
 
 TEST_CASE("Clients: who flushes is told to forget everything behind the reply") {
@@ -146,6 +186,31 @@ TEST_CASE("Clients: prefixes, one's own changes, and another client that is told
   CHECK(scene.heard().empty());
   CHECK(scene.transport.take_output(other) ==
         "*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n*1\r\n$1\r\nk\r\n");
+}
+
+TEST_CASE("Clients: each key is told in a message of its own, or all with one prefix in one") {
+  CachingScene scene;
+  scene.ask(scene.client, "CLIENT TRACKING ON");
+  scene.ask(scene.client, "MGET b2 a");
+  scene.change_all({"b2", "a"});
+  CHECK(scene.heard() == forget("b2") + forget("a"));
+
+  // What was read before is told by the prefix alone.
+  scene.ask(scene.client, "MGET b2 a");
+  scene.ask(scene.client, "CLIENT TRACKING OFF");
+  scene.ask(scene.client, "CLIENT TRACKING ON BCAST PREFIX b PREFIX a");
+  scene.clients.listeners_known(scene.clients.take_listener_changes().value().version);
+  scene.heard();
+  scene.change_all({"b2", "a", "c", "b1", "a"});
+  CHECK(scene.heard() == forget("a") + forget({"b1", "b2"}));
+
+  // Its own changes, behind the reply.
+  const ClientId own = std::stoull(scene.ask(scene.client, "CLIENT ID").substr(1));
+  scene.backend.at_once = false;
+  scene.ask(scene.client, "MSET b2 1 a 1 b1 1");
+  scene.change_all({"b2", "a", "b1"}, own);
+  scene.clients.complete(scene.backend.seen.back().ticket, "+OK\r\n");
+  CHECK(scene.heard() == "+OK\r\n" + forget("a") + forget({"b1", "b2"}));
 }
 
 TEST_CASE("Clients: a client of another router is told instead, once it was found there") {

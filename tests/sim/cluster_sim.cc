@@ -3,6 +3,9 @@
 //   cluster_sim --seed S [--verbose]    one seed, with what its processes say
 // With --calm nothing fails; with --failure one node fails, once. Then the time that clients wait is judged too.
 // Exit status: 0 all held, 1 a violation (its seed is printed), 2 used wrongly.
+//
+// It finds by itself when these are broken: [G1] [G3] [G5] [G6] [G11] [R8] [R15] [R16] [R17] [R37] [R38] [T2] [T3] [T4]
+// [T5] [T6] [T8] [T9] [T10] [T11] [T13] [T16]
 
 #include <algorithm>
 #include <cmath>

@@ -93,7 +93,8 @@ int64_t count(const protocol::ReplyValue& list, const std::string& value) {
 
 }  // namespace
 
-TEST_CASE("Cluster: whoever dies after whatever message, a transaction over slots is whole or not there (T1 to T6)") {
+TEST_CASE("Cluster: whoever dies after whatever message, a transaction over slots is whole or not there (T1 to T6)",
+          "[T1][T9]") {
   DeathScene scene;
   const bool script = GENERATE(false, true);
   const std::string victim = GENERATE("router", "home", "part", "tail of home", "tail of part");
@@ -123,7 +124,8 @@ TEST_CASE("Cluster: whoever dies after whatever message, a transaction over slot
   CHECK(outlived);
 }
 
-TEST_CASE("Cluster: whoever dies after whatever message, a transaction with a lock is whole or not there (T3, T4)") {
+TEST_CASE("Cluster: whoever dies after whatever message, a transaction with a lock is whole or not there (T3, T4)",
+          "[T1][T9]") {
   DeathScene scene;
   const std::string lock = "lock:list";
   const std::string victim = GENERATE("router", "home", "tail of home", "leader");
@@ -155,16 +157,17 @@ TEST_CASE("Cluster: whoever dies after whatever message, a transaction with a lo
 
 // The transaction goes on at the next head of its home. What the dead one had sent to the other slot arrives when that
 // has another epoch. It would lock keys for a transaction that nobody leads.
-TEST_CASE("Cluster: a part of a transaction that comes late takes no locks (T17)") {
+TEST_CASE("Cluster: a part of a transaction that comes late takes no locks (T17)", "[T17]") {
   DeathScene scene;
   for (int turns = 1; turns <= 10; ++turns) {
     INFO("home dies after turn " << turns);
     const HostId home = scene.member(kLists[0], 0);
-    const HostId part = scene.member(kLists[1], 0);
-    REQUIRE(home != part);
+    std::string other = kLists[1];  // each death gives slots to other heads
+    while (scene.member(other, 0) == home) other.push_back('+');
+    const HostId part = scene.member(other, 0);
     scene.cut(home, part, true);
     scene.let_die(home, turns);
-    const auto reply = scene.ask(0, transaction(concat(turns), false));
+    const auto reply = scene.ask(0, transaction(concat(turns), false, other));
     REQUIRE(reply);
     CHECK(reply->items.size() == 2);
     REQUIRE_FALSE(scene.victim_outlives_it());

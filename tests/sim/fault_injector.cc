@@ -30,6 +30,7 @@ constexpr Micros kSyncTakes = 200;  // microseconds
 constexpr Micros kSlowSyncTakes = 60 * kMicrosPerMilli;
 constexpr uint64_t kSyncsBeforeFailure = 3;  // at most
 constexpr Millis kWallStepMost = 250;
+constexpr Millis kDay = 24 * 3600 * kMillisPerSecond;
 
 }  // namespace
 
@@ -558,9 +559,16 @@ HostId FaultInjector::any_with_a_clock() {
   return any(choice < 45 ? hosts_.coordinators() : choice < 80 ? hosts_.nodes() : hosts_.routers());
 }
 
+// Most clocks are nearly right. One coordinator's may be wrong by a day (R12).
 bool FaultInjector::step_wall_clock() {
-  const HostId host = any_with_a_clock();
-  world_.set_wall(host, static_cast<Millis>(up_to(2 * kWallStepMost)) - kWallStepMost);
+  const Millis step = static_cast<Millis>(up_to(2 * kWallStepMost)) - kWallStepMost;
+  if (world_.random().percent(50)) {
+    world_.set_wall(any_with_a_clock(), step);
+    return true;
+  }
+  if (odd_clock_) world_.set_wall(*odd_clock_, 0);
+  odd_clock_ = any(hosts_.coordinators());
+  world_.set_wall(*odd_clock_, world_.random().percent(50) ? kDay : -kDay);
   return true;
 }
 

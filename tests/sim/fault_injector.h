@@ -121,6 +121,7 @@ class FaultInjector {
   bool on_ = false;
   bool lost_a_chain_ = false;
   bool lost_coordinators_ = false;
+  std::optional<HostId> odd_clock_;  // of a coordinator, that was set wrong by a day
   LastWords last_words_;
   std::set<HostId> asked_to_end_;
   std::set<HostId> copied_names_;

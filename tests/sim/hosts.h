@@ -44,6 +44,7 @@ struct Shape {
   // The default; with so few requests at once hardly any read then goes to another member.
   bool reads_keep_to_heads = false;
   Millis repair_after = 60'000;  // the default
+  uint64_t maxmemory = 0;        // of each node; 0: no limit
 };
 
 inline constexpr uint16_t kSecondNodePort = 8997;  // of the node that add_second_node() makes

@@ -33,10 +33,10 @@ constexpr size_t kKeys = 600;  // more than twice as many as fit
 
 std::string key_of(size_t i) { return concat("key", i); }
 
-// The last of the nodes has less memory than the others.
+// The last of the nodes has less memory than the others, unless these have a limit, too.
 class Memory {
  public:
-  explicit Memory(size_t nodes = kFounders) : nodes_(nodes) {
+  explicit Memory(size_t nodes = kFounders, uint64_t maxmemory = 0) : nodes_(nodes), maxmemory_(maxmemory) {
     caller_ = world_.add_host(
         "caller", kMeterPort,
         [](Transport& transport, Random&, Log&) { return std::make_unique<MeteredCaller>(transport); }, 0);
@@ -49,6 +49,12 @@ class Memory {
     run_for(kMicrosPerSecond);
   }
   void set_max(uint64_t bytes) { REQUIRE(ask(smallest(), {"CONFIG", "SET", "maxmemory", concat(bytes)}).text == "OK"); }
+  void restart_in_order(size_t node) {
+    const HostId host = hosts_.nodes()[node];
+    world_.request_stop(host);
+    while (world_.running(host)) run_for(kMicrosPerMilli);
+    world_.start(host);
+  }
   void run_for(Micros length) { world_.run_until(world_.now() + length); }
 
   protocol::ReplyValue ask(size_t node, const std::vector<std::string>& words) {
@@ -97,14 +103,20 @@ class Memory {
 
  private:
   const size_t nodes_;
+  const uint64_t maxmemory_;
   World world_{1, false};
   Notebook notebook_;
   Micros world_time_ = 0;
-  Hosts hosts_{
-      world_,
-      {.nodes = nodes_, .founders = kFounders, .coordinators = 1, .routers = 0, .clients = 0, .node_clients = 0},
-      notebook_,
-      world_time_};
+  Hosts hosts_{world_,
+               {.nodes = nodes_,
+                .founders = kFounders,
+                .coordinators = 1,
+                .routers = 0,
+                .clients = 0,
+                .node_clients = 0,
+                .maxmemory = maxmemory_},
+               notebook_,
+               world_time_};
   HostId caller_ = 0;
   uint64_t most_used_ = 0;
   std::map<size_t, size_t> answered_by_;
@@ -112,7 +124,8 @@ class Memory {
 
 }  // namespace
 
-TEST_CASE("World: no chain outgrows its smallest member, whose memory is there again when keys are gone (R11)") {
+TEST_CASE("World: no chain outgrows its smallest member, whose memory is there again when keys are gone (R11)",
+          "[R11]") {
   Memory memory;
   const size_t written = memory.write_all();
   CHECK(written > kMemoryMax / kValueBytes * 3 / 4);
@@ -133,7 +146,7 @@ TEST_CASE("World: no chain outgrows its smallest member, whose memory is there a
   CHECK(memory.most_used() <= kMemoryMax + 2 * kValueBytes);
 }
 
-TEST_CASE("World: a node too small for its slots takes what fits, which costs no client an error (R11, R17)") {
+TEST_CASE("World: a node too small for its slots takes what fits, which costs no client an error (R11, R17)", "[R11]") {
   Memory memory(kFounders + 1);
   const auto reshard = [&] { return memory.call(kCoordinatorPort, {"RING", "RESHARD"}).text; };
   REQUIRE(memory.write_all() == kKeys);
@@ -147,4 +160,23 @@ TEST_CASE("World: a node too small for its slots takes what fits, which costs no
   memory.run_for(30 * kMicrosPerSecond);
   CHECK(reshard().find("\"state\":\"idle\"") != std::string::npos);
   CHECK(memory.used(memory.smallest()) > kKeys * kValueBytes / 2);
+}
+
+TEST_CASE("World: nodes that are full to the brim lose nothing when they are restarted in order (R11, R17)", "[R11]") {
+  Memory memory(kFounders, kMemoryMax);
+  std::vector<size_t> written;
+  for (size_t i = 0; i < kKeys; ++i) {
+    if (memory.write(i)) written.push_back(i);
+  }
+  const uint64_t full = memory.used(0);
+  REQUIRE(full > kMemoryMax * 9 / 10);
+  for (const size_t node : {0, 1, 2, 0, 1, 2}) {
+    memory.restart_in_order(node);
+    memory.run_for(20 * kMicrosPerSecond);
+  }
+  const std::string status = memory.call(kCoordinatorPort, {"RING", "STATUS", "JSON"}).text;
+  const size_t found = status.find("\"short\":");
+  REQUIRE(found != std::string::npos);
+  CHECK(std::stoul(status.substr(found + 8)) < kSlotCount / 16);  // the last few per cent may not fit again
+  for (const size_t i : written) REQUIRE(memory.ask_head({"GET", key_of(i)}).text.size() == kValueBytes);
 }

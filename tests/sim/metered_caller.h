@@ -34,6 +34,10 @@ class MeteredCaller final : public Process {
   void turn(Now, std::span<const NetEvent> events) override {
     for (const NetEvent& event : events) {
       if (event.kind == NetEvent::Kind::connected) up_.insert(event.conn);
+      if (event.kind != NetEvent::Kind::closed) continue;
+      up_.erase(event.conn);
+      sent_ = false;  // nothing is under way when a node ends in order
+      std::erase_if(links_, [&](const auto& link) { return link.second == event.conn; });
     }
     if (request_.empty()) return;
     if (!links_.contains(port_)) links_[port_] = transport_.connect({"127.0.0.1", port_});

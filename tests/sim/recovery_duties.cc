@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "base/text.h"
 #include "protocol/runs.h"
@@ -52,10 +53,21 @@ RecoveryDuties::Slots RecoveryDuties::orphans() const {
 // An operator may learn about the new beginning much later. The judge would then have to try for each write in between
 // whether it came before the loss.
 void RecoveryDuties::check_begun_slots() {
+  note_new_beginning();
   const bool any = std::any_of(notebook_.lost_slots.begin(), notebook_.lost_slots.end(), [this](const SlotLoss& loss) {
     return !loss.when.certain && begun(loss) == loss.slots;
   });
   if (any) update_losses();
+}
+
+// A cluster that has lost every copy of all slots begins again without the operator.
+void RecoveryDuties::note_new_beginning() {
+  const Micros begun = seen_.begun_empty(0);
+  if (std::exchange(last_beginning_, begun) == begun) return;
+  for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
+    if (seen_.begun_empty(static_cast<Slot>(slot)) != begun) return;
+  }
+  notebook_.lost_slots.push_back({Slots().set(), {.called = begun, .returned = begun, .certain = true}});
 }
 
 RecoveryDuties::Slots RecoveryDuties::begun(const SlotLoss& loss) const {

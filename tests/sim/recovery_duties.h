@@ -39,12 +39,14 @@ class RecoveryDuties final : public Duties {
   [[nodiscard]] std::vector<std::string> add_coordinator() const;
   [[nodiscard]] std::vector<std::string> add_node() const;
   [[nodiscard]] std::vector<std::string> serve_empty();
+  void note_new_beginning();
   [[nodiscard]] Slots begun(const SlotLoss& loss) const;  // the slots of this loss that have begun again, empty
 
   const Hosts& hosts_;
   const Invariants& seen_;
   Notebook& notebook_;
   const Micros& world_time_;
+  Micros last_beginning_ = -1;
   bool leaves_lost_slots_ = false;
   bool ends_pauses_ = false;
 };

@@ -28,6 +28,8 @@ Result<uint16_t> SimTransport::listen(const Address&) {
   return world_.hosts_[host_].port;
 }
 
+void SimTransport::stop_listening() { world_.hosts_[host_].listening = false; }
+
 ConnId SimTransport::connect(const Address& address) {
   const uint64_t stream = world_.next_stream_++;
   World::Stream& made = world_.streams_[stream];

@@ -46,6 +46,7 @@ class SimTransport final : public Transport {
  public:
   SimTransport(World& world, HostId host, uint64_t life) : world_(world), host_(host), life_(life) {}
   Result<uint16_t> listen(const Address& address) override;
+  void stop_listening() override;
   ConnId connect(const Address& address) override;
   std::string_view input(ConnId conn) const override;
   void consume(ConnId conn, size_t bytes) override;

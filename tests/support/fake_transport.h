@@ -40,6 +40,8 @@ class FakeTransport final : public Transport {
   // The other end closes its sending side: queues `ended` after all input, or `closed` when that is not allowed.
   void end_input(ConnId conn);
 
+  bool is_full = false;  // whoever connects is surplus
+
   // The events since the last call, for the process's next turn.
   [[nodiscard]] std::vector<NetEvent> take_events();
 
@@ -58,12 +60,14 @@ class FakeTransport final : public Transport {
   // ---- the process's side
 
   [[nodiscard]] Result<uint16_t> listen(const Address& address) override;
+  void stop_listening() override { listeners_.clear(); }
   ConnId connect(const Address& address) override;
   [[nodiscard]] std::string_view input(ConnId conn) const override;
   void consume(ConnId conn, size_t bytes) override;
   [[nodiscard]] std::string* output(ConnId conn) override;
   [[nodiscard]] size_t unsent(ConnId conn) const override;
   [[nodiscard]] uint64_t backlog_sent(ConnId conn) const override;
+  [[nodiscard]] bool is_surplus(ConnId /*conn*/) const override { return is_full; }
   void set_reading(ConnId conn, bool reading) override;
   void allow_half_close(ConnId conn, bool allowed) override;
   void close(ConnId conn) override;

@@ -70,6 +70,17 @@ TEST_CASE("Settings: what Redis clients ask for reads as in Redis") {
   CHECK(read("requirepass").empty());
 }
 
+TEST_CASE("Settings.limit_clients: maxclients is what the system has room for, at most") {
+  Settings settings(kNodeRole);
+  settings.limit_clients(20'000);
+  CHECK(settings.number(Setting::maxclients) == 10'000);
+  settings.limit_clients(20);
+  CHECK(settings.text(Setting::maxclients) == "20");
+  CHECK(settings.set(Setting::maxclients, "21").message() ==
+        "The operating system is not able to handle the specified number of clients, try with 20");
+  CHECK(settings.set(Setting::maxclients, "19").ok());
+}
+
 TEST_CASE("Settings.set: sizes take Redis' units and read back as bytes") {
   Settings settings(kNodeRole);
   const std::pair<std::string_view, int64_t> sizes[] = {{"100", 100},          {"5b", 5},         {"1k", 1000},
@@ -136,7 +147,7 @@ TEST_CASE("Settings.validate: the defaults of every role hold, and promise less 
         1000);
 }
 
-TEST_CASE("Settings.validate: a lease outlasts heartbeat, election and two fsyncs (R6)") {
+TEST_CASE("Settings.validate: a lease outlasts heartbeat, election and two fsyncs (R6)", "[R6]") {
   Settings settings = valid(kCoordinatorRole);
   REQUIRE(settings.set(Setting::lease_ms, "420").ok());
   CHECK(mentions(settings.validate(), "lease-ms: 420 must be more than heartbeat-ms (100) + 2 x election-ms (300)"));
@@ -152,7 +163,7 @@ TEST_CASE("Settings.validate: a lease outlasts heartbeat, election and two fsync
   }
 }
 
-TEST_CASE("Settings.validate: requests outwait the loss of a node, whoever holds them (R6)") {
+TEST_CASE("Settings.validate: requests outwait the loss of a node, whoever holds them (R6)", "[R6]") {
   for (const Role role : {kNodeRole, kRouterRole, kCoordinatorRole, kUpCommand}) {
     INFO(int(role));
     Settings settings = valid(role);

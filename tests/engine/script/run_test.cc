@@ -1,4 +1,5 @@
 // Bounds of scripts, what is undone with them, and what one script can do to the next.
+#include <algorithm>
 #include <functional>
 #include <stdexcept>
 #include <string>
@@ -23,11 +24,13 @@ struct Killed : std::runtime_error {
 // Ends the command at the given call of pace(). In each call before it does something else.
 class TestPacer final : public Pacer {
  public:
-  void pace(size_t) override {
+  void pace(size_t elements) override {
+    most = std::max(most, elements);
     if (++calls >= kill_at) throw Killed();
     if (meanwhile) meanwhile();
   }
   size_t calls = 0;
+  size_t most = 0;
   size_t kill_at = SIZE_MAX;
   std::function<void()> meanwhile;
 };
@@ -53,6 +56,7 @@ class ScriptSession final : public ScriptHost {
     context.scratch = &scratch;
     context.scripts = this;
     context.reply_bytes_max = reply_bytes_max;
+    context.script_bytes_max = script_bytes_max;
     database.execute(*command, args, context, reply, to);
     return out;
   }
@@ -76,6 +80,7 @@ class ScriptSession final : public ScriptHost {
   bool is_out_of_memory = false;
   std::string logged;
   size_t reply_bytes_max = protocol::kReplyBytesMax;
+  size_t script_bytes_max = size_t{128} << 20;
 };
 
 constexpr std::string_view kWriteThenLoop =
@@ -95,7 +100,7 @@ void check_filled(ScriptSession& session) {
   CHECK(session.ask({"exists", "made"}) == ":0\r\n");
 }
 
-TEST_CASE("a script that is killed is undone wholly, and its killer's exception comes through") {
+TEST_CASE("a script that is killed is undone wholly, and its killer's exception comes through", "[R51]") {
   for (const std::string_view caught :
        {"while true do end", "while true do pcall(function() while true do end end) end",
         "while true do xpcall(function() while true do end end, function() end) end",
@@ -167,7 +172,7 @@ TEST_CASE("what a script did before its own error stays, as in Redis") {
   CHECK(session.ask({"get", "k"}) == "$1\r\na\r\n");
 }
 
-TEST_CASE("a script's memory, result and changes are bounded") {
+TEST_CASE("a script's memory, result and changes are bounded", "[R36]") {
   ScriptSession session;
   CHECK(session.eval("local t = {} for i = 1, 1e9 do t[i] = ('x'):rep(1000000) .. i end")
             .starts_with("-ERR not enough memory"));
@@ -184,6 +189,57 @@ TEST_CASE("a script's memory, result and changes are bounded") {
   CHECK(session.eval("local t = {} t[1] = t return t").find("-ERR reached lua stack limit") != std::string::npos);
   CHECK(session.eval("local s = ('x'):rep(1000000) local t = {} for i = 1, 200 do t[i] = s end return cjson.encode(t)")
             .find("the text would be too long") != std::string::npos);
+}
+
+TEST_CASE("a script may have values that are as long as a value can be, and change them") {
+  ScriptSession session;
+  session.script_bytes_max = ExecContext().script_bytes_max;
+  CHECK(session.script_bytes_max >= 4 * kStringBytesMax);
+  session.ask({"setrange", "k", "150000000", "x"});
+  TestPacer pacer;
+  CHECK(session.ask({"eval", "local v = redis.call('get', 'k') return #(v .. 'y')", "0"}, &pacer) == ":150000002\r\n");
+  CHECK(pacer.most > 100'000);  // so others have their turn in between
+}
+
+TEST_CASE("as many arguments as unpack() gives leave room for the reply") {
+  ScriptSession session;
+  constexpr std::string_view kUnpack =
+      "local t = {'rpush', 'k'} for i = 3, 7999 do t[i] = i end return redis.call(unpack(t))";
+  CHECK(session.eval(kUnpack) == ":7997\r\n");
+  CHECK(session.eval("local t = {} for i = 1, 7999 do t[i] = 'x' end return redis.pcall(unpack(t)).err") ==
+        "$44\r\nERR Unknown Redis command called from script\r\n");
+}
+
+TEST_CASE("os.clock() goes on, so a loop on it ends") {
+  ScriptSession session;
+  constexpr std::string_view kWait = "local from = os.clock() while os.clock() - from < 0.005 do end return 1";
+  CHECK(session.eval(kWait) == ":1\r\n");
+  TestPacer pacer;
+  CHECK(session.ask({"eval", kWait, "0"}, &pacer) == ":1\r\n");
+}
+
+TEST_CASE("a script may not wait for entries of a stream") {
+  ScriptSession session;
+  CHECK(session.eval("return redis.call('xread', 'block', 0, 'streams', 's', '$')")
+            .starts_with("-ERR xread command is not allowed with BLOCK option from scripts script: "));
+  CHECK(session.eval("return redis.call('XREADGROUP', 'GROUP', 'g', 'c', 'BLOCK', 'x', 'STREAMS', 's', '>')")
+            .starts_with("-ERR XREADGROUP command is not allowed with BLOCK option from scripts script: "));
+  CHECK(session.eval("return redis.call('xread', 'streams', 's', '$')") == "$-1\r\n");
+}
+
+TEST_CASE("numbers become arguments as in Redis 7.2") {
+  ScriptSession session;
+  const auto text_of = [&](std::string_view number) {
+    const std::string reply = session.eval(concat("return redis.call('echo', ", number, ")"));
+    return reply.substr(reply.find('\n') + 1, reply.size() - reply.find('\n') - 3);
+  };
+  CHECK(text_of("-tonumber('0')") == "0");
+  CHECK(text_of("-0.5") == "-0.5");
+  CHECK(text_of("0.1") == "0.1");
+  CHECK(text_of("1e15") == "1000000000000000");
+  CHECK(text_of("-2^62") == "-4611686018427387904");
+  CHECK(text_of("2^63") == "9223372036854776000");
+  CHECK(text_of("-1/0") == "-inf");
 }
 
 TEST_CASE("what a script leaves behind is freed bit by bit") {

@@ -1,0 +1,64 @@
+// The time of keys (R12): the median of the coordinators' wall clocks, carried on by a monotonic clock. So one clock
+// that jumps changes nothing, and a jump of the median counts when it has lasted for a minute.
+//
+// The leader steers the time. The others are told it once a second and carry it on, and so the next leader continues
+// it. Clocks of two machines are compared by messages, which are late by milliseconds.
+//
+// Pure: time is an argument. Thread-safety: none; one owner.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "base/time.h"
+
+namespace chainring::coordinator {
+
+class ClusterClock {
+ public:
+  // Coordinators tell each other their clocks so often.
+  static constexpr Micros kInterval = kMicrosPerSecond;
+  // A wall clock that is further away from the time of keys is wrong, and operators are told.
+  static constexpr Millis kOddFrom = 2 * kMillisPerSecond;
+
+  // Another coordinator's wall clock; `coordinator` is its disk id.
+  void on_reading(uint64_t coordinator, Millis wall, Micros now);
+
+  [[nodiscard]] bool known() const { return ahead_of_mono_.has_value(); }
+  // Continues the time that another process has carried so far.
+  void follow(Millis time, Micros now) { ahead_of_mono_ = time - now / kMicrosPerMilli; }
+  // Begins with the clocks themselves, unless the time is known.
+  void begin(Now now);
+  // The time of keys; this process's wall clock while it is not known.
+  [[nodiscard]] Millis at(Now now) const {
+    return ahead_of_mono_ ? *ahead_of_mono_ + now.mono / kMicrosPerMilli : now.wall;
+  }
+
+  void begin_leading() { medians_.clear(); }
+  // The leader calls it each turn. Returns by how much the time was set forward (back: negative) in this turn.
+  Millis steer(Now now);
+
+  // By how much a wall clock is ahead of the time of keys; nullopt: unknown, or not heard lately.
+  [[nodiscard]] std::optional<Millis> ahead(uint64_t coordinator, Micros now) const;
+  [[nodiscard]] std::optional<Millis> own_ahead(Now now) const;
+
+ private:
+  // Clocks are kept as what they are ahead of this process's monotonic clock.
+  struct Reading {
+    Micros at = 0;
+    Millis ahead_of_mono = 0;
+  };
+  [[nodiscard]] Millis median(Now now) const;
+
+  std::map<uint64_t, Reading> readings_;  // of the other coordinators, by disk id
+  std::optional<Millis> ahead_of_mono_;
+  std::deque<Reading> medians_;  // of the last minute, one for each second
+};
+
+// "3600.0 s ahead of", "0.5 s behind"
+[[nodiscard]] std::string clock_text(Millis ahead);
+
+}  // namespace chainring::coordinator

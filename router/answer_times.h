@@ -1,0 +1,42 @@
+// How long a node takes to answer this router, from when a request is sent to when its reply comes. Reads show the node
+// that answers, writes its whole chains.
+//
+// Thread-safety: none; owned by the node's Lane.
+#pragma once
+
+#include <array>
+#include <cstddef>
+
+#include "base/latency.h"
+#include "base/time.h"
+#include "protocol/load_messages.h"
+
+namespace chainring::router {
+
+class AnswerTimes {
+ public:
+  // `recent` times are those of the present period and the one before it.
+  static constexpr Micros kPeriod = 10 * kMicrosPerSecond;
+
+  void add(bool write, Micros took) { all_[index(write)].add(took); }
+  void begin_period() {
+    before_last_ = last_;
+    last_ = all_;
+  }
+
+  [[nodiscard]] const LatencyHistogram& all(bool write) const { return all_[index(write)]; }
+  [[nodiscard]] protocol::AnswerTimes recent(bool write) const {
+    const LatencyHistogram times = all(write).since(before_last_[index(write)]);
+    return {times.count(), times.sum_us(), times.below_us(99)};
+  }
+
+ private:
+  using OfBoth = std::array<LatencyHistogram, 2>;
+  [[nodiscard]] static constexpr size_t index(bool write) { return write ? 1 : 0; }
+
+  OfBoth all_;
+  OfBoth last_;  // all_, when the present period began
+  OfBoth before_last_;
+};
+
+}  // namespace chainring::router
