@@ -4,17 +4,88 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "engine/change/apply.h"
+#include "engine/change/copying.h"
+#include "engine/change/pieces.h"
 
 namespace chainring::engine {
 namespace {
 
-// What a member applies in less than a quarter of a lease, with room to spare on a slow machine.
-constexpr uint64_t kElementsPerRecordMax = 1'000'000;
-constexpr uint64_t kValueBytesPerRecordMax = uint64_t{64} << 20;
+// A change of more is large.
+constexpr uint64_t kSmallElementsMax = 4096;
+constexpr uint64_t kSmallBytesMax = uint64_t{1} << 20;
+// Of a value that each member clones for itself, at once.
+constexpr uint64_t kClonedBytesMax = uint64_t{64} << 10;
+// Of the payload of an op on elements that is not worth cutting.
+constexpr size_t kUncutBytesMax = 256;
+// A long reply and long ops have so much room for what is added until the next pace.
+constexpr size_t kSpareBytes = size_t{2} << 20;
+constexpr uint64_t kNanosPerElement = 250;
+
+bool one_is_guest(const Key& first, const Key& second) {
+  return (first.db == kGuestDatabase) != (second.db == kGuestDatabase);
+}
 
 }  // namespace
 
+bool Call::is_guest(std::string_view name) const { return context.guests->contains(name); }
+
+void Call::give_way(size_t elements) {
+  Undo* const undo = store.recording();
+  store.record(nullptr);  // what others change meanwhile is not undone with this command
+  context.pacer->pace(elements);
+  store.record(undo);
+}
+
+void Call::make_room(std::string& out, size_t more) {
+  const size_t size = out.size() + more;
+  if (size < kSpareBytes || size + kSpareBytes <= out.capacity()) return;
+  std::string larger;
+  larger.reserve(size + out.size() + 2 * kSpareBytes);
+  for (size_t at = 0; at < out.size(); at += kBytesPerPace) {
+    larger.append(out, at, kBytesPerPace);
+    give_way(kElementsPerPace);
+  }
+  out.swap(larger);
+}
+
+void Call::keep_room() {
+  make_room(reply.out(), 0);
+  if (!ops.empty()) make_room(ops.bytes_of(ops.slots().back().slot), 0);
+}
+
+void Call::append_paced(std::string& out, std::string_view text) {
+  make_room(out, text.size());
+  for (; text.size() > kBytesPerPace; text.remove_prefix(kBytesPerPace)) {
+    out.append(text.substr(0, kBytesPerPace));
+    give_way(kElementsPerPace);
+  }
+  out.append(text);
+  step(text.size());
+}
+
+void Call::bulk_paced(std::string_view text) {
+  if (text.size() <= kBytesPerPace) {
+    reply.bulk(text);
+    return step(text.size());
+  }
+  reply.raw(concat('$', text.size(), "\r\n"));
+  append_paced(reply.out(), text);
+  reply.raw("\r\n");
+}
+
+// Ops are whole at each pace.
+void Call::add_op(const Key& key, OpCode code, std::string_view payload, std::string_view more_payload) {
+  std::string& out = ops.bytes_of(key.slot);
+  const size_t payload_bytes = payload.size() + more_payload.size();
+  append_op_header(out, code, key.db, key.text, payload_bytes);
+  out.append(payload);
+  if (!more_payload.empty()) out.append(more_payload);
+  step(key.text.size() + payload_bytes);
+}
+
 Entry* Call::find(const Key& key) {
+  step(key.text.size());
   Entry* entry = store.find(key);
   if (entry == nullptr || !entry->expired(context.now)) return entry;
   ++statistics.expired;
@@ -42,13 +113,19 @@ void Call::set(const Key& key, std::string_view text, Millis deadline) {
     if (store.find(key) != nullptr) remove(key);
     return;
   }
-  store.set(key, text, deadline);
-  if (deadline == kNoDeadline) return ops.add(key.slot, {OpCode::set, key.db, key.text, text});
-  scratch.clear();
-  ByteWriter writer(scratch);
-  writer(deadline, ValueType::string);
-  writer.raw(text);
-  ops.add(key.slot, {OpCode::put, key.db, key.text, scratch});
+  const bool in_parts = context.pacer != nullptr && text.size() > kSmallBytesMax;
+  const std::string_view first = in_parts ? text.substr(0, kBytesPerPace) : text;
+  store.set(key, first, deadline);
+  if (deadline == kNoDeadline) {
+    add_op(key, OpCode::set, first);
+  } else {
+    std::string head;
+    ByteWriter{head}(deadline, ValueType::string);
+    add_op(key, OpCode::put, head, first);
+  }
+  if (!in_parts) return;
+  overwrite(key, text.size(), {});  // allocates it once
+  overwrite(key, first.size(), text.substr(first.size()));
 }
 
 void Call::set_integer(const Key& key, int64_t value, Millis deadline) {
@@ -71,7 +148,10 @@ void Call::put(const Key& key, ValueType type, Value value, Millis deadline) {
   type_ops(type).describe(value, scratch, place);
   ops.add(key.slot, {OpCode::put, key.db, key.text, scratch});
   KeyOps elements(ops.bytes_of(key.slot), key.db, key.text);
-  while (!place.end) type_ops(type).walk(value, place, SIZE_MAX, elements);
+  while (!place.end) {
+    type_ops(type).walk(value, place, std::max(kElementsPieceBytes, key.text.size()), elements);
+    pace(kElementsPerPace);
+  }
 }
 
 void Call::create(const Key& key, ValueType type) {
@@ -94,18 +174,38 @@ void Call::remove(const Key& key) {
   ops.add(key.slot, {OpCode::drop, key.db, key.text, {}});
 }
 
-void Call::change(const Key& key, OpCode code, std::string_view payload) {
+void Call::change_store(const Key& key, OpCode code, std::string_view payload) {
   const Status status = store.change(key, code, payload);
   ASSERT(status.ok(), "a handler's ops fit the value");
-  ops.add(key.slot, {code, key.db, key.text, payload});
+}
+
+// With `counted`, a part has an op only when it changes the number of that entry's elements.
+void Call::change_in_parts(const Key& key, OpCode code, std::string_view payload, const Entry* counted) {
+  for (OpCutter cutter({code, key.db, key.text, payload}); !cutter.done();) {
+    OpCutter::Part part = cutter.next();
+    if (!part.head.empty()) {
+      append(part.head, part.body);
+      part.body = part.head;
+    }
+    const uint64_t before = counted == nullptr ? 0 : counted->elements();
+    change_store(key, code, part.body);
+    if (counted == nullptr || counted->elements() != before) add_op(key, code, part.body);
+    pace(part.nanos / kNanosPerElement);
+  }
+}
+
+void Call::change(const Key& key, OpCode code, std::string_view payload) {
+  if (context.pacer != nullptr && payload.size() > kUncutBytesMax) return change_in_parts(key, code, payload, nullptr);
+  change_store(key, code, payload);
+  add_op(key, code, payload);
 }
 
 uint64_t Call::change_elements(const Key& key, const Entry& entry, OpCode code, std::string_view payload) {
   const uint64_t before = entry.elements();
-  const Status status = store.change(key, code, payload);
-  ASSERT(status.ok(), "a handler's ops fit the value");
+  const bool in_parts = context.pacer != nullptr && payload.size() > kUncutBytesMax;
+  in_parts ? change_in_parts(key, code, payload, &entry) : change_store(key, code, payload);
   const uint64_t after = entry.elements();
-  if (after != before) ops.add(key.slot, {code, key.db, key.text, payload});
+  if (after != before && !in_parts) add_op(key, code, payload);
   return after > before ? after - before : before - after;
 }
 
@@ -114,22 +214,48 @@ void Call::remove_if_empty(const Key& key) {
 }
 
 void Call::overwrite(const Key& key, size_t offset, std::string_view text) {
-  store.overwrite(key, offset, text);
-  scratch.clear();
-  ByteWriter writer(scratch);
-  writer.varint(offset);
-  writer.raw(text);
-  ops.add(key.slot, {kStringWrite, key.db, key.text, scratch});
+  const size_t part_bytes = context.pacer == nullptr ? text.size() : std::max(kBytesPerPace, key.text.size());
+  if (text.size() > part_bytes) make_room(ops.bytes_of(key.slot), text.size());
+  do {
+    const std::string_view part = text.substr(0, part_bytes);
+    store.overwrite(key, offset, part);
+    std::string head;
+    ByteWriter{head}.varint(offset);
+    add_op(key, kStringWrite, head, part);
+    offset += part.size();
+    text.remove_prefix(part.size());
+  } while (!text.empty());
 }
 
 void Call::rename(const Key& from, const Key& to) {
+  if (one_is_guest(from, to)) {
+    copy(from, to);
+    return remove(from);
+  }
   store.rename(from, to);
   ops.add(from.slot, {OpCode::rename, from.db, from.text, concat(static_cast<char>(to.db), to.text)});
 }
 
 void Call::copy(const Key& from, const Key& to) {
-  store.copy(from, to);
-  ops.add(from.slot, {OpCode::copy, from.db, from.text, concat(static_cast<char>(to.db), to.text)});
+  const Entry& source = *store.find(from);
+  if (source.memory_bytes() <= kClonedBytesMax && !one_is_guest(from, to)) {
+    store.copy(from, to);
+    add_op(from, OpCode::copy, concat(static_cast<char>(to.db), to.text));
+    return pace(source.elements());
+  }
+  expect_change(source.elements(), source.memory_bytes());
+  if (source.type() == ValueType::string) {
+    TextScratch text;
+    return set(to, source.text(text), source.deadline());
+  }
+  for (CopyCursor::Part part; !part.place.end;) {
+    std::string& out = ops.bytes_of(to.slot);
+    const size_t before = out.size();
+    copy_piece(source, to, part, kElementsPieceBytes, out);
+    const Status status = apply_ops(store, to.slot, std::string_view(out).substr(before));
+    ASSERT(status.ok(), "a value's own ops make it anew");
+    pace(std::min<uint64_t>(source.elements(), 4 * kElementsPerPace));
+  }
 }
 
 bool Call::holds_keys(Slot slot, uint8_t db) const {
@@ -156,10 +282,9 @@ void Call::flush(Slot slot, bool all_databases) {
   if (any) ops.add(slot, {OpCode::clear_slot, context.db, {}, {}});
 }
 
-bool Call::fits(uint64_t elements, uint64_t bytes) {
-  if (elements <= kElementsPerRecordMax && bytes <= kValueBytesPerRecordMax) return true;
-  reply.error("ERR the command would change too much at once; change fewer elements");
-  return false;
+void Call::expect_change(uint64_t elements, uint64_t bytes) {
+  const bool is_large = elements > kSmallElementsMax || bytes > kSmallBytesMax;
+  if (is_large && context.pacer != nullptr && store.recording() == nullptr) context.pacer->expect_large_change();
 }
 
 bool Call::integer(size_t arg, int64_t& value) {

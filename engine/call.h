@@ -1,6 +1,7 @@
 // The view of a command's handler: its arguments, its keys at the time of this execution, its reply, and the changes
 // that it can make. Every change goes into the store and into the ops in one step, so that the two cannot differ. A
-// handler may read the store, but changes it only through Call.
+// handler may read the store, but changes it only through Call. Finding and changing keys counts as steps, so each
+// of these may give way as pace() does. A long change is made in parts.
 //
 // Thread-safety: none. Lifetime: one execution.
 #pragma once
@@ -10,6 +11,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/bytes.h"
 #include "engine/change/ops.h"
@@ -23,6 +25,10 @@ namespace chainring::engine {
 inline constexpr std::string_view kStringTooLong =
     "ERR string exceeds maximum allowed size (proto-max-bulk-len)";  // as Redis words it
 
+inline constexpr size_t kElementsPerPace = 1024;  // Call::step() gives way after so many
+inline constexpr size_t kBytesPerElement = 256;   // copying so many takes as long as looking at an element
+inline constexpr size_t kBytesPerPace = kElementsPerPace * kBytesPerElement;
+
 struct Call {
   const protocol::CommandSpec& command;
   std::span<const std::string_view> args;
@@ -33,10 +39,14 @@ struct Call {
   Ops& ops;
   std::string& scratch;                     // for payloads; empty when a handler begins
   std::shared_ptr<ScriptRuntime>& scripts;  // made by the first script
+  size_t unpaced = 0;                       // elements that step() has counted since the last pace
 
   [[nodiscard]] Key key(size_t arg) const { return key(arg, context.db); }
   [[nodiscard]] Key key(size_t arg, uint8_t db) const {
-    return context.slot ? store.key_in(*context.slot, args[arg], db) : store.key(args[arg], db);
+    return context.slot ? key_in(*context.slot, args[arg], db) : store.key(args[arg], db);
+  }
+  [[nodiscard]] Key key_in(Slot slot, std::string_view name, uint8_t db) const {
+    return store.key_in(slot, name, context.guests != nullptr && is_guest(name) ? kGuestDatabase : db);
   }
 
   // The key's entry; nullptr when it is absent or has expired. An expired key is removed, by an op of its own (R12).
@@ -53,7 +63,7 @@ struct Call {
   // Changes of whole keys. A deadline that has passed makes each of set(), put() and set_deadline() a removal.
   void set(const Key& key, std::string_view text, Millis deadline);
   void set_integer(const Key& key, int64_t value, Millis deadline);
-  // Takes the value, whatever the key held. REQUIRES: it fits a record, see fits().
+  // Takes the value, whatever the key held.
   void put(const Key& key, ValueType type, Value value, Millis deadline);
   // An empty value without a deadline, to add elements to. REQUIRES: the key is absent.
   void create(const Key& key, ValueType type);
@@ -73,20 +83,37 @@ struct Call {
   // Of a string; zeros fill a gap. REQUIRES: a string is there, and the sum fits.
   void overwrite(const Key& key, size_t offset, std::string_view text);
 
-  // Whether changes of so many elements and bytes, which follow from values instead of the arguments, fit into a record
-  // that a member applies in time (R36). Writes the error when they do not.
-  [[nodiscard]] bool fits(uint64_t elements, uint64_t bytes);
+  // Announces a change whose size follows from values instead of the arguments (Pacer::expect_large_change). REQUIRES:
+  // the command has changed nothing yet.
+  void expect_change(uint64_t elements, uint64_t bytes);
 
   // A command that may look at very many elements says how many it has looked at since the last time. It may be
   // suspended meanwhile, while other slots are served; the keys of its slot stay as they are. Throws when it was given
-  // up: whatever the command holds must free itself. REQUIRES: the handler is registered as long-running.
+  // up: whatever the command holds must free itself. Without a pacer nothing happens.
   void pace(size_t elements) {
     if (context.pacer == nullptr) return;
-    Undo* const undo = store.recording();
-    store.record(nullptr);  // what others change meanwhile is not undone with this command
-    context.pacer->pace(elements);
-    store.record(undo);
+    give_way(elements);
+    keep_room();
   }
+  // The same for each round of a loop: it counts one element of so many bytes, and paces now and then.
+  void step(size_t bytes = 0) {
+    unpaced += 1 + bytes / kBytesPerElement;
+    if (unpaced >= kElementsPerPace) pace(std::exchange(unpaced, 0));
+  }
+  // Like out.append(), reply.bulk() and ByteWriter, as a step. With a pacer, a long text is copied in parts, and so is
+  // a long `out` that has to grow. REQUIRES: nobody else uses `out` meanwhile.
+  void append(std::string& out, std::string_view text) {
+    if (context.pacer != nullptr) return append_paced(out, text);
+    out.append(text);
+  }
+  void bulk(std::string_view text) { context.pacer == nullptr ? reply.bulk(text) : bulk_paced(text); }
+  void append_with_length(std::string& out, std::string_view text) {
+    ByteWriter{out}.varint(text.size());
+    append(out, text);
+  }
+  // Lets a long reply and long ops grow ahead of need, in parts: growing by themselves, they would be copied at once.
+  // REQUIRES: there is a pacer.
+  void keep_room();
 
   // Argument `arg` as an integer; when it is none, writes Redis' error and returns false.
   [[nodiscard]] bool integer(size_t arg, int64_t& value);
@@ -94,6 +121,14 @@ struct Call {
   [[nodiscard]] bool option(size_t arg, std::string_view name) const;
 
  private:
+  void give_way(size_t elements);
+  void make_room(std::string& out, size_t more);
+  void append_paced(std::string& out, std::string_view text);
+  void bulk_paced(std::string_view text);
+  void add_op(const Key& key, OpCode code, std::string_view payload, std::string_view more_payload = {});
+  void change_store(const Key& key, OpCode code, std::string_view payload);
+  void change_in_parts(const Key& key, OpCode code, std::string_view payload, const Entry* counted);
+  [[nodiscard]] bool is_guest(std::string_view name) const;
   [[nodiscard]] bool holds_keys(Slot slot, uint8_t db) const;
 };
 

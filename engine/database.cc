@@ -103,6 +103,12 @@ void Database::roll_back(Undo& undo) { state_->store.roll_back(undo); }
 
 void Database::forget(Undo& undo) { state_->store.forget(undo); }
 
+bool Database::roll_back_some(Undo& undo, size_t steps) { return state_->store.roll_back_some(undo, steps); }
+
+bool Database::forget_some(Undo& undo, size_t steps) { return state_->store.forget_some(undo, steps); }
+
+void Database::forget_guests(Undo& undo) { state_->store.forget_guests(undo); }
+
 bool Database::runs(protocol::CommandId id) { return dispatch().find(id) != nullptr; }
 
 void Database::set_encoding_limits(const EncodingLimits& limits) { state_->store.set_limits(limits); }
@@ -233,6 +239,7 @@ void Database::copy_ops(Slot slot, CopyCursor& cursor, std::string_view ops, std
 void Database::clear_slot(Slot slot) {
   ASSERT(slot < kSlotCount, "a slot of the ring");
   state_->store.clear(slot, kNotesDatabase);
+  state_->store.clear(slot, kGuestDatabase);
   state_->store.clear(slot);
 }
 
@@ -298,10 +305,14 @@ Database::ScriptFigures Database::script_figures() const {
   return {state_->scripts->remembered(), state_->scripts->memory_bytes()};
 }
 
+uint64_t Database::script_bytes_in_use() const {
+  return state_->scripts == nullptr ? 0 : state_->scripts->leased_bytes();
+}
+
 uint64_t Database::hash_of(std::string_view key) const { return state_->store.hash_of(key); }
 
 Millis Database::deadline_of(Slot slot, std::string_view key, uint8_t db) const {
-  ASSERT(db < kDatabaseCount, "the caller judges SELECT");
+  ASSERT(db < kKeyspaceCount, "the caller judges SELECT");
   const Entry* entry = state_->store.find(state_->store.key_in(slot, key, db));
   return entry == nullptr ? kNoDeadline : entry->next_deadline();
 }
@@ -322,6 +333,14 @@ uint64_t Database::elements_of(Slot slot, std::string_view key, uint8_t db, Valu
 
 void Database::copy_key(Slot slot, std::string_view key, uint8_t db, std::string& ops) const {
   engine::copy_key(state_->store, state_->store.key_in(slot, key, db), ops);
+}
+
+void Database::copy_piece(Slot slot, std::string_view key, uint8_t db, CopyCursor::Part& part, size_t bytes,
+                          std::string& ops) const {
+  const Key copied = state_->store.key_in(slot, key, db);
+  const Entry* entry = state_->store.find(copied);
+  ASSERT(entry != nullptr, "what is copied is there");
+  engine::copy_piece(*entry, copied, part, bytes, ops);
 }
 
 std::vector<std::string_view> Database::keys_in(Slot slot, uint8_t db, size_t keys_max) const {
@@ -365,7 +384,7 @@ uint64_t Database::digest(Slot slot) const {
   ASSERT(slot < kSlotCount, "a slot of the ring");
   uint64_t sum = 0;
   std::vector<Entry*> found;
-  for (uint8_t db = 0; db < kKeyspaceCount; ++db) {
+  for (uint8_t db = 0; db <= kNotesDatabase; ++db) {
     const Keyspace* keys = state_->store.keyspace(slot, db);
     if (keys == nullptr) continue;
     for (uint64_t position = 0; position != kEndPosition;) {

@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -66,6 +67,9 @@ struct ExecContext {
   bool in_script = false;  // a script has called the command
   // Of a script's strings and tables: room for some values of kStringBytesMax, which a script copies to change them.
   size_t script_bytes_max = size_t{2} << 30;
+  // Not owned, may be null. Keys with these names are in kGuestDatabase, whatever `db` is. No op and no step of an undo
+  // log names both a guest and another key. REQUIRES: `slot` is set.
+  const std::set<std::string, std::less<>>* guests = nullptr;
 };
 
 struct DatabaseOptions {
@@ -97,10 +101,9 @@ class Database {
 
   // Runs one command: writes its reply, and adds its changes to `ops` (none are added when nothing changed). The
   // changes are in the database when this returns. A key that has expired by context.now counts as absent: the command
-  // removes it, and adds a drop before its own ops. Arguments longer than kStringBytesMax are refused. An argument is
-  // part of one op at most, and a key of three: its removal, its creation and a change; Call::fits() bounds what else a
-  // command changes. REQUIRES: the command is
-  // one that runs in the engine (runs()), arity_fits(), context.db < kDatabaseCount.
+  // removes it, and adds a drop before its own ops. Arguments longer than kStringBytesMax are refused. The ops may
+  // have any length (engine/change/pieces.h). REQUIRES: the command is one that runs in the engine (runs()),
+  // arity_fits(), context.db < kDatabaseCount.
   void execute(const protocol::CommandSpec& command, std::span<const std::string_view> args, const ExecContext& context,
                protocol::ReplyWriter& reply, Ops& ops);
 
@@ -114,6 +117,12 @@ class Database {
   // called, and nothing else has changed their slots since.
   void roll_back(Undo& undo);
   void forget(Undo& undo);
+  // The same in parts, between which other slots may change. A step takes up to about a microsecond: a change of many
+  // elements counts as many. They return whether more is left. REQUIRES: steps > 0.
+  bool roll_back_some(Undo& undo, size_t steps);
+  bool forget_some(Undo& undo, size_t steps);
+  // Forgets only the changes in kGuestDatabase, in a time that does not depend on the others.
+  void forget_guests(Undo& undo);
 
   // Whether the engine has a handler for the command.
   [[nodiscard]] static bool runs(protocol::CommandId id);
@@ -183,7 +192,7 @@ class Database {
   // The key's hash with the cluster's seed, by which members compare keys (engine/keyspace/hash_table.h).
   [[nodiscard]] uint64_t hash_of(std::string_view key) const;
   // When the key or the first of its elements expires; INT64_MAX for never, and for a key that is not there. REQUIRES:
-  // db < kDatabaseCount.
+  // db < kKeyspaceCount.
   [[nodiscard]] Millis deadline_of(Slot slot, std::string_view key, uint8_t db) const;
   // What the key holds, also when it has expired; nullopt: the key is not there. It is no use of the key. Lifetime of
   // the text: until the key is next changed, and that of `scratch`. REQUIRES: db < kKeyspaceCount.
@@ -192,6 +201,10 @@ class Database {
   [[nodiscard]] uint64_t elements_of(Slot slot, std::string_view key, uint8_t db, ValueType type) const;
   // Appends ops that make the key anew, with its deadline and all elements. REQUIRES: the key is there.
   void copy_key(Slot slot, std::string_view key, uint8_t db, std::string& ops) const;
+  // The same in pieces: appends the next one, of about `bytes` and 2 ms of applying at most. `part` begins empty, and
+  // part.place.end tells the end. REQUIRES: the key is there, and does not change between the pieces.
+  void copy_piece(Slot slot, std::string_view key, uint8_t db, CopyCursor::Part& part, size_t bytes,
+                  std::string& ops) const;
   // Up to `keys_max` keys of a slot, in the order of their hashes. Lifetime: until the slot is next changed.
   // REQUIRES: slot < kSlotCount, db < kKeyspaceCount.
   [[nodiscard]] std::vector<std::string_view> keys_in(Slot slot, uint8_t db, size_t keys_max) const;
@@ -229,6 +242,8 @@ class Database {
     uint64_t bytes = 0;
   };
   [[nodiscard]] ScriptFigures script_figures() const;
+  // The memory of Lua in the scripts that run or are suspended now.
+  [[nodiscard]] uint64_t script_bytes_in_use() const;
 
  private:
   struct State;

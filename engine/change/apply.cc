@@ -51,7 +51,8 @@ struct Application {
 
   // The other key of RENAME and COPY.
   [[nodiscard]] Status to(std::string_view text, uint8_t db, Key& key) const {
-    if (text.size() > kStringBytesMax || db >= kDatabaseCount) return fault("no key");
+    const bool among_guests = db == kGuestDatabase && op.db == kGuestDatabase;
+    if (text.size() > kStringBytesMax || (db >= kDatabaseCount && !among_guests)) return fault("no key");
     if (text == op.key && db == op.db) return fault("both keys are the same");
     key = store.key_in(slot, text, db);
     return {};

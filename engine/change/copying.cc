@@ -6,11 +6,48 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "engine/change/ops.h"
+#include "engine/change/pieces.h"
 
 namespace chainring::engine {
 namespace {
 
 using Part = CopyCursor::Part;
+
+// Gives the key its value, whatever it was before. Of a long value it is only the beginning.
+void add_beginning(const Entry& entry, Part& part, size_t piece_bytes, KeyOps ops) {
+  part = {true, {}};
+  std::string payload;
+  ByteWriter writer(payload);
+  writer(entry.deadline(), entry.type());
+  if (entry.type() == ValueType::string) {
+    TextScratch scratch;
+    const std::string_view text = entry.text(scratch);
+    writer.raw(text.substr(0, piece_bytes));
+    part.place = {std::min(text.size(), piece_bytes), 0, text.size() <= piece_bytes};
+  } else {
+    type_ops(entry.type()).describe(entry.value(), payload, part.place);
+  }
+  ops.add(OpCode::put, payload);
+}
+
+void add_more(const Entry& entry, Part& part, size_t piece_bytes, KeyOps ops) {
+  if (entry.type() != ValueType::string) {
+    const size_t bytes = std::min(piece_bytes, kElementsPieceBytes);
+    return type_ops(entry.type()).walk(entry.value(), part.place, bytes, ops);
+  }
+  TextScratch scratch;
+  const std::string_view text = entry.text(scratch);
+  const std::string_view piece = text.substr(std::min<size_t>(part.place.at, text.size()), piece_bytes);
+  if (!piece.empty()) {
+    std::string payload;
+    ByteWriter writer(payload);
+    writer.varint(part.place.at);
+    writer.raw(piece);
+    ops.add(kStringWrite, payload);
+  }
+  part.place.at += piece.size();
+  part.place.end = part.place.at >= text.size();
+}
 
 // One copy: what it has, and how it gets the rest.
 class Copy {
@@ -43,8 +80,12 @@ class Copy {
     if (!walk_passed(key.first, key.second)) cursor_.sent_early.insert(key);
   }
 
-  void put(uint8_t db, const Entry& entry, Part& part);
-  void send_piece(uint8_t db, const Entry& entry, Part& part);
+  void put(uint8_t db, const Entry& entry, Part& part) {
+    add_beginning(entry, part, cursor_.piece_bytes, {out_, db, entry.key()});
+  }
+  void send_piece(uint8_t db, const Entry& entry, Part& part) {
+    add_more(entry, part, cursor_.piece_bytes, {out_, db, entry.key()});
+  }
   bool send_parts();
   uint32_t send_bucket();
   void send_later(const CopyCursor::Key& key);
@@ -59,43 +100,6 @@ class Copy {
   CopyCursor& cursor_;
   std::string& out_;
 };
-
-// Gives the key its value, whatever it was before. Of a long value it is only the beginning.
-void Copy::put(uint8_t db, const Entry& entry, Part& part) {
-  part = {true, {}};
-  std::string payload;
-  ByteWriter writer(payload);
-  writer(entry.deadline(), entry.type());
-  if (entry.type() == ValueType::string) {
-    TextScratch scratch;
-    const std::string_view text = entry.text(scratch);
-    writer.raw(text.substr(0, cursor_.piece_bytes));
-    part.place = {std::min(text.size(), cursor_.piece_bytes), 0, text.size() <= cursor_.piece_bytes};
-  } else {
-    type_ops(entry.type()).describe(entry.value(), payload, part.place);
-  }
-  append_op(out_, {OpCode::put, db, entry.key(), payload});
-}
-
-void Copy::send_piece(uint8_t db, const Entry& entry, Part& part) {
-  KeyOps ops(out_, db, entry.key());
-  if (entry.type() != ValueType::string) {
-    const size_t bytes = std::min(cursor_.piece_bytes, kElementsPieceBytes);
-    return type_ops(entry.type()).walk(entry.value(), part.place, bytes, ops);
-  }
-  TextScratch scratch;
-  const std::string_view text = entry.text(scratch);
-  const std::string_view piece = text.substr(std::min<size_t>(part.place.at, text.size()), cursor_.piece_bytes);
-  if (!piece.empty()) {
-    std::string payload;
-    ByteWriter writer(payload);
-    writer.varint(part.place.at);
-    writer.raw(piece);
-    ops.add(kStringWrite, payload);
-  }
-  part.place.at += piece.size();
-  part.place.end = part.place.at >= text.size();
-}
 
 void Copy::send_whole(uint8_t db, const Entry& entry) {
   Part part;
@@ -241,7 +245,7 @@ void Copy::clear(const Op& op) {
 }
 
 void Copy::take(const Op& op, std::string_view bytes) {
-  if (is_message(op.code)) return;
+  if (is_message(op.code) || op.db == kGuestDatabase) return;
   if (op.code == OpCode::swap_databases) return swap(op, bytes);
   if (changes_whole_slot(op.code)) {
     out_.append(bytes);
@@ -272,6 +276,16 @@ void copy_key(const KeyStore& store, const Key& key, std::string& ops) {
   ASSERT(entry != nullptr, "what is copied is there");
   CopyCursor cursor;
   Copy(store, key.slot, cursor, ops).send_whole(key.db, *entry);
+}
+
+void copy_piece(const Entry& entry, const Key& key, Part& part, size_t bytes, std::string& ops) {
+  ASSERT(!part.place.end && bytes > 0, "a piece is left");
+  const size_t begin = ops.size();
+  for (uint64_t nanos = 0; !part.place.end && ops.size() - begin < bytes && nanos < kPieceNanos;) {
+    const size_t before = ops.size();
+    (part.begun ? add_more : add_beginning)(entry, part, bytes, {ops, key.db, key.text});
+    nanos += nanos_to_apply(std::string_view(ops).substr(before), kPieceNanos);
+  }
 }
 
 void copy_ops(const KeyStore& store, Slot slot, CopyCursor& cursor, std::string_view ops, std::string& out) {

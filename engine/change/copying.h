@@ -19,7 +19,7 @@
 
 namespace chainring::engine {
 
-static_assert(CopyCursor::kEnd == kKeyspaceCount);
+static_assert(CopyCursor::kEnd == kGuestDatabase, "guests are not copied");
 
 // Appends ops that create the keys from the cursor on, until there are about `bytes_max` bytes or the walk has ended,
 // and moves the cursor. Returns the number of keys. It may append more, since the short keys of one bucket stay
@@ -29,6 +29,10 @@ static_assert(CopyCursor::kEnd == kKeyspaceCount);
 
 // Appends ops that create one key, whole. REQUIRES: the key is there.
 void copy_key(const KeyStore& store, const Key& key, std::string& ops);
+
+// Appends the next piece of ops that give `key` the entry's value and deadline: about `bytes` and kPieceNanos at most.
+// REQUIRES: !part.place.end, bytes > 0, and the entry has not changed since the first piece.
+void copy_piece(const Entry& entry, const Key& key, CopyCursor::Part& part, size_t bytes, std::string& ops);
 
 // Appends what a copy at `cursor` needs of one record's ops. REQUIRES: the ops were made by this program, and have been
 // applied.

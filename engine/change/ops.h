@@ -24,7 +24,10 @@ inline constexpr uint8_t kDatabaseCount = 16;
 // What the keeper of a slot notes in it, as strings: no command reads or changes it. Records, copies and memory cover
 // it like any database, but it stays when all keys of the slot are cleared.
 inline constexpr uint8_t kNotesDatabase = kDatabaseCount;
-inline constexpr uint8_t kKeyspaceCount = kDatabaseCount + 1;  // with the notes
+// Values of other slots that have travelled here for one command (ExecContext::guests). They are this member's alone:
+// not copied, digested, walked, expired, evicted or compressed. Like the notes they stay when all keys are cleared.
+inline constexpr uint8_t kGuestDatabase = kNotesDatabase + 1;
+inline constexpr uint8_t kKeyspaceCount = kGuestDatabase + 1;  // with the notes and the guests
 
 // The codes up to 15 are those of whole keys: only they make and remove keys. Each type has 16 codes of its own behind
 // them, for changes of its elements; they are declared in the type's folder.
@@ -77,6 +80,12 @@ struct Op {
 };
 
 inline void append_op(std::string& out, const Op& op) { ByteWriter{out}(op); }
+// All of an op but the bytes of its payload, which the caller appends.
+inline void append_op_header(std::string& out, OpCode code, uint8_t db, std::string_view key, size_t payload_bytes) {
+  ByteWriter writer(out);
+  writer(code, db, key);
+  writer.varint(payload_bytes);
+}
 
 // Calls visit(database, key) for each key that the op changes: COPY only reads its first one. REQUIRES:
 // !changes_whole_slot(op.code).

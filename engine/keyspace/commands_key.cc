@@ -112,7 +112,6 @@ void copy(Call& call) {
   const Entry* source = call.find_to_read(from);
   if (source == nullptr) return call.reply.integer(0);
   if (call.find(to) != nullptr && !options.replace) return call.reply.integer(0);
-  if (source->type() != ValueType::string && !call.fits(source->elements(), source->memory_bytes())) return;
   call.copy(from, to);
   call.reply.integer(1);
 }

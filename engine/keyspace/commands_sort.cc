@@ -103,7 +103,7 @@ class Lookup {
       refused_ = true;
       return std::nullopt;
     }
-    Entry* entry = call_.find_to_read(call_.store.key_in(slot_, key, call_.context.db));
+    Entry* entry = call_.find_to_read(call_.key_in(slot_, key, call_.context.db));
     if (entry == nullptr) return std::nullopt;
     if (arrow != std::string_view::npos) {
       return entry->type() == ValueType::hash ? field(key, pattern.substr(arrow + 2)) : std::nullopt;
@@ -225,7 +225,7 @@ Values values_of(Call& call, const SortOptions& options, Lookup& lookup, std::ve
 void store(Call& call, size_t destination, const Values& values) {
   uint64_t bytes = 0;
   for (const auto& value : values) bytes += value ? value->size() : 0;
-  if (!call.fits(values.size(), bytes)) return;
+  call.expect_change(values.size(), bytes);
   const Key key = call.key(destination);
   if (call.find(key) != nullptr) call.remove(key);
   Nested nested(call);

@@ -360,14 +360,18 @@ Entry* Entry::with_key(Entry* entry, std::string_view key) {
 
 Entry* Entry::with_overwritten(Entry* entry, size_t offset, std::string_view text) {
   const size_t size = std::max(entry->text_size(), offset + text.size());
-  const size_t roomy = std::min<size_t>(size + std::min(size, kLongGrowthStepMax), kStringBytesMax);
+  const size_t spare = text.empty() ? 0 : std::min(size, kLongGrowthStepMax);  // without a text it is told its length
+  const size_t roomy = std::min<size_t>(size + spare, kStringBytesMax);
+  const size_t old_capacity = entry->encoding() == Encoding::raw ? entry->long_string()->capacity : 0;
   if (entry->encoding() != Encoding::raw) {
     entry = made_raw(entry, roomy);
   } else if (entry->long_string()->capacity < size) {
     entry->set_pointer(with_capacity(entry->long_string(), roomy));
   }
   LongString* value = entry->long_string();
-  if (offset > value->size) std::memset(value->bytes + value->size, 0, offset - value->size);
+  // Memory that was just mapped has zeros already, so that a long gap takes no time.
+  const size_t gap_end = allocation_bytes(value) >= kMappedBytes ? std::min(offset, old_capacity) : offset;
+  if (gap_end > value->size) std::memset(value->bytes + value->size, 0, gap_end - value->size);
   put_bytes(value->bytes + offset, text);
   value->size = static_cast<uint32_t>(size);
   return entry;

@@ -159,7 +159,7 @@ class Collector {
   void note(const Op& op, bool marked);
   [[nodiscard]] Change& change(uint8_t db, std::string_view key);
   void add(uint32_t event_class, std::string_view name, uint8_t db, std::string_view key) {
-    events_.push_back({event_class, name, db, key});
+    events_.push_back({event_class, name, db == kGuestDatabase ? call_.context.db : db, key});
   }
   void add_own(const Change& change);
   [[nodiscard]] bool made_to_expire() const;
@@ -235,6 +235,12 @@ std::vector<KeyEvent> Collector::events() {
   if (call_.command.id == CommandId::set && made_to_expire()) {
     add(kStringEvent, "set", call_.context.db, call_.args[1]);
     add(kGenericEvent, "expire", call_.context.db, call_.args[1]);
+    return std::move(events_);
+  }
+  // To or from a guest, a key is renamed by a copy and a removal.
+  if ((call_.command.id == CommandId::rename || call_.command.id == CommandId::renamenx) && !changes_.empty()) {
+    add(kGenericEvent, "rename_from", call_.context.db, call_.args[1]);
+    add(kGenericEvent, "rename_to", call_.context.db, call_.args[2]);
     return std::move(events_);
   }
   for (const Change& change : changes_) {

@@ -235,10 +235,10 @@ void KeyStore::overwrite(const Key& key, size_t offset, std::string_view text) {
   if (undo_ != nullptr && !keep_copy(key, **place)) {
     TextScratch scratch;
     const std::string_view old = (*place)->text(scratch);
-    Undo::Step& step = add_step(Undo::Step::Kind::write_back, key);
+    const size_t from = std::min(offset, old.size());
+    Undo::Step& step = add_step(Undo::Step::Kind::write_back, key, std::string(old.substr(from, text.size())));
     step.number = static_cast<int64_t>(old.size());
-    step.offset = std::min(offset, old.size());
-    step.text = old.substr(step.offset, text.size());
+    step.offset = from;
   }
   Change change(*this, key.slot, keys);
   change.forget(*place);
@@ -264,7 +264,7 @@ Status KeyStore::change(const Key& key, OpCode code, std::string_view payload) {
   entry->set_value(value);
   keys.entry_bytes += type.bytes(value);
   note_access(entry);
-  if (inverts) add_step(Undo::Step::Kind::run, key).text = std::move(inverse);
+  if (inverts) add_step(Undo::Step::Kind::run, key, std::move(inverse));
   if (type.next_deadline == nullptr) return status;
 
   // Few values have elements that expire: only a change of their earliest deadline touches the heap.
@@ -292,11 +292,7 @@ void KeyStore::rename(const Key& from, const Key& to) {
   if (find(to) != nullptr) remove(to);
   Entry* entry = find(from);
   ASSERT(entry != nullptr, "a key that is there");
-  if (undo_ != nullptr) {
-    Undo::Step& step = add_step(Undo::Step::Kind::rename, to);
-    step.text = from.text;
-    step.number = from.db;
-  }
+  if (undo_ != nullptr) add_step(Undo::Step::Kind::rename, to, std::string(from.text)).number = from.db;
   {
     Keyspace& keys = keyspace_for_writing(from.slot, from.db);
     Change change(*this, from.slot, keys);
@@ -321,7 +317,7 @@ bool KeyStore::is_compressible(const Entry& entry) {
 }
 
 Entry* KeyStore::make_compressed(const Key& key, std::string_view text, Millis deadline) {
-  if (text.size() <= kEmbeddedBytesMax || text.size() > kCompressedTextMax) return nullptr;
+  if (text.size() <= kEmbeddedBytesMax || text.size() > kCompressedTextMax || key.db == kGuestDatabase) return nullptr;
   const bool timed = deadline != kNoDeadline;
   const std::string_view compressed =
       compressor_.compress(text, Entry::bytes_around_compressed(key.text.size(), timed),
@@ -407,9 +403,13 @@ void KeyStore::clear(Slot slot) {
   auto& keys = slots_[slot];
   if (keys == nullptr) return;
   for (uint8_t db = 0; db < kDatabaseCount; ++db) clear(slot, db);
-  if (const Keyspace* notes = keyspace(slot, kNotesDatabase); notes != nullptr && notes->table.size() > 0) return;
+  for (const uint8_t db : {kNotesDatabase, kGuestDatabase}) {
+    if (const Keyspace* staying = keyspace(slot, db); staying != nullptr && staying->table.size() > 0) return;
+  }
   if (keys->others != nullptr) {
-    for (const auto& other : *keys->others) memory_bytes_ -= other == nullptr ? 0 : sizeof(Keyspace);
+    for (const auto& other : *keys->others) {
+      if (other != nullptr) memory_bytes_ -= sizeof(Keyspace) + other->memory_bytes();
+    }
     memory_bytes_ -= sizeof(OtherKeyspaces);
   }
   memory_bytes_ -= sizeof(SlotKeys);

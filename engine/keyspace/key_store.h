@@ -90,7 +90,7 @@ class KeyStore {
 
   // The keys are gone at once. When there are many, free_some() frees their memory later; the same for values with many
   // elements.
-  void clear(Slot slot);  // the notes stay (kNotesDatabase)
+  void clear(Slot slot);  // notes and guests stay
   void clear(Slot slot, uint8_t db);
   // Each database gets the keys of the other, in O(1). REQUIRES: they are different.
   void swap_databases(Slot slot, uint8_t first, uint8_t second);
@@ -103,9 +103,13 @@ class KeyStore {
   void record(Undo* undo) { undo_ = undo; }
   [[nodiscard]] Undo* recording() const { return undo_; }
   // Undoes the changes, the latest first, and empties `undo`. REQUIRES: their slots have not been changed otherwise.
-  void roll_back(Undo& undo);
+  void roll_back(Undo& undo) { roll_back_some(undo, SIZE_MAX); }
   // The changes stay.
-  void forget(Undo& undo);
+  void forget(Undo& undo) { forget_some(undo, SIZE_MAX); }
+  // In parts, as Database describes them.
+  bool roll_back_some(Undo& undo, size_t steps);
+  bool forget_some(Undo& undo, size_t steps);
+  void forget_guests(Undo& undo);
 
   // Compresses a string, which stays what it was for all commands. Returns how many bytes that has saved; 0: nothing
   // has changed. REQUIRES: is_compressible(), and no changes are recorded.
@@ -171,7 +175,8 @@ class KeyStore {
   void keep(const Key& key, Entry* kept);
   // Whether a copy of the entry is kept, so that the change that follows needs no other step.
   [[nodiscard]] bool keep_copy(const Key& key, const Entry& entry);
-  Undo::Step& add_step(Undo::Step::Kind kind, const Key& key);
+  Undo::Step& add_step(Undo::Step::Kind kind, const Key& key, std::string text = {});
+  void forget_step(Undo::Step& step);
   void undo_step(Undo::Step& step);
 
   ValueContext context_;

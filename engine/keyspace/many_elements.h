@@ -12,8 +12,6 @@
 
 namespace chainring::engine {
 
-inline constexpr size_t kElementsPerPace = 1024;  // a command calls Call::pace() so often
-
 // Guards a reply that grows with a value, not with the command. After each element it is asked whether the reply still
 // fits; when it does not, it takes back what was written since its construction, and writes the error.
 class LongReply {

@@ -11,22 +11,36 @@ namespace {
 // Of a value of up to this size the whole is kept, once for several changes. Of a longer one each change is inverted.
 constexpr uint64_t kCopiedBytesMax = 1024;
 
+constexpr size_t kOpBytesPerStep = 16;
+constexpr size_t kTextBytesPerStep = 1024;
+
 }  // namespace
 
 Undo::Undo() = default;
-Undo::~Undo() { ASSERT(steps_.empty(), "changes were either undone or left standing"); }
+Undo::~Undo() { ASSERT(empty(), "changes were either undone or left standing"); }
 
 void Undo::append(Undo& later) {
-  for (Step& step : later.steps_) steps_.push_back(std::move(step));
-  later.steps_.clear();
+  steps_.splice(steps_.end(), later.steps_);
+  guest_steps_.splice(guest_steps_.end(), later.guest_steps_);
+  bytes_ += std::exchange(later.bytes_, 0);
 }
 
-Undo::Step& KeyStore::add_step(Undo::Step::Kind kind, const Key& key) {
-  Undo::Step& step = undo_->steps_.emplace_back();
+size_t Undo::pop(Steps& steps) {
+  const Step& last = steps.back();
+  const size_t weight = 1 + last.text.size() / (last.kind == Step::Kind::run ? kOpBytesPerStep : kTextBytesPerStep);
+  bytes_ -= last.bytes();
+  steps.pop_back();
+  return weight;
+}
+
+Undo::Step& KeyStore::add_step(Undo::Step::Kind kind, const Key& key, std::string text) {
+  Undo::Step& step = undo_->steps_of(key.db).emplace_back();
   step.kind = kind;
   step.slot = key.slot;
   step.db = key.db;
   step.key = key.text;
+  step.text = std::move(text);
+  undo_->bytes_ += step.bytes();
   return step;
 }
 
@@ -36,8 +50,8 @@ void KeyStore::keep(const Key& key, Entry* kept) {
 }
 
 bool KeyStore::keep_copy(const Key& key, const Entry& entry) {
-  if (!undo_->steps_.empty()) {
-    const Undo::Step& last = undo_->steps_.back();
+  if (const Undo::Steps& steps = undo_->steps_of(key.db); !steps.empty()) {
+    const Undo::Step& last = steps.back();
     const bool same_key = last.slot == key.slot && last.db == key.db && last.key == key.text;
     if (same_key && last.kind == Undo::Step::Kind::restore) return true;  // this change is undone with that one
   }
@@ -87,29 +101,38 @@ void KeyStore::undo_step(Undo::Step& step) {
   }
 }
 
-void KeyStore::roll_back(Undo& undo) {
+bool KeyStore::roll_back_some(Undo& undo, size_t steps) {
   ASSERT(undo_ == nullptr, "taking a change back is not recorded");
-  while (!undo.steps_.empty()) {
-    undo_step(undo.steps_.back());
-    undo.steps_.pop_back();
+  for (size_t done = 0; done < steps && !undo.empty();) {
+    Undo::Steps& left = undo.steps_.empty() ? undo.guest_steps_ : undo.steps_;
+    undo_step(left.back());
+    done += undo.pop(left);
+  }
+  return !undo.empty();
+}
+
+void KeyStore::forget_step(Undo::Step& step) {
+  if (step.kept != nullptr) {
+    garbage_bytes_ -= step.kept->memory_bytes();
+    discard(step.kept);
+  }
+  if (step.keyspace != nullptr) {
+    auto table = std::make_unique<Table>(context_.hash_seed);
+    const uint64_t bytes = step.keyspace->entry_bytes + step.keyspace->table.memory_bytes();
+    step.keyspace->table.move_to(*table);
+    garbage_bytes_ -= bytes;
+    add_garbage({std::move(table), nullptr, bytes});
   }
 }
 
-void KeyStore::forget(Undo& undo) {
-  for (Undo::Step& step : undo.steps_) {
-    if (step.kept != nullptr) {
-      garbage_bytes_ -= step.kept->memory_bytes();
-      discard(step.kept);
-    }
-    if (step.keyspace != nullptr) {
-      auto table = std::make_unique<Table>(context_.hash_seed);
-      const uint64_t bytes = step.keyspace->entry_bytes + step.keyspace->table.memory_bytes();
-      step.keyspace->table.move_to(*table);
-      garbage_bytes_ -= bytes;
-      add_garbage({std::move(table), nullptr, bytes});
-    }
-  }
-  undo.steps_.clear();
+bool KeyStore::forget_some(Undo& undo, size_t steps) {
+  forget_guests(undo);
+  for (size_t done = 0; done < steps && !undo.empty(); done += undo.pop(undo.steps_)) forget_step(undo.steps_.back());
+  return !undo.empty();
+}
+
+void KeyStore::forget_guests(Undo& undo) {
+  for (; !undo.guest_steps_.empty(); undo.pop(undo.guest_steps_)) forget_step(undo.guest_steps_.back());
 }
 
 }  // namespace chainring::engine

@@ -1,4 +1,4 @@
-// What it takes to undo changes of keys: a script that is killed, or a command that would make too long a record,
+// What it takes to undo changes of keys: a script that is killed, or a command that is given up,
 // leaves nothing behind (R51). KeyStore fills it while KeyStore::record() says so.
 //
 // Thread-safety: none. Ownership: of replaced entries and cleared tables, until KeyStore::roll_back() or forget() takes
@@ -7,9 +7,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <list>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "base/ids.h"
 #include "engine/keyspace/entry.h"
@@ -24,8 +24,10 @@ class Undo {
   ~Undo();  // REQUIRES: empty()
   Undo(const Undo&) = delete;
   Undo& operator=(const Undo&) = delete;
-  [[nodiscard]] bool empty() const { return steps_.empty(); }
-  // Takes the steps of `later`, which were recorded after these.
+  [[nodiscard]] bool empty() const { return steps_.empty() && guest_steps_.empty(); }
+  // About its memory, without the entries and tables that it keeps: the store counts those.
+  [[nodiscard]] uint64_t bytes() const { return bytes_; }
+  // Takes the steps of `later`, which were recorded after these, in O(1).
   void append(Undo& later);
 
  private:
@@ -49,8 +51,17 @@ class Undo {
     size_t offset = 0;
     std::string text;
     std::unique_ptr<Keyspace> keyspace;
+
+    [[nodiscard]] size_t bytes() const { return sizeof(Step) + key.size() + text.size(); }
   };
-  std::vector<Step> steps_;
+  using Steps = std::list<Step>;  // millions of them are never moved
+  [[nodiscard]] Steps& steps_of(uint8_t db) { return db == kGuestDatabase ? guest_steps_ : steps_; }
+  // Removes the last one. Returns how many steps it counts for.
+  size_t pop(Steps& steps);
+
+  Steps steps_;
+  Steps guest_steps_;
+  uint64_t bytes_ = 0;
 };
 
 }  // namespace chainring::engine

@@ -104,15 +104,12 @@ void lrem(Call& call) {
   Removal found;
   ListReader reader(entry->value(), direction == Direction::to_end ? 0 : size - 1, direction);
   for (uint64_t seen = 0; seen < size && found.elements < removed_max; ++seen, reader.next()) {
-    if (seen % kComparedAtOnce == kComparedAtOnce - 1) {
-      call.pace(kComparedAtOnce);
-      if (!call.fits(found.ranges.size(), 0)) return;
-    }
+    if (seen % kComparedAtOnce == kComparedAtOnce - 1) call.pace(kComparedAtOnce);
     if (match.is(reader.get())) found.add(direction == Direction::to_end ? seen : size - 1 - seen, direction);
   }
   const auto removed = static_cast<int64_t>(found.elements);
   if (removed == 0) return call.reply.integer(0);
-  if (!call.fits(found.ranges.size(), 0)) return;
+  call.expect_change(found.ranges.size(), 0);
   call.reply.integer(removed);
   if (found.elements == size) return call.remove(key);
   if (direction == Direction::to_front) std::reverse(found.ranges.begin(), found.ranges.end());

@@ -34,7 +34,7 @@ bool move_element(Call& call, const Move& ends) {
   const uint64_t index = ends.from == ListEnd::left ? 0 : size - 1;
   IntegerText scratch;
   const std::string text(ListReader(entry->value(), index).get().as_text(scratch));
-  if (!call.fits(1, text.size())) return true;
+  call.expect_change(1, text.size());
 
   const std::string_view moved[] = {text};
   const bool same_key = from.text == to.text;

@@ -65,8 +65,7 @@ void pop_many(Call& call, const Key& key, const Entry& entry, ListEnd end, uint6
     bytes += element_bytes;
     reply_size.add_bulk(element_bytes);
   }
-  // The reply is part of the record.
-  if (count > 1 && !call.fits(count, bytes)) return;
+  call.expect_change(count, bytes);
   if (!reply_size.fits()) return call.reply.error(protocol::errors::kReplyTooLong);
   call.reply.array(count);
   ListReader popped = read_from(entry.value(), end, size);

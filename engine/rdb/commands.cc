@@ -12,7 +12,7 @@ namespace {
 using protocol::CommandId;
 
 // Of compressed strings, which are longer than the arguments that they came in.
-constexpr size_t kInflatedBytesMax = size_t{64} << 20;
+constexpr size_t kInflatedBytesMax = kStringBytesMax;
 
 void dump(Call& call) {
   const Entry* entry = call.find_to_read(call.key(1), Call::Use::leave);
@@ -73,7 +73,7 @@ bool parse_ttl(Call& call, const RestoreOptions& options, Millis& deadline) {
   return true;
 }
 
-// Reads the value, and judges whether one record can create it. Writes the error when not.
+// Reads the value. Writes the error when it is none.
 bool parse_value(Call& call, RdbValue& value) {
   if (!verify_payload(call.args[3])) {
     call.reply.error("ERR DUMP payload version or checksum are wrong");
@@ -81,12 +81,12 @@ bool parse_value(Call& call, RdbValue& value) {
   }
   const RdbFault fault = read_payload(call.args[3], kInflatedBytesMax, value);
   if (fault == RdbFault::malformed) call.reply.error("ERR Bad data format");
-  if (fault == RdbFault::too_long) return call.fits(0, UINT64_MAX);
+  if (fault == RdbFault::too_long) call.reply.error(kStringTooLong);
   if (fault == RdbFault::none && value.type != ValueType::string && !has_type_ops(value.type)) {
     call.reply.error("ERR Bad data format");
     return false;
   }
-  return fault == RdbFault::none && call.fits(value.elements.size() + value.stream.entries.size(), 0);
+  return fault == RdbFault::none;
 }
 
 void restore(Call& call) {
@@ -99,6 +99,7 @@ void restore(Call& call) {
   if (!parse_ttl(call, options, deadline)) return;
   RdbValue value;
   if (!parse_value(call, value)) return;
+  call.expect_change(value.elements.size() + value.stream.entries.size(), value.bytes());
   Attempt attempt(call);
   if (present) call.remove(key);
   if (deadline > call.context.now && !write_contents(call, key, value)) {

@@ -76,6 +76,7 @@ std::unique_ptr<Interpreter> ScriptRuntime::take() {
 }
 
 void ScriptRuntime::give_back(std::unique_ptr<Interpreter> interpreter) {
+  std::erase(leased_, interpreter.get());
   const bool littered = interpreter->memory_bytes() > kLitterBytes;
   (littered ? littered_ : idle_).push_back(std::move(interpreter));
 }
@@ -91,6 +92,12 @@ size_t ScriptRuntime::memory_bytes() const {
   for (const auto* const interpreters : {&idle_, &littered_}) {
     for (const auto& interpreter : *interpreters) bytes += interpreter->memory_bytes();
   }
+  return bytes;
+}
+
+size_t ScriptRuntime::leased_bytes() const {
+  size_t bytes = 0;
+  for (const Interpreter* interpreter : leased_) bytes += interpreter->memory_bytes();
   return bytes;
 }
 

@@ -37,7 +37,9 @@ class ScriptRuntime {
   // An interpreter for one script, also while others are suspended in theirs.
   class Lease {
    public:
-    explicit Lease(ScriptRuntime& runtime) : runtime_(runtime), interpreter_(runtime.take()) {}
+    explicit Lease(ScriptRuntime& runtime) : runtime_(runtime), interpreter_(runtime.take()) {
+      runtime.leased_.push_back(interpreter_.get());
+    }
     ~Lease() { runtime_.give_back(std::move(interpreter_)); }
     Lease(const Lease&) = delete;
     Lease& operator=(const Lease&) = delete;
@@ -54,6 +56,7 @@ class ScriptRuntime {
   // being loaded.
   [[nodiscard]] size_t memory_bytes() const;
   [[nodiscard]] size_t remembered() const;
+  [[nodiscard]] size_t leased_bytes() const;  // of the interpreters that run a script now
 
   // What TIME tells a script. Scripts of the same millisecond are told different times, since some use it as a name.
   [[nodiscard]] uint64_t microseconds(Millis now);
@@ -79,6 +82,7 @@ class ScriptRuntime {
   uint64_t flushes_ = 0;
   std::vector<std::unique_ptr<Interpreter>> idle_;
   std::vector<std::unique_ptr<Interpreter>> littered_;  // with much that is to be freed
+  std::vector<const Interpreter*> leased_;
   Millis told_millisecond_ = 0;
   uint64_t told_in_millisecond_ = 0;
 };

@@ -148,7 +148,7 @@ void pop_many(Call& call, const Key& key, const Entry& entry, uint64_t count) {
   TextList drawn;
   draw_members(call, SetValue(call.store.context(), entry.value()), count,
                [&](std::string_view member) { drawn.add(member); });
-  if (!call.fits(drawn.count(), drawn.texts().size())) return;
+  call.expect_change(drawn.count(), drawn.texts().size());
   if (drawn.reply(call, TextList::As::set)) call.change(key, kSetRemove, drawn.texts());
 }
 

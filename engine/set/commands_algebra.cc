@@ -101,7 +101,7 @@ void store(Call& call, NewSet& result) {
     if (call.find(key) != nullptr) call.remove(key);
     return call.reply.integer(0);
   }
-  if (!call.fits(size, SetValue::memory_bytes(result.get().value()))) return;
+  call.expect_change(size, SetValue::memory_bytes(result.get().value()));
   call.put(key, ValueType::set, result.release(), kNoDeadline);
   call.reply.integer(static_cast<int64_t>(size));
 }

@@ -124,7 +124,7 @@ void xgroup_delconsumer(Call& call) {
   const StreamConsumer* consumer = named.group->find(call.args[4]);
   if (consumer == nullptr) return call.reply.integer(0);
   const uint64_t pending = consumer->pending.size();
-  if (!call.fits(pending, 0)) return;
+  call.expect_change(pending, 0);
   change_stream(call, named.key, StreamOp::drop_consumer, NamedConsumer{call.args[3], call.args[4]});
   call.reply.integer(static_cast<int64_t>(pending));
 }

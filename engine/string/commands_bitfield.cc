@@ -154,7 +154,7 @@ bool make_room(Call& call, const Key& key, const Entry* entry, const std::vector
     call.reply.error(kStringTooLong);
     return false;
   }
-  if (!call.fits(writes, writes * key.text.size())) return false;  // each has an op
+  call.expect_change(writes, writes * key.text.size());  // each has an op
   if (entry == nullptr) call.set(key, {}, kNoDeadline);
   if (entry == nullptr || entry->text_size() < size) call.overwrite(key, size - 1, std::string_view("\0", 1));
   return true;

@@ -12,9 +12,6 @@ namespace {
 
 using protocol::CommandId;
 
-constexpr size_t kBytesPerPace = size_t{64} << 10;
-constexpr size_t kElementsPerPiece = 1024;  // what a piece of so many bytes counts for Call::pace()
-
 // Text of a string's entry; empty when there is none.
 std::string_view text_of(const Entry* entry, TextScratch& scratch) {
   return entry == nullptr ? std::string_view() : entry->text(scratch);
@@ -60,7 +57,7 @@ uint64_t bits_set(Call& call, std::string_view text) {
     }
     for (; at < piece.size(); ++at) count += static_cast<uint64_t>(std::popcount(static_cast<uint8_t>(piece[at])));
     text.remove_prefix(piece.size());
-    if (!text.empty()) call.pace(kElementsPerPiece);
+    if (!text.empty()) call.pace(kElementsPerPace);
   }
   return count;
 }
@@ -96,7 +93,7 @@ int64_t find_bit(Call& call, std::string_view text, int64_t first, int64_t last,
       while (byte < end && text[byte] == skipped) ++byte;
       at = static_cast<int64_t>(byte) * 8;
       if (byte == end) {
-        call.pace(kElementsPerPiece);
+        call.pace(kElementsPerPace);
         continue;
       }
     }
@@ -208,13 +205,13 @@ void bitop(Call& call) {
     if (call.find(target) != nullptr) call.remove(target);
     return call.reply.integer(0);
   }
-  if (!call.fits(1, size)) return;
+  call.expect_change(1, size);
   std::string result(size, '\0');
   for (size_t i = 3; i < call.args.size(); ++i) {
     TextScratch scratch;
     const bool copies = i == 3 && *operation != BitOperation::invert;
     combine(result, text_of(call.find(call.key(i)), scratch), copies ? BitOperation::combine_or : *operation);
-    call.pace(1 + size / kBytesPerPace * kElementsPerPiece);
+    call.pace(1 + size / kBytesPerPace * kElementsPerPace);
   }
   call.set(target, result, kNoDeadline);
   call.reply.integer(static_cast<int64_t>(size));

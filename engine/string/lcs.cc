@@ -9,10 +9,10 @@ namespace chainring::engine {
 namespace {
 
 // Comparing so many bytes takes as long as looking at one element.
-constexpr size_t kBytesPerElement = 32;
+constexpr size_t kComparedPerElement = 32;
 
 void pace_row(Pacer* pacer, size_t bytes) {
-  if (pacer != nullptr) pacer->pace(1 + bytes / kBytesPerElement);
+  if (pacer != nullptr) pacer->pace(1 + bytes / kComparedPerElement);
 }
 
 // operator()(i, j) is the length of the longest common subsequence of the first i and the first j bytes.

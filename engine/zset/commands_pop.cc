@@ -19,20 +19,9 @@ void pop(Call& call, const Key& key, const Zset& zset, Extreme extreme, uint64_t
          bool names_key = false) {
   const bool backwards = extreme == Extreme::max;
   const Ranks popped{backwards ? zset.size() - count : 0, count};
-  if (count > 1) {  // the reply is part of the record
-    uint64_t bytes = 0;
-    Steps steps(call);
-    zset.visit(popped, false, [&](std::string_view member, double) {
-      steps.step();
-      bytes += member.size();
-    });
-    if (!call.fits(count, bytes)) return;
-  }
   MembersReply reply(call, count, scores, names_key ? &key : nullptr);
   zset.visit(popped, backwards, [&](std::string_view member, double score) { reply.add(member, score); });
-  if (!reply.finish()) return;
-  const bool removed = remove_ranks(call, key, zset, popped);
-  ASSERT(removed, "their number was judged before");
+  if (reply.finish()) remove_ranks(call, key, zset, popped);
 }
 
 // An integer that has to be at least `least`, or the error.

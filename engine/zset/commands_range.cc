@@ -111,7 +111,6 @@ void range(Call& call, By by, Order order, bool stores = false) {
   const Ranks found = query.find(*zset);
   const bool backwards = query.order == Order::descending;
   if (stores) {
-    if (!call.fits(found.count, 0)) return;
     NewZset members(call.store);
     Steps steps(call);
     zset->visit(found, false, [&](std::string_view member, double score) {
@@ -150,7 +149,8 @@ void remove_members(Call& call, By by) {
   if (!call.is_type_or_absent(entry, ValueType::zset)) return;
   const Zset zset(entry);
   const Ranks found = query.find(zset);
-  if (remove_ranks(call, key, zset, found)) call.reply.integer(static_cast<int64_t>(found.count));
+  remove_ranks(call, key, zset, found);
+  call.reply.integer(static_cast<int64_t>(found.count));
 }
 void zremrangebyrank(Call& call) { remove_members(call, By::rank); }
 void zremrangebyscore(Call& call) { remove_members(call, By::score); }

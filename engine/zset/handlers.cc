@@ -121,20 +121,16 @@ void add_members(Call& call, const AddOptions& options, std::span<const ScoredMe
   last.kind == Addition::Kind::none ? call.reply.null() : call.reply.number(last.score);
 }
 
-bool remove_ranks(Call& call, const Key& key, const Zset& zset, const Ranks& ranks) {
+void remove_ranks(Call& call, const Key& key, const Zset& zset, const Ranks& ranks) {
   constexpr uint64_t kNamedMax = 4;  // more members are removed as a range, whose record is short
-  if (ranks.count == 0) return true;
-  if (ranks.count == zset.size()) {
-    call.remove(key);
-    return true;
-  }
-  if (!call.fits(ranks.count, 0)) return false;
+  if (ranks.count == 0) return;
+  if (ranks.count == zset.size()) return call.remove(key);
+  call.expect_change(ranks.count, 0);
   std::string& payload = call.scratch;
   payload.clear();
   if (ranks.count <= kNamedMax) {
     zset.visit(ranks, false, [&](std::string_view member, double) { ByteWriter{payload}(member); });
-    call.change(key, kZsetRemove, payload);
-    return true;
+    return call.change(key, kZsetRemove, payload);
   }
   for (uint64_t left = ranks.count; left > 0;) {
     const uint64_t count = std::min(left, kReadBetweenPaces);
@@ -144,11 +140,11 @@ bool remove_ranks(Call& call, const Key& key, const Zset& zset, const Ranks& ran
       present.visit({end, 1}, false,
                     [&](std::string_view member, double score) { write_scored(payload, score, member); });
     }
+    ByteWriter{payload}.varint(count);
     call.change(key, kZsetRemoveRange, payload);
     left -= count;
     if (left > 0) call.pace(count);
   }
-  return true;
 }
 
 void store_members(Call& call, const Key& key, NewZset& set) {
@@ -156,7 +152,7 @@ void store_members(Call& call, const Key& key, NewZset& set) {
   if (size == 0) {
     if (call.find(key) != nullptr) call.remove(key);
   } else {
-    if (!call.fits(size, set->memory_bytes())) return;
+    call.expect_change(size, set->memory_bytes());
     call.put(key, ValueType::zset, make_zset_value(call.store.context(), set.release()), kNoDeadline);
   }
   call.reply.integer(static_cast<int64_t>(size));

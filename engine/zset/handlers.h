@@ -83,8 +83,8 @@ struct AddOptions {
 void add_members(Call& call, const AddOptions& options, std::span<const ScoredMember> members);
 
 // Removes these members, and with the last one the key. Many are removed bit by bit, with Call::pace() in between.
-// Writes the error and returns false when they are too many. REQUIRES: `zset` is the key's, and has them.
-[[nodiscard]] bool remove_ranks(Call& call, const Key& key, const Zset& zset, const Ranks& ranks);
+// REQUIRES: `zset` is the key's, and has them.
+void remove_ranks(Call& call, const Key& key, const Zset& zset, const Ranks& ranks);
 
 // A sorted set that a command makes. Unless it becomes the value of a key, it is freed bit by bit after the command.
 class NewZset {
@@ -105,8 +105,7 @@ class NewZset {
   std::unique_ptr<LargeZset> set_;
 };
 
-// Makes the set the key's value, or removes the key when it is empty. Writes the number of members, or an error when
-// they are too many for a record.
+// Makes the set the key's value, or removes the key when it is empty. Writes the number of members.
 void store_members(Call& call, const Key& key, NewZset& set);
 
 }  // namespace chainring::engine

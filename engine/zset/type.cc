@@ -146,6 +146,7 @@ Status run_remove_range(Value& value, std::string_view payload, Inverse& inverse
   uint64_t bits[2] = {};
   std::string_view members[2];
   reader(bits[0], members[0], bits[1], members[1]);
+  reader.varint();
   const double scores[2] = {std::bit_cast<double>(bits[0]), std::bit_cast<double>(bits[1])};
   if (!reader.complete() || std::isnan(scores[0]) || std::isnan(scores[1])) return malformed("no range");
   const auto is_before = [&](double score, std::string_view member) {

@@ -28,7 +28,8 @@ namespace chainring::engine {
 inline constexpr OpCode kZsetSet = element_op(ValueType::zset, 0);
 // These members are absent: member again and again.
 inline constexpr OpCode kZsetRemove = element_op(ValueType::zset, 1);
-// No member stands between these two, which are absent too: score, member, score, member.
+// No member stands between these two, which are absent too: score, member, score, member. Then a varint: how many
+// went at the head, which only tells how long the op takes.
 inline constexpr OpCode kZsetRemoveRange = element_op(ValueType::zset, 2);
 // The set is small again, and is stored so. Only undoing needs it.
 inline constexpr OpCode kZsetPack = element_op(ValueType::zset, 3);

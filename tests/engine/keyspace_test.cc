@@ -339,16 +339,4 @@ TEST_CASE("lcs_fits: bounds the table by bytes") {
 
 }  // namespace
 
-TEST_CASE("commands that would change too much at once are refused, and change nothing (R36)", "[R36]") {
-  Session session;
-  const std::string key(size_t{1} << 20, 'k');  // each of BITFIELD's writes is an op with the key
-  std::vector<std::string_view> args = {"bitfield", key};
-  for (int i = 0; i < 100; ++i) args.insert(args.end(), {"set", "u8", "0", "1"});
-  CHECK(session.run(args).starts_with("-ERR the command would change too much at once"));
-  CHECK(session.ops.empty());
-  CHECK(session.Run({"exists", key}) == ":0\r\n");
-  args.resize(6);
-  CHECK(session.run(args) == "*1\r\n:0\r\n");
-}
-
 }  // namespace chainring::engine

@@ -1,0 +1,188 @@
+#include "engine/change/pieces.h"
+
+#include <algorithm>
+
+#include "engine/hash/hash_ops.h"
+#include "engine/list/list_ops.h"
+#include "engine/set/set_ops.h"
+#include "engine/stream/changes.h"
+#include "engine/zset/zset.h"
+
+namespace chainring::engine {
+namespace {
+
+constexpr size_t kShortBytesMax = 512;  // so few ops are never long
+constexpr size_t kLongBytes = size_t{2} << 20;
+constexpr uint64_t kLongNanos = 5'000'000;
+constexpr size_t kPartBytesMin = 256;  // a shorter string would change its encoding by being written in parts
+
+// Of values that are too large for the processor's caches. Beside these, each byte counts as a nanosecond.
+constexpr uint64_t kOpNanos = 500;
+constexpr uint64_t kListElementNanos = 100;
+constexpr uint64_t kHashedElementNanos = 400;
+constexpr uint64_t kOrderedElementNanos = 1000;
+constexpr uint64_t kCopyNanos = 50'000;  // only small values are copied by an op (Call::copy)
+
+using Text = std::string_view;
+
+template <class... Field>
+void skip(ByteReader& reader) {
+  [&reader](Field... fields) { reader(fields...); }(Field{}...);
+}
+
+// A payload that can be cut between its elements: a prefix, perhaps a varint, and the elements.
+struct Layout {
+  enum class Number { none, index, count, first_gap };
+  void (*skip_prefix)(ByteReader&) = nullptr;
+  void (*skip_element)(ByteReader&) = nullptr;  // nullptr: the op has no elements
+  uint64_t element_nanos = 0;
+  Number number = Number::none;
+};
+
+Layout layout_of(OpCode code) {
+  using enum Layout::Number;
+  if (code < kListInsert) return {};
+  if (code == kListInsert) return {skip<>, skip<Text>, kListElementNanos, index};
+  if (code == kListRemove) return {skip<>, [](ByteReader& in) { in.varint(); }, kOrderedElementNanos, first_gap};
+  if (code == kSetAdd || code == kSetRemove || code == kHashRemove) return {skip<>, skip<Text>, kHashedElementNanos};
+  if (code == kHashSet || code == kHashSetKeeping) return {skip<>, skip<Text, Text>, kHashedElementNanos};
+  if (code == kHashSetUntil) return {skip<Millis>, skip<Text, Text>, kOrderedElementNanos};
+  if (code == kHashExpireAt) return {skip<Millis>, skip<Text>, kOrderedElementNanos};
+  if (code == kZsetSet) return {skip<>, skip<uint64_t, Text>, kOrderedElementNanos};
+  if (code == kZsetRemove) return {skip<>, skip<Text>, kOrderedElementNanos};
+  if (code == stream_op(StreamOp::erase)) return {skip<>, skip<StreamId>, 4 * kOrderedElementNanos, count};
+  if (code == stream_op(StreamOp::acknowledge)) return {skip<Text>, skip<StreamId>, kOrderedElementNanos, count};
+  if (code == stream_op(StreamOp::deliver)) {
+    return {skip<Text, Text, Millis>, skip<Delivery::Entry>, kOrderedElementNanos, count};
+  }
+  return {};
+}
+
+bool writes_string(const Op& op) {
+  if (op.code == OpCode::put) return static_cast<ValueType>(op.payload[sizeof(Millis)]) == ValueType::string;
+  return op.code == OpCode::set || op.code == kStringWrite;
+}
+
+// What an op that is not cut takes beside its bytes.
+uint64_t nanos_of_whole(const Op& op) {
+  if (op.code == OpCode::copy) return kCopyNanos;
+  if (op.code != kZsetRemoveRange) return 0;
+  ByteReader reader(op.payload);
+  skip<uint64_t, Text, uint64_t, Text>(reader);
+  return reader.varint() * kHashedElementNanos;
+}
+
+Op take_op(std::string_view& ops) {
+  ByteReader reader(ops);
+  Op op;
+  reader(op);
+  ASSERT(!reader.failed(), "ops are made whole");
+  ops = reader.rest();
+  return op;
+}
+
+}  // namespace
+
+// Each part repeats the key, so it is not shorter than that.
+OpCutter::OpCutter(const Op& op, size_t bytes_max)
+    : op_(op), bytes_max_(std::max({bytes_max, op.key.size(), kPartBytesMin})), done_(false) {
+  const Layout layout = layout_of(op.code);
+  ByteReader reader(op.payload);
+  if (op.code == OpCode::put) skip<Millis, ValueType>(reader);
+  if (layout.skip_prefix != nullptr) layout.skip_prefix(reader);
+  prefix_ = op.payload.substr(0, op.payload.size() - reader.rest().size());
+  if (op.code == kStringWrite || layout.number == Layout::Number::index) position_ = reader.varint();
+  if (layout.number == Layout::Number::count) reader.varint();
+  rest_ = reader.rest();
+}
+
+OpCutter::Part OpCutter::next() {
+  ASSERT(!done_, "a part is left");
+  Part part;
+  if (writes_string(op_)) {
+    part = next_of_string();
+  } else if (layout_of(op_.code).skip_element != nullptr) {
+    part = next_of_elements();
+  } else {
+    part = {op_.code, {}, op_.payload, nanos_of_whole(op_)};
+    rest_ = {};
+  }
+  part.nanos += kOpNanos + op_.key.size() + part.body.size();
+  ++parts_;
+  done_ = rest_.empty();
+  return part;
+}
+
+OpCutter::Part OpCutter::next_of_string() {
+  Part part;
+  part.code = parts_ == 0 ? op_.code : kStringWrite;
+  // The second part gives a new string its length, so that it is allocated once, and without room to spare.
+  if (parts_ == 1 && op_.code != kStringWrite) {
+    ByteWriter{part.head}.varint(position_ + rest_.size());
+    return part;
+  }
+  part.code == kStringWrite ? ByteWriter{part.head}.varint(position_) : ByteWriter{part.head}.raw(prefix_);
+  part.body = rest_.substr(0, bytes_max_);
+  rest_.remove_prefix(part.body.size());
+  position_ += part.body.size();
+  return part;
+}
+
+OpCutter::Part OpCutter::next_of_elements() {
+  using Number = Layout::Number;
+  const Layout layout = layout_of(op_.code);
+  Part part{op_.code, std::string(prefix_), {}, 0};
+  ByteReader reader(rest_);
+  // The first range of an op counts from the front of the list.
+  if (layout.number == Number::first_gap) position_ += reader.varint();
+  const uint64_t first = position_;
+  const std::string_view elements = reader.rest();
+  const size_t repeated = op_.key.size() + prefix_.size();
+  uint64_t count = 0;
+  size_t bytes = 0;
+  while (bytes < elements.size() && (bytes < repeated || (bytes < bytes_max_ && part.nanos < kPieceNanos))) {
+    if (layout.number == Number::first_gap && count > 0) position_ += reader.varint();
+    layout.skip_element(reader);
+    ++count;
+    part.nanos += layout.element_nanos;
+    bytes = elements.size() - reader.rest().size();
+  }
+  if (layout.number != Number::none) ByteWriter{part.head}.varint(layout.number == Number::count ? count : first);
+  if (layout.number == Number::index) position_ += count;
+  part.body = elements.substr(0, bytes);
+  rest_ = reader.rest();
+  return part;
+}
+
+void PieceCutter::next(std::string& out) {
+  ASSERT(!done(), "a piece is left");
+  const size_t begin = out.size();
+  for (uint64_t nanos = 0; !done();) {
+    if (op_.done()) op_ = OpCutter(take_op(rest_), bytes_max_);
+    OpCutter after = op_;
+    const OpCutter::Part part = after.next();
+    const Op& op = op_.op();
+    const size_t payload_bytes = part.head.size() + part.body.size();
+    const size_t bytes = out.size() - begin;
+    nanos += part.nanos;
+    if (bytes > 0 && (nanos > kPieceNanos || bytes + op.key.size() + payload_bytes > bytes_max_)) return;
+    append_op_header(out, part.code, op.db, op.key, payload_bytes);
+    out.append(part.head).append(part.body);
+    op_ = after;
+  }
+}
+
+uint64_t nanos_to_apply(std::string_view ops, uint64_t nanos_max) {
+  uint64_t nanos = 0;
+  for (OpCutter op; nanos <= nanos_max && !(op.done() && ops.empty()); nanos += op.next().nanos) {
+    if (op.done()) op = OpCutter(take_op(ops));
+  }
+  return nanos;
+}
+
+bool is_long(std::string_view ops) {
+  if (ops.size() <= kShortBytesMax) return false;
+  return ops.size() > kLongBytes || nanos_to_apply(ops, kLongNanos) > kLongNanos;
+}
+
+}  // namespace chainring::engine
