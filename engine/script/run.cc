@@ -280,7 +280,7 @@ bool Run::run_command(const protocol::CommandSpec& command) {
     given_up_ = std::current_exception();
     return false;
   }
-  return (command.flags & protocol::kWrite) == 0 || fits_record();
+  return (command.flags & protocol::kWrite) == 0 || count_change();
 }
 
 size_t Run::ops_bytes() const {
@@ -289,17 +289,13 @@ size_t Run::ops_bytes() const {
   return bytes;
 }
 
-// What comes from the client's own arguments is not counted, as in other commands (R36).
-bool Run::fits_record() {
-  constexpr size_t kSmall = size_t{1} << 20;
+// A script that nobody paces pays for its ops with instructions, so that these have a bound too.
+bool Run::count_change() {
+  constexpr size_t kBytesPerInstruction = 8;
   ++changes_;
-  size_t bytes = ops_bytes() - ops_bytes_before_;
-  if (bytes > kSmall) {
-    size_t given = 0;
-    for (const std::string_view argument : arguments_) given += argument.size();
-    bytes -= std::min(bytes, given);
-  }
-  return call_.fits(changes_, bytes);
+  if (call_.context.pacer != nullptr) return true;
+  const size_t before = std::exchange(ops_bytes_before_, ops_bytes());
+  return spend((ops_bytes_before_ - before) / kBytesPerInstruction);
 }
 
 // ---- bounds -------------------------------------------------------------------------------------------------------

@@ -64,7 +64,7 @@ class Run final : public Activity, private Pacer {
   [[nodiscard]] std::string_view refusal(const protocol::CommandSpec* command) const;
   [[nodiscard]] bool may_touch_keys(const protocol::CommandSpec& command);
   [[nodiscard]] bool run_command(const protocol::CommandSpec& command);
-  [[nodiscard]] bool fits_record();
+  [[nodiscard]] bool count_change();
   [[nodiscard]] size_t ops_bytes() const;
   // Makes `error` the reply to the whole script, which then has to end.
   void refuse(std::string_view error);
