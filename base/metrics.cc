@@ -114,6 +114,13 @@ constexpr MetricSpec kTable[] = {
      "Attempts at transactions over several slots. More than one each: they use the same keys, or slots have moved."},
     {M::node_transactions_under_way, "chainring_node_transactions_under_way", gauge, kNode, "",
      "Transactions over several slots that this node leads now."},
+    {M::node_transactions_yielded, "chainring_node_transactions_yielded_total", counter, kNode, "reason",
+     "Transactions and scripts that gave up for an older one and began again, by reason: keys (it had locked them), "
+     "memory (maxmemory-transactions)."},
+    {M::node_transaction_memory, "chainring_node_transaction_memory_bytes", gauge, kNode, "",
+     "What counts against maxmemory-transactions."},
+    {M::node_locked_key_waiters, "chainring_node_locked_key_waiters", gauge, kNode, "",
+     "Requests and transactions that wait in line for keys that a transaction has locked."},
     {M::router_outstanding, "chainring_router_outstanding_requests", gauge, kRouter, "",
      "Requests that are not answered yet, parked ones included."},
     {M::router_parked, "chainring_router_parked_slots", gauge, kRouter, "",

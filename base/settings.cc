@@ -93,6 +93,11 @@ constexpr SettingSpec kTable[] = {
     {S::busy_reply_threshold, "busy-reply-threshold", milliseconds, kNode | kRouter | kUpCommand, "5000", 0, kHourMs,
      kLive, false, "",
      "After how many milliseconds of a script others who want its keys are told so by an error; 0 is never.", kShared},
+    {S::maxmemory_transactions, "maxmemory-transactions", bytes, kNode | kRouter | kUpCommand, "2147483648", kMiB,
+     1024 * kGiB, kLive, false, "",
+     "Memory of a node for all scripts that run and all changes that may still be undone, beside maxmemory. From three "
+     "quarters on new ones wait. Beyond it the youngest begins again later, and one that is alone is refused.",
+     kShared},
     {S::repair_after_ms, "repair-after-ms", milliseconds, kCoordinator | kUpCommand, "60000", 100, 24 * kHourMs,
      kAtStart, false, "", "How long an absent node keeps its place before its slots get new copies, in milliseconds."},
     {S::drain_timeout_ms, "drain-timeout-ms", milliseconds, kNode | kRouter | kUpCommand, "25000", 0, kHourMs, kLive,

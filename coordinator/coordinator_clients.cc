@@ -128,7 +128,7 @@ void Coordinator::answer(const Origin& origin, protocol::ReplyStatus status, std
   std::string* out = transport_.output(origin.link);
   if (out == nullptr) return;
   const bool sent_again = status == protocol::ReplyStatus::bounced || status == protocol::ReplyStatus::not_leader ||
-                          status == protocol::ReplyStatus::unsettled;
+                          status == protocol::ReplyStatus::unsettled || status == protocol::ReplyStatus::spans;
   if (const auto peer = peers_.find(origin.link); sent_again && peer != peers_.end()) {
     peer->second.bounced = std::max(peer->second.bounced, origin.attempt);
   }

@@ -301,6 +301,7 @@ void Coordinator::on_request(ConnId conn, Peer& peer, std::string_view payload) 
     request.number = header.number;
     request.answered_below = header.answered_below;
     request.sent = protocol::sent_of(header.flags);
+    request.may_span = peer.who.role == session::PeerRole::router;
     request.db = header.db;
     request.resp = protocol::resp_of(header.flags);
     return request;

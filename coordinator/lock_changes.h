@@ -15,6 +15,7 @@
 #include "base/time.h"
 #include "coordinator/lock_commands.h"
 #include "engine/script/catalogue.h"
+#include "protocol/transaction_messages.h"
 
 namespace chainring::coordinator {
 
@@ -51,12 +52,30 @@ struct LockChanges {
   }
 };
 
-// What the leader runs: one command, or the commands of a transaction. Lifetime of the views: the caller's.
+// What the leader runs: one command, the commands of a transaction, or steps of a transaction over several slots.
+// Lifetime of the views: the caller's.
 struct LockAttempt {
   std::vector<LockCommand> commands;
   bool transaction = false;
   std::vector<std::string> watched;  // marks of a transaction
   protocol::RespVersion resp = protocol::RespVersion::resp2;
+  bool may_span = false;                 // its sender can begin it anew as a transaction over several slots
+  std::vector<protocol::Step> steps;     // a walk is alone here
+  const LockChanges* earlier = nullptr;  // of the steps before these; not owned
+};
+
+struct LockAttemptResult {
+  enum class End : uint8_t {
+    ran,
+    refused,        // with `error`
+    watch_changed,  // a lock of LockAttempt::watched
+    conflict,       // it met a pinned lock, or one of the earlier steps' locks has changed
+    spans,          // a script needs keys that are no locks
+  };
+  End end = End::ran;
+  std::string error = {};
+  LockChanges changes = {};                        // the earlier ones included; empty unless it ran
+  std::vector<protocol::StepResult> results = {};  // of the steps
 };
 
 // What the leader knows besides the locks. References are not owned.

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "coordinator/state_locks.h"
 #include "engine/database.h"
+#include "engine/step.h"
 #include "protocol/command_reach.h"
 #include "protocol/lock_keys.h"
 #include "protocol/reply.h"
@@ -173,7 +174,35 @@ std::string refuse_too_long(const protocol::Transaction& transaction) {
   if (bytes <= kLockCommandBytesMax) {
     return count_keys(transaction) > protocol::kLockKeysMax ? protocol::too_many_lock_keys() : std::string();
   }
+  return lock_transaction_too_long();
+}
+
+std::string lock_transaction_too_long() {
   return concat("ERR a transaction on lock keys may have at most ", kLockCommandBytesMax, " bytes");
+}
+
+std::string refuse_lock_step(const protocol::Step& step, const std::vector<std::string>& prefixes) {
+  using Kind = protocol::Step::Kind;
+  const std::optional<engine::ParsedStep> parsed = engine::parse_step(step);
+  if (!parsed || step.db >= engine::kDatabaseCount || step.kind == Kind::lock_all || step.kind == Kind::dismiss ||
+      (step.kind == Kind::walk && step.last >= kSlotCount)) {
+    return "ERR a peer sent a step that locks do not answer";
+  }
+  if (step.kind == Kind::lock || step.kind == Kind::walk) return {};
+  if (parsed->command == nullptr) {  // the key of a value that travels is judged like that of any command
+    const std::string_view exists[] = {"exists", step.args[0]};
+    return refuse_lock_command({&protocol::command(CommandId::exists), exists, step.db}, prefixes);
+  }
+  const LockCommand command{parsed->command, step.args, step.db};
+  const std::string refusal = refuse_in_transaction(command, prefixes);
+  return refusal.empty() ? refuse_too_long(command) : refusal;
+}
+
+std::vector<LockCommand::PlacedKey> placed_keys(const protocol::Step& step) {
+  using Kind = protocol::Step::Kind;
+  if (step.kind == Kind::lock || step.kind == Kind::walk) return {};
+  if (step.kind != Kind::run && step.kind != Kind::rehearse) return {{step.db, step.args[0]}};
+  return LockCommand{protocol::find_command(step.args), step.args, step.db}.placed_keys();
 }
 
 std::string with_durations(const protocol::Transaction& transaction, uint8_t db, Millis wall) {

@@ -14,6 +14,7 @@
 #include "protocol/command.h"
 #include "protocol/resp.h"
 #include "protocol/transaction.h"
+#include "protocol/transaction_messages.h"
 
 namespace chainring::coordinator {
 
@@ -63,6 +64,11 @@ struct LockCommand {
 // the request arrives, because with_durations() may make it a little longer.
 [[nodiscard]] std::string refuse_too_long(const LockCommand& command);
 [[nodiscard]] std::string refuse_too_long(const protocol::Transaction& transaction);
+[[nodiscard]] std::string lock_transaction_too_long();
+// The error for a step that locks do not answer, or empty.
+[[nodiscard]] std::string refuse_lock_step(const protocol::Step& step, const std::vector<std::string>& prefixes);
+// The locks that a step reads or changes. REQUIRES: it was not refused.
+[[nodiscard]] std::vector<LockCommand::PlacedKey> placed_keys(const protocol::Step& step);
 // The payload of the transaction to propose, with_durations() applied to each command.
 [[nodiscard]] std::string with_durations(const protocol::Transaction& transaction, uint8_t db, Millis wall);
 

@@ -4,113 +4,260 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "protocol/reply.h"
+#include "base/text.h"
+#include "protocol/lock_keys.h"
 #include "protocol/slot.h"
-#include "protocol/transaction.h"
 
 namespace chainring::coordinator {
 namespace {
 
 using protocol::FrameType;
-using Verdict = protocol::Vote::Verdict;
+using protocol::kLockPart;
+using StepKind = protocol::Step::Kind;
 
-std::string null_array(protocol::RespVersion resp) {
-  std::string null;
-  protocol::ReplyWriter(null, resp).null_array();
-  return null;
+// Steps that run together, so that the earlier changes are applied once for all of them.
+constexpr size_t kStepsAtOnceMax = 1024;
+
+void add_hashes(std::string_view mark, std::vector<uint64_t>& hashes) {
+  for (const std::string& key : LockSpace::watched_keys(mark)) hashes.push_back(protocol::key_hash(key));
 }
 
-// The text of an error reply.
-std::string_view text_of(std::string_view error) { return error.substr(1, error.size() - 3); }
+size_t bytes_of(const LockChanges& changes) {
+  size_t bytes = 0;
+  for (const std::string& mark : changes.marks) bytes += mark.size();
+  for (const LockChanges::OfSlot& of_slot : changes.ops) bytes += of_slot.ops.size();
+  return bytes;
+}
 
 }  // namespace
 
 bool LockParticipant::handles(FrameType type) {
-  return type == FrameType::claim || type == FrameType::prepare || type == FrameType::outcome;
+  return type == FrameType::steps || type == FrameType::prepare || type == FrameType::outcome;
 }
 
-void LockParticipant::vote(ConnId via, const TransactionId& id, Verdict verdict, std::string_view body) {
-  links_.send(via, FrameType::vote, encode(protocol::Vote{id, protocol::kLockPart, verdict, body}));
-}
+void LockParticipant::vote(ConnId via, const protocol::Vote& vote) { links_.send(via, FrameType::vote, encode(vote)); }
 
 void LockParticipant::on_frame(ConnId via, const protocol::Frame& frame, bool leads) {
-  if (frame.type == FrameType::claim) {
-    const auto claim = decode<protocol::Claim>(frame.payload);
-    if (claim && !leads) vote(via, claim->id, Verdict::moved);
-    if (claim && leads) on_claim(via, *claim);
+  if (frame.type == FrameType::steps) {
+    ByteReader reader(frame.payload);
+    protocol::Steps header;
+    reader(header);
+    if (reader.failed()) return;
+    if (Attempt* const attempt = attempt_of(via, header.id, header.before, leads)) on_steps(*attempt, reader);
   } else if (frame.type == FrameType::prepare) {
     const auto message = decode<protocol::Prepare>(frame.payload);
-    if (message && !leads) vote(via, message->id, Verdict::moved);
-    if (message && leads) prepare({via, std::string(frame.payload), message->id, message->claimed, {}, {}});
+    if (!message) return;
+    if (Attempt* const attempt = attempt_of(via, message->id, message->before, leads)) {
+      attempt->prepares = true;
+      if (attempt->awaits == Awaits::home) advance(*attempt);
+    }
   } else if (const auto outcome = decode<protocol::Outcome>(frame.payload); outcome && leads) {
     on_outcome(via, *outcome);
   }
+  continue_waiting();
 }
 
-// Nothing is locked before the part is prepared: then it waits for its locks, if it has to, and it is the last one.
-void LockParticipant::on_claim(ConnId via, const protocol::Claim& claim) {
-  const bool kept = claim.kind != protocol::Claim::Kind::confirm || state_.locks().has_part(claim.id);
-  vote(via, claim.id, kept ? Verdict::yes : Verdict::moved);
+LockParticipant::Attempt* LockParticipant::attempt_of(ConnId via, const TransactionId& id, uint64_t before,
+                                                      bool leads) {
+  const auto [at, is_new] = attempts_.try_emplace(id);
+  Attempt& attempt = at->second;
+  if (is_new) {
+    attempt.id = id;
+    attempt.arrival = ++arrivals_;
+  }
+  const bool same_link = std::exchange(attempt.via, via) == via || is_new;
+  const bool fits = leads && same_link && before == attempt.steps && !attempt.prepares;  // T17
+  if (fits && attempts_.size() <= kAttemptsMax) return &attempt;
+  end(attempt, fits ? Verdict::busy : Verdict::moved);
+  return nullptr;
 }
 
-void LockParticipant::prepare(Preparation part) {
-  const auto message = decode<protocol::Prepare>(part.prepare);
-  const Result<protocol::Transaction> work = protocol::parse_transaction(message->work, 0);
-  if (!work.ok()) return vote(part.via, part.id, Verdict::moved);
-  std::string refusal = refuse_lock_transaction(*work, state_.ring().lock_prefixes());
-  if (refusal.empty()) refusal = refuse_too_long(*work);
-  if (!refusal.empty()) return vote(part.via, part.id, Verdict::refused, refusal);
-  part.key_hashes.clear();
-  for (const std::string& mark : work->marks) {
-    for (const std::string& key : LockSpace::watched_keys(mark)) part.key_hashes.push_back(protocol::key_hash(key));
+void LockParticipant::on_steps(Attempt& attempt, ByteReader& steps) {
+  while (!steps.complete()) {
+    std::string_view bytes = steps.rest();
+    protocol::Step step;
+    steps(step);
+    const std::string refusal =
+        steps.failed() ? "ERR a peer sent a malformed step" : refuse_lock_step(step, state_.ring().lock_prefixes());
+    if (!refusal.empty()) {
+      end(attempt, Verdict::refused, refusal);
+      return;
+    }
+    bytes.remove_suffix(steps.rest().size());
+    if (!resize(attempt, attempt.bytes + bytes.size())) return;
+    attempt.queue.push_back({std::string(bytes), requests_.now(), requests_.time(), state_.locks().newest_part()});
+    ++attempt.steps;
   }
-  for (const protocol::QueuedCommand& queued : work->commands) {
-    const LockCommand command{queued.spec, queued.args, queued.db, message->resp};
-    for (const std::string_view key : command.keys()) part.key_hashes.push_back(protocol::key_hash(key));
-  }
-  if (requests_.is_reserved_or_pinned(part.key_hashes)) return wait_or_refuse(std::move(part));
-  run(std::move(part), *message, *work);
+  if (attempt.awaits == Awaits::home) advance(attempt);
 }
 
-// Also what only reads is an entry: its locks have to stay as they were until all parts have voted.
-void LockParticipant::run(Preparation part, const protocol::Prepare& prepare, const protocol::Transaction& work) {
-  LockAttempt wanted;
-  wanted.transaction = true;
-  wanted.resp = prepare.resp;
-  wanted.watched = work.marks;
-  for (const protocol::QueuedCommand& queued : work.commands) {
-    wanted.commands.push_back({queued.spec, queued.args, queued.db, prepare.resp});
+void LockParticipant::advance(Attempt& attempt) {
+  attempt.awaits = Awaits::home;
+  attempt.gives_up_at = kNever;
+  while (!attempt.queue.empty()) {
+    LockAttempt wanted;
+    wanted.earlier = &attempt.changes;
+    if (!take_steps(attempt, wanted) || !run(attempt, wanted)) return;
   }
-  LockChanges changes = requests_.attempt(wanted);
-  if (changes.reply == null_array(prepare.resp)) return vote(part.via, part.id, Verdict::changed);
-  if (changes.reply.starts_with('-')) return vote(part.via, part.id, Verdict::refused, text_of(changes.reply));
-  part.reply = std::exchange(changes.reply, {});
+  if (attempt.prepares) prepare(attempt);
+}
+
+// Finds the steps that run next, and reserves their locks. They stay in the queue.
+bool LockParticipant::take_steps(Attempt& attempt, LockAttempt& wanted) {
+  if (requests_.is_ahead_of_state(attempt.behind)) return wait(attempt, Awaits::entries);
+  if (!requests_.has_looks_left()) return wait(attempt, Awaits::turn);
+  bool expires = false;  // its mark would fail as soon as the expiry is committed
+  for (const QueuedStep& queued : attempt.queue) {
+    protocol::Step step;
+    ByteReader{queued.bytes}(step);
+    if (step.kind == StepKind::walk) {
+      if (!wanted.steps.empty()) break;
+      wanted.steps.push_back(std::move(step));
+      return may_walk(attempt);
+    }
+    std::vector<uint64_t> hashes = std::exchange(step.hashes, {});
+    if (step.kind == StepKind::lock) {
+      for (const std::string_view mark : step.args) add_hashes(wanted.watched.emplace_back(mark), hashes);
+    }
+    for (const auto& [db, key] : placed_keys(step)) {
+      hashes.push_back(protocol::key_hash(key));
+      expires = expires || state_.locks().rests_on_expiry(db, key, requests_.time());
+    }
+    if (!reserve(attempt, std::move(hashes), step.may_wait)) return false;
+    wanted.steps.push_back(std::move(step));
+    if (wanted.steps.size() == kStepsAtOnceMax) break;
+  }
+  if (expires || requests_.is_ahead_of_state(attempt.behind)) return wait(attempt, Awaits::entries);
+  return true;
+}
+
+// The client of a part that was pinned before the walk came may have its answer already (T11).
+bool LockParticipant::may_walk(Attempt& attempt) {
+  const QueuedStep& walk = attempt.queue.front();
+  if (const uint64_t oldest = state_.locks().oldest_part(); oldest != 0 && oldest <= walk.newest_part) {
+    attempt.gives_up_at = walk.came_at + kWalkWaitMax;
+    return wait(attempt, Awaits::locks);
+  }
+  if (state_.locks().earliest_deadline() <= walk.lock_time) return wait(attempt, Awaits::entries);
+  return true;
+}
+
+// Also takes again what has lapsed.
+bool LockParticipant::reserve(Attempt& attempt, std::vector<uint64_t> hashes, bool may_wait) {
+  std::sort(hashes.begin(), hashes.end());
+  hashes.erase(std::unique(hashes.begin(), hashes.end()), hashes.end());
+  std::erase_if(hashes, [&](uint64_t hash) { return attempt.hashes.contains(hash); });
+  if (attempt.hashes.size() + hashes.size() > protocol::kLockKeysMax) {
+    return end(attempt, Verdict::refused, protocol::too_many_lock_keys());
+  }
+  if (!attempt.reserved) hashes.insert(hashes.end(), attempt.hashes.begin(), attempt.hashes.end());
+  if (requests_.is_reserved_or_pinned(hashes)) {
+    return may_wait && !attempt.reserved ? wait(attempt, Awaits::locks) : end(attempt, Verdict::busy);
+  }
+  if (!hashes.empty()) {
+    requests_.reserve(hashes);
+    attempt.hashes.insert(hashes.begin(), hashes.end());
+    attempt.reserved = true;
+    attempt.behind = requests_.last_proposal();
+    attempt.lapses_at_latest = std::min(attempt.lapses_at_latest, requests_.now() + kReservedMax);
+  }
+  attempt.lapses_at = std::min(attempt.lapses_at_latest, requests_.now() + kSilenceMax);
+  return true;
+}
+
+bool LockParticipant::run(Attempt& attempt, const LockAttempt& wanted) {
+  using End = LockAttemptResult::End;
+  LockAttemptResult result = requests_.attempt(wanted);
+  if (result.end == End::refused) return end(attempt, Verdict::refused, result.error);
+  if (result.end != End::ran) return end(attempt, result.end == End::watch_changed ? Verdict::changed : Verdict::moved);
+  size_t bytes = attempt.bytes - bytes_of(attempt.changes) + bytes_of(result.changes);
+  for (size_t left = result.results.size(); left > 0; --left) {
+    bytes -= attempt.queue.front().bytes.size();
+    attempt.queue.pop_front();
+  }
+  if (!resize(attempt, bytes)) return false;
+  attempt.changes = std::move(result.changes);
+  links_.send(attempt.via, FrameType::step_results,
+              encode(protocol::StepResults{attempt.id, 0, INT64_MAX, std::move(result.results)}));
+  return true;
+}
+
+// Also what only reads is an entry: its locks have to stay as they were until all parts have voted. They are reserved
+// until it is applied, since a write that is proposed behind it would meet a pinned lock.
+void LockParticipant::prepare(Attempt& attempt) {
+  if (attempt.changes.marks.empty()) {
+    end(attempt, Verdict::yes);
+    return;
+  }
+  std::vector<uint64_t> hashes;
+  for (const std::string& mark : attempt.changes.marks) add_hashes(mark, hashes);
+  if (!reserve(attempt, std::move(hashes), false)) return;
   const Result<uint64_t> index =
-      proposer_.propose(encode_entry(LockPartEntry{requests_.time(), part.id, std::move(changes)}));
-  if (!index.ok()) return vote(part.via, part.id, Verdict::moved);
-  requests_.reserve(part.key_hashes);
-  proposed_.emplace(*index, std::move(part));
+      proposer_.propose(encode_entry(LockPartEntry{requests_.time(), attempt.id, std::move(attempt.changes)}));
+  if (index.ok()) {
+    bytes_ -= attempt.bytes;
+    proposed_.emplace(*index, std::move(attempts_.extract(attempt.id).mapped()));
+  } else if (index.status().code() == ErrorCode::invalid_argument) {  // no log accepts it
+    end(attempt, Verdict::refused, concat("ERR ", index.status().message()));
+  } else {
+    end(attempt, Verdict::moved);
+  }
 }
 
-void LockParticipant::wait_or_refuse(Preparation part) {
-  if (!part.may_wait || waiting_.size() == kWaitingMax) return vote(part.via, part.id, Verdict::busy);
-  waiting_.push_back(std::move(part));
+bool LockParticipant::resize(Attempt& attempt, size_t bytes) {
+  if (bytes > kAttemptBytesMax) return end(attempt, Verdict::refused, lock_transaction_too_long());
+  if (bytes_ - attempt.bytes + bytes > kBytesMax) return end(attempt, Verdict::busy);
+  bytes_ += bytes;
+  bytes_ -= std::exchange(attempt.bytes, bytes);
+  return true;
 }
 
-// Single requests go first: parts would pin their locks again.
+bool LockParticipant::wait(Attempt& attempt, Awaits what) {
+  attempt.awaits = what;
+  return false;
+}
+
+bool LockParticipant::end(Attempt& attempt, Verdict verdict, std::string_view error) {
+  vote(attempt.via, {attempt.id, verdict, error});
+  forget(attempt);
+  return false;
+}
+
+void LockParticipant::forget(Attempt& attempt) {
+  release(attempt);
+  bytes_ -= attempt.bytes;
+  attempts_.erase(attempts_.find(attempt.id));
+}
+
+void LockParticipant::release(Attempt& attempt) {
+  if (!std::exchange(attempt.reserved, false)) return;
+  requests_.end_reservation(std::vector(attempt.hashes.begin(), attempt.hashes.end()));
+  freed_ = true;
+}
+
+void LockParticipant::wake(Awaits what) {
+  std::map<uint64_t, Attempt*> by_arrival;
+  for (auto& [id, attempt] : attempts_) {
+    if (attempt.awaits == what) by_arrival.emplace(attempt.arrival, &attempt);
+  }
+  for (const auto& [arrival, attempt] : by_arrival) advance(*attempt);  // which ends no other one
+}
+
+// Single requests go first: attempts would reserve their locks again.
 void LockParticipant::continue_waiting() {
-  requests_.continue_behind_parts();
-  std::deque<Preparation> waiting;
-  waiting.swap(waiting_);
-  for (Preparation& part : waiting) prepare(std::move(part));
+  while (std::exchange(freed_, false)) {
+    requests_.continue_behind_parts();
+    wake(Awaits::locks);
+  }
 }
 
 // Only an applied entry proves that the part has ended: what this coordinator does not know, a newer leader may.
 void LockParticipant::on_outcome(ConnId via, const protocol::Outcome& outcome) {
-  std::erase_if(waiting_, [&](const Preparation& part) { return part.id == outcome.id; });
+  if (const auto at = attempts_.find(outcome.id); at != attempts_.end()) forget(at->second);
   const bool under_way = std::any_of(proposed_.begin(), proposed_.end(),
                                      [&](const auto& proposed) { return proposed.second.id == outcome.id; });
-  if (!outcome.committed && !under_way && !state_.locks().has_part(outcome.id)) return;
+  const bool awaited = outcome.committed && !outcome.slots.empty();
+  if (!awaited && !under_way && !state_.locks().has_part(outcome.id)) return;
   const Result<uint64_t> index =
       proposer_.propose(encode_entry(LockOutcomeEntry{requests_.time(), outcome.id, outcome.committed}));
   if (index.ok()) endings_.emplace(*index, Ending{via, outcome.id, outcome.committed});  // else it is told again
@@ -118,48 +265,78 @@ void LockParticipant::on_outcome(ConnId via, const protocol::Outcome& outcome) {
 
 void LockParticipant::applied(uint64_t index, const Applied& applied) {
   if (auto proposed = proposed_.extract(index)) {
-    Preparation& part = proposed.mapped();
-    requests_.end_reservation(part.key_hashes);
-    if (applied.part_kept.value_or(false)) return vote(part.via, part.id, Verdict::yes, part.reply);
-    // Since the reservation nobody has written there. So before others go on, it runs on what will be there.
-    if (part.may_wait) {
-      prepare(std::move(part));
+    Attempt& part = proposed.mapped();
+    release(part);
+    if (applied.part_kept.value_or(false)) {
+      vote(part.via, {part.id, Verdict::yes, {}, {kLockPart}});
     } else {
-      vote(part.via, part.id, Verdict::busy);
+      vote(part.via, {part.id, Verdict::moved});
     }
-    continue_waiting();
   } else if (const auto ended = endings_.extract(index)) {
     const Ending& ending = ended.mapped();
     if (ending.committed) {
-      links_.send(ending.via, FrameType::finished, encode(protocol::Finished{ending.id, protocol::kLockPart}));
+      links_.send(ending.via, FrameType::finished, encode(protocol::Finished{ending.id, {kLockPart}}));
     }
-    continue_waiting();
+    freed_ = true;
   }
+  wake(Awaits::entries);
+  continue_waiting();
 }
 
 void LockParticipant::link_closed(ConnId link) {
-  std::erase_if(waiting_, [link](const Preparation& part) { return part.via == link; });
+  for (auto at = attempts_.begin(); at != attempts_.end();) {
+    Attempt& attempt = (at++)->second;
+    if (attempt.via == link) forget(attempt);
+  }
+  continue_waiting();
 }
 
-// The links stay, and this coordinator may lead again: so nobody else would tell home that it waits in vain.
+// The links stay, and this coordinator may lead again: so nobody else would tell home that it waits in vain. The
+// LockService drops the reservations itself.
 void LockParticipant::resign() {
-  for (const auto& [index, part] : proposed_) vote(part.via, part.id, Verdict::moved);
-  for (const Preparation& part : waiting_) vote(part.via, part.id, Verdict::moved);
+  for (const auto& [index, part] : proposed_) vote(part.via, {part.id, Verdict::moved});
+  for (const auto& [id, attempt] : attempts_) vote(attempt.via, {id, Verdict::moved});
   proposed_.clear();
   endings_.clear();
-  waiting_.clear();
+  attempts_.clear();
+  bytes_ = 0;
   present_.clear();
 }
 
+// Not while a step waits for earlier entries: it would reserve anew, and wait for the next ones.
+Micros LockParticipant::lapse_time(const Attempt& attempt) const {
+  return attempt.reserved && !requests_.is_ahead_of_state(attempt.behind) ? attempt.lapses_at : kNever;
+}
+
+Micros LockParticipant::next_tick() const {
+  Micros next = state_.locks().oldest_part() == 0 ? kNever : ask_at_;
+  for (const auto& [id, attempt] : attempts_) {
+    if (attempt.awaits == Awaits::turn) return requests_.now();
+    next = std::min({next, lapse_time(attempt), attempt.gives_up_at});
+  }
+  return next;
+}
+
 void LockParticipant::tick(Micros now) {
+  wake(Awaits::turn);
+  for (auto at = attempts_.begin(); at != attempts_.end();) {
+    Attempt& attempt = (at++)->second;
+    if (now >= lapse_time(attempt)) release(attempt);
+    if (now >= attempt.gives_up_at) end(attempt, Verdict::busy);
+  }
+  continue_waiting();
   if (now < ask_at_) return;
   ask_at_ = now + kAskInterval;
+  ask_for_outcomes();
+}
+
+void LockParticipant::ask_for_outcomes() {
   std::vector<TransactionId> parts = state_.locks().parts();
   for (const TransactionId& id : parts) {
     if (std::find(present_.begin(), present_.end(), id) == present_.end()) continue;
     const ConnId link = links_.link_of_head(id.home);
     if (link != kNoConn) {
-      links_.send(link, FrameType::ask_outcome, encode(protocol::AskOutcome{id, protocol::kLockPart}));
+      links_.send(link, FrameType::ask_outcome, encode(protocol::AskOutcome{id, {kLockPart}}));
     }
   }
   present_ = std::move(parts);

@@ -72,9 +72,12 @@ std::optional<std::string_view> list_pattern(const LockCommand& command) {
 bool LockSpace::rests_on_expiry(const LockCommand& command, Millis now) const {
   if (earliest_deadline() > now) return false;
   const std::vector<std::string_view> keys = command.keys();
-  return keys.empty() || std::any_of(keys.begin(), keys.end(), [&](std::string_view key) {
-           return database_->deadline_of(protocol::slot_of(key), key, command.db) <= now;  // of elements as well
-         });
+  return keys.empty() || std::any_of(keys.begin(), keys.end(),
+                                     [&](std::string_view key) { return rests_on_expiry(command.db, key, now); });
+}
+
+bool LockSpace::rests_on_expiry(uint8_t db, std::string_view key, Millis now) const {
+  return database_->deadline_of(protocol::slot_of(key), key, db) <= now;  // of elements as well
 }
 
 bool LockSpace::changes_nothing(const LockCommand& command) const {

@@ -305,7 +305,7 @@ void LockService::advance(uint64_t id, bool time_awaited) {
     return return_unexecuted(remove_undecided(at), protocol::ReplyStatus::expired);
   if (id > confirmed_) return;
   if (before.verdict == Answers::Verdict::known) {
-    return answer_unproposed(remove_undecided(at), before.answer->resp);
+    return answer_unproposed(at, before.answer->resp);
   }
   if (behind_writes) {
     awaiting_writes_.emplace(behind, id);
@@ -359,9 +359,8 @@ void LockService::answer_from_state(UndecidedById::iterator at) {
     body = read(command);
   }
   share.take(1);  // for the request itself
-  const LockRequest answered = remove_undecided(at);
   read_bytes_ += body.size();
-  answer_unproposed(answered, std::move(body));
+  answer_unproposed(at, std::move(body));
 }
 
 std::string LockService::read(const LockCommand& command) {
@@ -370,9 +369,17 @@ std::string LockService::read(const LockCommand& command) {
   return state_.locks().read(command, {as_of, now_.wall, &random_});
 }
 
-void LockService::answer_unproposed(const LockRequest& request, std::string body) {
+void LockService::answer(uint64_t id, const Origin& origin, std::string_view reply) {
+  if (!reply.empty()) return sink_.answer(origin, protocol::ReplyStatus::done, reply);
+  sink_.answer(origin, protocol::ReplyStatus::spans, {});
+  return_later_on_link(id, origin.link, protocol::ReplyStatus::bounced);
+}
+
+void LockService::answer_unproposed(UndecidedById::iterator at, std::string body) {
+  const uint64_t id = at->first;
+  const LockRequest request = remove_undecided(at);
   finished(request.bytes());
-  sink_.answer(request.origin, protocol::ReplyStatus::done, body);
+  answer(id, request.origin, body);
   if (!request.numbered() || find_unlogged(request).verdict != Answers::Verdict::fresh) return;
   unlogged_answers_.record(request.sender, request.number, request.answered_below, last_id_, {std::move(body), 0, 0});
 }
@@ -478,7 +485,7 @@ void LockService::applied(uint64_t index, const Applied& applied) {
     } else if (applied.lock->expired) {
       sink_.answer(proposal.origin, protocol::ReplyStatus::expired, {});
     } else {
-      sink_.answer(proposal.origin, protocol::ReplyStatus::done, applied.lock->reply.render(proposal.resp, time()));
+      answer(proposal.undecided, proposal.origin, applied.lock->reply.render(proposal.resp, time()));
     }
     if (proposal.undecided != 0) on_attempt_applied(proposal.undecided, applied.lock->again);
   }

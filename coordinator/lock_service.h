@@ -84,6 +84,7 @@ struct LockRequest {
   protocol::Sent sent = protocol::Sent::once;
   uint8_t db = 0;
   protocol::RespVersion resp = protocol::RespVersion::resp2;
+  bool may_span = false;  // a router has sent it, which understands ReplyStatus::spans
   const protocol::CommandSpec* spec;
   size_t keys = 0;         // keys that it names or watches, with repetitions; set by LockService
   bool attempted = false;  // is_attempted() or has such a command; set by LockService
@@ -164,9 +165,16 @@ class LockService {
   // ---- lock_service_parts.cc: for transactions over several slots (lock_participant.h). Requests on the locks that
   // such a transaction uses wait for its end (T8, T12), and walks for the end of all that were there before them (T11).
 
-  // Runs commands on the locks, and undoes them.
-  [[nodiscard]] LockChanges attempt(const LockAttempt& wanted);
-  // These locks will be pinned by an entry that is under way. They are named by protocol::key_hash().
+  // Runs commands or steps on the locks, and undoes them. It counts for the looks of this turn.
+  [[nodiscard]] LockAttemptResult attempt(const LockAttempt& wanted);
+  [[nodiscard]] bool has_looks_left() const { return lookups_.left > 0; }
+  [[nodiscard]] Micros now() const { return now_.mono; }
+  [[nodiscard]] uint64_t last_proposal() const { return proposals_.empty() ? 0 : proposals_.rbegin()->first; }
+  // Whether an entry up to index `behind` has not been applied yet.
+  [[nodiscard]] bool is_ahead_of_state(uint64_t behind) const {
+    return !proposals_.empty() && proposals_.begin()->first <= behind;
+  }
+  // Requests on these locks wait from now on. They are named by protocol::key_hash().
   void reserve(std::span<const uint64_t> key_hashes);
   void end_reservation(std::span<const uint64_t> key_hashes);
   [[nodiscard]] bool is_reserved_or_pinned(std::span<const uint64_t> key_hashes) const;
@@ -211,11 +219,6 @@ class LockService {
   [[nodiscard]] bool has_run(const LockRequest& request) const;
   [[nodiscard]] Answers::Found find_unlogged(const LockRequest& request) const;
   [[nodiscard]] bool is_to_be_proposed(const LockRequest& request) const;
-  [[nodiscard]] uint64_t last_proposal() const { return proposals_.empty() ? 0 : proposals_.rbegin()->first; }
-  // Whether an entry up to index `behind` has not been applied yet.
-  [[nodiscard]] bool is_ahead_of_state(uint64_t behind) const {
-    return !proposals_.empty() && proposals_.begin()->first <= behind;
-  }
 
   // Decides a request whose turn has come, or lets it wait for what is missing.
   void advance(uint64_t id, bool time_awaited = false);
@@ -245,12 +248,15 @@ class LockService {
   [[nodiscard]] uint64_t entry_on_same_key(const Undecided& one) const;  // 0: there is none under way
   void answer_again(UndecidedById::iterator at);
   void take_over(UndecidedById::iterator at, uint64_t index);
-  [[nodiscard]] LockChanges attempt(const LockRequest& request);
+  [[nodiscard]] LockAttemptResult attempt(const LockRequest& request);
   void propose_changes(UndecidedById::iterator at, const LockChanges& changes);
   void on_attempt_applied(uint64_t id, bool again);
   void propose_time();
   [[nodiscard]] Micros next_time_entry() const;
-  void answer_unproposed(const LockRequest& request, std::string body);
+  // Answers the request that was undecided under `id`. The empty reply stands for ReplyStatus::spans, so that this is
+  // kept by its number like any answer, and no late copy runs (R20).
+  void answer(uint64_t id, const Origin& origin, std::string_view reply);
+  void answer_unproposed(UndecidedById::iterator at, std::string body);
   [[nodiscard]] std::string read(const LockCommand& command);
   void return_unexecuted(const LockRequest& request, protocol::ReplyStatus status);
   void return_later_on_link(uint64_t id, ConnId link, protocol::ReplyStatus status);

@@ -35,10 +35,18 @@ void LockService::advance_attempted(UndecidedById::iterator at) {
     return;
   }
   if (lookups_.left == 0) return wait_for_next_turn(at);
-  const LockChanges changes = attempt(request);
-  if (!changes.ops.empty()) return propose_changes(at, changes);
+  using End = LockAttemptResult::End;
+  LockAttemptResult result = attempt(request);
+  if (result.end == End::conflict) {
+    awaiting_parts_.insert(id);
+    return;
+  }
+  if (!result.changes.ops.empty()) return propose_changes(at, result.changes);
   if (id > confirmed_) return;  // it runs anew when the round has ended: its answer is a read's
-  answer_unproposed(remove_undecided(at), changes.reply);
+  protocol::ReplyWriter writer(result.changes.reply, request.resp);
+  if (result.end == End::watch_changed) writer.null_array();
+  if (result.end == End::refused) writer.error(result.error);
+  answer_unproposed(at, std::move(result.changes.reply));
 }
 
 uint64_t LockService::entry_on_same_key(const Undecided& one) const {
@@ -53,12 +61,13 @@ uint64_t LockService::entry_on_same_key(const Undecided& one) const {
 
 // The request was sent again, after its answer was found.
 void LockService::answer_again(UndecidedById::iterator at) {
+  const uint64_t id = at->first;
   const LockRequest request = remove_undecided(at);
   Answers::Found found = state_.answers().find(request.sender, request.number, request.sent);
   if (found.verdict == Answers::Verdict::fresh) found = find_unlogged(request);
   if (found.verdict == Answers::Verdict::expired) return return_unexecuted(request, protocol::ReplyStatus::expired);
   finished(request.bytes());
-  sink_.answer(request.origin, protocol::ReplyStatus::done, found.answer->render(request.resp, time()));
+  answer(id, request.origin, found.answer->render(request.resp, time()));
 }
 
 // The request was sent again because its first link broke, and its entry is under way.
@@ -77,9 +86,10 @@ void LockService::take_over(UndecidedById::iterator at, uint64_t index) {
   finished(dropped.bytes());
 }
 
-LockChanges LockService::attempt(const LockRequest& request) {
+LockAttemptResult LockService::attempt(const LockRequest& request) {
   LockAttempt wanted;
   wanted.resp = request.resp;
+  wanted.may_span = request.may_span;
   protocol::Transaction transaction;
   if (request.is_transaction()) {
     auto parsed = protocol::parse_transaction(request.payload(), request.db);
@@ -96,7 +106,7 @@ LockChanges LockService::attempt(const LockRequest& request) {
   return attempt(wanted);
 }
 
-LockChanges LockService::attempt(const LockAttempt& wanted) {
+LockAttemptResult LockService::attempt(const LockAttempt& wanted) {
   const LockSurroundings around{time(),
                                 now_.wall,
                                 random_,
@@ -104,9 +114,9 @@ LockChanges LockService::attempt(const LockAttempt& wanted) {
                                 state_.ring().lock_prefixes(),
                                 state_.ring().settings().lock_count_max};
   uint64_t elements = 0;
-  LockChanges changes = state_.locks().attempt(wanted, around, elements);
-  lookups_.take(kLooksPerAttempt + elements / kElementsPerLook);
-  return changes;
+  LockAttemptResult result = state_.locks().attempt(wanted, around, elements);
+  lookups_.take(kLooksPerAttempt + wanted.steps.size() + elements / kElementsPerLook);
+  return result;
 }
 
 void LockService::propose_changes(UndecidedById::iterator at, const LockChanges& changes) {

@@ -25,9 +25,7 @@ std::vector<LockSpace::Key> LockSpace::locks_of(const LockChanges& changes) {
 bool LockSpace::keep_part(const TransactionId& id, const LockChanges& changes, uint64_t lock_count_max) {
   Part part;
   part.locks = locks_of(changes);
-  const bool free = std::none_of(part.locks.begin(), part.locks.end(),
-                                 [this](const Key& key) { return is_pinned(key.first, key.second); });
-  if (!free || parts_.contains(id)) return false;
+  if (pins_any(part.locks) || parts_.contains(id)) return false;
   for (const std::string& mark : changes.marks) {
     if (!unchanged(mark)) return false;
   }
@@ -80,6 +78,22 @@ bool LockSpace::uses_pinned(const LockCommand& command) const {
   if (command.spec->id == protocol::CommandId::lock_flush) return true;
   const std::vector<LockCommand::PlacedKey> keys = command.placed_keys();
   return std::any_of(keys.begin(), keys.end(), [this](const auto& key) { return is_pinned(key.db, key.key); });
+}
+
+bool LockSpace::pins_any(const std::vector<Key>& locks) const {
+  return std::any_of(locks.begin(), locks.end(), [this](const Key& key) { return is_pinned(key.first, key.second); });
+}
+
+void LockSpace::show_pinned(Millis now) {
+  for (const auto& [db, name] : pinned_) {
+    if (find(db, name) == nullptr) continue;
+    const Slot slot = protocol::slot_of(name);
+    std::string contents;
+    pinned_values_->copy_key(slot, name, db, contents);
+    if (deadline(db, name) <= now) engine::append_op(contents, {engine::OpCode::expire_at, db, name, encode(now + 1)});
+    const Status shown = database_->apply(slot, contents);
+    ASSERT(shown.ok(), "a value can be made anew from its own ops");
+  }
 }
 
 void LockSpace::move_value(engine::Database& from, engine::Database& to, const Key& key) {

@@ -103,10 +103,11 @@ class LockSpace {
   [[nodiscard]] LockReply run(const protocol::Transaction& transaction, protocol::RespVersion resp,
                               uint64_t lock_count_max);
 
-  // Runs commands at the leader, and undoes them (R53). Without ops in the result, its reply is the answer, as of a
-  // read. A command that takes long, or would exceed a limit, gives an error and changes nothing. `elements`: how much
-  // work it was. REQUIRES: the commands were not refused.
-  [[nodiscard]] LockChanges attempt(const LockAttempt& wanted, const LockSurroundings& around, uint64_t& elements);
+  // Runs commands or steps at the leader, and undoes them (R53). Without ops in the result, its reply is the answer, as
+  // of a read. A command that takes long, or would exceed a limit, gives an error and changes nothing. `elements` grows
+  // by how much work it was. REQUIRES: they were not refused.
+  [[nodiscard]] LockAttemptResult attempt(const LockAttempt& wanted, const LockSurroundings& around,
+                                          uint64_t& elements);
   // Carries out what the leader found. nullopt: nothing was done, because a lock or a limit has changed since; or the
   // ops do not fit the state, as `fault` says. REQUIRES: advance() was called with the entry's time.
   [[nodiscard]] std::optional<LockReply> carry_out(const LockChanges& changes, uint64_t lock_count_max, Status& fault);
@@ -130,6 +131,7 @@ class LockSpace {
 
   // Whether the answer at `now` depends on an expiry that is not committed yet. Then the time has to be advanced first.
   [[nodiscard]] bool rests_on_expiry(const LockCommand& command, Millis now) const;
+  [[nodiscard]] bool rests_on_expiry(uint8_t db, std::string_view key, Millis now) const;
   // Whether a write would change nothing in the present state, so that it can be answered like a read (R30).
   [[nodiscard]] bool changes_nothing(const LockCommand& command) const;
   // Whether that is possible for this command at all.
@@ -224,6 +226,9 @@ class LockSpace {
     return !pinned_.empty() && pinned_.contains(std::pair(db, key));
   }
   [[nodiscard]] bool uses_pinned(const LockCommand& command) const;
+  [[nodiscard]] bool pins_any(const std::vector<Key>& locks) const;
+  // Copies the pinned locks into the database, for a walk at `now`. The caller undoes that.
+  void show_pinned(Millis now);
   static void move_value(engine::Database& from, engine::Database& to, const Key& key);
 
   // ---- lock_flush.cc

@@ -31,8 +31,9 @@ chainring_library(node LINK chainring_session chainring_engine chainring_ring ch
     serve/moved_keys_check.cc
     serve/outbox.cc
     serve/own_clients.cc
-    serve/paced_run.cc
+    serve/resumable_execution.cc
     serve/router_requests.cc
+    serve/script_calls.cc
     serve/script_keys.cc
     serve/slot_uses.cc
     serve/store.cc
@@ -41,12 +42,17 @@ chainring_library(node LINK chainring_session chainring_engine chainring_ring ch
     serve/store_runs.cc
     serve/store_transactions.cc
     serve/store_waiting.cc
-    transaction/gathering.cc
-    transaction/home.cc
-    transaction/home_decisions.cc
-    transaction/key_locks.cc
+    transaction/attempt.cc
+    transaction/branch.cc
+    transaction/decisions.cc
+    transaction/leader.cc
+    transaction/part_recorder.cc
     transaction/participant.cc
-    transaction/placement_hint.cc
+    transaction/plans.cc
+    transaction/provisional_changes.cc
     transaction/slot_notes.cc
-    transaction/split_commands.cc
-    transaction/transactions.cc)
+    transaction/tasks.cc
+    transaction/transaction_locks.cc
+    transaction/transactions.cc
+    transaction/travelling_values.cc
+    transaction/whole_keyspace.cc)

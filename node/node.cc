@@ -41,7 +41,7 @@ session::RoleFacts node_facts(session::RoleFacts facts, Random& random) {
 }
 
 // For FUNCTION STATS.
-protocol::RunningFunction description_of(const PacedRun& run, Micros now) {
+protocol::RunningFunction description_of(const ResumableExecution& run, Micros now) {
   const auto call = std::find_if(run.commands().begin(), run.commands().end(),
                                  [&run](const protocol::QueuedCommand& one) { return one.spec == run.script; });
   ASSERT(call != run.commands().end(), "the run knows which of its commands is a script");
@@ -61,7 +61,7 @@ Node::Node(Settings settings, Transport& transport, Random& random, Log& log, se
       member_links_(state_),
       channels_(state_, member_links_, own_clients_.sessions()),
       transactions_(state_, member_links_),
-      router_requests_(state_, transactions_.home()),
+      router_requests_(state_, transactions_.leader()),
       accepted_links_(state_, member_links_, router_requests_) {}
 
 Node::~Node() = default;
@@ -129,8 +129,8 @@ Micros Node::next_wake() const {
   }
   if (copying_goes_on_) next = std::min(next, std::max(copy_rate_.next(now), copy_pace_.next(now)));
   if (freeing_goes_on_) next = std::min(next, std::max(now, free_at_));
-  const bool at_once = state_.store.any_busy() || router_requests_.waiting_goes_on() || accepted_links_.any_waiting() ||
-                       moved_keys_check_.has_work();
+  const bool at_once = state_.store.any_ready() || router_requests_.waiting_goes_on() ||
+                       accepted_links_.any_waiting() || moved_keys_check_.has_work();
   return at_once ? now : next;
 }
 
@@ -239,6 +239,7 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
       break;
     case protocol::FrameType::reply:
       return own_clients_.leader_requests().on_reply(frame.payload);
+    case protocol::FrameType::step_results:
     case protocol::FrameType::vote:
     case protocol::FrameType::finished:
     case protocol::FrameType::ask_outcome:
@@ -267,12 +268,12 @@ void Node::adopt_table(const protocol::TableMessage& message) {
     // A member that is gone never comes back (R1); another incarnation of the node may.
     return end(Status(ErrorCode::unavailable, why_gone()));
   }
+  transactions_.follow_table();
   if (Status obeyed = state_.store.obey(state_.table, state_.self, state_.lease.number(state_.now.mono)); !obeyed.ok())
     return end(std::move(obeyed));
   state_.store.forget_waiters_elsewhere();
   own_clients_.forget_keys_elsewhere();
   moved_keys_check_.follow(state_.table);
-  if (state_.table.has_ranges()) transactions_.follow_table();
   state_.heartbeat_due = true;  // it names the table that is obeyed, on which the next lease may depend (R4)
   coordinator_.set_generation(message.generation);
   coordinator_.follow(message.coordinators, state_.now.mono);
@@ -343,7 +344,7 @@ void Node::send_heartbeat() {
   heartbeat.time_ms = state_.lease.wall(state_.now.mono);
   heartbeat.shared_revision = state_.shared_revision;
   heartbeat.wanted_scripts = state_.scripts.wanted();
-  if (const PacedRun* run = state_.store.longest_function())
+  if (const ResumableExecution* run = state_.store.longest_function())
     heartbeat.functions.push_back(description_of(*run, state_.now.mono));
   heartbeat.secrets = session::secret_marks(state_.settings);
   coordinator_.link().send(protocol::FrameType::heartbeat, heartbeat);

@@ -49,6 +49,9 @@ class Node final : public Process, private NodeState::Owner {
   void metrics(Now now, MetricsWriter& out) const override;
   [[nodiscard]] Status health(Now now) const override;
 
+  // For simulations, whose values are small: changes go in pieces of this size (R36).
+  void set_piece_bytes(size_t bytes) { state_.store.set_piece_bytes(bytes); }
+
   // For checkers.
   [[nodiscard]] const Store& store() const { return state_.store; }
   [[nodiscard]] const NodeLease& lease() const { return state_.lease; }
@@ -97,7 +100,7 @@ class Node final : public Process, private NodeState::Owner {
   void update_backpressure() override;
   void info(std::string_view section, session::InfoWriter& out) const override;
   size_t kill_scripts(std::span<const protocol::SlotRange> slots, bool functions) override {
-    return state_.store.kill_scripts(slots, functions) + transactions_.home().kill_scripts(slots, functions);
+    return state_.store.kill_scripts(slots, functions) + transactions_.leader().kill_scripts(slots, functions);
   }
   [[nodiscard]] bool pause_holds(const protocol::CommandSpec& command,
                                  std::span<const std::string_view> args) const override;
@@ -116,7 +119,9 @@ class Node final : public Process, private NodeState::Owner {
     router_requests_.write_took(took);
     note_wait(took);
   }
-  void dry_run_ended(uint64_t id, DryRun&& result) override { transactions_.dry_run_ended(id, std::move(result)); }
+  [[nodiscard]] std::string run_in_session(std::span<const std::string_view> args) override {
+    return own_clients_.sessions().run(0, args, protocol::RespVersion::resp2);
+  }
   [[nodiscard]] Micros run_on_channels(const protocol::CommandSpec& command, std::span<const std::string_view> args,
                                        const protocol::Published& origin, protocol::ReplyWriter& reply) override {
     return channels_.run(command, args, origin, reply);
@@ -137,7 +142,7 @@ class Node final : public Process, private NodeState::Owner {
   AcceptedLinks accepted_links_;
   MovedKeysCheck moved_keys_check_;
 
-  uint64_t lock_changes_ = 0;  // KeyLocks::changes(), as of the last turn
+  uint64_t lock_changes_ = 0;  // TransactionLocks::changes(), as of the last turn
   Micros heartbeat_at_ = 0;
   protocol::NodeLoad load_;  // as of a second before load_until_
   Micros load_until_ = 0;

@@ -113,10 +113,14 @@ void Node::metrics(Now now, MetricsWriter& out) const {
   out.value(Metric::node_held_bytes, state_.store.held_bytes());
   out.value(Metric::node_remembered, chains.remembered_bytes());
   out.value(Metric::node_backpressure, state_.backpressure ? 1 : 0);
-  const Home& home = transactions_.home();
-  out.value(Metric::node_transactions, home.counts().committed);
-  out.value(Metric::node_transaction_attempts, home.counts().attempts);
-  out.value(Metric::node_transactions_under_way, home.under_way());
+  const TransactionLeader& leader = transactions_.leader();
+  out.value(Metric::node_transactions, leader.counts().committed);
+  out.value(Metric::node_transaction_attempts, leader.counts().attempts);
+  out.value(Metric::node_transactions_under_way, leader.under_way());
+  out.value(Metric::node_transactions_yielded, leader.counts().met_locks, {"keys"});
+  out.value(Metric::node_transactions_yielded, transactions_.yielded_for_memory(), {"memory"});
+  out.value(Metric::node_transaction_memory, transactions_.memory_bytes());
+  out.value(Metric::node_locked_key_waiters, state_.store.locks().waiting());
   const size_t routers = accepted_links_.count_routers();
   out.value(Metric::node_links, accepted_links_.count() - routers, {"predecessor"});
   out.value(Metric::node_links, member_links_.count_up(), {"successor"});

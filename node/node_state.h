@@ -44,6 +44,8 @@ struct NodeState {
                                            std::span<const std::string_view> args) const = 0;
     // Adds the node's fields to a section of INFO.
     virtual void info(std::string_view section, session::InfoWriter& out) const = 0;
+    // The reply in RESP2 to a command that sessions answer, such as INFO.
+    [[nodiscard]] virtual std::string run_in_session(std::span<const std::string_view> args) = 0;
     // Runs PUBLISH, SPUBLISH or PUBSUB (node/channels/channels.h). Returns when the answer may leave; answer_at() sends
     // it then.
     [[nodiscard]] virtual Micros run_on_channels(const protocol::CommandSpec& command,

@@ -61,6 +61,12 @@ enum CommandFlag : uint32_t {
   kSkipMonitor = 1u << 15,
   kNoMandatoryKeys = 1u << 16,  // scripts: may have no keys, and may touch others than are named
   kMayWrite = 1u << 17,         // ours: scripts and PUBLISH, which Redis does not mark as writes
+  // Ours: the plan by which a command runs whose keys are in several slots (node/transaction/plans.h). Without one, all
+  // values but the largest travel to the largest.
+  kApartEach = 1u << 18,   // every slot takes its keys, and the replies are merged
+  kApartFirst = 1u << 19,  // it runs on the first key that has elements
+  kApartPass = 1u << 20,   // an element is removed here and added there
+  kApartMove = 1u << 21,   // the whole value goes to the other key
 };
 
 // How to find keys that have no fixed positions.
@@ -106,6 +112,12 @@ struct CommandSpec {
   return command.id == CommandId::publish || command.id == CommandId::spublish;
 }
 [[nodiscard]] inline bool may_write(const CommandSpec& command) { return (command.flags & (kWrite | kMayWrite)) != 0; }
+// EVAL, FCALL and their like.
+[[nodiscard]] inline bool runs_script(const CommandSpec& command) { return (command.flags & kNoMandatoryKeys) != 0; }
+// KEYS, FLUSHALL and their like: commands on the keys of all slots.
+[[nodiscard]] inline bool covers_keyspace(const CommandSpec& command) {
+  return (command.routing == Routing::all_slots || command.routing == Routing::scan) && command.group != "scripting";
+}
 // FCALL and its form that only reads.
 [[nodiscard]] inline bool is_function(const CommandSpec& command) { return command.name.starts_with("fcall"); }
 // Whether the command only reads, and only the keys that key_positions() finds. Members that follow may then answer it.
@@ -134,9 +146,6 @@ bool key_positions(const CommandSpec& command, std::span<const std::string_view>
 // The patterns by which SORT finds further keys, `weight:*`.
 [[nodiscard]] std::vector<std::string_view> key_patterns(const CommandSpec& command,
                                                          std::span<const std::string_view> args);
-// Keys whose values the command does not read: they are replaced, or only have to be there or not.
-[[nodiscard]] std::vector<std::string_view> unread_keys(const CommandSpec& command,
-                                                        std::span<const std::string_view> args);
 [[nodiscard]] inline bool uses_key_patterns(const CommandSpec& command, std::span<const std::string_view> args) {
   return command.search.kind == KeySearch::Kind::sort && !key_patterns(command, args).empty();
 }

@@ -131,8 +131,10 @@ bool runs_on_locks(const CommandSpec& command) {
 }
 
 bool runs_in_scripts(const CommandSpec& command) {
+  if (covers_keyspace(command)) return true;
   switch (command.id) {
     case CommandId::echo:
+    case CommandId::info:
     case CommandId::ping:
     case CommandId::publish:
     case CommandId::select:

@@ -17,7 +17,7 @@ namespace chainring::protocol {
 
 // Both ends of a link must have the same one. A change of the messages, or of the entries of the coordinators' log,
 // takes the next number; tests compare recorded bytes of both.
-inline constexpr uint32_t kWireVersion = 18;
+inline constexpr uint32_t kWireVersion = 19;
 
 // Pinned: a number on the wire never changes its meaning.
 enum class FrameType : uint16_t {
@@ -53,12 +53,13 @@ enum class FrameType : uint16_t {
   learn = 35,          // learner -> tail: Learn
   ack_wanted = 36,     // member -> successor: AckWanted
   // Between heads of slots: protocol/transaction_messages.h.
-  claim = 40,        // home -> part: Claim
-  prepare = 41,      // home -> part: Prepare
-  vote = 42,         // the other way: Vote
-  outcome = 43,      // home -> part: Outcome
-  finished = 44,     // the other way: Finished
-  ask_outcome = 45,  // part -> home: AskOutcome
+  prepare = 41,       // home -> part: Prepare
+  vote = 42,          // the other way: Vote
+  outcome = 43,       // home -> part: Outcome
+  finished = 44,      // the other way: Finished
+  ask_outcome = 45,   // part -> home: AskOutcome
+  steps = 46,         // home -> part: Steps, then each Step
+  step_results = 47,  // the other way: StepResults
   // Channels: protocol/channel_messages.h.
   listeners = 50,        // router or node -> node: Listeners
   listeners_known = 51,  // the other way: ListenersKnown

@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <map>
 
 #include "base/text.h"
 #include "protocol/command.h"
@@ -81,41 +80,6 @@ std::vector<std::string_view> key_patterns(const CommandSpec& command, Args args
     if (has_pattern && args[++i].find('*') != std::string_view::npos) patterns.push_back(args[i]);
   }
   return patterns;
-}
-
-std::vector<std::string_view> unread_keys(const CommandSpec& command, Args args) {
-  size_t target = 0;
-  switch (command.id) {
-    case CommandId::msetnx:  // all its keys
-      break;
-    case CommandId::rename:
-    case CommandId::renamenx:
-    case CommandId::copy:
-    case CommandId::bitop:
-      target = 2;
-      break;
-    case CommandId::sinterstore:
-    case CommandId::sunionstore:
-    case CommandId::sdiffstore:
-    case CommandId::zinterstore:
-    case CommandId::zunionstore:
-    case CommandId::zdiffstore:
-    case CommandId::zrangestore:
-    case CommandId::geosearchstore:
-      target = 1;
-      break;
-    default:
-      return {};
-  }
-  std::vector<size_t> positions;
-  key_positions(command, args, positions);
-  std::map<std::string_view, size_t> uses;
-  for (const size_t position : positions) ++uses[args[position]];
-  std::vector<std::string_view> unread;
-  for (const size_t position : positions) {
-    if ((target == 0 || position == target) && uses[args[position]] == 1) unread.push_back(args[position]);
-  }
-  return unread;
 }
 
 // PFCOUNT may write, as its specification says.

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/text.h"
 #include "protocol/reply.h"
 #include "protocol/resp.h"
 
@@ -37,6 +38,18 @@ template <class Replies>
   writer.array(key_count);
   for (const std::string_view value : values) writer.raw(value);
   return merged;
+}
+
+// One array, or one map, with the elements of all these. REQUIRES: there is one.
+[[nodiscard]] inline std::string join_aggregates(const std::vector<std::string>& replies) {
+  const char type = replies.front().front();
+  int64_t count = 0;
+  std::string all;
+  for (std::string_view reply : replies) {
+    count += take_number(type, reply).value_or(0);
+    all.append(reply);
+  }
+  return concat(type, count, "\r\n", all);
 }
 
 }  // namespace chainring::protocol

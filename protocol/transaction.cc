@@ -18,7 +18,7 @@ uint32_t Transaction::flags() const {
   return flags;
 }
 
-Result<Transaction> parse_transaction(std::string_view payload, uint8_t db) {
+Result<Transaction> parse_transaction(std::string_view payload, uint8_t db, const std::function<void()>& pace) {
   TransactionHead head;
   ByteReader reader(payload);
   reader(head);
@@ -41,6 +41,7 @@ Result<Transaction> parse_transaction(std::string_view payload, uint8_t db) {
     transaction.commands.push_back({spec, {args.begin(), args.end()}, db});
     bytes.remove_prefix(parser.size());
     parser.next();
+    if (pace) pace();
   }
   if (!bytes.empty()) return malformed("there is more than its commands");
   return transaction;

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,8 +15,7 @@
 
 namespace chainring::protocol {
 
-// Limits of one transaction. Its commands are executed in one turn, its reply is one message and so are its ops.
-// The head must not lose its lease meanwhile (R13).
+// Limits of one transaction. It is one message, and so is its reply.
 inline constexpr size_t kTransactionCommandsMax = 65'536;
 inline constexpr size_t kTransactionBytesMax = size_t{64} << 20;
 inline constexpr size_t kWatchedKeysMax = 1024;  // of one client
@@ -56,7 +56,7 @@ struct Transaction {
 };
 
 // `db` is the request's database. All commands in the result are in the command table and their arity fits. The error
-// says why the payload is malformed.
-[[nodiscard]] Result<Transaction> parse_transaction(std::string_view payload, uint8_t db);
+// says why the payload is malformed. `pace` is called for each command.
+[[nodiscard]] Result<Transaction> parse_transaction(std::string_view payload, uint8_t db, const std::function<void()>& pace = {});
 
 }  // namespace chainring::protocol

@@ -7,6 +7,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -16,7 +17,7 @@
 
 namespace chainring::protocol {
 
-// The lock keyspace as a part: behind all slots, since whoever waits in line asks the parts in ascending order (T13).
+// The lock keyspace as a part. In the order of locking (T13) it comes before all slots.
 // Its head is the coordinators' leader, and it is never home.
 inline constexpr Slot kLockPart = 0xffff;
 
@@ -32,97 +33,151 @@ struct TransactionId {
   friend auto operator<=>(const TransactionId&, const TransactionId&) = default;
 };
 
-// Asks to lock these keys, which the slot's head keeps in memory. Answered by a Vote.
-struct Claim {
+// One thing that an attempt does in one slot. The head first locks the keys that the step names.
+struct Step {
   enum class Kind : uint8_t {
-    take = 0,     // now, or not at all
-    wait = 1,     // in the order of arrival, behind all who need one of the keys
-    confirm = 2,  // asks only whether an earlier claim or preparation has been kept; no keys
+    lock = 0,      // only locks: `hashes`, and the keys of the marks in `args`, which must be unchanged (T10)
+    lock_all = 1,  // the same for the whole slot
+    run = 2,       // the command in `args`. Its changes are provisional until the outcome
+    rehearse = 3,  // the same, and its changes are taken back at once
+    walk = 4,      // KEYS, SCAN, DBSIZE, RANDOMKEY or INFO over the slots up to `last`. It locks nothing
+    // Values that travel (engine/step.h). args[0] is the key.
+    look = 5,     // what it holds
+    read = 6,     // the piece of its value at the position args[1]; the empty position is the first one
+    write = 7,    // it gets the piece args[1]; the empty piece removes it
+    dismiss = 8,  // all guests of the slot go; no key
   };
-  TransactionId id;
+  // What lack of memory does to the step.
+  enum class OnFull : uint8_t {
+    goes_on = 0,
+    fails = 1,    // its reply is the error
+    refuses = 2,  // the whole transaction is refused
+  };
+
+  Kind kind = Kind::run;
   Slot slot = 0;
-  Epoch epoch = 0;  // of the slot; another one is answered `moved`
-  Kind kind = Kind::take;
-  bool fetches = false;  // the vote's body is then what the keys hold, as ops
-  Millis now = 0;        // wall time of the transaction, by which all slots judge what has expired
-  std::vector<std::string_view> keys;
-  std::vector<std::string_view> unread;  // of these, the ones of which home only has to know whether they are there
-  std::vector<std::string_view> marks;   // whose keys are locked, too
+  uint8_t db = 0;
+  std::vector<std::string_view> args = {};
+  RespVersion resp = RespVersion::resp2;
+  OnFull on_full = OnFull::goes_on;
+  std::vector<uint64_t> hashes = {};  // by the cluster's seed; of locks, by key_hash()
+  Slot last = 0;
+  Epoch epoch = 0;        // of the slot; another one is answered `moved`
+  bool may_wait = false;  // in line for its keys (T13); else a locked key is answered `busy`
+  bool in_script = false;
+
   template <class A>
   void fields(A& a) {
-    a(id, slot, epoch, kind, fetches, now, keys, unread, marks);
+    a(kind, slot, db, args, resp, on_full, hashes, last, epoch, may_wait, in_script);
   }
 };
 
-// Runs the slot's part, takes its changes back, and keeps them and the locks until the outcome comes. Answered by a
-// Vote.
+// Steps for one process follow this header, and run in their order. Answered by StepResults, or by a Vote that ends the
+// attempt there.
+struct Steps {
+  TransactionId id;
+  uint64_t before = 0;  // how many steps this process was sent earlier; after a gap it votes `moved` (T17)
+  Millis now = 0;       // the time of keys, as far as it has grown (T16)
+
+  template <class A>
+  void fields(A& a) {
+    a(id, before, now);
+  }
+};
+
+struct StepResult {
+  std::string reply;
+  bool changed = false;              // some key of the slot, or it has published
+  std::vector<std::string> guests;   // that a command has changed
+  std::vector<std::string> lacking;  // keys that SORT needs beside those that it has; it has done nothing then
+  Slot last = 0;                     // up to which a walk has come
+
+  template <class A>
+  void fields(A& a) {
+    a(reply, changed, guests, lacking, last);
+  }
+};
+
+// Of the next steps that had no result yet.
+struct StepResults {
+  TransactionId id;
+  Millis now = 0;                  // the latest time by which a step has judged what has expired
+  Millis valid_until = INT64_MAX;  // the earliest deadline of the keys that were shown (T16)
+  std::vector<StepResult> results = {};
+
+  template <class A>
+  void fields(A& a) {
+    a(id, now, valid_until, results);
+  }
+};
+
+// There are no further steps. Answered by a Vote.
 struct Prepare {
   TransactionId id;
-  Slot slot = 0;
-  Epoch epoch = 0;
-  bool claimed = false;  // the locks are held already
-  // The part becomes a record, so that it survives this head (T3). Without it the part reads only, or is home's own.
+  uint64_t before = 0;  // as in Steps
+  // The parts become records, so that they survive their heads (T3). Without it the attempt has changed nothing, and
+  // only asks whether its locks were kept; they end with the vote.
   bool records = false;
-  Millis now = 0;  // as in Claim
-  RespVersion resp = RespVersion::resp2;
-  std::string_view work;  // as protocol/transaction.h has it: the marks of watched keys, and the part's commands
-  // Home has run all commands on copies of the keys, and these are the part's ops. Then `work` has marks alone.
-  bool has_ops = false;
-  bool needs_memory = false;
-  std::string_view ops;
+
   template <class A>
   void fields(A& a) {
-    a(id, slot, epoch, claimed, records, now, resp, work, has_ops, needs_memory, ops);
+    a(id, before, records);
   }
 };
 
+// For all parts of one process. Only `yes` has to wait for Prepare.
 struct Vote {
   enum class Verdict : uint8_t {
     yes = 0,
     busy = 1,     // somebody else has a lock, or waits for one
     moved = 2,    // this is not the head under that epoch, or the keys or the locks are not there
     changed = 3,  // a watched key
-    refused = 4,  // the body is the error for the client
-    later = 5,    // keys have expired here by a later time: the body is that time, to begin again with
+    refused = 4,  // with `error` for the client
   };
+
   TransactionId id;
-  Slot slot = 0;
   Verdict verdict = Verdict::yes;
-  std::string_view body;  // the array of the commands' replies, or what was fetched
+  std::string_view error = {};
+  std::vector<Slot> recorded = {};  // the parts that only the Outcome ends
+
   template <class A>
   void fields(A& a) {
-    a(id, slot, verdict, body);
+    a(id, verdict, error, recorded);
   }
 };
 
-// From home, whose word alone releases a lock that is a record (T3).
+// From home, which alone ends a lock that is a record (T3). It also ends all that the process keeps of the attempt in
+// memory.
 struct Outcome {
   TransactionId id;
-  Slot slot = 0;
+  std::vector<Slot> slots;
   bool committed = false;
+
   template <class A>
   void fields(A& a) {
-    a(id, slot, committed);
+    a(id, slots, committed);
   }
 };
 
-// The slot's part of a committed transaction is carried out, and that is committed.
+// These parts of a committed transaction are carried out, and that is committed.
 struct Finished {
   TransactionId id;
-  Slot slot = 0;
+  std::vector<Slot> slots;
+
   template <class A>
   void fields(A& a) {
-    a(id, slot);
+    a(id, slots);
   }
 };
 
-// A slot that has voted yes asks home's head for the Outcome.
+// Slots that have voted yes ask home's head for the Outcome.
 struct AskOutcome {
   TransactionId id;
-  Slot slot = 0;
+  std::vector<Slot> slots;
+
   template <class A>
   void fields(A& a) {
-    a(id, slot);
+    a(id, slots);
   }
 };
 

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "protocol/resp.h"
+#include "protocol/split_replies.h"
 #include "router/spanning.h"
 
 namespace chainring::router {
@@ -75,8 +76,8 @@ void Blocking::plan_move(const session::ClientRequest& request, const Plan& plan
   move.flags = flags(true) | kTransaction;
   move.bytes = single_transaction(request.bytes);
   parts_.push_back(std::move(move));
-  add_part(plan.place, request_bytes(std::array<std::string_view, 3>{"LINDEX", request.args[1], "0"}));
-  parts_.back().flags = flags(false) | protocol::kRequestWaits;
+  add_part(plan.keys.front().place, request_bytes(std::array<std::string_view, 3>{"LINDEX", request.args[1], "0"}));
+  parts_.back().flags = flags(false) | (parts_.back().flags & protocol::kRequestWaits);
   parts_.back().looks = true;
 }
 
@@ -98,7 +99,7 @@ void Blocking::leg_ended(uint32_t leg, Ending ending, std::string_view reply, Mi
   const bool found = !protocol::is_null_reply(reply);
   if (found && (ending != Ending::replied || reply.starts_with('-'))) return finish(reply, WaitingKeys::kNone);
   if (found && part.looks) {
-    waiting_.add(waiter, part.place);
+    if (waiter != WaitingKeys::kNone) waiting_.add(waiter, part.place);
     return services_.clients.has(ticket_.client) ? ask(leg - 1, now) : finish({}, WaitingKeys::kNone);
   }
   if (found && !services_.clients.has(ticket_.client)) {
@@ -109,7 +110,7 @@ void Blocking::leg_ended(uint32_t leg, Ending ending, std::string_view reply, Mi
   if (found) found_.emplace_back(reply);
   if (!found && waiter != WaitingKeys::kNone) waiting_.add(waiter, part.place);
   if (leg + 1 < parts_.size()) return ask(leg + 1, now);
-  if (!found_.empty()) return finish(merged(), WaitingKeys::kNone);
+  if (!found_.empty()) return finish(protocol::join_aggregates(found_), WaitingKeys::kNone);
   if (!services_.clients.has(ticket_.client)) return finish(reply, WaitingKeys::kNone);
   answer(reply);
 }
@@ -117,19 +118,6 @@ void Blocking::leg_ended(uint32_t leg, Ending ending, std::string_view reply, Mi
 void Blocking::finish(std::string_view reply, uint64_t served) {
   waiting_.remove(ticket_.client, served);
   answer(reply);
-}
-
-// One array, or one map, of what the parts have.
-std::string Blocking::merged() const {
-  if (found_.size() == 1) return found_.front();
-  int64_t streams = 0;
-  std::string all;
-  const char type = found_.front().front();
-  for (std::string_view part : found_) {
-    streams += protocol::take_number(type, part).value_or(0);
-    all.append(part);
-  }
-  return concat(type, streams, "\r\n", all);
 }
 
 // The request that puts back what the reply has taken; empty when nothing was taken out of a key. An element that was

@@ -43,7 +43,6 @@ class Blocking final : public Operation {
   void plan_move(const session::ClientRequest& request, const Plan& plan);
   void ask(uint32_t part, Micros now);
   void finish(std::string_view reply, uint64_t served);
-  [[nodiscard]] std::string merged() const;
   [[nodiscard]] std::string give_back(std::string_view reply) const;
 
   WaitingKeys& waiting_;

@@ -76,11 +76,8 @@ void route_by_keys(const CommandSpec& command, Args args, const Placing& placing
     return;
   }
   if (command.routing == Routing::slot && command.id != protocol::CommandId::watch) {
-    if (std::any_of(plan.keys.begin(), plan.keys.end(), is_lock)) {
-      return refuse(std::string(protocol::errors::kCrossSlot), plan);
-    }
     plan.kind = Plan::Kind::spans;
-    plan.place = plan.keys.front().place;
+    plan.place = std::find_if_not(plan.keys.begin(), plan.keys.end(), is_lock)->place;
     return;
   }
   const size_t rest = args.size() - static_cast<size_t>(command.first_key);

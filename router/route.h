@@ -39,7 +39,7 @@ struct Plan {
   enum class Kind : uint8_t {
     one_place,  // the request's bytes go unchanged to `place`
     split,      // `keys` says which argument belongs to which place
-    spans,      // a transaction over several slots, led by the head of `place`, which has the first key
+    spans,      // a transaction over several slots, led by the head of `place`, which has the first key but for locks
     all_slots,  // goes to all heads, and the answers are merged
     scan,
     info,

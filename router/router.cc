@@ -251,12 +251,10 @@ session::CommandPlacement Router::placement(const protocol::CommandSpec& command
   // LOCK and RING are more than commands on keys.
   const bool of_keys = protocol::takes_keys(command) && command.routing != protocol::Routing::coordinator;
   if (protocol::publishes(command)) return {plan.place, {}, true};
+  if (protocol::covers_keyspace(command)) return {served_slot(), {}, false, true};
   if (plan.kind == Plan::Kind::one_place && of_keys) return {plan.place, {}, plan.keys.empty()};
   if (plan.kind == Plan::Kind::split || plan.kind == Plan::Kind::spans) {
     const auto is_lock = [](const Plan::Key& key) { return !is_slot(key.place); };
-    if (plan.kind == Plan::Kind::spans && std::any_of(plan.keys.begin(), plan.keys.end(), is_lock)) {
-      return {{}, std::string(protocol::errors::kCrossSlot)};
-    }
     // The first one leads, but for locks.
     const auto first = std::min_element(plan.keys.begin(), plan.keys.end(), [&](const auto& one, const auto& other) {
       return std::pair(is_lock(one), one.order) < std::pair(is_lock(other), other.order);

@@ -132,6 +132,7 @@ class Router final : public Process, private session::Backend, private Links::Ha
   [[nodiscard]] std::string_view with_text(const session::ClientRequest& request);
   [[nodiscard]] std::string_view with_texts(std::string_view payload, uint8_t db, std::optional<Place> place);
   [[nodiscard]] const std::string* text_anywhere(protocol::CommandId id, std::span<const std::string_view> args);
+  [[nodiscard]] Place home_for(Place place) const;
   [[nodiscard]] bool is_spanning_script(const session::ClientRequest& request) const;  // REQUIRES: it is in plan_
   [[nodiscard]] std::unique_ptr<Operation> spanning(const session::ClientRequest& request, Micros deadline);
   [[nodiscard]] bool is_first_run(const session::ClientRequest& request) const;  // REQUIRES: it is in plan_

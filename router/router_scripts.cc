@@ -47,8 +47,8 @@ std::string_view Router::with_text(const session::ClientRequest& request) {
   return told_;
 }
 
-// The same for the payload of a transaction. Without a place it spans several slots: then its scripts run on copies, in
-// an engine that remembers no texts.
+// The same for the payload of a transaction. Without a place it spans several slots: then it may begin again at any
+// head, so the texts go along.
 std::string_view Router::with_texts(std::string_view payload, uint8_t db, std::optional<Place> place) {
   const Result<protocol::Transaction> parsed = protocol::parse_transaction(payload, db);
   ASSERT(parsed.ok(), "the session queues whole commands");

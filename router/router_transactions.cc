@@ -30,7 +30,7 @@ void Router::transaction(const session::ClientTransaction& transaction) {
   const std::string_view payload =
       transaction.runs_scripts ? with_texts(transaction.payload, transaction.db, place) : transaction.payload;
   // Scripts may turn out to use keys of other slots.
-  if (transaction.spans || (transaction.runs_scripts && is_slot(*place))) {
+  if (transaction.spans || transaction.runs_scripts) {
     const session::ClientRequest request{
         transaction.ticket, nullptr, {}, {}, transaction.db, transaction.resp, transaction.came_at, transaction.alone};
     begin_alone(std::make_unique<LoneRequest>(services_, request, deadline(), static_cast<Place>(transaction.place),
@@ -51,21 +51,27 @@ std::unique_ptr<Operation> Router::spanning(const session::ClientRequest& reques
   uint16_t flags =
       protocol::request_flags(request.resp, protocol::may_write(*request.command)) | protocol::kRequestSingle;
   if (request.tracks) flags |= protocol::kRequestTracks;
-  const Place place = plan_.place;
+  const Place place = home_for(plan_.place);
   const std::string payload = single_transaction(request.bytes);
   return std::make_unique<LoneRequest>(services_, request, deadline, place, spanning_flags(flags),
                                        std::string(with_texts(payload, request.db, std::nullopt)));
 }
 
+// The lock keyspace leads no transaction. A slot of the request that was routed last does, if it has one.
+Place Router::home_for(Place place) const {
+  if (is_slot(place)) return place;
+  const auto key =
+      std::find_if(plan_.keys.begin(), plan_.keys.end(), [](const Plan::Key& one) { return is_slot(one.place); });
+  return key == plan_.keys.end() ? served_slot() : key->place;
+}
+
 bool Router::is_spanning_script(const session::ClientRequest& request) const {
-  return request.command->group == "scripting" && is_slot(plan_.place) && !plan_.keys.empty() &&
-         spanning_scripts_.spans(request.args[1]);
+  return protocol::runs_script(*request.command) && !plan_.keys.empty() && spanning_scripts_.spans(request.args[1]);
 }
 
 // A script that has not run yet may turn out to use keys of other slots, and one without keys may use others each time.
 bool Router::is_first_run(const session::ClientRequest& request) const {
-  return protocol::touches_other_keys(*request.command) && request.command->group == "scripting" &&
-         is_slot(plan_.place) && (plan_.keys.empty() || !spanning_scripts_.stays(request.args[1]));
+  return protocol::runs_script(*request.command) && (plan_.keys.empty() || !spanning_scripts_.stays(request.args[1]));
 }
 
 std::unique_ptr<Operation> Router::first_run(const session::ClientRequest& request, Micros deadline) {
@@ -81,6 +87,7 @@ void Router::span(const Dispatcher::Submission& request) {
   const bool transaction = (request.flags & protocol::kRequestTransaction) != 0;
   const uint16_t flags = spanning_flags(request.flags | (transaction ? 0 : uint16_t{protocol::kRequestSingle}));
   const std::string payload = transaction ? std::string(request.bytes) : single_transaction(request.bytes);
+  plan_.keys.clear();
   if (!transaction) {
     const protocol::CommandSpec& command = route_again(request.bytes);
     if (command.group == "scripting") spanning_scripts_.spanned(command, parser_.args()[1]);
@@ -88,13 +95,14 @@ void Router::span(const Dispatcher::Submission& request) {
   const std::string whole(with_texts(payload, request.db, std::nullopt));
   if (request.to.operation != nullptr) {  // it came behind another script, and runs alone by now
     Dispatcher::Submission anew = request;
+    anew.place = home_for(request.place);
     anew.flags = flags;
     anew.bytes = whole;
     return dispatcher_.submit(anew, now_.mono);
   }
   scripts_again_.try_emplace(request.to.ticket.client, request.to.ticket.place);
-  begin_alone(std::make_unique<LoneRequest>(services_, request_of(request, now_.mono), request.deadline, request.place,
-                                            flags, whole, request.client),
+  begin_alone(std::make_unique<LoneRequest>(services_, request_of(request, now_.mono), request.deadline,
+                                            home_for(request.place), flags, whole, request.client),
               false);
 }
 

@@ -21,9 +21,12 @@ constexpr std::string_view kAbortedBecause = "EXECABORT Transaction discarded be
 constexpr std::string_view kNotAllowed = "ERR Command not allowed inside a transaction";
 
 // Whether a command that the session answers may be part of a transaction. Not so for commands that would change the
-// form of the transaction's array while it is being written, and for those that may need the whole cluster.
-bool runs_in_transaction(CommandId id) {
-  return id != CommandId::hello && id != CommandId::client_reply && id != CommandId::info;
+// form of the transaction's array while it is being written.
+bool runs_in_transaction(CommandId id) { return id != CommandId::hello && id != CommandId::client_reply; }
+
+// Whether the Backend answers one of the session's commands for the whole cluster, also in a transaction.
+bool asks_cluster(const Backend& backend, CommandId id) {
+  return backend.sets_for_all(id) || (id == CommandId::info && backend.gathers(id));
 }
 
 // Whether the command concerns the scripts of the whole cluster.
@@ -95,9 +98,9 @@ void Session::queue(Client& client, const CommandSpec& command, std::span<const 
     transaction.fail();
     answer_error(client, error);
   };
-  const bool sets = backend_.sets_for_all(command.id);
-  const bool own = !sets && find_handler(command.id) != nullptr;
-  const bool wide = sets || (!own && concerns_scripts(command));
+  const bool asks = asks_cluster(backend_, command.id);
+  const bool own = !asks && find_handler(command.id) != nullptr;
+  const bool wide = asks || (!own && concerns_scripts(command));
   // Its confirmation comes later than the others' replies.
   const bool subscribes = !own && (command.id == CommandId::client_tracking ||
                                    (command.group == "pubsub" && command.routing == protocol::Routing::session));
@@ -207,7 +210,7 @@ void Session::finish_exec(Client& client, uint64_t place, std::string_view reply
   size_t wide = 0;
   const std::string merged =
       client.transaction.merge(reply, [&](const CommandSpec& command, auto args, std::string& out) {
-        const Handler handler = backend_.sets_for_all(command.id) ? nullptr : find_handler(command.id);
+        const Handler handler = asks_cluster(backend_, command.id) ? nullptr : find_handler(command.id);
         if (handler == nullptr) {
           out.append(client.transaction.wide_replies()[wide++]);
           return;

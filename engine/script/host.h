@@ -11,8 +11,27 @@
 #include "base/result.h"
 #include "engine/script/catalogue.h"
 #include "protocol/command.h"
+#include "protocol/resp.h"
 
 namespace chainring::engine {
+
+// Runs the commands of a script whose keys are anywhere in the cluster.
+class ScriptExecutor {
+ public:
+  virtual ~ScriptExecutor() = default;
+  struct Called {
+    const protocol::CommandSpec& command;
+    std::span<const std::string_view> args;
+    uint8_t db;
+    protocol::RespVersion resp;
+    bool needs_memory;  // it fails where memory is full
+    bool script_may_write;
+  };
+  // Returns the reply. May suspend the caller, and throws to give the script up.
+  [[nodiscard]] virtual std::string execute(const Called& called) = 0;
+  // The script has ended by this error, and nothing may stay of what it has changed. Throws.
+  virtual void undo(std::string_view error) = 0;
+};
 
 class ScriptHost {
  public:
@@ -24,6 +43,11 @@ class ScriptHost {
   // is undone, and the error's message is the reply. The host may note which slot the key is in, and let the script run
   // there. A key that is admitted is in ExecContext::slot, if there is one.
   [[nodiscard]] virtual Status admit(std::string_view key, uint8_t db) = 0;
+  // The script is about to call KEYS, INFO or their like. Returns true when it is to end, undone, since the host lets
+  // it begin again as a transaction over several slots.
+  [[nodiscard]] virtual bool leaves_for_all_slots() { return false; }
+  // Not owned. nullptr: the script's commands run on its own database.
+  [[nodiscard]] virtual ScriptExecutor* executor() { return nullptr; }
   // The script calls this command, whose keys were admitted.
   virtual void calls(const protocol::CommandSpec& /*command*/, std::span<const std::string_view> /*args*/,
                      uint8_t /*db*/) {}

@@ -25,6 +25,7 @@ constexpr std::string_view kOtherSlot =
     "ERR Script attempted to access keys that do not hash to the same slot; all that it did was undone";
 constexpr std::string_view kWriteInReadOnly = "ERR Write commands are not allowed from read-only scripts.";
 
+constexpr std::string_view kNotAllowed = "ERR This Redis command is not allowed from script";
 // Room for replies that an interpreter keeps.
 constexpr size_t kKeptReplyBytesMax = size_t{1} << 20;
 // Compiled scripts that an interpreter keeps.
@@ -38,6 +39,10 @@ std::string number_text(double value) {
   if (std::isnan(value) && std::signbit(value)) text.push_back('-');
   protocol::append_number(text, value == 0 ? 0 : value);
   return text;
+}
+
+bool covers_all_slots(const protocol::CommandSpec& command) {
+  return protocol::covers_keyspace(command) || command.id == protocol::CommandId::info;
 }
 
 // Pushes the compiled script. Returns false, with the error on the stack, when it cannot be compiled.
@@ -64,6 +69,7 @@ Run::Run(Call& call, Interpreter& interpreter, std::string_view name, uint8_t fl
          std::span<const std::string_view> arguments)
     : call_(call),
       host_(call.context.scripts),
+      executor_(host_ == nullptr ? nullptr : host_->executor()),
       interpreter_(interpreter),
       name_(name),
       flags_(flags),
@@ -91,10 +97,11 @@ void Run::execute(lua_CFunction body) {
   Undo* const outer_undo = store.recording();
   const Ops::Sizes ops_before = call_.ops.sizes();
   ops_bytes_before_ = ops_bytes();
-  store.record(&undo);
+  if (executor_ == nullptr) store.record(&undo);  // an executor suspends the script, and others go on meanwhile
   const bool done = interpreter_.run(*this, body, this);
   store.record(nullptr);
-  if (interpreter_.ended()) {
+  // Who gives a script up and has an undo log takes its changes back, bit by bit.
+  if (interpreter_.ended() && (given_up_ == nullptr || outer_undo == nullptr)) {
     store.roll_back(undo);
     call_.ops.cut_back(ops_before);
   } else if (outer_undo != nullptr) {
@@ -107,6 +114,10 @@ void Run::execute(lua_CFunction body) {
     const Interpreter::Failure& at = interpreter_.failure();
     refuse(concat(kKilled, name_, ", on ", at.source, ':', at.line, '.'));  // for an owner whose client asked for it
     std::rethrow_exception(std::exchange(given_up_, nullptr));
+  }
+  if (interpreter_.ended() && executor_ != nullptr && changes_ > 0) {
+    const std::string_view error = std::string_view(call_.reply.out()).substr(reply_begin_);
+    executor_->undo(error.substr(1, error.size() - 3));
   }
   if (done || interpreter_.ended()) return;
 
@@ -174,6 +185,14 @@ int Run::call(lua_State* lua, bool raises) {
   std::string_view error = read_arguments(lua);
   const protocol::CommandSpec* command = error.empty() ? protocol::find_command(room.args) : nullptr;
   if (error.empty()) error = refusal(command);
+  if (error.empty() && executor_ == nullptr && covers_all_slots(*command)) {
+    if (host_ != nullptr && host_->leaves_for_all_slots()) {
+      refuse(kOtherSlot);
+      return interpreter_.end(lua);
+    }
+    if (context_.slots.empty()) error = "ERR This command covers all slots, and a script has one";
+    if (!Database::runs(command->id)) error = kNotAllowed;
+  }
   if (error.empty()) {
     if (!may_touch_keys(*command) || !run_command(*command)) return interpreter_.end(lua);
     lua_settop(lua, 0);  // as many arguments as unpack() gives leave no room for the reply
@@ -218,21 +237,20 @@ std::string_view Run::refusal(const protocol::CommandSpec* command) const {
   if (is_container || !protocol::arity_fits(*command, args.size())) {
     return "ERR Wrong number of args calling Redis command from script";
   }
-  constexpr std::string_view kNotAllowed = "ERR This Redis command is not allowed from script";
   if ((command->flags & protocol::kNoScript) != 0) return kNotAllowed;
   // In Redis, PFCOUNT may write what it has counted, and replicas get messages.
   const bool writes = protocol::may_write(*command) || command->id == protocol::CommandId::pfcount;
   if ((flags_ & kNoWrites) != 0 && writes) {
     return kWriteInReadOnly;
   }
-  if (!Database::runs(command->id) && !runs_in_session(command->id)) return kNotAllowed;
-  const bool covers_all =
-      command->routing == protocol::Routing::all_slots || command->routing == protocol::Routing::scan;
-  if (covers_all && context_.slots.empty()) return "ERR This command covers all slots, and a script has one";
-  // A script that has begun to write goes on.
-  const bool needs_memory = (command->flags & protocol::kDenyOom) != 0 && (flags_ & kAllowOom) == 0 && changes_ == 0;
-  if (needs_memory && host_ != nullptr && host_->out_of_memory()) return protocol::errors::kOutOfMemory;
-  return {};
+  if (!Database::runs(command->id) && !runs_in_session(command->id) && !covers_all_slots(*command)) return kNotAllowed;
+  const bool is_full = executor_ == nullptr && host_ != nullptr && host_->out_of_memory();
+  return is_full && needs_memory(*command) ? protocol::errors::kOutOfMemory : std::string_view();
+}
+
+// A script that has begun to write goes on.
+bool Run::needs_memory(const protocol::CommandSpec& command) const {
+  return (command.flags & protocol::kDenyOom) != 0 && (flags_ & kAllowOom) == 0 && changes_ == 0;
 }
 
 bool Run::may_touch_keys(const protocol::CommandSpec& command) {
@@ -263,8 +281,7 @@ bool Run::run_command(const protocol::CommandSpec& command) {
   protocol::ReplyWriter reply(room.reply, version_);
   Call inner{command,          room.args, context_,     reply,        call_.store,
              call_.statistics, call_.ops, room.scratch, call_.scripts};
-  const Handler handler = dispatch().find(command.id);
-  if (handler == nullptr) {
+  if (runs_in_session(command.id)) {
     if (command.id == protocol::CommandId::time && !microseconds_) {
       microseconds_ = call_.scripts->microseconds(context_.now + context_.wall_ahead);
     }
@@ -273,11 +290,15 @@ bool Run::run_command(const protocol::CommandSpec& command) {
   }
   // Nothing but Lua's errors may pass through Lua.
   try {
-    run_with_events(inner, handler);
-  } catch (const GivenUp&) {
-    return false;
+    if (executor_ == nullptr) {
+      run_with_events(inner, dispatch().find(command.id));
+    } else {
+      room.reply = executor_->execute(
+          {command, room.args, context_.db, version_, needs_memory(command), (flags_ & kNoWrites) == 0});
+      if (room.reply.starts_with("-OOM ")) return true;
+    }
   } catch (...) {
-    given_up_ = std::current_exception();
+    if (given_up_ == nullptr) given_up_ = std::current_exception();
     return false;
   }
   return (command.flags & protocol::kWrite) == 0 || count_change();

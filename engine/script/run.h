@@ -62,6 +62,7 @@ class Run final : public Activity, private Pacer {
 
   [[nodiscard]] std::string_view read_arguments(lua_State* lua);
   [[nodiscard]] std::string_view refusal(const protocol::CommandSpec* command) const;
+  [[nodiscard]] bool needs_memory(const protocol::CommandSpec& command) const;
   [[nodiscard]] bool may_touch_keys(const protocol::CommandSpec& command);
   [[nodiscard]] bool run_command(const protocol::CommandSpec& command);
   [[nodiscard]] bool count_change();
@@ -71,6 +72,7 @@ class Run final : public Activity, private Pacer {
 
   Call& call_;
   ScriptHost* host_;
+  ScriptExecutor* executor_;
   Interpreter& interpreter_;
   std::string_view name_;
   uint8_t flags_;

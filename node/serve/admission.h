@@ -58,7 +58,7 @@ struct ParkedRequest {
   bool names_client = false;
   std::string script;                          // it waits for what is known of this (KnownScripts); empty: for its slot
   std::optional<Slot> runs_in = std::nullopt;  // for a request without keys: where its script found some
-  uint64_t place = 0;                          // in the line for locked keys (KeyLocks); 0: in none
+  uint64_t place = 0;                          // in the line for locked keys (TransactionLocks); 0: in none
   std::string bytes;                           // one RESP request, or a transaction as in protocol/transaction.h
 };
 

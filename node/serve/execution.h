@@ -5,7 +5,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "base/ids.h"
@@ -38,6 +40,8 @@ struct RequestContext {
   bool looks = false;       // it takes nothing, and its client keeps its turn until it says that it does not wait
   bool stays = false;       // it is kept when it comes before its client's turn (Store::came_early)
   bool may_span = false;    // its sender leads it over several slots when a script needs that (StoreSink::undone)
+  // During the call only: who has the bytes of a large request, so that they need not be copied. May be nullptr.
+  const std::shared_ptr<const std::string>* owner = nullptr;
   Destination to;
 };
 

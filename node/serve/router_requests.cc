@@ -453,7 +453,7 @@ void RouterRequests::serve_waiting() {
 
 // A request that goes on waiting makes the later ones of its link wait (R10).
 void RouterRequests::serve_slot(Slot slot, size_t& left) {
-  KeyLocks& locks = state_.store.locks();
+  TransactionLocks& locks = state_.store.locks();
   std::vector<ConnId> held;
   size_t index = 0;
   while (left > 0) {

@@ -24,7 +24,7 @@
 #include "node/serve/execution.h"
 #include "node/serve/outbox.h"
 #include "node/serve/waiting_requests.h"
-#include "node/transaction/home.h"
+#include "node/transaction/leader.h"
 #include "protocol/command.h"
 #include "protocol/messages.h"
 #include "protocol/resp.h"
@@ -50,7 +50,7 @@ class RouterRequests {
   };
 
   // `home` leads the transactions over several slots. Not owned.
-  RouterRequests(NodeState& state, Home& home) : state_(state), home_(home) {}
+  RouterRequests(NodeState& state, TransactionLeader& home) : state_(state), home_(home) {}
 
   // Lifetime of the reference: until remove_sender().
   Sender& add_sender(ConnId link, Incarnation incarnation) {
@@ -126,7 +126,7 @@ class RouterRequests {
                                       protocol::ReplyStatus status);
 
   NodeState& state_;
-  Home& home_;
+  TransactionLeader& home_;
   std::unordered_map<ConnId, Sender> senders_;  // by link
   WaitingRequests waiting_;
   std::map<KeyWaiters::Turn, std::string> early_;  // payloads of blocking commands that came before their turn

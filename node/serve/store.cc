@@ -33,6 +33,7 @@ Status Store::obey(const ring::Table& table, MemberId self, uint64_t lease_numbe
     database_ = std::make_unique<engine::Database>(engine::DatabaseOptions{.hash_seed = table.message().hash_seed});
     database_->set_encoding_limits(encoding_limits_);
     database_->set_eviction(eviction_);
+    provisional_.emplace(*database_, waiters_);
   }
   placement_ = table.placement();
   lock_prefixes_ = table.message().lock_prefixes;
@@ -169,7 +170,7 @@ bool Store::execute(const Execution& execution) {
   } else if (const Turn turn = line_up_for_elements(execution); turn != Turn::now) {
     if (turn == Turn::later) reply_null(execution);
     if (turn == Turn::refused) refuse(execution, kTooManyWait);
-  } else if (may_take_long(*execution.command)) {
+  } else if (may_take_long(execution)) {
     run_paced(execution, context_for(execution), false);
   } else {
     run(execution);
@@ -308,7 +309,7 @@ bool Store::read(const Execution& execution, Millis margin) {
     const Millis deadline = database_->deadline_of(execution.slot, execution.args[position], execution.db);
     if (deadline - margin <= context.now) return false;
   }
-  if (may_take_long(*execution.command)) {
+  if (may_take_long(execution)) {
     run_paced(execution, context, true);
     return true;
   }
@@ -329,6 +330,7 @@ std::vector<protocol::SlotRange> Store::slice(std::vector<protocol::SlotRange> s
 
 void Store::execute_over(std::vector<protocol::SlotRange> slots, const Execution& execution) {
   uses_.note_other_work();
+  for (const protocol::SlotRange& range : slots) provisional_->hide(range);
   reply_.clear();
   ops_.clear();
   protocol::ReplyWriter writer(reply_, execution.resp);
@@ -416,7 +418,7 @@ void Store::tell_removals(Slot slot, Sequence record, std::string_view ops, Keys
 }
 
 Status Store::apply(Slot slot, std::string_view ops) {
-  if (PacedRun* reading = run_of(slot)) give_up(*reading);  // the head will answer that read
+  if (ResumableExecution* reading = run_of(slot)) give_up(*reading);  // the head will answer that read
   Status applied = database_->apply(slot, ops);
   refresh_notes(slot);
   return applied;
@@ -434,6 +436,7 @@ void Store::dropped(Slot slot, bool outlived) {
 }
 
 uint32_t Store::copy_out(Slot slot, engine::CopyCursor& cursor, size_t bytes_max, std::string& ops) {
+  provisional_->hide({slot, slot});
   return database_->copy_out(slot, cursor, bytes_max, ops);
 }
 

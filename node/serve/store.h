@@ -27,11 +27,12 @@
 #include "node/serve/key_waiters.h"
 #include "node/serve/outbox.h"
 #include "node/serve/own_room.h"
-#include "node/serve/paced_run.h"
+#include "node/serve/resumable_execution.h"
 #include "node/serve/slot_uses.h"
 #include "node/serve/watched_keys.h"
-#include "node/transaction/key_locks.h"
+#include "node/transaction/provisional_changes.h"
 #include "node/transaction/slot_notes.h"
+#include "node/transaction/transaction_locks.h"
 #include "protocol/channel_messages.h"
 #include "protocol/command.h"
 #include "protocol/placement_rules.h"
@@ -42,13 +43,18 @@
 
 namespace chainring::node {
 
-// What a part of a transaction over several slots would do.
-struct DryRun {
-  bool done = false;  // otherwise it was given up, as the slot was
-  std::string error;  // the error for the client; empty for none
-  std::string reply;  // the array of its commands' replies
-  std::string ops;    // that do it
+// A script or transaction that counts against maxmemory-transactions.
+struct MemoryHolder {
+  Micros since = 0;
+  // Undoes it. Without an error for its client it begins again later.
+  std::function<void(std::string_view error)> give_up;
 };
+
+// Whether the slot has this epoch by the table, and no other one is intended.
+[[nodiscard]] inline bool is_settled(const ring::Table& table, Slot slot, Epoch epoch) {
+  return table.has_ranges() && table.range(slot).epoch == epoch && table.range(slot).next_epoch == 0 &&
+         !table.range(slot).chain.empty();
+}
 
 // Where a store sends its replies, and what else its owner hears.
 class StoreSink : public Outbox::Sink {
@@ -63,9 +69,6 @@ class StoreSink : public Outbox::Sink {
   [[nodiscard]] virtual bool answer_for(MemberId head, const WriteAnswer& answer) = 0;
   virtual void answer_as_head(const WriteAnswer& answer, bool committed) = 0;
   virtual void write_took(Micros took) = 0;
-
-  // See Store::dry_run().
-  virtual void dry_run_ended(uint64_t /*id*/, DryRun&& /*result*/) {}
 };
 
 class Store final : private ChainObserver {
@@ -111,8 +114,8 @@ class Store final : private ChainObserver {
 
   // ---- transactions over several slots (store_parts.cc) ------------------------------------------------------------
 
-  [[nodiscard]] KeyLocks& locks() { return locks_; }
-  [[nodiscard]] const KeyLocks& locks() const { return locks_; }
+  [[nodiscard]] TransactionLocks& locks() { return locks_; }
+  [[nodiscard]] const TransactionLocks& locks() const { return locks_; }
   // What the slots of this member have decided, and not all slots concerned have carried out yet.
   [[nodiscard]] const std::map<Slot, std::vector<Decision>>& decisions() const { return decisions_; }
   // Whether more than `memory_max` (0: no limit) is in use.
@@ -124,39 +127,45 @@ class Store final : private ChainObserver {
   // The slot of a mark that WATCH gave out (protocol/transaction.h); nullopt when it is malformed.
   [[nodiscard]] static std::optional<Slot> slot_of_mark(std::string_view mark);
 
-  // Whether the request has to wait for locked keys: then it is in line, and this is its place (KeyLocks). Ask before
-  // execute(), unless the request has waited and may go.
+  // Whether the request has to wait for locked keys: then it is in line, and this is its place (TransactionLocks). Ask
+  // before execute(), unless the request has waited and may go.
   [[nodiscard]] std::optional<uint64_t> line_up(const Execution& execution);
   [[nodiscard]] std::optional<uint64_t> line_up(const protocol::Transaction& transaction,
                                                 const RequestContext& requested);
 
-  // What can be said of a part before it runs. REQUIRES for all of these: chains().heads(slot, 0).
-  struct PartCheck {
-    bool fits = false;                // its keys are served in this slot
-    bool unchanged = true;            // what it watches
-    std::string refusal = {};         // an error for the client; empty for none
-    std::vector<uint64_t> keys = {};  // hashes of what it uses and watches; none: the whole slot
-  };
-  // `ops`: what it changes beside its commands.
-  [[nodiscard]] PartCheck check_part(const protocol::Transaction& part, const RequestContext& requested,
-                                     std::string_view ops, bool needs_memory);
-  // The hashes of these keys, and of those in the marks; nullopt when some key is not served in this slot.
-  [[nodiscard]] std::optional<std::vector<uint64_t>> keys_in(Slot slot, std::span<const std::string_view> keys,
-                                                             std::span<const std::string_view> marks) const;
-  // Appends ops that make the key anew, in each database that has it. Returns false when `out` would have more than
-  // about `bytes_max`.
-  [[nodiscard]] bool fetch(Slot slot, std::string_view key, uint64_t bytes_max, std::string& out) const;
-  // The same for a key that will be replaced, or only has to be there: it gets a short value instead of its own.
-  void fetch_unread(Slot slot, std::string_view key, std::string& out) const;
-  // Runs the commands and takes back what they have changed. The result comes by StoreSink::dry_run_ended(), now or
-  // later. REQUIRES: !is_busy(slot), no scripts.
-  void dry_run(const protocol::Transaction& part, const RequestContext& requested, uint64_t id);
+  // For steps. REQUIRES for all of these: chains().heads(slot, 0).
+  [[nodiscard]] ProvisionalChanges& provisional() { return *provisional_; }  // REQUIRES: there is a database()
+  // The slot is_busy() between the two.
+  void begin_step(Slot slot);
+  void end_step(Slot slot, bool was_suspended);
+  [[nodiscard]] engine::ExecContext context_for(const RequestContext& requested) const;
+  // Whether a command that needs memory may run. Under a policy of eviction, room is made first.
+  [[nodiscard]] bool admits_growth(const RequestContext& requested, std::span<const std::string_view> args);
+  // Whether the keys of all marks are unchanged since the marks were made. Adds the keys' hashes to `watched`.
+  [[nodiscard]] bool unchanged(Slot slot, const std::vector<std::string>& marks, std::vector<uint64_t>& watched) const;
+  // Removes expired keys of the slot. Returns false when there were too many to remove them all.
+  bool expire_slot(Slot slot, Millis now);
+
+  // Whether these ops are too much for one record, and the bytes of a piece then (R36).
+  [[nodiscard]] bool needs_pieces(std::span<const std::string> ops) const;
+  [[nodiscard]] size_t piece_bytes() const { return piece_bytes_; }
+  void set_piece_bytes(size_t bytes) { piece_bytes_ = bytes; }
+  // Whether the node has its lease: work that goes on over many turns makes no record without it.
+  [[nodiscard]] bool is_leased() const { return leased_; }
+  void set_leased(bool leased) { leased_ = leased; }
+  // Whether an execution of one slot notes its change under this id at present.
+  [[nodiscard]] bool is_noting(const protocol::TransactionId& id) const;
+
   // Applies these ops and makes a record of them. REQUIRES: they fit the present state.
   Sequence change(Slot slot, Millis now, std::string_view ops);
   // Up to this wall time keys of the slot may have expired, so nothing can be judged by an earlier one.
   [[nodiscard]] Millis expired_by(Slot slot);
-  // The same for the ops and the reply of a request (R8, R20).
-  void decide(const RequestContext& requested, std::string_view ops, std::string_view reply);
+  void note_expiry(Slot slot, Millis now);
+  // Commits a transaction, by one record with the decision, home's own ops and the reply (T2, R20).
+  void decide(const RequestContext& requested, const Decision& decision, std::string_view ops, std::string reply);
+  // The slots in which that has happened since the last call.
+  [[nodiscard]] std::vector<Slot> take_decided() { return std::exchange(decided_, {}); }
+  [[nodiscard]] bool any_decided() const { return !decided_.empty(); }
   // Answers a request that has changed nothing, when the record `needs` is committed.
   void answer(const RequestContext& requested, Sequence needs, std::string_view reply);
   // The same for a message to a peer.
@@ -182,7 +191,9 @@ class Store final : private ChainObserver {
 
   // Whether an execution of the slot is suspended. Until it has ended nothing else reads or changes the slot here.
   [[nodiscard]] bool is_busy(Slot slot) const { return busy_slots_[slot]; }
-  [[nodiscard]] bool any_busy() const { return !suspended_.empty(); }
+  [[nodiscard]] bool any_busy() const { return !suspended_.empty() || steps_ > 0; }
+  // Whether continue_runs() would get on.
+  [[nodiscard]] bool any_ready() const;
   // The slots whose executions are suspended, and who waits for them.
   [[nodiscard]] std::vector<std::pair<Slot, Destination>> suspended() const;
   // The slots among `slots` that are not busy.
@@ -191,7 +202,7 @@ class Store final : private ChainObserver {
     return idle_slots({protocol::kAllSlots.begin(), protocol::kAllSlots.end()});
   }
   // The function (FCALL) that has run for longest, of those that are suspended; nullptr for none.
-  [[nodiscard]] const PacedRun* longest_function() const;
+  [[nodiscard]] const ResumableExecution* longest_function() const;
   // Redis' error when the slot is busy with a script of a request that came by `came_by`; else empty. kNoSlot: any
   // slot.
   [[nodiscard]] std::string_view busy_error(Slot slot, Micros came_by) const;
@@ -205,9 +216,18 @@ class Store final : private ChainObserver {
   // SCRIPT KILL and FUNCTION KILL: undoes the scripts that run in these slots, and answers them by Redis' error. Those
   // that have written, too, since nothing of them stays. Returns their number.
   size_t kill_scripts(std::span<const protocol::SlotRange> slots, bool functions);
+  // The memory of scripts that run, and of changes that may still be undone. Whether some is being freed.
+  [[nodiscard]] uint64_t open_bytes() const;
+  [[nodiscard]] bool frees_memory() const;
+  void list_holders(std::vector<MemoryHolder>& holders);
+  void count_too_large() { ++refused_.size; }
+  // While it is, no script or long transaction begins.
+  [[nodiscard]] bool is_crowded() const { return crowded_; }
+  void set_crowded(bool crowded);
+
   // Tells the process that sent it what a script has read and called, as far as that wants to know. Call it before the
   // answer.
-  void tell_calls(RequestContext& requested, const ScriptKeys& script);
+  void tell_calls(RequestContext& requested, const ScriptCalls& script);
   // Who hears what is published within transactions and scripts. Not owned.
   void use_audience(engine::Audience& audience) { audience_ = &audience; }
   [[nodiscard]] engine::Audience* audience() const { return audience_; }
@@ -242,7 +262,7 @@ class Store final : private ChainObserver {
   struct Refused {
     uint64_t memory = 0;        // this node has reached its maxmemory
     uint64_t chain_memory = 0;  // another member of the slot's chain is near its own
-    uint64_t size = 0;          // they would have changed too much at once
+    uint64_t size = 0;          // they were too long, or needed more than maxmemory-transactions
   };
   [[nodiscard]] const Refused& refused() const { return refused_; }
 
@@ -295,7 +315,6 @@ class Store final : private ChainObserver {
   [[nodiscard]] uint64_t member_reads() const { return member_reads_; }  // the number of reads that read() has answered
 
  private:
-  static constexpr std::string_view kTooMuch = "ERR the command would change too much at once; what it did was undone";
   struct Expiry {
     Epoch epoch = 0;  // under which `by` covers what other heads have done
     Millis by = 0;    // when the last key expired here
@@ -342,24 +361,27 @@ class Store final : private ChainObserver {
   void append_removals(Millis now, KeyspaceEvent event);
   // Whether the command's ops fit a record. REQUIRES: find_keys() has found its keys.
   [[nodiscard]] bool fits_record(const Execution& execution) const;
-  [[nodiscard]] engine::ExecContext context_for(const RequestContext& requested) const;
   void run(const Execution& execution);  // after all checks
   void reply_null(const Execution& execution);
   void run_paced(const Execution& execution, const engine::ExecContext& context, bool member_read);
   void run_paced(const protocol::Transaction& transaction, const RequestContext& requested,
                  const engine::ExecContext& context);
-  [[nodiscard]] std::unique_ptr<PacedRun> idle_run();
-  void begin_script(PacedRun& run, const RequestContext& requested);
-  [[nodiscard]] size_t steps_for_one() const;
-  void after_steps(std::unique_ptr<PacedRun> run, PacedRun::State state, size_t steps);
-  void end(PacedRun& run, PacedRun::State state);
-  void give_up(PacedRun& given_up);
+  [[nodiscard]] std::unique_ptr<ResumableExecution> idle_run();
+  void begin_script(ResumableExecution& run, const RequestContext& requested);
+  [[nodiscard]] size_t budget_for_one() const;
+  void go_on(std::unique_ptr<ResumableExecution> run, bool ended);
+  [[nodiscard]] bool wind_up(ResumableExecution& run);
+  void end(ResumableExecution& run);
+  [[nodiscard]] std::unique_ptr<ResumableExecution> take_suspended(const ResumableExecution& run);
+  // Undoes it: at once, or bit by bit.
+  void give_up(ResumableExecution& given_up);
+  void stop(ResumableExecution& stopped, std::string_view error);
   void give_up_changed(const ring::Table& table, MemberId self);
   // Whether it may look at so many elements that it gets a stack of its own. That costs less than looking up how large
   // its keys' values are.
-  [[nodiscard]] static bool may_take_long(const protocol::CommandSpec& command);
-  [[nodiscard]] static bool may_take_long(const protocol::Transaction& transaction);
-  [[nodiscard]] PacedRun* run_of(Slot slot) const;
+  [[nodiscard]] static bool may_take_long(const Execution& execution);
+  [[nodiscard]] static bool may_take_long(const protocol::Transaction& transaction, size_t bytes);
+  [[nodiscard]] ResumableExecution* run_of(Slot slot) const;
   // The record that must be committed before an answer without a record of its own is sent (R7). No keys: the whole
   // slot.
   [[nodiscard]] Sequence rests_on(const RequestContext& requested, std::span<const uint64_t> key_hashes);
@@ -384,11 +406,6 @@ class Store final : private ChainObserver {
   [[nodiscard]] KeysAt find_keys(const protocol::Transaction& transaction, Slot slot, std::string& error);
   // The error when the transaction cannot be executed; else empty. Fills key_hashes_.
   [[nodiscard]] std::string refusal(const protocol::Transaction& transaction, const RequestContext& requested);
-  // Whether the keys of all marks are unchanged since the marks were made. Adds the keys' hashes to `watched`.
-  [[nodiscard]] bool unchanged(Slot slot, const std::vector<std::string>& marks, std::vector<uint64_t>& watched) const;
-  // Removes expired keys of the slot. Returns false when there were too many to remove them all.
-  bool expire_slot(Slot slot, Millis now);
-
   void reply_when(Slot slot, Sequence needs, const Destination& to);
 
   // ---- store_waiting.cc
@@ -399,14 +416,11 @@ class Store final : private ChainObserver {
   void note_tried(const RequestContext& requested);  // reply_ says with what success
 
   // ---- store_parts.cc
-  [[nodiscard]] std::optional<uint64_t> line_up(Slot slot, KeyLocks::Use use);  // for key_hashes_
+  [[nodiscard]] std::optional<uint64_t> line_up(Slot slot, TransactionLocks::Use use);  // for key_hashes_
   [[nodiscard]] std::vector<protocol::SlotRange> without_locks(std::vector<protocol::SlotRange> slots) const;
-  [[nodiscard]] bool would_move(std::string_view ops) const;
-  void end_dry_run(PacedRun& run, PacedRun::State state);
   [[nodiscard]] std::vector<uint64_t> keys_of(std::string_view ops) const;
   void apply_own(Slot slot, std::string_view ops);
   void refresh_notes(Slot slot);
-  void note_expiry(Slot slot, Millis now);
 
   StoreSink& sink_;
   protocol::Placement placement_;
@@ -428,7 +442,12 @@ class Store final : private ChainObserver {
   WatchedKeys watches_;
   KeyWaiters waiters_;
   bool came_early_ = false;
-  KeyLocks locks_;
+  TransactionLocks locks_;
+  std::optional<ProvisionalChanges> provisional_;
+  std::vector<Slot> decided_;
+  size_t piece_bytes_ = engine::kPieceBytes;
+  bool leased_ = true;
+  bool crowded_ = false;
   std::map<Slot, std::vector<Decision>> decisions_;
   std::vector<Expiry> expiries_;  // by slot
   uint64_t note_changes_ = 0;     // Database::note_changes(), as of locks_ and decisions_
@@ -445,10 +464,12 @@ class Store final : private ChainObserver {
   uint64_t member_reads_ = 0;
   SlotUses uses_;
   Refused refused_;
-  std::deque<std::unique_ptr<PacedRun>> suspended_;  // one at most for each slot; the next to go on comes first
-  std::bitset<kSlotCount> busy_slots_;               // of suspended_
-  std::vector<std::unique_ptr<PacedRun>> idle_runs_;
-  size_t steps_left_ = 0;  // of this turn
+  std::deque<std::unique_ptr<ResumableExecution>>
+      suspended_;                       // one at most for each slot; the next to go on comes first
+  std::bitset<kSlotCount> busy_slots_;  // of suspended_, and of steps
+  size_t steps_ = 0;                    // that run
+  std::vector<std::unique_ptr<ResumableExecution>> idle_runs_;
+  size_t budget_ = 0;  // of this turn
   // Scratch memory.
   std::string reply_;
   engine::Ops ops_;

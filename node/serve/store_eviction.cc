@@ -67,7 +67,7 @@ uint64_t Store::make_own_room(uint64_t memory_max, Micros now) {
   const bool nearly_full = memory_max != 0 && memory_bytes() > memory_max - memory_max / kFreePartsUncompressed;
   own_room_.enable(compresses);
   if (database_) database_->set_compression(compresses && nearly_full, compresses || !nearly_full);
-  if (bytes != 0) return own_room_.make_for_turn(*database_, all_idle_slots(), bytes, random_, now);
+  if (bytes != 0) return own_room_.make_for_turn(*database_, without_locks(all_idle_slots()), bytes, random_, now);
   own_room_.has_enough();
   return 0;
 }
@@ -114,7 +114,7 @@ void Store::evict(uint64_t memory_max, Now now) {
 bool Store::makes_room(const RequestContext& requested, uint64_t bytes) {
   if (eviction_.policy == engine::EvictionPolicy::noeviction) return false;
   if (is_full(requested.memory_max)) {
-    bytes = own_room_.make_for_write(*database_, all_idle_slots(), bytes, random_, requested.to.came_at);
+    bytes = own_room_.make_for_write(*database_, without_locks(all_idle_slots()), bytes, random_, requested.to.came_at);
     if (bytes == 0) return true;
   }
   if (requested.now < room_again_at_) return database_->garbage_bytes() > 0;

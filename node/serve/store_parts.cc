@@ -1,16 +1,16 @@
-// The head's part in transactions over several slots: requests that wait for locked keys, dry runs, and records that
+// The head's part in transactions over several slots: requests that wait for locked keys, steps, and records that
 // change notes (node/transaction/participant.h decides, this carries out).
 
 #include <algorithm>
 #include <utility>
 
-#include "engine/keyspace/entry.h"
+#include "engine/change/pieces.h"
 #include "node/serve/store.h"
 
 namespace chainring::node {
 namespace {
 
-using Use = KeyLocks::Use;
+using Use = TransactionLocks::Use;
 
 Use use_of(bool writes) { return writes ? Use::write : Use::read; }
 
@@ -22,7 +22,12 @@ std::optional<uint64_t> Store::line_up(const Execution& execution) {
   key_hashes_.clear();
   if (find_keys(*execution.command, execution.args, execution.slot) != KeysAt::here) return std::nullopt;
   if (touches_unknown_keys(*execution.command)) key_hashes_.clear();
-  if (key_hashes_.empty() && execution.command->group == "scripting") return std::nullopt;
+  if (protocol::runs_script(*execution.command)) {
+    const std::span<const uint64_t> met = locks_.met(execution.slot);
+    key_hashes_.insert(key_hashes_.end(), met.begin(), met.end());
+    if (key_hashes_.empty()) return std::nullopt;
+    if (!met.empty()) return line_up(execution.slot, Use::write);
+  }
   return line_up(execution.slot, use_of(protocol::may_write(*execution.command)));
 }
 
@@ -30,7 +35,12 @@ std::optional<uint64_t> Store::line_up(const protocol::Transaction& transaction,
   if (!locks_.any(requested.slot)) return std::nullopt;
   std::string why;
   if (find_keys(transaction, requested.slot, why) != KeysAt::here) return std::nullopt;
-  if (!key_hashes_.empty()) static_cast<void>(unchanged(requested.slot, transaction.marks, key_hashes_));
+  if (!key_hashes_.empty()) {
+    static_cast<void>(unchanged(requested.slot, transaction.marks, key_hashes_));
+    const std::span<const uint64_t> met = locks_.met(requested.slot);
+    if ((transaction.flags() & protocol::kNoMandatoryKeys) != 0)
+      key_hashes_.insert(key_hashes_.end(), met.begin(), met.end());
+  }
   return line_up(requested.slot, use_of((transaction.flags() & (protocol::kWrite | protocol::kMayWrite)) != 0));
 }
 
@@ -54,107 +64,37 @@ std::vector<protocol::SlotRange> Store::without_locks(std::vector<protocol::Slot
   return free;
 }
 
-std::optional<std::vector<uint64_t>> Store::keys_in(Slot slot, std::span<const std::string_view> keys,
-                                                    std::span<const std::string_view> marks) const {
-  std::vector<uint64_t> hashes;
-  for (const std::string_view key : keys) {
-    if (placement_.would_move(key) || placement_.slot_of(key) != slot) return std::nullopt;
-    hashes.push_back(database_->hash_of(key));
-  }
-  static_cast<void>(unchanged(slot, {marks.begin(), marks.end()}, hashes));
-  return hashes;
+void Store::begin_step(Slot slot) {
+  ASSERT(chains_.heads(slot, 0) && !is_busy(slot), "steps run at the head, one after the other");
+  busy_slots_[slot] = true;
+  ++steps_;
 }
 
-bool Store::fetch(Slot slot, std::string_view key, uint64_t bytes_max, std::string& out) const {
-  for (uint8_t db = 0; db < engine::kDatabaseCount; ++db) {
-    engine::TextScratch scratch;
-    const auto found = database_->view(slot, key, db, scratch);
-    if (!found) continue;
-    // Memory comes in sizes, so a value may be a quarter shorter.
-    if (found->bytes / 5 * 4 > bytes_max) return false;
-    database_->copy_key(slot, key, db, out);
-    if (out.size() > bytes_max) return false;
-  }
-  return true;
+void Store::end_step(Slot slot, bool was_suspended) {
+  busy_slots_[slot] = false;
+  --steps_;
+  if (was_suspended) locks_.note_change();
 }
 
-void Store::fetch_unread(Slot slot, std::string_view key, std::string& out) const {
-  for (uint8_t db = 0; db < engine::kDatabaseCount; ++db) {
-    engine::TextScratch scratch;
-    const auto found = database_->view(slot, key, db, scratch);
-    if (!found) continue;
-    std::string value;
-    ByteWriter writer(value);
-    writer(found->deadline, engine::ValueType::string);
-    writer.raw("-");
-    engine::append_op(out, {engine::OpCode::put, db, key, value});
-  }
+bool Store::admits_growth(const RequestContext& requested, std::span<const std::string_view> args) {
+  if (!out_of_memory(protocol::kDenyOom, requested, bytes_of(args))) return true;
+  count_out_of_memory(requested);
+  return false;
 }
 
-bool Store::would_move(std::string_view ops) const {
-  bool moves = false;
-  if (!placement_.changing()) return moves;
-  engine::for_each_op(ops, [&](const engine::Op& op, std::string_view) {
-    moves = moves || (!engine::is_message(op.code) && placement_.would_move(op.key));
-  });
-  return moves;
+bool Store::needs_pieces(std::span<const std::string> ops) const {
+  constexpr size_t kPiecesInOneRecord = 4;  // pieces are sent twice, so few do not pay
+  return ops.size() > 1 ||
+         (!ops.empty() && (ops[0].size() > kPiecesInOneRecord * piece_bytes_ || engine::is_long(ops[0])));
 }
 
-Store::PartCheck Store::check_part(const protocol::Transaction& part, const RequestContext& requested,
-                                   std::string_view ops, bool needs_memory) {
-  PartCheck check;
-  if (unsettled(part)) return check;
-  const KeysAt keys = find_keys(part, requested.slot, check.refusal);
-  if (keys != KeysAt::here || would_move(ops)) return check;
-  check.fits = true;
-  const uint32_t flags = part.flags() | (needs_memory && !ops.empty() ? uint32_t{protocol::kDenyOom} : 0);
-  if (out_of_memory(flags, requested, bytes_of(part) + ops.size())) {
-    count_out_of_memory(requested);
-    check.refusal = protocol::errors::kOutOfMemory;
-  }
-  if (!part.marks.empty()) static_cast<void>(expire_slot(requested.slot, requested.now));
-  std::vector<uint64_t> watched;
-  check.unchanged = unchanged(requested.slot, part.marks, watched);
-  check.keys = key_hashes_;
-  if (!check.keys.empty() || part.commands.empty()) {
-    check.keys.insert(check.keys.end(), watched.begin(), watched.end());
-  }
-  return check;
-}
-
-void Store::dry_run(const protocol::Transaction& part, const RequestContext& requested, uint64_t id) {
-  ASSERT(chains_.heads(requested.slot, 0) && !is_busy(requested.slot), "a part runs at the head of its slot");
-  engine::ExecContext context = context_for(requested);
-  context.now = requested.now;  // the same in all slots
-  std::unique_ptr<PacedRun> run = idle_run();
-  run->dry_run = id;
-  run->member_read = false;
-  run->script = nullptr;
-  run->finds_keys = false;
-  run->rules_number = rules_number_;
-  const size_t steps = steps_for_one();
-  const PacedRun::State state = run->start(part, requested, context, PacedRun::Changes::undone, steps);
-  after_steps(std::move(run), state, steps);
-}
-
-void Store::end_dry_run(PacedRun& run, PacedRun::State state) {
-  run.undo();
-  if (run.ops.noted(engine::Ops::kExpired)) note_expiry(run.requested.slot, run.context().now);
-  DryRun result;
-  result.done = state == PacedRun::State::done;
-  if (state == PacedRun::State::too_long) result.error = kTooMuch;
-  if (result.done) {
-    result.reply.swap(run.reply);
-    if (!run.ops.empty()) result.ops = run.ops.slots().front().bytes;
-  }
-  const uint64_t id = std::exchange(run.dry_run, 0);
-  if (std::exchange(run.was_suspended, false)) sink_.resumed(run.requested.slot, run.requested.to);
-  sink_.dry_run_ended(id, std::move(result));
-}
-
+// None: the whole slot.
 std::vector<uint64_t> Store::keys_of(std::string_view ops) const {
   std::vector<uint64_t> keys;
+  bool whole_slot = false;
   engine::for_each_op(ops, [&](const engine::Op& op, std::string_view) {
+    whole_slot = whole_slot || engine::changes_whole_slot(op.code);
+    if (whole_slot) return keys.clear();
     engine::for_each_changed_key(op, [&](uint8_t, std::string_view key) { keys.push_back(database_->hash_of(key)); });
   });
   return keys;
@@ -179,15 +119,19 @@ Sequence Store::change(Slot slot, Millis now, std::string_view ops) {
   return sequence;
 }
 
-void Store::decide(const RequestContext& requested, std::string_view ops, std::string_view reply) {
-  apply_own(requested.slot, ops);
-  key_hashes_ = keys_of(ops);
+void Store::decide(const RequestContext& requested, const Decision& decision, std::string_view ops, std::string reply) {
   ops_.clear();
-  ops_.bytes_of(requested.slot) = ops;
+  std::string& all = ops_.bytes_of(requested.slot);
+  if (!decision.slots.empty()) {
+    add_note(all, decision_note_name(decision.id), encode(decision.slots));
+    decided_.push_back(requested.slot);
+  }
+  apply_own(requested.slot, all.append(ops));
+  key_hashes_ = keys_of(all);
   engine::for_each_op(ops, [this](const engine::Op& op, std::string_view) {
     if (engine::is_message(op.code)) ops_.note(engine::Ops::kMessage);
   });
-  reply_ = reply;
+  reply_ = std::move(reply);
   settle(requested, chains_.execution_time(requested.slot, requested.now));
 }
 

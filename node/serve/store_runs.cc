@@ -1,4 +1,4 @@
-// Executions that take long: suspended when their steps of a turn are used up, resumed in later turns, undone when
+// Executions that take long: suspended when their budget of a turn is used up, resumed in later turns, undone when
 // their slot leaves (R50, R51).
 
 #include <algorithm>
@@ -6,15 +6,16 @@
 #include <utility>
 
 #include "node/serve/store.h"
+#include "node/transaction/part_recorder.h"
 #include "protocol/runs.h"
 
 namespace chainring::node {
 namespace {
 
 // Elements that all suspended executions together look at in one turn. It takes some tenths of a millisecond.
-constexpr size_t kStepsPerTurn = 4096;
+constexpr size_t kElementsPerTurn = 4096;
 // What a new one gets at least: most end in the turn in which they came.
-constexpr size_t kStepsLeast = 2048;
+constexpr size_t kElementsLeast = 2048;
 constexpr size_t kIdleRunsMax = 8;
 // Beyond so many commands even a transaction of short ones can be suspended.
 constexpr size_t kShortCommandsMax = 256;
@@ -22,15 +23,19 @@ constexpr size_t kShortCommandsMax = 256;
 // For which room is made before a script begins, under a policy of eviction.
 constexpr uint64_t kScriptBytes = 4096;
 
-enum Trait : uint8_t { kLong = 1, kScript = 2 };
+// A longer request may take long, and change much, whatever its command is.
+constexpr size_t kShortRequestBytesMax = size_t{64} << 10;
+
+enum Trait : uint8_t { kLong = 1, kLongWithOptions = 2 };
 
 // Redis' "fast" commands look at few elements whatever their keys hold. So do nearly all on strings, and those that
 // drop keys, whose memory is freed later.
 uint8_t traits_of(const protocol::CommandSpec& command) {
+  if (command.name.find("pop") != std::string_view::npos && command.arity == -2) return kLongWithOptions;
   const bool on_strings = command.group == "string" && command.id != protocol::CommandId::lcs;
   const bool one_slot = command.routing == protocol::Routing::slot;
   if ((command.flags & protocol::kFast) != 0 || !one_slot || on_strings || command.complexity == "O(1)") return 0;
-  return command.group == "scripting" ? kLong | kScript : kLong;
+  return kLong;
 }
 
 uint8_t traits(const protocol::CommandSpec& command) {
@@ -43,52 +48,56 @@ uint8_t traits(const protocol::CommandSpec& command) {
   return all[static_cast<size_t>(command.id)];
 }
 
-// The error that the script leaves when it is given up (engine/script/run.h). In a transaction it stands alone.
-std::string_view killed_error(std::string_view reply) {
-  constexpr std::string_view kKilled = protocol::errors::kScriptKilled;
-  const size_t at = reply.rfind(kKilled);
-  if (at == std::string_view::npos) return kKilled;
-  const std::string_view line = reply.substr(at);
-  return line.substr(0, line.find('\r'));
+bool is_long(const protocol::CommandSpec& command, size_t args) {
+  const uint8_t trait = traits(command);
+  return trait == kLong || (trait == kLongWithOptions && args > 2);
 }
-
-bool is_script(const protocol::CommandSpec& command) { return (traits(command) & kScript) != 0; }
 
 }  // namespace
 
 Store::~Store() {
   for (const auto& run : suspended_) {
-    run->give_up();
+    run->cancel();
     run->undo();
   }
 }
 
-bool Store::may_take_long(const protocol::CommandSpec& command) { return (traits(command) & kLong) != 0; }
-
-bool Store::may_take_long(const protocol::Transaction& transaction) {
-  return transaction.commands.size() > kShortCommandsMax ||
-         std::any_of(transaction.commands.begin(), transaction.commands.end(),
-                     [](const protocol::QueuedCommand& command) { return may_take_long(*command.spec); });
+bool Store::may_take_long(const Execution& execution) {
+  return is_long(*execution.command, execution.args.size()) || execution.bytes > kShortRequestBytesMax;
 }
 
-PacedRun* Store::run_of(Slot slot) const {
+bool Store::may_take_long(const protocol::Transaction& transaction, size_t bytes) {
+  return transaction.commands.size() > kShortCommandsMax || bytes > kShortRequestBytesMax ||
+         std::any_of(
+             transaction.commands.begin(), transaction.commands.end(),
+             [](const protocol::QueuedCommand& command) { return is_long(*command.spec, command.args.size()); });
+}
+
+// nullptr also when the slot is busy with a step.
+ResumableExecution* Store::run_of(Slot slot) const {
   if (!busy_slots_[slot]) return nullptr;
   const auto at = std::find_if(suspended_.begin(), suspended_.end(),
                                [slot](const auto& run) { return run->requested.slot == slot; });
-  ASSERT(at != suspended_.end(), "a busy slot has its run");
-  return at->get();
+  return at == suspended_.end() ? nullptr : at->get();
+}
+
+bool Store::any_ready() const {
+  return std::any_of(suspended_.begin(), suspended_.end(), [](const auto& run) { return run->fiber().is_ready(); });
+}
+
+bool Store::is_noting(const protocol::TransactionId& id) const {
+  const ResumableExecution* const run = run_of(id.home);
+  return run != nullptr && run->ending.noted == id;
 }
 
 std::vector<std::pair<Slot, Destination>> Store::suspended() const {
   std::vector<std::pair<Slot, Destination>> found;
-  for (const auto& run : suspended_) {
-    if (run->dry_run == 0) found.emplace_back(run->requested.slot, run->requested.to);
-  }
+  for (const auto& run : suspended_) found.emplace_back(run->requested.slot, run->requested.to);
   return found;
 }
 
 std::vector<protocol::SlotRange> Store::idle_slots(std::vector<protocol::SlotRange> slots) const {
-  if (suspended_.empty()) return slots;
+  if (!any_busy()) return slots;
   std::vector<protocol::SlotRange> idle;
   for (const auto& [first, last] : slots) {
     for (uint32_t slot = first; slot <= last; ++slot) {
@@ -101,76 +110,74 @@ std::vector<protocol::SlotRange> Store::idle_slots(std::vector<protocol::SlotRan
 std::string_view Store::busy_error(Slot slot, Micros came_by) const {
   for (const auto& run : suspended_) {
     if (slot != protocol::kNoSlot && run->requested.slot != slot) continue;
-    if (run->script == nullptr || run->requested.to.came_at > came_by) continue;
+    if (run->script == nullptr || run->winds_up() || run->requested.to.came_at > came_by) continue;
     return protocol::is_function(*run->script) ? protocol::errors::kBusyFunction : protocol::errors::kBusyScript;
   }
   return {};
 }
 
-const PacedRun* Store::longest_function() const {
-  const PacedRun* longest = nullptr;
+const ResumableExecution* Store::longest_function() const {
+  const ResumableExecution* longest = nullptr;
   for (const auto& run : suspended_) {
-    if (run->script == nullptr || !protocol::is_function(*run->script) || run->dry_run != 0) continue;
+    if (run->script == nullptr || !protocol::is_function(*run->script)) continue;
     if (longest == nullptr || run->requested.to.came_at < longest->requested.to.came_at) longest = run.get();
   }
   return longest;
 }
 
-std::unique_ptr<PacedRun> Store::idle_run() {
-  if (idle_runs_.empty()) return std::make_unique<PacedRun>(*database_);
-  std::unique_ptr<PacedRun> run = std::move(idle_runs_.back());
+std::unique_ptr<ResumableExecution> Store::idle_run() {
+  if (idle_runs_.empty()) return std::make_unique<ResumableExecution>(*database_);
+  std::unique_ptr<ResumableExecution> run = std::move(idle_runs_.back());
   idle_runs_.pop_back();
   return run;
 }
 
 // Removing an expired key is a change, too, and any command may do that.
 void Store::run_paced(const Execution& execution, const engine::ExecContext& context, bool member_read) {
-  std::unique_ptr<PacedRun> run = idle_run();
-  PacedRun::Changes changes = PacedRun::Changes::stand;
-  if (!member_read && database_->earliest_deadline() <= context.now) changes = PacedRun::Changes::undone;
-  const bool uses_patterns = protocol::uses_key_patterns(*execution.command, execution.args);
-  if (uses_patterns) changes = PacedRun::Changes::undone;
-  if (is_script(*execution.command)) changes = PacedRun::Changes::own;
+  if (crowded_ && protocol::runs_script(*execution.command))
+    return sink_.undone(execution.slot, execution.to, std::nullopt);
+  std::unique_ptr<ResumableExecution> run = idle_run();
   run->member_read = member_read;
-  run->script = is_script(*execution.command) ? execution.command : nullptr;
+  run->script = protocol::runs_script(*execution.command) ? execution.command : nullptr;
   run->rules_number = rules_number_;
   run->key_hashes.swap(key_hashes_);
-  run->finds_keys = run->script != nullptr || uses_patterns;
+  run->finds_keys = run->script != nullptr || protocol::uses_key_patterns(*execution.command, execution.args);
   if (run->finds_keys) begin_script(*run, execution);
-  const size_t steps = steps_for_one();
-  const PacedRun::State state = run->start(execution, context, changes, steps);
-  after_steps(std::move(run), state, steps);
+  const bool undoable = run->finds_keys || execution.bytes > kShortRequestBytesMax ||
+                        (!member_read && database_->earliest_deadline() <= context.now);
+  const bool ended = run->start(execution, context, undoable, budget_for_one());
+  go_on(std::move(run), ended);
 }
 
 void Store::run_paced(const protocol::Transaction& transaction, const RequestContext& requested,
                       const engine::ExecContext& context) {
-  std::unique_ptr<PacedRun> run = idle_run();
+  if (crowded_) return sink_.undone(requested.slot, requested.to, std::nullopt);
+  std::unique_ptr<ResumableExecution> run = idle_run();
   run->member_read = false;
   run->script = nullptr;
   run->finds_keys = false;
   for (const protocol::QueuedCommand& command : transaction.commands) {
-    if (is_script(*command.spec)) run->script = command.spec;
-    run->finds_keys =
-        run->finds_keys || is_script(*command.spec) || protocol::uses_key_patterns(*command.spec, command.args);
+    if (protocol::runs_script(*command.spec)) run->script = command.spec;
+    run->finds_keys = run->finds_keys || protocol::runs_script(*command.spec) ||
+                      protocol::uses_key_patterns(*command.spec, command.args);
   }
   run->rules_number = rules_number_;
   run->key_hashes.swap(key_hashes_);
   if (run->finds_keys) begin_script(*run, requested);
-  const size_t steps = steps_for_one();
-  const PacedRun::State state = run->start(transaction, requested, context, PacedRun::Changes::undone, steps);
-  after_steps(std::move(run), state, steps);
+  const bool ended = run->start(transaction, requested, context, budget_for_one());
+  go_on(std::move(run), ended);
 }
 
-void Store::begin_script(PacedRun& run, const RequestContext& requested) {
+void Store::begin_script(ResumableExecution& run, const RequestContext& requested) {
   const bool anywhere = run.script != nullptr && requested.anywhere && run.key_hashes.empty();
-  run.script_keys.begin(
-      {database_.get(), loaded_scripts_, &placement_, &lock_prefixes_, locks_.any(requested.slot) ? &locks_ : nullptr},
-      requested.slot, std::move(run.key_hashes), anywhere, out_of_memory(protocol::kDenyOom, requested, kScriptBytes));
+  run.script_keys.begin({database_.get(), loaded_scripts_, &placement_, &lock_prefixes_, &locks_}, requested.slot,
+                        std::move(run.key_hashes), anywhere, requested.may_span,
+                        out_of_memory(protocol::kDenyOom, requested, kScriptBytes));
   if (run.script != nullptr) run.script_keys.note_calls(requested.tracks, requested.monitored);
 }
 
 // What the client has read has to be known there before the reply, so the head sends that as well.
-void Store::tell_calls(RequestContext& requested, const ScriptKeys& script) {
+void Store::tell_calls(RequestContext& requested, const ScriptCalls& script) {
   protocol::ScriptRan ran;
   if (observer_ == nullptr || !script.ran(ran)) return;
   if (requested.tracks && chains_.heads(requested.slot, 0)) {
@@ -184,88 +191,128 @@ void Store::tell_calls(RequestContext& requested, const ScriptKeys& script) {
   observer_->script_ran(requested.to, std::move(ran));
 }
 
-size_t Store::steps_for_one() const { return std::max(steps_left_, kStepsLeast); }
+size_t Store::budget_for_one() const { return std::max(budget_, kElementsLeast); }
 
-// `steps`: that it was given.
-void Store::after_steps(std::unique_ptr<PacedRun> run, PacedRun::State state, size_t steps) {
-  uses_.note_elements(run->requested.slot, run->command(), steps - run->steps_left());
-  steps_left_ = std::min(steps_left_, run->steps_left());
-  if (state == PacedRun::State::suspended) {
+// It has run for a while.
+void Store::go_on(std::unique_ptr<ResumableExecution> run, bool ended) {
+  uses_.note_elements(run->requested.slot, run->command(), run->fiber().used());
+  budget_ -= std::min(budget_, run->fiber().used());
+  if (ended && !run->winds_up()) ended = wind_up(*run);
+  if (!ended) {
     busy_slots_[run->requested.slot] = true;
     suspended_.push_back(std::move(run));
     return;
   }
-  end(*run, state);
-  if (idle_runs_.size() < kIdleRunsMax) idle_runs_.push_back(std::move(run));
+  end(*run);
+  if (idle_runs_.size() < kIdleRunsMax && run->is_reusable()) idle_runs_.push_back(std::move(run));
+}
+
+// Takes back what cannot stay as it is. A change that is too long for one record becomes a transaction of this slot
+// alone: it is noted in pieces, decided, and carried out like any other (R36). Returns whether that has ended.
+bool Store::wind_up(ResumableExecution& run) {
+  ResumableExecution::Ending& ending = run.ending;
+  if (run.finds_keys && !ending.undone) {
+    run.key_hashes = std::move(run.script_keys.hashes());
+    ending.wanted = run.script_keys.wanted();
+    ending.undone = ending.wanted.has_value() || run.script_keys.unsettled();
+  }
+  if (ending.undone) return run.wind_up({}, budget_for_one());
+  if (!run.undoable() || run.ops.empty()) return true;
+  const std::span<const std::string> ops(&run.ops.slots().front().bytes, 1);
+  if (!needs_pieces(ops)) return true;
+  const Slot slot = run.requested.slot;
+  constexpr uint64_t kBeyondAttempts = uint64_t{1} << 63;
+  ending.noted = {slot, chains_.epoch(slot), kBeyondAttempts + chains_.applied(slot)};
+  if (run.ops.noted(engine::Ops::kExpired)) note_expiry(slot, run.context().now);
+  const auto note = [this, &run, slot, ops] {
+    PartRecorder(*this, run.fiber(), *run.ending.noted, run.context().now).note(slot, run.key_hashes, ops);
+  };
+  return run.wind_up(note, budget_for_one());
 }
 
 // Answers what has ended, or leaves the answer to a later execution.
-void Store::end(PacedRun& run, PacedRun::State state) {
-  if (run.dry_run != 0) return end_dry_run(run, state);
+void Store::end(ResumableExecution& run) {
   const RequestContext& requested = run.requested;
-  std::optional<Slot> wanted;
-  bool undone = state == PacedRun::State::given_up;
-  if (run.finds_keys && state == PacedRun::State::done) {
-    run.key_hashes = std::move(run.script_keys.hashes());
-    wanted = run.script_keys.wanted();
-    if (!wanted && requested.may_span && !run.script_keys.lacking().empty()) wanted = protocol::kNoSlot;
-    undone = wanted.has_value() || run.script_keys.unsettled();
-  }
-  if (undone || state != PacedRun::State::done) run.undo();
+  const ResumableExecution::Ending& ending = run.ending;
   run.settle();
   if (std::exchange(run.was_suspended, false)) sink_.resumed(requested.slot, requested.to);
-  if (std::exchange(run.killed, false)) return refuse(requested, killed_error(run.reply));
-  if (undone) return sink_.undone(requested.slot, requested.to, wanted);
-  if (state == PacedRun::State::too_long) {
-    ++refused_.size;
-    return refuse(requested, kTooMuch);
-  }
+  if (!ending.error.empty()) return refuse(requested, ending.error);
+  if (ending.undone || run.fiber().given_up()) return sink_.undone(requested.slot, requested.to, ending.wanted);
   if (run.script != nullptr) tell_calls(run.requested, run.script_keys);
+  uses_.note(requested.slot, run.command(), requested.bytes, run.reply.size());
+  if (ending.noted) return decide(requested, {*ending.noted, {requested.slot}}, {}, std::move(run.reply));
   reply_.swap(run.reply);
   key_hashes_.swap(run.key_hashes);
   std::swap(ops_, run.ops);
-  uses_.note(requested.slot, run.command(), requested.bytes, reply_.size());
   if (!run.member_read) return settle(requested, run.context().now);
   ASSERT(ops_.empty(), "a read of keys that have not expired changes nothing");
   reply_when(requested.slot, chains_.rests_on(requested.slot, key_hashes_), requested.to);
 }
 
+std::unique_ptr<ResumableExecution> Store::take_suspended(const ResumableExecution& run) {
+  const auto at =
+      std::find_if(suspended_.begin(), suspended_.end(), [&](const auto& one) { return one.get() == &run; });
+  ASSERT(at != suspended_.end(), "it is suspended");
+  std::unique_ptr<ResumableExecution> taken = std::move(*at);
+  suspended_.erase(at);
+  busy_slots_[taken->requested.slot] = false;
+  taken->was_suspended = true;
+  return taken;
+}
+
 void Store::continue_runs() {
-  steps_left_ = kStepsPerTurn;
-  for (size_t left = suspended_.size(); left > 0 && steps_left_ > 0; --left) {
-    std::unique_ptr<PacedRun> run = std::move(suspended_.front());
-    suspended_.pop_front();
-    busy_slots_[run->requested.slot] = false;
-    run->was_suspended = true;
-    const size_t steps = steps_left_;
-    const PacedRun::State state = run->resume(steps);
-    after_steps(std::move(run), state, steps);
+  budget_ = kElementsPerTurn;
+  for (size_t left = suspended_.size(); left > 0 && budget_ > 0; --left) {
+    std::unique_ptr<ResumableExecution> run = take_suspended(*suspended_.front());
+    const bool ended = run->resume(budget_);
+    go_on(std::move(run), ended);
   }
 }
 
-void Store::give_up(PacedRun& given_up) {
-  const auto at =
-      std::find_if(suspended_.begin(), suspended_.end(), [&](const auto& run) { return run.get() == &given_up; });
-  ASSERT(at != suspended_.end(), "only what is suspended is given up");
-  const std::unique_ptr<PacedRun> run = std::move(*at);
-  suspended_.erase(at);
-  busy_slots_[run->requested.slot] = false;
-  run->was_suspended = true;
-  run->give_up();
-  end(*run, PacedRun::State::given_up);
+void Store::give_up(ResumableExecution& given_up) {
+  const std::unique_ptr<ResumableExecution> run = take_suspended(given_up);
+  run->cancel();
+  run->undo();
+  end(*run);
+}
+
+void Store::stop(ResumableExecution& stopped, std::string_view error) {
+  std::unique_ptr<ResumableExecution> run = take_suspended(stopped);
+  run->cancel();
+  run->ending.undone = true;
+  run->ending.error = error == protocol::errors::kScriptKilled ? killed_error(run->reply) : error;
+  go_on(std::move(run), true);
 }
 
 size_t Store::kill_scripts(std::span<const protocol::SlotRange> slots, bool functions) {
-  std::vector<PacedRun*> scripts;
+  std::vector<ResumableExecution*> scripts;
   for (const auto& run : suspended_) {
-    const bool wanted = run->script != nullptr && protocol::is_function(*run->script) == functions;
+    const bool wanted = run->script != nullptr && !run->winds_up() && protocol::is_function(*run->script) == functions;
     if (wanted && protocol::contains(slots, run->requested.slot)) scripts.push_back(run.get());
   }
-  for (PacedRun* run : scripts) {
-    run->killed = true;
-    give_up(*run);
-  }
+  for (ResumableExecution* run : scripts) stop(*run, protocol::errors::kScriptKilled);
   return scripts.size();
+}
+
+uint64_t Store::open_bytes() const {
+  uint64_t bytes = database_ ? database_->script_bytes_in_use() + provisional_->bytes() : 0;
+  for (const auto& run : suspended_) bytes += run->bytes();
+  return bytes;
+}
+
+bool Store::frees_memory() const {
+  return std::any_of(suspended_.begin(), suspended_.end(), [](const auto& run) { return run->winds_up(); });
+}
+
+void Store::list_holders(std::vector<MemoryHolder>& holders) {
+  for (const auto& run : suspended_) {
+    if (!run->undoable() || run->winds_up()) continue;
+    holders.push_back({run->requested.to.came_at, [this, &run = *run](std::string_view error) { stop(run, error); }});
+  }
+}
+
+void Store::set_crowded(bool crowded) {
+  if (std::exchange(crowded_, crowded) && !crowded) locks_.note_change();
 }
 
 void Store::give_up_runs() {
@@ -276,20 +323,18 @@ void Store::give_up_runs() {
 // makes a promise.
 void Store::give_up_changed(const ring::Table& table, MemberId self) {
   if (suspended_.empty() || table.version() <= chains_.obeyed()) return;
-  std::vector<PacedRun*> changed;
+  std::vector<ResumableExecution*> changed;
   for (const auto& run : suspended_) {
     const Slot slot = run->requested.slot;
-    const protocol::TableRange* range = table.has_ranges() ? &table.range(slot) : nullptr;
-    const bool stays = range != nullptr && range->epoch == chains_.epoch(slot) && range->next_epoch == 0 &&
-                       ring::contains(range->chain, self) && !placement_.changing() &&
-                       run->rules_number == rules_number_;
+    const bool stays = is_settled(table, slot, chains_.epoch(slot)) && ring::contains(table.range(slot).chain, self) &&
+                       !placement_.changing() && run->rules_number == rules_number_;
     if (!stays) changed.push_back(run.get());
   }
-  for (PacedRun* run : changed) give_up(*run);
+  for (ResumableExecution* run : changed) give_up(*run);
 }
 
 bool Store::answer_there(Slot slot, Incarnation sender, uint64_t number, const Destination& to) {
-  PacedRun* run = run_of(slot);
+  ResumableExecution* run = run_of(slot);
   if (run == nullptr || number == 0 || run->requested.number != number || run->requested.sender != sender) return false;
   const Micros came_at = run->requested.to.came_at;
   run->requested.to = to;

@@ -167,7 +167,7 @@ bool Store::execute(const protocol::Transaction& transaction, const RequestConte
     reply_when(slot, needs, requested.to);
     return true;
   }
-  if (may_take_long(transaction)) {
+  if (may_take_long(transaction, requested.bytes)) {
     run_paced(transaction, requested, context);
     return true;
   }

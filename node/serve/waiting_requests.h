@@ -27,7 +27,7 @@ class WaitingRequests {
     Micros came_at = 0;
     std::string payload;  // of the frame
     std::string script;   // it waits for what is known of this (KnownScripts); empty: for its slot
-    uint64_t place = 0;   // in the line for locked keys (KeyLocks); 0: in none
+    uint64_t place = 0;   // in the line for locked keys (TransactionLocks); 0: in none
     uint64_t paused = 0;  // CLIENT PAUSE holds it back, as of this NodeState::shared_revision; 0: it does not
   };
   using Queue = std::deque<Request>;  // never empty

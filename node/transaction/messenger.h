@@ -5,6 +5,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "base/ids.h"
@@ -13,14 +14,18 @@
 
 namespace chainring::node {
 
+// A frame that waits.
+struct Message {
+  protocol::FrameType type;
+  std::string payload;
+};
+
 class Messenger {
  public:
   virtual ~Messenger() = default;
-  // The link for messages to this member; kNoConn for this node itself. nullopt: there is none at present, and one is
-  // dialled.
-  [[nodiscard]] virtual std::optional<ConnId> link_to(MemberId member) = 0;
-  // The same for the coordinators' leader, which keeps the locks.
-  [[nodiscard]] virtual std::optional<ConnId> link_to_locks() = 0;
+  // The link to the slot's head, for protocol::kLockPart to the coordinators' leader; kNoConn for this node itself.
+  // nullopt: there is none at present, and one is dialled.
+  [[nodiscard]] virtual std::optional<ConnId> link_to(Slot slot) = 0;
   // Sends by a link, or to this node. A message by a link that is closed is lost.
   virtual void send(ConnId link, protocol::FrameType type, std::string_view payload) = 0;
 };

@@ -3,6 +3,8 @@
 #include <optional>
 #include <utility>
 
+#include <algorithm>
+
 #include "base/bytes.h"
 #include "base/check.h"
 #include "engine/change/ops.h"
@@ -13,6 +15,7 @@ namespace {
 
 constexpr char kLock = 'l';
 constexpr char kDecision = 'd';
+constexpr char kPiece = 'p';
 
 std::string name_of(char kind, const protocol::TransactionId& id) { return kind + encode(id); }
 
@@ -20,6 +23,23 @@ std::string name_of(char kind, const protocol::TransactionId& id) { return kind 
 
 std::string lock_note_name(const protocol::TransactionId& id) { return name_of(kLock, id); }
 std::string decision_note_name(const protocol::TransactionId& id) { return name_of(kDecision, id); }
+
+// The highest byte of the index comes first, so that names sort as pieces do.
+std::string piece_note_name(const protocol::TransactionId& id, uint64_t index) {
+  const std::string number = encode(index);
+  return name_of(kPiece, id).append(number.rbegin(), number.rend());
+}
+
+std::vector<std::string> piece_note_names(const engine::Database& database, Slot slot,
+                                          const protocol::TransactionId& id) {
+  const std::string prefix = name_of(kPiece, id);
+  std::vector<std::string> names;
+  for (const std::string_view name : database.keys_in(slot, engine::kNotesDatabase, SIZE_MAX)) {
+    if (name.starts_with(prefix)) names.emplace_back(name);
+  }
+  std::sort(names.begin(), names.end());
+  return names;
+}
 
 void add_note(std::string& ops, std::string_view name, std::string_view text) {
   engine::append_op(ops, {engine::OpCode::set, engine::kNotesDatabase, name, text});
@@ -38,14 +58,13 @@ std::string read_note(const engine::Database& database, Slot slot, std::string_v
 void for_each_locked_key(const engine::Database& database, Slot slot,
                          const std::function<void(std::string_view)>& visit) {
   for (const std::string_view name : database.keys_in(slot, engine::kNotesDatabase, SIZE_MAX)) {
-    if (name.front() != kLock) continue;
+    if (name.front() == kDecision) continue;
     const std::string text = read_note(database, slot, name);
-    const auto lock = decode<LockNote>(text);
+    const auto lock = name.front() == kPiece ? LockNote{{}, text} : decode<LockNote>(text);
     ASSERT(lock.has_value(), "a lock's note has its ops");
     engine::for_each_op(lock->ops, [&](const engine::Op& op, std::string_view) {
-      visit(op.key);
-      const bool names_two = op.code == engine::OpCode::rename || op.code == engine::OpCode::copy;
-      if (names_two) visit(op.payload.substr(1));
+      if (engine::is_message(op.code) || engine::changes_whole_slot(op.code)) return;
+      engine::for_each_changed_key(op, [&](uint8_t, std::string_view key) { visit(key); });
     });
   }
 }
@@ -54,6 +73,7 @@ void for_each_locked_key(const engine::Database& database, Slot slot,
 SlotNotes read_notes(const engine::Database& database, Slot slot) {
   SlotNotes notes;
   for (const std::string_view name : database.keys_in(slot, engine::kNotesDatabase, SIZE_MAX)) {
+    if (name.front() == kPiece) continue;
     const auto id = decode<protocol::TransactionId>(name.substr(1));
     ASSERT(id.has_value(), "a note's name is a transaction's");
     engine::TextScratch scratch;

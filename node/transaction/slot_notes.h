@@ -12,15 +12,15 @@
 
 #include "base/ids.h"
 #include "engine/database.h"
-#include "node/transaction/key_locks.h"
+#include "node/transaction/transaction_locks.h"
 #include "protocol/transaction_messages.h"
 
 namespace chainring::node {
 
 // Of a slot that has voted yes: what it will do when the transaction is committed (T3).
 struct LockNote {
-  std::vector<uint64_t> keys;  // hashes; none: the whole slot
-  std::string_view ops;
+  std::vector<uint64_t> keys;  // hashes, ascending; none: the whole slot
+  std::string_view ops;        // empty when they are in pieces, each in a note of its own (R36)
   template <class A>
   void fields(A& a) {
     a(keys, ops);
@@ -37,12 +37,17 @@ struct Decision {
 [[nodiscard]] std::string lock_note_name(const protocol::TransactionId& id);
 [[nodiscard]] std::string decision_note_name(const protocol::TransactionId& id);
 
+[[nodiscard]] std::string piece_note_name(const protocol::TransactionId& id, uint64_t index);
+// Of the pieces that the slot has now, in their order.
+[[nodiscard]] std::vector<std::string> piece_note_names(const engine::Database& database, Slot slot,
+                                                        const protocol::TransactionId& id);
+
 // Ops that make and remove notes. Appended to `ops`.
 void add_note(std::string& ops, std::string_view name, std::string_view text);
 void remove_note(std::string& ops, std::string_view name);
 
 struct SlotNotes {
-  std::vector<KeyLocks::Recorded> locks;
+  std::vector<TransactionLocks::Recorded> locks;
   std::vector<Decision> decisions;
 };
 [[nodiscard]] SlotNotes read_notes(const engine::Database& database, Slot slot);

@@ -7,14 +7,24 @@
 #include "protocol/transaction_messages.h"
 
 namespace chainring::node {
+namespace {
+
+// What all transactions together do in one turn. It takes a millisecond or two.
+constexpr size_t kTransactionElementsPerTurn = 8192;
+constexpr std::string_view kNeedsTooMuch =
+    "OOM the command needs more than maxmemory-transactions; all that it did was undone";
+
+}  // namespace
 
 using protocol::FrameType;
 
-bool Transactions::handles(FrameType type) { return type >= FrameType::claim && type <= FrameType::ask_outcome; }
+bool Transactions::handles(FrameType type) { return type >= FrameType::prepare && type <= FrameType::step_results; }
 
-std::optional<ConnId> Transactions::link_to(MemberId member) {
-  if (member == state_.self) return kNoConn;
-  return links_.link_to(member);
+std::optional<ConnId> Transactions::link_to(Slot slot) {
+  if (slot == protocol::kLockPart) return leader_link_ == kNoConn ? std::nullopt : std::optional(leader_link_);
+  const MemberId head = slot < kSlotCount ? state_.table.head(slot) : kNoMember;
+  if (head == kNoMember) return std::nullopt;
+  return head == state_.self ? kNoConn : links_.link_to(head);
 }
 
 void Transactions::send(ConnId link, FrameType type, std::string_view payload) {
@@ -26,26 +36,26 @@ void Transactions::send(ConnId link, FrameType type, std::string_view payload) {
 }
 
 void Transactions::on_frame(ConnId via, FrameType type, std::string_view payload) {
-  if (state_.table.has_ranges()) deliver(via, type, payload);
-}
-
-void Transactions::deliver(ConnId via, FrameType type, std::string_view payload) {
-  const auto take = [&]<class Message>(const Message&, auto&& handle) {
-    if (const auto message = decode<Message>(payload)) handle(*message);
+  if (!state_.table.has_ranges()) return;
+  const auto take = [&]<class Decoded>(const Decoded&, auto&& handle) {
+    if (auto message = decode<Decoded>(payload)) handle(*message);
   };
   switch (type) {
-    case FrameType::claim:
-      return take(protocol::Claim{}, [&](const auto& claim) { participant_.on_claim(via, claim); });
+    case FrameType::steps:
     case FrameType::prepare:
-      return take(protocol::Prepare{}, [&](const auto& prepare) { participant_.on_prepare(via, prepare); });
+      return participant_.on_frame(via, type, payload);
+    case FrameType::step_results:
+      return take(protocol::StepResults{}, [&](auto& results) { leader_.on_results(via, std::move(results)); });
     case FrameType::vote:
-      return take(protocol::Vote{}, [&](const auto& vote) { home_.on_vote(via, vote); });
+      return take(protocol::Vote{}, [&](const auto& vote) { leader_.on_vote(via, vote); });
     case FrameType::outcome:
       return take(protocol::Outcome{}, [&](const auto& outcome) { participant_.on_outcome(via, outcome); });
     case FrameType::finished:
-      return take(protocol::Finished{}, [&](const auto& finished) { home_.on_finished(finished); });
+      return take(protocol::Finished{}, [&](const auto& finished) { decisions_.on_finished(finished); });
     case FrameType::ask_outcome:
-      return take(protocol::AskOutcome{}, [&](const auto& ask) { home_.on_ask(via, ask); });
+      return take(protocol::AskOutcome{}, [&](const auto& ask) {
+        if (!leader_.attempts(ask.id)) decisions_.on_ask(via, ask);
+      });
     default:
       return;
   }
@@ -53,7 +63,7 @@ void Transactions::deliver(ConnId via, FrameType type, std::string_view payload)
 
 void Transactions::link_closed(ConnId link) {
   participant_.link_closed(link);
-  home_.link_closed(link);
+  leader_.link_closed(link);
 }
 
 void Transactions::use_leader_link(ConnId link) {
@@ -62,26 +72,52 @@ void Transactions::use_leader_link(ConnId link) {
 }
 
 void Transactions::follow_table() {
-  participant_.follow_table();
-  home_.follow_table();
+  const protocol::TableMessage& table = state_.table.message();
+  const bool placed_anew = std::exchange(rules_, table.rules) != table.rules || state_.table.placement().changing();
+  const bool all = placed_anew || state_.self == kNoMember;
+  leader_.follow_table(all);
+  participant_.follow_table(all);
 }
 
 void Transactions::work() {
   if (!state_.table.has_ranges()) return;
-  participant_.serve_line();
-  home_.work();
-  while (!to_self_.empty()) {
-    const Message message = std::move(to_self_.front());
-    to_self_.pop_front();
-    deliver(kNoConn, message.type, message.payload);
-    if (to_self_.empty()) participant_.serve_line();
+  state_.store.set_leased(state_.serving());
+  size_t budget = kTransactionElementsPerTurn;
+  for (bool more = true; more && budget > 0;) {
+    for (; !to_self_.empty(); to_self_.pop_front()) on_frame(kNoConn, to_self_.front().type, to_self_.front().payload);
+    leader_.work();
+    more = tasks_.run(budget);
+    decisions_.work();
+    more = more || !to_self_.empty();
   }
   participant_.tick();
+  limit_memory();
+}
+
+// The oldest never gives up for another one, so it ends. Nobody gives up while memory is on its way.
+void Transactions::limit_memory() {
+  const auto most = static_cast<uint64_t>(state_.settings.number(Setting::maxmemory_transactions));
+  const uint64_t used = memory_bytes();
+  state_.store.set_crowded(used > most / 4 * 3);
+  if (used <= most || participant_.frees_memory() || state_.store.frees_memory()) return;
+  std::vector<MemoryHolder> holders;
+  state_.store.list_holders(holders);
+  leader_.list_holders(holders);
+  participant_.list_holders(holders);
+  if (holders.empty()) return;
+  if (holders.size() == 1) {
+    state_.store.count_too_large();
+    return holders.front().give_up(kNeedsTooMuch);
+  }
+  ++yielded_for_memory_;
+  const auto is_older = [](const MemoryHolder& one, const MemoryHolder& other) { return one.since < other.since; };
+  std::max_element(holders.rbegin(), holders.rend(), is_older)->give_up({});
 }
 
 Micros Transactions::next_tick() const {
-  if (!to_self_.empty()) return state_.now.mono;
-  return std::min(participant_.next_tick(), home_.next_tick());
+  if (!state_.table.has_ranges()) return kNever;
+  if (!to_self_.empty() || tasks_.any_ready()) return state_.now.mono;
+  return std::min({participant_.next_tick(), leader_.next_tick(), decisions_.next_tick()});
 }
 
 }  // namespace chainring::node

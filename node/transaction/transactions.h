@@ -16,7 +16,8 @@
 #include "node/member_links.h"
 #include "node/node_state.h"
 #include "node/serve/execution.h"
-#include "node/transaction/home.h"
+#include "node/transaction/decisions.h"
+#include "node/transaction/leader.h"
 #include "node/transaction/messenger.h"
 #include "node/transaction/participant.h"
 #include "protocol/frame.h"
@@ -26,16 +27,21 @@ namespace chainring::node {
 class Transactions final : private Messenger {
  public:
   Transactions(NodeState& state, MemberLinks& links)
-      : state_(state), links_(links), participant_(state, *this), home_(state, participant_, *this) {}
+      : state_(state),
+        links_(links),
+        participant_(state, *this, tasks_),
+        leader_(state, participant_, *this, tasks_),
+        decisions_(state, *this) {}
+  ~Transactions() override { tasks_.cancel_all(); }
 
   [[nodiscard]] static bool handles(protocol::FrameType type);
   // A frame of another member. Malformed ones are ignored.
   void on_frame(ConnId via, protocol::FrameType type, std::string_view payload);
   // A message that has waited for a commit (Destination::message).
   void release(ConnId link, protocol::FrameType type, std::string_view payload) { send(link, type, payload); }
-  void dry_run_ended(uint64_t id, DryRun&& result) { participant_.dry_run_ended(id, std::move(result)); }
   // A link with another member is closed.
   void link_closed(ConnId link);
+  // A new table is in the node's state. Call it before the store applies that.
   void follow_table();
   // The present link with the coordinators' leader; kNoConn when there is none.
   void use_leader_link(ConnId link);
@@ -43,28 +49,27 @@ class Transactions final : private Messenger {
   void work();
   [[nodiscard]] Micros next_tick() const;
 
-  [[nodiscard]] Home& home() { return home_; }
-  [[nodiscard]] const Home& home() const { return home_; }
+  [[nodiscard]] TransactionLeader& leader() { return leader_; }
+  [[nodiscard]] const TransactionLeader& leader() const { return leader_; }
+  // What counts against maxmemory-transactions, and how many have given up for it.
+  [[nodiscard]] uint64_t memory_bytes() const { return state_.store.open_bytes() + leader_.bytes(); }
+  [[nodiscard]] uint64_t yielded_for_memory() const { return yielded_for_memory_; }
 
  private:
-  struct Message {
-    protocol::FrameType type;
-    std::string payload;
-  };
-
-  [[nodiscard]] std::optional<ConnId> link_to(MemberId member) override;
-  [[nodiscard]] std::optional<ConnId> link_to_locks() override {
-    return leader_link_ == kNoConn ? std::nullopt : std::optional(leader_link_);
-  }
+  [[nodiscard]] std::optional<ConnId> link_to(Slot slot) override;
   void send(ConnId link, protocol::FrameType type, std::string_view payload) override;
-  void deliver(ConnId via, protocol::FrameType type, std::string_view payload);
+  void limit_memory();
 
   NodeState& state_;
   MemberLinks& links_;
+  Tasks tasks_;
   Participant participant_;
-  Home home_;
+  TransactionLeader leader_;
+  Decisions decisions_;
   std::deque<Message> to_self_;
   ConnId leader_link_ = kNoConn;
+  std::vector<std::string> rules_;  // the placement rules of the last table
+  uint64_t yielded_for_memory_ = 0;
 };
 
 }  // namespace chainring::node

@@ -28,7 +28,7 @@
 {CommandId::smismember, "smismember", "key member [member ...]", -3, kReadonly | kFast, 1, 1, 1, Routing::slot,
  "set", "6.2.0", "O(N) where N is the number of members named", "Tells which of several members a set has.", "set",
  "RO access"},
-{CommandId::smove, "smove", "source destination member", 4, kWrite | kFast, 1, 2, 1, Routing::slot,
+{CommandId::smove, "smove", "source destination member", 4, kWrite | kFast | kApartPass, 1, 2, 1, Routing::slot,
  "set", "1.0.0", "O(1)", "Moves a member to another set.", "set", "RW access delete; RW insert"},
 {CommandId::spop, "spop", "key [count]", -2, kWrite | kFast, 1, 1, 1, Routing::slot,
  "set", "1.0.0", "O(N) where N is the number of members returned", "Takes random members from a set.", "set",

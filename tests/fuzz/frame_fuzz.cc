@@ -89,8 +89,11 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       return check_message<protocol::CopyEnd>(payload);
     case learn:
       return check_message<protocol::Learn>(payload);
-    case claim:
-      return check_message<protocol::Claim>(payload);
+    case steps:
+      check_message<protocol::Step>(payload);
+      return check_message<protocol::Steps>(payload);
+    case step_results:
+      return check_message<protocol::StepResults>(payload);
     case prepare:
       return check_message<protocol::Prepare>(payload);
     case vote:

@@ -22,7 +22,7 @@ struct ManyKeys {
         append_text(request, "$", key.size(), "\r\n", key, "\r\n$1\r\nv\r\n");
       }
       scene.net.receive(client, request);
-      scene.turn();
+      scene.settle();
       REQUIRE(scene.net.take_output(client) == "+OK\r\n");
     }
   }

@@ -465,10 +465,7 @@ TEST_CASE("Node clients: a pipeline waits when the replies that are held for it 
   const ConnId successor = scene.successor();
   const ConnId client = scene.client();
   constexpr size_t kValueBytes = size_t{8} << 20;
-  std::string requests;
-  const std::string value(kValueBytes, 'x');
-  const std::string_view words[] = {"SET", "big", value};
-  protocol::append_request(requests, words);
+  std::string requests = concat("SETRANGE big ", kValueBytes - 1, " x\r\n");  // one short record
   for (int i = 0; i < 20; ++i) requests += "GET big\r\n";
   scene.net.receive(client, requests);
   scene.settle();
@@ -479,5 +476,5 @@ TEST_CASE("Node clients: a pipeline waits when the replies that are held for it 
     bytes += scene.net.take_output(client).size();
     scene.settle();
   }
-  CHECK(bytes == 5 + 20 * (kValueBytes + 12));
+  CHECK(bytes == 10 + 20 * (kValueBytes + 12));
 }

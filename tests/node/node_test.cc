@@ -447,11 +447,11 @@ TEST_CASE("Node: replies that wait are bounded, also those to one batch of reque
   scene.serve({kSelf, kOther});
   const ConnId successor = scene.successor();
   constexpr size_t kValueBytes = size_t{8} << 20;
-  scene.ask(router, 1, {"SET", "big", std::string(kValueBytes, 'x')}, 1);
+  scene.ask(router, 1, {"SETRANGE", "big", concat(kValueBytes - 1), "x"}, 1);  // one short record
   get_big(scene, router, 2, 22);
   CHECK_FALSE(scene.net.reading(router));
   CHECK(scene.node.store().held() == 8);  // the one that passes the bound of 64 MiB is the last
-  CHECK(scene.node.store().memory_bytes() > 10 * kValueBytes);
+  CHECK(scene.node.store().memory_bytes() > 9 * kValueBytes);
   scene.acknowledge(successor, protocol::slot_of("big"), 1);
   CHECK(scene.node.store().held_bytes() == 0);
   size_t answered = 0;

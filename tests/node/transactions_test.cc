@@ -11,7 +11,6 @@ namespace chainring::node::test {
 namespace {
 
 using protocol::FrameType;
-using Verdict = protocol::Vote::Verdict;
 using Words = std::vector<std::string_view>;
 
 constexpr uint64_t kWriting = protocol::kRequestWrite | protocol::kRequestTransaction;
@@ -34,152 +33,198 @@ struct Part {
   }
 
   [[nodiscard]] protocol::TransactionId id(uint64_t number) const { return {1, home_epoch, number}; }
-  // The verdict, and the body behind it.
-  std::string vote() {
+  // What the node has said since: the replies of steps, then the verdict with its error.
+  std::string said() {
+    constexpr std::string_view kVerdicts[] = {"yes", "busy", "moved", "changed", "refused "};
+    scene.settle();
+    std::string all;
     for (const Frame& frame : scene.frames(home)) {
-      if (frame.type != FrameType::vote) continue;
-      const auto vote = decode<protocol::Vote>(frame.payload);
-      REQUIRE(vote);
-      return concat(static_cast<int>(vote->verdict), " ", vote->body);
+      if (frame.type == FrameType::step_results) {
+        results = decode<protocol::StepResults>(frame.payload).value();
+        for (const protocol::StepResult& result : results.results) all += result.reply;
+      } else if (frame.type == FrameType::vote) {
+        const protocol::Vote vote = decode<protocol::Vote>(frame.payload).value();
+        append_text(all, kVerdicts[static_cast<size_t>(vote.verdict)], vote.error);
+      } else if (frame.type == FrameType::finished) {
+        all += "finished";
+      }
     }
-    return "none";
+    return all;
   }
-  void prepare(uint64_t number, const Words& command, bool claimed = false, Epoch epoch = 1, Millis now = 0) {
-    const std::string payload = work({command});
-    protocol::Prepare prepare;
-    prepare.id = id(number);
-    prepare.slot = protocol::slot_of(command[1]);
-    prepare.epoch = epoch;
-    prepare.claimed = claimed;
-    prepare.records = true;
-    prepare.now = now == 0 ? scene.now.wall : now;
-    prepare.work = payload;
-    scene.send(home, FrameType::prepare, prepare);
+  std::string step(uint64_t number, const Words& command, bool may_wait = false) {
+    protocol::Step one{protocol::Step::Kind::run, protocol::slot_of(command[1]), 0, command};
+    one.on_full = protocol::Step::OnFull::refuses;
+    one.epoch = epoch;
+    one.may_wait = may_wait;
+    scene.send(home, FrameType::steps, protocol::Steps{id(number), sent[number]++, scene.now.wall - lag}, encode(one));
+    return said();
   }
-  void claim(uint64_t number, std::string_view key, protocol::Claim::Kind kind, bool fetches = false) {
-    protocol::Claim claim;
-    claim.id = id(number);
-    claim.slot = protocol::slot_of(key);
-    claim.epoch = 1;
-    claim.kind = kind;
-    claim.fetches = fetches;
-    claim.now = scene.now.wall;
-    if (kind != protocol::Claim::Kind::confirm) claim.keys = {key};
-    scene.send(home, FrameType::claim, claim);
+  std::string prepare(uint64_t number, bool records = true) {
+    scene.send(home, FrameType::prepare, protocol::Prepare{id(number), sent[number], records});
+    return said();
   }
-  // Whether the slot has said that it is finished.
-  bool end(uint64_t number, std::string_view key, bool committed) {
-    scene.send(home, FrameType::outcome, protocol::Outcome{id(number), protocol::slot_of(key), committed});
-    const std::vector<Frame> said = scene.frames(home);
-    return std::any_of(said.begin(), said.end(), [](const Frame& frame) { return frame.type == FrameType::finished; });
+  // One step, and the vote.
+  std::string vote(uint64_t number, const Words& command) {
+    const std::string reply = step(number, command);
+    return reply + prepare(number);
+  }
+  std::string end(uint64_t number, std::string_view key, bool committed) {
+    scene.send(home, FrameType::outcome, protocol::Outcome{id(number), {protocol::slot_of(key)}, committed});
+    return said();
   }
 
   Scene scene;
   ConnId home, client;
   Epoch home_epoch = 1;  // this node answers for its own epoch, and for no later one
+  Epoch epoch = 1;
+  Millis lag = 0;  // of the transactions' time
+  std::map<uint64_t, uint64_t> sent;
+  protocol::StepResults results;  // the last ones
 };
-
-std::string yes(std::string_view reply) { return concat("0 *1\r\n", reply); }
-const std::string kBusy = "1 ", kMoved = "2 ";
 
 }  // namespace
 
 TEST_CASE("Participant: what has voted yes is hidden until the outcome, and then carried out (T3, T11)", "[T3][T11]") {
   Part part;
+  part.scene.node.set_piece_bytes(GENERATE(size_t{1}, engine::kPieceBytes));
   part.scene.say(part.client, "SET a old");
-  part.prepare(1, {"APPEND", "a", ".new"});
-  CHECK(part.vote() == yes(":7\r\n"));
+  CHECK(part.vote(1, {"APPEND", "a", ".new"}) == ":7\r\nyes");
   CHECK(part.scene.say(part.client, "GET b") == "$-1\r\n");
   CHECK(part.scene.say(part.client, "GET a").empty());
   const bool committed = GENERATE(true, false);
-  CHECK(part.end(1, "a", committed) == committed);
-  part.scene.settle();
+  CHECK(part.end(1, "a", committed) == (committed ? "finished" : ""));
   CHECK(part.scene.net.take_output(part.client) == (committed ? "$7\r\nold.new\r\n" : "$3\r\nold\r\n"));
-  CHECK(part.end(1, "a", true));  // told again, it says so again
+  CHECK(part.end(1, "a", true) == "finished");  // told again, it says so again
   CHECK(part.scene.say(part.client, "GET a") == (committed ? "$7\r\nold.new\r\n" : "$3\r\nold\r\n"));
+  CHECK(part.scene.node.store().database()->keys_in(protocol::slot_of("a"), engine::kNotesDatabase, 1).empty());
 }
 
-TEST_CASE("Participant: it votes only under its lease, its epoch and its claims (T1, T17)", "[T1]") {
+TEST_CASE("Participant: nobody sees what steps have changed, and the next step does (T8)", "[T8]") {
   Part part;
-  part.prepare(1, {"SET", "a", "1"}, false, 2);
-  CHECK(part.vote() == kMoved);
-  part.prepare(1, {"SET", "a", "1"}, true);
-  CHECK(part.vote() == kMoved);
-  part.claim(2, "a", protocol::Claim::Kind::take);
-  CHECK(part.vote() == "0 ");
-  part.scene.advance(101 * kSecond);
-  part.claim(2, "a", protocol::Claim::Kind::confirm);
-  CHECK(part.vote() == kMoved);
-  part.prepare(3, {"SET", "b", "1"});
-  CHECK(part.vote() == kMoved);
+  CHECK(part.step(1, {"GET", "a"}) == "$-1\r\n");
+  CHECK(part.scene.say(part.client, "GET a") == "$-1\r\n");  // locked, and not changed yet
+  CHECK(part.step(1, {"INCR", "a"}) == ":1\r\n");
+  CHECK(part.scene.say(part.client, "DBSIZE") == ":0\r\n");
+  CHECK(part.step(1, {"INCR", "a"}) == ":2\r\n");
+  CHECK(part.scene.say(part.client, "GET {a}other") == "$-1\r\n");
+  CHECK(part.scene.say(part.client, "GET a").empty());
+  part.end(1, "a", false);
+  CHECK(part.scene.net.take_output(part.client) == "$-1\r\n");
 }
 
-TEST_CASE("Participant: a part that comes late, from an earlier epoch of its slot, does not count (T17)", "[T17]") {
+TEST_CASE("Participant: steps are undone before their slot promises to stop (R51)", "[R51]") {
+  Part part;
+  part.home_epoch = 9;
+  CHECK(part.step(1, {"INCR", "a"}) == ":1\r\n");
+  part.scene.table(1, {kSelf}, 2, {kSelf});
+  CHECK(part.scene.node.store().database()->digest(protocol::slot_of("a")) == 0);
+  CHECK(part.said() == "moved");
+}
+
+TEST_CASE("Participant: a client in BLPOP is called when a pop is undone (T19)", "[T19]") {
+  Part part;
+  CHECK(part.scene.say(part.client, "BLPOP a 0").empty());
+  CHECK(part.vote(1, {"RPUSH", "a", "x"}) == ":1\r\nyes");
+  CHECK(part.step(2, {"LPOP", "a"}, true).empty());
+  CHECK(part.end(1, "a", true) == "finished$1\r\nx\r\n");  // the element came and went in one turn
+  CHECK(part.scene.net.take_output(part.client).empty());
+  part.end(2, "a", false);
+  CHECK(part.scene.net.take_output(part.client) == "*2\r\n$1\r\na\r\n$1\r\nx\r\n");
+}
+
+TEST_CASE("Participant: it votes only under its lease and its epoch (T1)", "[T1]") {
+  Part part;
+  part.epoch = 2;
+  CHECK(part.step(1, {"SET", "a", "1"}) == "moved");
+  part.epoch = 1;
+  CHECK(part.step(2, {"GET", "a"}) == "$-1\r\n");
+  part.scene.advance(101 * kSecond);
+  CHECK(part.prepare(2, false) == "moved");
+  CHECK(part.step(3, {"SET", "b", "1"}) == "moved");
+}
+
+TEST_CASE("Participant: what comes late, or behind a gap, does not count (T17)", "[T17]") {
   Part part;
   part.scene.table(1, {kSelf}, 2, {kSelf});
   part.scene.table(2, {kSelf});
   part.scene.settle();
-  part.prepare(1, {"SET", "a", "1"}, false, 1);
-  CHECK(part.vote() == kMoved);
-  part.prepare(2, {"SET", "a", "1"}, false, 2);
-  CHECK(part.vote() == yes("+OK\r\n"));
+  part.home_epoch = 2;
+  CHECK(part.step(1, {"SET", "a", "1"}) == "moved");
+  part.epoch = 2;
+  CHECK(part.step(1, {"SET", "b", "1"}) == "moved");
+  CHECK(part.step(2, {"SET", "a", "1"}) == "+OK\r\n");
+  ++part.sent[2];
+  CHECK(part.prepare(2) == "moved");
+  CHECK(part.vote(3, {"INCR", "a"}) == ":1\r\nyes");
 }
 
-TEST_CASE("Participant: first attempts do not wait, claims wait in line and writers behind them (T12, T13)",
-          "[T12][T13]") {
+TEST_CASE("Participant: a step waits in line only if it may, and writers behind it (T12, T13)", "[T12][T13]") {
   Part part;
-  part.prepare(1, {"SET", "a", "1"});
-  CHECK(part.vote() == yes("+OK\r\n"));
-  part.prepare(2, {"SET", "a", "2"});
-  CHECK(part.vote() == kBusy);
-  part.claim(3, "a", protocol::Claim::Kind::wait, true);
-  CHECK(part.vote() == "none");
+  CHECK(part.vote(1, {"SET", "a", "1"}) == "+OK\r\nyes");
+  CHECK(part.step(2, {"SET", "a", "2"}) == "busy");
+  CHECK(part.step(3, {"GET", "a"}, true).empty());
   CHECK(part.scene.say(part.client, "SET a 4").empty());
-  part.scene.send(part.home, FrameType::outcome, protocol::Outcome{part.id(1), protocol::slot_of("a"), true});
-  CHECK(part.vote() == concat("0 ", set_op("a", "1")));
-  part.scene.settle();
+  CHECK(part.scene.node.store().locks().waiting() == 2);
+  CHECK(part.end(1, "a", true) == "finished$1\r\n1\r\n");
   CHECK(part.scene.net.take_output(part.client).empty());
-  part.prepare(3, {"APPEND", "a", "3"}, true);
-  CHECK(part.vote() == yes(":2\r\n"));
+  CHECK(part.vote(3, {"APPEND", "a", "3"}) == ":2\r\nyes");
   part.end(3, "a", true);
-  part.scene.settle();
   CHECK(part.scene.net.take_output(part.client) == "+OK\r\n");
   CHECK(part.scene.say(part.client, "GET a") == "$1\r\n4\r\n");
 }
 
+TEST_CASE("Participant: a script of one slot waits in line for a locked key that it did not name (T12)", "[T12]") {
+  Part part;
+  CHECK(part.step(1, {"SET", "{a}found", "1"}) == "+OK\r\n");
+  const ConnId router = part.scene.router();
+  protocol::Request request;
+  request.epoch = 1;
+  request.slot = protocol::slot_of("a");
+  std::string script;
+  protocol::append_request(script, Words{"EVAL_RO", "return redis.call('get', '{a}found')", "1", "a"});
+  for (const uint32_t attempt : {1, 2}) {
+    request.id = request.attempt = attempt;
+    part.scene.send(router, FrameType::request, request, script);
+  }
+  CHECK(part.scene.replies(router) == Said{"1 1 1 "});
+  CHECK(part.prepare(1) == "yes");
+  part.end(1, "a", true);
+  CHECK(part.scene.replies(router) == Said{"2 0 1 $1\r\n1\r\n"});
+}
+
 TEST_CASE("Participant: claims end with the link by which they came", "[T13]") {
   Part part;
-  part.claim(1, "a", protocol::Claim::Kind::take);
-  CHECK(part.vote() == "0 ");
-  CHECK(part.scene.say(part.client, "SET a 1").empty());
+  CHECK(part.step(1, {"INCR", "a"}) == ":1\r\n");
+  CHECK(part.scene.say(part.client, "INCR a").empty());
   part.scene.net.disconnect(part.home);
   part.scene.settle();
   part.scene.settle();
-  CHECK(part.scene.net.take_output(part.client) == "+OK\r\n");
+  CHECK(part.scene.net.take_output(part.client) == ":1\r\n");
 }
 
-TEST_CASE("Participant: a locked key does not expire, and all slots judge by one time (T8, T16)", "[T8][T16]") {
+TEST_CASE("Participant: a locked key does not expire, and time only grows (T8, T16)", "[T8][T16]") {
   Part part;
   part.home_epoch = 9;
   part.scene.say(part.client, "SET a 1 PX 100");
-  part.prepare(1, {"GETDEL", "a"});  // it would be an error on a key that has gone
-  CHECK(part.vote() == yes("$1\r\n1\r\n"));
+  part.scene.say(part.client, "SET {a}b 1 PX 100");
+  CHECK(part.vote(1, {"GETDEL", "a"}) == "$1\r\n1\r\nyes");  // it would be an error on a key that has gone
+  const Millis deadline = part.results.valid_until;
+  CHECK(deadline == part.scene.now.wall + 100);
   part.scene.pass(kSecond);
-  CHECK(part.end(1, "a", true));
+  CHECK(part.end(1, "a", true) == "finished");
   part.scene.pass(kSecond);
   CHECK(part.scene.say(part.client, "GET a") == "$-1\r\n");
-  part.vote();
-  part.prepare(3, {"GET", "{a}b"}, false, 1, part.scene.now.wall - 5000);
-  CHECK(part.vote().starts_with("5 17000"));
-  part.prepare(4, {"GET", "c"}, false, 1, part.scene.now.wall - 5000);
-  CHECK(part.vote() == yes("$-1\r\n"));  // nothing has expired in its slot
+  part.lag = 5000;
+  CHECK(part.step(3, {"GET", "c"}) == "$-1\r\n");
+  CHECK(part.results.now == part.scene.now.wall - 5000);  // nothing has expired in its slot
+  CHECK(part.step(3, {"GET", "{a}b"}) == "$-1\r\n");
+  CHECK(part.results.now >= deadline);
 }
 
 TEST_CASE("Participant: time alone releases no lock (T3)", "[T3]") {
   Part part;
   part.home_epoch = 9;
-  part.prepare(1, {"SET", "a", "1"});
-  CHECK(part.vote() == yes("+OK\r\n"));
+  CHECK(part.vote(1, {"SET", "a", "1"}) == "+OK\r\nyes");
   CHECK(part.scene.say(part.client, "GET a").empty());
   part.scene.pass(2 * kSecond);
   CHECK(part.scene.net.take_output(part.client).empty());
@@ -189,16 +234,28 @@ TEST_CASE("Participant: a member without memory refuses before anything is decid
   Part part;
   part.scene.say(part.client, "SET b 1");
   REQUIRE(part.scene.say(part.client, "CONFIG SET maxmemory 1") == "+OK\r\n");
-  part.prepare(1, {"SET", "a", std::string_view("x")});
-  const std::string vote = part.vote();
-  CHECK(vote == "4 OOM command not allowed when used memory > 'maxmemory'.");
+  CHECK(part.step(1, {"SET", "a", "x"}) == "refused OOM command not allowed when used memory > 'maxmemory'.");
   CHECK(part.scene.say(part.client, "GET a") == "$-1\r\n");
+}
+
+TEST_CASE("Participant: beyond maxmemory-transactions the youngest gives up, and one alone is refused (T15)", "[T15]") {
+  Part part;
+  REQUIRE(part.scene.say(part.client, "CONFIG SET maxmemory-transactions 1mb") == "+OK\r\n");
+  const std::string value(900'000, 'v');
+  CHECK(part.step(1, {"SET", "a", value}) == "+OK\r\n");
+  part.scene.advance(1000);
+  CHECK(part.scene.say(part.client, "EVAL 'return 1' 1 c").empty());  // new ones wait
+  CHECK(part.step(2, {"SET", "b", value}).ends_with("moved"));
+  CHECK_THAT(part.step(1, {"SET", "d", value}), Catch::Contains("refused OOM the command needs more than"));
+  CHECK(part.scene.net.take_output(part.client) == ":1\r\n");
+  CHECK(part.scene.node.store().open_bytes() == 0);
+  CHECK(part.scene.say(part.client, "DBSIZE") == ":0\r\n");
 }
 
 TEST_CASE("Participant: keys that a transaction is about to write count for a change of the rules (T9)", "[T9]") {
   Part part;
-  part.prepare(1, {"SET", "bull:q:1", "1"});
-  CHECK(part.vote() == yes("+OK\r\n"));
+  part.scene.node.set_piece_bytes(GENERATE(size_t{1}, engine::kPieceBytes));
+  CHECK(part.vote(1, {"SET", "bull:q:1", "1"}) == "+OK\r\nyes");
   part.scene.next_rules = std::vector<std::string>{"bull:(*):**"};
   part.scene.table(1, {kSelf});
   part.scene.settle();
@@ -222,11 +279,12 @@ TEST_CASE("Participant: another member of the chain sends reads of locked keys t
   CHECK(middle.scene.replies(router) == Said{"1 5 1 "});
 }
 
-TEST_CASE("Home: a slot that has voted and hears nothing asks, and what home does not know was not committed (T4)",
-          "[T4]") {
+TEST_CASE(
+    "TransactionLeader: a slot that has voted and hears nothing asks, and what home does not know was not committed "
+    "(T4)",
+    "[T4]") {
   Part part;
-  part.prepare(1, {"SET", "a", "1"});
-  CHECK(part.vote() == yes("+OK\r\n"));
+  CHECK(part.vote(1, {"SET", "a", "1"}) == "+OK\r\nyes");
   CHECK(part.scene.say(part.client, "APPEND a 2").empty());
   part.scene.pass(kSecond / 5);
   CHECK(part.scene.net.take_output(part.client) == ":1\r\n");
@@ -267,8 +325,10 @@ struct Leading {
 
 }  // namespace
 
-TEST_CASE("Home: nobody hears of the decision before it is committed, and it is kept until all have done it (T2, T5)",
-          "[T2][T5]") {
+TEST_CASE(
+    "TransactionLeader: nobody hears of the decision before it is committed, and it is kept until all have done it "
+    "(T2, T5)",
+    "[T2][T5]") {
   Leading leading;
   leading.exec(1, 1, {{"INCR", "a"}, {"INCR", "b"}, {"INCR", "c"}});
   leading.commit("b", 1);
@@ -285,8 +345,9 @@ TEST_CASE("Home: nobody hears of the decision before it is committed, and it is 
   CHECK(leading.scene.node.store().decisions().empty());
 }
 
-TEST_CASE("Home: who waits for others is told so before its time-out, and is given up before it has run (T18)",
-          "[T18]") {
+TEST_CASE(
+    "TransactionLeader: who waits for others is told so before its time-out, and is given up before it has run (T18)",
+    "[T18]") {
   Leading leading;
   leading.exec(1, 1, {{"INCR", "a"}, {"INCR", "b"}});  // the other slot never commits its vote
   leading.exec(2, 2, {{"INCR", "c"}, {"INCR", "b"}}, protocol::kRequestSingle);
@@ -304,7 +365,7 @@ TEST_CASE("Home: who waits for others is told so before its time-out, and is giv
   CHECK(replies.back().starts_with("2 0 1 -TRYAGAIN "));
 }
 
-TEST_CASE("Home: what its sender has given up does not run behind what that has written since (R20)") {
+TEST_CASE("TransactionLeader: what its sender has given up does not run behind what that has written since (R20)") {
   Leading leading;
   leading.exec(1, 1, {{"INCR", "a"}, {"INCR", "b"}});
   protocol::Request later;
@@ -323,19 +384,19 @@ TEST_CASE("Home: what its sender has given up does not run behind what that has 
   CHECK(leading.scene.node.store().decisions().empty());
 }
 
-TEST_CASE("Home: a link that closes before a part was asked by it concerns the transaction, too") {
+TEST_CASE("TransactionLeader: when a link closes, the transaction begins again") {
   Leading leading;
   leading.exec(1, 1, {{"INCR", "a"}, {"INCR", "b"}});
-  leading.exec(2, 2, {{"INCR", "a"}, {"GET", "lock:x"}});  // waits for the first key, with the locks still to ask
+  leading.exec(2, 2, {{"INCR", "a"}, {"GET", "lock:x"}});
   leading.scene.net.disconnect(leading.scene.coordinator);
   leading.scene.relink();
   for (const auto& [key, sequence] : {std::pair{"b", 1}, {"a", 1}, {"b", 2}}) leading.commit(key, sequence);
   leading.scene.pass(kSecond / 10);
   const std::vector<Frame> said = leading.scene.frames(leading.scene.coordinator);
-  CHECK(std::any_of(said.begin(), said.end(), [](const Frame& frame) { return frame.type == FrameType::claim; }));
+  CHECK(std::any_of(said.begin(), said.end(), [](const Frame& frame) { return frame.type == FrameType::steps; }));
 }
 
-TEST_CASE("Home: a transaction that comes again runs once, and gets its reply (T6)", "[T6]") {
+TEST_CASE("TransactionLeader: a transaction that comes again runs once, and gets its reply (T6)", "[T6]") {
   Scene scene;
   scene.serve({kSelf, kOther});
   const ConnId successor = scene.successor();
@@ -361,6 +422,53 @@ TEST_CASE("Home: a transaction that comes again runs once, and gets its reply (T
   request.flags |= protocol::kRequestResent;
   scene.send(router, FrameType::request, request, payload);
   CHECK(scene.replies(router) == Said{"3 0 1 *2\r\n:1\r\n:1\r\n"});
+}
+
+TEST_CASE("TransactionLeader: it begins again when a key that it has seen expires before its last step (T16)",
+          "[T16]") {
+  Part part;
+  part.home_epoch = 9;
+  REQUIRE(protocol::slot_of("b") < protocol::slot_of("a"));  // so it may wait for "a"
+  for (const char* twin : {"b", "c"}) part.scene.say(part.client, concat("SET ", twin, " twin PX 100"));
+  part.step(1, {"GET", "a"});
+  protocol::Request request;
+  request.id = request.epoch = 1;
+  request.slot = protocol::slot_of("b");
+  request.flags = protocol::kRequestTransaction | protocol::kRequestSpans | protocol::kRequestSingle;
+  const ConnId router = part.scene.router();
+  part.scene.send(
+      router, FrameType::request, request,
+      work(
+          {{"EVAL", "return redis.call('exists', 'b') + redis.call('exists', 'a') + redis.call('exists', 'c')", "0"}}));
+  part.scene.pass(kSecond / 2);
+  part.end(1, "a", false);
+  part.scene.pass(kSecond / 2);
+  CHECK(part.scene.replies(router) == Said{"1 0 1 :0\r\n"});
+}
+
+TEST_CASE("Store: a long change of one slot goes in pieces, and is seen whole or not at all (R36)", "[R36]") {
+  Leading leading;
+  Scene& scene = leading.scene;
+  const Slot slot = protocol::slot_of("a");
+  const std::string value(size_t{8} << 20, 'v');
+  scene.ask(leading.router, 1, {"SET", "a", value}, 1);
+  scene.settle();
+  const ConnId reader = scene.client();
+  CHECK(scene.say(reader, "STRLEN a").empty());
+  // The head stops after so many rounds of acknowledgements: before its decision, behind it, or never.
+  const int rounds = GENERATE(1, 6, 100);
+  const Chains& chains = scene.node.store().chains();
+  for (int round = 0; round < rounds; ++round) {
+    CHECK(chains.uncommitted_bytes() < value.size() / 2);
+    scene.frames(leading.successor);
+    leading.commit("a", chains.applied(slot));
+  }
+  CHECK(leading.is_locked("a") == (rounds != 100));
+  scene.table(1, {kSelf, kOther}, 2, {kSelf});
+  scene.table(2, {kSelf});
+  scene.pass(kSecond);
+  CHECK(scene.net.take_output(reader) == concat(':', rounds == 1 ? 0 : value.size(), "\r\n"));
+  CHECK(scene.node.store().database()->keys_in(slot, engine::kNotesDatabase, 1).empty());
 }
 
 }  // namespace chainring::node::test

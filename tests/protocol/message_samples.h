@@ -48,7 +48,9 @@ void for_each_message(Visit visit) {
   visit("CopyPart", FrameType::copy_part, CopyPart{});
   visit("CopyEnd", FrameType::copy_end, CopyEnd{});
   visit("Learn", FrameType::learn, Learn{});
-  visit("Claim", FrameType::claim, Claim{});
+  visit("Steps", FrameType::steps, Steps{});
+  visit("Step", FrameType::steps, Step{});
+  visit("StepResults", FrameType::step_results, StepResults{});
   visit("Prepare", FrameType::prepare, Prepare{});
   visit("Vote", FrameType::vote, Vote{});
   visit("Outcome", FrameType::outcome, Outcome{});

@@ -23,4 +23,5 @@ add_test(NAME "cluster simulation: calm" COMMAND cluster_sim --seeds 60 --calm)
 add_test(NAME "cluster simulation: failure" COMMAND cluster_sim --seeds 60 --failure)
 set_tests_properties("cluster simulation: calm" "cluster simulation: failure" PROPERTIES TIMEOUT 600)
 chainring_test(sim_tests LINK cluster_world SOURCES commands_test.cc deaths_test.cc history_test.cc
-  history_file_test.cc leases_test.cc list_history_test.cc memory_test.cc queue_history_test.cc world_test.cc)
+  history_file_test.cc leases_test.cc list_history_test.cc memory_test.cc steps_test.cc
+  queue_history_test.cc world_test.cc)

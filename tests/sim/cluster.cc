@@ -54,6 +54,7 @@ Shape draw_shape(Random& random) {
     shape.evicts = true;
     shape.spanning_clients = shape.queue_clients = shape.listening_clients = 0;
   }
+  if (random.percent(30) && shape.long_per_mille == 0 && !shape.slow_commands) shape.piece_bytes = 6;
   return shape;
 }
 

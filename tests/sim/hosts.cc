@@ -57,12 +57,13 @@ Hosts::Hosts(World& world, const Shape& shape, Notebook& notebook, const Micros&
        .count = shape.node_clients},
       {.nodes = addresses_from(kNodePorts, shape.nodes), .long_per_mille = shape.long_per_mille}, notebook, world_time);
   // FLUSHALL is not atomic over slots, and would be seen in the sums.
-  spanning_clients_ =
-      add_clients<SpanningClient>({.prefix = "client",
-                                   .first_number = shape.clients + shape.node_clients + 1,
-                                   .first_port = port_from(kClientPorts, shape.clients + shape.node_clients),
-                                   .count = shape.flushes ? 0 : shape.spanning_clients},
-                                  {.routers = addresses_from(kRouterPorts, shape.routers)}, notebook, world_time);
+  spanning_clients_ = add_clients<SpanningClient>(
+      {.prefix = "client",
+       .first_number = shape.clients + shape.node_clients + 1,
+       .first_port = port_from(kClientPorts, shape.clients + shape.node_clients),
+       .count = shape.flushes ? 0 : shape.spanning_clients},
+      {.routers = addresses_from(kRouterPorts, shape.routers), .slow_commands = shape.slow_commands}, notebook,
+      world_time);
   const auto add_router_clients = [&]<class Runs>(size_t count, std::vector<HostId>& row) {
     const size_t before = clients_.size() + node_clients_.size() + spanning_clients_.size() + queue_clients_.size();
     row = add_clients<Runs>(
@@ -128,8 +129,12 @@ void Hosts::add_coordinators(const Shape& shape) {
 template <class Runs>
 std::vector<HostId> Hosts::add_processes(Role role, const Row& row) {
   return add(row, [&](size_t, const std::string& name, uint16_t port) {
-    return [own = settings(role, name, port)](Transport& transport, Random& random, Log& log) {
-      return std::make_unique<Runs>(own, transport, random, log);
+    return [own = settings(role, name, port), shape = shape_](Transport& transport, Random& random, Log& log) {
+      auto process = std::make_unique<Runs>(own, transport, random, log);
+      if constexpr (std::is_same_v<Runs, node::Node>) {
+        if (shape.piece_bytes != 0) process->set_piece_bytes(shape.piece_bytes);
+      }
+      return process;
     };
   });
 }

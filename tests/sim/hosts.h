@@ -38,6 +38,7 @@ struct Shape {
   size_t listening_clients = 0;  // clients of routers that listen to channels, and cache keys
   bool eager_clients = false;
   uint64_t long_per_mille = 0;  // of a thousand calls, how many have long values
+  size_t piece_bytes = 0;       // of changes, so that short ones go in pieces, too; 0: as in production
   bool evicts = false;          // nodes give up keys, since they lack memory now and then
   bool flushes = false;         // clients flush the whole cache now and then
   bool slow_commands = false;   // some commands keep their nodes busy for seconds

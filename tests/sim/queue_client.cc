@@ -11,12 +11,24 @@ using Kind = protocol::ReplyValue::Kind;
 
 const std::vector<std::string> kLists = {"queue:a", "queue:b"};
 const std::string kByScore = "queue:scored";
+// Leaves the lists as they were. Meanwhile each lacks an element, and has one that nobody has added.
+constexpr std::string_view kStir =
+    "local taken = {} "
+    "for i, list in ipairs(ARGV) do taken[i] = redis.call('lpop', list) redis.call('lpush', list, 'ghost') end "
+    "for i, list in ipairs(ARGV) do redis.call('lpop', list) if taken[i] then redis.call('lpush', list, taken[i]) end "
+    "end";
 
 }  // namespace
 
 std::vector<std::string> queue_keys() { return {kLists[0], kLists[1], kByScore, std::string(kMovedTo)}; }
 
-void QueueClient::call() { random_.percent(38) ? add() : take(); }
+void QueueClient::call() {
+  if (random_.percent(85)) return random_.percent(38) ? add() : take();
+  const size_t first = random_.below(2);  // of two that begin at different ends, one is undone
+  what_ = Call::add;
+  added_ = added_end_;
+  send({"EVAL", std::string(kStir), "1", kLists[first], kLists[first], kLists[1 - first]});
+}
 
 void QueueClient::add() {
   const bool scored = random_.percent(30);

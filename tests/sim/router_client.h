@@ -20,6 +20,7 @@ class RouterClient : public Process {
     size_t id = 0;
     std::vector<Address> routers;
     Micros think_most = 20 * kMicrosPerMilli;
+    bool slow_commands = false;  // see Shape
   };
   RouterClient(Plan plan, Notebook& notebook, const Micros& world_time, Transport& transport, Random& random);
 

@@ -74,9 +74,7 @@ class Scene {
  public:
   // Starts all processes.
   explicit Scene(const Shape& shape, uint64_t seed = 7) : world_(seed, false), hosts_(world_, shape, notebook_, time_) {
-    caller_ = world_.add_host(
-        "caller", 8000, [](Transport& transport, Random&, Log&) { return std::make_unique<PipelineCaller>(transport); },
-        0);
+    caller_ = add_caller("caller", 8000);
     for (const auto* kind : {&hosts_.coordinators(), &hosts_.nodes(), &hosts_.routers()}) {
       for (const HostId host : *kind) world_.start(host);
     }
@@ -85,13 +83,17 @@ class Scene {
 
   // The last reply of this router; none when the connection has ended.
   std::optional<protocol::ReplyValue> ask(size_t router, const std::vector<Command>& commands) {
-    constexpr size_t kRouterPort = 7379;
-    auto& caller = static_cast<PipelineCaller&>(*world_.process(caller_));
-    caller.call(static_cast<uint16_t>(kRouterPort + router), commands);
-    world_.wake(caller_);
+    const PipelineCaller& caller = call(caller_, router, commands);
     wait([&] { return caller.reply() || caller.closed(); });
     return caller.reply();
   }
+  // The same by another client, which is not waited for. REQUIRES: once in a scene.
+  const PipelineCaller& begin(size_t router, const std::vector<Command>& commands) {
+    const HostId other = add_caller("other caller", 8001);
+    world_.start(other);
+    return call(other, router, commands);
+  }
+
   void wait(const std::function<bool()>& done) {
     const Micros until = world_.now() + 60 * kMicrosPerSecond;
     while (!done()) {
@@ -135,6 +137,18 @@ class Scene {
   [[nodiscard]] const Hosts& hosts() const { return hosts_; }
 
  private:
+  HostId add_caller(const std::string& name, uint16_t port) {
+    return world_.add_host(
+        name, port, [](Transport& transport, Random&, Log&) { return std::make_unique<PipelineCaller>(transport); }, 0);
+  }
+  const PipelineCaller& call(HostId host, size_t router, const std::vector<Command>& commands) {
+    constexpr size_t kRouterPort = 7379;
+    auto& caller = static_cast<PipelineCaller&>(*world_.process(host));
+    caller.call(static_cast<uint16_t>(kRouterPort + router), commands);
+    world_.wake(host);
+    return caller;
+  }
+
   World world_;
   Notebook notebook_;
   Micros time_ = 0;

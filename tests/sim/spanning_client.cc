@@ -19,6 +19,24 @@ constexpr std::string_view kMove =
     "redis.call('decrby', KEYS[1], ARGV[1]) redis.call('incrby', KEYS[2], ARGV[1]) return redis.call('get', KEYS[1])";
 constexpr std::string_view kMoveUnnamed =
     "redis.call('decrby', ARGV[2], ARGV[1]) redis.call('incrby', ARGV[3], ARGV[1]) return redis.call('get', ARGV[2])";
+// The ghost is there between its steps alone.
+constexpr std::string_view kMoveWithGhost =
+    "redis.call('set', 'ghost', 1) redis.call('decrby', ARGV[2], ARGV[1]) redis.call('incrby', ARGV[3], ARGV[1]) "
+    "return redis.call('del', 'ghost')";
+// Finds its keys one by one, forward or backward: so two of them lock each other's.
+constexpr std::string_view kUseLists =
+    "local replies, n = {}, (#ARGV - 1) / 2 "
+    "for turn = 1, n do "
+    "  local i = ARGV[1] == 'forward' and turn or n + 1 - turn "
+    "  local key, value = ARGV[2 * i], ARGV[2 * i + 1] "
+    "  replies[i] = value == '' and redis.call('lrange', key, 0, -1) or redis.call('rpush', key, value) "
+    "end "
+    "return replies";
+// Its SORT is suspended in the slot of an account, which others read and lock. The result travels.
+constexpr std::string_view kSortMany =
+    "local numbers = {} for i = 1, 1500 do numbers[i] = i * 7 % 1501 end "
+    "redis.call('rpush', KEYS[1], unpack(numbers)) redis.call('sort', KEYS[1], 'LIMIT', 0, 3, 'STORE', KEYS[2]) "
+    "redis.call('del', KEYS[1]) return table.concat(redis.call('lrange', KEYS[2], 0, -1))";
 
 std::vector<std::vector<std::string>> reads_of(std::string_view command, const std::vector<std::string>& keys) {
   std::vector<std::vector<std::string>> reads;
@@ -33,6 +51,7 @@ std::vector<std::string> spanning_keys() {
   keys.insert(keys.end(), kLists.begin(), kLists.end());
   keys.insert(keys.end(), kTwins.begin(), kTwins.end());
   keys.insert(keys.end(), kBatons.begin(), kBatons.end());
+  keys.insert(keys.end(), {"ghost", "sorted"});
   return keys;
 }
 
@@ -57,7 +76,12 @@ void SpanningClient::last_call(size_t left) {
 
 void SpanningClient::call() {
   const uint64_t choice = random_.below(100);
-  if (choice < 30) return transfer();
+  if (choice < 3 && plan_.slow_commands) {
+    return ask({{"EVAL", std::string(kSortMany), "2", "{account0}numbers", "sorted"}}, Call::sort);
+  }
+  if (choice < 4) return ask({{"KEYS", "ghost*"}, {"EXISTS", "account0"}}, Call::look_for_ghost);
+  if (choice < 6) return ask({{"EXISTS", "ghost"}}, Call::look_for_ghost);
+  if (choice < 32) return transfer();
   if (choice < 45) return ask(reads_of("GET", kAccounts), Call::sum);
   if (choice < 75) return use_lists(false);
   if (choice < 87) return use_twins();
@@ -86,6 +110,7 @@ void SpanningClient::transfer() {
   const std::string& to = any_but(from, kAccounts);
   const std::string amount = concat(1 + random_.below(9));
   const uint64_t choice = random_.below(100);
+  if (choice < 10) return ask({{"EVAL", std::string(kMoveWithGhost), "1", "ghost", amount, from, to}}, Call::transfer);
   if (choice < 50) return ask({{"DECRBY", from, amount}, {"INCRBY", to, amount}}, Call::transfer);
   if (choice < 65) return ask({{"EVAL", std::string(kMove), "2", from, to, amount}}, Call::transfer);
   if (choice < 75) return ask({{"EVAL", std::string(kMoveUnnamed), "0", amount, from, to}}, Call::transfer);
@@ -121,6 +146,12 @@ void SpanningClient::use_lists(bool reads_all) {
     commands.push_back(reads ? Command{"LRANGE", list, "0", "-1"} : Command{"RPUSH", list, value});
   }
   if (commands.empty()) return;
+  if (commands.size() > 1 && random_.percent(35)) {
+    Command script = {"EVAL", std::string(kUseLists), "1", transaction.steps.back().list,
+                      random_.percent(50) ? "forward" : "backward"};
+    for (const auto& step : transaction.steps) script.insert(script.end(), {step.list, step.appended});
+    commands = {script};
+  }
   transaction_ = notebook_.list_transactions.size();
   notebook_.list_transactions.push_back(std::move(transaction));
   ask(commands, Call::lists);
@@ -142,6 +173,12 @@ void SpanningClient::take_reply(const protocol::ReplyValue& reply) {
       return took_sum(reply);
     case Call::lists:
       return took_lists(reply);
+    case Call::sort:
+      if (reply.text != "123") complain("SORT", reply);
+      return;
+    case Call::look_for_ghost:
+      if (reply.items.empty() ? reply.integer != 0 : !reply.items[0].items.empty()) seen_in_part("a step was seen");
+      return;
     case Call::count_batons: {
       int64_t batons = 0;
       for (const protocol::ReplyValue& one : reply.items) batons += one.integer;

@@ -1,7 +1,8 @@
 // A simulated client of a router that runs transactions over many slots, one at a time:
 //
 // - money moves between accounts, by transactions, scripts and watched reads; in every read the sum is the same;
-// - transactions append to several lists, one of them a lock, and read them (list_history.h);
+// - what a script makes and removes again is seen by nobody, not by KEYS either;
+// - transactions and scripts append to several lists, one of them a lock, and read them (list_history.h);
 // - twins are written together, with one deadline; in every read they are equal;
 // - a baton is renamed from key to key; nobody ever sees two.
 //
@@ -25,7 +26,18 @@ class SpanningClient final : public RouterClient {
   using RouterClient::RouterClient;
 
  private:
-  enum class Call : uint8_t { transfer, watched_read, watched_transfer, sum, lists, twins, pass_baton, count_batons };
+  enum class Call : uint8_t {
+    transfer,
+    watched_read,
+    watched_transfer,
+    sum,
+    lists,
+    twins,
+    pass_baton,
+    count_batons,
+    sort,
+    look_for_ghost
+  };
 
   void call() override;
   void take_reply(const protocol::ReplyValue& reply) override;

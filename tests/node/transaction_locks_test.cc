@@ -1,13 +1,11 @@
-#include "node/transaction/key_locks.h"
-
-#include "node/transaction/placement_hint.h"
+#include "node/transaction/transaction_locks.h"
 
 #include <catch2/catch.hpp>
 
 namespace chainring::node {
 namespace {
 
-using Use = KeyLocks::Use;
+using Use = TransactionLocks::Use;
 using Keys = std::vector<uint64_t>;
 
 constexpr Slot kSlot = 9;
@@ -15,9 +13,9 @@ const protocol::TransactionId kOne{1, 1, 1}, kTwo{1, 1, 2};
 
 }  // namespace
 
-TEST_CASE("KeyLocks: a claim keeps writers and other transactions away, a recorded lock also readers (T8, T11)",
+TEST_CASE("TransactionLocks: a claim keeps writers and other transactions away, a recorded lock also readers (T8, T11)",
           "[T8]") {
-  KeyLocks locks;
+  TransactionLocks locks;
   CHECK(locks.is_free(kSlot, Keys{1}, Use::lock));
   locks.claim(kSlot, kOne, Keys{1, 2});
   CHECK(locks.is_free(kSlot, Keys{1}, Use::read));
@@ -39,8 +37,8 @@ TEST_CASE("KeyLocks: a claim keeps writers and other transactions away, a record
   CHECK_FALSE(locks.any(kSlot));
 }
 
-TEST_CASE("KeyLocks: who needs the same keys goes in the order of arrival, others pass (T12)", "[T12]") {
-  KeyLocks locks;
+TEST_CASE("TransactionLocks: who needs the same keys goes in the order of arrival, others pass (T12)", "[T12]") {
+  TransactionLocks locks;
   locks.claim(kSlot, kOne, Keys{1});
   const uint64_t first = locks.join(kSlot, Keys{1, 2}, Use::lock);
   const uint64_t second = locks.join(kSlot, Keys{2}, Use::write);
@@ -61,11 +59,17 @@ TEST_CASE("KeyLocks: who needs the same keys goes in the order of arrival, other
   CHECK(locks.may_go(kSlot, second));
 }
 
-TEST_CASE("common_rule: gives both keys one tag, where a rule can") {
-  CHECK(common_rule("cart:17:items", "cart:17:sum") == "cart:(*):**");
-  CHECK(common_rule("shop:cart:17:items", "shop:cart:17:sum") == "shop:cart:(*):**");
-  CHECK(common_rule("cart:17", "cart:18").empty());
-  CHECK(common_rule("a", "b").empty());
+TEST_CASE("TransactionLocks: who has a claim in the slot passes the line, and nobody else a reader (T13)", "[T13]") {
+  TransactionLocks locks;
+  locks.claim(kSlot, kOne, Keys{1});
+  locks.hide(kSlot, kOne);
+  const uint64_t reader = locks.join(kSlot, Keys{1, 2}, Use::read);
+  CHECK_FALSE(locks.may_go(kSlot, reader));
+  CHECK(locks.may_claim(kSlot, kOne, Keys{2}));
+  CHECK_FALSE(locks.may_claim(kSlot, kTwo, Keys{2}));
+  locks.claim(kSlot, kTwo, Keys{3});
+  CHECK_FALSE(locks.may_claim(kSlot, kOne, Keys{3}));
+  CHECK_FALSE(locks.may_claim(kSlot, kOne, Keys{}));
 }
 
 }  // namespace chainring::node

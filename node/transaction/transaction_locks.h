@@ -1,6 +1,7 @@
 // Which keys transactions over several slots have locked, and who waits for them in line (T8, T11 to T13).
 //
-// A *claim* is a lock in the memory of a slot's head. It keeps others from writing the key and from locking it. A
+// A *claim* is a lock in the memory of a slot's head. It keeps others from writing the key and from locking it,
+// and from reading it once a step has changed something. A
 // *recorded* lock belongs to a slot that has voted yes: every member of the chain knows it, and nobody else reads the
 // key either, since its new value may have been acknowledged already.
 //
@@ -12,6 +13,7 @@
 
 #include <algorithm>
 #include <bitset>
+#include <boost/unordered/unordered_flat_set.hpp>
 #include <cstdint>
 #include <map>
 #include <span>
@@ -23,14 +25,14 @@
 
 namespace chainring::node {
 
-class KeyLocks {
+class TransactionLocks {
  public:
   using TransactionId = protocol::TransactionId;
   using Hashes = std::vector<uint64_t>;
   enum class Use : uint8_t { read, write, lock };
   struct Recorded {
     TransactionId id;
-    Hashes keys;
+    Hashes keys;  // ascending
   };
 
   // Whether a key of the slot is locked, or somebody waits for one.
@@ -46,19 +48,31 @@ class KeyLocks {
 
   // ---- the line -----------------------------------------------------------------------------------------------------
 
-  // Waits for these keys. Returns the place in line, which is never 0; places ascend in the order of arrival.
+  // Waits for these keys. Returns the ticket in line, which is never 0; tickets ascend in the order of arrival.
   uint64_t join(Slot slot, std::span<const uint64_t> keys, Use use);
-  // Whether the one with this place can use its keys now. True when the slot has forgotten its line.
-  [[nodiscard]] bool may_go(Slot slot, uint64_t place) const;
-  void leave(Slot slot, uint64_t place);
+  // Whether the one with this ticket can use its keys now. True when the slot has forgotten its line.
+  [[nodiscard]] bool may_go(Slot slot, uint64_t ticket) const;
+  void leave(Slot slot, uint64_t ticket);
   // Grows when somebody may go who could not before.
   [[nodiscard]] uint64_t changes() const { return changes_; }
+  void note_change() { ++changes_; }  // of something else that transactions kept them from
+  [[nodiscard]] size_t waiting() const;
+
+  // A script of one slot has come to a key that it did not name. Returns false when that is locked. Then it is among
+  // met(), for which scripts of the slot wait in line at their next try.
+  [[nodiscard]] bool admits_found(Slot slot, uint64_t key);
+  [[nodiscard]] std::span<const uint64_t> met(Slot slot) const;
 
   // ---- locks --------------------------------------------------------------------------------------------------------
 
+  // Whether the transaction can claim these keys now. Who has a claim in the slot passes the line there (T13).
+  [[nodiscard]] bool may_claim(Slot slot, const TransactionId& id, std::span<const uint64_t> keys) const;
+  // Adds the keys to its claim.
   void claim(Slot slot, const TransactionId& id, std::span<const uint64_t> keys);
-  // The claim's keys; nullptr when there is none.
-  [[nodiscard]] const Hashes* claimed(Slot slot, const TransactionId& id) const;
+  // Readers wait for the claim's keys from now on. REQUIRES: there is one.
+  void hide(Slot slot, const TransactionId& id);
+  // The claim's keys; also none when there is no claim.
+  [[nodiscard]] Hashes claimed(Slot slot, const TransactionId& id) const;
   void release(Slot slot, const TransactionId& id);
 
   // All recorded locks of the slot, in place of those before.
@@ -81,24 +95,34 @@ class KeyLocks {
 
  private:
   struct Waiter {
-    uint64_t place = 0;
-    Hashes keys;
+    uint64_t ticket = 0;
+    Hashes keys;  // ascending
     Use use = Use::write;
   };
+  struct Claim {
+    TransactionId id;
+    boost::unordered_flat_set<uint64_t> keys = {};
+    bool whole_slot = false;
+    bool hides = false;
+
+    [[nodiscard]] bool has(uint64_t key) const { return whole_slot || keys.contains(key); }
+  };
   struct State {
-    std::vector<Recorded> claims;
+    Hashes met;
+    std::vector<Claim> claims;
     std::vector<Recorded> recorded;
-    std::vector<Waiter> line;  // by place
+    std::vector<Waiter> line;  // by ticket
   };
 
-  [[nodiscard]] static bool overlap(std::span<const uint64_t> some, std::span<const uint64_t> others);
-  [[nodiscard]] static bool is_free(const State& state, std::span<const uint64_t> keys, Use use, uint64_t place);
+  [[nodiscard]] static bool is_locked(const State& state, std::span<const uint64_t> keys, Use use,
+                                      const Claim* own = nullptr);
+  [[nodiscard]] static bool is_free(const State& state, std::span<const uint64_t> keys, Use use, uint64_t ticket);
   [[nodiscard]] const State* find(Slot slot) const;
   void changed(Slot slot);
 
   std::map<Slot, State> slots_;
   std::bitset<kSlotCount> known_;  // of slots_
-  uint64_t last_place_ = 0;
+  uint64_t last_ticket_ = 0;
   uint64_t changes_ = 0;
 };
 

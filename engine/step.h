@@ -1,0 +1,68 @@
+// What a step of a transaction over several slots does to a database (protocol::Step). Heads of slots and the
+// coordinators' leader share it; locking and undoing are theirs.
+//
+// Thread-safety: that of the database.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+#include "engine/database.h"
+#include "protocol/transaction_messages.h"
+
+namespace chainring::engine {
+
+// The reply to `look`.
+struct KeyLook {
+  bool exists = false;
+  ValueType type = ValueType::string;
+  uint64_t bytes = 0;  // of memory
+
+  template <class A>
+  void fields(A& a) {
+    a(exists, type, bytes);
+  }
+};
+
+// The reply to `read`.
+struct ValuePiece {
+  std::string_view next;  // the position of the next piece; empty behind the last one
+  std::string_view ops;   // for `write`, with deadlines by the wall clock; empty when the key is absent
+
+  template <class A>
+  void fields(A& a) {
+    a(next, ops);
+  }
+};
+
+// The reply to a walk by INFO is a vector of these, one for each database.
+struct DatabaseFigures {
+  uint64_t keys = 0;
+  uint64_t expires = 0;
+  Millis mean_ttl = 0;
+
+  template <class A>
+  void fields(A& a) {
+    a(keys, expires, mean_ttl);
+  }
+};
+
+// What a step names. Lifetime of the views: the step's.
+struct ParsedStep {
+  const protocol::CommandSpec* command = nullptr;  // of run, rehearse and walk; never a script
+  std::vector<std::string_view> keys;
+};
+// nullopt when the step is malformed.
+[[nodiscard]] std::optional<ParsedStep> parse_step(const protocol::Step& step);
+
+// Carries out a step of any kind but lock, lock_all and dismiss, and adds its changes to `ops`. The step sets
+// context.db. An error is the text for the client; the caller undoes the whole attempt then. Throws what the pacer
+// throws.
+[[nodiscard]] Status run_step(Database& database, const protocol::Step& step, const ParsedStep& parsed,
+                              ExecContext context, std::string& reply, Ops& ops);
+
+}  // namespace chainring::engine

@@ -1,0 +1,204 @@
+#include "node/transaction/attempt.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/bytes.h"
+#include "protocol/lock_keys.h"
+#include "protocol/slot.h"
+
+namespace chainring::node {
+namespace {
+
+// Of the steps that one process has not answered: a megabyte, or some hundred short ones.
+constexpr size_t kUnansweredElementsMax = 4096;
+
+int lock_order(Slot slot) { return slot == protocol::kLockPart ? 0 : slot + 1; }
+
+bool may_change(const protocol::Step& step) {
+  if (step.kind == protocol::Step::Kind::write) return step.db != engine::kGuestDatabase;
+  return step.kind == protocol::Step::Kind::run && protocol::may_write(*protocol::find_command(step.args));
+}
+
+}  // namespace
+
+void Attempt::begin(PacedFiber& fiber) {
+  fiber_ = &fiber;
+  now_ = state_.lease.wall(state_.now.mono);
+}
+
+void Attempt::give_up(Failure failure) {
+  if (!failure_) failure_ = std::move(failure);
+  fiber_->give_up();
+}
+
+Slot Attempt::locate(std::string_view key) {
+  fiber_->pace(cost_of(key.size()) / 4);
+  const protocol::Placement& placement = state_.table.placement();
+  const bool is_lock = protocol::is_lock_key(key, state_.table.message().lock_prefixes);
+  if (!is_lock && placement.would_move(key)) give_up({protocol::Vote::Verdict::moved, {}, true});
+  const Slot slot = is_lock ? protocol::kLockPart : placement.slot_of(key);
+  const uint64_t hash = is_lock ? protocol::key_hash(key) : state_.store.database()->hash_of(key);
+  if (known_.hashes[slot].insert(hash).second) ++known_.count;
+  return slot;
+}
+
+Attempt::Part Attempt::reach(Slot slot) {
+  const Epoch epoch = slot == protocol::kLockPart ? 0 : state_.table.range(slot).epoch;
+  const bool settled = slot == protocol::kLockPart || is_settled(state_.table, slot, epoch);
+  const std::optional<ConnId> link = settled ? messenger_.link_to(slot) : std::nullopt;
+  if (!link) give_up({protocol::Vote::Verdict::moved, {}, true});
+  return {*link, epoch};
+}
+
+// T13: who holds locks waits only for higher slots, so nobody waits for ever. A process takes its steps in their order,
+// so only the next process has to wait for their results.
+void Attempt::lock(Locking locking, const std::vector<std::string>& marks) {
+  std::map<int, Step> steps;
+  const auto step_in = [&](Slot slot) -> Step& {
+    fiber_->pace(1);
+    return steps.try_emplace(lock_order(slot), Step{Step::Kind::lock, slot}).first->second;
+  };
+  // What is no mark of keys was made by the coordinators, who judge it.
+  for (const std::string& mark : marks)
+    step_in(Store::slot_of_mark(mark).value_or(protocol::kLockPart)).args.push_back(mark);
+  for (const auto& [slot, hashes] : known_.hashes) {
+    static_cast<void>(reach(slot));  // nothing stays locked for a slot that is not served
+    if (locking != Locking::marked) step_in(slot).hashes.assign(hashes.begin(), hashes.end());
+  }
+  for (Slot slot = 0; known_.all_slots && slot < kSlotCount; ++slot) step_in(slot).kind = Step::Kind::lock_all;
+
+  ConnId link = kNoConn;
+  for (auto& [order, step] : steps) {
+    step.may_wait = locking == Locking::in_order;
+    const ConnId next = reach(step.slot).link;
+    if (step.may_wait && std::exchange(link, next) != next) wait_for_results();
+    enqueue(step, 0);
+  }
+  if (locking != Locking::in_order) return;
+  wait_for_results();
+  now_ = std::max(now_, state_.lease.wall(state_.now.mono));
+}
+
+void Attempt::enqueue(Step& step, Ticket ticket) {
+  auto part = parts_.find(step.slot);
+  if (part == parts_.end()) {
+    part = parts_.emplace(step.slot, reach(step.slot)).first;
+    peers_[part->second.link].slots.push_back(step.slot);
+  }
+  if (step.kind != Step::Kind::walk) highest_ = std::max(highest_, lock_order(step.slot));
+  Peer& peer = peers_[part->second.link];
+  wait_until([&] { return peer.cost < kUnansweredElementsMax; });
+  step.epoch = part->second.epoch;
+  ByteWriter writer(peer.frame);
+  if (peer.frame.empty()) writer(protocol::Steps{id_, peer.steps, now_});
+  const size_t before = peer.frame.size();
+  writer(step);
+  ++peer.steps;
+  const size_t cost =
+      step.kind == Step::Kind::write ? cost_of_applying(step.args[1]) : cost_of(peer.frame.size() - before);
+  peer.unanswered.push_back({ticket, cost, may_change(step)});
+  peer.cost += cost;
+  fiber_->pace(cost);
+}
+
+void Attempt::flush() {
+  for (auto& [link, peer] : peers_) {
+    if (!peer.frame.empty()) messenger_.send(link, protocol::FrameType::steps, peer.frame);
+    peer.frame.clear();
+  }
+}
+
+template <class Condition>
+void Attempt::wait_until(const Condition& holds) {
+  if (holds()) return;
+  flush();
+  waits_since_ = state_.now.mono;
+  fiber_->wait_until(holds);
+  waits_since_ = kNever;
+}
+
+void Attempt::wait_for_results() {
+  for (const auto& peer : peers_) wait_until([&] { return peer.second.unanswered.empty(); });
+}
+
+Attempt::Ticket Attempt::send(Step step) {
+  const Ticket ticket = ++last_ticket_;
+  enqueue(step, ticket);
+  return ticket;
+}
+
+Attempt::Ticket Attempt::keep(std::string reply) {
+  result_bytes_ += reply.size();
+  results_[++last_ticket_].reply = std::move(reply);
+  return last_ticket_;
+}
+
+protocol::StepResult Attempt::take(Ticket ticket) {
+  wait_until([&] { return results_.contains(ticket); });
+  protocol::StepResult result = std::move(results_.extract(ticket).mapped());
+  result_bytes_ -= result.reply.size();
+  fiber_->pace(cost_of(result.reply.size()) / 4);
+  return result;
+}
+
+protocol::StepResult Attempt::call(Step step) {
+  step.may_wait = lock_order(step.slot) > highest_;
+  return take(send(std::move(step)));
+}
+
+// Records keep their locks, so they are asked for right behind the steps. Without them, what was read was there at one
+// time only if every slot has kept its locks until all had them.
+void Attempt::vote() {
+  for (const auto& [link, peer] : peers_) {
+    for (const Unanswered& step : peer.unanswered) records_ = records_ || step.may_change;
+  }
+  if (!records_) wait_for_results();
+  flush();
+  prepared_ = true;
+  for (const auto& [link, peer] : peers_) {
+    messenger_.send(link, protocol::FrameType::prepare, encode(protocol::Prepare{id_, peer.steps, records_}));
+  }
+  for (const auto& peer : peers_) wait_until([&] { return peer.second.voted; });
+  // T16: a key that one step has shown had expired by the time of another one.
+  if (now_ >= valid_until_) give_up({protocol::Vote::Verdict::moved});
+}
+
+void Attempt::on_results(ConnId via, protocol::StepResults results) {
+  Peer& peer = peers_.at(via);
+  now_ = std::max(now_, results.now);
+  valid_until_ = std::min(valid_until_, results.valid_until);
+  for (protocol::StepResult& result : results.results) {
+    if (peer.unanswered.empty()) return;
+    const Unanswered step = peer.unanswered.front();
+    peer.unanswered.pop_front();
+    peer.cost -= step.cost;
+    records_ = records_ || result.changed;
+    if (step.ticket == 0) continue;
+    result_bytes_ += result.reply.size();
+    results_.emplace(step.ticket, std::move(result));
+  }
+}
+
+void Attempt::on_yes(ConnId via, const protocol::Vote& vote) {
+  Peer& peer = peers_.at(via);
+  if (!prepared_ || !peer.unanswered.empty() || std::exchange(peer.voted, true)) return;
+  peer.holds = records_ || !vote.recorded.empty();
+  recorded_.insert(recorded_.end(), vote.recorded.begin(), vote.recorded.end());
+}
+
+bool Attempt::fits(const ring::Table& table) const {
+  return is_settled(table, id_.home, id_.epoch) && std::all_of(parts_.begin(), parts_.end(), [&](const auto& part) {
+           return part.first == protocol::kLockPart || is_settled(table, part.first, part.second.epoch);
+         });
+}
+
+void Attempt::release() {
+  for (auto& [link, peer] : peers_) {
+    if (!prepared_) peer.slots.clear();
+    if (peer.holds)
+      messenger_.send(link, protocol::FrameType::outcome, encode(protocol::Outcome{id_, peer.slots, false}));
+  }
+}
+
+}  // namespace chainring::node

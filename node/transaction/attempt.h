@@ -1,0 +1,137 @@
+// One attempt at a transaction, as home sees it: the steps that it sends to the heads of slots, their results, and the
+// votes (T13, T16, T17).
+//
+// Pure. Thread-safety: none; one owner. What the constructor gets is not owned and outlives it. Limits: few steps are
+// unanswered at each process; results count against maxmemory-transactions.
+#pragma once
+
+#include <boost/unordered/unordered_flat_set.hpp>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "node/node_state.h"
+#include "node/serve/paced_fiber.h"
+#include "node/transaction/messenger.h"
+#include "protocol/transaction_messages.h"
+
+namespace chainring::node {
+
+// The keys that a transaction names, and those that its attempts have found. The next attempt locks them first.
+struct KnownKeys {
+  std::map<Slot, boost::unordered_flat_set<uint64_t>> hashes;  // as in protocol::Step
+  size_t count = 0;
+  bool all_slots = false;  // as a whole
+};
+
+class Attempt {
+ public:
+  using Step = protocol::Step;
+  using Ticket = uint64_t;
+
+  struct Failure {
+    protocol::Vote::Verdict verdict;
+    std::string error = {};
+    bool unserved = false;  // some slot has no head within reach, or a key no sure slot
+  };
+
+  Attempt(NodeState& state, Messenger& messenger, const protocol::TransactionId& id, KnownKeys& known)
+      : state_(state), messenger_(messenger), id_(id), known_(known) {}
+
+  [[nodiscard]] const protocol::TransactionId& id() const { return id_; }
+  [[nodiscard]] Millis now() const { return now_; }
+
+  // ---- on the fiber. Each may suspend it, and gives it up when the attempt fails.
+
+  void begin(PacedFiber& fiber);
+  [[nodiscard]] PacedFiber& fiber() { return *fiber_; }
+  // The key's slot, or protocol::kLockPart. The key is known from now on.
+  Slot locate(std::string_view key);
+  void note_all_slots() { known_.all_slots = true; }
+  // Locks the keys of the marks before any step.
+  enum class Locking : uint8_t {
+    marked,    // steps lock their keys as they come
+    at_once,   // also the known keys, if they are free
+    in_order,  // the same, and it waits for them (T13)
+  };
+  void lock(Locking locking, const std::vector<std::string>& marks);
+
+  // The step leaves when the fiber next waits. A locked key ends the attempt.
+  [[nodiscard]] Ticket send(Step step);
+  void post(Step step) { enqueue(step, 0); }  // the same, when nobody needs the result
+  [[nodiscard]] protocol::StepResult take(Ticket ticket);
+  [[nodiscard]] Ticket keep(std::string reply);  // for take(), and counted as a result
+  // send() and take(). The step waits for locked keys where that cannot deadlock.
+  [[nodiscard]] protocol::StepResult call(Step step);
+  // Returns when all have voted yes. All results are there then.
+  void vote();
+  [[noreturn]] void give_up(Failure failure);
+
+  // ---- for the owner
+
+  void on_results(ConnId via, protocol::StepResults results);
+  void on_yes(ConnId via, const protocol::Vote& vote);
+  [[nodiscard]] bool uses(ConnId link) const { return peers_.contains(link); }
+  [[nodiscard]] bool fits(const ring::Table& table) const;
+  [[nodiscard]] const std::optional<Failure>& failure() const { return failure_; }
+  [[nodiscard]] bool records() const { return records_; }                        // see protocol::Prepare
+  [[nodiscard]] const std::vector<Slot>& recorded() const { return recorded_; }  // see protocol::Vote
+  [[nodiscard]] Micros waits_since() const { return waits_since_; }              // kNever while it computes
+  [[nodiscard]] uint64_t result_bytes() const { return result_bytes_; }
+  [[nodiscard]] uint64_t bytes() const { return result_bytes_ + known_.count * kBytesPerKey; }
+  // Tells all that it was not committed.
+  void release();
+
+ private:
+  static constexpr size_t kBytesPerKey = 64;  // here and where it is locked
+
+  struct Unanswered {
+    Ticket ticket;  // 0: nobody takes the result
+    size_t cost;
+    bool may_change;
+  };
+  // A process that takes part.
+  struct Peer {
+    std::vector<Slot> slots;
+    std::string frame;  // that has not left yet
+    uint64_t steps = 0;
+    std::deque<Unanswered> unanswered;
+    size_t cost = 0;  // of these, in elements
+    bool voted = false;
+    bool holds = true;  // something that an outcome has to end
+  };
+  struct Part {
+    ConnId link;
+    Epoch epoch;
+  };
+
+  [[nodiscard]] Part reach(Slot slot);
+  void enqueue(Step& step, Ticket ticket);
+  void flush();
+  template <class Condition>
+  void wait_until(const Condition& holds);
+  void wait_for_results();
+
+  NodeState& state_;
+  Messenger& messenger_;
+  const protocol::TransactionId id_;
+  KnownKeys& known_;
+  PacedFiber* fiber_ = nullptr;
+  std::map<ConnId, Peer> peers_;
+  std::map<Slot, Part> parts_;
+  int highest_ = -1;  // in the order of locking, of all that it holds
+  std::map<Ticket, protocol::StepResult> results_;
+  uint64_t result_bytes_ = 0;
+  Ticket last_ticket_ = 0;
+  Millis now_ = 0;
+  Millis valid_until_ = INT64_MAX;
+  bool records_ = false;
+  bool prepared_ = false;
+  std::vector<Slot> recorded_;
+  Micros waits_since_ = kNever;
+  std::optional<Failure> failure_;
+};
+
+}  // namespace chainring::node

@@ -1,0 +1,384 @@
+#include "node/transaction/branch.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/bytes.h"
+#include "engine/keyspace/entry.h"
+#include "engine/script/host.h"
+#include "node/transaction/part_recorder.h"
+
+namespace chainring::node {
+namespace {
+
+using protocol::FrameType;
+using Kind = protocol::Step::Kind;
+using Verdict = protocol::Vote::Verdict;
+
+// Results leave when they have so many bytes. No step runs while much is unsent on their link.
+constexpr size_t kResultsBytes = size_t{256} << 10;
+constexpr size_t kUnsentBytesMax = size_t{8} << 20;
+constexpr size_t kWalkedKeysMax = 16384;  // by one step
+
+template <class Action>
+class AtExit {
+ public:
+  explicit AtExit(Action action) : action_(std::move(action)) {}
+  ~AtExit() { action_(); }
+  AtExit(const AtExit&) = delete;
+  AtExit& operator=(const AtExit&) = delete;
+
+ private:
+  Action action_;
+};
+
+// Notes the keys that the patterns of SORT name, and that the step does not have.
+class PatternKeys final : public engine::ScriptHost {
+ public:
+  PatternKeys(const engine::Catalogue& loaded, std::function<bool(std::string_view)> has)
+      : loaded_(loaded), has_(std::move(has)) {}
+
+  [[nodiscard]] const engine::Catalogue& catalogue() const override { return loaded_; }
+  [[nodiscard]] bool out_of_memory() const override { return false; }
+  [[nodiscard]] Status admit(std::string_view key, uint8_t /*db*/) override {
+    if (has_(key)) return {};
+    if (bytes_ < kBytesMax && lacking.emplace(key).second) bytes_ += key.size() + sizeof(std::string);
+    return {ErrorCode::unavailable, {}};
+  }
+
+  std::set<std::string> lacking;
+
+ private:
+  static constexpr size_t kBytesMax = size_t{4} << 20;  // the next try tells of the others
+
+  const engine::Catalogue& loaded_;
+  const std::function<bool(std::string_view)> has_;
+  size_t bytes_ = 0;
+};
+
+uint64_t shown_name(uint64_t key_hash, uint8_t db) { return key_hash + db; }
+
+// Takes the ops on guests out, and names these.
+void separate_guests(std::string& ops, std::vector<std::string>& guests, engine::Pacer& pacer) {
+  bool any = false;
+  engine::for_each_op(ops, [&](const engine::Op& op, std::string_view) {
+    pacer.pace(1);
+    if (op.db != engine::kGuestDatabase) return;
+    any = true;
+    if (std::find(guests.begin(), guests.end(), op.key) == guests.end()) guests.emplace_back(op.key);
+  });
+  if (!any) return;
+  std::string own;
+  engine::for_each_op(ops, [&](const engine::Op& op, std::string_view bytes) {
+    if (op.db != engine::kGuestDatabase) own.append(bytes);
+  });
+  ops = std::move(own);
+}
+
+}  // namespace
+
+void Branch::work(PacedFiber& fiber) {
+  fiber_ = &fiber;
+  for (; !inbox_.empty() && !over_; inbox_.pop_front()) {
+    const Message& message = inbox_.front();
+    message.type == FrameType::steps ? run_steps(message.payload) : prepare(message.payload);
+  }
+}
+
+void Branch::fail(Verdict verdict, std::string_view error) {
+  if (!std::exchange(over_, true)) messenger_.send(via_, FrameType::vote, encode(protocol::Vote{id_, verdict, error}));
+}
+
+void Branch::give_up(Verdict verdict, std::string_view error) {
+  fail(verdict, error);
+  fiber_->give_up();
+}
+
+bool Branch::fits(const ring::Table& table) const {
+  return table.has_ranges() && table.range(id_.home).epoch <= id_.epoch &&
+         std::all_of(parts_.begin(), parts_.end(),
+                     [&](const auto& part) { return is_settled(table, part.first, part.second.epoch); });
+}
+
+void Branch::release(PacedFiber& fiber) {
+  for (; !parts_.empty(); parts_.erase(parts_.begin())) {
+    const Slot slot = parts_.begin()->first;
+    store_.provisional().end(slot, id_, fiber);
+    store_.locks().release(slot, id_);
+    fiber.pace(cost_of());
+  }
+}
+
+// ---- steps ----------------------------------------------------------------------------------------------------------
+
+void Branch::run_steps(std::string_view payload) {
+  ByteReader reader(payload);
+  protocol::Steps head;
+  reader(head);
+  if (head.before != steps_) give_up(Verdict::moved);
+  results_.now = std::max(results_.now, head.now);
+  size_t bytes = 0;
+  for (Step step; !reader.complete(); ++steps_) {
+    const size_t unread = reader.rest().size();
+    reader(step);
+    if (reader.failed()) give_up(Verdict::moved);
+    const size_t replied = results_.results.emplace_back(run(step)).reply.size();
+    fiber_->pace(cost_of(unread - reader.rest().size() + replied));
+    bytes += replied;
+    if (bytes < kResultsBytes) continue;
+    bytes = 0;
+    send_results();
+    fiber_->wait_until([this] { return via_ == kNoConn || state_.transport.unsent(via_) <= kUnsentBytesMax; });
+  }
+  send_results();
+}
+
+void Branch::send_results() {
+  if (!results_.results.empty()) messenger_.send(via_, FrameType::step_results, encode(results_));
+  results_.results.clear();
+}
+
+// T1, T17: under the lease, and under the very epoch that home knows.
+void Branch::check_head(Slot slot, Epoch epoch) {
+  const Chains& chains = store_.chains();
+  const bool heads = slot < kSlotCount && state_.serving() && chains.heads(slot, 0) && chains.epoch(slot) == epoch;
+  if (!heads) give_up(Verdict::moved);
+}
+
+protocol::StepResult Branch::run(const Step& step) {
+  const std::optional<engine::ParsedStep> parsed = engine::parse_step(step);
+  if (!parsed) give_up(Verdict::refused, "ERR a peer sent a step that nodes do not run");
+  check_head(step.slot, step.epoch);
+  Part& part = parts_[step.slot];
+  part.epoch = step.epoch;
+  if (step.kind == Kind::walk) return walk(step, *parsed);
+  fiber_->wait_until([&] { return !store_.is_busy(step.slot); });
+  if (step.kind == Kind::lock || step.kind == Kind::lock_all) {
+    lock_marked(step, part);
+    return {};
+  }
+  part.used = true;
+  lock_named(step, *parsed, part);
+  if (has_room(step, *parsed, part)) return execute(step, *parsed, part);
+  if (step.on_full == Step::OnFull::refuses) give_up(Verdict::refused, protocol::errors::kOutOfMemory);
+  protocol::StepResult failed;
+  failed.reply = protocol::error_reply(protocol::errors::kOutOfMemory);
+  return failed;
+}
+
+// No keys: the whole slot, of whose keys a change of the placement rules may move any.
+void Branch::lock(const Step& step, std::span<const uint64_t> keys) {
+  TransactionLocks& locks = store_.locks();
+  if (keys.empty() && state_.table.placement().changing()) give_up(Verdict::moved);
+  if (!locks.may_claim(step.slot, id_, keys)) {
+    if (!step.may_wait) give_up(Verdict::busy);
+    const uint64_t ticket = locks.join(step.slot, keys, TransactionLocks::Use::lock);
+    const AtExit leave([&] { locks.leave(step.slot, ticket); });
+    uint64_t in_vain_at = locks.changes();  // hundreds may wait, and are asked often
+    fiber_->wait_until([&] {
+      if (in_vain_at == locks.changes() || store_.is_busy(step.slot)) return false;
+      if (locks.may_go(step.slot, ticket)) return true;
+      in_vain_at = locks.changes();
+      return false;
+    });
+    check_head(step.slot, step.epoch);
+  }
+  locks.claim(step.slot, id_, keys);
+}
+
+// T10: a watched key is judged once it is locked.
+void Branch::lock_marked(const Step& step, Part& part) {
+  const std::vector<std::string> marks(step.args.begin(), step.args.end());
+  std::vector<uint64_t> keys = step.hashes;
+  if (!marks.empty()) {
+    part.used = true;
+    store_.expire_slot(step.slot, results_.now);
+    static_cast<void>(store_.unchanged(step.slot, marks, keys));
+  }
+  if (step.kind == Kind::lock_all) keys.clear();
+  lock(step, keys);
+  std::vector<uint64_t> watched;
+  if (store_.unchanged(step.slot, marks, watched)) return;
+  PartRecorder recorder(store_, *fiber_, id_, results_.now);
+  recorder.rest_on(step.slot, watched);
+  recorder.wait_for_commits();
+  give_up(Verdict::changed);
+}
+
+// The name of a guest is locked here, too: an attempt that is over elsewhere may still have a guest of that name.
+void Branch::lock_named(const Step& step, const engine::ParsedStep& parsed, Part& part) {
+  const protocol::Placement& placement = state_.table.placement();
+  std::vector<uint64_t> hashes;
+  std::vector<std::string_view> own;
+  for (const std::string_view key : parsed.keys) {
+    hashes.push_back(store_.database()->hash_of(key));
+    if (step.db == engine::kGuestDatabase || store_.provisional().is_guest(step.slot, id_, key)) continue;
+    if (placement.would_move(key) || placement.slot_of(key) != step.slot) give_up(Verdict::moved);
+    own.push_back(key);
+  }
+  if (!hashes.empty() || (parsed.command != nullptr && protocol::covers_keyspace(*parsed.command))) lock(step, hashes);
+  results_.now = no_earlier(store_.expired_by(step.slot), results_.now);
+  for (const std::string_view key : own) note_shown(step, key, part);
+}
+
+// T16. Only the first sight of a key counts: later deadlines are the transaction's own.
+void Branch::note_shown(const Step& step, std::string_view key, Part& part) {
+  const engine::Database& database = *store_.database();
+  if (!part.shown.insert(shown_name(database.hash_of(key), step.db)).second) return;
+  Millis deadline = database.deadline_of(step.slot, key, step.db);
+  if (deadline <= results_.now) {
+    engine::TextScratch scratch;
+    if (database.view(step.slot, key, step.db, scratch)->deadline <= results_.now) return;
+    deadline = results_.now + 1;  // an element has expired, and hides when the next one will
+  }
+  results_.valid_until = std::min(results_.valid_until, deadline);
+}
+
+RequestContext Branch::request_in(Slot slot) const {
+  RequestContext requested;
+  requested.slot = slot;
+  requested.now = results_.now;
+  requested.memory_max = state_.memory_max();
+  requested.to.came_at = state_.now.mono;
+  return requested;
+}
+
+// As in Redis, what has begun to write goes on.
+bool Branch::has_room(const Step& step, const engine::ParsedStep& parsed, Part& part) {
+  const bool grows =
+      parsed.command == nullptr ? step.kind == Kind::write : (parsed.command->flags & protocol::kDenyOom) != 0;
+  if (!grows || part.has_room || step.on_full == Step::OnFull::goes_on) return true;
+  part.has_room = store_.admits_growth(request_in(step.slot), step.args);
+  return part.has_room;
+}
+
+protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep& parsed, const Part& part) {
+  const Slot slot = step.slot;
+  ProvisionalChanges& provisional = store_.provisional();
+  engine::Database& database = provisional.database();
+  const uint64_t turn = state_.turn;
+  store_.begin_step(slot);
+  const AtExit free_slot([&] { store_.end_step(slot, state_.turn != turn); });
+  ProvisionalChanges::Change& change = provisional.open(slot, id_, *fiber_);
+  protocol::StepResult result;
+  if (step.kind == Kind::dismiss) {
+    provisional.dismiss_guests(slot, change);
+    return result;
+  }
+  if (step.db == engine::kGuestDatabase) change.guests.emplace(step.args[0]);
+
+  PatternKeys patterns(state_.scripts.catalogue(), [&](std::string_view key) {
+    return change.guests.contains(key) || part.shown.contains(shown_name(database.hash_of(key), step.db));
+  });
+  const protocol::SlotRange here[] = {{slot, slot}};
+  std::string scratch;
+  engine::ExecContext context = store_.context_for(request_in(slot));
+  context.now = results_.now;
+  context.slots = here;
+  context.pacer = fiber_;
+  context.scratch = &scratch;
+  context.scripts = &patterns;
+  context.guests = change.guests.empty() ? nullptr : &change.guests;
+
+  engine::Ops ops;
+  engine::Undo undo;
+  // Also a step that is given up half way hides what it has done, until release() has taken that back.
+  const AtExit keep_undo([&] {
+    database.record(nullptr);
+    database.forget_guests(undo);
+    if (!undo.empty()) store_.locks().hide(slot, id_);
+    change.undo.append(undo);
+  });
+  database.record(&undo);
+  const Status ran = engine::run_step(database, step, parsed, context, result.reply, ops);
+  database.record(nullptr);
+  if (!ran.ok()) give_up(Verdict::refused, ran.message());
+  if (parsed.command != nullptr) store_.uses().note(slot, parsed.command->id, 0, result.reply.size());
+  if (ops.noted(engine::Ops::kExpired)) store_.note_expiry(slot, context.now);
+  result.lacking.assign(patterns.lacking.begin(), patterns.lacking.end());
+  if (step.kind == Kind::rehearse) database.roll_back(undo);
+  if (step.kind == Kind::rehearse || ops.empty()) return result;
+
+  std::string made = std::move(ops.bytes_of(slot));
+  if (step.kind == Kind::write) fiber_->pace(cost_of_applying(made));
+  if (!change.guests.empty()) separate_guests(made, result.guests, *fiber_);
+  result.changed = !made.empty();
+  if (result.changed) provisional.add(change, std::move(made), undo.bytes());
+  return result;
+}
+
+// Covers the slots up to the first one for which it would have to wait. A transaction that has voted may be
+// acknowledged already (T11); it waits for nobody, so waiting for it is safe.
+protocol::StepResult Branch::walk(const Step& step, const engine::ParsedStep& parsed) {
+  const TransactionLocks& locks = store_.locks();
+  std::vector<protocol::TransactionId> earlier;
+  for (const TransactionLocks::Recorded& lock : locks.recorded(step.slot)) earlier.push_back(lock.id);
+  fiber_->wait_until([&] {
+    return !store_.is_busy(step.slot) && std::none_of(earlier.begin(), earlier.end(),
+                                                      [&](const auto& id) { return locks.is_recorded(step.slot, id); });
+  });
+  check_head(step.slot, step.epoch);
+  const auto is_open = [&](Slot slot) {
+    return slot < kSlotCount && store_.chains().heads(slot, 0) && !store_.is_busy(slot) && locks.recorded(slot).empty();
+  };
+  protocol::SlotRange slots{step.slot, step.slot};
+  while (slots.last < step.last && is_open(slots.last + 1)) ++slots.last;
+  engine::Database& database = store_.provisional().database();
+  const bool names_all = parsed.command->id == protocol::CommandId::keys;
+  if (names_all) slots = database.first_slots({&slots, 1}, step.db, kWalkedKeysMax).front();
+
+  store_.provisional().hide(slots, &id_);
+  engine::ExecContext context;
+  context.now = results_.now;
+  context.random = &state_.random;
+  context.slots = {&slots, 1};
+  protocol::StepResult result;
+  result.last = slots.last;
+  engine::Ops ops;
+  const Status ran = engine::run_step(database, step, parsed, context, result.reply, ops);
+  ASSERT(ran.ok() && ops.empty(), "a walk only reads");
+
+  PartRecorder recorder(store_, *fiber_, id_, results_.now);
+  for (Slot slot = slots.first; slot <= slots.last; ++slot) recorder.rest_on(slot, {});
+  fiber_->pace(slots.last - slots.first + (names_all ? database.counts(context.slots, step.db).keys : 0));
+  recorder.wait_for_commits();
+  return result;
+}
+
+// ---- the vote -------------------------------------------------------------------------------------------------------
+
+// A part that has only read is a record, too (T10). Else its next head could acknowledge a write of these keys while
+// other slots still show what was before the transaction.
+void Branch::prepare(std::string_view payload) {
+  const auto prepare = decode<protocol::Prepare>(payload);
+  if (!prepare || prepare->before != steps_) give_up(Verdict::moved);
+  protocol::Vote vote{id_};
+  PartRecorder recorder(store_, *fiber_, id_, results_.now);
+  for (auto at = parts_.begin(); at != parts_.end();) {
+    const auto& [slot, part] = *at;
+    fiber_->pace(cost_of());
+    std::vector<std::string> ops = store_.provisional().end(slot, id_, *fiber_);
+    check_head(slot, part.epoch);
+    std::vector<uint64_t> keys = store_.locks().claimed(slot, id_);
+    const bool stays_claimed = prepare->records && slot == id_.home && !store_.needs_pieces(ops);
+    if (part.used && prepare->records && !stays_claimed) {
+      recorder.note(slot, std::move(keys), ops);
+      vote.recorded.push_back(slot);
+    } else if (part.used) {
+      recorder.rest_on(slot, keys);
+    }
+    if (stays_claimed) {
+      if (!ops.empty()) own_ops_ = std::move(ops.front());
+      ++at;
+    } else {
+      store_.locks().release(slot, id_);
+      at = parts_.erase(at);
+    }
+  }
+  recorder.wait_for_commits();
+  messenger_.send(via_, FrameType::vote, encode(vote));
+  over_ = !prepare->records || via_ != kNoConn;
+}
+
+}  // namespace chainring::node

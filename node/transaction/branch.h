@@ -1,0 +1,84 @@
+// What one attempt at a transaction does at this node: it locks keys, runs steps, and votes (T1, T3, T8 to T17). It has
+// a *part* in each slot in which it has locked keys.
+//
+// Pure. Thread-safety: none; one owner. The state and the messenger are not owned and outlive it. Limits: home sends
+// few steps ahead; changes count against maxmemory-transactions.
+#pragma once
+
+#include <boost/unordered/unordered_flat_set.hpp>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "engine/step.h"
+#include "node/node_state.h"
+#include "node/serve/paced_fiber.h"
+#include "node/transaction/messenger.h"
+#include "protocol/transaction_messages.h"
+
+namespace chainring::node {
+
+class Branch {
+ public:
+  Branch(NodeState& state, Messenger& messenger, ConnId via, const protocol::TransactionId& id)
+      : state_(state), store_(state.store), messenger_(messenger), via_(via), id_(id), results_{id} {}
+
+  [[nodiscard]] ConnId via() const { return via_; }
+  // Takes a frame of home, `steps` or `prepare`.
+  void enqueue(protocol::FrameType type, std::string_view payload) { inbox_.push_back({type, std::string(payload)}); }
+  // Answers the frames that have come. Gives the fiber up when the attempt cannot go on.
+  void work(PacedFiber& fiber);
+  // Whether there is nothing more to do but release(): it has voted no, or yes and its parts are records.
+  [[nodiscard]] bool is_over() const { return over_; }
+  // Votes no. REQUIRES: work() does not go on.
+  void fail(protocol::Vote::Verdict verdict, std::string_view error = {});
+  // Whether all its slots are headed here by this table, as they were.
+  [[nodiscard]] bool fits(const ring::Table& table) const;
+  // Takes back what is provisional, and ends its claims. REQUIRES: work() does not go on.
+  void release(PacedFiber& fiber);
+
+  // The ops of home's own part, which go into the decision instead of a record of their own. REQUIRES: it voted yes.
+  [[nodiscard]] const std::string& own_ops() const { return own_ops_; }
+
+ private:
+  using Step = protocol::Step;
+  struct Part {
+    Epoch epoch = 0;
+    bool used = false;                          // something of the transaction rests on its keys
+    bool has_room = false;                      // memory was judged
+    boost::unordered_flat_set<uint64_t> shown;  // keys in their databases, whose deadlines are noted
+  };
+
+  void run_steps(std::string_view payload);
+  void send_results();
+  void prepare(std::string_view payload);
+  [[noreturn]] void give_up(protocol::Vote::Verdict verdict, std::string_view error = {});
+
+  [[nodiscard]] protocol::StepResult run(const Step& step);
+  void check_head(Slot slot, Epoch epoch);
+  void lock(const Step& step, std::span<const uint64_t> keys);
+  void lock_marked(const Step& step, Part& part);
+  void lock_named(const Step& step, const engine::ParsedStep& parsed, Part& part);
+  void note_shown(const Step& step, std::string_view key, Part& part);
+  [[nodiscard]] bool has_room(const Step& step, const engine::ParsedStep& parsed, Part& part);
+  [[nodiscard]] protocol::StepResult execute(const Step& step, const engine::ParsedStep& parsed, const Part& part);
+  [[nodiscard]] protocol::StepResult walk(const Step& step, const engine::ParsedStep& parsed);
+  [[nodiscard]] RequestContext request_in(Slot slot) const;
+
+  NodeState& state_;
+  Store& store_;
+  Messenger& messenger_;
+  const ConnId via_;
+  const protocol::TransactionId id_;
+  PacedFiber* fiber_ = nullptr;  // during work()
+  std::deque<Message> inbox_;
+  uint64_t steps_ = 0;  // that have come
+  std::map<Slot, Part> parts_;
+  protocol::StepResults results_;  // that are not sent yet, and the attempt's time
+  std::string own_ops_;
+  bool over_ = false;
+};
+
+}  // namespace chainring::node

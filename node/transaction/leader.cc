@@ -1,0 +1,304 @@
+#include "node/transaction/leader.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "base/text.h"
+#include "node/transaction/slot_notes.h"
+#include "protocol/reply.h"
+#include "protocol/runs.h"
+
+namespace chainring::node {
+namespace {
+
+using Verdict = protocol::Vote::Verdict;
+
+// Before a transaction begins again that has met a slot without a head, or a closed link.
+constexpr Micros kPause = 2 * kMicrosPerMilli;
+// How often those are looked at that are under way.
+constexpr Micros kCheckInterval = 50 * kMicrosPerMilli;
+
+}  // namespace
+
+void TransactionLeader::begin(const RequestContext& requested, std::string_view payload, uint8_t db, bool single) {
+  Running& running = running_[++last_number_];
+  running.number = last_number_;
+  running.requested = requested;
+  running.requested.db = db;
+  running.bytes = requested.owner != nullptr ? *requested.owner : std::make_shared<const std::string>(payload);
+  running.payload = requested.owner != nullptr ? payload : *running.bytes;
+  running.single = single;
+  running.seed = state_.random.next();
+  running.told_at = requested.to.came_at;
+  running.lines_up = state_.store.locks().any(requested.slot);  // most likely its first key is locked
+  work_at_ = std::min(work_at_, state_.now.mono + kCheckInterval);
+  if (!crowded_) start_attempt(running);
+}
+
+bool TransactionLeader::answer_there(const RequestContext& again) {
+  if (again.number == 0) return false;
+  for (auto& [number, running] : running_) {
+    RequestContext& known = running.requested;
+    if (known.number == 0 || known.slot != again.slot || known.sender != again.sender) continue;
+    running.given_up = running.given_up || known.number < again.answered_below;
+    if (known.number != again.number) continue;
+    const Micros came_at = known.to.came_at;
+    known = again;
+    known.to.came_at = came_at;
+    return true;
+  }
+  return false;
+}
+
+// ---- an attempt -----------------------------------------------------------------------------------------------------
+
+void TransactionLeader::start_attempt(Running& running) {
+  const Slot home = running.requested.slot;
+  if (!state_.serving() || !state_.store.chains().heads(home, 0)) {  // its sender asks the next head
+    const Destination to = running.requested.to;
+    running_.erase(running.number);
+    return state_.owner.undone(home, to, std::nullopt);
+  }
+  if (attempts_.size() >= kAttemptsMax || state_.store.is_crowded()) {
+    crowded_ = true;
+    work_at_ = std::min(work_at_, state_.now.mono + kPause);
+    return;
+  }
+  const TransactionId id{home, state_.store.chains().epoch(home), ++last_number_};
+  attempts_[id] = &running;
+  ++counts_.attempts;
+  running.attempt = std::make_unique<Attempt>(state_, messenger_, id, running.known);
+  const auto work = [this, &running](PacedFiber& fiber) {
+    running.attempt->begin(fiber);
+    lock_keys(running);
+    execute(running);
+  };
+  running.task = tasks_.start(work, [this, &running] { conclude(running); });
+}
+
+// A script's named keys are locked before it runs, so that it seldom runs in vain.
+void TransactionLeader::lock_keys(Running& running) {
+  Attempt& attempt = *running.attempt;
+  if (!running.transaction) {
+    Result<protocol::Transaction> parsed = protocol::parse_transaction(running.payload, running.requested.db,
+                                                                       [&] { attempt.fiber().pace(cost_of() / 2); });
+    if (!parsed.ok())
+      attempt.give_up({Verdict::refused, concat("ERR a peer forwarded no transaction: ", parsed.status().message())});
+    running.transaction = *std::move(parsed);
+  }
+  auto locking = Attempt::Locking::marked;
+  std::vector<size_t> positions;
+  for (const protocol::QueuedCommand& command : running.transaction->commands) {
+    if (command.db >= engine::kDatabaseCount)
+      attempt.give_up({Verdict::refused, std::string(protocol::errors::kDbIndex)});
+    if (protocol::runs_script(*command.spec)) locking = Attempt::Locking::at_once;
+    if (!protocol::takes_keys(*command.spec)) continue;
+    protocol::key_positions(*command.spec, command.args, positions);
+    for (const size_t position : positions) attempt.locate(command.args[position]);
+  }
+  attempt.lock(running.lines_up ? Attempt::Locking::in_order : locking, running.transaction->marks);
+}
+
+DeferredReply TransactionLeader::start(Running& running, const protocol::QueuedCommand& command) {
+  const RequestContext& requested = running.requested;
+  if (!protocol::runs_script(*command.spec)) {
+    const bool needs_memory = (command.spec->flags & protocol::kDenyOom) != 0;
+    return start_command(
+        {state_, *running.attempt, *command.spec, command.args, command.db, requested.resp, needs_memory});
+  }
+  if (running.scripts == nullptr) {
+    running.scripts = std::make_unique<SpanningScript>(state_, *running.attempt, running.seed);
+    running.scripts->note_calls(requested.tracks, requested.monitored);
+  }
+  running.script = command.spec;
+  running.scripts->run(command, requested.resp);
+  running.script = nullptr;
+  return known_reply(*running.attempt, std::move(running.scripts->reply));
+}
+
+void TransactionLeader::execute(Running& running) {
+  std::vector<DeferredReply> replies;
+  for (const protocol::QueuedCommand& command : running.transaction->commands)
+    replies.push_back(start(running, command));
+  running.attempt->vote();
+  running.reply = running.single ? std::string() : concat('*', replies.size(), "\r\n");
+  running.reply.reserve(running.reply.size() +
+                        std::min<size_t>(running.attempt->result_bytes(), protocol::kReplyBytesMax));
+  for (const DeferredReply& reply : replies) {
+    running.reply.append(reply());
+    if (running.reply.size() <= protocol::kReplyBytesMax) continue;
+    running.attempt->give_up({Verdict::refused, std::string(protocol::errors::kReplyTooLong)});
+  }
+}
+
+// T17: only the present attempt counts.
+TransactionLeader::Running* TransactionLeader::find(ConnId via, const TransactionId& id) const {
+  const auto at = attempts_.find(id);
+  return at != attempts_.end() && at->second->attempt->uses(via) ? at->second : nullptr;
+}
+
+void TransactionLeader::on_results(ConnId via, protocol::StepResults results) {
+  if (Running* const running = find(via, results.id)) running->attempt->on_results(via, std::move(results));
+}
+
+void TransactionLeader::on_vote(ConnId via, const protocol::Vote& vote) {
+  Running* const running = find(via, vote.id);
+  if (running == nullptr) return;
+  if (vote.verdict == Verdict::yes) return running->attempt->on_yes(via, vote);
+  fail(*running, {vote.verdict, std::string(vote.error)});
+}
+
+// ---- its end --------------------------------------------------------------------------------------------------------
+
+// T1: under the lease and the epoch in which the votes were asked for. A sender that has heard nothing may have given
+// the transaction up and written again: then it must not run behind that (R20).
+void TransactionLeader::conclude(Running& running) {
+  const Attempt& attempt = *running.attempt;
+  if (attempt.failure()) return fail(running, Attempt::Failure(*attempt.failure()));
+  const TransactionId id = attempt.id();
+  const Chains& chains = state_.store.chains();
+  const bool leads = state_.serving() && chains.heads(id.home, 0) && chains.epoch(id.home) == id.epoch;
+  const std::string* const own = participant_.own_ops(id);
+  if (!leads || (attempt.records() && attempt.uses(kNoConn) && own == nullptr)) return fail(running, {Verdict::moved});
+  if (running.given_up) return refuse(running, protocol::errors::kOutcomeUnknown);
+
+  if (running.scripts != nullptr) state_.store.tell_calls(running.requested, *running.scripts);
+  const bool commits = attempt.records() && (!attempt.recorded().empty() || (own != nullptr && !own->empty()));
+  if (commits) {
+    running.requested.now = attempt.now();
+    state_.store.decide(running.requested, {id, attempt.recorded()}, own != nullptr ? *own : std::string_view(),
+                        std::move(running.reply));
+    participant_.end(id);
+    ++counts_.committed;
+  } else {
+    state_.store.answer(running.requested, 0, running.reply);
+  }
+  end_attempt(running, commits);
+  running_.erase(running.number);
+}
+
+void TransactionLeader::end_attempt(Running& running, bool committed) {
+  if (running.attempt == nullptr) return;
+  tasks_.cancel(running.task);
+  if (!committed) running.attempt->release();
+  attempts_.erase(running.attempt->id());
+  running.script = nullptr;
+  running.scripts.reset();
+  running.attempt.reset();
+}
+
+// All locks are released before it waits (T13).
+void TransactionLeader::fail(Running& running, const Attempt::Failure& failure) {
+  if (failure.verdict == Verdict::refused) return refuse(running, failure.error);
+  end_attempt(running);
+  if (failure.verdict == Verdict::changed) {
+    std::string null;
+    protocol::ReplyWriter(null, running.requested.resp).null_array();
+    state_.store.answer(running.requested, 0, null);
+    running_.erase(running.number);
+    return;
+  }
+  const bool met_lock = failure.verdict == Verdict::busy;
+  if (met_lock) ++counts_.met_locks;
+  running.lines_up = running.lines_up || met_lock;
+  running.unserved = failure.unserved;
+  running.begins_at = state_.now.mono + (met_lock ? 0 : kPause);
+  work_at_ = std::min(work_at_, running.begins_at);
+}
+
+void TransactionLeader::refuse(Running& running, std::string_view error) {
+  constexpr std::string_view kPlainCode = "ERR ";
+  std::string text(error);
+  if (!running.single) {
+    if (error.starts_with(kPlainCode)) error.remove_prefix(kPlainCode.size());
+    text = concat(protocol::errors::kExecAbort, error);
+  }
+  end_attempt(running);
+  state_.store.refuse(running.requested, text);
+  running_.erase(running.number);
+}
+
+// ---- what happens besides -------------------------------------------------------------------------------------------
+
+void TransactionLeader::fail_if(const std::function<bool(const Attempt&)>& concerned) {
+  for (auto& [number, running] : running_) {
+    if (running.attempt != nullptr && concerned(*running.attempt)) fail(running, {Verdict::moved});
+  }
+}
+
+void TransactionLeader::link_closed(ConnId link) {
+  fail_if([link](const Attempt& attempt) { return attempt.uses(link); });
+}
+
+void TransactionLeader::follow_table(bool all) {
+  fail_if([&](const Attempt& attempt) { return all || !attempt.fits(state_.table); });
+}
+
+size_t TransactionLeader::kill_scripts(std::span<const protocol::SlotRange> slots, bool functions) {
+  std::vector<Running*> killed;
+  for (auto& [number, running] : running_) {
+    const bool wanted = running.script != nullptr && protocol::is_function(*running.script) == functions;
+    if (wanted && protocol::contains(slots, running.requested.slot)) killed.push_back(&running);
+  }
+  for (Running* const running : killed) {
+    tasks_.cancel(running->task);
+    refuse(*running, killed_error(running->scripts->reply));
+  }
+  return killed.size();
+}
+
+uint64_t TransactionLeader::bytes() const {
+  uint64_t bytes = 0;
+  for (const auto& [id, running] : attempts_) bytes += running->attempt->bytes();
+  return bytes;
+}
+
+void TransactionLeader::list_holders(std::vector<MemoryHolder>& holders) {
+  for (const auto& attempt : attempts_) {
+    Running& running = *attempt.second;
+    holders.push_back({running.requested.to.came_at, [this, &running](std::string_view error) {
+                         fail(running, {error.empty() ? Verdict::moved : Verdict::refused, std::string(error)});
+                       }});
+  }
+}
+
+// An attempt may take any time while it gets on: a script runs until SCRIPT KILL, as in one slot.
+bool TransactionLeader::may_wait_on(const Running& running) const {
+  const Micros patience = NodeState::kPatience * state_.request_timeout();
+  if (running.attempt != nullptr) return running.attempt->waits_since() > state_.now.mono - patience;
+  return !running.unserved && state_.now.mono < running.requested.to.came_at + patience;
+}
+
+// A sender gives its request up after request-timeout-ms without a message, and then nobody knows whether it ran. So it
+// is told in time that the transaction is under way, or that is refused before (T18).
+void TransactionLeader::work() {
+  const Micros now = state_.now.mono;
+  if (now < work_at_) return;
+  work_at_ = running_.empty() ? kNever : now + kCheckInterval;
+  crowded_ = false;
+  const Micros timeout = state_.request_timeout();
+  for (auto at = running_.begin(); at != running_.end();) {
+    Running& running = (at++)->second;
+    const Destination& to = running.requested.to;
+    const bool due = now >= running.told_at + timeout / 2;
+    // The attempts of one that meets an unserved slot again and again are short, and show nothing.
+    const bool in_doubt = running.unserved && now < running.begins_at + timeout / 8;
+    if (due && !in_doubt && may_wait_on(running)) {
+      running.told_at = now;
+      const protocol::Reply told{to.request, state_.store.chains().epoch(running.requested.slot),
+                                 protocol::ReplyStatus::in_line};
+      messenger_.send(to.link, protocol::FrameType::reply, encode(told));
+    }
+    const bool out_of_patience = running.attempt == nullptr && now >= to.came_at + NodeState::kPatience * timeout;
+    if (out_of_patience || running.told_at + timeout / 4 * 3 <= now) {
+      refuse(running, running.unserved ? protocol::errors::kClusterDown : protocol::errors::kKeysInUse);
+    } else if (running.attempt == nullptr && running.begins_at <= now) {
+      start_attempt(running);
+    } else if (running.attempt == nullptr) {
+      work_at_ = std::min(work_at_, running.begins_at);
+    }
+  }
+}
+
+}  // namespace chainring::node

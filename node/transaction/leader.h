@@ -1,0 +1,124 @@
+// Leads the transactions over several slots whose home this node heads (docs/conversations.md; T1 to T19). Each runs on
+// a fiber. Its commands run as steps at the heads of their keys, and a two-phase commit ends it, whose decision is a
+// record of home.
+//
+// A transaction is attempted until it is decided or answered. When a key is locked, the next attempt locks all keys
+// that are known by then in order, and waits in line. When a slot has moved, or a link has closed, it begins again,
+// too.
+//
+// Pure. Thread-safety: none; one owner. What the constructor gets is not owned and outlives it. Limits: those of one
+// transaction (protocol/transaction.h), kAttemptsMax, maxmemory-transactions.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "node/node_state.h"
+#include "node/serve/execution.h"
+#include "node/transaction/attempt.h"
+#include "node/transaction/messenger.h"
+#include "node/transaction/participant.h"
+#include "node/transaction/spanning_script.h"
+#include "node/transaction/tasks.h"
+#include "protocol/transaction.h"
+
+namespace chainring::node {
+
+class TransactionLeader {
+ public:
+  using TransactionId = protocol::TransactionId;
+
+  // At once. Further transactions wait without a fiber.
+  static constexpr size_t kAttemptsMax = 1024;
+
+  struct Counts {
+    uint64_t committed = 0;  // those without a change are not counted
+    uint64_t attempts = 0;
+    uint64_t met_locks = 0;  // attempts that ended at a locked key
+  };
+
+  TransactionLeader(NodeState& state, Participant& participant, Messenger& messenger, Tasks& tasks)
+      : state_(state), participant_(participant), messenger_(messenger), tasks_(tasks) {}
+
+  // Leads the transaction, and answers the request. `payload`: as protocol/transaction.h has it. `single`: it is one
+  // command without MULTI. REQUIRES: chains().heads(requested.slot, 0).
+  void begin(const RequestContext& requested, std::string_view payload, uint8_t db, bool single);
+  // The request came again, maybe by another link, while its transaction is under way: it will be answered there (T6).
+  // Returns false when there is none. Call it for each write of a router: it also tells what its sender has given up.
+  [[nodiscard]] bool answer_there(const RequestContext& again);
+
+  void on_results(ConnId via, protocol::StepResults results);
+  void on_vote(ConnId via, const protocol::Vote& vote);
+  [[nodiscard]] bool attempts(const TransactionId& id) const { return attempts_.contains(id); }
+  void link_closed(ConnId link);
+  // Ends the attempts that the new table concerns, or `all`.
+  void follow_table(bool all);
+  // SCRIPT KILL, FUNCTION KILL: ends the scripts of these homes. Returns how many.
+  size_t kill_scripts(std::span<const protocol::SlotRange> slots, bool functions);
+
+  [[nodiscard]] uint64_t bytes() const;  // of all attempts
+  void list_holders(std::vector<MemoryHolder>& holders);
+
+  // Begins the attempts that are due, and gives up what has waited too long.
+  void work();
+  [[nodiscard]] Micros next_tick() const { return work_at_; }
+
+  [[nodiscard]] size_t under_way() const { return running_.size(); }
+  [[nodiscard]] const Counts& counts() const { return counts_; }
+
+ private:
+  struct Running {
+    uint64_t number = 0;  // in running_
+    RequestContext requested;
+    std::shared_ptr<const std::string> bytes;
+    std::string_view payload;                          // in `bytes`
+    std::optional<protocol::Transaction> transaction;  // views of the same, once it is parsed
+    bool single = false;
+    uint64_t seed = 0;
+    KnownKeys known;
+    bool lines_up = false;  // it has met a locked key
+    bool unserved = false;  // see Attempt::Failure
+    bool given_up = false;  // by its sender, which has written again since
+    Micros begins_at = 0;   // while there is no attempt
+    Micros told_at = 0;     // when its sender learned last that it is under way
+
+    // The present attempt.
+    std::unique_ptr<Attempt> attempt;
+    Tasks::Id task = 0;
+    std::unique_ptr<SpanningScript> scripts;
+    const protocol::CommandSpec* script = nullptr;  // that runs now
+    std::string reply;
+  };
+
+  void start_attempt(Running& running);
+  // On the fiber.
+  void lock_keys(Running& running);
+  void execute(Running& running);
+  [[nodiscard]] DeferredReply start(Running& running, const protocol::QueuedCommand& command);
+
+  void conclude(Running& running);
+  void fail(Running& running, const Attempt::Failure& failure);
+  void fail_if(const std::function<bool(const Attempt&)>& concerned);
+  void end_attempt(Running& running, bool committed = false);
+  void refuse(Running& running, std::string_view error);
+  [[nodiscard]] bool may_wait_on(const Running& running) const;
+  [[nodiscard]] Running* find(ConnId via, const TransactionId& id) const;
+
+  NodeState& state_;
+  Participant& participant_;
+  Messenger& messenger_;
+  Tasks& tasks_;
+  std::map<uint64_t, Running> running_;  // by arrival
+  std::map<TransactionId, Running*> attempts_;
+  uint64_t last_number_ = 0;
+  Micros work_at_ = kNever;
+  bool crowded_ = false;  // some wait for others to end
+  Counts counts_;
+};
+
+}  // namespace chainring::node

@@ -1,0 +1,201 @@
+#include "node/transaction/plans.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "base/text.h"
+#include "engine/step.h"
+#include "protocol/blocking.h"
+#include "protocol/split_replies.h"
+
+namespace chainring::node {
+namespace {
+
+using protocol::CommandId;
+using Kind = protocol::Step::Kind;
+using Args = std::vector<std::string_view>;
+
+DeferredReply reply_of(Attempt& attempt, Attempt::Ticket ticket) {
+  return [&attempt, ticket] { return attempt.take(ticket).reply; };
+}
+
+// ---- each: DEL, MGET, MSET
+
+std::string merge_replies(protocol::Routing routing, const std::vector<std::string>& replies,
+                          const std::vector<std::vector<uint32_t>>& keys) {
+  int64_t sum = 0;
+  for (std::string_view reply : replies) {
+    if (reply.starts_with('-')) return std::string(reply);
+    sum += protocol::take_number(':', reply).value_or(0);
+  }
+  if (routing == protocol::Routing::split_sum) return concat(':', sum, "\r\n");
+  if (routing == protocol::Routing::split_ok) return replies.front();
+  return protocol::merge_values(replies, keys).value_or("-ERR a peer sent a malformed reply\r\n");
+}
+
+// Every slot runs `each` with its own keys of the command.
+DeferredReply split_by_slot(const PlannedCommand& command, const protocol::CommandSpec& each) {
+  std::map<Slot, std::vector<uint32_t>> by_slot;
+  for (uint32_t key = 0; key < command.keys.size(); ++key) {
+    command.attempt.fiber().pace(1);
+    by_slot[command.keys[key].slot].push_back(key);
+  }
+  std::vector<Attempt::Ticket> tickets;
+  std::vector<std::vector<uint32_t>> keys;
+  for (auto& [slot, indices] : by_slot) {
+    Args args = {each.name};
+    for (const uint32_t key : indices) {
+      const auto own = command.args.subspan(command.keys[key].position, static_cast<size_t>(each.step));
+      args.insert(args.end(), own.begin(), own.end());
+    }
+    tickets.push_back(command.attempt.send(command.step(Kind::run, slot, std::move(args))));
+    keys.push_back(std::move(indices));
+  }
+  return [&attempt = command.attempt, &each, tickets = std::move(tickets), keys = std::move(keys)] {
+    std::vector<std::string> replies;
+    for (const Attempt::Ticket ticket : tickets) replies.push_back(attempt.take(ticket).reply);
+    return merge_replies(each.routing, replies, keys);
+  };
+}
+
+DeferredReply set_if_all_absent(const PlannedCommand& command) {
+  if (split_by_slot(command, protocol::command(CommandId::exists))() != ":0\r\n")
+    return known_reply(command.attempt, ":0\r\n");
+  return [set = split_by_slot(command, protocol::command(CommandId::mset))] {
+    const std::string reply = set();
+    return reply.starts_with('-') ? reply : ":1\r\n";
+  };
+}
+
+// The same command for one of its keys alone.
+protocol::Step for_one_key(const PlannedCommand& command, Kind kind, const PlannedCommand::Key& key) {
+  const auto before = command.args.first(command.keys.front().position);
+  auto behind = command.args.subspan(command.keys.back().position + 1);
+  Args args(before.begin(), before.end());
+  if (command.spec.search.kind == protocol::KeySearch::Kind::count) args.back() = "1";
+  if (command.spec.search.kind == protocol::KeySearch::Kind::streams)
+    behind = behind.subspan(key.position - before.size(), 1);
+  args.push_back(key.name);
+  args.insert(args.end(), behind.begin(), behind.end());
+  return command.step(kind, key.slot, std::move(args));
+}
+
+// XREAD and XREADGROUP: the first error, or one array or map of what the streams have.
+std::string read_streams(const PlannedCommand& command, Kind kind) {
+  std::vector<Attempt::Ticket> tickets;
+  for (const PlannedCommand::Key& key : command.keys)
+    tickets.push_back(command.attempt.send(for_one_key(command, kind, key)));
+  std::vector<std::string> found;
+  std::string null, error;
+  for (const Attempt::Ticket ticket : tickets) {
+    std::string reply = command.attempt.take(ticket).reply;
+    if (error.empty() && reply.starts_with('-')) error = reply;
+    (protocol::is_null_reply(reply) ? null : found.emplace_back()) = std::move(reply);
+  }
+  if (!error.empty()) return error;
+  return found.empty() ? null : protocol::join_aggregates(found);
+}
+
+DeferredReply run_at_each(const PlannedCommand& command) {
+  if (command.spec.id == CommandId::msetnx) return set_if_all_absent(command);
+  if (command.spec.search.kind != protocol::KeySearch::Kind::streams) return split_by_slot(command, command.spec);
+  std::string rehearsed = protocol::may_write(command.spec) ? read_streams(command, Kind::rehearse) : std::string();
+  return known_reply(command.attempt,
+                     rehearsed.starts_with('-') ? std::move(rehearsed) : read_streams(command, Kind::run));
+}
+
+// ---- first: LMPOP, BZPOPMIN
+
+std::string run_at_first(const PlannedCommand& command) {
+  std::string reply;
+  for (const PlannedCommand::Key& key : command.keys) {
+    reply = command.attempt.call(for_one_key(command, Kind::run, key)).reply;
+    if (!protocol::is_null_reply(reply)) break;
+  }
+  return reply;
+}
+
+// ---- pass: LMOVE, SMOVE
+
+// From the source to itself, the command tells its errors and its element.
+std::string pass_element(const PlannedCommand& command) {
+  Attempt& attempt = command.attempt;
+  const PlannedCommand::Key &from = command.keys[0], &to = command.keys[1];
+  protocol::Step to_itself = command.step(Kind::rehearse, from.slot);
+  to_itself.args[to.position] = from.name;
+  const Attempt::Ticket tickets[] = {attempt.send(command.step(Kind::look, from.slot, {from.name})),
+                                     attempt.send(command.step(Kind::look, to.slot, {to.name})),
+                                     attempt.send(std::move(to_itself))};
+  const auto source = decode_reply<engine::KeyLook>(attempt, attempt.take(tickets[0]).reply);
+  const auto target = decode_reply<engine::KeyLook>(attempt, attempt.take(tickets[1]).reply);
+  std::string reply = attempt.take(tickets[2]).reply;
+  if (!source.exists || reply.starts_with('-')) return reply;
+  if (target.exists && target.type != source.type) return protocol::error_reply(protocol::errors::kWrongType);
+
+  if (command.spec.id == CommandId::smove) {
+    if (reply != ":1\r\n") return reply;
+    attempt.post(command.step(Kind::run, from.slot, {"SREM", from.name, command.args[3]}));
+    attempt.post(command.step(Kind::run, to.slot, {"SADD", to.name, command.args[3]}));
+    return reply;
+  }
+  std::string_view element = reply;
+  const int64_t size = protocol::take_number('$', element).value_or(-1);
+  if (size < 0) return reply;
+  const bool names_ends = command.spec.id == CommandId::lmove || command.spec.id == CommandId::blmove;
+  const bool from_left = names_ends && equals_ignoring_case(command.args[3], "left");
+  const bool to_left = !names_ends || equals_ignoring_case(command.args[4], "left");
+  attempt.post(command.step(Kind::run, to.slot,
+                            {to_left ? "LPUSH" : "RPUSH", to.name, element.substr(0, static_cast<size_t>(size))}));
+  attempt.post(command.step(Kind::run, from.slot, {from_left ? "LPOP" : "RPOP", from.name}));
+  return reply;
+}
+
+DeferredReply run_in_slot(const PlannedCommand& command, Slot slot) {
+  protocol::Step step = command.step(Kind::run, slot);
+  if (!command.in_script) return reply_of(command.attempt, command.attempt.send(std::move(step)));
+  if (command.needs_memory) step.on_full = protocol::Step::OnFull::fails;
+  return known_reply(command.attempt, command.attempt.call(std::move(step)).reply);
+}
+
+}  // namespace
+
+DeferredReply known_reply(Attempt& attempt, std::string reply) {
+  return reply_of(attempt, attempt.keep(std::move(reply)));
+}
+
+// All keys are absent guests of home's slot.
+std::string PlannedCommand::syntax_error() const {
+  const Slot home = attempt.id().home;
+  for (const Key& key : keys) {
+    if (key.slot != home) attempt.post({Kind::write, home, engine::kGuestDatabase, {key.name, {}}});
+  }
+  const Attempt::Ticket ticket = attempt.send(step(Kind::rehearse, home));
+  attempt.post({Kind::dismiss, home});
+  return attempt.take(ticket).reply;
+}
+
+DeferredReply start_command(PlannedCommand command) {
+  const protocol::CommandSpec& spec = command.spec;
+  if (protocol::covers_keyspace(spec) || spec.id == CommandId::info)
+    return known_reply(command.attempt, run_on_keyspace(command));
+  std::vector<size_t> positions;
+  const bool well_formed = !protocol::takes_keys(spec) || protocol::key_positions(spec, command.args, positions);
+  bool together = true;
+  for (const size_t position : positions) {
+    command.keys.push_back({command.args[position], position, command.attempt.locate(command.args[position])});
+    together = together && command.keys.back().slot == command.keys.front().slot;
+  }
+  if (protocol::uses_key_patterns(spec, command.args)) return known_reply(command.attempt, run_with_guests(command));
+  // Messages leave with home's record (R55).
+  if (together) return run_in_slot(command, command.keys.empty() ? command.attempt.id().home : command.keys[0].slot);
+  const bool lacks_value = spec.step > 1 && (command.args.size() - 1) % static_cast<size_t>(spec.step) != 0;
+  if (!well_formed || lacks_value) return known_reply(command.attempt, command.syntax_error());
+  if ((spec.flags & protocol::kApartEach) != 0) return run_at_each(command);
+  if ((spec.flags & protocol::kApartFirst) != 0) return known_reply(command.attempt, run_at_first(command));
+  if ((spec.flags & protocol::kApartPass) != 0) return known_reply(command.attempt, pass_element(command));
+  return known_reply(command.attempt,
+                     (spec.flags & protocol::kApartMove) != 0 ? move_value(command) : run_with_guests(command));
+}
+
+}  // namespace chainring::node

@@ -1,0 +1,72 @@
+// How a command becomes steps. One whose keys are in one slot is one step. For the others, the command's row names a
+// plan (protocol::kApartEach and its like). Each plan first finds all errors, and then changes: no command is half
+// done.
+//
+// Pure. Thread-safety: none. All runs on the attempt's fiber.
+#pragma once
+
+#include <functional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "node/node_state.h"
+#include "node/transaction/attempt.h"
+#include "protocol/command.h"
+
+namespace chainring::node {
+
+// A command of an attempt. Nothing is owned.
+struct PlannedCommand {
+  using Step = protocol::Step;
+  struct Key {
+    std::string_view name;
+    size_t position;  // among the arguments
+    Slot slot;
+  };
+
+  NodeState& state;
+  Attempt& attempt;
+  const protocol::CommandSpec& spec;
+  std::span<const std::string_view> args;
+  uint8_t db;
+  protocol::RespVersion resp;
+  bool needs_memory;           // it fails where memory is full
+  bool in_script = false;      // so its reply is needed at once
+  bool locks_found = false;    // KEYS and its like lock what they name
+  std::vector<Key> keys = {};  // start_command() finds them
+
+  [[nodiscard]] Step step(Step::Kind kind, Slot slot, std::vector<std::string_view> with) const {
+    Step made{kind, slot, db, std::move(with), resp, needs_memory ? Step::OnFull::refuses : Step::OnFull::goes_on};
+    made.in_script = in_script;
+    return made;
+  }
+  // With the command's own arguments.
+  [[nodiscard]] Step step(Step::Kind kind, Slot slot) const { return step(kind, slot, {args.begin(), args.end()}); }
+  // The engine's error. REQUIRES: the arguments are wrong, whatever the keys hold.
+  [[nodiscard]] std::string syntax_error() const;
+};
+
+// Waits for a command's reply. Call it once, on the same fiber.
+using DeferredReply = std::function<std::string()>;
+[[nodiscard]] DeferredReply known_reply(Attempt& attempt, std::string reply);
+
+// Sends the command's steps. Most are not waited for, so that those of many commands travel together.
+[[nodiscard]] DeferredReply start_command(PlannedCommand command);
+
+// Values that travel (travelling_values.cc): RENAME and COPY; commands that need the values of several slots.
+[[nodiscard]] std::string move_value(const PlannedCommand& command);
+[[nodiscard]] std::string run_with_guests(const PlannedCommand& command);
+// KEYS, SCAN, DBSIZE, RANDOMKEY, INFO, FLUSHDB, FLUSHALL and SWAPDB (whole_keyspace.cc).
+[[nodiscard]] std::string run_on_keyspace(const PlannedCommand& command);
+
+// What a step has replied in binary form. Lifetime of views: the reply's.
+template <class Reply>
+[[nodiscard]] Reply decode_reply(Attempt& attempt, std::string_view reply) {
+  std::optional<Reply> decoded = decode<Reply>(reply);
+  if (!decoded) attempt.give_up({protocol::Vote::Verdict::refused, "ERR a peer sent a malformed reply"});
+  return *std::move(decoded);
+}
+
+}  // namespace chainring::node

@@ -1,0 +1,70 @@
+#include "node/transaction/tasks.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace chainring::node {
+namespace {
+
+// What a task uses at a time, so that short ones get on beside one that computes.
+constexpr size_t kSliceElements = 1024;
+constexpr size_t kIdleFibersMax = 128;
+
+}  // namespace
+
+Tasks::Id Tasks::start(std::function<void(PacedFiber&)> work, std::function<void()> ended) {
+  tasks_.emplace(++last_, Task{std::move(work), std::move(ended), nullptr});
+  return last_;
+}
+
+void Tasks::cancel(Id id) {
+  const auto at = tasks_.find(id);
+  if (at == tasks_.end()) return;
+  if (at->second.fiber != nullptr) at->second.fiber->cancel();
+  remove(id);
+}
+
+void Tasks::cancel_all() {
+  while (!tasks_.empty()) cancel(tasks_.begin()->first);
+}
+
+void Tasks::remove(Id id) {
+  std::unique_ptr<PacedFiber> fiber = std::move(tasks_.extract(id).mapped().fiber);
+  if (fiber != nullptr && idle_.size() < kIdleFibersMax) idle_.push_back(std::move(fiber));
+}
+
+bool Tasks::go_on(Task& task, size_t budget) {
+  if (task.fiber != nullptr) return task.fiber->resume(budget);
+  if (idle_.empty()) idle_.push_back(std::make_unique<PacedFiber>());
+  task.fiber = std::move(idle_.back());
+  idle_.pop_back();
+  return task.fiber->start([&task] { task.work(*task.fiber); }, budget);
+}
+
+bool Tasks::run(size_t& budget) {
+  bool any = interrupted_ != 0;
+  for (auto at = tasks_.upper_bound(std::exchange(interrupted_, 0)); at != tasks_.end() && budget > 0;) {
+    if (!at->second.is_ready()) {
+      ++at;
+      continue;
+    }
+    any = true;
+    const Id id = at->first;
+    const bool has_ended = go_on(at->second, kSliceElements);
+    budget -= std::min(budget, cost_of() + at->second.fiber->used());
+    if (has_ended) {
+      const std::function<void()> ended = std::move(at->second.ended);
+      remove(id);
+      ended();
+    }
+    if (budget == 0) interrupted_ = id;
+    at = tasks_.upper_bound(id);
+  }
+  return any;
+}
+
+bool Tasks::any_ready() const {
+  return std::any_of(tasks_.begin(), tasks_.end(), [](const auto& task) { return task.second.is_ready(); });
+}
+
+}  // namespace chainring::node

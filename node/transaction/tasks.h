@@ -1,0 +1,49 @@
+// The fibers on which transactions are led, run and carried out. They take turns within one budget (R13).
+//
+// Pure. Thread-safety: none; one owner. Limits: those who start tasks bound their number.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "node/serve/paced_fiber.h"
+
+namespace chainring::node {
+
+class Tasks {
+ public:
+  using Id = uint64_t;  // never 0
+
+  // `work` begins in run(). When it has ended or given itself up, `ended` is called outside of any fiber.
+  Id start(std::function<void(PacedFiber&)> work, std::function<void()> ended);
+  // Unwinds the task, if it is there, without calling `ended`. REQUIRES: not called by a task's work.
+  void cancel(Id id);
+  // REQUIRES: called before what the tasks use is destroyed.
+  void cancel_all();
+
+  // Lets each task that is ready go on once, and takes what they use from `budget`. Returns whether there was one.
+  bool run(size_t& budget);
+  [[nodiscard]] bool any_ready() const;
+
+ private:
+  struct Task {
+    std::function<void(PacedFiber&)> work;
+    std::function<void()> ended;
+    std::unique_ptr<PacedFiber> fiber;  // nullptr before it begins
+
+    [[nodiscard]] bool is_ready() const { return fiber == nullptr || fiber->is_ready(); }
+  };
+
+  [[nodiscard]] bool go_on(Task& task, size_t budget);
+  void remove(Id id);
+
+  std::map<Id, Task> tasks_;
+  std::vector<std::unique_ptr<PacedFiber>> idle_;
+  Id last_ = 0;
+  Id interrupted_ = 0;  // the task that used up the last budget: the next round begins behind it
+};
+
+}  // namespace chainring::node

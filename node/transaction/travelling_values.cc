@@ -1,0 +1,202 @@
+// Plans for commands that need a value in another slot than its own. Values go in pieces, by way of home.
+#include <algorithm>
+#include <deque>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "base/text.h"
+#include "engine/keyspace/events.h"
+#include "engine/step.h"
+#include "node/transaction/plans.h"
+
+namespace chainring::node {
+namespace {
+
+using protocol::CommandId;
+using Kind = protocol::Step::Kind;
+
+// Of values whose pieces are asked for together.
+constexpr uint64_t kTravellingBytesMax = uint64_t{1} << 20;
+
+struct Location {
+  Slot slot;
+  uint8_t db;
+  std::string_view key;
+};
+
+struct Transfer {
+  Location from, to;
+  uint64_t bytes = 0;  // of the value, about
+};
+
+protocol::Step step_on(const PlannedCommand& command, Kind kind, const Location& at, std::string_view argument = {}) {
+  protocol::Step step = command.step(kind, at.slot, {at.key});
+  if (kind != Kind::look) step.args.push_back(argument);
+  step.db = at.db;
+  return step;
+}
+
+// Locks the keys.
+std::vector<engine::KeyLook> look_at(const PlannedCommand& command, const std::vector<Location>& keys) {
+  std::vector<Attempt::Ticket> tickets;
+  for (const Location& key : keys) tickets.push_back(command.attempt.send(step_on(command, Kind::look, key)));
+  std::vector<engine::KeyLook> looks;
+  for (const Attempt::Ticket ticket : tickets) {
+    looks.push_back(decode_reply<engine::KeyLook>(command.attempt, command.attempt.take(ticket).reply));
+  }
+  return looks;
+}
+
+// Each target becomes what its source is, also when that is absent.
+void transfer(const PlannedCommand& command, const std::vector<Transfer>& transfers) {
+  struct Asked {
+    const Transfer* transfer;
+    Attempt::Ticket ticket;
+    bool first;
+  };
+  Attempt& attempt = command.attempt;
+  std::deque<Asked> asked;
+  uint64_t bytes = 0;
+  for (auto next = transfers.begin(); next != transfers.end() || !asked.empty(); asked.pop_front()) {
+    for (; next != transfers.end() && bytes < kTravellingBytesMax; ++next) {
+      bytes += next->bytes;
+      asked.push_back({&*next, attempt.send(step_on(command, Kind::read, next->from)), true});
+    }
+    const auto [value, ticket, first] = asked.front();
+    const std::string reply = attempt.take(ticket).reply;
+    const auto piece = decode_reply<engine::ValuePiece>(attempt, reply);
+    if (piece.next.empty()) {
+      bytes -= value->bytes;
+    } else {
+      asked.push_back({value, attempt.send(step_on(command, Kind::read, value->from, piece.next)), false});
+    }
+    if (first || !piece.ops.empty()) attempt.post(step_on(command, Kind::write, value->to, piece.ops));
+  }
+}
+
+void tell_event(const PlannedCommand& command, std::string_view name, const Location& at) {
+  engine::Audience* const audience = command.state.store.audience();
+  if (audience == nullptr || at.slot == protocol::kLockPart) return;
+  engine::tell_event(audience->events(), {kGenericEvent, name, at.db, at.key}, [&](auto channel, auto message) {
+    if (audience->listeners(channel, false) == 0) return;
+    command.attempt.post(command.step(Kind::run, command.attempt.id().home, {"PUBLISH", channel, message}));
+  });
+}
+
+// Returns false when the options of COPY are wrong.
+bool read_copy_options(std::span<const std::string_view> args, uint8_t& db, bool& replaces) {
+  for (size_t at = 3; at < args.size(); ++at) {
+    if (equals_ignoring_case(args[at], "replace")) {
+      replaces = true;
+      continue;
+    }
+    if (!equals_ignoring_case(args[at], "db") || ++at == args.size()) return false;
+    const int64_t number = parse_int(args[at]).value_or(-1);
+    if (number < 0 || number >= engine::kDatabaseCount) return false;
+    db = static_cast<uint8_t>(number);
+  }
+  return true;
+}
+
+// Whether the command only replaces the key.
+bool is_target(const PlannedCommand& command, const PlannedCommand::Key& key) {
+  if (!protocol::may_write(command.spec) || command.spec.id == CommandId::pfmerge) return false;
+  const protocol::KeySearch::Kind search = command.spec.search.kind;
+  const bool source_comes_first =
+      search == protocol::KeySearch::Kind::store || search == protocol::KeySearch::Kind::sort;
+  return source_comes_first != (&key == &command.keys.front());
+}
+
+// The keys of one command that come to the slot where it runs.
+class Guests {
+ public:
+  explicit Guests(const PlannedCommand& command) : command_(command) {}
+
+  // `keys`: whether the value of each is read. The first call chooses the host: the slot that has most of these values.
+  void invite(const std::map<std::string_view, bool>& keys) {
+    std::vector<Location> homes;
+    for (const auto& [name, is_read] : keys) homes.push_back({command_.attempt.locate(name), command_.db, name});
+    const std::vector<engine::KeyLook> looks = look_at(command_, homes);
+    if (!host_) choose_host(keys, homes, looks);
+    std::vector<Transfer> transfers;
+    for (size_t at = 0; at < homes.size(); ++at) {
+      if (homes[at].slot == *host_) continue;
+      if (looks[at].exists && keys.at(homes[at].key)) {
+        transfers.push_back({homes[at], room_of(homes[at].key), looks[at].bytes});
+        continue;
+      }
+      std::string stand_in;  // of a target it only matters whether it is there
+      if (looks[at].exists) engine::append_op(stand_in, {engine::OpCode::set, 0, {}, {}});
+      command_.attempt.post(step_on(command_, Kind::write, room_of(homes[at].key), stand_in));
+    }
+    transfer(command_, transfers);
+  }
+
+  [[nodiscard]] Slot host() const { return *host_; }
+
+  // Those that were changed take their values home.
+  void dismiss(const std::vector<std::string>& changed) {
+    std::vector<Transfer> transfers;
+    for (const std::string& name : changed)
+      transfers.push_back({room_of(name), {command_.attempt.locate(name), command_.db, name}});
+    transfer(command_, transfers);
+    command_.attempt.post({Kind::dismiss, *host_});
+  }
+
+ private:
+  [[nodiscard]] Location room_of(std::string_view name) const { return {*host_, engine::kGuestDatabase, name}; }
+
+  void choose_host(const std::map<std::string_view, bool>& keys, const std::vector<Location>& homes,
+                   const std::vector<engine::KeyLook>& looks) {
+    host_ = command_.attempt.id().home;
+    std::map<Slot, uint64_t> bytes;
+    for (size_t at = 0; at < homes.size(); ++at) {
+      if (homes[at].slot == protocol::kLockPart) continue;
+      const uint64_t there = bytes[homes[at].slot] += 1 + (keys.at(homes[at].key) ? looks[at].bytes : 0);
+      if (there > bytes[*host_]) host_ = homes[at].slot;
+    }
+  }
+
+  const PlannedCommand& command_;
+  std::optional<Slot> host_;
+};
+
+}  // namespace
+
+std::string move_value(const PlannedCommand& command) {
+  const bool copies = command.spec.id == CommandId::copy;
+  const Location from{command.keys[0].slot, command.db, command.keys[0].name};
+  Location to{command.keys[1].slot, command.db, command.keys[1].name};
+  bool replaces = command.spec.id == CommandId::rename;
+  if (!read_copy_options(command.args, to.db, replaces)) return command.syntax_error();
+  const std::vector<engine::KeyLook> looks = look_at(command, {from, to});
+  if (!looks[0].exists && !copies) return protocol::error_reply(protocol::errors::kNoSuchKey);
+  if (!looks[0].exists || (looks[1].exists && !replaces)) return ":0\r\n";
+  transfer(command, {{from, to}});
+  if (!copies) {
+    command.attempt.post(step_on(command, Kind::write, from));
+    tell_event(command, "rename_from", from);
+  }
+  tell_event(command, copies ? "copy_to" : "rename_to", to);
+  return command.spec.id == CommandId::rename ? "+OK\r\n" : ":1\r\n";
+}
+
+std::string run_with_guests(const PlannedCommand& command) {
+  std::map<std::string_view, bool> keys;
+  // A pattern of SORT may name its target.
+  const bool reads_all = protocol::uses_key_patterns(command.spec, command.args);
+  for (const PlannedCommand::Key& key : command.keys) keys[key.name] |= reads_all || !is_target(command, key);
+  Guests guests(command);
+  protocol::StepResult result;
+  while (!keys.empty()) {
+    guests.invite(keys);
+    keys.clear();
+    result = command.attempt.call(command.step(Kind::run, guests.host()));
+    for (const std::string& name : result.lacking) keys.emplace_hint(keys.end(), name, true);
+  }
+  guests.dismiss(result.guests);
+  return std::move(result.reply);
+}
+
+}  // namespace chainring::node

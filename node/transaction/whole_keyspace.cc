@@ -1,0 +1,214 @@
+// Plans for commands on all keys. Walks go from head to head, and at last to the locks. They show the transaction's own
+// changes and nothing provisional of others, and like those of a router they are no snapshots.
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+#include "base/text.h"
+#include "engine/keyspace/cursor.h"
+#include "engine/nested.h"
+#include "engine/step.h"
+#include "node/transaction/plans.h"
+
+namespace chainring::node {
+namespace {
+
+using protocol::CommandId;
+using Kind = protocol::Step::Kind;
+
+// A position of a walk is a slot. The lock keyspace has as many, behind them, as in the cursors of SCAN.
+constexpr uint32_t kWalkEnd = 2 * kSlotCount;
+
+// Covers some slots from `at` on, and moves it behind them.
+std::string walk_on(const PlannedCommand& command, uint32_t& at, std::vector<std::string_view> args) {
+  const bool in_locks = at >= kSlotCount;
+  protocol::Step step =
+      command.step(Kind::walk, in_locks ? protocol::kLockPart : static_cast<Slot>(at), std::move(args));
+  step.last = static_cast<Slot>(in_locks ? at - kSlotCount : kSlotCount - 1);
+  step.resp = protocol::RespVersion::resp2;
+  protocol::StepResult result = command.attempt.call(std::move(step));
+  at = std::max<uint32_t>(at, result.last + (in_locks ? kSlotCount : 0)) + 1;
+  return std::move(result.reply);
+}
+
+// The keys that a walk names. A script that may write locks them: else it could rename what has gone meanwhile, and end
+// half done.
+class FoundKeys {
+ public:
+  explicit FoundKeys(const PlannedCommand& command) : command_(command) {}
+
+  // `reply`: a key, an array of keys, or null.
+  void add(std::string_view reply) {
+    Attempt& attempt = command_.attempt;
+    std::vector<std::string_view> keys = engine::bulks_of(reply);
+    std::erase_if(keys, [](std::string_view key) { return key.data() == nullptr; });
+    std::vector<Slot> slots;  // all are known before one of them turns out to be locked
+    for (size_t at = 0; command_.locks_found && at < keys.size(); ++at) slots.push_back(attempt.locate(keys[at]));
+    std::vector<Attempt::Ticket> tickets;
+    for (size_t at = 0; at < slots.size(); ++at)
+      tickets.push_back(attempt.send(command_.step(Kind::look, slots[at], {keys[at]})));
+    for (size_t at = 0; at < keys.size(); ++at) {
+      if (!tickets.empty() && !decode_reply<engine::KeyLook>(attempt, attempt.take(tickets[at]).reply).exists) continue;
+      protocol::ReplyWriter(bulks_, command_.resp).bulk(keys[at]);
+      ++count_;
+    }
+    if (bulks_.size() > protocol::kReplyBytesMax) {
+      attempt.give_up({protocol::Vote::Verdict::refused, std::string(protocol::errors::kReplyTooLong)});
+    }
+  }
+
+  [[nodiscard]] int64_t count() const { return count_; }
+  [[nodiscard]] const std::string& bulks() const { return bulks_; }
+  [[nodiscard]] std::string array() const { return concat('*', count_, "\r\n", bulks_); }
+
+ private:
+  const PlannedCommand& command_;
+  std::string bulks_;
+  int64_t count_ = 0;
+};
+
+std::string walk_keys(const PlannedCommand& command) {
+  FoundKeys found(command);
+  for (uint32_t at = 0; at < kWalkEnd;) {
+    std::string reply = walk_on(command, at, {command.args[0], command.args[1]});
+    if (reply.starts_with('-')) return reply;
+    found.add(reply);
+  }
+  return found.array();
+}
+
+std::string walk_dbsize(const PlannedCommand& command) {
+  int64_t sum = 0;
+  for (uint32_t at = 0; at < kWalkEnd;) {
+    const std::string reply = walk_on(command, at, {command.args[0]});
+    std::string_view number = reply;
+    sum += protocol::take_number(':', number).value_or(0);
+  }
+  return concat(':', sum, "\r\n");
+}
+
+// Each range is drawn as often as it has keys. When its key has gone, the next range is asked.
+std::string walk_randomkey(const PlannedCommand& command) {
+  uint32_t drawn = 0;
+  uint64_t sum = 0;
+  for (uint32_t at = 0; at < kWalkEnd;) {
+    const uint32_t first = at;
+    const std::string reply = walk_on(command, at, {"DBSIZE"});
+    std::string_view number = reply;
+    const auto keys = static_cast<uint64_t>(protocol::take_number(':', number).value_or(0));
+    sum += keys;
+    if (keys > 0 && command.state.random.below(sum) < keys) drawn = first;
+  }
+  FoundKeys found(command);
+  for (uint32_t at : {drawn, uint32_t{0}}) {
+    while (sum > 0 && found.count() == 0 && at < kWalkEnd) found.add(walk_on(command, at, {command.args[0]}));
+  }
+  std::string reply = found.bulks();
+  if (reply.empty()) protocol::ReplyWriter(reply, command.resp).null();
+  return reply;
+}
+
+std::optional<uint64_t> cursor_of(std::string_view text) {
+  uint64_t cursor = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), cursor);
+  return error == std::errc{} && end == text.data() + text.size() ? std::optional(cursor) : std::nullopt;
+}
+
+// It goes on with the next head until one has looked at COUNT keys, so that a small keyspace takes one call.
+std::string walk_scan(const PlannedCommand& command) {
+  constexpr uint64_t kEnd = uint64_t{kWalkEnd} << engine::kPositionBits;
+  const std::optional<uint64_t> given = cursor_of(command.args[1]);
+  if (!given) return "-ERR invalid cursor\r\n";
+  FoundKeys found(command);
+  uint64_t cursor = std::min(*given, kEnd - 1);
+  for (bool goes_on = true; goes_on && cursor < kEnd;) {
+    const uint64_t offset = cursor < engine::kLockCursorsBegin ? 0 : engine::kLockCursorsBegin;
+    const std::string own = concat(cursor - offset);
+    std::vector<std::string_view> args(command.args.begin(), command.args.end());
+    args[1] = own;
+    auto at = static_cast<uint32_t>(cursor >> engine::kPositionBits);
+    std::string reply = walk_on(command, at, std::move(args));
+    std::string_view rest = reply;
+    const std::optional<std::string_view> next =
+        protocol::take_number('*', rest) == 2 ? protocol::take_reply(rest) : std::nullopt;
+    if (!next) return reply;
+    cursor = offset + cursor_of(engine::bulks_of(*next).front()).value_or(kEnd);
+    found.add(rest);
+    goes_on = cursor >> engine::kPositionBits >= at;
+  }
+  std::string reply = "*2\r\n";
+  protocol::ReplyWriter(reply, command.resp).cursor(cursor < kEnd ? cursor : 0);
+  return reply + found.array();
+}
+
+std::string keyspace_lines(const PlannedCommand& command) {
+  std::vector<engine::DatabaseFigures> sums(engine::kDatabaseCount);
+  for (uint32_t at = 0; at < kWalkEnd;) {
+    const auto figures =
+        decode_reply<std::vector<engine::DatabaseFigures>>(command.attempt, walk_on(command, at, {"INFO"}));
+    for (size_t db = 0; db < std::min(sums.size(), figures.size()); ++db) {
+      sums[db].keys += figures[db].keys;
+      sums[db].expires += figures[db].expires;
+      const double share =
+          static_cast<double>(figures[db].expires) / static_cast<double>(std::max<uint64_t>(sums[db].expires, 1));
+      sums[db].mean_ttl += static_cast<Millis>(static_cast<double>(figures[db].mean_ttl - sums[db].mean_ttl) * share);
+    }
+  }
+  std::string lines;
+  for (size_t db = 0; db < sums.size(); ++db) {
+    if (sums[db].keys == 0) continue;
+    append_text(lines, "db", db, ":keys=", sums[db].keys, ",expires=", sums[db].expires, ",avg_ttl=", sums[db].mean_ttl,
+                "\r\n");
+  }
+  return lines;
+}
+
+// This node's text, with the keys of the whole cluster. Its client is a router's, and knows of no cluster.
+std::string walk_info(const PlannedCommand& command) {
+  const std::string own = command.state.owner.run_in_session(command.args);
+  std::string text;
+  bool in_keyspace = false;
+  for (std::string_view rest = engine::bulks_of(own).front(); !rest.empty();) {
+    std::string_view line = rest.substr(0, std::min(rest.find('\n'), rest.size() - 1) + 1);
+    rest.remove_prefix(line.size());
+    if (in_keyspace && line.starts_with("db")) continue;
+    if (line.starts_with("redis_mode:")) line = "redis_mode:standalone\r\n";
+    if (line.starts_with("cluster_enabled:")) line = "cluster_enabled:0\r\n";
+    text.append(line);
+    in_keyspace = line.starts_with("# Keyspace");
+    if (in_keyspace) text.append(keyspace_lines(command));
+  }
+  std::string reply;
+  protocol::ReplyWriter(reply, command.resp).verbatim(text);
+  return reply;
+}
+
+// The first slot tells whether the arguments are right. Locks stay.
+std::string change_all_slots(const PlannedCommand& command) {
+  command.attempt.note_all_slots();
+  std::string reply = command.attempt.call(command.step(Kind::run, 0)).reply;
+  for (Slot slot = 1; slot < kSlotCount && !reply.starts_with('-'); ++slot)
+    command.attempt.post(command.step(Kind::run, slot));
+  return reply;
+}
+
+}  // namespace
+
+std::string run_on_keyspace(const PlannedCommand& command) {
+  switch (command.spec.id) {
+    case CommandId::keys:
+      return walk_keys(command);
+    case CommandId::scan:
+      return walk_scan(command);
+    case CommandId::dbsize:
+      return walk_dbsize(command);
+    case CommandId::randomkey:
+      return walk_randomkey(command);
+    case CommandId::info:
+      return walk_info(command);
+    default:
+      return change_all_slots(command);
+  }
+}
+
+}  // namespace chainring::node
