@@ -47,6 +47,14 @@ bool is_last_copy(const RingState& ring, const protocol::TableRange& range) {
   return stay == 0 || (stay == 1 && ring.copies() > 1);
 }
 
+// Whether all that hold the slots still run, and are about to end.
+bool needs_rescue(const RingState& ring, const protocol::TableRange& range) {
+  return !range.chain.empty() && std::all_of(range.chain.begin(), range.chain.end(), [&](MemberId id) {
+    const Member* const member = ring.member(id);
+    return member != nullptr && member->draining && member->listed.state == protocol::MemberState::leaving;
+  });
+}
+
 // Nodes that were started again get the slots that their earlier incarnations had by the last target. These fit into as
 // much memory, while any others might not.
 void add_those_who_are_back(const RingState& ring, std::vector<ring::Chain>& chains) {
@@ -238,6 +246,8 @@ std::optional<IntentionEntry> Mover::withdrawal(const RingState& ring, const Lea
 
 Mover::Work Mover::collect_work(const RingState& ring, const LeaseBook& leases, Micros now) const {
   Work work;
+  work.rescues = std::any_of(ring.ranges().begin(), ring.ranges().end(),
+                             [&](const protocol::TableRange& range) { return needs_rescue(ring, range); });
   for (const auto& [id, room] : short_of_room_) {
     if (room != protocol::CopyRoom::own) continue;
     const Member* const member = ring.member(id);
@@ -287,6 +297,7 @@ bool Mover::has_room(const RingState& ring, MemberId member, const protocol::Tab
     if (learner->second.obeyed < min_statement_version_ || has_learned(member, range.epoch, first, last)) return true;
   }
   if (room->second == protocol::CopyRoom::none) return false;
+  if (work.rescues) return needs_rescue(ring, range);
   if (is_last_copy(ring, range)) return true;
   const uint32_t left = work.own_left.at(member);
   if (left > 0) last = static_cast<Slot>(std::min<uint32_t>(last, first + left - 1));

@@ -84,6 +84,7 @@ class Mover {
     std::set<std::string> awaited;  // what the remaining slots wait for
     std::map<MemberId, uint32_t> without_room;
     std::map<MemberId, uint32_t> own_left;  // slots that a member may still get although it has room for its own alone
+    bool rescues = false;  // some slots are about to end with their holders: scarce room is for them alone
   };
   // The reports of one learner.
   struct Learner {
