@@ -4,6 +4,9 @@
 // memory. The member has room again when a little more is free, after a wait. The wait grows when the memory was used
 // up soon after the last one.
 //
+// A full cluster holds a little more than that, so a node that is back may lack some slots. When their only holder
+// leaves, too, they may use all of `maxmemory`: refused writes are better than lost slots.
+//
 // Pure: time is an argument. Thread-safety: none; one owner.
 #pragma once
 
@@ -23,14 +26,16 @@ class CopyRoom {
   static constexpr Micros kFirstWait = kMicrosPerSecond;
   static constexpr Micros kWaitMax = 60 * kMicrosPerSecond;
 
-  // The room when `bytes` of `max` are used. `max` 0 means no limit.
-  protocol::CopyRoom update(uint64_t bytes, uint64_t max, Micros now) {
+  // The room when `bytes` of `max` are used. `max` 0 means no limit. `rescues`: see Learner::rescues().
+  protocol::CopyRoom update(uint64_t bytes, uint64_t max, Micros now, bool rescues = false) {
     const uint64_t free = max == 0 ? UINT64_MAX : max - std::min(bytes, max);
     const bool for_any = any_.update(free, max / 8, max / 4, now);
     const bool for_own = own_.update(free, kept_free(max), kept_free(max) + margin(max), now);
-    return for_any ? protocol::CopyRoom::any : for_own ? protocol::CopyRoom::own : protocol::CopyRoom::none;
+    const bool for_rescue = rescues && rescue_.update(free, 1, margin(max) + 1, now);
+    if (for_any) return protocol::CopyRoom::any;
+    return for_own || for_rescue ? protocol::CopyRoom::own : protocol::CopyRoom::none;
   }
-  // What copies of any kind leave free. Those that arrive in one turn must not make the member refuse writes.
+  // What copies leave free, but in a rescue. Those that arrive in one turn must not make the member refuse writes.
   [[nodiscard]] static uint64_t kept_free(uint64_t max) { return max / kNearLimitParts + margin(max); }
 
  private:
@@ -59,7 +64,7 @@ class CopyRoom {
     Micros wait_ = 0;
     Micros waits_until_ = 0;
   };
-  Bound any_, own_;
+  Bound any_, own_, rescue_;
 };
 
 }  // namespace chainring::node

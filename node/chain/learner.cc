@@ -10,9 +10,15 @@ void Learner::follow(const ring::Table& table, MemberId self) {
   obeyed_ = table.version();
   learned_due_ = learned_due_ || learns();  // learned() names the table
   ranges_.clear();
+  rescues_ = false;
+  const auto leaves = [&](MemberId id) {
+    const protocol::TableMember* const member = table.member(id);
+    return id != self && member != nullptr && member->state == protocol::MemberState::leaving;
+  };
   for (const protocol::TableRange& range : table.message().ranges) {
     const bool learns = ring::contains(range.goal, self) || ring::contains(range.next_chain, self);
     if (learns) ranges_.push_back({range.first, range.last});
+    if (!range.chain.empty() && std::all_of(range.chain.begin(), range.chain.end(), leaves)) rescues_ = true;
   }
 }
 

@@ -31,6 +31,8 @@ class Learner {
   // Whether learned() has changed since the last call. It should then be sent at once.
   [[nodiscard]] bool take_learned_due() { return std::exchange(learned_due_, false); }
   [[nodiscard]] bool learns() const { return learning_slots_ > 0; }
+  // Whether the newest table has slots that only leaving members hold, and this one is not among them.
+  [[nodiscard]] bool rescues() const { return rescues_; }
 
   // Asks the sources for the slots that this member is to learn. Call it with every heartbeat, and when the link to a
   // source may be new.
@@ -76,6 +78,7 @@ class Learner {
   uint64_t learned_bytes_ = 0;
   bool learned_due_ = false;
   bool asks_ = false;
+  bool rescues_ = false;
   Room room_ = Room::enough;
 };
 

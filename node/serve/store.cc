@@ -132,11 +132,12 @@ void Store::check_memory(uint64_t memory_max, Micros now) {
     room_ = fits ? protocol::CopyRoom::any : protocol::CopyRoom::none;
     return chains_.learner().set_room(fits ? Learner::Room::enough : Learner::Room::none);
   }
-  room_ = copy_room_.update(bytes, memory_max, now);
+  const bool rescues = chains_.learner().rescues();
+  room_ = copy_room_.update(bytes, memory_max, now, rescues);
   if (room_ != protocol::CopyRoom::none) return chains_.learner().set_room(Learner::Room::enough);
   // What is deleted now is free a little later.
   const uint64_t kept = bytes - (database_ ? database_->garbage_bytes() : 0);
-  const bool complete_fit = chains_.learner().has_room() || !is_near_limit(kept, memory_max, false);
+  const bool complete_fit = rescues || chains_.learner().has_room() || !is_near_limit(kept, memory_max, false);
   chains_.learner().set_room(complete_fit ? Learner::Room::for_complete : Learner::Room::none);
 }
 

@@ -162,6 +162,20 @@ TEST_CASE("World: a node too small for its slots takes what fits, which costs no
   CHECK(memory.used(memory.smallest()) > kKeys * kValueBytes / 2);
 }
 
+TEST_CASE("World: a full node takes over what the only other one holds alone when that ends (R11, R17)", "[R11]") {
+  Memory memory(kFounders, kMemoryMax);
+  REQUIRE(memory.call(kCoordinatorPort, {"RING", "COPIES", "2"}).text == "OK");
+  REQUIRE(memory.call(kCoordinatorPort, {"RING", "REMOVE", "n3"}).text == "OK");
+  memory.run_for(10 * kMicrosPerSecond);
+  size_t written = 0;
+  while (memory.write(written)) ++written;
+  for (const size_t node : {0, 1, 0}) {
+    memory.restart_in_order(node);
+    memory.run_for(10 * kMicrosPerSecond);
+  }
+  for (size_t i = 0; i < written; ++i) REQUIRE(memory.ask_head({"GET", key_of(i)}).text.size() == kValueBytes);
+}
+
 TEST_CASE("World: nodes that are full to the brim lose nothing when they are restarted in order (R11, R17)", "[R11]") {
   Memory memory(kFounders, kMemoryMax);
   std::vector<size_t> written;
