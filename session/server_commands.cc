@@ -128,7 +128,8 @@ void config_resetstat(CommandContext& call) {
 void config_rewrite(CommandContext& call) {
   const auto& rewrite = call.session.facts().rewrite_config;
   if (!rewrite) return call.reply.error("ERR The server is running without a config file");
-  const Status written = rewrite(call.session.settings());
+  // The coordinators keep what is set for all. In the file it could not be taken back.
+  const Status written = rewrite(call.session.overrides().own(call.session.settings()));
   if (!written.ok()) return call.reply.error(concat("ERR Rewriting config file: ", written.message()));
   call.reply.ok();
 }

@@ -52,4 +52,12 @@ void SettingOverrides::note_own(std::span<const std::string_view> pairs, const S
   }
 }
 
+Settings SettingOverrides::own(Settings settings) const {
+  for (const auto& [id, known] : overrides_) {
+    const bool restored = settings.set(id, known.own).ok();
+    ASSERT(restored, "this process had the value before");
+  }
+  return settings;
+}
+
 }  // namespace chainring::session

@@ -26,6 +26,8 @@ class SettingOverrides {
   void set_early(Setting id, std::string_view value, Settings& settings);
   // A client of this process has set these here alone.
   void note_own(std::span<const std::string_view> pairs, const Settings& settings);
+  // `settings` with the values of this process in the place of what is set for all.
+  [[nodiscard]] Settings own(Settings settings) const;
 
  private:
   struct Override {

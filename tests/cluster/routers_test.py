@@ -147,6 +147,17 @@ class Routers(unittest.TestCase):
         self.assertNotIn("hz is '11'", log)
         self.assertIn("hz is '12' in the whole cluster", log)
 
+    def test_what_is_set_for_all_stays_out_of_the_files(self):
+        node = self.connect("n1")
+        self.here.call("CONFIG", "SET", "maxmemory", "1gb")
+        self.addCleanup(self.here.call, "CONFIG", "SET", "maxmemory", "default")
+        node.call("CONFIG", "SET", "lfu-decay-time", "7")
+        wait_for("the file to be written", lambda: node.pipeline([["CONFIG", "REWRITE"]]) == ["OK"])
+        with open(os.path.join(CLUSTER.directory, "n1", "config.toml"), encoding="utf-8") as file:
+            text = file.read()
+        self.assertIn("lfu-decay-time = 7", text)
+        self.assertNotIn("maxmemory", text)
+
     def test_ok_means_that_the_next_write_knows_it(self):
         for number in range(200):  # each node has some
             self.here.call("SET", f"some{number}", "v")
