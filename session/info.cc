@@ -63,8 +63,8 @@ void server(Session& session, InfoWriter& out) {
   out.field("server_time_usec", now.wall * kMicrosPerMilli);
   out.field("uptime_in_seconds", uptime);
   out.field("uptime_in_days", uptime / kSecondsPerDay);
-  out.field("hz", 10);
-  out.field("configured_hz", 10);
+  out.field("hz", session.settings().number(Setting::hz));
+  out.field("configured_hz", session.settings().number(Setting::hz));
   out.field("executable", facts.executable);
   out.field("config_file", facts.config_file);
   out.field("io_threads_active", 0);

@@ -51,7 +51,9 @@ void Tracking::script_read(ClientId client, uint64_t place, bool all, std::span<
   request.runs_scripts = false;
   request.all_changed = request.all_changed || all;
   for (const std::string_view key : keys) {
-    ++keys_[std::string(key)][client];
+    const auto [reader, is_new] = keys_[std::string(key)].try_emplace(client, 0);
+    ++reader->second;
+    items_ += is_new ? 1 : 0;
     request.reads.emplace_back(key);
   }
 }

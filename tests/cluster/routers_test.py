@@ -142,6 +142,7 @@ class Routers(unittest.TestCase):
             for name in names:
                 self.assertEqual(self.here.call("CONFIG", "SET", name, value), "OK")
         self.assertEqual(self.there.call("CONFIG", "GET", "hz"), [b"hz", b"12"])
+        self.assertIn(b"configured_hz:12\r\n", self.there.call("INFO", "server"))
         with open(os.path.join(CLUSTER.directory, "n1", "log"), encoding="utf-8") as file:
             log = file.read()
         self.assertNotIn("hz is '11'", log)
@@ -157,6 +158,16 @@ class Routers(unittest.TestCase):
             text = file.read()
         self.assertIn("lfu-decay-time = 7", text)
         self.assertNotIn("maxmemory", text)
+
+    def test_info_counts_the_keys_that_scripts_have_read_for_a_cache(self):
+        def items():
+            return int(self.here.call("INFO", "stats").split(b"tracking_total_items:")[1].split()[0])
+        cache = self.connect("r1")
+        cache.call("HELLO", 3)
+        cache.call("CLIENT", "TRACKING", "ON")
+        before = items()
+        cache.call("EVAL", "return redis.call('GET', KEYS[1])", 1, "counted")
+        self.assertEqual(items(), before + 1)
 
     def test_ok_means_that_the_next_write_knows_it(self):
         for number in range(200):  # each node has some
