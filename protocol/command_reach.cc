@@ -57,8 +57,6 @@ constexpr Difference kDifferences[] = {
     {"cluster|slot-stats",
      "A router answers for the whole cluster, with the reads of all members; a node for the slots that it heads, with "
      "its own. `cpu-usec` is each slot's share of the time that nodes have worked since they began."},
-    {"watch",
-     "A change of the same name in another database counts, too: then EXEC does nothing, and the client tries again."},
     {"slowlog|get slowlog|len slowlog|reset",
      "A router has what clients of all routers sent to any node, and names the node behind the client. The time is "
      "that from the request to the reply; what is answered at once has none."},
