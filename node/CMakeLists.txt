@@ -21,21 +21,20 @@ chainring_library(node LINK chainring_session chainring_engine chainring_ring ch
     chain/record_queue.cc
     chain/sender_log.cc
     chain/sender_logs.cc
-    serve/admission.cc
     serve/cluster_commands.cc
+    serve/direct_clients.cc
     serve/key_waiters.cc
-    serve/keys_walk.cc
-    serve/keys_walks.cc
     serve/leader_requests.cc
     serve/look_ahead.cc
     serve/moved_keys_check.cc
     serve/outbox.cc
-    serve/own_clients.cc
     serve/resumable_execution.cc
+    serve/requests.cc
     serve/router_requests.cc
     serve/script_calls.cc
     serve/script_keys.cc
     serve/slot_uses.cc
+    serve/slot_walk.cc
     serve/store.cc
     serve/store_parts.cc
     serve/store_eviction.cc

@@ -56,13 +56,16 @@ protocol::RunningFunction description_of(const ResumableExecution& run, Micros n
 
 Node::Node(Settings settings, Transport& transport, Random& random, Log& log, session::RoleFacts facts)
     : state_(std::move(settings), transport, random, log, *this),
-      own_clients_(state_, node_facts(std::move(facts), random)),
+      requests_(state_),
+      direct_clients_(state_, requests_, node_facts(std::move(facts), random)),
       coordinator_(transport, random, log, state_.settings),
       member_links_(state_),
-      channels_(state_, member_links_, own_clients_.sessions()),
+      channels_(state_, member_links_, direct_clients_.sessions()),
       transactions_(state_, member_links_),
-      router_requests_(state_, transactions_.leader()),
-      accepted_links_(state_, member_links_, router_requests_) {}
+      router_requests_(state_, requests_),
+      accepted_links_(state_, member_links_, router_requests_) {
+  requests_.use_leader(transactions_.leader());
+}
 
 Node::~Node() = default;
 
@@ -72,7 +75,7 @@ Status Node::start(Now now) {
       {std::string(state_.settings.text(Setting::bind)), static_cast<uint16_t>(state_.settings.number(Setting::port))});
   if (!port.ok()) return port.status();
   state_.port = *port;
-  own_clients_.sessions().set_port(state_.port);
+  direct_clients_.sessions().set_port(state_.port);
   state_.store.use_audience(channels_);
   state_.store.use_observer(channels_);
   coordinator_heard_ = now.mono;
@@ -85,21 +88,19 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
   state_.store.chains().note_time(now.mono);
   state_.store.uses().begin_turn(now.worked);
   ++state_.turn;
-  own_clients_.sessions().begin_turn(now);
+  direct_clients_.sessions().begin_turn(now);
   const std::vector<ConnId> waiting_links = accepted_links_.take_waiting();
-  own_clients_.walks().continue_one();
+  direct_clients_.continue_walk();
   for (const NetEvent& event : events) {
     on_event(event);
     if (finished_) return;
   }
   continue_runs();
   accepted_links_.resume(waiting_links);
-  update_backpressure();  // acknowledgements may have made room for parked requests
-  own_clients_.check_parked();
-  own_clients_.give_up_replies();
+  direct_clients_.give_up_replies();
   call_waiters();
   // May execute requests that were held back, so it comes before the steps that handle ops.
-  own_clients_.sessions().flush(now);
+  direct_clients_.sessions().flush(now);
   channels_.update();
   expire();
   evict();
@@ -109,19 +110,19 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
   check_rules();
   check_memory();
   talk_to_coordinator();
-  own_clients_.leader_requests().tick(coordinator_);
+  direct_clients_.leader_requests().tick(coordinator_);
   member_links_.send_chain_messages();
   update_backpressure();
   check_drain();
   free_memory();
   if (!state_.store.chains().broken().ok()) end(state_.store.chains().broken());
-  if (stopping_ && own_clients_.sessions().count() == 0) finished_ = true;
+  if (stopping_ && direct_clients_.sessions().count() == 0) finished_ = true;
 }
 
 Micros Node::next_wake() const {
   const Micros now = state_.now.mono;
-  Micros next = std::min({heartbeat_at_, coordinator_.next_tick(), own_clients_.next_tick(), expire_at_,
-                          drain_ends_at(), accepted_links_.next_tick(), member_links_.next_tick(),
+  Micros next = std::min({heartbeat_at_, coordinator_.next_tick(), direct_clients_.next_tick(), requests_.next_tick(),
+                          expire_at_, drain_ends_at(), accepted_links_.next_tick(), member_links_.next_tick(),
                           transactions_.next_tick(), channels_.next_tick(), router_requests_.next_give_up(),
                           state_.store.chains().next_message_at(), state_.store.waiters().next_call()});
   if (state_.serving() && state_.table.has_ranges()) {  // else evict() does nothing
@@ -129,8 +130,7 @@ Micros Node::next_wake() const {
   }
   if (copying_goes_on_) next = std::min(next, std::max(copy_rate_.next(now), copy_pace_.next(now)));
   if (freeing_goes_on_) next = std::min(next, std::max(now, free_at_));
-  const bool at_once = state_.store.any_ready() || router_requests_.waiting_goes_on() ||
-                       accepted_links_.any_waiting() || moved_keys_check_.has_work();
+  const bool at_once = state_.store.any_ready() || accepted_links_.any_waiting() || moved_keys_check_.has_work();
   return at_once ? now : next;
 }
 
@@ -182,7 +182,7 @@ void Node::check_drain() {
   stopping_ = true;
   state_.log.info("stopping: clients are closed");
   state_.transport.stop_listening();
-  own_clients_.sessions().end_by(drained_by_);
+  direct_clients_.sessions().end_by(drained_by_);
 }
 
 void Node::end(Status why) {
@@ -195,7 +195,7 @@ void Node::end(Status why) {
 void Node::on_event(const NetEvent& event) {
   if (event.kind == NetEvent::Kind::accepted) {
     if (stopping_) return state_.transport.close(event.conn);
-    return own_clients_.sessions().accepted(event.conn, state_.now);
+    return direct_clients_.sessions().accepted(event.conn, state_.now);
   }
   if (coordinator_.owns(event.conn)) {
     const session::PeerLink::Change change = coordinator_.on_event(event, state_.now.mono, state_.identity);
@@ -209,7 +209,7 @@ void Node::on_event(const NetEvent& event) {
     return;
   }
   if (member_links_.on_event(event) || accepted_links_.on_event(event)) return;
-  session::Clients& sessions = own_clients_.sessions();
+  session::Clients& sessions = direct_clients_.sessions();
   if (sessions.owns(event.conn) && sessions.on_event(event, state_.now) == session::Clients::Outcome::became_peer) {
     accepted_links_.on_handshake(event.conn, sessions.peer_args());
   }
@@ -238,7 +238,7 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
       if (const auto level = decode<protocol::Level>(frame.payload)) state_.store.chains().on_level(*level);
       break;
     case protocol::FrameType::reply:
-      return own_clients_.leader_requests().on_reply(frame.payload);
+      return direct_clients_.leader_requests().on_reply(frame.payload);
     case protocol::FrameType::step_results:
     case protocol::FrameType::vote:
     case protocol::FrameType::finished:
@@ -272,7 +272,7 @@ void Node::adopt_table(const protocol::TableMessage& message) {
   if (Status obeyed = state_.store.obey(state_.table, state_.self, state_.lease.number(state_.now.mono)); !obeyed.ok())
     return end(std::move(obeyed));
   state_.store.forget_waiters_elsewhere();
-  own_clients_.forget_keys_elsewhere();
+  direct_clients_.forget_keys_elsewhere();
   moved_keys_check_.follow(state_.table);
   state_.heartbeat_due = true;  // it names the table that is obeyed, on which the next lease may depend (R4)
   coordinator_.set_generation(message.generation);
@@ -496,8 +496,8 @@ void Node::on_shared(const protocol::Shared& said) {
   state_.store.chains().acknowledgements().note_revision(said.revision);
   state_.scripts.learn(said.scripts);
   state_.paused_until = said.pause_ms == 0 ? 0 : state_.now.mono + said.pause_ms * kMicrosPerMilli;
-  own_clients_.sessions().follow(said);
-  own_clients_.note_change();
+  direct_clients_.sessions().follow(said);
+  requests_.note_change();
 }
 
 // Tells clients that wait in blocking commands whose turn it is.
@@ -505,7 +505,7 @@ void Node::call_waiters() {
   std::vector<KeyWaiters::Turn> turns = state_.store.call_waiters(state_.now.mono);
   std::erase_if(turns, [this](const KeyWaiters::Turn& turn) {
     const bool is_own = turn.waiter.link == kNoConn;
-    if (is_own) own_clients_.sessions().try_again(turn.waiter.id);
+    if (is_own) direct_clients_.sessions().try_again(turn.waiter.id);
     return is_own;
   });
   router_requests_.call(turns);
@@ -522,9 +522,9 @@ void Node::continue_runs() {
   }
   transactions_.use_leader_link(coordinator_.up() ? coordinator_.link().conn() : kNoConn);
   transactions_.work();
-  if (state_.store.locks().changes() != lock_changes_) own_clients_.note_change();
-  lock_changes_ = state_.store.locks().changes();
-  router_requests_.serve_waiting();
+  update_backpressure();  // acknowledgements may have made room for parked requests
+  router_requests_.tell_who_waits();
+  requests_.run_parked();
 }
 
 // ---- what the store says to those who have sent requests ------------------------------------------------------------
@@ -532,30 +532,27 @@ void Node::continue_runs() {
 void Node::release(Slot slot, const Destination& to, std::string_view reply) {
   if (to.message == protocol::FrameType::published) return channels_.publish(reply);
   if (to.message != protocol::FrameType{}) return transactions_.release(to.link, to.message, reply);
-  if (to.link == kNoConn) return own_clients_.release(to, reply);
+  if (to.link == kNoConn) return direct_clients_.release(to, reply);
   router_requests_.release(slot, to, reply);
   note_wait(state_.now.mono - to.came_at);
 }
 
 void Node::unsettled(Slot slot, const Destination& to) {
-  if (to.link == kNoConn) return own_clients_.unsettled(to);
+  if (to.link == kNoConn) return direct_clients_.unsettled(to);
   router_requests_.unsettled(slot, to);
 }
 
 void Node::release_all(const Destination& to, std::span<const protocol::SlotRange> slots, std::string_view reply) {
-  if (to.link == kNoConn) return own_clients_.release_all(to, slots, reply);
+  if (to.link == kNoConn) return direct_clients_.release_all(to, slots, reply);
   router_requests_.release_all(to, slots, reply);
 }
 
-void Node::resumed(Slot slot, const Destination& to) {
-  // Others may have waited for the slot.
-  own_clients_.note_change();
-  router_requests_.slot_freed();
-  if (to.link == kNoConn) own_clients_.resumed(slot);
+void Node::resumed(Slot /*slot*/, const Destination& to) {
+  if (const Request* const direct = requests_.execution_ended(to)) direct_clients_.note_duration(*direct);
 }
 
 bool Node::pause_holds(const protocol::CommandSpec& command, std::span<const std::string_view> args) const {
-  return own_clients_.sessions().pause_holds(command, args);
+  return direct_clients_.sessions().pause_holds(command, args);
 }
 
 bool Node::take_channel_frame(Incarnation from, ConnId via, const protocol::Frame& frame) {
@@ -571,7 +568,7 @@ bool Node::take_transaction_frame(MemberId from, ConnId via, const protocol::Fra
 }
 
 void Node::undone(Slot slot, const Destination& to, std::optional<Slot> wanted) {
-  if (to.link == kNoConn) return own_clients_.undone(to, wanted);
+  if (to.link == kNoConn) return direct_clients_.undone(to, wanted);
   router_requests_.undone(slot, to, wanted);
 }
 

@@ -26,8 +26,8 @@
 #include "node/channels/channels.h"
 #include "node/member_links.h"
 #include "node/node_state.h"
+#include "node/serve/direct_clients.h"
 #include "node/serve/moved_keys_check.h"
-#include "node/serve/own_clients.h"
 #include "node/serve/router_requests.h"
 #include "node/transaction/transactions.h"
 #include "session/clients.h"
@@ -93,7 +93,7 @@ class Node final : public Process, private NodeState::Owner {
 
   // What a router's request has taken beyond the turn in which it came, it has waited.
   void note_wait(Micros took) {
-    if (took >= kMicrosPerMilli) own_clients_.sessions().note_event("wait-chain", {}, took);
+    if (took >= kMicrosPerMilli) direct_clients_.sessions().note_event("wait-chain", {}, took);
   }
 
   // ---- NodeState::Owner
@@ -120,7 +120,7 @@ class Node final : public Process, private NodeState::Owner {
     note_wait(took);
   }
   [[nodiscard]] std::string run_in_session(std::span<const std::string_view> args) override {
-    return own_clients_.sessions().run(0, args, protocol::RespVersion::resp2);
+    return direct_clients_.sessions().run(0, args, protocol::RespVersion::resp2);
   }
   [[nodiscard]] Micros run_on_channels(const protocol::CommandSpec& command, std::span<const std::string_view> args,
                                        const protocol::Published& origin, protocol::ReplyWriter& reply) override {
@@ -133,7 +133,8 @@ class Node final : public Process, private NodeState::Owner {
   [[nodiscard]] bool take_transaction_frame(MemberId from, ConnId via, const protocol::Frame& frame) override;
 
   NodeState state_;
-  OwnClients own_clients_;
+  Requests requests_;
+  DirectClients direct_clients_;
   session::CoordinatorLink coordinator_;
   MemberLinks member_links_;
   Channels channels_;
@@ -142,7 +143,6 @@ class Node final : public Process, private NodeState::Owner {
   AcceptedLinks accepted_links_;
   MovedKeysCheck moved_keys_check_;
 
-  uint64_t lock_changes_ = 0;  // TransactionLocks::changes(), as of the last turn
   Micros heartbeat_at_ = 0;
   protocol::NodeLoad load_;  // as of a second before load_until_
   Micros load_until_ = 0;

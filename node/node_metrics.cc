@@ -41,7 +41,7 @@ void Node::info(std::string_view section, session::InfoWriter& out) const {
   if (equals_ignoring_case(section, "memory")) {
     out.bytes("used_memory", static_cast<int64_t>(state_.store.memory_bytes()));
     out.bytes("used_memory_peak", static_cast<int64_t>(std::max(memory_peak_, state_.store.memory_bytes())));
-    if (own_clients_.sessions().figures() != nullptr) out.process_memory(*own_clients_.sessions().figures());
+    if (direct_clients_.sessions().figures() != nullptr) out.process_memory(*direct_clients_.sessions().figures());
     const engine::Database::ScriptFigures run =
         database == nullptr ? engine::Database::ScriptFigures() : database->script_figures();
     const engine::Catalogue& loaded = state_.scripts.catalogue();
@@ -74,8 +74,8 @@ void Node::info(std::string_view section, session::InfoWriter& out) const {
     out.field("chainring_table_version", static_cast<int64_t>(chains.obeyed()));
     out.field("chainring_lease_left_ms", state_.lease.left(state_.now.mono) / kMicrosPerMilli);
     out.field("chainring_uncommitted_bytes", static_cast<int64_t>(chains.uncommitted_bytes()));
-    out.field("chainring_parked_requests", static_cast<int64_t>(own_clients_.count_parked()));
-    out.field("chainring_forwarded_requests", static_cast<int64_t>(own_clients_.leader_requests().count()));
+    out.field("chainring_parked_requests", static_cast<int64_t>(requests_.count_parked()));
+    out.field("chainring_forwarded_requests", static_cast<int64_t>(direct_clients_.leader_requests().count()));
     out.field("chainring_held_replies", static_cast<int64_t>(state_.store.held()));
     out.field("chainring_held_bytes", static_cast<int64_t>(state_.store.held_bytes()));
     out.field("chainring_remembered_bytes", static_cast<int64_t>(chains.remembered_bytes()));
@@ -83,7 +83,7 @@ void Node::info(std::string_view section, session::InfoWriter& out) const {
 }
 
 void Node::metrics(Now now, MetricsWriter& out) const {
-  own_clients_.sessions().metrics(now, out);
+  direct_clients_.sessions().metrics(now, out);
   out.value(Metric::table_version, state_.table.version());
   const RouterRequests::Counts& routed = router_requests_.counts();
   for (const protocol::CommandSpec& command : protocol::command_table()) {
@@ -132,7 +132,7 @@ Status Node::health(Now now) const {
   if (state_.table.version() == 0)
     return Status(ErrorCode::unavailable, "this node knows no table yet: no coordinator leads");
   if (!state_.lease.valid(now.mono)) return Status(ErrorCode::unavailable, "this node has no lease");
-  return own_clients_.sessions().health(now);
+  return direct_clients_.sessions().health(now);
 }
 
 }  // namespace chainring::node

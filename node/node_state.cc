@@ -53,16 +53,4 @@ std::string NodeState::missing_script(const protocol::CommandSpec& command, std:
   return store.database() == nullptr ? std::string() : scripts.missing(command, args, *store.database(), came_at);
 }
 
-std::string NodeState::missing_script(const protocol::Transaction& transaction, Micros came_at) const {
-  for (const protocol::QueuedCommand& command : transaction.commands) {
-    if (std::string name = missing_script(*command.spec, command.args, came_at); !name.empty()) return name;
-  }
-  return {};
-}
-
-bool NodeState::ask_for_script(const std::string& name) {
-  heartbeat_due = true;
-  return scripts.want(name);
-}
-
 }  // namespace chainring::node

@@ -86,9 +86,6 @@ struct NodeState {
   // The script or function that has to be asked for before the command can run; empty when none has.
   [[nodiscard]] std::string missing_script(const protocol::CommandSpec& command, std::span<const std::string_view> args,
                                            Micros came_at) const;
-  [[nodiscard]] std::string missing_script(const protocol::Transaction& transaction, Micros came_at) const;
-  // The leader is asked with the next heartbeat, which leaves at once. Returns false when too many are asked for.
-  [[nodiscard]] bool ask_for_script(const std::string& name);
 
   Settings settings;  // CONFIG SET changes them
   RoomRequests room_requests;

@@ -55,7 +55,7 @@ Router::Router(Settings settings, Transport& transport, Random& random, Log& log
       waiting_keys_(links_, table_),
       listener_links_(clients_, transport),
       other_routers_(links_, clients_, identity_.incarnation),
-      services_{links_, dispatcher_, table_, random_, clients_, holds_} {}
+      services_{links_, dispatcher_, table_, random_, clients_} {}
 
 Router::~Router() = default;
 
@@ -115,7 +115,7 @@ Micros Router::next_wake() const {
                           listener_links_.next_tick(), other_routers_.next_tick()});
   if (links_.leader().open()) next = std::min(next, subscribe_at_);
   for (const auto& operation : waiting_) next = std::min(next, operation->deadline());
-  return holds_.to_check() ? std::min(next, now_.mono + kHoldRecheck) : next;
+  return holds_.any() ? std::min(next, now_.mono + kHoldRecheck) : next;
 }
 
 void Router::request_stop(Now now) {
@@ -288,7 +288,7 @@ void Router::begin(std::unique_ptr<Operation> operation, bool held) {
   Operation& begun = (operation->wide ? wide_ : splits_).add(std::move(operation));
   begun.start(now_.mono);
   const session::ClientId client = begun.ticket().client;
-  if (begun.wide && !held && !begun.answered()) holds_.hold(client, {HoldCause::Kind::own_operation, client});
+  if (begun.wide && !held && !begun.answered()) clients_.hold(client, session::HoldReason::execution);
   retire_if_finished(begun);
 }
 
@@ -298,17 +298,17 @@ void Router::begin_alone(std::unique_ptr<Operation> operation, bool alone) {
   const bool room = !operation->reaches_cluster || cluster_wide_ < kClusterWideMax;
   if (alone && waiting_.empty() && room) return begin(std::move(operation));
   const session::ClientId client = operation->ticket().client;
-  holds_.hold(client, {HoldCause::Kind::own_operation, client});
+  clients_.hold(client, session::HoldReason::execution);
   waiting_.push_back(std::move(operation));
 }
 
 void Router::start_waiting() {
-  std::erase_if(scripts_again_, [this](const auto& script) { return !holds_.holds(script.first); });
+  std::erase_if(scripts_again_,
+                [this](const auto& script) { return !clients_.is_held(script.first, session::HoldReason::execution); });
   for (std::unique_ptr<Operation>& operation : std::exchange(waiting_, {})) {
     const session::ClientId client = operation->ticket().client;
-    if (!holds_.holds(client)) {  // it is gone
-      holds_.release({HoldCause::Kind::own_operation, client});
-    } else if (operation->deadline() <= now_.mono) {
+    if (!clients_.has(client)) continue;
+    if (operation->deadline() <= now_.mono) {
       operation->give_up();
     } else if ((!operation->reaches_cluster || cluster_wide_ < kClusterWideMax) &&
                clients_.is_next(operation->ticket())) {
@@ -330,26 +330,21 @@ void Router::hold_back(session::ClientId client, size_t parked_before) {
   const size_t parked = dispatcher_.parked_bytes();
   const std::optional<MemberId> congested = dispatcher_.take_congested_member();
   if (parked > parked_before && parked > static_cast<size_t>(settings_.number(Setting::parked_bytes_max))) {
-    holds_.hold(client, {HoldCause::Kind::parked_bytes});
+    holds_.hold(client, {session::HoldReason::parked});
   } else if (congested) {
-    holds_.hold(client, {HoldCause::Kind::lane, *congested});
+    holds_.hold(client, {session::HoldReason::link, *congested});
   }
 }
 
 void Router::release_holds() {
   // The client's next request may use keys of a request that is still to be routed again (R10).
-  if (!holds_.to_check() || dispatcher_.misplaced() > 0) return;
+  if (!holds_.any() || dispatcher_.misplaced() > 0) return;
   holds_.release_if([this](const HoldCause& cause) {
-    switch (cause.kind) {
-      case HoldCause::Kind::parked_bytes:
-        return dispatcher_.parked_bytes() <= static_cast<size_t>(settings_.number(Setting::parked_bytes_max)) / 4 * 3;
-      case HoldCause::Kind::misplaced:
-      case HoldCause::Kind::own_operation:
-        return true;
-      case HoldCause::Kind::lane:
-        break;
+    if (cause.reason == session::HoldReason::placement) return true;
+    if (cause.reason == session::HoldReason::parked) {
+      return dispatcher_.parked_bytes() <= static_cast<size_t>(settings_.number(Setting::parked_bytes_max)) / 4 * 3;
     }
-    const auto member = static_cast<MemberId>(cause.which);
+    const MemberId member = cause.member;
     const Lane* const lane = member == kNoMember ? &links_.leader() : links_.member_lane(member);
     return lane == nullptr || lane->unsent() <= kLaneBacklogMax / 2;
   });
@@ -531,7 +526,7 @@ void Router::adopt_table(std::string_view payload) {
   if (other_rules) {
     dispatcher_.find_misplaced([this](const Outstanding& request) {
       const bool misplaced = is_misplaced(request);
-      if (misplaced) holds_.hold(request.to.ticket.client, {HoldCause::Kind::misplaced});
+      if (misplaced) holds_.hold(request.to.ticket.client, {session::HoldReason::placement});
       return misplaced;
     });
   }

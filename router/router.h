@@ -87,10 +87,7 @@ class Router final : public Process, private session::Backend, private Links::Ha
     return one == other || (one <= kLockPlace && other <= kLockPlace);
   }
   void transaction(const session::ClientTransaction& transaction) override;
-  void client_gone(session::ClientId client) override {
-    holds_.forget(client);
-    waiting_keys_.remove(client);
-  }
+  void client_gone(session::ClientId client) override { waiting_keys_.remove(client); }
   [[nodiscard]] bool must_poll(const protocol::CommandSpec& command,
                                std::span<const std::string_view> args) const override;
   void stop_waiting(session::ClientId client) override { waiting_keys_.remove(client); }

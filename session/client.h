@@ -31,6 +31,10 @@ struct Awaited {
   bool spans = false;                // for watch: they are at several places
   std::optional<std::string> reply;  // for exec and wide: the reply, once it has come
   Tracking::Mode mode;               // for redirect: how it will track, when the client that is told instead is found
+
+  [[nodiscard]] HoldReason reason() const {
+    return what == For::blocking ? HoldReason::blocked : HoldReason::execution;
+  }
 };
 
 struct Client {
@@ -63,6 +67,7 @@ struct Client {
   // Of a peer that is in its handshake: the words of its first request, and the nonce that it was sent.
   std::unique_ptr<std::vector<std::string>> peer_words;
 
+  Holds holds;
   TurnShare share;
   Transaction transaction;
   std::optional<Awaited> awaited;
@@ -74,11 +79,8 @@ struct Client {
   bool ended = false;               // has closed its sending side
   bool closing = false;             // takes no more requests and closes when its replies have left
   bool dead = false;                // will be removed as soon as no caller works with it
-  bool held = false;                // by the Backend
-  bool postponed = false;           // CLIENT PAUSE
   bool watched_for_end = false;     // it waits in a blocking command, and is read only to see whether it closes
-  bool waits_for_turn = false;      // its share of this turn is used up
-  bool stalled = false;             // nothing is read or executed, because of a limit or one of the three above
+  bool stalled = false;             // nothing is read or executed: from its first hold until it is resumed
   bool resuming = false;            // is in the list of clients that will be resumed
   size_t output_bytes = 0;          // unsent, as last seen
   size_t counted_bytes = 0;         // its part of the memory counted for all clients
@@ -86,7 +88,6 @@ struct Client {
   const Micros created_at;          // monotonic
   Micros login_by = kNever;         // closed then, unless it has logged in
   uint32_t failed_logins = 0;       // since it last logged in
-  bool delayed = false;             // waits after a failed login
   Micros active_at;
   const protocol::CommandSpec* last_command = nullptr;
 };

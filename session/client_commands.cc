@@ -88,7 +88,10 @@ void append_description(Session& session, const Client& client, std::string& out
               " tot-mem=", session.memory_of(client), " events=", client.stalled ? "" : "r",
               unsent_bytes > 0 ? "w" : "", " cmd=", last_command_name(client),
               " user=default redir=", redirect_of(session, client), " resp=", static_cast<int>(client.resp),
-              " lib-name=", client.library, " lib-ver=", client.library_version, '\n');
+              " lib-name=", client.library, " lib-ver=", client.library_version);
+  // Only then, so never in CLIENT INFO: some libraries refuse a field there that they do not know.
+  if (client.holds.any()) append_text(out, " held=", client.holds.names());
+  out.push_back('\n');
 }
 
 void id(CommandContext& call) { call.reply.id(call.client.id); }

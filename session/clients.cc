@@ -45,8 +45,16 @@ size_t Clients::tracked_keys() const { return state_->session.tracking().keys();
 bool Clients::is_next(Ticket ticket) const { return state_->session.is_next(ticket); }
 void Clients::flush(Now now) { state_->session.flush(now); }
 Micros Clients::next_tick() const { return state_->session.next_tick(); }
-void Clients::hold(ClientId client) { state_->session.hold(client); }
-void Clients::release(ClientId client) { state_->session.release(client); }
+void Clients::hold(ClientId client, HoldReason reason) {
+  if (Client* const found = state_->session.find(client)) state_->session.hold(*found, reason);
+}
+void Clients::release(ClientId client, HoldReason reason) {
+  if (Client* const found = state_->session.find(client)) state_->session.release(*found, reason);
+}
+bool Clients::is_held(ClientId client, HoldReason reason) const {
+  const Client* const found = state_->session.find(client);
+  return found != nullptr && found->holds.has(reason);
+}
 void Clients::close_all() { state_->session.close_all(); }
 void Clients::end_by(Micros latest) { state_->session.end_by(latest); }
 size_t Clients::count() const { return state_->session.client_count(); }

@@ -24,6 +24,7 @@
 #include "protocol/command.h"
 #include "protocol/messages.h"
 #include "protocol/reply.h"
+#include "session/holds.h"
 #include "session/written_places.h"
 
 namespace chainring::session {
@@ -287,9 +288,11 @@ class Clients {
   // monotonic; for idle timeouts and CLIENT PAUSE; a time in the past means at once
   [[nodiscard]] Micros next_tick() const;
 
-  // Backpressure from the Backend (R11, R21): while a client is held, none of its bytes are parsed or read.
-  void hold(ClientId client);
-  void release(ClientId client);
+  // Backpressure from the Backend (R11, R21): while a client is held, none of its bytes are parsed or read. Each
+  // hold() needs a release() of its own. Clients that are gone are ignored. They never call the Backend.
+  void hold(ClientId client, HoldReason reason);
+  void release(ClientId client, HoldReason reason);
+  [[nodiscard]] bool is_held(ClientId client, HoldReason reason) const;
 
   void close_all();  // flushes and closes, whatever is under way
   // For an orderly stop: answers what has come, takes nothing more, and closes each client behind its last reply. Who

@@ -107,7 +107,7 @@ Clients::Outcome Session::on_event(const NetEvent& event, Now now) {
       check_output(client);
       account(client);
       remove_if_done(client);
-      schedule_resume(client);
+      release_for_backlog(client);
       break;
     case NetEvent::Kind::closed:
       forget(client);
@@ -226,7 +226,7 @@ Clients::Outcome Session::serve(Client& client) {
   size_t taken = 0;
   size_t looked_ahead = 0;  // at so many of the next requests
   while (verdict == Verdict::executed) {
-    enforce_limits(client);
+    if (!client.stalled) hold_for_backlog(client);
     if (client.dead || client.closing || client.stalled) break;
     const RequestParser::State state = client.parser.parse(input.substr(taken));
     if (state == RequestParser::State::need_more) {
@@ -244,7 +244,8 @@ Clients::Outcome Session::serve(Client& client) {
     }
     if (client.share.used_up()) {
       client.parser.next();
-      wait_for_turn(client);
+      hold(client, HoldReason::turn);
+      waiting_for_turn_.push_back(client.id);
       break;
     }
     const size_t size = client.parser.size();
@@ -286,12 +287,11 @@ Session::Verdict Session::execute(Client& client, std::span<const std::string_vi
   }
   const std::string error = refusal(client, command, args);
   if (error.empty() && is_paused(client, *command, args)) {
-    client.postponed = true;
-    stall(client);
+    hold(client, HoldReason::pause);
     return Verdict::postponed;
   }
   if (error.empty() && command->id == CommandId::wait && !client.transaction.open() && client.replies.pending() > 0) {
-    stall(client);  // it counts the members that the earlier writes have reached
+    hold(client, HoldReason::order);  // it counts the members that the earlier writes have reached
     return Verdict::postponed;
   }
   client.skip_this = std::exchange(client.skip_next, false);
@@ -345,7 +345,7 @@ void Session::run(Client& client, const CommandSpec& command, std::span<const st
     ask_backend(client, command, args, bytes);
     // What takes long is noted by the Backend, which holds the client meanwhile.
     const bool backend_notes = backend_.notes_all_requests() && !gathered;
-    if (!backend_notes && (gathered || !client.held)) note_answered_at_once(client, args);
+    if (!backend_notes && (gathered || !client.holds.any() || client.awaited)) note_answered_at_once(client, args);
     return;
   }
   scratch_.clear();
@@ -444,26 +444,30 @@ void Session::complete(Client& client, uint64_t place, std::string_view reply) {
   if (tracking_.clients() > 0) tell_behind_reply(client, place, reply.starts_with('-'));
   check_output(client);
   if (client.closing) remove_if_done(client);
-  if (client.stalled) schedule_resume(client);
+  if (client.stalled) release_for_backlog(client);
 }
 
 // ---- holding back ---------------------------------------------------------------------------------------------------
 
-void Session::enforce_limits(Client& client) {
-  const size_t bytes = client.output_bytes + client.replies.waiting_bytes();
-  if (client.replies.pending() >= kPendingRepliesMax || bytes > kOutputBytesSoftMax) stall(client);
+void Session::hold(Client& client, HoldReason reason) {
+  client.holds.add(reason);
+  if (!std::exchange(client.stalled, true)) transport_.set_reading(client.conn, false);
 }
 
-void Session::stall(Client& client) {
-  if (client.stalled) return;
-  client.stalled = true;
-  transport_.set_reading(client.conn, false);
+void Session::release(Client& client, HoldReason reason) {
+  if (!client.holds.remove(reason) || client.holds.any()) return;
+  if (!std::exchange(client.resuming, true)) resuming_.push_back(client.id);
 }
 
-void Session::wait_for_turn(Client& client) {
-  client.waits_for_turn = true;
-  stall(client);
-  waiting_for_turn_.push_back(client.id);
+void Session::hold_for_backlog(Client& client) {
+  if (client.replies.pending() >= kPendingRepliesMax) hold(client, HoldReason::pipeline);
+  if (client.output_bytes + client.replies.waiting_bytes() > kOutputBytesSoftMax) hold(client, HoldReason::output);
+}
+
+void Session::release_for_backlog(Client& client) {
+  if (client.replies.pending() == 0) release(client, HoldReason::order);
+  if (client.replies.pending() <= kPendingRepliesMax / 2) release(client, HoldReason::pipeline);
+  if (client.output_bytes + client.replies.waiting_bytes() <= kOutputBytesSoftMax) release(client, HoldReason::output);
 }
 
 // Clients that have used up their share of the last turn go on at the end of this one, after the others.
@@ -472,22 +476,8 @@ void Session::begin_turn(Now now) {
   if (now.worked >= kMicrosPerMilli) note_event("execution", {}, now.worked);
   ++turn_;
   for (const ClientId id : std::exchange(waiting_for_turn_, {})) {
-    Client* client = find(id);
-    if (client == nullptr) continue;
-    client->waits_for_turn = false;
-    schedule_resume(*client, kPendingRepliesMax - 1);
+    if (Client* const client = find(id)) release(*client, HoldReason::turn);
   }
-}
-
-void Session::schedule_resume(Client& client) { schedule_resume(client, kPendingRepliesMax / 2); }
-
-void Session::schedule_resume(Client& client, size_t pending_max) {
-  const bool waits = client.stalled && !client.resuming && !client.dead && !client.closing;
-  if (!waits || client.held || client.postponed || client.delayed || client.waits_for_turn || client.awaited) return;
-  if (client.replies.pending() > pending_max) return;
-  if (client.output_bytes + client.replies.waiting_bytes() > kOutputBytesSoftMax) return;
-  client.resuming = true;
-  resuming_.push_back(client.id);
 }
 
 void Session::resume_all() {
@@ -495,29 +485,14 @@ void Session::resume_all() {
   for (const ClientId id : ids) {
     Client* client = find(id);
     if (client == nullptr) continue;
+    while (!client->dead && client->awaited && client->awaited->reply) continue_exec(*client);
     client->resuming = false;
-    if (client->dead) continue;
-    if (client->awaited && client->awaited->reply) continue_exec(*client);
-    if (client->dead || client->closing || client->held || client->delayed || client->awaited) continue;
+    if (client->dead || client->closing || client->holds.any()) continue;
     client->stalled = false;
     const Clients::Outcome outcome = serve(*client);
     ASSERT(outcome == Clients::Outcome::handled, "nobody is held back before its first request");
     if (!client->stalled && !client->dead && !client->closing) transport_.set_reading(client->conn, true);
   }
-}
-
-void Session::hold(ClientId id) {
-  Client* client = find(id);
-  if (client == nullptr || client->dead) return;
-  client->held = true;
-  stall(*client);
-}
-
-void Session::release(ClientId id) {
-  Client* client = find(id);
-  if (client == nullptr) return;
-  client->held = false;
-  schedule_resume(*client);
 }
 
 void Session::flush(Now now) {

@@ -45,8 +45,8 @@ class Session {
   bool try_again(ClientId client);
   void flush(Now now);
   [[nodiscard]] Micros next_tick() const;
-  void hold(ClientId id);
-  void release(ClientId id);
+  void hold(Client& client, HoldReason reason);
+  void release(Client& client, HoldReason reason);  // does nothing without such a hold
   void close_all();
   void end_by(Micros latest) { end_by_ = latest; }
   void set_port(uint16_t port) { port_ = port; }
@@ -127,10 +127,12 @@ class Session {
   // In a blocking command, or held back by CLIENT PAUSE.
   [[nodiscard]] size_t blocked_count() const {
     return blocked_.count() + static_cast<size_t>(std::count_if(by_id_.begin(), by_id_.end(), [](const auto& client) {
-             return client.second->postponed;
+             return client.second->holds.has(HoldReason::pause);
            }));
   }
-  [[nodiscard]] bool is_blocked(const Client& client) const { return client.postponed || blocked_.has(client.id); }
+  [[nodiscard]] bool is_blocked(const Client& client) const {
+    return client.holds.has(HoldReason::pause) || blocked_.has(client.id);
+  }
 
  private:
   enum class Verdict { executed, postponed, peer };
@@ -166,6 +168,7 @@ class Session {
   void watch(Client& client, const protocol::CommandSpec& command, std::span<const std::string_view> args,
              std::string_view bytes);
   void wait_for_reply(Client& client, Awaited awaited);
+  Awaited take_awaited(Client& client);
   void on_awaited_reply(Client& client, std::string_view reply);
 
   void subscribe(Client& client, const protocol::CommandSpec& command, std::span<const std::string_view> args);
@@ -226,12 +229,8 @@ class Session {
   void complete(Client& client, uint64_t place, std::string_view reply);
   [[nodiscard]] uint64_t open_place(Client& client) const;
   void check_output(Client& client);
-  void enforce_limits(Client& client);
-  void stall(Client& client);
-  void wait_for_turn(Client& client);
-  void schedule_resume(Client& client);
-  // Unless more than `pending_max` of its requests are under way.
-  void schedule_resume(Client& client, size_t pending_max);
+  void hold_for_backlog(Client& client);
+  void release_for_backlog(Client& client);
   void resume_all();
   void remove_if_done(Client& client);
   void remove_dead();

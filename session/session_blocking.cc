@@ -61,8 +61,7 @@ void Session::watch_for_end(Client& client) {
 }
 
 void Session::answer_blocked(Client& client, std::string_view reply) {
-  const uint64_t place = client.awaited->place;
-  client.awaited.reset();
+  const uint64_t place = take_awaited(client).place;
   if (std::exchange(client.watched_for_end, false)) transport_.set_reading(client.conn, false);
   complete(client, place, reply);
 }

@@ -64,19 +64,16 @@ void Session::note_failed_login(Client& client) {
   ++counters_.failed_logins;
   const uint32_t failures_before = client.failed_logins++;
   if (failures_before == 0) return;
-  client.delayed = true;
   const uint32_t doublings = std::min(failures_before - 1, kLoginDelayDoublingsMax);
   login_delays_.emplace(now_.mono + (kLoginDelay << doublings), client.id);
-  stall(client);
+  hold(client, HoldReason::login);
 }
 
 void Session::end_login_delays() {
   while (!login_delays_.empty() && login_delays_.begin()->first <= now_.mono) {
     Client* client = find(login_delays_.begin()->second);
     login_delays_.erase(login_delays_.begin());
-    if (client == nullptr) continue;
-    client->delayed = false;
-    schedule_resume(*client);
+    if (client != nullptr) release(*client, HoldReason::login);
   }
 }
 
@@ -191,7 +188,7 @@ void Session::check_clients() {
       close_before_login(*client, "its time for that is over");
       continue;
     }
-    const bool waits = client->replies.pending() > 0 || client->postponed || subscriptions_.any(id);
+    const bool waits = client->replies.pending() > 0 || client->holds.has(HoldReason::pause) || subscriptions_.any(id);
     const bool idle = timeout > 0 && !waits && now_.mono - client->active_at > timeout;
     if (idle) ++counters_.idle_closed;
     if (idle || (unadmitted && now_.mono - client->created_at >= kUnadmittedTimeout)) kill(*client);
@@ -216,7 +213,7 @@ void Session::wind_up() {
   if (std::exchange(winding_up_, true)) return;
   for (Client* client : clients()) {
     transport_.set_reading(client->conn, false);
-    if (client->postponed) {  // what CLIENT PAUSE holds back has not begun
+    if (client->holds.has(HoldReason::pause)) {  // what CLIENT PAUSE holds back has not begun
       close_after_replies(*client);
       remove_if_done(*client);
     } else if (!client->stalled) {

@@ -41,9 +41,7 @@ void Session::unpause() {
 
 // Those that still have to wait are postponed again.
 void Session::resume_postponed() {
-  for (const auto& [id, client] : by_id_) {
-    if (std::exchange(client->postponed, false)) schedule_resume(*client);
-  }
+  for (const auto& [id, client] : by_id_) release(*client, HoldReason::pause);
 }
 
 void Session::end_pauses() {

@@ -206,7 +206,7 @@ void Session::find_elsewhere(Client& client, Mode mode) {
 }
 
 void Session::on_found(Client& client, std::string_view reply) {
-  Awaited awaited = *std::exchange(client.awaited, std::nullopt);
+  Awaited awaited = take_awaited(client);
   if (reply.starts_with('$') && !reply.starts_with("$0")) {
     return start_tracking(client, awaited.place, std::move(awaited.mode));
   }

@@ -1,9 +1,7 @@
-// Requests that routers send to this node: they are executed, answered again, sent back, or wait for their slot or for
-// a script (R10, R20, R50; docs/conversations.md, "Requests").
+// The door for routers: their frames become requests for Requests, or are sent back; replies become frames (R10, R20;
+// docs/conversations.md, "Requests").
 //
-// Limits: WaitingRequests::kBytesMax of requests that wait.
-//
-// Thread-safety: none; one owner. The state is not owned and outlives it.
+// Thread-safety: none; one owner. The state and the requests are not owned and outlive it.
 #pragma once
 
 #include <array>
@@ -21,17 +19,15 @@
 #include "base/time.h"
 #include "base/transport.h"
 #include "node/node_state.h"
-#include "node/serve/execution.h"
 #include "node/serve/outbox.h"
-#include "node/serve/waiting_requests.h"
-#include "node/transaction/leader.h"
+#include "node/serve/requests.h"
 #include "protocol/command.h"
 #include "protocol/messages.h"
 #include "protocol/resp.h"
 
 namespace chainring::node {
 
-class RouterRequests {
+class RouterRequests final : private Door {
  public:
   // Unsent replies on a router's link. Beyond this no more requests are taken from the link.
   static constexpr size_t kReplyBacklogMax = size_t{4} << 20;
@@ -49,8 +45,7 @@ class RouterRequests {
     LatencyHistogram durations;
   };
 
-  // `home` leads the transactions over several slots. Not owned.
-  RouterRequests(NodeState& state, TransactionLeader& home) : state_(state), home_(home) {}
+  RouterRequests(NodeState& state, Requests& requests) : state_(state), requests_(requests) {}
 
   // Lifetime of the reference: until remove_sender().
   Sender& add_sender(ConnId link, Incarnation incarnation) {
@@ -58,11 +53,12 @@ class RouterRequests {
   }
   void remove_sender(ConnId link) {
     senders_.erase(link);
+    requests_.forget(link);
     state_.store.forget_waiters(link);
   }
 
   // Payloads of `request` and `slots_request` frames.
-  void on_request(Sender& sender, std::string_view payload);
+  void on_request(const Sender& sender, std::string_view payload);
   void on_slots_request(ConnId link, std::string_view payload);
   void on_stop_waiting(ConnId link, std::string_view payload);
 
@@ -72,12 +68,8 @@ class RouterRequests {
   void give_up_early();
   [[nodiscard]] Micros next_give_up() const { return give_up_early_at_; }
 
-  // Executes requests that have waited, up to a limit. Call it once in a turn, behind Store::continue_runs().
-  void serve_waiting();
-  // A slot is not busy any more.
-  void slot_freed() { waiting_goes_on_ = true; }
-  // Whether some of those that wait can be executed in the next turn.
-  [[nodiscard]] bool waiting_goes_on() const { return waiting_goes_on_; }
+  // Tells routers which of their requests are in line. Call it once in a turn.
+  void tell_who_waits();
 
   // See StoreSink. REQUIRES: to.link != kNoConn.
   void release(Slot slot, const Destination& to, std::string_view reply);
@@ -91,49 +83,33 @@ class RouterRequests {
   [[nodiscard]] const Counts& counts() const { return counts_; }
 
  private:
-  [[nodiscard]] bool may_read(const protocol::Request& request) const;
-  [[nodiscard]] bool must_bounce(Sender& sender, const protocol::Request& request) const;
-  [[nodiscard]] bool has_run(const Sender& sender, const protocol::Request& request, Micros came_at);
-  void run_on_channels(const RequestContext& requested,
-                       const protocol::CommandSpec& command);  // with the arguments in parser_
-  void wait_again(Sender& sender, const protocol::Request& request, std::string_view command, Micros came_at);
-  // `in_turn`: it has waited in line for its keys, and may go.
-  void run_request(Sender& sender, const protocol::Request& request, std::string_view command, Micros came_at,
-                   bool in_turn = false);
-  void run_transaction(Sender& sender, const protocol::Request& request, std::string_view command, Micros came_at,
-                       bool in_turn);
-  void send_back(Sender& sender, const protocol::Request& request, protocol::ReplyStatus status);
-  void bounce(Sender& sender, const protocol::Request& request, protocol::ReplyStatus status);
-  [[nodiscard]] static Destination destination_of(const Sender& sender, const protocol::Request& request,
-                                                  Micros came_at);
-  [[nodiscard]] RequestContext context_of(const Sender& sender, const protocol::Request& request, Micros came_at) const;
+  // ---- Door
+  [[nodiscard]] Admission admit(Request& request) override;
+  [[nodiscard]] std::optional<Wait> after_try(Request& request, bool taken) override;
+  void send_back(const Request& request, protocol::ReplyStatus status) override {
+    send_back(request.slot, request.to, status);
+  }
 
-  void wait_for_slot(Sender& sender, const protocol::Request& request, std::string_view payload);
-  [[nodiscard]] bool wait_for_script(const Sender& sender, const protocol::Request& request, std::string_view command,
-                                     Micros came_at, const std::string& name);
-  [[nodiscard]] bool is_paused(const protocol::Request& request, std::string_view command);
-  void wait_for_keys(Sender& sender, const protocol::Request& request, std::string_view command, Micros came_at,
-                     uint64_t place);
-  void keep_early(const Sender& sender, const protocol::Request& request, std::string_view command);
+  // Sets the command and its arguments. Returns whether the payload is one known command whose arity fits.
+  [[nodiscard]] bool parse(Request& request);
+  [[nodiscard]] std::optional<std::string> about_node(const Request& request,
+                                                      std::span<const protocol::SlotRange> served);
+  [[nodiscard]] bool may_read(const Request& request) const;
+  [[nodiscard]] bool must_bounce(const Request& request);
+  void send_back(Slot slot, const Destination& to, protocol::ReplyStatus status);
   void try_early(KeyWaiters::Turn turn);
-  void tell_who_waits();
-  void serve_slot(Slot slot, size_t& left);
-  void serve(const WaitingRequests::Request& waited, bool busy, std::string_view error);
 
-  void refuse(const Sender& sender, const protocol::Request& request, std::string_view why);
   void answer(ConnId link, uint64_t request, Slot slot, protocol::ReplyStatus status, std::string_view body);
   [[nodiscard]] bool send_write_reply(ConnId link, MemberId head, const WriteAnswer& answer,
                                       protocol::ReplyStatus status);
 
   NodeState& state_;
-  TransactionLeader& home_;
-  std::unordered_map<ConnId, Sender> senders_;  // by link
-  WaitingRequests waiting_;
-  std::map<KeyWaiters::Turn, std::string> early_;  // payloads of blocking commands that came before their turn
+  Requests& requests_;
+  std::unordered_map<ConnId, Sender> senders_;      // by link
+  std::map<KeyWaiters::Turn, OwnedRequest> early_;  // blocking commands that came before their turn
   size_t early_bytes_ = 0;
   Micros give_up_early_at_ = kNever;
   bool keeps_early_ = true;
-  bool waiting_goes_on_ = false;
   Micros tell_at_ = 0;  // when those who wait for long commands are told so again
   protocol::RequestParser parser_;
   Counts counts_;

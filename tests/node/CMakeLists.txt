@@ -1,5 +1,5 @@
 chainring_test(node_tests LINK chainring_node fake_transport SOURCES
-  admission_test.cc blocking_test.cc chain_property_test.cc chain_test.cc channels_test.cc cluster_view_test.cc
+  requests_test.cc blocking_test.cc chain_property_test.cc chain_test.cc channels_test.cc cluster_view_test.cc
   copy_pace_test.cc copy_rate_test.cc copy_room_test.cc copy_source_test.cc copy_window_test.cc encoding_limits_test.cc
   eviction_test.cc
   outbox_test.cc transaction_locks_test.cc key_waiters_test.cc keys_walk_test.cc learn_test.cc lease_test.cc

@@ -112,23 +112,24 @@ TEST_CASE("Node: answers a router's KEYS for as many slots as it can walk over i
   CHECK(ask({{second, kSlotCount - 1}}) == std::vector<protocol::SlotRange>{{second, kSlotCount - 1}});
 }
 
-TEST_CASE("KeysWalk: ends with an error, or when it has found more than a reply may have") {
-  node::KeysWalk walk({}, "*", 0, {{0, 100}, {200, 300}}, 0);
-  walk.add("*1\r\n$1\r\na\r\n", 100);
+TEST_CASE("SlotWalk: ends with an error, or when it has found more than a reply may have") {
+  const auto up_to = [](Slot last) { return std::vector<protocol::SlotRange>{{0, last}}; };
+  node::SlotWalk walk({{0, 100}, {200, 300}});
+  walk.add("*1\r\n$1\r\na\r\n", up_to(100));
   CHECK_FALSE(walk.ended());
   SECTION("an error of a slice") {
-    walk.add("-ERR no\r\n", 250);
+    walk.add("-ERR no\r\n", up_to(250));
     CHECK(walk.ended());
     CHECK(walk.reply() == "-ERR no\r\n");
   }
   SECTION("slices that are too long together") {
     const std::string_view slice("*1\r\n", protocol::kReplyBytesMax);  // more bytes than there are: refused unread
-    walk.add(slice, 250);
+    walk.add(slice, up_to(250));
     CHECK(walk.ended());
     CHECK(walk.reply() == concat("-", protocol::errors::kReplyTooLong, "\r\n"));
   }
   SECTION("or with the last slot") {
-    walk.add("*0\r\n", 300);
+    walk.add("*0\r\n", up_to(300));
     CHECK(walk.ended());
     CHECK(walk.reply() == "*1\r\n$1\r\na\r\n");
   }

@@ -60,7 +60,7 @@ TEST_CASE("Scripts: one in an endless loop stops no other slot, and SCRIPT KILL 
   CHECK(tell(scene, runs, {"EVAL", kEndless, "1", "{t}a"}).empty());
   for (int i = 0; i < 100; ++i) CHECK(scene.say(other, "INCR {u}a") == concat(":", i + 1, "\r\n"));
   const ConnId router = scene.router();
-  send_words(scene, router, 1, protocol::slot_of("{t}a"), {"SCRIPT", "KILL"});
+  send_words(scene, router, 1, protocol::slot_of("{t}a"), {"GET", "{t}a"});
   CHECK(scene.replies(router).empty());  // commands for slots wait, too
   CHECK(scene.say(other, "FUNCTION KILL").starts_with("-NOTBUSY "));
   CHECK(scene.say(other, "SCRIPT KILL") == "+OK\r\n");

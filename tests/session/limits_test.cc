@@ -300,13 +300,22 @@ TEST_CASE("Clients.hold: a held client is neither read nor executed until it is 
   Rig rig;
   const ConnId conn = rig.connect();
   rig.backend.answer = [&](const ClientRequest& asked) {
-    if (asked.args[1] == "hold") rig.clients.hold(asked.ticket.client);
+    if (asked.args[1] == "hold") rig.clients.hold(asked.ticket.client, HoldReason::keys);
     return bulk(asked.args[1]);
   };
   CHECK(rig.send(conn, request("GET a") + request("GET hold") + request("GET b")) == bulk("a") + bulk("hold"));
   CHECK_FALSE(rig.transport.reading(conn));
   CHECK(rig.ask(conn, "GET c").empty());
-  rig.clients.release(1);
+  const ConnId admin = rig.connect();
+  rig.clients.hold(1, HoldReason::keys);
+  rig.clients.hold(1, HoldReason::link);
+  CHECK_THAT(rig.ask(admin, "CLIENT LIST ID 1"), Catch::EndsWith(" held=link,keys\n\r\n"));
+  rig.clients.release(1, HoldReason::link);
+  rig.clients.release(1, HoldReason::link);  // takes no hold for another reason
+  rig.clients.release(1, HoldReason::keys);
+  CHECK_THAT(rig.ask(admin, "CLIENT LIST ID 1"), Catch::EndsWith(" held=keys\n\r\n"));
+  CHECK(rig.transport.take_output(conn).empty());
+  rig.clients.release(1, HoldReason::keys);
   rig.turn();
   rig.turn();
   CHECK(rig.transport.take_output(conn) == bulk("b") + bulk("c"));

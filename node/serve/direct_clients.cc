@@ -1,0 +1,362 @@
+#include "node/serve/direct_clients.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/text.h"
+#include "protocol/command_reach.h"
+#include "protocol/lock_keys.h"
+
+namespace chainring::node {
+namespace {
+
+using session::HoldReason;
+
+// For a request that has waited too long, or finds too much waiting.
+constexpr std::string_view kBetweenChains =
+    "TRYAGAIN the slot is between two chains; the command was not executed, try again";
+constexpr std::string_view kUncertain = "TRYAGAIN the answer has not become certain at this node; try again";
+
+// Whether a member that follows may answer, as far as the command is concerned.
+bool reads_only(const protocol::CommandSpec& command) {
+  return protocol::takes_keys(command) ? protocol::reads_named_keys(command)
+                                       : (command.flags & protocol::kReadonly) != 0;
+}
+
+bool heads_all(const Chains& chains, std::span<const protocol::SlotRange> slots) {
+  for (const auto& [first, last] : slots) {
+    for (Slot slot = first; slot <= last; ++slot) {
+      if (!chains.heads(slot, 0)) return false;
+    }
+  }
+  return true;
+}
+
+}  // namespace
+
+DirectClients::DirectClients(NodeState& state, Requests& requests, session::RoleFacts facts)
+    : state_(state),
+      requests_(requests),
+      clients_(state.settings, state.transport, state.random, state.log, *this, std::move(facts)),
+      leader_(state, clients_),
+      cluster_(state, clients_) {}
+
+Micros DirectClients::next_tick() const {
+  if (!walks_due_.empty()) return state_.now.mono;
+  const Micros oldest = state_.store.oldest_held_client();
+  return std::min(
+      {clients_.next_tick(), leader_.next_tick(), oldest == kNever ? kNever : oldest + state_.request_timeout()});
+}
+
+int64_t DirectClients::replicas(std::span<const session::Place> written) const {
+  return static_cast<int64_t>(written.empty() ? state_.table.replicas_of_all(state_.self)
+                                              : state_.table.replicas_of(written));
+}
+
+template <class Asked>
+Request DirectClients::request_of(const Asked& asked) {
+  Request request;
+  request.door = this;
+  request.db = asked.db;
+  request.resp = asked.resp;
+  request.tracks = asked.tracks;
+  request.monitored = clients_.shows_commands();
+  request.to.ticket = asked.ticket;
+  request.to.came_at = asked.came_at;
+  return request;
+}
+
+void DirectClients::request(const session::ClientRequest& asked) {
+  using protocol::CommandId;
+  using protocol::Routing;
+  const protocol::CommandSpec& command = *asked.command;
+  if (command.routing == Routing::session) return cluster_.answer(asked);
+  if (command.routing == Routing::coordinator) {
+    return command.id == CommandId::ring_table ? cluster_.answer_ring_table(asked) : leader_.forward(asked);
+  }
+  Request request = request_of(asked);
+  request.command = &command;
+  request.args = asked.args;
+  request.payload = asked.bytes;
+  request.to.reads = reads_only(command);
+  if (asked.names_client) request.client = asked.ticket.client;
+  if (asked.waits) request.waiter = asked.ticket.client;
+  if (command.routing == Routing::channel) return requests_.run_on_channels(request);
+  if (command.id == CommandId::script_kill || command.id == CommandId::function_kill) {
+    const size_t killed = state_.owner.kill_scripts(protocol::kAllSlots, command.id == CommandId::function_kill);
+    return killed > 0 ? complete(asked.ticket, "+OK\r\n") : refuse(request, protocol::errors::kNotBusy);
+  }
+  if (!Store::runs(command.id)) {
+    return refuse(request,
+                  protocol::errors::unknown_command(asked.args[0], asked.args.data() + 1, asked.args.size() - 1));
+  }
+  written_ = protocol::may_write(command) ? asked.written : nullptr;
+  if (command.routing == Routing::all_slots || command.routing == Routing::scan) {
+    submit_to_all_slots(request);
+  } else {
+    requests_.submit(request);
+  }
+  written_ = nullptr;
+}
+
+void DirectClients::transaction(const session::ClientTransaction& transaction) {
+  if (transaction.tracks) clients_.distrust(transaction.ticket);
+  if (transaction.place == kLocks) return leader_.forward(transaction);
+  Request request = request_of(transaction);
+  request.fix_slot(static_cast<Slot>(transaction.place));
+  request.payload = transaction.payload;
+  request.to.reads = !transaction.writes;
+  requests_.submit(request);
+}
+
+// Replies that come later are ignored by session::Clients.
+void DirectClients::client_gone(session::ClientId client) {
+  requests_.forget(kNoConn, client);
+  leader_.forget(client);
+  stop_waiting(client);
+  walks_.erase(client);
+}
+
+// When this node has missed an epoch, another head may have served the slot meanwhile.
+void DirectClients::forget_keys_elsewhere() {
+  if (clients_.tracked_keys() == 0) return;
+  const Chains& chains = state_.store.chains();
+  tracked_in_.resize(kSlotCount);
+  clients_.forget_keys([&](std::string_view key) {
+    const Slot slot = state_.table.placement().slot_of(key);
+    return !chains.heads(slot, 0) || chains.epoch(slot) > tracked_in_[slot] + 1;
+  });
+  for (uint32_t slot = 0; slot < kSlotCount; ++slot) tracked_in_[slot] = chains.epoch(static_cast<Slot>(slot));
+}
+
+void DirectClients::stop_waiting(session::ClientId client) {
+  const auto at = blocked_in_.find(client);
+  if (at == blocked_in_.end()) return;
+  state_.store.stop_waiting({kNoConn, client}, at->second);
+  blocked_in_.erase(at);
+}
+
+session::CommandPlacement DirectClients::locate(const protocol::CommandSpec& command,
+                                                std::span<const std::string_view> args) const {
+  key_positions_.clear();
+  protocol::key_positions(command, args, key_positions_);
+  session::CommandPlacement found;
+  const auto names_lock = [&](size_t position) {
+    return protocol::is_lock_key(args[position], state_.table.message().lock_prefixes);
+  };
+  if (protocol::goes_with_locks(command) && std::any_of(key_positions_.begin(), key_positions_.end(), names_lock)) {
+    found.place = kLocks;
+    return found;
+  }
+  for (const size_t position : key_positions_) {
+    const session::Place place = names_lock(position) ? kLocks : state_.table.placement().slot_of(args[position]);
+    if (found.place && *found.place != place) return {{}, std::string(protocol::errors::kCrossSlot)};
+    found.place = place;
+  }
+  if (!found.place) {
+    found.place = own_slot();
+    found.anywhere = true;
+  }
+  return found;
+}
+
+// For commands without keys: a slot that this node heads; any slot when it heads none.
+Slot DirectClients::own_slot() const {
+  for (Slot slot = 0; slot < kSlotCount; ++slot) {
+    if (state_.store.chains().heads(slot, 0)) return slot;
+  }
+  return 0;
+}
+
+session::CommandPlacement DirectClients::placement(const protocol::CommandSpec& command,
+                                                   std::span<const std::string_view> args) const {
+  const bool of_keys = protocol::takes_keys(command) && command.routing != protocol::Routing::coordinator;
+  if (protocol::publishes(command)) return {own_slot(), {}, true};
+  if (!of_keys || !Store::runs(command.id)) return {{}, session::not_in_transaction(command)};
+  session::CommandPlacement found = locate(command, args);
+  if (!found.place || *found.place == kLocks) return found;
+  found.refusal = redirection(static_cast<Slot>(*found.place));
+  if (!found.refusal.empty()) found.place.reset();
+  return found;
+}
+
+// ---- admission ------------------------------------------------------------------------------------------------------
+
+// The error that sends a client elsewhere. Empty when this node is the head, or it is not settled yet who is.
+std::string DirectClients::redirection(Slot slot) const {
+  if (state_.backpressure || state_.store.chains().heads(slot, 0)) return {};
+  if (!state_.table.has_ranges()) return std::string(protocol::errors::kClusterDown);
+  const protocol::TableRange& range = state_.table.range(slot);
+  if (range.next_epoch != 0) return {};
+  if (range.chain.empty()) return std::string(protocol::errors::kClusterDown);
+  const protocol::TableMember& head = *state_.table.member(range.chain.front());
+  // When it is absent, a failover is about to begin, or the last copy may come back (R18).
+  if (head.id == state_.self || head.state == protocol::MemberState::absent) return {};
+  if (head.state == protocol::MemberState::gone) return std::string(protocol::errors::kClusterDown);
+  return concat("MOVED ", slot, " ", head.host, ":", head.port);
+}
+
+bool DirectClients::redirect(const Request& request) {
+  const std::string error = redirection(request.slot);
+  if (error.starts_with("MOVED")) cluster_.outdate();
+  if (!error.empty()) refuse(request, error);
+  return !error.empty();
+}
+
+// At each try, since the placement rules may have changed. Returns false when it has none, and is dealt with.
+bool DirectClients::find_slot(Request& request) {
+  const session::CommandPlacement found = locate(*request.command, request.args);
+  if (!found.place) {
+    refuse(request, found.refusal);
+    return false;
+  }
+  if (*found.place == kLocks) {
+    if (request.tracks) clients_.distrust(request.to.ticket);
+    leader_.forward(session::ClientRequest{request.to.ticket, request.command, request.args, request.payload,
+                                           request.db, request.resp, request.to.came_at, false, written_});
+    return false;
+  }
+  request.slot = static_cast<Slot>(*found.place);
+  request.anywhere = found.anywhere;
+  return true;
+}
+
+Door::Admission DirectClients::admit(Request& request) {
+  state_.owner.update_backpressure();
+  undone_at_once_.reset();
+  if (request.slot == protocol::kNoSlot) return admit_to_all_slots(request);
+  if (!request.slot_is_fixed && !find_slot(request)) return Admission::answered;
+  if (request.waiter != 0) blocked_in_[request.waiter] = request.slot;
+  const Chains& chains = state_.store.chains();
+  const bool open = state_.serving() && !state_.backpressure;
+  const bool heads = chains.heads(request.slot, 0);
+  if (!heads && open && request.to.reads && request.command != nullptr && chains.view(request.slot).active) {
+    if (request.tracks) clients_.distrust(request.to.ticket);  // only heads tell of changes
+    return Admission::member;
+  }
+  if (!heads && redirect(request)) return Admission::answered;
+  if (written_ != nullptr) written_->add(request.slot);
+  return heads && open ? Admission::head : Admission::later;
+}
+
+std::optional<Wait> DirectClients::after_try(Request& request, bool taken) {
+  if (taken && state_.store.is_busy(request.slot)) return Wait{HoldReason::execution};
+  if (taken ? !undone_at_once_ : redirect(request)) return std::nullopt;
+  if (!taken || !undone_at_once_->wanted) return Wait{HoldReason::slot, requests_.changes()};
+  request.fix_slot(*undone_at_once_->wanted);
+  return requests_.run(request);
+}
+
+// ---- commands on all slots that this node heads ---------------------------------------------------------------------
+
+void DirectClients::submit_to_all_slots(Request& request) {
+  request.slot = protocol::kNoSlot;
+  request.slots = protocol::kAllSlots;
+  request.scan_ends = true;
+  if (written_ != nullptr) written_->add_all();
+  const session::Ticket ticket = request.to.ticket;
+  if (!request.to.reads || request.command->id == protocol::CommandId::keys) walks_.try_emplace(ticket.client, request);
+  requests_.submit(request);
+  if (Walk* const walk = walk_of(ticket)) {
+    walk->holds = true;
+    clients_.hold(ticket.client, HoldReason::execution);
+  }
+}
+
+// A write has to reach all slots, so it waits while one of them is between two chains. KEYS leaves out slots that move
+// to another head meanwhile: it does not promise keys that move.
+Door::Admission DirectClients::admit_to_all_slots(Request& request) {
+  if (state_.backpressure || !state_.serving()) return Admission::later;
+  Walk* const walk = walk_of(request.to.ticket);
+  if (walk == nullptr) return Admission::head;
+  const Chains& chains = state_.store.chains();
+  if (!request.to.reads) {
+    if (!state_.table.has_ranges() || incomplete_as_of_ == state_.table.version()) return Admission::later;
+    if (!heads_all(chains, state_.table.headed_by(state_.self))) {
+      incomplete_as_of_ = state_.table.version();  // thousands of requests may ask
+      return Admission::later;
+    }
+    if (walk->begun && !heads_all(chains, walk->slots.left())) {
+      unsettled(request.to);
+      return Admission::answered;
+    }
+  }
+  if (!walk->begun) walk->slots = SlotWalk(chains.headed(protocol::kAllSlots));
+  request.slots = walk->slots.left();
+  return Admission::head;
+}
+
+DirectClients::Walk* DirectClients::walk_of(const session::Ticket& ticket) {
+  const auto walk = walks_.find(ticket.client);
+  return walk != walks_.end() && walk->second.request.to.ticket.place == ticket.place ? &walk->second : nullptr;
+}
+
+void DirectClients::continue_walk() {
+  if (walks_due_.empty()) return;
+  const auto walk = walks_.find(walks_due_.front());
+  walks_due_.pop_front();
+  if (walk == walks_.end()) return;
+  OwnedRequest part(static_cast<const Request&>(walk->second.request));  // the walk may end while it runs
+  requests_.submit(part);
+}
+
+void DirectClients::release_all(const Destination& to, std::span<const protocol::SlotRange> slots,
+                                std::string_view reply) {
+  Walk* const walk = walk_of(to.ticket);
+  if (walk == nullptr) return complete(to.ticket, reply);
+  walk->slots.add(reply, slots);
+  if (walk->slots.ended()) return complete(to.ticket, walk->slots.reply());
+  walk->begun = true;
+  walk->request.to.came_at = state_.now.mono;  // each part has request-timeout-ms
+  walks_due_.push_back(to.ticket.client);
+}
+
+// ---- replies --------------------------------------------------------------------------------------------------------
+
+void DirectClients::complete(session::Ticket ticket, std::string_view reply) {
+  const Walk* const walk = walks_.empty() ? nullptr : walk_of(ticket);
+  if (walk == nullptr) return clients_.complete(ticket, reply);
+  if (walk->begun && !walk->request.to.reads && reply.starts_with('-')) {  // some slots are changed already
+    clients_.complete(ticket, protocol::error_reply(protocol::errors::kOutcomeUnknown));
+  } else {
+    clients_.complete(ticket, reply);
+  }
+  if (walk->holds) clients_.release(ticket.client, HoldReason::execution);
+  walks_.erase(ticket.client);
+}
+
+void DirectClients::refuse(const Request& request, std::string_view why) {
+  complete(request.to.ticket, protocol::error_reply(why));
+}
+
+void DirectClients::send_back(const Request& request, protocol::ReplyStatus /*status*/) {
+  refuse(request, kBetweenChains);
+}
+
+void DirectClients::give_up_replies() { state_.store.give_up_clients(state_.now.mono - state_.request_timeout()); }
+
+void DirectClients::release(const Destination& to, std::string_view reply) {
+  if (to.pushed) return clients_.push(to.ticket.client, reply);
+  complete(to.ticket, reply);
+}
+
+void DirectClients::unsettled(const Destination& to) {
+  complete(to.ticket, protocol::error_reply(to.reads ? kUncertain : protocol::errors::kOutcomeUnknown));
+}
+
+// Short commands are not timed here: reading a clock for each would cost as much as many of them.
+void DirectClients::note_duration(const Request& resumed) {
+  const Micros duration = state_.now.mono - resumed.to.came_at;
+  const int64_t slow_after = state_.settings.number(Setting::slowlog_log_slower_than);
+  if (slow_after < 0 || duration < slow_after) return;
+  constexpr std::string_view kExec[] = {"EXEC"};
+  clients_.note_slow(resumed.to.ticket,
+                     resumed.command != nullptr ? resumed.args : std::span<const std::string_view>(kExec), duration,
+                     {});
+}
+
+void DirectClients::undone(const Destination& to, std::optional<Slot> wanted) {
+  if (!requests_.execution_undone(to, wanted)) undone_at_once_ = Undone{wanted};
+}
+
+}  // namespace chainring::node

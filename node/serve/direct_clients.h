@@ -1,0 +1,142 @@
+// The door for clients that are connected to this node directly. Their requests go to Requests, are redirected, or are
+// forwarded to the coordinators' leader (R10; docs/conversations.md, "Clients at a node").
+//
+// Limits: a client whose request waits is held, so none has more than one that waits.
+//
+// Thread-safety: none; one owner. Ownership: owns the clients' sessions; the state and the requests outlive it.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "node/node_state.h"
+#include "node/serve/cluster_commands.h"
+#include "node/serve/leader_requests.h"
+#include "node/serve/outbox.h"
+#include "node/serve/requests.h"
+#include "node/serve/slot_walk.h"
+#include "protocol/messages.h"
+#include "protocol/resp.h"
+#include "session/clients.h"
+
+namespace chainring::node {
+
+class DirectClients final : private session::Backend, private Door {
+ public:
+  DirectClients(NodeState& state, Requests& requests, session::RoleFacts facts);
+
+  [[nodiscard]] session::Clients& sessions() { return clients_; }
+  [[nodiscard]] const session::Clients& sessions() const { return clients_; }
+  [[nodiscard]] LeaderRequests& leader_requests() { return leader_; }
+  [[nodiscard]] const LeaderRequests& leader_requests() const { return leader_; }
+
+  // Runs the next part of one walk. Call it once in a turn.
+  void continue_walk();
+  // Gives up replies whose records were not committed in time. Call it once in a turn, behind the acknowledgements that
+  // came in it.
+  void give_up_replies();
+  // When the next turn has to be, for all of the parts.
+  [[nodiscard]] Micros next_tick() const;
+  // Clients forget the cached keys of slots that this node does not head any more.
+  void forget_keys_elsewhere();
+
+  // See StoreSink. REQUIRES: to.link == kNoConn.
+  void release(const Destination& to, std::string_view reply);
+  void unsettled(const Destination& to);
+  void release_all(const Destination& to, std::span<const protocol::SlotRange> slots, std::string_view reply);
+  void note_duration(const Request& resumed);
+  void undone(const Destination& to, std::optional<Slot> wanted);
+
+ private:
+  // Its client is held. The next part waits until the answer to the last one is committed (R7).
+  struct Walk {
+    explicit Walk(const Request& copied) : request(copied) {}
+    OwnedRequest request;
+    SlotWalk slots{std::vector<protocol::SlotRange>()};
+    bool begun = false;  // a part has been answered
+    bool holds = false;
+  };
+  // An execution was undone in the call that began it.
+  struct Undone {
+    std::optional<Slot> wanted;
+  };
+
+  // ---- session::Backend
+  void request(const session::ClientRequest& asked) override;
+  [[nodiscard]] size_t look_ahead(std::string_view requests) override {
+    return state_.store.look_ahead(requests, false);
+  }
+  [[nodiscard]] session::CommandPlacement placement(const protocol::CommandSpec& command,
+                                                    std::span<const std::string_view> args) const override;
+  void transaction(const session::ClientTransaction& transaction) override;
+  void client_gone(session::ClientId client) override;
+  [[nodiscard]] bool must_poll(const protocol::CommandSpec& command,
+                               std::span<const std::string_view> args) const override {
+    return locate(command, args).place == kLocks;
+  }
+  void stop_waiting(session::ClientId client) override;
+  [[nodiscard]] bool carries_channels() const override { return true; }
+  [[nodiscard]] int64_t memory_limit() const override { return static_cast<int64_t>(state_.memory_max()); }
+  [[nodiscard]] bool is_out_of_memory(session::Place place) const override {
+    return place < kSlotCount && state_.store.refuses_growth(static_cast<Slot>(place), state_.memory_max());
+  }
+  void settings_changed() override { state_.apply_settings(); }
+  void reset_stats() override { state_.store.reset_statistics(); }
+  [[nodiscard]] const std::string* script_text(std::string_view sha1) override {
+    return state_.scripts.catalogue().find_script(sha1).get();
+  }
+  void info(std::string_view section, session::InfoWriter& out) override { state_.owner.info(section, out); }
+  [[nodiscard]] int64_t replicas(std::span<const session::Place> written) const override;
+
+  // ---- Door
+  [[nodiscard]] Admission admit(Request& request) override;
+  [[nodiscard]] std::optional<Wait> after_try(Request& request, bool taken) override;
+  void send_back(const Request& request, protocol::ReplyStatus status) override;
+  void hold(const Request& request, session::HoldReason reason) override {
+    clients_.hold(request.to.ticket.client, reason);
+  }
+  void release(const Request& request, session::HoldReason reason) override {
+    clients_.release(request.to.ticket.client, reason);
+  }
+
+  // `asked`: a session::ClientRequest or a session::ClientTransaction.
+  template <class Asked>
+  [[nodiscard]] Request request_of(const Asked& asked);
+  // The place of all keys of the command, or the error when they are in several.
+  [[nodiscard]] session::CommandPlacement locate(const protocol::CommandSpec& command,
+                                                 std::span<const std::string_view> args) const;
+  [[nodiscard]] Slot own_slot() const;
+  [[nodiscard]] bool find_slot(Request& request);
+  [[nodiscard]] std::string redirection(Slot slot) const;
+  [[nodiscard]] bool redirect(const Request& request);
+  [[nodiscard]] Admission admit_to_all_slots(Request& request);
+  void submit_to_all_slots(Request& request);
+  [[nodiscard]] Walk* walk_of(const session::Ticket& ticket);
+  void complete(session::Ticket ticket, std::string_view reply);
+  void refuse(const Request& request, std::string_view why);
+
+  NodeState& state_;
+  Requests& requests_;
+  session::Clients clients_;
+  LeaderRequests leader_;
+  ClusterCommands cluster_;
+  std::map<session::ClientId, Walk> walks_;
+  std::deque<session::ClientId> walks_due_;       // their next parts can run
+  std::optional<TableVersion> incomplete_as_of_;  // under this table a slot of this node is between two chains
+  std::map<session::ClientId, Slot> blocked_in_;  // of clients in blocking commands
+  session::WrittenPlaces* written_ = nullptr;     // of the client whose request is being submitted
+  std::optional<Undone> undone_at_once_;
+  mutable std::vector<size_t> key_positions_;  // scratch memory
+  std::vector<Epoch> tracked_in_;              // by slot: the epoch at the last forget_keys_elsewhere()
+};
+
+}  // namespace chainring::node

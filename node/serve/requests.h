@@ -1,0 +1,179 @@
+// The one way by which requests reach the store, from routers (router_requests.h) and from direct clients
+// (direct_clients.h). A request runs at once, or is parked until what it waits for is over. Those of one sender and
+// slot run in the order in which they came (R10, R50, T12; docs/conversations.md, "Requests").
+//
+// Limits: kParkedBytesMax of parked requests, and kLargeBytesMax of those that are larger than that.
+//
+// Thread-safety: none; one owner. The state, the transaction leader and the doors are not owned.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "node/node_state.h"
+#include "node/serve/execution.h"
+#include "protocol/messages.h"
+#include "protocol/resp.h"
+#include "protocol/transaction_messages.h"
+#include "session/holds.h"
+
+namespace chainring::node {
+
+class Door;
+class TransactionLeader;
+
+// A command, or a transaction: that has no `command`. Its views live until the call returns that gets it.
+struct Request : Execution {
+  Door* door = nullptr;
+  std::string_view payload;                    // one RESP request, or a transaction as in protocol/transaction.h
+  std::span<const protocol::SlotRange> slots;  // where the command runs when `slot` is kNoSlot
+  Epoch epoch = 0;                             // of the slot, as a router knows it
+  uint16_t flags = 0;                          // of protocol::RequestFlag
+  bool slot_is_fixed = false;                  // a direct client's: the slot does not follow from its arguments
+
+  [[nodiscard]] bool has(protocol::RequestFlag flag) const { return (flags & flag) != 0; }
+  [[nodiscard]] bool is_direct() const { return to.link == kNoConn; }
+  void fix_slot(Slot fixed) {
+    slot = fixed;
+    slot_is_fixed = true;
+    anywhere = false;
+  }
+};
+
+// A copy of a request that owns what its views show.
+class OwnedRequest : public Request {
+ public:
+  explicit OwnedRequest(const Request& request);
+  OwnedRequest(const OwnedRequest&) = delete;
+  OwnedRequest& operator=(const OwnedRequest&) = delete;
+
+ private:
+  std::string payload_;
+  std::vector<protocol::SlotRange> slots_;
+  protocol::RequestParser parser_;
+};
+
+// What a request waits for.
+struct Wait {
+  session::HoldReason reason;
+  uint64_t as_of = 0;       // slot: Requests::changes(); pause: the shared revision; keys: the table's version
+  std::string script = {};  // script: see KnownScripts
+  Slot slot = 0;            // keys: it has this ticket in the line of this slot,
+  uint64_t ticket = 0;
+  std::vector<std::pair<Slot, protocol::TransactionId>> recorded = {};  // or waits for the end of these locks
+};
+
+// What differs between routers and direct clients.
+class Door {
+ public:
+  enum class Admission : uint8_t {
+    head,      // this node executes it
+    member,    // a read that this node answers although another member is the head
+    later,     // the slot is not served at the moment
+    answered,  // the door has dealt with it
+  };
+
+  virtual ~Door() = default;
+  // Asked before each try. It may set the slots.
+  [[nodiscard]] virtual Admission admit(Request& request) = 0;
+  // The store has taken the request, or does not serve its keys here. Returns what the request waits for now.
+  [[nodiscard]] virtual std::optional<Wait> after_try(Request& request, bool taken) = 0;
+  // The request is not executed.
+  virtual void send_back(const Request& request, protocol::ReplyStatus status) = 0;
+  // A parked request begins and ends to wait for this reason.
+  virtual void hold(const Request& /*request*/, session::HoldReason /*reason*/) {}
+  virtual void release(const Request& /*request*/, session::HoldReason /*reason*/) {}
+};
+
+class Requests {
+ public:
+  static constexpr size_t kParkedBytesMax = size_t{64} << 20;
+  static constexpr size_t kLargeBytesMax = protocol::kRequestBytesMax;
+
+  explicit Requests(NodeState& state) : state_(state) {}
+  // Call it before the first request.
+  void use_leader(TransactionLeader& leader) { leader_ = &leader; }
+
+  // REQUIRES: the arity fits, and the command is one of Store::runs() or on channels.
+  void submit(Request& request);
+  // One try, without parking. `over`: what it has waited for last.
+  [[nodiscard]] std::optional<Wait> run(Request& request, const Wait* over = nullptr);
+  void run_on_channels(const Request& request);
+
+  // Goes on with parked requests, up to a limit, and gives up those that are late. Call it once in a turn, behind
+  // Store::continue_runs().
+  void run_parked();
+  [[nodiscard]] Micros next_tick() const;
+  // Drops what is parked of a link, or with kNoConn of a client. REQUIRES: no request is being run.
+  void forget(ConnId link, session::ClientId client = 0);
+
+  // Differs whenever something has happened that may let a parked request go on.
+  [[nodiscard]] uint64_t changes() const;
+  // For such things beside the table, the lease, backpressure and locks.
+  void note_change() { ++noted_changes_; }
+  // A direct client's request stays parked while its execution is suspended, since it runs again when that is undone:
+  // in `slot`, if there is one. They return nullptr and false when the request is not parked so.
+  [[nodiscard]] const Request* execution_ended(const Destination& to);
+  [[nodiscard]] bool execution_undone(const Destination& to, std::optional<Slot> slot);
+
+  // The requests for one slot that are under way, or wait for others.
+  [[nodiscard]] std::vector<std::pair<Slot, Destination>> in_line() const;
+  [[nodiscard]] bool empty() const { return parked_.empty(); }
+  [[nodiscard]] size_t count_parked() const;  // of direct clients
+
+ private:
+  struct Parked;
+  // The parked requests of one sender for one slot. Only the first of them may run.
+  using Queues = std::map<std::tuple<Slot, ConnId, uint64_t>, std::list<const Parked*>>;
+  struct Parked {
+    Parked(const Request& copied, Wait first, Queues::iterator in)
+        : request(copied), wait(std::move(first)), queue(in) {}
+    OwnedRequest request;
+    Wait wait;
+    Queues::iterator queue;
+    size_t cost = 0;  // bytes
+    bool executed = false;
+  };
+  using Iterator = std::list<Parked>::iterator;
+
+  [[nodiscard]] bool has_run(const Request& request);
+  [[nodiscard]] std::optional<Wait> wait_unless_running(const Request& request, session::HoldReason reason);
+  [[nodiscard]] std::optional<Wait> wait_for_script(const Request& request, std::string name);
+  [[nodiscard]] bool is_paused(const Request& request) const;
+  // `in_turn`: it has waited in line for its keys, and may go.
+  [[nodiscard]] std::optional<Wait> run_command(Request& request, bool in_turn);
+  [[nodiscard]] std::optional<Wait> run_transaction(Request& request, bool in_turn);
+  [[nodiscard]] std::optional<Wait> read_slots(const Request& request, const Wait* over);
+  [[nodiscard]] std::optional<Wait> write_slots(const Request& request, const Wait* over);
+
+  void park(const Request& request, Wait wait);
+  void end_wait(const Parked& parked);
+  void remove(Iterator parked);
+  [[nodiscard]] Parked* find_suspended(const Destination& to);
+  [[nodiscard]] bool is_busy(const Request& request) const;
+  [[nodiscard]] bool must_wait(Parked& parked) const;
+  [[nodiscard]] Micros deadline(const Parked& parked) const;
+  [[nodiscard]] bool advance(Iterator parked);
+  void give_up(Request& request, std::string_view error);
+
+  NodeState& state_;
+  TransactionLeader* leader_ = nullptr;
+  std::list<Parked> parked_;  // in the order of arrival
+  Queues queues_;
+  size_t parked_bytes_ = 0;
+  size_t large_bytes_ = 0;
+  uint64_t noted_changes_ = 0;
+  uint64_t checked_as_of_ = 0;  // changes() when run_parked() began last
+  Micros check_at_ = kNever;
+};
+
+}  // namespace chainring::node

@@ -1,0 +1,38 @@
+// A direct client's command that covers its slots in several parts. KEYS takes a slice in each turn: all slots at once
+// could cost the node its lease (R13). FLUSHALL comes back for slots with locked keys (T8).
+//
+// Thread-safety: none; one owner.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "protocol/messages.h"
+
+namespace chainring::node {
+
+class SlotWalk {
+ public:
+  explicit SlotWalk(std::vector<protocol::SlotRange> slots) : left_(std::move(slots)) {}
+
+  // The slots that are still to be covered, ascending.
+  [[nodiscard]] const std::vector<protocol::SlotRange>& left() const { return left_; }
+  // Adds the reply for these slots. None: the slots that were left are not here any more. REQUIRES: they ascend.
+  void add(std::string_view reply, std::span<const protocol::SlotRange> covered);
+  // Whether the walk is over: all slots were covered, or there was an error, or the reply would be too long.
+  [[nodiscard]] bool ended() const { return left_.empty() || line_.starts_with('-'); }
+  // The elements of all arrays as one array; or the last reply, when that was no array.
+  [[nodiscard]] std::string reply() const;
+
+ private:
+  std::vector<protocol::SlotRange> left_;
+  uint64_t count_ = 0;
+  std::string elements_;
+  std::string line_;
+};
+
+}  // namespace chainring::node
