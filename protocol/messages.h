@@ -378,6 +378,8 @@ enum RequestFlag : uint16_t {
   kRequestTracks = 1u << 11,
   // Some client MONITORs, and is to see what the request's scripts call.
   kRequestMonitored = 1u << 12,
+  // With kRequestTransaction: none of its commands is a script, so the receiver need not look for missing ones.
+  kRequestNoScripts = 1u << 15,
 };
 [[nodiscard]] constexpr uint16_t request_flags(RespVersion resp, bool writes) {
   return static_cast<uint16_t>((resp == RespVersion::resp3 ? kRequestResp3 : 0) | (writes ? kRequestWrite : 0));

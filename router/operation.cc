@@ -43,7 +43,7 @@ void Operation::answer(std::string_view reply) {
   answered_ = true;
   forget_calls();
   services_.clients.complete(ticket_, reply);
-  if (wide) services_.holds.release({HoldCause::Kind::own_operation, ticket_.client});
+  if (wide) services_.clients.release(ticket_.client, session::HoldReason::execution);
 }
 
 void Operation::answer_error(std::string_view text) {

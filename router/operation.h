@@ -16,7 +16,6 @@
 #include "protocol/reply.h"
 #include "ring/table.h"
 #include "router/dispatcher.h"
-#include "router/holds.h"
 #include "router/links.h"
 #include "router/retry_timer.h"
 #include "session/clients.h"
@@ -30,7 +29,6 @@ struct Services {
   const ring::Table& table;
   Random& random;
   session::Clients& clients;
-  Holds& holds;
 };
 
 class Operation {

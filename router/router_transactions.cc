@@ -22,6 +22,7 @@ void Router::transaction(const session::ClientTransaction& transaction) {
   const size_t parked_before = before_submitting();
   uint16_t flags = protocol::request_flags(transaction.resp, transaction.writes) | protocol::kRequestTransaction;
   if (transaction.tracks) flags |= protocol::kRequestTracks;
+  if (transaction.spans && !transaction.runs_scripts) flags |= protocol::kRequestNoScripts;
   // No head tells of what is read over several slots, nor of what the transaction itself changes behind a read.
   const bool in_one_slot = !transaction.spans && is_slot(static_cast<Place>(transaction.place));
   if (transaction.tracks && (!in_one_slot || transaction.writes)) clients_.distrust(transaction.ticket);

@@ -166,8 +166,7 @@ void Session::ask_wide(Client& client, uint64_t place) {
 void Session::continue_exec(Client& client) {
   const std::string reply = std::move(*client.awaited->reply);
   const uint64_t place = client.awaited->place;
-  const Awaited::For what = client.awaited->what;
-  client.awaited.reset();
+  const Awaited::For what = take_awaited(client).what;
   if (what == Awaited::For::exec) return finish_exec(client, place, reply);
   client.transaction.answer_wide(reply);
   if (!client.transaction.next_wide().empty()) return ask_wide(client, place);
@@ -220,7 +219,7 @@ void Session::finish_exec(Client& client, uint64_t place, std::string_view reply
         handler(call);
       });
   client.transaction = {};
-  client.awaited.reset();
+  if (client.awaited) take_awaited(client);
   complete(client, place, merged);
 }
 
@@ -253,8 +252,13 @@ void Session::watch(Client& client, const CommandSpec& command, std::span<const 
 }
 
 void Session::wait_for_reply(Client& client, Awaited awaited) {
+  hold(client, awaited.reason());
   client.awaited = std::move(awaited);
-  stall(client);
+}
+
+Awaited Session::take_awaited(Client& client) {
+  release(client, client.awaited->reason());
+  return *std::exchange(client.awaited, std::nullopt);
 }
 
 void Session::on_awaited_reply(Client& client, std::string_view reply) {
@@ -267,7 +271,7 @@ void Session::on_awaited_reply(Client& client, std::string_view reply) {
     if (!std::exchange(client.resuming, true)) resuming_.push_back(client.id);
     return;
   }
-  const Awaited awaited = *std::exchange(client.awaited, std::nullopt);
+  const Awaited awaited = take_awaited(client);
   if (std::optional<std::string> mark = bulk_of(reply)) {
     std::vector<std::string> marks;
     if (awaited.spans) marks = decode<std::vector<std::string>>(*mark).value_or(std::vector<std::string>());

@@ -42,7 +42,8 @@ void LeaderRequests::submit(const session::Ticket& to, uint8_t db, uint16_t flag
     told_scripts_.erase(to.client);
     return clients_.complete(to, kTooMuchWaits);
   }
-  clients_.hold(to.client);  // later requests of the client must not overtake this one (R10)
+  clients_.hold(to.client,
+                session::HoldReason::execution);  // later requests of the client must not overtake this one (R10)
 }
 
 void LeaderRequests::lock_answered(const session::Ticket& to, std::string_view reply) {
@@ -58,7 +59,7 @@ void LeaderRequests::lock_answered(const session::Ticket& to, std::string_view r
     reply = exists;
   }
   clients_.complete(to, reply);
-  clients_.release(to.client);
+  clients_.release(to.client, session::HoldReason::execution);
 }
 
 void LeaderRequests::on_reply(std::string_view payload) {

@@ -123,7 +123,7 @@ TEST_CASE("Router.transaction: over several slots it goes to the head of the fir
   REQUIRE(exec.size() == 1);
   CHECK(exec[0].header.slot == 16000);
   CHECK(exec[0].header.number == 1);
-  CHECK(own_flags(exec[0].header) == (kWriting | protocol::kRequestSpans));
+  CHECK(own_flags(exec[0].header) == (kWriting | protocol::kRequestSpans | protocol::kRequestNoScripts));
   CHECK(rig.requests(1).empty());
 
   rig.reply(2, exec[0].header.id, "*1\r\n+OK\r\n");
@@ -187,7 +187,8 @@ TEST_CASE("Router.transaction: WATCH over several slots asks the head of each, a
   rig.request(client, {"EXEC"});
   const auto exec = rig.requests(2);
   REQUIRE(exec.size() == 1);
-  CHECK(own_flags(exec[0].header) == (protocol::kRequestTransaction | protocol::kRequestSpans));
+  CHECK(own_flags(exec[0].header) ==
+        (protocol::kRequestTransaction | protocol::kRequestSpans | protocol::kRequestNoScripts));
   CHECK(protocol::parse_transaction(exec[0].transaction, 0)->marks == std::vector<std::string>{"a", "b"});
 }
 
