@@ -62,7 +62,7 @@ Node::Node(Settings settings, Transport& transport, Random& random, Log& log, se
       member_links_(state_),
       channels_(state_, member_links_, direct_clients_.sessions()),
       transactions_(state_, member_links_),
-      router_requests_(state_, requests_),
+      router_requests_(state_, requests_, direct_clients_.sessions()),
       accepted_links_(state_, member_links_, router_requests_) {
   requests_.use_leader(transactions_.leader());
 }
@@ -269,12 +269,13 @@ void Node::adopt_table(const protocol::TableMessage& message) {
     return end(Status(ErrorCode::unavailable, why_gone()));
   }
   transactions_.follow_table();
-  if (Status obeyed = state_.store.obey(state_.table, state_.self, state_.lease.number(state_.now.mono)); !obeyed.ok())
-    return end(std::move(obeyed));
+  if (Status applied = state_.store.apply_table(state_.table, state_.self, state_.lease.number(state_.now.mono));
+      !applied.ok())
+    return end(std::move(applied));
   state_.store.forget_waiters_elsewhere();
   direct_clients_.forget_keys_elsewhere();
   moved_keys_check_.follow(state_.table);
-  state_.heartbeat_due = true;  // it names the table that is obeyed, on which the next lease may depend (R4)
+  state_.heartbeat_due = true;  // it names the table that is applied, on which the next lease may depend (R4)
   coordinator_.set_generation(message.generation);
   coordinator_.follow(message.coordinators, state_.now.mono);
 }
@@ -336,7 +337,7 @@ void Node::send_heartbeat() {
   heartbeat.failure_zone = std::string(state_.settings.text(Setting::failure_zone));
   heartbeat.weight = static_cast<uint32_t>(state_.settings.number(Setting::weight));
   heartbeat.sent_at = state_.now.mono;
-  heartbeat.obeyed = state_.store.chains().obeyed();
+  heartbeat.obeyed = state_.store.chains().table_version();
   heartbeat.leaving = drained_by_ != kNever;
   heartbeat.room = state_.store.copy_room();
   heartbeat.silent_members = member_links_.silent_members();
@@ -413,8 +414,8 @@ void Node::evict() {
 }
 
 const std::vector<protocol::SlotRange>& Node::slots_shared_with(MemberId member) {
-  const TableVersion obeyed = state_.store.chains().obeyed();
-  if (std::exchange(shared_as_of_, obeyed) != obeyed) shared_slots_.clear();
+  const TableVersion applied = state_.store.chains().table_version();
+  if (std::exchange(shared_as_of_, applied) != applied) shared_slots_.clear();
   const auto [at, is_new] = shared_slots_.try_emplace(member);
   if (is_new) at->second = state_.store.chains().headed(RoomRequests::slots(state_.table, state_.self, member));
   return at->second;
@@ -492,7 +493,7 @@ void Node::update_backpressure() {
 
 void Node::on_shared(const protocol::Shared& said) {
   const bool news = std::exchange(state_.shared_revision, said.revision) != said.revision;
-  if (news) state_.heartbeat_due = true;  // the leader waits for this node's word
+  if (news) state_.heartbeat_due = true;  // the leader waits for this node's message
   state_.store.chains().acknowledgements().note_revision(said.revision);
   state_.scripts.learn(said.scripts);
   state_.paused_until = said.pause_ms == 0 ? 0 : state_.now.mono + said.pause_ms * kMicrosPerMilli;
@@ -534,7 +535,6 @@ void Node::release(Slot slot, const Destination& to, std::string_view reply) {
   if (to.message != protocol::FrameType{}) return transactions_.release(to.link, to.message, reply);
   if (to.link == kNoConn) return direct_clients_.release(to, reply);
   router_requests_.release(slot, to, reply);
-  note_wait(state_.now.mono - to.came_at);
 }
 
 void Node::unsettled(Slot slot, const Destination& to) {

@@ -91,11 +91,6 @@ class Node final : public Process, private NodeState::Owner {
   void check_memory();
   void free_memory();
 
-  // What a router's request has taken beyond the turn in which it came, it has waited.
-  void note_wait(Micros took) {
-    if (took >= kMicrosPerMilli) direct_clients_.sessions().note_event("wait-chain", {}, took);
-  }
-
   // ---- NodeState::Owner
   void update_backpressure() override;
   void info(std::string_view section, session::InfoWriter& out) const override;
@@ -109,16 +104,6 @@ class Node final : public Process, private NodeState::Owner {
   void release_all(const Destination& to, std::span<const protocol::SlotRange> slots, std::string_view reply) override;
   void resumed(Slot slot, const Destination& to) override;
   void undone(Slot slot, const Destination& to, std::optional<Slot> wanted) override;
-  [[nodiscard]] bool answer_for(MemberId head, const WriteAnswer& answer) override {
-    return router_requests_.answer_for(head, answer);
-  }
-  void answer_as_head(const WriteAnswer& answer, bool committed) override {
-    router_requests_.answer_as_head(answer, committed);
-  }
-  void write_took(Micros took) override {
-    router_requests_.write_took(took);
-    note_wait(took);
-  }
   [[nodiscard]] std::string run_in_session(std::span<const std::string_view> args) override {
     return direct_clients_.sessions().run(0, args, protocol::RespVersion::resp2);
   }

@@ -71,7 +71,7 @@ void Node::info(std::string_view section, session::InfoWriter& out) const {
     out.field("chainring_member", state_.self);
     out.field(session::kCoordinatorsField,
               session::coordinator_list(state_.table.message().coordinators, state_.settings));
-    out.field("chainring_table_version", static_cast<int64_t>(chains.obeyed()));
+    out.field("chainring_table_version", static_cast<int64_t>(chains.table_version()));
     out.field("chainring_lease_left_ms", state_.lease.left(state_.now.mono) / kMicrosPerMilli);
     out.field("chainring_uncommitted_bytes", static_cast<int64_t>(chains.uncommitted_bytes()));
     out.field("chainring_parked_requests", static_cast<int64_t>(requests_.count_parked()));

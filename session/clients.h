@@ -56,6 +56,7 @@ struct ClientRequest {
   // cannot tell.
   bool tracks = false;
   bool names_client = false;  // the client tracks keys; its own changes are told behind the replies to them
+  bool from_input = false;    // the input that Backend::look_ahead() got last is still there, unchanged
 };
 
 // Where keys are, in the role's own terms. One transaction watches and runs at one place, or where Backend::joins().

@@ -373,7 +373,7 @@ void Session::ask_backend(Client& client, const CommandSpec& command, std::span<
   const bool alone = client.replies.is_first(ticket.place);
   const bool caches = track_request(ticket, command, args);
   backend_.request({ticket, &command, args, bytes, client.db, client.resp, now_.mono, alone, &client.written, false,
-                    caches, tracks(client.id)});
+                    caches, tracks(client.id), true});
   current_ = nullptr;
 }
 

@@ -73,7 +73,7 @@ class Acknowledgements {
   void note_revision(uint64_t revision);
   // The slot has a new epoch.
   void forget_before(Slot slot, Epoch epoch) { pressure_.forget_before(slot, epoch); }
-  // The link to `member` is new. A word counts until it is taken back, so it has to be said again.
+  // The link to `member` is new. A report counts until it is taken back, so it has to be said again.
   void forget_words_of(MemberId member);
   void repeat_words_to(MemberId member);
 

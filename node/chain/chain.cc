@@ -262,7 +262,7 @@ void Chains::commit_as_tail(SlotState& state, const protocol::RecordHead& head, 
   if (state.predecessor != kNoMember) {
     acknowledgements_.add(head.slot, now_);
     if (head.request != 0 &&
-        !observer_.answer_for(state.head, {head.slot, head.sender, head.number, head.request, body.reply})) {
+        !answers_->answer_for(state.head, {head.slot, head.sender, head.number, head.request, body.reply})) {
       acknowledgements_.add_unanswered(head.slot, head.sequence);
     }
   }
@@ -338,7 +338,7 @@ void Chains::commit_to(Slot slot, Sequence sequence, const protocol::AckItem& ac
 // The write's record is committed. `owed`: nobody can tell whether the tail has answered it (R38).
 void Chains::settle_write(Slot slot, const RecordQueue::Record& record, bool owed, Micros committed_at) {
   const bool head = slots_[slot].predecessor == kNoMember;
-  if (head) observer_.write_took(std::max<Micros>(committed_at - record.came_at, 0));
+  if (head) answers_->request_took(std::max<Micros>(committed_at - record.came_at, 0));
   if (!owed) return;
   if (!head) return acknowledgements_.add_unanswered(slot, record.head.sequence);
   answer_as_head(record, true);
@@ -350,7 +350,7 @@ void Chains::answer_as_head(const RecordQueue::Record& record, bool committed) {
   const bool whole = read_body(reader, body);
   ASSERT(whole, "what is kept was read when it came");
   const protocol::RecordHead& head = record.head;
-  observer_.answer_as_head({head.slot, head.sender, head.number, head.request, body.reply}, committed);
+  answers_->answer_as_head({head.slot, head.sender, head.number, head.request, body.reply}, committed);
 }
 
 Status Chains::on_ack_wanted(MemberId from, std::string_view payload) {

@@ -60,6 +60,8 @@ struct LocalRecord {
 class Chains {
  public:
   explicit Chains(ChainObserver& observer);
+  // Not owned. Call it before the first record.
+  void answer_by(AnswerSink& answers) { answers_ = &answers; }
 
   // Sets the monotonic time of the turn, which is the time of all calls until the next one. It never goes back.
   void note_time(Micros now) {
@@ -70,13 +72,13 @@ class Chains {
 
   // ---- the table (chain_table.cc) -----------------------------------------------------------------------------------
 
-  // Obeys a table: makes every promise that the table asks for, and activates every epoch that it puts in force. A
+  // Applies a table: makes every promise that the table asks for, and activates every epoch that it puts in force. A
   // table that is not newer than the last one is ignored. `self` is the member id of this incarnation, kNoMember when
   // the table does not list it. `lease_number` is NodeLease::number(): it changes when there was a gap between two
   // leases, and is 0 without a lease. While it stays the same, the coordinators have waited for this member's
   // statements (R15). Returns an error when the table contradicts a promise of this member, which must then end.
-  [[nodiscard]] Status obey(const ring::Table& table, MemberId self, uint64_t lease_number);
-  [[nodiscard]] TableVersion obeyed() const { return obeyed_; }
+  [[nodiscard]] Status apply_table(const ring::Table& table, MemberId self, uint64_t lease_number);
+  [[nodiscard]] TableVersion table_version() const { return table_version_; }
 
   // The statements for the coordinators: one for each promised epoch that is not active yet (R15).
   [[nodiscard]] std::vector<protocol::Stopped> stopped() const;
@@ -181,7 +183,7 @@ class Chains {
 
  private:
   [[nodiscard]] static Status check_promise(const SlotState& state, const protocol::TableRange& range);
-  void obey_slot(Slot slot, const protocol::TableRange& range, MemberId self);
+  void apply_to_slot(Slot slot, const protocol::TableRange& range, MemberId self);
   void activate(Slot slot, const protocol::TableRange& range, MemberId self);
   void drop(Slot slot, Epoch in_force);
   void answer_pending(Slot slot, bool committed);
@@ -207,8 +209,9 @@ class Chains {
   void request_gap(Slot slot, SlotState& state);
 
   ChainObserver& observer_;
-  TableVersion obeyed_ = 0;
-  std::vector<protocol::TableRange> ranges_;  // of that table, as `self_` obeyed it
+  AnswerSink* answers_ = nullptr;
+  TableVersion table_version_ = 0;
+  std::vector<protocol::TableRange> ranges_;  // of that table, as `self_` applied it
   MemberId self_ = kNoMember;
   uint64_t lease_number_ = 0;  // when the newest table came
   std::vector<SlotState> slots_;

@@ -24,6 +24,20 @@ struct WriteAnswer {
   std::string_view reply;
 };
 
+// Who sends the answers that records carry. It must not change the chains meanwhile.
+class AnswerSink {
+ public:
+  virtual ~AnswerSink() = default;
+  // At the tail: the write is committed. Sends its answer to its sender, which asked `head`. Returns false when there
+  // is no link to the sender, or no room on it.
+  [[nodiscard]] virtual bool answer_for(MemberId head, const WriteAnswer& answer) = 0;
+  // At the head, when nobody can tell whether the tail has answered (R38). The sender may get the answer twice. Without
+  // `committed` the write is unsettled.
+  virtual void answer_as_head(const WriteAnswer& answer, bool committed) = 0;
+  // At the head: a router's write was committed so long after its request came.
+  virtual void request_took(Micros took) { static_cast<void>(took); }
+};
+
 // Chains calls these functions from within its own; they must not call back into it.
 class ChainObserver : public CopyContent {
  public:
@@ -38,15 +52,6 @@ class ChainObserver : public CopyContent {
   // chain has everything that this member executed, so what rests on it may be sent. Without it, those requests are
   // unsettled.
   virtual void dropped(Slot slot, bool outlived) = 0;
-
-  // At the tail: the write is committed. Sends its answer to its sender, which asked `head`. Returns false when there
-  // is no link to the sender, or no room on it.
-  [[nodiscard]] virtual bool answer_for(MemberId head, const WriteAnswer& answer) = 0;
-  // At the head, when nobody can tell whether the tail has answered (R38). The sender may get the answer twice. Without
-  // `committed` the write is unsettled.
-  virtual void answer_as_head(const WriteAnswer& answer, bool committed) = 0;
-  // At the head: a router's write was committed so long after its request came.
-  virtual void write_took(Micros took) { static_cast<void>(took); }
 
   // At the head: members behind it have answered reads of these keys.
   virtual void used_behind(Slot slot, std::span<const uint64_t> key_hashes) {

@@ -1,4 +1,4 @@
-// How a member obeys tables: promises, activations, slots that it leaves (R14, R15).
+// How a member applies tables: promises, activations, slots that it leaves (R14, R15).
 
 #include <algorithm>
 
@@ -28,8 +28,8 @@ std::vector<protocol::TableRange> changed_parts(const std::vector<protocol::Tabl
 
 }  // namespace
 
-Status Chains::obey(const ring::Table& table, MemberId self, uint64_t lease_number) {
-  if (table.version() <= obeyed_) return Status();
+Status Chains::apply_table(const ring::Table& table, MemberId self, uint64_t lease_number) {
+  if (table.version() <= table_version_) return Status();
   lease_number_ = lease_number;
   if (self != self_) ranges_.clear();
   self_ = self;
@@ -45,10 +45,10 @@ Status Chains::obey(const ring::Table& table, MemberId self, uint64_t lease_numb
   }
   learner_.follow(table, self);
   for (const protocol::TableRange& part : changed) {
-    for (uint32_t slot = part.first; slot <= part.last; ++slot) obey_slot(static_cast<Slot>(slot), part, self);
+    for (uint32_t slot = part.first; slot <= part.last; ++slot) apply_to_slot(static_cast<Slot>(slot), part, self);
   }
   ranges_ = table.message().ranges;
-  obeyed_ = table.version();
+  table_version_ = table.version();
   refresh_wanted_links();
   return Status();
 }
@@ -63,7 +63,7 @@ Status Chains::check_promise(const SlotState& state, const protocol::TableRange&
   return Status();
 }
 
-void Chains::obey_slot(Slot slot, const protocol::TableRange& range, MemberId self) {
+void Chains::apply_to_slot(Slot slot, const protocol::TableRange& range, MemberId self) {
   SlotState& state = slots_[slot];
   const bool in_chain = ring::contains(range.chain, self);
   const bool in_next = range.next_epoch != 0 && ring::contains(range.next_chain, self);

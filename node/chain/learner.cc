@@ -7,7 +7,7 @@
 namespace chainring::node {
 
 void Learner::follow(const ring::Table& table, MemberId self) {
-  obeyed_ = table.version();
+  table_version_ = table.version();
   learned_due_ = learned_due_ || learns();  // learned() names the table
   ranges_.clear();
   rescues_ = false;
@@ -30,7 +30,7 @@ void Learner::learn(Slot slot, MemberId source, Epoch epoch) {
   state.learning = std::make_unique<Learning>();
   state.learning->source = source;
   state.learning->epoch = epoch;
-  state.learning->since = obeyed_;
+  state.learning->since = table_version_;
   state.predecessor = source;
   state.successor = kNoMember;
   asks_ = true;
@@ -142,7 +142,7 @@ Status Learner::on_copy_end(MemberId from, std::string_view payload) {
 
 protocol::Learned Learner::learned() const {
   protocol::Learned learned;
-  learned.obeyed = obeyed_;
+  learned.obeyed = table_version_;
   learned.keys = learned_keys_;
   learned.bytes = learned_bytes_;
   for_each_slot([&](Slot slot, const SlotState& state) {

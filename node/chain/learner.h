@@ -51,7 +51,7 @@ class Learner {
 
   // ---- for Chains
 
-  // Obeys the table `version`, which has these ranges; learn() and stop() follow for single slots.
+  // Applies the table `version`, which has these ranges; learn() and stop() follow for single slots.
   void follow(const ring::Table& table, MemberId self);
   // Begins to learn the slot from this source, or goes on.
   void learn(Slot slot, MemberId source, Epoch epoch);
@@ -72,7 +72,7 @@ class Learner {
   SenderLogs& senders_;
   Applier& applier_;
   std::vector<protocol::SlotRange> ranges_;  // that the newest table gives to this member as a learner
-  TableVersion obeyed_ = 0;
+  TableVersion table_version_ = 0;
   size_t learning_slots_ = 0;
   uint64_t learned_keys_ = 0;  // since the start
   uint64_t learned_bytes_ = 0;

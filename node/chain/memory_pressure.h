@@ -1,5 +1,5 @@
 // The members that are short of memory, or have a member behind them in the slot's chain that is (R11). Members say so
-// with their acknowledgements. A word counts only under the epoch in force.
+// with their acknowledgements. A report counts only under the epoch in force.
 //
 // Pure. Thread-safety: none; one owner. Limits: one entry for each slot and successor that is short of memory.
 #pragma once
@@ -14,7 +14,7 @@ namespace chainring::node {
 
 class MemoryPressure {
  public:
-  // Notes what a member says. It may speak under an epoch that is not in force here yet. A word that comes late, from
+  // Notes what a member says. It may speak under an epoch that is not in force here yet. A report that comes late, from
   // an earlier epoch than the member's last one, is ignored.
   // `revision`: of the settings by which it speaks.
   void update(Slot slot, MemberId member, Epoch epoch, bool memory_pressure, uint64_t revision = 0) {
@@ -53,11 +53,11 @@ class MemoryPressure {
   }
 
  private:
-  struct Word {
+  struct Report {
     Epoch epoch = 0;
     uint64_t revision = 0;
   };
-  using Reports = std::map<std::pair<Slot, MemberId>, Word>;
+  using Reports = std::map<std::pair<Slot, MemberId>, Report>;
 
   template <class Fits, class Lost>
   void forget_if(Fits&& fits, Lost&& lost) {

@@ -26,7 +26,7 @@ struct Learning {
 };
 
 struct alignas(64) SlotState {
-  Epoch epoch = 0;     // in force, as of the table obeyed
+  Epoch epoch = 0;     // in force, as of the table applied
   Epoch promised = 0;  // >= epoch; the slot is active while they are equal
   Sequence applied = 0;
   Sequence committed = 0;

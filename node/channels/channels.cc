@@ -46,9 +46,9 @@ int64_t Channels::listeners(std::string_view channel, bool sharded) {
 
 // A node that has just become the head of a slot does not know the leases that the head before it has given.
 Micros Channels::free_at(const protocol::Listeners& told, Incarnation from) {
-  const TableVersion obeyed = state_.store.chains().obeyed();
-  if (std::exchange(obeyed_, obeyed) != obeyed) obeyed_at_ = state_.now.mono;
-  return std::max(leases_.held_until(told, from), obeyed_at_ + ChannelLeases::kHeldFor);
+  const TableVersion applied = state_.store.chains().table_version();
+  if (std::exchange(table_version_, applied) != applied) table_applied_at_ = state_.now.mono;
+  return std::max(leases_.held_until(told, from), table_applied_at_ + ChannelLeases::kHeldFor);
 }
 
 // Who hears that a version is known takes all earlier ones for known.

@@ -99,8 +99,8 @@ class Channels final : public engine::Audience, public KeyObserver {
   ChannelLeases leases_;
   std::vector<Known> known_;  // those of one link in their order
   std::vector<LateAnswer> late_answers_;
-  TableVersion obeyed_ = 0;  // and since when, as far as free_at() knows
-  Micros obeyed_at_ = 0;
+  TableVersion table_version_ = 0;  // and since when, as far as free_at() knows
+  Micros table_applied_at_ = 0;
   std::map<Incarnation, ConnId> told_by_;  // the newest link by which each process has told its listeners
 };
 

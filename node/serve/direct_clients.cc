@@ -94,6 +94,7 @@ void DirectClients::request(const session::ClientRequest& asked) {
   if (command.routing == Routing::all_slots || command.routing == Routing::scan) {
     submit_to_all_slots(request);
   } else {
+    if (asked.from_input && has_one_key(command)) use_key_ahead(request);
     requests_.submit(request);
   }
   written_ = nullptr;
@@ -203,6 +204,16 @@ bool DirectClients::redirect(const Request& request) {
   return !error.empty();
 }
 
+// Requests that the session has answered itself are passed over.
+void DirectClients::use_key_ahead(Request& request) {
+  const std::string_view key = request.args[1];
+  while (next_ahead_ < ahead_.size() && ahead_[next_ahead_].text != key.data()) ++next_ahead_;
+  if (next_ahead_ == ahead_.size() || state_.table.placement().changing()) return;
+  if (protocol::is_lock_key(key, state_.table.message().lock_prefixes)) return;
+  request.slot = ahead_[next_ahead_].slot;
+  request.key_hash = ahead_[next_ahead_++].hash;
+}
+
 // At each try, since the placement rules may have changed. Returns false when it has none, and is dealt with.
 bool DirectClients::find_slot(Request& request) {
   const session::CommandPlacement found = locate(*request.command, request.args);
@@ -225,7 +236,7 @@ Door::Admission DirectClients::admit(Request& request) {
   state_.owner.update_backpressure();
   undone_at_once_.reset();
   if (request.slot == protocol::kNoSlot) return admit_to_all_slots(request);
-  if (!request.slot_is_fixed && !find_slot(request)) return Admission::answered;
+  if (!request.key_hash && !request.slot_is_fixed && !find_slot(request)) return Admission::answered;
   if (request.waiter != 0) blocked_in_[request.waiter] = request.slot;
   const Chains& chains = state_.store.chains();
   const bool open = state_.serving() && !state_.backpressure;

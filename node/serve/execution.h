@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -49,6 +50,19 @@ struct RequestContext {
 struct Execution : RequestContext {
   const protocol::CommandSpec* command = nullptr;
   std::span<const std::string_view> args;
+  std::optional<uint64_t> key_hash = {};  // the command has_one_key(), which is served in `slot` and has this hash
+};
+
+// Whether the first argument is the command's only key, as it is for most.
+[[nodiscard]] inline bool has_one_key(const protocol::CommandSpec& command) {
+  return command.first_key == 1 && command.last_key == 1 && command.search.kind == protocol::KeySearch::Kind::none;
+}
+
+// What looking ahead has found of the first argument of a request.
+struct KeyAhead {
+  const char* text = nullptr;  // where it is in the input
+  uint64_t hash = 0;
+  Slot slot = 0;
 };
 
 }  // namespace chainring::node

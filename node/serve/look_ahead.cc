@@ -28,7 +28,7 @@ bool take_key_in_frame(std::string_view& input, Slot& slot, uint8_t& db, std::st
 
 }  // namespace
 
-size_t Store::look_ahead(std::string_view requests, bool frames) const {
+size_t Store::look_ahead(std::string_view requests, bool frames, std::vector<KeyAhead>* found) const {
   if (!database_) return 0;
   std::array<engine::KeyPlace, engine::kLookedAheadMax> keys;
   size_t looked_at = 0;
@@ -38,10 +38,12 @@ size_t Store::look_ahead(std::string_view requests, bool frames) const {
     engine::KeyPlace& place = keys[count];
     if (!(frames ? take_key_in_frame(requests, place.slot, place.db, key) : protocol::skip_request(requests, key)))
       break;
-    if (key == before) continue;  // as when a list is filled
-    if (!frames) place.slot = placement_.slot_of(key);
-    place.hash = database_->hash_of(key);
-    ++count;
+    if (count == 0 || key != before) {  // it is the same when a list is filled
+      if (!frames) place.slot = placement_.slot_of(key);
+      place.hash = database_->hash_of(key);
+      ++count;
+    }
+    if (found != nullptr) found->push_back({key.data(), keys[count - 1].hash, keys[count - 1].slot});
   }
   if (count > 1) chains_.look_ahead({keys.data(), count});
   return looked_at;

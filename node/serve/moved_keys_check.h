@@ -20,7 +20,7 @@ namespace chainring::node {
 
 class MovedKeysCheck {
  public:
-  // A new table was obeyed. Begins anew for another change, and checks slots again that have a new epoch.
+  // A new table was applied. Begins anew for another change, and checks slots again that have a new epoch.
   void follow(const ring::Table& table);
 
   // Checks about `keys_max` more keys. `database` is nullptr while there is none.

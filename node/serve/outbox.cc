@@ -26,9 +26,9 @@ Outbox::Held Outbox::take(Slot slot, Queue::iterator at) {
   return held;
 }
 
-void Outbox::note_client(const Destination& to, const Place& place) {
+void Outbox::note_client(const Destination& to, const Location& location) {
   if (!is_client(to)) return;
-  clients_.emplace_hint(clients_.end(), Age{to.came_at, to.ticket.client, to.ticket.place}, place);
+  clients_.emplace_hint(clients_.end(), Age{to.came_at, to.ticket.client, to.ticket.place}, location);
 }
 
 void Outbox::forget_client(const Destination& to) {
@@ -104,10 +104,10 @@ Micros Outbox::oldest_of_clients() const {
 
 void Outbox::give_up_clients(Micros came_by, Sink& sink) {
   while (!clients_.empty() && oldest_of_clients() <= came_by) {
-    const Place place = clients_.begin()->second;
+    const Location location = clients_.begin()->second;
     clients_.erase(clients_.begin());
-    const Destination to = place.group == 0 ? take(place.slot, place.held).to : take_group(place.group).to;
-    sink.unsettled(place.slot, to);
+    const Destination to = location.group == 0 ? take(location.slot, location.held).to : take_group(location.group).to;
+    sink.unsettled(location.slot, to);
   }
 }
 

@@ -98,7 +98,7 @@ class Outbox {
     std::string reply;
   };
   // Where the held reply to a client is.
-  struct Place {
+  struct Location {
     Slot slot = 0;
     Queue::iterator held;  // when there is no group
     uint64_t group = 0;
@@ -108,14 +108,14 @@ class Outbox {
   Queue::iterator insert(Slot slot, Sequence needs, Held held);
   [[nodiscard]] Held take(Slot slot, Queue::iterator at);
   [[nodiscard]] Group take_group(uint64_t group);
-  void note_client(const Destination& to, const Place& place);
+  void note_client(const Destination& to, const Location& location);
   void forget_client(const Destination& to);
   void settle(Slot slot, const Held& held, bool survived, Sink& sink);
   void settle_in_group(uint64_t group, Slot slot, bool survived, Sink& sink);
 
   std::vector<Queue> slots_;
   std::unordered_map<uint64_t, Group> groups_;
-  std::map<Age, Place> clients_;
+  std::map<Age, Location> clients_;
   uint64_t last_group_ = 0;
   size_t count_ = 0;
   size_t bytes_ = 0;

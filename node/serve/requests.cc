@@ -19,16 +19,18 @@ size_t cost(const Request& request) {
   return sizeof(OwnedRequest) + request.payload.size() + 2 * request.args.size_bytes() + request.slots.size_bytes();
 }
 
-Wait in_line_at(Slot slot, uint64_t ticket) {
-  return {.reason = HoldReason::keys, .slot = slot, .ticket = ticket};
-}
+Wait in_line_at(Slot slot, uint64_t ticket) { return {.reason = HoldReason::keys, .slot = slot, .ticket = ticket}; }
 
 }  // namespace
 
 OwnedRequest::OwnedRequest(const Request& request)
-    : Request(request), payload_(request.payload), slots_(request.slots.begin(), request.slots.end()) {
-  payload = payload_;
+    : Request(request),
+      bytes_(owner != nullptr ? *owner : std::make_shared<const std::string>(payload)),
+      slots_(request.slots.begin(), request.slots.end()) {
+  if (owner == nullptr) payload = *bytes_;
+  owner = &bytes_;
   slots = slots_;
+  key_hash.reset();  // the placement rules may change
   if (command == nullptr) return;
   const bool whole = parser_.parse(payload) == protocol::RequestParser::State::ready;
   ASSERT(whole, "it was parsed when it came");
@@ -116,7 +118,7 @@ std::optional<Wait> Requests::run_command(Request& request, bool in_turn) {
     std::string name = state_.missing_script(command, request.args, request.to.came_at);
     if (!name.empty()) return wait_for_script(request, std::move(name));
   }
-  if (!in_turn) {
+  if (!in_turn && state_.store.locks().any(request.slot)) {
     if (const auto ticket = state_.store.line_up(request)) return in_line_at(request.slot, *ticket);
   }
   return request.door->after_try(request, state_.store.execute(request));

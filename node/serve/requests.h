@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <list>
 #include <map>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -57,7 +58,7 @@ class OwnedRequest : public Request {
   OwnedRequest& operator=(const OwnedRequest&) = delete;
 
  private:
-  std::string payload_;
+  std::shared_ptr<const std::string> bytes_;
   std::vector<protocol::SlotRange> slots_;
   protocol::RequestParser parser_;
 };

@@ -241,8 +241,14 @@ void RouterRequests::answer(ConnId link, uint64_t request, Slot slot, ReplyStatu
   protocol::append_frame(*out, protocol::FrameType::reply, reply, body);
 }
 
+// What a request has taken beyond the turn in which it came, it has waited.
+void RouterRequests::request_took(Micros took) {
+  counts_.durations.add(took);
+  if (took >= kMicrosPerMilli) sessions_.note_event("wait-chain", {}, took);
+}
+
 void RouterRequests::release(Slot slot, const Destination& to, std::string_view reply) {
-  counts_.durations.add(state_.now.mono - to.came_at);
+  request_took(state_.now.mono - to.came_at);
   answer(to.link, to.request, slot, ReplyStatus::done, reply);
 }
 

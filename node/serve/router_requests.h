@@ -27,7 +27,7 @@
 
 namespace chainring::node {
 
-class RouterRequests final : private Door {
+class RouterRequests final : private Door, private AnswerSink {
  public:
   // Unsent replies on a router's link. Beyond this no more requests are taken from the link.
   static constexpr size_t kReplyBacklogMax = size_t{4} << 20;
@@ -45,7 +45,11 @@ class RouterRequests final : private Door {
     LatencyHistogram durations;
   };
 
-  RouterRequests(NodeState& state, Requests& requests) : state_(state), requests_(requests) {}
+  // `sessions` keeps the events of LATENCY. Not owned.
+  RouterRequests(NodeState& state, Requests& requests, session::Clients& sessions)
+      : state_(state), requests_(requests), sessions_(sessions) {
+    state.store.chains().answer_by(*this);
+  }
 
   // Lifetime of the reference: until remove_sender().
   Sender& add_sender(ConnId link, Incarnation incarnation) {
@@ -76,13 +80,15 @@ class RouterRequests final : private Door {
   void unsettled(Slot slot, const Destination& to);
   void release_all(const Destination& to, std::span<const protocol::SlotRange> slots, std::string_view reply);
   void undone(Slot slot, const Destination& to, std::optional<Slot> wanted);
-  [[nodiscard]] bool answer_for(MemberId head, const WriteAnswer& answer);
-  void answer_as_head(const WriteAnswer& answer, bool committed);
-  void write_took(Micros took) { counts_.durations.add(took); }
 
   [[nodiscard]] const Counts& counts() const { return counts_; }
 
  private:
+  // ---- AnswerSink
+  [[nodiscard]] bool answer_for(MemberId head, const WriteAnswer& answer) override;
+  void answer_as_head(const WriteAnswer& answer, bool committed) override;
+  void request_took(Micros took) override;
+
   // ---- Door
   [[nodiscard]] Admission admit(Request& request) override;
   [[nodiscard]] std::optional<Wait> after_try(Request& request, bool taken) override;
@@ -105,6 +111,7 @@ class RouterRequests final : private Door {
 
   NodeState& state_;
   Requests& requests_;
+  session::Clients& sessions_;
   std::unordered_map<ConnId, Sender> senders_;      // by link
   std::map<KeyWaiters::Turn, OwnedRequest> early_;  // blocking commands that came before their turn
   size_t early_bytes_ = 0;

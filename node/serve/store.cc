@@ -28,7 +28,7 @@ bool is_near_limit(uint64_t bytes, uint64_t max, bool was_near) {
 
 Store::Store(StoreSink& sink, Random& random) : sink_(sink), random_(random), chains_(*this) {}
 
-Status Store::obey(const ring::Table& table, MemberId self, uint64_t lease_number) {
+Status Store::apply_table(const ring::Table& table, MemberId self, uint64_t lease_number) {
   if (!database_) {
     database_ = std::make_unique<engine::Database>(engine::DatabaseOptions{.hash_seed = table.message().hash_seed});
     database_->set_encoding_limits(encoding_limits_);
@@ -42,7 +42,7 @@ Status Store::obey(const ring::Table& table, MemberId self, uint64_t lease_numbe
     ++rules_number_;
   }
   give_up_changed(table, self);
-  return chains_.obey(table, self, lease_number);
+  return chains_.apply_table(table, self, lease_number);
 }
 
 SenderLog::Verdict Store::answer_retry(Slot slot, Incarnation sender, uint64_t number, SenderLog::Sent sent,
@@ -82,6 +82,15 @@ Store::KeysAt Store::find_keys(const protocol::CommandSpec& command, std::span<c
     key_hashes_.push_back(database_->hash_of(key));
   }
   return first == slot ? KeysAt::here : KeysAt::elsewhere;
+}
+
+bool Store::find_keys(const Execution& execution) {
+  key_hashes_.clear();
+  if (!execution.key_hash) return find_keys(*execution.command, execution.args, execution.slot) == KeysAt::here;
+  key_hashes_.push_back(*execution.key_hash);
+  key_positions_.clear();
+  key_positions_.push_back(1);
+  return true;
 }
 
 std::string_view Store::error_for(KeysAt keys) {
@@ -157,8 +166,7 @@ void Store::refuse(const RequestContext& requested, std::string_view error) {
 
 bool Store::execute(const Execution& execution) {
   ASSERT(chains_.heads(execution.slot, 0) && !is_busy(execution.slot), "commands run at the head, one after the other");
-  key_hashes_.clear();
-  if (find_keys(*execution.command, execution.args, execution.slot) != KeysAt::here) return false;
+  if (!find_keys(execution)) return false;
   if (touches_unknown_keys(*execution.command)) key_hashes_.clear();  // any key of the slot
   if (execution.command->id == protocol::CommandId::watch) {
     watch(execution);
@@ -296,8 +304,7 @@ void Store::note_answer(const RequestContext& requested, Sequence needs) {
 bool Store::read(const Execution& execution, Millis margin) {
   ASSERT(chains_.view(execution.slot).active, "a member of the chain reads");
   ASSERT((execution.command->flags & protocol::kReadonly) != 0, "only the head writes");
-  key_hashes_.clear();
-  if (find_keys(*execution.command, execution.args, execution.slot) != KeysAt::here) return false;
+  if (!find_keys(execution)) return false;
   if (locks_.any(execution.slot) && locks_.hides(execution.slot, key_hashes_)) return false;
   reply_.clear();
   ops_.clear();
@@ -428,7 +435,7 @@ Status Store::apply(Slot slot, std::string_view ops) {
 void Store::committed(Slot slot, Sequence sequence) { outbox_.committed(slot, sequence, sink_); }
 
 void Store::dropped(Slot slot, bool outlived) {
-  ASSERT(!is_busy(slot), "what is suspended ends before a table is obeyed");
+  ASSERT(!is_busy(slot), "what is suspended ends before a table is applied");
   database_->clear_slot(slot);
   locks_.forget(slot);
   waiters_.forget_slot(slot);

@@ -64,11 +64,6 @@ class StoreSink : public Outbox::Sink {
   // An execution has left nothing behind, and gets no reply: the request may be executed again. `wanted`: in this slot,
   // whose keys it uses; kNoSlot: as a transaction over several slots.
   virtual void undone(Slot slot, const Destination& to, std::optional<Slot> wanted) = 0;
-
-  // See ChainObserver.
-  [[nodiscard]] virtual bool answer_for(MemberId head, const WriteAnswer& answer) = 0;
-  virtual void answer_as_head(const WriteAnswer& answer, bool committed) = 0;
-  virtual void write_took(Micros took) = 0;
 };
 
 class Store final : private ChainObserver {
@@ -76,8 +71,8 @@ class Store final : private ChainObserver {
   Store(StoreSink& sink, Random& random);
   ~Store() override;
 
-  // See Chains::obey(). The first table has the seed of the database's hashes (R22).
-  [[nodiscard]] Status obey(const ring::Table& table, MemberId self, uint64_t lease_number);
+  // See Chains::apply_table(). The first table has the seed of the database's hashes (R22).
+  [[nodiscard]] Status apply_table(const ring::Table& table, MemberId self, uint64_t lease_number);
 
   // Checks whether a numbered write has run before. The caller executes it only when the result is `fresh`. When the
   // result is `known`, this call has answered it.
@@ -85,8 +80,9 @@ class Store final : private ChainObserver {
                                                 const Destination& to);
 
   // Loads what the requests at the front of `requests` are going to touch; returns their number. `frames`: they are in
-  // frames, as routers send them. Requests that are alone gain nothing, so they are left out.
-  [[nodiscard]] size_t look_ahead(std::string_view requests, bool frames) const;
+  // frames, as routers send them. Requests that are alone gain nothing, so they are left out. What was found of
+  // them is appended to `found`, if that is given.
+  [[nodiscard]] size_t look_ahead(std::string_view requests, bool frames, std::vector<KeyAhead>* found = nullptr) const;
 
   // Whether execute() runs the command.
   [[nodiscard]] static bool runs(protocol::CommandId id);
@@ -324,9 +320,6 @@ class Store final : private ChainObserver {
   void look_ahead(std::span<const engine::KeyPlace> keys) const override { database_->look_ahead(keys); }
   void used_behind(Slot slot, std::span<const uint64_t> key_hashes) override { database_->note_uses(slot, key_hashes); }
   void committed(Slot slot, Sequence sequence) override;
-  bool answer_for(MemberId head, const WriteAnswer& answer) override { return sink_.answer_for(head, answer); }
-  void answer_as_head(const WriteAnswer& answer, bool committed) override { sink_.answer_as_head(answer, committed); }
-  void write_took(Micros took) override { sink_.write_took(took); }
   void dropped(Slot slot, bool outlived) override;
   [[nodiscard]] bool may_copy(Slot slot) const override { return !is_busy(slot); }
   uint32_t copy_out(Slot slot, engine::CopyCursor& cursor, size_t bytes_max, std::string& ops) override;
@@ -342,6 +335,8 @@ class Store final : private ChainObserver {
   // Finds the keys of the command, and adds their hashes to key_hashes_ as long as they are `here`.
   [[nodiscard]] KeysAt find_keys(const protocol::CommandSpec& command, std::span<const std::string_view> args,
                                  Slot slot);
+  // Sets key_hashes_ and key_positions_. Returns whether all keys are `here`.
+  [[nodiscard]] bool find_keys(const Execution& execution);
   [[nodiscard]] static bool touches_unknown_keys(const protocol::CommandSpec& command);
   // The error for a client. REQUIRES: `elsewhere` or `apart`.
   [[nodiscard]] static std::string_view error_for(KeysAt keys);

@@ -34,9 +34,9 @@ void Store::set_eviction(const engine::EvictionSettings& settings) {
 }
 
 const std::vector<protocol::SlotRange>& Store::headed_slots() {
-  if (headed_as_of_ != chains_.obeyed()) {
+  if (headed_as_of_ != chains_.table_version()) {
     headed_ = chains_.headed(protocol::kAllSlots);
-    headed_as_of_ = chains_.obeyed();
+    headed_as_of_ = chains_.table_version();
   }
   return headed_;
 }

@@ -322,7 +322,7 @@ void Store::give_up_runs() {
 // A table that says anything new of the slot, or of its keys' places, ends what is suspended there before this member
 // makes a promise.
 void Store::give_up_changed(const ring::Table& table, MemberId self) {
-  if (suspended_.empty() || table.version() <= chains_.obeyed()) return;
+  if (suspended_.empty() || table.version() <= chains_.table_version()) return;
   std::vector<ResumableExecution*> changed;
   for (const auto& run : suspended_) {
     const Slot slot = run->requested.slot;

@@ -17,7 +17,7 @@
 namespace chainring::node::testing {
 
 // Keeps the ops of each slot in the order in which they were applied. For the head, execute() adds them.
-class Log final : public ChainObserver {
+class Log final : public ChainObserver, public AnswerSink {
  public:
   // The copy of a slot is the list of its ops, sent at once.
   uint32_t copy_out(Slot slot, engine::CopyCursor& cursor, size_t, std::string& ops) override {
@@ -71,6 +71,8 @@ struct Member {
   MemberId id = 0;
   Log log;
   Chains chains{log};
+
+  Member() { chains.answer_by(log); }
   bool alive = true;
 };
 
@@ -110,9 +112,9 @@ class ChainWorld {
     if (!member(id).alive) return;
     const auto table = ring::Table::from_message(message_);
     REQUIRE(table.ok());
-    const Status obeyed = member(id).chains.obey(*table, id, 1);
-    INFO(obeyed.message());
-    REQUIRE(obeyed.ok());
+    const Status applied = member(id).chains.apply_table(*table, id, 1);
+    INFO(applied.message());
+    REQUIRE(applied.ok());
     pump(id);
   }
   void show_all() {

@@ -92,7 +92,7 @@ TEST_CASE("Node: a lease of an earlier generation of its cluster is none (R31)")
   CHECK_FALSE(scene.node.lease().valid(scene.now.mono));
 }
 
-TEST_CASE("Node: RING TABLE tells the newest table that was obeyed, and the lease, without a coordinator (R31)") {
+TEST_CASE("Node: RING TABLE tells the newest table that was applied, and the lease, without a coordinator (R31)") {
   Scene scene;
   scene.serve({kSelf, kOther});
   scene.table(1, {kSelf, kOther}, 2, {kSelf});

@@ -105,4 +105,17 @@ TEST_CASE("Requests: what is parked has a limit, beside which a larger request c
   CHECK(node.output(next) == "+OK\r\n");
 }
 
+TEST_CASE("Requests: in a pipeline each has the slot and hash of its own key") {
+  Locked node;
+  node.record("a", {1});
+  const std::vector<std::vector<std::string_view>> commands = {
+      {"SET", "", "e"}, {"ECHO", "a"}, {"INCR", "b"}, {"INCR", "b"}, {"MGET", "b"}, {"SET", "{a}c", "c"}, {"GET", "a"}};
+  std::string bytes;
+  for (const auto& command : commands) protocol::append_request(bytes, command);
+  CHECK(node.scene.say(node.client, bytes) == "+OK\r\n$1\r\na\r\n:2\r\n:3\r\n*1\r\n$1\r\n3\r\n+OK\r\n");
+  CHECK(node.scene.say(node.other, "GET \"\"\r\nGET {a}c") == "$1\r\ne\r\n$1\r\nc\r\n");
+  node.record("a", {});
+  CHECK(node.output(node.client) == "$1\r\n1\r\n");
+}
+
 }  // namespace chainring::node::test

@@ -147,17 +147,18 @@ TEST_CASE("MovedKeysCheck.work: no key is passed over when the slot before it st
   message.members.resize(1);
   message.members[0].id = kSelf;
   ring::Table table;
-  const auto obey = [&](std::vector<protocol::TableRange> ranges) {
+  const auto apply_table = [&](std::vector<protocol::TableRange> ranges) {
     ++message.version;
     message.ranges = std::move(ranges);
     table = *ring::Table::from_message(message);
-    REQUIRE(chains.obey(table, kSelf, 1).ok());
+    REQUIRE(chains.apply_table(table, kSelf, 1).ok());
     check.follow(table);
   };
-  obey({{0, kSlotCount - 1, 0, {}, 1, {kSelf}, {}}});
-  obey({{0, kSlotCount - 1, 1, {kSelf}, 0, {}, {}}});
+  apply_table({{0, kSlotCount - 1, 0, {}, 1, {kSelf}, {}}});
+  apply_table({{0, kSlotCount - 1, 1, {kSelf}, 0, {}, {}}});
   check.work(&database, chains, table.placement(), 60);
-  obey({{0, 4, 1, {kSelf}, 0, {}, {}}, {5, 5, 1, {kSelf}, 2, {kSelf}, {}}, {6, kSlotCount - 1, 1, {kSelf}, 0, {}, {}}});
+  apply_table(
+      {{0, 4, 1, {kSelf}, 0, {}, {}}, {5, 5, 1, {kSelf}, 2, {kSelf}, {}}, {6, kSlotCount - 1, 1, {kSelf}, 0, {}, {}}});
   check.work(&database, chains, table.placement(), 100'000);
   CHECK(check.statement(chains, kSelf).found);
 }

@@ -22,17 +22,17 @@ constexpr MemberId kHead = 1, kTail = 2;
 constexpr std::string_view kNull = "*-1\r\n";
 
 // The head of every slot, with or without a successor whose acknowledgements the test gives.
-class Head final : private StoreSink {
+class Head final : private StoreSink, private AnswerSink {
  public:
   explicit Head(std::vector<MemberId> chain = {kHead}) : store(*this, random) { take_chain(std::move(chain)); }
   static constexpr uint64_t kHashSeed = 0x5eed;
 
   // Comes into force under the next epoch.
   void take_chain(std::vector<MemberId> chain) {
-    obey(epoch_, chain_, epoch_ + 1, chain);
+    apply_table(epoch_, chain_, epoch_ + 1, chain);
     ++epoch_;
     chain_ = std::move(chain);
-    obey(epoch_, chain_, 0, {});
+    apply_table(epoch_, chain_, 0, {});
   }
 
   // The reply; empty while it is held.
@@ -115,7 +115,8 @@ class Head final : private StoreSink {
     made.memory_max = memory_max;
     return made;
   }
-  void obey(Epoch epoch, const std::vector<MemberId>& chain, Epoch next_epoch, const std::vector<MemberId>& next) {
+  void apply_table(Epoch epoch, const std::vector<MemberId>& chain, Epoch next_epoch,
+                   const std::vector<MemberId>& next) {
     protocol::TableMessage message;
     message.version = ++version_;
     message.hash_seed = kHashSeed;
@@ -131,7 +132,8 @@ class Head final : private StoreSink {
     message.ranges = {{0, kSlotCount - 1, epoch, chain, next_epoch, next, {}}};
     const auto table = ring::Table::from_message(message);
     REQUIRE(table.ok());
-    REQUIRE(store.obey(*table, kHead, 1).ok());
+    store.chains().answer_by(*this);
+    REQUIRE(store.apply_table(*table, kHead, 1).ok());
   }
   void release(Slot, const Destination&, std::string_view reply) override { replies.emplace_back(reply); }
   void unsettled(Slot, const Destination&) override { replies.emplace_back("unsettled"); }
@@ -142,7 +144,6 @@ class Head final : private StoreSink {
   void answer_as_head(const WriteAnswer& answer, bool committed) override {
     replies.emplace_back(committed ? answer.reply : "unsettled");
   }
-  void write_took(Micros) override {}
   void resumed(Slot, const Destination&) override {}
   void undone(Slot, const Destination&, std::optional<Slot>) override { replies.emplace_back("undone"); }
 
