@@ -77,6 +77,7 @@ TEST_CASE("Node clients: KEYS in the midst of a walk waits for what a slice rest
   const ConnId successor = many.scene.successor();
   const Slot first = std::min(protocol::slot_of("a"), protocol::slot_of("b"));
   const std::string_view tag = first == protocol::slot_of("a") ? "a" : "b";
+  const Sequence before = many.scene.node.store().chains().committed(first);  // the MSET went in pieces
   const ConnId writer = many.scene.client();
   CHECK(many.scene.say(writer, concat("SET {", tag, "}new 1")).empty());
   CHECK(many.scene.say(many.client, "KEYS *").empty());
@@ -85,7 +86,7 @@ TEST_CASE("Node clients: KEYS in the midst of a walk waits for what a slice rest
   CHECK(many.scene.net.take_output(many.client).empty());
   CHECK(many.scene.node.next_wake() > many.scene.now.mono);
   SECTION("and goes on when it is committed") {
-    many.scene.acknowledge(successor, first, 2, 2);
+    many.scene.acknowledge(successor, first, before + 1, 2);
     many.scene.turn();
     const std::string reply = many.scene.net.take_output(many.client);
     CHECK(reply.starts_with(concat("*", 2 * kKeysOfSlot + 1, "\r\n")));
