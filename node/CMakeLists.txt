@@ -2,7 +2,6 @@ chainring_library(node LINK chainring_session chainring_engine chainring_ring ch
     accepted_links.cc
     cluster_view.cc
     encoding_limits.cc
-    lock_forward.cc
     member_links.cc
     node.cc
     node_metrics.cc

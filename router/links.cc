@@ -1,7 +1,6 @@
 #include "router/links.h"
 
 #include <algorithm>
-#include <array>
 #include <set>
 #include <utility>
 
@@ -27,36 +26,23 @@ Links::NodeLink::NodeLink(Transport& transport, Random& random, const protocol::
       lane(transport, member.id) {}
 
 Links::Links(Transport& transport, Random& random, Log& log, const Settings& settings, Handler& handler)
-    : transport_(transport),
+    : Lanes(transport),
+      transport_(transport),
       random_(random),
       log_(log),
       handler_(handler),
       coordinators_(transport, random, log, settings),
-      leader_(transport, kNoMember),
-      on_leader_frame_([this](const protocol::Frame& frame) { handler_.on_frame(leader_, frame); }),
-      chain_of_place_(kPlaceCount, 0) {
-  index_chains({});
-}
-
-uint16_t Links::add_chain(std::span<Lane* const> lanes) {
-  chains_.push_back({static_cast<uint32_t>(lanes_.size()), static_cast<uint32_t>(lanes.size())});
-  lanes_.insert(lanes_.end(), lanes.begin(), lanes.end());
-  return static_cast<uint16_t>(chains_.size() - 1);
-}
+      on_leader_frame_([this](const protocol::Frame& frame) { handler_.on_frame(leader_, frame); }) {}
 
 void Links::index_chains(const ring::Table& table) {
-  chains_.clear();
-  lanes_.clear();
+  forget_chains();
   std::map<std::vector<MemberId>, uint16_t> known;
-  known[{}] = add_chain({});
-  std::fill(chain_of_place_.begin(), chain_of_place_.end(), known[{}]);
-  chain_of_place_[kLockPlace] = chain_of_place_[kRingPlace] = add_chain(std::array{&leader_});
   for (const protocol::TableRange& range : table.message().ranges) {
     auto found = known.find(range.chain);
     if (found == known.end()) {
-      std::vector<Lane*> lanes;
-      for (const MemberId member : range.chain) lanes.push_back(member_lane(member));
-      found = known.emplace(range.chain, add_chain(lanes)).first;
+      found = known.emplace(range.chain, static_cast<uint16_t>(chains_.size())).first;
+      chains_.push_back({static_cast<uint32_t>(lanes_.size()), static_cast<uint32_t>(range.chain.size())});
+      for (const MemberId member : range.chain) lanes_.push_back(member_lane(member));
     }
     std::fill(chain_of_place_.begin() + range.first, chain_of_place_.begin() + range.last + 1, found->second);
   }

@@ -17,13 +17,16 @@
 #include "base/random.h"
 #include "base/transport.h"
 #include "ring/table.h"
-#include "router/lane.h"
+#include "router/route.h"
 #include "session/coordinator_link.h"
 #include "session/peer.h"
+#include "session/sender/lanes.h"
 
 namespace chainring::router {
 
-class Links {
+using session::InFlight, session::Lane;
+
+class Links final : public session::Lanes {
  public:
   // Events of the links for their owner. Called from on_event(), tick() and use_table().
   class Handler {
@@ -51,25 +54,9 @@ class Links {
   void tick(Micros now, const session::PeerIdentity& ours);
   [[nodiscard]] Micros next_tick() const;
 
-  // The members of a place's chain, the head first; for the lock keyspace the coordinators' leader. Empty while nobody
-  // serves the place. Lanes may be closed. Lifetime: until the next use_table().
-  [[nodiscard]] std::span<Lane* const> chain(Place place) const {
-    const ChainLanes& chain = chains_[chain_of_place_[place]];
-    return std::span(lanes_).subspan(chain.first, chain.count);
-  }
-  // The lane to the head; nullptr while nobody serves the place. It may be closed.
-  [[nodiscard]] Lane* lane(Place place) const {
-    const ChainLanes& chain = chains_[chain_of_place_[place]];
-    return chain.count == 0 ? nullptr : lanes_[chain.first];
-  }
-  // Whether the table says that the member's lease has lapsed, or does not name the member any more.
-  [[nodiscard]] bool has_lapsed(MemberId member) const { return !live_.contains(member); }
-  // Whether the member may be about to lapse: it has not answered for half a lease although it was asked, but the
-  // silence is not yet so long that it would have lapsed if the coordinators did not hear it either.
-  [[nodiscard]] bool may_be_about_to_lapse(MemberId member, Micros now) const;
+  [[nodiscard]] bool has_lapsed(MemberId member) const override { return !live_.contains(member); }
+  [[nodiscard]] bool may_be_about_to_lapse(MemberId member, Micros now) const override;
   [[nodiscard]] Lane* member_lane(MemberId member) const;  // nullptr for a member without a link
-  [[nodiscard]] Lane& leader() { return leader_; }
-  [[nodiscard]] const Lane& leader() const { return leader_; }
   [[nodiscard]] std::vector<Lane*> open_node_lanes() const;
   // The leader has sent a grant. From now on a node that sends nothing for the length of a lease, not even when asked,
   // is dialled anew.
@@ -115,15 +102,8 @@ class Links {
     std::function<void(const protocol::Frame&)> on_frame;
   };
 
-  // The part of lanes_ that belongs to one chain.
-  struct ChainLanes {
-    uint32_t first = 0;
-    uint32_t count = 0;
-  };
-
   NodeLink& add_node(const protocol::TableMember& member);
   void index_chains(const ring::Table& table);
-  uint16_t add_chain(std::span<Lane* const> lanes);
   void update_connection(NodeLink& node, Micros now);
   void choose_relay(NodeLink& node);
   void update_leader_lane();
@@ -134,7 +114,6 @@ class Links {
   Log& log_;
   Handler& handler_;
   session::CoordinatorLink coordinators_;
-  Lane leader_;
   std::function<void(const protocol::Frame&)> on_leader_frame_;
   struct LeaderHint {
     ConnId by;
@@ -144,11 +123,6 @@ class Links {
   std::map<MemberId, std::unique_ptr<NodeLink>> nodes_;
   std::set<MemberId> live_;  // of the table
   std::unordered_map<ConnId, NodeLink*> by_conn_;
-  // Each chain of the table is stored once. There are few chains, so the data that every request looks up stays in the
-  // cache.
-  std::vector<uint16_t> chain_of_place_;
-  std::vector<ChainLanes> chains_;
-  std::vector<Lane*> lanes_;
   Micros lease_ = 0;  // 0: nothing is expected
   Micros granted_at_ = 0;
   // Since when this router has heard them without a pause as long as lease_; kNever while it does not hear them.

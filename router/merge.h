@@ -14,9 +14,12 @@
 #include "base/random.h"
 #include "protocol/reply.h"
 #include "protocol/slot_figures.h"
-#include "router/outstanding.h"
+#include "router/route.h"
+#include "session/sender/outstanding.h"
 
 namespace chainring::router {
+
+using session::Ending;
 
 // A command split by place: sum (DEL), values in the keys' order (MGET), OK (MSET), or the list of marks (WATCH).
 class SplitMerge {

@@ -10,17 +10,21 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/random.h"
 #include "base/time.h"
 #include "protocol/reply.h"
 #include "ring/table.h"
-#include "router/dispatcher.h"
 #include "router/links.h"
-#include "router/retry_timer.h"
 #include "session/clients.h"
+#include "session/sender/dispatcher.h"
+#include "session/sender/retry_timer.h"
 
 namespace chainring::router {
+
+using session::AnswerTimes, session::Dispatcher, session::Ending, session::kLaneBacklogMax, session::Outstanding,
+    session::Recipient, session::RetryTimer;
 
 // What operations need of the Router, which owns it all.
 struct Services {
@@ -31,7 +35,18 @@ struct Services {
   session::Clients& clients;
 };
 
-class Operation {
+class Operation;
+
+// A command for many slots at one head (R22). Owned by its operation, at an address that does not change.
+struct SlotsCall : InFlight {
+  SlotsCall() : InFlight(Kind::slots_call) {}
+
+  Operation* owner = nullptr;
+  uint32_t tag = 0;  // for the owner's use
+  std::vector<protocol::SlotRange> slots;
+};
+
+class Operation : public session::LegOwner {
  public:
   // `alone`: some places, and none of its client's other requests is under way with it.
   enum class Reach : uint8_t { some_places, alone, cluster };

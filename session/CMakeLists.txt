@@ -21,6 +21,10 @@ chainring_library(session
     peer_secrets.cc
     pubsub_commands.cc
     relay.cc
+    sender/dispatcher.cc
+    sender/lane.cc
+    sender/reader.cc
+    sender/slot_queue.cc
     server_commands.cc
     session.cc
     session_blocking.cc

@@ -10,6 +10,8 @@ namespace {
 
 constexpr std::string_view kTooMuchWaits =
     "-TRYAGAIN too much waits for the coordinators; the command was not executed, try again\r\n";
+constexpr std::string_view kNoLeader =
+    "-TRYAGAIN the coordinators have no leader within reach; the command was not executed, try again\r\n";
 
 }  // namespace
 
@@ -17,12 +19,14 @@ void LeaderRequests::forward(const session::ClientRequest& request) {
   const bool writes = protocol::may_write(*request.command);
   if (writes && request.written != nullptr) request.written->add(kLocks);
   if (request.command->id == protocol::CommandId::script_exists) told_scripts_[request.ticket.client] = told(request);
-  submit(request.ticket, request.db, protocol::request_flags(request.resp, writes), request.bytes);
+  const bool of_ring = request.command->routing == protocol::Routing::coordinator && request.command->group != "lock";
+  submit(request.ticket, of_ring ? session::kRingPlace : kLocks, request.db,
+         protocol::request_flags(request.resp, writes), request.bytes);
 }
 
 void LeaderRequests::forward(const session::ClientTransaction& transaction) {
   const uint16_t flags = protocol::request_flags(transaction.resp, transaction.writes) | protocol::kRequestTransaction;
-  submit(transaction.ticket, transaction.db, flags, transaction.payload);
+  submit(transaction.ticket, kLocks, transaction.db, flags, transaction.payload);
 }
 
 // Which of the scripts that SCRIPT EXISTS asks for are known here, as '0' or '1' for each. The leader does not know
@@ -36,17 +40,29 @@ std::string LeaderRequests::told(const session::ClientRequest& exists) const {
   return known;
 }
 
-void LeaderRequests::submit(const session::Ticket& to, uint8_t db, uint16_t flags, std::string_view bytes) {
+void LeaderRequests::submit(const session::Ticket& to, session::Place place, uint8_t db, uint16_t flags,
+                            std::string_view bytes) {
   const Micros deadline = state_.now.mono + state_.request_timeout();
-  if (!forwarding_.submit({to, db, flags, bytes, deadline})) {
+  if (count() == kRequestsMax || bytes_ + bytes.size() > kRequestBytesMax) {
     told_scripts_.erase(to.client);
     return clients_.complete(to, kTooMuchWaits);
   }
-  clients_.hold(to.client,
-                session::HoldReason::execution);  // later requests of the client must not overtake this one (R10)
+  sizes_[to.client] = bytes.size();
+  bytes_ += bytes.size();
+  dispatcher_.submit({place, db, flags, bytes, {to}, deadline, true}, state_.now.mono);
+  clients_.hold(to.client, session::HoldReason::execution);  // its later requests must not overtake this one (R10)
 }
 
-void LeaderRequests::lock_answered(const session::Ticket& to, std::string_view reply) {
+// Only routers lead a script on to other places.
+void LeaderRequests::span(const session::Dispatcher::Submission& request) {
+  answered(request.to, session::Ending::replied, protocol::error_reply(protocol::errors::kCrossSlot));
+}
+
+void LeaderRequests::answered(const session::Recipient& recipient, session::Ending ending, std::string_view reply) {
+  const session::Ticket& to = recipient.ticket;
+  bytes_ -= sizes_[to.client];
+  sizes_.erase(to.client);
+  if (ending == session::Ending::not_run) reply = kNoLeader;
   std::string exists;
   if (const auto told = told_scripts_.find(to.client); told != told_scripts_.end()) {
     exists = reply;
@@ -65,21 +81,31 @@ void LeaderRequests::lock_answered(const session::Ticket& to, std::string_view r
 void LeaderRequests::on_reply(std::string_view payload) {
   protocol::Reply reply;
   std::string_view body;
-  if (!protocol::split_payload(payload, reply, body) || !forwarding_.on_reply(reply, body, state_.now.mono)) {
+  if (!protocol::split_payload(payload, reply, body)) {
     return state_.log.warning("a coordinator answered what it was not asked");
   }
   if (reply.status == protocol::ReplyStatus::not_leader) told_leader_ = session::parse_address(body);
+  const bool in_line = reply.status == protocol::ReplyStatus::in_line;
+  session::Lane& lane = lanes_.leader();
+  auto* const request = static_cast<session::Outstanding*>(in_line ? lane.find(reply.id) : lane.take(reply.id));
+  if (request == nullptr) return;  // it was given up
+  if (in_line) return dispatcher_.wait_on(*request, state_.now.mono + state_.request_timeout());
+  dispatcher_.on_reply(*request, reply, body, state_.now.mono);
 }
 
 void LeaderRequests::tick(session::CoordinatorLink& coordinator) {
-  forwarding_.tick(state_.now.mono);
   if (const std::optional<Address> leader = std::exchange(told_leader_, std::nullopt)) {
     coordinator.redirect(*leader, state_.now.mono);
   }
   const ConnId conn = coordinator.up() ? coordinator.link().conn() : kNoConn;
-  if (conn != std::exchange(conn_, conn)) forwarding_.link_changed();
-  if (conn == kNoConn) return;
-  if (std::string* out = state_.transport.output(conn)) forwarding_.send(*out, state_.now.mono);
+  if (session::Lane& lane = lanes_.leader(); lane.conn() != conn) {
+    for (session::InFlight* const lost : lane.close()) {
+      dispatcher_.on_lost(static_cast<session::Outstanding&>(*lost), lane, state_.now.mono);
+    }
+    if (conn != kNoConn) lane.open_on(conn);
+    dispatcher_.on_open(state_.now.mono);
+  }
+  dispatcher_.tick(state_.now.mono);
 }
 
 }  // namespace chainring::node

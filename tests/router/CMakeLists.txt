@@ -13,14 +13,12 @@ chainring_test(router_test
     merge_test.cc
     order_test.cc
     other_routers_test.cc
-    reader_test.cc
     reads_test.cc
     rig.cc
     route_test.cc
     rules_test.cc
     scan_test.cc
     settings_test.cc
-    slot_queue_test.cc
     split_test.cc
     tracking_test.cc
     transaction_test.cc

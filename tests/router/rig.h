@@ -17,8 +17,8 @@
 #include "protocol/messages.h"
 #include "protocol/reply.h"
 #include "router/router.h"
-#include "tests/router/own_flags.h"
 #include "tests/session/fake_handshake.h"
+#include "tests/session/own_flags.h"
 #include "tests/support/fake_transport.h"
 
 namespace chainring::test {

@@ -1,6 +1,6 @@
-#include "router/reader.h"
+#include "session/sender/reader.h"
 
-namespace chainring::router {
+namespace chainring::session {
 
 Lane* choose_reader(std::span<Lane* const> chain, size_t locality, const Lane* but, Random& random) {
   const auto fits = [but](const Lane* lane) { return lane != but && lane->open() && !lane->silent(); };
@@ -23,4 +23,4 @@ Lane* choose_reader(std::span<Lane* const> chain, size_t locality, const Lane* b
   return fits(head) && head->unanswered() < lesser->unanswered() + locality ? head : lesser;
 }
 
-}  // namespace chainring::router
+}  // namespace chainring::session

@@ -23,9 +23,9 @@
 
 #include <boost/intrusive/list.hpp>
 
-#include "router/outstanding.h"
+#include "session/sender/outstanding.h"
 
-namespace chainring::router {
+namespace chainring::session {
 
 class alignas(64) SlotQueue {
  public:
@@ -150,4 +150,4 @@ class alignas(64) SlotQueue {
 };
 static_assert(sizeof(SlotQueue) == 64);
 
-}  // namespace chainring::router
+}  // namespace chainring::session

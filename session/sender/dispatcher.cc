@@ -1,4 +1,4 @@
-#include "router/dispatcher.h"
+#include "session/sender/dispatcher.h"
 
 #include <algorithm>
 #include <iterator>
@@ -7,9 +7,8 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "protocol/reply.h"
-#include "router/reader.h"
 
-namespace chainring::router {
+namespace chainring::session {
 namespace {
 
 // Storage of a request up to this size is kept for the next request.
@@ -24,13 +23,13 @@ Dispatcher::Submission submission_of(const Outstanding& request, std::string_vie
 
 }  // namespace
 
-Dispatcher::Dispatcher(Links& links, Receiver& receiver, Random& random)
-    : links_(links),
+Dispatcher::Dispatcher(Lanes& lanes, Receiver& receiver, Random& random, Place first)
+    : lanes_(lanes),
       receiver_(receiver),
       random_(random),
-      queues_(kPlaceCount),
-      parking_(kPlaceCount),
-      table_epochs_(kSlotCount),
+      first_(first),
+      queues_(kPlaceCount - first),
+      parking_(queues_.size()),
       not_run_reply_(protocol::error_reply(protocol::errors::kClusterDown)),
       unknown_reply_(protocol::error_reply(protocol::errors::kOutcomeUnknown)) {}
 
@@ -79,7 +78,7 @@ void Dispatcher::discard(SlotQueue& queue, Outstanding& request) {
 }
 
 void Dispatcher::submit(const Submission& submission, Micros now) {
-  SlotQueue& queue = queues_[submission.place];
+  SlotQueue& queue = queue_at(submission.place);
   Outstanding& request = keep(submission);
   request.came_at = now;
   queue.append(request);
@@ -93,17 +92,17 @@ void Dispatcher::send(SlotQueue& queue, Outstanding& request, Lane& lane) {
   queue.sent(request);
   request.sent_at = now_;
   // A head that seems to be alone may know of a tail by now, to which this router has closed the link.
-  const Lane& tail = *links_.chain(request.place).back();
+  const Lane& tail = *lanes_.chain(request.place).back();
   const bool head_answers = !tail.open() || &tail == &lane;
   request.tail = head_answers ? lane.member() : tail.member();
   if (request.is_write() && head_answers) header.flags |= protocol::kRequestHeadAnswers;
-  if (!request.is_write()) ++(&lane == links_.lane(request.place) ? reads_.at_heads : reads_.at_others);
+  if (!request.is_write()) ++(&lane == lanes_.lane(request.place) ? reads_.at_heads : reads_.at_others);
   lane.send(request, protocol::FrameType::request, header, request.bytes);
 }
 
 // Puts the request into the order of the place's head: it is sent, or parked.
 void Dispatcher::queue_for_head(SlotQueue& queue, Outstanding& request, Micros now) {
-  Lane* const lane = links_.lane(request.place);
+  Lane* const lane = lanes_.lane(request.place);
   if (!queue.parked() && lane != nullptr && lane->open()) {
     const bool waits = queue.must_wait(request) || check_poison(request, now) != PoisonCheck::clear;  // R10, R13
     if (!waits) return send(queue, request, *lane);
@@ -116,7 +115,7 @@ void Dispatcher::queue_for_head(SlotQueue& queue, Outstanding& request, Micros n
 // The member to which a read goes, other than `but` (nullptr excludes none). nullptr when the read must wait in the
 // order of the head (R10), or when no other member can be asked.
 Lane* Dispatcher::reader_for(const SlotQueue& queue, const Outstanding& read, const Lane* but) {
-  const std::span<Lane* const> chain = links_.chain(read.place);
+  const std::span<Lane* const> chain = lanes_.chain(read.place);
   if (!read.may_be_replica_read() || chain.size() < 2) return nullptr;
   if (queue.has_unknown_outcome()) return nullptr;
   const SlotQueue::OrderConstraint order_constraint = queue.order_constraint(read);
@@ -170,7 +169,7 @@ void Dispatcher::unpark(SlotQueue& queue) {
 }
 
 void Dispatcher::on_reply(Outstanding& request, const protocol::Reply& reply, std::string_view body, Micros now) {
-  SlotQueue& queue = queues_[request.place];
+  SlotQueue& queue = queue_at(request.place);
   if (request.replica_read) return on_replica_reply(queue, request, reply, body, now);
   switch (reply.status) {
     case protocol::ReplyStatus::done:
@@ -189,7 +188,7 @@ void Dispatcher::on_reply(Outstanding& request, const protocol::Reply& reply, st
       return hand_over(queue, request, [&](Submission& anew) { receiver_.span(anew); }, now);
     case protocol::ReplyStatus::misplaced:
       request.may_have_run = false;
-      if (const auto slot = parse_uint(body); slot && *slot < kSlotCount) {
+      if (const auto slot = parse_uint(body); slot && *slot >= first_ && *slot < kSlotCount) {
         return hand_over(
             queue, request,
             [&](Submission& anew) {
@@ -270,7 +269,7 @@ std::string Dispatcher::release_held(SlotQueue& queue, Outstanding& read) {
 // The read waits in the order of the head. So do its client's later reads that are in flight at that member or were
 // answered there: they could show an older state than the head shows now.
 void Dispatcher::redirect_to_head(SlotQueue& queue, Outstanding& read, Micros now) {
-  const session::ClientId client = read.to.ticket.client;
+  const ClientId client = read.to.ticket.client;
   for (auto at = queue.requests().iterator_to(read); at != queue.requests().end(); ++at) {
     if (at->to.ticket.client != client || !(at->replica_read || at->held)) continue;
     take_back(queue, *at);
@@ -305,15 +304,15 @@ void Dispatcher::retry_held_reads(SlotQueue& queue, Outstanding& request, Micros
 // read moves, the later requests of its client for that slot move with it. They wait for the head when no other member
 // may answer.
 void Dispatcher::on_silent(Lane& lane, Micros now) {
-  std::set<std::pair<Place, session::ClientId>> moved;
+  std::set<std::pair<Place, ClientId>> moved;
   for (InFlight* const item : lane.in_flight()) {
     if (item->kind != InFlight::Kind::request || item->lane != &lane) continue;
     auto& read = static_cast<Outstanding&>(*item);
-    SlotQueue& queue = queues_[read.place];
+    SlotQueue& queue = queue_at(read.place);
     const std::pair whose(read.place, read.to.ticket.client);
     const bool follows = moved.contains(whose);
     if (read.is_write() || (read.was_lost() && !follows)) continue;
-    if (links_.lane(read.place) != &lane) {
+    if (lanes_.lane(read.place) != &lane) {
       if (!read.replica_read) continue;
       read.lost(lane.member());
       redirect_to_head(queue, read, now);
@@ -336,13 +335,13 @@ void Dispatcher::on_silent(Lane& lane, Micros now) {
 }
 
 void Dispatcher::on_lost(Outstanding& request, const Lane& lane, Micros now) {
-  SlotQueue& queue = queues_[request.place];
+  SlotQueue& queue = queue_at(request.place);
   const bool was_replica_read = request.replica_read;
-  const bool may_be_replica_read = !request.was_lost() && links_.lane(request.place) == &lane;
+  const bool may_be_replica_read = !request.was_lost() && lanes_.lane(request.place) == &lane;
   take_back(queue, request);
   // A member that went on answering and has lapsed all the same was cut off from the coordinators. No request caused
   // that.
-  if (lane.silent() || !links_.has_lapsed(lane.member())) request.lost(lane.member());
+  if (lane.silent() || !lanes_.has_lapsed(lane.member())) request.lost(lane.member());
   if (!may_be_replica_read || !try_replica_read(queue, request)) {
     if (!was_replica_read) return run_again(queue, request, now);
     queue_for_head(queue, request, now);
@@ -358,13 +357,13 @@ void Dispatcher::ask_heads_again(const Lane* broken, Micros now) {
   for (Outstanding& request : by_deadline_) {
     if (!request.out() || !request.is_write() || !is_slot(request.place)) continue;
     const auto another_answers = [&] {
-      return request.tail != links_.chain(request.place).back()->member() && request.tail != request.lane->member();
+      return request.tail != lanes_.chain(request.place).back()->member() && request.tail != request.lane->member();
     };
     if (broken == nullptr ? another_answers() : request.tail == broken->member()) writes.push_back(&request);
   }
   for (Outstanding* const write : writes) {
     if (!write->out()) continue;  // it was given up with another one
-    SlotQueue& queue = queues_[write->place];
+    SlotQueue& queue = queue_at(write->place);
     take_back(queue, *write);
     run_again(queue, *write, now);
   }
@@ -377,9 +376,10 @@ Dispatcher::PoisonCheck Dispatcher::check_poison(const Outstanding& request, Mic
   PoisonCheck poison = PoisonCheck::confirmed;
   for (const MemberId member : request.lost_at) {
     if (member == kNoMember) return PoisonCheck::clear;
-    if (links_.has_lapsed(member)) continue;
-    const bool replaced = links_.lane(request.place) != links_.member_lane(member);
-    if (!replaced || !links_.may_be_about_to_lapse(member, now)) return PoisonCheck::clear;
+    if (lanes_.has_lapsed(member)) continue;
+    const Lane* const head = lanes_.lane(request.place);
+    const bool replaced = head == nullptr || head->member() != member;
+    if (!replaced || !lanes_.may_be_about_to_lapse(member, now)) return PoisonCheck::clear;
     poison = PoisonCheck::suspected;
   }
   return poison;
@@ -406,7 +406,7 @@ void Dispatcher::advance_parked(SlotQueue& queue, Micros now) {
   if (receiver_.has_scripts_again()) postpone_behind_scripts(queue);
   Outstanding* const first = queue.first_waiting();
   if (first == nullptr) return unpark(queue);
-  Lane* const lane = links_.lane(place_of(queue));
+  Lane* const lane = lanes_.lane(place_of(queue));
   if (lane == nullptr || !lane->open() || queue.must_wait(*first)) return;
   for (Outstanding& request : queue.requests()) {
     const PoisonCheck poison = request.waits() ? check_poison(request, now) : PoisonCheck::clear;
@@ -431,7 +431,7 @@ void Dispatcher::schedule_recheck(SlotQueue& queue, Micros now) {
 
 bool Dispatcher::waits_for(const Lane& lane) const {
   return std::any_of(by_deadline_.begin(), by_deadline_.end(),
-                     [&](const Outstanding& one) { return one.lane == &lane || links_.lane(one.place) == &lane; });
+                     [&](const Outstanding& one) { return one.lane == &lane || lanes_.lane(one.place) == &lane; });
 }
 
 // Misplaced requests that have not run begin anew in their right place, in their order (R10, R20). A write that may
@@ -460,7 +460,7 @@ void Dispatcher::postpone_behind_scripts(SlotQueue& queue) {
 // A request that has not run, and neither waits nor is in flight, begins anew: `take` gets it.
 template <class Take>
 void Dispatcher::give_back(SlotQueue& queue, Outstanding& request, Take&& take) {
-  const std::string bytes = std::exchange(request.bytes, {});
+  const auto bytes = std::exchange(request.bytes, {});
   Submission anew = submission_of(request, bytes);
   Outstanding* const freed = queue.freed_by(request);
   discard(queue, request);
@@ -517,14 +517,14 @@ void Dispatcher::on_open(Micros now) { retry_all(now); }
 
 // This delays all requests, and runs for each of some dozen tables while slots move. So it touches only the queues that
 // the table concerns: all queues together are far larger than a cache.
-void Dispatcher::on_table(const ring::Table& table, bool anew, Micros now) {
+void Dispatcher::on_table(const protocol::TableMessage& table, bool anew, Micros now) {
+  if (anew || table_epochs_.empty()) table_epochs_.assign(kSlotCount, 0);
   if (anew) {
-    std::fill(table_epochs_.begin(), table_epochs_.end(), 0);
     for (SlotQueue& queue : queues_) queue.restart_epochs(0);
   }
-  for (const protocol::TableRange& range : table.message().ranges) {
+  for (const protocol::TableRange& range : table.ranges) {
     for (uint32_t slot = range.first; slot <= range.last; ++slot) {
-      if (std::exchange(table_epochs_[slot], range.epoch) != range.epoch) queues_[slot].learn(range.epoch);
+      if (std::exchange(table_epochs_[slot], range.epoch) != range.epoch) queue_at(slot).learn(range.epoch);
     }
   }
   std::vector<Place> out;
@@ -534,7 +534,7 @@ void Dispatcher::on_table(const ring::Table& table, bool anew, Micros now) {
   std::sort(out.begin(), out.end());
   out.erase(std::unique(out.begin(), out.end()), out.end());
   for (const Place place : out) {
-    SlotQueue& queue = queues_[place];
+    SlotQueue& queue = queue_at(place);
     if (queue.out() + queue.replica_reads() > 0) follow_chain(queue, now);
   }
   ask_heads_again(nullptr, now);
@@ -544,7 +544,7 @@ void Dispatcher::on_table(const ring::Table& table, bool anew, Micros now) {
 // Takes back requests that are in flight at members that do not serve the place any more. Such a member can only bounce
 // what it has not executed, or not answer at all.
 void Dispatcher::follow_chain(SlotQueue& queue, Micros now) {
-  const std::span<Lane* const> chain = links_.chain(place_of(queue));
+  const std::span<Lane* const> chain = lanes_.chain(place_of(queue));
   Lane* const head = chain.empty() ? nullptr : chain.front();
   for (Outstanding& request : queue.requests()) {
     if (!request.out()) continue;
@@ -552,7 +552,7 @@ void Dispatcher::follow_chain(SlotQueue& queue, Micros now) {
     const bool was_replica_read = request.replica_read;
     if (was_replica_read && std::find(chain.begin(), chain.end(), request.lane) != chain.end()) continue;
     const MemberId member = request.lane->member();
-    if (request.lane->silent() || links_.has_lapsed(member)) request.lost(member);
+    if (request.lane->silent() || lanes_.has_lapsed(member)) request.lost(member);
     take_back(queue, request);
     if (request.was_lost() || !try_replica_read(queue, request)) {
       request.may_have_run = true;
@@ -564,7 +564,7 @@ void Dispatcher::follow_chain(SlotQueue& queue, Micros now) {
 }
 
 void Dispatcher::give_up(Outstanding& request, Micros now) {
-  SlotQueue& queue = queues_[request.place];
+  SlotQueue& queue = queue_at(request.place);
   ASSERT(!request.held, "what an answer is held for is given up before it");
   if (request.out()) {
     request.lane->forget(request, !request.is_write());
@@ -597,4 +597,4 @@ Micros Dispatcher::next_tick() const {
   return by_deadline_.empty() ? next_retry_ : std::min(next_retry_, by_deadline_.front().deadline);
 }
 
-}  // namespace chainring::router
+}  // namespace chainring::session

@@ -7,9 +7,9 @@
 #include <span>
 
 #include "base/random.h"
-#include "router/lane.h"
+#include "session/sender/lane.h"
 
-namespace chainring::router {
+namespace chainring::session {
 
 // Draws two members and takes the one with less load, measured by the answers that it owes this router (Mitzenmacher,
 // "The power of two choices in randomized load balancing", 2001). That is as good as looking at all members, and a slow
@@ -21,4 +21,4 @@ namespace chainring::router {
 // Members that cannot be reached, are silent or are `but` are left out. nullptr when no member is left.
 [[nodiscard]] Lane* choose_reader(std::span<Lane* const> chain, size_t locality, const Lane* but, Random& random);
 
-}  // namespace chainring::router
+}  // namespace chainring::session

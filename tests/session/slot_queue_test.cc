@@ -1,18 +1,18 @@
-#include "router/slot_queue.h"
+#include "session/sender/slot_queue.h"
 
 #include <deque>
 #include <set>
 
 #include "base/random.h"
-#include "router/lane.h"
-#include "tests/router/own_flags.h"
+#include "session/sender/lane.h"
+#include "tests/session/own_flags.h"
 #include "tests/support/fake_transport.h"
 
 #include <rapidcheck.h>
 #include <rapidcheck/catch.h>
 #include <catch2/catch.hpp>
 
-namespace chainring::router {
+namespace chainring::session {
 namespace {
 
 constexpr Place kPlace = 7;
@@ -82,7 +82,7 @@ TEST_CASE("SlotQueue.remove: answered_below agrees with a set of numbers") {
 TEST_CASE("SlotQueue.waits_for_read: for reads of the same client, and for want of a search in a long queue") {
   SlotQueue queue;
   std::deque<Outstanding> requests;
-  const auto of_client = [&](session::ClientId client, bool write) -> Outstanding& {
+  const auto of_client = [&](ClientId client, bool write) -> Outstanding& {
     Outstanding& request = add(queue, requests, write);
     request.to.ticket.client = client;
     return request;
@@ -171,7 +171,7 @@ struct TwoLanes {
   SlotQueue queue;
   std::deque<Outstanding> requests;
 
-  Outstanding& of_client(session::ClientId client, bool write) {
+  Outstanding& of_client(ClientId client, bool write) {
     Outstanding& request = add(queue, requests, write);
     request.to.ticket.client = client;
     return request;
@@ -333,4 +333,4 @@ TEST_CASE("SlotQueue.header: a read is for any member only while it roams") {
 }
 
 }  // namespace
-}  // namespace chainring::router
+}  // namespace chainring::session

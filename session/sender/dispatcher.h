@@ -1,10 +1,11 @@
 // Sends requests that concern a single place (R10, R20, R21; docs/conversations.md, "Requests").
-// Requests leave in the order in which they came and are kept until they are answered. While a place is not served, its
-// requests are parked. At its deadline a request is given up.
-// Reads that any member may answer go to any member of the chain. They have no order with requests of other clients.
-// When such a read comes back unanswered, it goes to another member or waits in the order of the head.
+// A router sends to all places by it, a node to those of the coordinators' leader. Writes are numbered, so that they
+// run once however often they are sent. Requests leave in the order in which they came and are kept until they are
+// answered. While a place is not served, its requests are parked. At its deadline a request is given up. Reads that any
+// member may answer go to any member of the chain. They have no order with requests of other clients. When such a read
+// comes back unanswered, it goes to another member or waits in the order of the head.
 //
-// Thread-safety: none. Links, the Receiver and the random source are not owned and outlive it.
+// Thread-safety: none. Lanes, the Receiver and the random source are not owned and outlive it.
 #pragma once
 
 #include <deque>
@@ -19,14 +20,13 @@
 #include "base/random.h"
 #include "base/time.h"
 #include "protocol/messages.h"
-#include "ring/table.h"
-#include "router/links.h"
-#include "router/outstanding.h"
-#include "router/reader.h"
-#include "router/retry_timer.h"
-#include "router/slot_queue.h"
+#include "session/sender/lanes.h"
+#include "session/sender/outstanding.h"
+#include "session/sender/reader.h"
+#include "session/sender/retry_timer.h"
+#include "session/sender/slot_queue.h"
 
-namespace chainring::router {
+namespace chainring::session {
 
 // Bytes that may wait to leave on one link. Beyond it, clients whose requests go to that link are held back.
 inline constexpr size_t kLaneBacklogMax = size_t{4} * 1024 * 1024;
@@ -54,21 +54,22 @@ class Dispatcher {
     virtual void answered(const Recipient& to, Ending ending, std::string_view reply) = 0;
     // Called instead of answered() for a request that has not run and that find_misplaced() has found to belong
     // elsewhere. `request` says where it was.
-    virtual void reroute(const Submission& request) = 0;
-    // The same for a script that uses keys of several slots.
+    virtual void reroute(const Submission& /*request*/) {}
+    // The same for a script that uses keys of several places.
     virtual void span(const Submission& request) = 0;
     // Whether span() has been called for scripts that are not answered; whether one of them is of the same client and
     // came before this request. Then the request begins again, too.
-    [[nodiscard]] virtual bool has_scripts_again() const = 0;
-    [[nodiscard]] virtual bool is_behind_script(const Recipient& to) const = 0;
-    virtual void postpone(const Submission& request) = 0;
+    [[nodiscard]] virtual bool has_scripts_again() const { return false; }
+    [[nodiscard]] virtual bool is_behind_script(const Recipient&) const { return false; }
+    virtual void postpone(const Submission&) {}
     // A request has taken longer than set_slow_after() says. `request` is whole, and about to be answered.
     virtual void took_long(const Outstanding& /*request*/, Micros /*duration*/) {}
     // Whether all earlier requests of the client have been answered. A wrong "no" is allowed; it costs a search.
-    [[nodiscard]] virtual bool is_next(const Recipient& to) const = 0;
+    [[nodiscard]] virtual bool is_next(const Recipient&) const { return false; }
   };
 
-  Dispatcher(Links& links, Receiver& receiver, Random& random);
+  // It sends to the places from `first` on. REQUIRES: that is 0 for on_table().
+  Dispatcher(Lanes& lanes, Receiver& receiver, Random& random, Place first = 0);
 
   // How strongly reads prefer heads from now on, see choose_reader(). Reads of a hot slot never prefer the head.
   void set_read_locality(size_t answers) { read_locality_ = answers; }
@@ -82,12 +83,12 @@ class Dispatcher {
   void submit(const Submission& submission, Micros now);
   // The member that would be asked for a read of the slot now; nullptr while nobody can be asked.
   [[nodiscard]] const Lane* next_reader(Place place, bool any_member) {
-    const std::span<Lane* const> chain = links_.chain(place);
-    return any_member && chain.size() > 1 ? choose_reader(chain, read_locality_, nullptr, random_) : links_.lane(place);
+    const std::span<Lane* const> chain = lanes_.chain(place);
+    return any_member && chain.size() > 1 ? choose_reader(chain, read_locality_, nullptr, random_) : lanes_.lane(place);
   }
   // When the write of that number came; nullopt once it is answered.
   [[nodiscard]] std::optional<Micros> came_at(Place place, uint64_t number) const {
-    return queues_[place].came_at(number);
+    return queues_[place - first_].came_at(number);
   }
   // The member on whose lane too many bytes wait to leave, if submit() has met one since the last call. kNoMember
   // stands for the coordinators' leader.
@@ -107,9 +108,9 @@ class Dispatcher {
   void on_silent(Lane& lane, Micros now);
   // A lane has opened: parked requests may be able to leave now.
   void on_open(Micros now);
-  // Call it after links.use_table(). `anew`: the table is of another generation of the cluster, so its epochs do not
-  // continue those of the last table.
-  void on_table(const ring::Table& table, bool anew, Micros now);
+  // Call it when the lanes follow the table. `anew`: the table is of another generation of the cluster, so its epochs
+  // do not continue those of the last table.
+  void on_table(const protocol::TableMessage& table, bool anew, Micros now);
 
   // The placement rules have changed: calls is_elsewhere(request) for everything that is outstanding. Call it before
   // on_table(), which hands back the misplaced requests that have not run.
@@ -155,8 +156,11 @@ class Dispatcher {
   using Parked = boost::intrusive::list<Parking, boost::intrusive::member_hook<Parking, ListHook, &Parking::hook>,
                                         boost::intrusive::constant_time_size<false>>;
 
-  [[nodiscard]] Place place_of(const SlotQueue& queue) const { return static_cast<Place>(&queue - queues_.data()); }
-  [[nodiscard]] Parking& parking_of(const SlotQueue& queue) { return parking_[place_of(queue)]; }
+  [[nodiscard]] Place place_of(const SlotQueue& queue) const {
+    return static_cast<Place>(&queue - queues_.data() + first_);
+  }
+  [[nodiscard]] SlotQueue& queue_at(Place place) { return queues_[place - first_]; }
+  [[nodiscard]] Parking& parking_of(const SlotQueue& queue) { return parking_[place_of(queue) - first_]; }
   [[nodiscard]] SlotQueue& queue_of(const Parking& parking) {
     return queues_[static_cast<size_t>(&parking - parking_.data())];
   }
@@ -200,9 +204,10 @@ class Dispatcher {
   void answer_held(SlotQueue& queue, Outstanding* freed);
   void give_up(Outstanding& request, Micros now);
 
-  Links& links_;
+  Lanes& lanes_;
   Receiver& receiver_;
   Random& random_;
+  const size_t first_;
   size_t read_locality_ = 0;
   Micros slow_after_ = kNever;
   uint16_t more_flags_ = 0;        // of each request
@@ -227,4 +232,4 @@ class Dispatcher {
   const std::string unknown_reply_;
 };
 
-}  // namespace chainring::router
+}  // namespace chainring::session

@@ -1,4 +1,4 @@
-#include "router/reader.h"
+#include "session/sender/reader.h"
 
 #include <array>
 #include <deque>
@@ -7,14 +7,14 @@
 
 #include <catch2/catch.hpp>
 
-namespace chainring::router {
+namespace chainring::session {
 namespace {
 
 constexpr Micros kNow = 1'000'000;
 
 // Three open lanes, each of which owes so many answers.
-struct Lanes {
-  explicit Lanes(std::array<int, 3> unanswered) {
+struct ThreeLanes {
+  explicit ThreeLanes(std::array<int, 3> unanswered) {
     for (size_t i = 0; i < 3; ++i) {
       lanes[i].open_on(transport.connect({"127.0.0.1", 1}));
       for (int n = 0; n < unanswered[i]; ++n) {
@@ -40,29 +40,29 @@ struct Lanes {
 };
 
 TEST_CASE("choose_reader: members that owe as much are asked as often, the head no more than others") {
-  for (const int count : Lanes({2, 2, 2}).draw()) CHECK(std::abs(count - 1000) < 120);
+  for (const int count : ThreeLanes({2, 2, 2}).draw()) CHECK(std::abs(count - 1000) < 120);
 }
 
 TEST_CASE("choose_reader: of two that are drawn, the one that owes less") {
-  const std::array<int, 3> counts = Lanes({3, 1, 2}).draw();
+  const std::array<int, 3> counts = ThreeLanes({3, 1, 2}).draw();
   CHECK(counts[0] == 0);
   CHECK(std::abs(counts[1] - 2000) < 120);
   CHECK(std::abs(counts[2] - 1000) < 120);
 }
 
 TEST_CASE("choose_reader: the head, while it owes less than the lesser-loaded of the others and the locality") {
-  CHECK(Lanes({4, 1, 1}).draw(nullptr, 4) == std::array<int, 3>{3000, 0, 0});
-  const std::array<int, 3> counts = Lanes({5, 1, 1}).draw(nullptr, 4);
+  CHECK(ThreeLanes({4, 1, 1}).draw(nullptr, 4) == std::array<int, 3>{3000, 0, 0});
+  const std::array<int, 3> counts = ThreeLanes({5, 1, 1}).draw(nullptr, 4);
   CHECK(counts[0] == 0);
   CHECK(std::abs(counts[1] - 1500) < 120);
-  Lanes lanes({0, 1, 1});
+  ThreeLanes lanes({0, 1, 1});
   CHECK(lanes.draw(&lanes.lanes[0], 4)[0] == 0);
   CHECK(lanes.lanes[0].close().empty());
   CHECK(lanes.draw(nullptr, 4)[0] == 0);
 }
 
 TEST_CASE("choose_reader: not who is closed, silent or excepted, nobody when none is left") {
-  Lanes lanes({0, 5, 0});
+  ThreeLanes lanes({0, 5, 0});
   CHECK(lanes.lanes[0].close().empty());
   CHECK(lanes.draw() == std::array<int, 3>{0, 0, 3000});
   CHECK(lanes.draw(&lanes.lanes[2]) == std::array<int, 3>{0, 3000, 0});
@@ -72,7 +72,7 @@ TEST_CASE("choose_reader: not who is closed, silent or excepted, nobody when non
 }
 
 TEST_CASE("Lane.look: silent is who owes answers and gave none for so long, until it gives one") {
-  Lanes lanes({1, 0, 0});
+  ThreeLanes lanes({1, 0, 0});
   Lane& lane = lanes.lanes[0];
   Lane& idle = lanes.lanes[1];
   CHECK_FALSE(lane.check_silence(kNow));
@@ -98,4 +98,4 @@ TEST_CASE("Lane.look: silent is who owes answers and gave none for so long, unti
 }
 
 }  // namespace
-}  // namespace chainring::router
+}  // namespace chainring::session

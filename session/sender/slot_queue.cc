@@ -1,10 +1,10 @@
-#include "router/slot_queue.h"
+#include "session/sender/slot_queue.h"
 
 #include <algorithm>
 
 #include "base/check.h"
 
-namespace chainring::router {
+namespace chainring::session {
 
 void SlotQueue::append(Outstanding& request) {
   if (request.is_write()) {
@@ -160,4 +160,4 @@ void SlotQueue::answered(const Outstanding& request, Epoch epoch) {
   if (request.attempt == attempt_) serving_ = true;
 }
 
-}  // namespace chainring::router
+}  // namespace chainring::session

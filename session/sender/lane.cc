@@ -1,4 +1,4 @@
-#include "router/lane.h"
+#include "session/sender/lane.h"
 
 #include <algorithm>
 #include <iterator>
@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 
-namespace chainring::router {
+namespace chainring::session {
 
 void Lane::open_on(ConnId conn) {
   ASSERT(!open() && conn != kNoConn, "a lane is opened when it is closed");
@@ -81,4 +81,4 @@ InFlight* Lane::replace(uint64_t id, InFlight* by) {
   return item;
 }
 
-}  // namespace chainring::router
+}  // namespace chainring::session

@@ -11,7 +11,7 @@
 #include "base/time.h"
 #include "protocol/load_messages.h"
 
-namespace chainring::router {
+namespace chainring::session {
 
 class AnswerTimes {
  public:
@@ -39,4 +39,4 @@ class AnswerTimes {
   OfBoth before_last_;
 };
 
-}  // namespace chainring::router
+}  // namespace chainring::session

@@ -14,10 +14,10 @@
 #include "base/time.h"
 #include "base/transport.h"
 #include "protocol/frame.h"
-#include "router/answer_times.h"
-#include "router/outstanding.h"
+#include "session/sender/answer_times.h"
+#include "session/sender/outstanding.h"
 
-namespace chainring::router {
+namespace chainring::session {
 
 class Lane {
  public:
@@ -108,4 +108,4 @@ class Lane {
   bool silent_ = false;
 };
 
-}  // namespace chainring::router
+}  // namespace chainring::session

@@ -1,25 +1,25 @@
-// What the router keeps of each request that it has sent on and that is not answered yet.
+// What a sender keeps of each request that it has sent on and that is not answered yet.
 //
-// Thread-safety: none; plain state of one router.
+// Thread-safety: none; plain state of one sender.
 #pragma once
 
 #include <array>
 #include <cstdint>
 #include <string>
-#include <vector>
 
 #include <boost/intrusive/list_hook.hpp>
 
 #include "base/ids.h"
 #include "base/time.h"
 #include "protocol/messages.h"
-#include "router/route.h"
 #include "session/clients.h"
 
-namespace chainring::router {
+namespace chainring::session {
 
 class Lane;
-class Operation;
+
+// The base of what a role makes of several requests, its *legs*.
+class LegOwner {};
 
 using ListHook = boost::intrusive::list_member_hook<boost::intrusive::link_mode<boost::intrusive::normal_link>>;
 
@@ -32,8 +32,8 @@ enum class Ending : uint8_t {
 
 // The receiver of the reply: a leg of `operation` when that is set, otherwise the client of `ticket`.
 struct Recipient {
-  session::Ticket ticket;
-  Operation* operation = nullptr;
+  Ticket ticket;
+  LegOwner* operation = nullptr;
   uint32_t leg = 0;
 };
 
@@ -91,13 +91,4 @@ struct Outstanding : InFlight {
   [[nodiscard]] size_t cost() const { return bytes.size() + sizeof(Outstanding); }
 };
 
-// A command for many slots at one head (R22). Owned by its operation, at an address that does not change.
-struct SlotsCall : InFlight {
-  SlotsCall() : InFlight(Kind::slots_call) {}
-
-  Operation* owner = nullptr;
-  uint32_t tag = 0;  // for the owner's use
-  std::vector<protocol::SlotRange> slots;
-};
-
-}  // namespace chainring::router
+}  // namespace chainring::session

@@ -7,7 +7,7 @@
 
 #include "base/time.h"
 
-namespace chainring::router {
+namespace chainring::session {
 
 class RetryTimer {
  public:
@@ -37,4 +37,4 @@ class RetryTimer {
   Micros wait_ = 0;
 };
 
-}  // namespace chainring::router
+}  // namespace chainring::session

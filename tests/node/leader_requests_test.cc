@@ -1,0 +1,134 @@
+// A node as a numbered sender. The rules of sending are the router's, and tests/router has more of them.
+#include "node/serve/leader_requests.h"
+
+#include "tests/node/scene.h"
+
+namespace chainring::node::test {
+namespace {
+
+// The test plays the leader. Each request is of a client of its own.
+struct Forwarding {
+  using Status = protocol::ReplyStatus;
+  Forwarding() { scene.serve({kSelf}); }
+
+  ConnId ask(std::string_view line) {
+    const ConnId client = scene.client();
+    REQUIRE(scene.say(client, line).empty());
+    return client;
+  }
+  // "number answered_below attempt term" of each request that has left, and "again" when it may have run.
+  Said sent() {
+    Said found;
+    for (const Frame& frame : scene.frames(scene.coordinator)) {
+      if (frame.type != protocol::FrameType::request) continue;
+      std::string_view body;
+      REQUIRE(protocol::split_payload(frame.payload, last, body));
+      const bool again = protocol::sent_of(last.flags) == protocol::Sent::again;
+      found.push_back(
+          concat(last.number, ' ', last.answered_below, ' ', last.attempt, ' ', last.epoch, again ? " again" : ""));
+    }
+    return found;
+  }
+  // Ids count the requests that have left, from 1.
+  void reply(uint64_t id, Status status, std::string_view body = {}, Epoch term = 0) {
+    scene.send(scene.coordinator, protocol::FrameType::reply, protocol::Reply{id, term, status}, body);
+  }
+  std::string read(ConnId client) { return scene.net.take_output(client); }
+
+  Scene scene;
+  protocol::Request last;
+  const std::string unknown = protocol::error_reply(protocol::errors::kOutcomeUnknown);
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(Forwarding, "LeaderRequests: writes keep their numbers on another link, and reads have none (R20)") {
+  const ConnId first = ask("DEL lock:a");
+  ask("GET lock:a");
+  ask("DEL lock:b");
+  CHECK(sent() == Said{"1 1 0 0", "0 1 0 0", "2 1 0 0"});
+  reply(1, Status::done, ":1\r\n");
+  CHECK(read(first) == ":1\r\n");
+  scene.net.disconnect(scene.coordinator);
+  scene.relink();
+  CHECK(sent() == Said{"0 2 0 0"});
+  reply(4, Status::done, "$-1\r\n");
+  CHECK(sent() == Said{"2 2 0 0 again"});
+}
+
+TEST_CASE_METHOD(Forwarding, "LeaderRequests: after a refusal one request probes, under a later attempt (R10)") {
+  ask("DEL lock:a");
+  ask("DEL lock:b");
+  sent();
+  reply(1, Status::unsettled);
+  reply(2, Status::bounced);
+  CHECK(sent() == Said{"1 1 1 0 again"});
+  reply(3, Status::bounced);
+  CHECK(sent().empty());
+  scene.advance(session::RetryTimer::kFirst);
+  CHECK(sent() == Said{"1 1 2 0 again"});
+  reply(4, Status::done, ":1\r\n");
+  CHECK(sent() == Said{"2 2 2 0"});
+}
+
+TEST_CASE_METHOD(Forwarding, "LeaderRequests: a leader of another term is asked again at once (R20)") {
+  ask("DEL lock:a");
+  sent();
+  reply(1, Status::bounced, {}, 7);
+  CHECK(sent() == Said{"1 1 1 7"});
+  reply(2, Status::bounced, {}, 2);  // the coordinators were founded anew
+  CHECK(sent() == Said{"1 1 2 2"});
+}
+
+TEST_CASE_METHOD(Forwarding,
+                 "LeaderRequests: at its deadline a write that may have run is unknown, others have not run") {
+  const ConnId in_line = ask("DEL lock:a");
+  const ConnId unanswered = ask("DEL lock:b");
+  const ConnId reader = ask("GET lock:c");
+  const ConnId bounced = ask("DEL lock:d");
+  const ConnId expired = ask("DEL lock:e");
+  const ConnId unsettled = ask("DEL lock:f");
+  reply(4, Status::bounced);
+  reply(5, Status::expired);
+  reply(6, Status::unsettled);
+  CHECK(read(expired) == unknown);
+  scene.pass(2 * kSecond);
+  reply(1, Status::in_line);
+  scene.pass(kSecond);
+  CHECK(read(unanswered) == unknown);
+  CHECK(read(unsettled) == unknown);
+  CHECK(read(reader).starts_with("-TRYAGAIN "));
+  CHECK(read(bounced).starts_with("-TRYAGAIN "));
+  reply(2, Status::done, ":2\r\n");
+  CHECK(read(unanswered).empty());
+  reply(1, Status::done, ":1\r\n");
+  CHECK(read(in_line) == ":1\r\n");
+}
+
+TEST_CASE_METHOD(Forwarding,
+                 "LeaderRequests: a script that meets other keys is refused, and the requests behind it go on") {
+  const ConnId script = ask("EVAL x 1 lock:a");
+  ask("DEL lock:b");
+  sent();
+  reply(1, Status::spans);
+  CHECK(read(script).starts_with("-CROSSSLOT "));
+  reply(2, Status::bounced);
+  CHECK(sent() == Said{"2 2 1 0"});
+}
+
+TEST_CASE_METHOD(Forwarding, "LeaderRequests: takes no more than its limits") {
+  std::string request = "GET lock:a";
+  SECTION("requests") {
+    for (size_t i = 0; i < LeaderRequests::kRequestsMax; ++i) ask(request);
+  }
+  SECTION("bytes") {
+    const size_t half = LeaderRequests::kRequestBytesMax / 2;
+    request = concat("*3\r\n$3\r\nSET\r\n$6\r\nlock:a\r\n$", half, "\r\n", std::string(half, 'x'));
+    ask(request);
+  }
+  CHECK(scene.say(scene.client(), request).starts_with("-TRYAGAIN too much"));
+  reply(1, Status::done, "+OK\r\n");
+  ask(request);
+}
+
+}  // namespace chainring::node::test
