@@ -13,16 +13,11 @@
 #include "protocol/command.h"
 #include "protocol/lock_keys.h"
 #include "protocol/placement_rules.h"
+#include "session/place.h"
 
 namespace chainring::router {
 
-// A place is anything that has an order of its own: a slot, the lock keyspace, or the ring. The ring is a place of its
-// own so that requests for locks never wait for an operator's changes of the ring.
-using Place = uint16_t;
-inline constexpr Place kLockPlace = kSlotCount;
-inline constexpr Place kRingPlace = kSlotCount + 1;
-inline constexpr size_t kPlaceCount = kSlotCount + 2;
-[[nodiscard]] constexpr bool is_slot(Place place) { return place < kSlotCount; }
+using session::is_slot, session::kLockPlace, session::kPlaceCount, session::kRingPlace, session::Place;
 
 // What decides the place of a key: the lock prefixes first, then the placement rules. Neither is owned.
 struct Placing {

@@ -352,8 +352,9 @@ void Router::release_holds() {
 
 void Router::answered(const Recipient& to, Ending ending, std::string_view reply) {
   if (to.operation == nullptr) return clients_.complete(to.ticket, reply);
-  to.operation->end_leg(to.leg, ending, reply, now_.mono);
-  retire_if_finished(*to.operation);
+  auto& operation = static_cast<Operation&>(*to.operation);
+  operation.end_leg(to.leg, ending, reply, now_.mono);
+  retire_if_finished(operation);
 }
 
 // ---- operations ---------------------------------------------------------------------------------------------------
@@ -530,7 +531,7 @@ void Router::adopt_table(std::string_view payload) {
       return misplaced;
     });
   }
-  dispatcher_.on_table(table_, anew, now_.mono);
+  dispatcher_.on_table(table_.message(), anew, now_.mono);
   retry_operations();
   log_.debug(concat("table ", table_.version(), " is in use"));
 }

@@ -22,7 +22,6 @@
 #include "base/transport.h"
 #include "protocol/command_reach.h"
 #include "ring/table.h"
-#include "router/dispatcher.h"
 #include "router/eval_texts.h"
 #include "router/holds.h"
 #include "router/links.h"
@@ -36,6 +35,7 @@
 #include "session/clients.h"
 #include "session/listener_links.h"
 #include "session/peer.h"
+#include "session/sender/dispatcher.h"
 
 namespace chainring::router {
 

@@ -25,6 +25,7 @@
 #include "protocol/messages.h"
 #include "protocol/reply.h"
 #include "session/holds.h"
+#include "session/place.h"
 #include "session/written_places.h"
 
 namespace chainring::session {
@@ -59,8 +60,7 @@ struct ClientRequest {
   bool from_input = false;    // the input that Backend::look_ahead() got last is still there, unchanged
 };
 
-// Where keys are, in the role's own terms. One transaction watches and runs at one place, or where Backend::joins().
-using Place = uint32_t;
+// Where keys are. One transaction watches and runs at one place, or where Backend::joins().
 struct CommandPlacement {
   std::optional<Place> place;
   std::string refusal;    // without a place: the error to answer

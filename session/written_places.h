@@ -10,13 +10,15 @@
 #include <cstdint>
 #include <span>
 
+#include "session/place.h"
+
 namespace chainring::session {
 
 class WrittenPlaces {
  public:
   static constexpr size_t kPlacesMax = 7;
 
-  void add(uint32_t place) {
+  void add(Place place) {
     begin();
     if (all_ || std::find(places_.begin(), places_.begin() + count_, place) != places_.begin() + count_) return;
     if (count_ == kPlacesMax) return add_all();
@@ -32,14 +34,14 @@ class WrittenPlaces {
   void waited() { waited_ = true; }
 
   // Empty: all places.
-  [[nodiscard]] std::span<const uint32_t> places() const { return std::span(places_).first(count_); }
+  [[nodiscard]] std::span<const Place> places() const { return std::span(places_).first(count_); }
 
  private:
   void begin() {
     if (waited_) *this = WrittenPlaces();
   }
 
-  std::array<uint32_t, kPlacesMax> places_{};
+  std::array<Place, kPlacesMax> places_{};
   uint8_t count_ = 0;
   bool all_ = false;
   bool waited_ = false;
