@@ -131,9 +131,9 @@ std::vector<protocol::SlotRange> Table::headed_by(MemberId id) const {
   return headed;
 }
 
-size_t Table::replicas_of(std::span<const uint32_t> places) const {
+size_t Table::replicas_of(std::span<const uint16_t> places) const {
   size_t least = SIZE_MAX;
-  for (const uint32_t place : places) {
+  for (const uint16_t place : places) {
     const bool is_slot = place < kSlotCount;
     const size_t copies = is_slot && has_ranges() ? range(static_cast<Slot>(place)).chain.size() : 0;
     const size_t others = is_slot ? copies - std::min<size_t>(copies, 1) : message_.coordinators.size() / 2;
@@ -143,7 +143,7 @@ size_t Table::replicas_of(std::span<const uint32_t> places) const {
 }
 
 size_t Table::replicas_of_all(MemberId head) const {
-  std::vector<uint32_t> slots;
+  std::vector<uint16_t> slots;
   for (const protocol::TableRange& range : message_.ranges) {
     const bool is_wanted = head == kNoMember || (!range.chain.empty() && range.chain.front() == head);
     if (is_wanted) slots.push_back(range.first);

@@ -46,7 +46,7 @@ class Table {
   [[nodiscard]] std::vector<protocol::SlotRange> headed_by(MemberId id) const;
   // How many members beside the head have every write to these slots, by the shortest of their chains. A number beyond
   // the slots stands for the lock keyspace, whose writes reach a majority of the coordinators.
-  [[nodiscard]] size_t replicas_of(std::span<const uint32_t> places) const;
+  [[nodiscard]] size_t replicas_of(std::span<const uint16_t> places) const;
   // The same for all slots, or for those that `head` heads; 0 when there are none.
   [[nodiscard]] size_t replicas_of_all(MemberId head = kNoMember) const;
 

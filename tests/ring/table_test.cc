@@ -64,7 +64,7 @@ TEST_CASE("Table.replicas_of: by the shortest chain, and a majority of the coord
   protocol::TableMessage message = three_members();
   message.coordinators.resize(3);
   const Table table = *Table::from_message(message);
-  const auto replicas = [&](std::vector<uint32_t> places) { return table.replicas_of(places); };
+  const auto replicas = [&](std::vector<uint16_t> places) { return table.replicas_of(places); };
   CHECK(replicas({5}) == 2);
   CHECK(replicas({5, 100}) == 1);
   CHECK(replicas({5, 100, 9001}) == 0);
