@@ -1,16 +1,14 @@
-// Memory for long strings, which can grow without being copied. From kMappedBytes on the memory is mapped, in large
-// pages, and the operating system moves the pages when it grows. Otherwise a value of 100 MB that arrives in pieces
-// would be copied for each piece, which takes longer than handing over a slot.
+// What the memory of values takes.
 //
-// Thread-safety: all of it. Errors: std::bad_alloc, as of operator new.
+// Thread-safety: all of it.
 #pragma once
 
 #include <bit>
 #include <cstddef>
 
-namespace chainring::engine {
+#include "base/long_memory.h"
 
-inline constexpr size_t kMappedBytes = size_t{8} << 20;
+namespace chainring::engine {
 
 // What an allocation of `bytes` takes from jemalloc: sizes up to 128 in steps of 16, then four steps for each doubling.
 [[nodiscard]] constexpr size_t allocated_bytes(size_t bytes) {
@@ -18,10 +16,5 @@ inline constexpr size_t kMappedBytes = size_t{8} << 20;
   const size_t step = bytes <= 128 ? 16 : std::bit_floor(bytes - 1) / 4;
   return (bytes + step - 1) & ~(step - 1);
 }
-
-// Like realloc(). `old_bytes` is the size that was requested for `old`, 0 for nullptr.
-[[nodiscard]] void* resize_long(void* old, size_t old_bytes, size_t bytes);
-// REQUIRES: `bytes` is the size that was requested.
-void free_long(void* memory, size_t bytes);
 
 }  // namespace chainring::engine

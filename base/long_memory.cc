@@ -1,4 +1,4 @@
-#include "engine/keyspace/long_memory.h"
+#include "base/long_memory.h"
 
 #include <sys/mman.h>
 
@@ -7,7 +7,7 @@
 #include <cstring>
 #include <new>
 
-namespace chainring::engine {
+namespace chainring {
 namespace {
 
 void* checked(void* memory) {
@@ -42,4 +42,4 @@ void free_long(void* memory, size_t bytes) {
   }
 }
 
-}  // namespace chainring::engine
+}  // namespace chainring
