@@ -60,9 +60,13 @@ class Transport {
   // REQUIRES: bytes <= input(conn).size().
   virtual void consume(ConnId conn, size_t bytes) = 0;
 
-  // The output buffer to append to; nullptr for a dead id. It still holds bytes that the system has not taken, so a
+  // The output buffer to append to; nullptr for a dead id. It may hold bytes that the system has not taken, so a
   // caller may only append. Lifetime of the pointer: until the next call of this Transport.
   [[nodiscard]] virtual std::string* output(ConnId conn) = 0;
+  // Appends to the output. Large bytes are not copied where they can be shared (base/shared_bytes.h).
+  virtual void write(ConnId conn, std::string_view bytes) {
+    if (std::string* const out = output(conn)) out->append(bytes);
+  }
   // Bytes appended and not yet handed to the system.
   [[nodiscard]] virtual size_t unsent(ConnId conn) const = 0;
   // How many bytes the system took after it first had no room for them, since the connection was made. While this

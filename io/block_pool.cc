@@ -1,14 +1,13 @@
 #include "io/block_pool.h"
 
 #include <bit>
-#include <new>
 
 namespace chainring::io {
 namespace {
 
 Block allocate(size_t size) {
-  Block block{std::unique_ptr<char, FreeDeleter>(static_cast<char*>(std::malloc(size))), size};
-  if (block.memory == nullptr) throw std::bad_alloc();
+  Block block;
+  block.resize(size);
   return block;
 }
 
@@ -17,6 +16,13 @@ size_t class_of(size_t size) { return static_cast<size_t>(std::countr_zero(size 
 bool is_pooled(size_t size) { return size >= kBlockBytesMin && size <= kBlockBytesMax && std::has_single_bit(size); }
 
 }  // namespace
+
+void Block::resize(size_t bytes) {
+  char* const moved = static_cast<char*>(resize_long(memory.get(), size, bytes));
+  static_cast<void>(memory.release());
+  memory = {moved, FreeDeleter{bytes}};
+  size = bytes;
+}
 
 Block BlockPool::take(size_t bytes) {
   if (bytes > kBlockBytesMax) return allocate(bytes);

@@ -7,9 +7,10 @@
 
 #include <array>
 #include <cstddef>
-#include <cstdlib>
 #include <memory>
 #include <vector>
+
+#include "base/long_memory.h"
 
 namespace chainring::io {
 
@@ -17,13 +18,16 @@ inline constexpr size_t kBlockBytesMin = 16 * 1024;
 inline constexpr size_t kBlockBytesMax = 256 * 1024;
 
 struct FreeDeleter {
-  void operator()(char* memory) const { std::free(memory); }
+  void operator()(char* memory) const { free_long(memory, size); }
+  size_t size = 0;  // 0 for memory of malloc()
 };
 
-// Allocated by malloc, so that a big block can grow by realloc, which moves pages instead of bytes.
+// Allocated by resize_long(), so that a big block grows by moving pages instead of bytes.
 struct Block {
   std::unique_ptr<char, FreeDeleter> memory;
   size_t size = 0;
+
+  void resize(size_t bytes);  // keeps the contents
 };
 
 class BlockPool {

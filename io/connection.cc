@@ -10,7 +10,8 @@ namespace chainring::io {
 namespace {
 
 constexpr size_t kReadBytesMin = kBlockBytesMin;
-constexpr size_t kReadBytesMax = kBlockBytesMax;  // per connection and turn, so that every connection gets its turn
+constexpr size_t kReadBytesMax = kBlockBytesMax;   // per connection and turn, so that every connection gets its turn
+constexpr size_t kSendBytesMax = size_t{2} << 20;  // the same; the system takes more as long as the other end reads
 
 // recv() with its outcome as an enum; `count` is valid for Received::bytes.
 Connection::Received receive_into(int fd, char* at, size_t size, size_t& count) {
@@ -58,10 +59,27 @@ Connection::Received Connection::discard() {
   return receive_into(fd.number(), unwanted, sizeof unwanted, count);
 }
 
+std::string_view Connection::next_output() const {
+  return (sealed_.empty() ? std::string_view(output) : sealed_[0].view()).substr(sent, kSendBytesMax);
+}
+
+void Connection::seal_output() {
+  if (output.empty()) return;
+  sealed_bytes_ += output.size();
+  sealed_.push_back(SharedBytes(*offer(std::exchange(output, {}))));
+}
+
+void Connection::append_shared(std::string_view bytes) {
+  seal_output();
+  sealed_bytes_ += bytes.size();
+  sealed_.push_back(SharedBytes(bytes));
+}
+
 Connection::Sent Connection::send() {
+  const std::string_view bytes = next_output();
   ssize_t taken = 0;
   do {
-    taken = ::send(fd.number(), output.data() + sent, unsent(), MSG_NOSIGNAL);
+    taken = ::send(fd.number(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
   } while (taken < 0 && errno == EINTR);
   return note_sent(taken < 0 ? -errno : taken);
 }
@@ -73,10 +91,14 @@ Connection::Sent Connection::note_sent(ssize_t result) {
     return Sent::part;
   }
   sent += static_cast<size_t>(result);
+  if (!sealed_.empty() && sent == sealed_.front().size()) {
+    sealed_bytes_ -= std::exchange(sent, 0);
+    sealed_.pop_front();
+  }
   if (has_backlog_) backlog_sent_ += static_cast<uint64_t>(result);
   has_backlog_ = unsent() > 0;
   if (!has_backlog_) return Sent::all;
-  if (sent >= output.size() / 2) {  // so this moves at most as many bytes as were sent
+  if (sealed_.empty() && sent >= output.size() / 2) {  // so this moves at most as many bytes as were sent
     output.erase(0, sent);
     sent = 0;
   }

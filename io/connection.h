@@ -9,6 +9,8 @@
 #include <string>
 #include <utility>
 
+#include "base/fifo.h"
+#include "base/shared_bytes.h"
 #include "base/time.h"
 #include "base/transport.h"
 #include "io/fd.h"
@@ -36,7 +38,11 @@ class Connection {
 
   // Whether its process may still use the id.
   [[nodiscard]] bool alive() const { return state == State::open || state == State::connecting; }
-  [[nodiscard]] size_t unsent() const { return output.size() - sent; }
+  [[nodiscard]] size_t unsent() const { return sealed_bytes_ + output.size() - sent; }
+  // The waiting bytes that the next send takes.
+  [[nodiscard]] std::string_view next_output() const;
+  // Puts the bytes behind all waiting output, without a copy where they can be shared.
+  void append_shared(std::string_view bytes);
   // How much memory the next receive() may add to the input buffer.
   [[nodiscard]] size_t growth() const { return input.capacity_for(wanted_space()) - input.capacity(); }
 
@@ -46,7 +52,9 @@ class Connection {
   void take(Block block, size_t count, BlockPool& pool);
   // One recv() whose bytes are dropped.
   Received discard();
-  // One send() of all waiting output.
+  // Begins a new `output`, so that the present one need not be copied to grow.
+  void seal_output();
+  // One send() of next_output().
   Sent send();
   // The system took so many bytes of the waiting output, or there was an error: an errno, negative.
   Sent note_sent(ssize_t result);
@@ -62,8 +70,8 @@ class Connection {
   ReadBuffer input;
   Block held;  // what the ring received after set_reading(false); no part of the input yet
   size_t held_bytes = 0;
-  std::string output;  // the bytes from `sent` on are waiting
-  size_t sent = 0;
+  std::string output;        // leaves behind the sealed parts
+  size_t sent = 0;           // of the first sealed part, or else of `output`
   Micros deadline = kNever;  // for connecting, flushing and lingering
   bool reading = true;
   bool wants_input = false;  // reading, or waiting for the end of what is to be discarded
@@ -79,6 +87,8 @@ class Connection {
  private:
   [[nodiscard]] size_t wanted_space() const { return input.size() == 0 ? read_bytes_ : read_bytes_ / 4; }
 
+  Fifo<SharedBytes> sealed_;  // output that is never moved again
+  size_t sealed_bytes_ = 0;
   size_t read_bytes_ = kBlockBytesMin;
   uint64_t backlog_sent_ = 0;
   bool has_backlog_ = false;  // as of the last send()

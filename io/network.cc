@@ -70,6 +70,7 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
 void Network::finish_turn() {
   for (Connection* connection : to_flush_) {
     connection->in_flush_list = false;
+    if (connection->output.size() > kCopiedBytesMax) connection->seal_output();
     // What is to follow a send, beyond the next turn, is not left to the ring: wait() would not return because of it.
     const bool by_ring = ring_ != nullptr && connection->state == Connection::State::open &&
                          !connection->waits_for_writable && !connection->awaits_drained && connection->unsent() > 0 &&
@@ -330,6 +331,13 @@ std::string* Network::output(ConnId conn) {
   }
   schedule_flush(*connection);
   return &connection->output;
+}
+
+void Network::write(ConnId conn, std::string_view bytes) {
+  std::string* const out = output(conn);
+  if (out == nullptr) return;
+  if (bytes.size() > kCopiedBytesMax) return find(conn)->append_shared(bytes);
+  out->append(bytes);
 }
 
 size_t Network::unsent(ConnId conn) const {

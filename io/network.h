@@ -74,6 +74,7 @@ class Network final : public Transport {
   [[nodiscard]] std::string_view input(ConnId conn) const override;
   void consume(ConnId conn, size_t bytes) override;
   [[nodiscard]] std::string* output(ConnId conn) override;
+  void write(ConnId conn, std::string_view bytes) override;
   [[nodiscard]] size_t unsent(ConnId conn) const override;
   [[nodiscard]] uint64_t backlog_sent(ConnId conn) const override;
   [[nodiscard]] bool is_surplus(ConnId conn) const override;

@@ -40,8 +40,8 @@ void Network::ask_ring() {
   std::erase_if(leaving_, [](const Leaving& one) { return one.connection->state == Connection::State::closed; });
   for (size_t i = 0; i < leaving_.size(); ++i) {
     const Connection& connection = *leaving_[i].connection;
-    leaving_[i].result = static_cast<ssize_t>(connection.unsent());  // unless the ring says otherwise
-    ring_->send(i, connection.fd.number(), std::string_view(connection.output).substr(connection.sent));
+    leaving_[i].result = static_cast<ssize_t>(connection.next_output().size());  // unless the ring says otherwise
+    ring_->send(i, connection.fd.number(), connection.next_output());
   }
   for (const ConnId conn : to_cancel_) ring_->cancel_receive(conn);
   to_cancel_.clear();

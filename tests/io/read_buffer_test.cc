@@ -3,6 +3,7 @@
 #include <cstring>
 #include <string>
 
+#include "base/shared_bytes.h"
 #include "tests/io/support.h"
 
 // clang-format off
@@ -112,6 +113,32 @@ TEST_CASE("BlockPool: keeps a bounded number of free blocks, and no huge ones") 
   CHECK(pool.take(1).size == kBlockBytesMin);
   CHECK(pool.take(kBlockBytesMin + 1).size == 2 * kBlockBytesMin);
   CHECK(pool.take(kBlockBytesMax).size == kBlockBytesMax);
+}
+
+TEST_CASE("ReadBuffer: large bytes are kept without a copy, whatever becomes of the buffer") {
+  const std::string text = pattern(GENERATE(2 * kCopiedBytesMax, 2 * kMappedBytes));
+  BlockPool pool;
+  SharedBytes kept;
+  {
+    ReadBuffer buffer;
+    receive(buffer, pool, text);
+    kept.assign(buffer.bytes().substr(1));
+    CHECK((kept.view().data() == buffer.bytes().data() + 1));
+    SECTION("it ends") {}
+    SECTION("it grows") { receive(buffer, pool, text); }
+    SECTION("it is filled anew") {
+      buffer.consume(text.size());
+      receive(buffer, pool, std::string(text.size(), 'x'));
+    }
+    SECTION("it is released") {
+      buffer.consume(text.size());
+      buffer.release_if_empty(pool);
+    }
+  }
+  const std::string_view view = kept;
+  CHECK((view == text.substr(1)));
+  kept.clear();
+  CHECK(OfferedMemory::owner_of(view) == nullptr);
 }
 
 }  // namespace chainring::io

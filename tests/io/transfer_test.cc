@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <list>
 
+#include "base/shared_bytes.h"
 #include "tests/io/support.h"
 
 namespace chainring::io {
@@ -184,6 +185,27 @@ TEST_CASE("Network: the connection that would exceed the memory for input is clo
   CHECK(world.log.lines[0].find("input of all connections") != std::string::npos);
   modest.send("hello");
   REQUIRE(world.until([&, c = modest_conn] { return world.net().input(c) == "hello"; }));
+}
+
+TEST_CASE("Network.write: large bytes are shared until they have left, in their place among the others") {
+  World world;
+  auto [client, conn] = world.accept(world.listen());
+  const auto large = offer(pattern(9 << 20));
+  const std::string other = pattern(3 << 20);
+  world.net().write(conn, "first");
+  world.net().write(conn, *large);
+  CHECK(large.use_count() == 2);
+  world.net().write(conn, other);
+  world.net().output(conn)->append(other);
+  const std::string all = "first" + *large + other + other + "last";
+  CHECK(world.net().unsent(conn) == all.size() - 4);
+  world.loop.turn(world.process, 0);
+  CHECK(world.net().output(conn)->empty());  // so appending copies nothing that waits
+  world.net().output(conn)->append("last");
+  REQUIRE(world.until([&, &c = client] { return c.receive(), c.received.size() == all.size(); }));
+  CHECK((client.received == all));
+  CHECK(large.use_count() == 1);
+  CHECK(world.net().unsent(conn) == 0);
 }
 
 }  // namespace chainring::io

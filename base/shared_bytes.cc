@@ -1,0 +1,52 @@
+#include "base/shared_bytes.h"
+
+#include <functional>
+#include <map>
+#include <utility>
+
+#include "base/check.h"
+
+namespace chainring {
+namespace {
+
+// By the address behind their last byte.
+std::map<const char*, const OfferedMemory*>& offers() {
+  thread_local std::map<const char*, const OfferedMemory*> by_end;
+  return by_end;
+}
+
+struct OfferedString final : OfferedMemory {
+  // The bytes of a long string stay where they are when it is moved.
+  explicit OfferedString(std::string&& large) : OfferedMemory(large), bytes(std::move(large)) {}
+  const std::string bytes;
+};
+
+}  // namespace
+
+OfferedMemory::OfferedMemory(std::string_view memory) : memory_(memory) {
+  const bool is_new = offers().emplace(memory.data() + memory.size(), this).second;
+  ASSERT(is_new, "memory has one owner");
+}
+
+OfferedMemory::~OfferedMemory() { offers().erase(memory_.data() + memory_.size()); }
+
+std::shared_ptr<const OfferedMemory> OfferedMemory::owner_of(std::string_view bytes) {
+  const auto found = offers().lower_bound(bytes.data() + bytes.size());
+  if (found == offers().end() || std::less<>()(bytes.data(), found->second->memory_.data())) return nullptr;
+  return found->second->shared_from_this();
+}
+
+std::shared_ptr<const std::string> offer(std::string bytes) {
+  if (bytes.size() <= kCopiedBytesMax) return std::make_shared<const std::string>(std::move(bytes));
+  const auto owner = std::make_shared<OfferedString>(std::move(bytes));
+  return {owner, &owner->bytes};
+}
+
+void SharedBytes::share(std::string_view bytes) {
+  share_ = std::make_unique<Share>(Share{OfferedMemory::owner_of(bytes), bytes});
+  if (share_->owner != nullptr) return;
+  const std::shared_ptr<const std::string> copy = offer(std::string(bytes));  // so that it is the last one
+  *share_ = {copy, *copy};
+}
+
+}  // namespace chainring

@@ -1,0 +1,74 @@
+// Keeps large bytes without copying them, since a copy of 100 MB would stop the event loop.
+//
+// Requests and replies pass through a process as views. The owner of large memory *offers* it. Whoever has to keep a
+// view makes SharedBytes of it, which find the owner by the view's address. So the layers between them need not know.
+//
+// Thread-safety: none; memory is offered, shared and freed by one thread.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <string_view>
+
+namespace chainring {
+
+// Up to this size bytes are copied.
+inline constexpr size_t kCopiedBytesMax = size_t{1} << 20;
+
+// The base of an owner of offered memory. REQUIRES: a shared_ptr owns it, and while there is another one, bytes of
+// which a view was given out neither change nor move.
+class OfferedMemory : public std::enable_shared_from_this<OfferedMemory> {
+ public:
+  OfferedMemory(const OfferedMemory&) = delete;
+  OfferedMemory& operator=(const OfferedMemory&) = delete;
+
+  // nullptr when the bytes are not within offered memory.
+  [[nodiscard]] static std::shared_ptr<const OfferedMemory> owner_of(std::string_view bytes);
+
+ protected:
+  explicit OfferedMemory(std::string_view memory);
+  ~OfferedMemory();
+
+ private:
+  const std::string_view memory_;
+};
+
+// Takes the string over, and offers it if it is large.
+[[nodiscard]] std::shared_ptr<const std::string> offer(std::string bytes);
+
+// Bytes that do not change: a share of offered memory, all of which it keeps alive, or else a copy.
+class SharedBytes {
+ public:
+  SharedBytes() = default;
+  explicit SharedBytes(std::string_view bytes) { assign(bytes); }
+
+  // REQUIRES: it is empty.
+  void assign(std::string_view bytes) {
+    if (bytes.size() > kCopiedBytesMax) return share(bytes);
+    copy_.append(bytes);
+  }
+  // A little storage is kept for the next assign().
+  void clear() {
+    copy_.clear();
+    if (copy_.capacity() > kReusedBytesMax) copy_.shrink_to_fit();
+    share_.reset();
+  }
+
+  [[nodiscard]] std::string_view view() const { return share_ ? share_->bytes : std::string_view(copy_); }
+  operator std::string_view() const { return view(); }  // as of std::string
+  [[nodiscard]] size_t size() const { return view().size(); }
+
+ private:
+  static constexpr size_t kReusedBytesMax = 4096;
+  struct Share {
+    std::shared_ptr<const void> owner;
+    std::string_view bytes;
+  };
+  void share(std::string_view bytes);
+
+  std::string copy_;
+  std::unique_ptr<Share> share_;
+};
+
+}  // namespace chainring
