@@ -18,8 +18,25 @@
 
 #include "base/check.h"
 #include "base/fifo.h"
+#include "base/shared_bytes.h"
+#include "base/transport.h"
 
 namespace chainring::session {
+
+// A connection's output, to which large replies are not copied.
+struct ReplyOutput {
+  Transport& transport;
+  ConnId conn;
+  std::string* out;  // transport.output(conn)
+  size_t added = 0;
+
+  void append(std::string_view bytes) {
+    added += bytes.size();
+    if (bytes.size() <= kCopiedBytesMax) return static_cast<void>(out->append(bytes));
+    transport.write(conn, bytes);
+    out = transport.output(conn);
+  }
+};
 
 class ReplyQueue {
  public:
@@ -52,7 +69,7 @@ class ReplyQueue {
   void push(std::string_view bytes, std::string& out) {
     for (size_t i = waiting_.size(); i-- > 0;) {
       if (!waiting_[i].answered) continue;
-      waiting_[i].reply.append(bytes);
+      waiting_[i].pushed.append(bytes);
       waiting_bytes_ += bytes.size();
       return;
     }
@@ -60,7 +77,8 @@ class ReplyQueue {
   }
 
   // Appends the first reply and all replies that waited for it. REQUIRES: the place is open, and is_first(place).
-  void send(uint64_t place, std::string_view reply, std::string& out) {
+  template <class Out>
+  void send(uint64_t place, std::string_view reply, Out& out) {
     check_open(place);
     ASSERT(is_first(place), "only the first reply can leave");
     ++head_;
@@ -71,8 +89,9 @@ class ReplyQueue {
     if (!waiting_.front().muted) out.append(reply);
     waiting_.pop_front();
     while (!waiting_.empty() && waiting_.front().answered) {
-      out.append(waiting_.front().reply);
-      waiting_bytes_ -= waiting_.front().reply.size();
+      out.append(waiting_.front().reply.view());
+      if (!waiting_.front().pushed.empty()) out.append(waiting_.front().pushed);
+      waiting_bytes_ -= waiting_.front().reply.size() + waiting_.front().pushed.size();
       waiting_.pop_front();
       ++head_;
     }
@@ -80,7 +99,8 @@ class ReplyQueue {
 
  private:
   struct Waiting {
-    std::string reply;  // and what was pushed behind it; of a muted one only that
+    SharedBytes reply;   // empty when it is muted
+    std::string pushed;  // behind it
     bool answered = false;
     bool muted = false;
   };

@@ -428,9 +428,9 @@ void Session::complete(Client& client, uint64_t place, std::string_view reply) {
     client.replies.keep(place, reply);
     add_memory(client, reply.size());
   } else if (std::string* out = transport_.output(client.conn)) {
-    const size_t before = out->size();
-    client.replies.send(place, reply, *out);
-    const size_t added = out->size() - before;
+    ReplyOutput output{transport_, client.conn, out};
+    client.replies.send(place, reply, output);
+    const size_t added = output.added;
     client.arrivals.left(client.replies.head(), now_.mono, [this](CommandId command, Micros duration, uint64_t times) {
       counters_.count_answered(command, duration, times);
       if (duration >= kMicrosPerMilli) note_duration(command, duration);
