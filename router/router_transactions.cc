@@ -35,7 +35,7 @@ void Router::transaction(const session::ClientTransaction& transaction) {
     const session::ClientRequest request{
         transaction.ticket, nullptr, {}, {}, transaction.db, transaction.resp, transaction.came_at, transaction.alone};
     begin_alone(std::make_unique<LoneRequest>(services_, request, deadline(), static_cast<Place>(transaction.place),
-                                              transaction.spans ? spanning_flags(flags) : flags, std::string(payload),
+                                              transaction.spans ? spanning_flags(flags) : flags, payload,
                                               transaction.names_client ? transaction.ticket.client : 0),
                 transaction.alone);
     return hold_back(transaction.ticket.client, parked_before);
@@ -55,7 +55,7 @@ std::unique_ptr<Operation> Router::spanning(const session::ClientRequest& reques
   const Place place = home_for(plan_.place);
   const std::string payload = single_transaction(request.bytes);
   return std::make_unique<LoneRequest>(services_, request, deadline, place, spanning_flags(flags),
-                                       std::string(with_texts(payload, request.db, std::nullopt)));
+                                       with_texts(payload, request.db, std::nullopt));
 }
 
 // The lock keyspace leads no transaction. A slot of the request that was routed last does, if it has one.
@@ -78,7 +78,7 @@ bool Router::is_first_run(const session::ClientRequest& request) const {
 std::unique_ptr<Operation> Router::first_run(const session::ClientRequest& request, Micros deadline) {
   uint16_t flags = protocol::request_flags(request.resp, protocol::may_write(*request.command));
   if (request.tracks) flags |= protocol::kRequestTracks;
-  return std::make_unique<FirstRun>(services_, request, deadline, plan_.place, flags, std::string(with_text(request)),
+  return std::make_unique<FirstRun>(services_, request, deadline, plan_.place, flags, with_text(request),
                                     spanning_scripts_);
 }
 
@@ -124,7 +124,7 @@ bool Router::is_behind_script(const Recipient& to) const {
 
 void Router::postpone(const Dispatcher::Submission& request) {
   begin_alone(std::make_unique<LoneRequest>(services_, request_of(request, now_.mono), request.deadline, request.place,
-                                            request.flags, std::string(request.bytes), request.client),
+                                            request.flags, request.bytes, request.client),
               false);
 }
 

@@ -21,12 +21,12 @@ class LoneRequest : public Operation {
  public:
   // `flags`: of protocol::RequestFlag; `client`: see protocol::Request.
   LoneRequest(Services& services, const session::ClientRequest& request, Micros deadline, Place place, uint16_t flags,
-              std::string bytes, uint64_t client = 0)
+              std::string_view bytes, uint64_t client = 0)
       : Operation(services, request, deadline, Reach::alone),
         place_(place),
         flags_(flags),
         client_(client),
-        bytes_(std::move(bytes)) {}
+        bytes_(bytes) {}
 
   void start(Micros now) override { submit_leg(0, place_, flags_, std::exchange(bytes_, {}), now, client_); }
 
@@ -37,7 +37,7 @@ class LoneRequest : public Operation {
   const Place place_;
   const uint16_t flags_;
   const uint64_t client_;
-  std::string bytes_;
+  SharedBytes bytes_;
 };
 
 // A script or function that this router has not seen run yet.
@@ -45,8 +45,8 @@ class FirstRun final : public LoneRequest {
  public:
   // `scripts` is not owned and outlives it.
   FirstRun(Services& services, const session::ClientRequest& request, Micros deadline, Place place, uint16_t flags,
-           std::string bytes, SpanningScripts& scripts)
-      : LoneRequest(services, request, deadline, place, flags, std::move(bytes)),
+           std::string_view bytes, SpanningScripts& scripts)
+      : LoneRequest(services, request, deadline, place, flags, bytes),
         scripts_(scripts),
         command_(*request.command),
         named_(request.args[1]) {}

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/shared_bytes.h"
 #include "base/text.h"
 #include "protocol/reply.h"
 #include "protocol/resp.h"
@@ -178,7 +179,8 @@ void Session::run_queued(Client& client, uint64_t place) {
   Transaction& transaction = client.transaction;
   if (!transaction.asks_place()) return finish_exec(client, place, "*0\r\n");
 
-  const std::string payload = transaction.payload(client.db, settings_.number(Setting::databases));
+  const auto owner = offer(transaction.take_payload(client.db, settings_.number(Setting::databases)));
+  const std::string_view payload = *owner;
   const ClientTransaction request{{client.id, place},
                                   *transaction.place(),
                                   transaction.writes(),

@@ -1,7 +1,10 @@
 #include "session/transaction.h"
 
+#include <utility>
+
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/shared_bytes.h"
 #include "base/text.h"
 #include "protocol/resp.h"
 #include "session/pause.h"
@@ -10,6 +13,8 @@ namespace chainring::session {
 namespace {
 
 using protocol::CommandId;
+
+constexpr size_t kReservedFromBytes = size_t{4} << 20;
 
 // The database after this SELECT has run.
 uint8_t selected(std::string_view select, uint8_t db, int64_t databases) {
@@ -28,6 +33,12 @@ std::optional<std::string_view> elements_of(std::string_view reply, size_t count
 
 }  // namespace
 
+void Transaction::open_queue() {
+  open_ = true;
+  bytes_ = encode(protocol::TransactionHead{marks_, {}, 0});
+  head_bytes_ = bytes_.size();
+}
+
 void Transaction::add_place(Place place, bool spans) {
   spans_ = spans_ || spans || (place_ && *place_ != place);
   // A slot leads (T1), not the lock keyspace.
@@ -37,6 +48,8 @@ void Transaction::add_place(Place place, bool spans) {
 void Transaction::queue(const protocol::CommandSpec& command, std::span<const std::string_view> args, bool own,
                         std::optional<Place> place, bool spans) {
   ASSERT(open_, "commands are queued behind MULTI");
+  // Growing would copy more and more in one turn. Pages that are not used cost nothing.
+  if (bytes_.size() > kReservedFromBytes) bytes_.reserve(protocol::kTransactionBytesMax + kCopiedBytesMax);
   const size_t before = bytes_.size();
   protocol::append_request(bytes_, args);
   commands_.push_back({&command, bytes_.size() - before, own});
@@ -67,11 +80,11 @@ std::string_view Transaction::next_wide() const {
   return std::string_view(bytes_).substr(next.begin, next.size);
 }
 
-std::string Transaction::payload(uint8_t db, int64_t databases) const {
+std::string Transaction::take_payload(uint8_t db, int64_t databases) {
   protocol::TransactionHead head;
   head.marks = marks_;
   std::string commands;
-  std::string_view rest = bytes_;
+  std::string_view rest = std::string_view(bytes_).substr(head_bytes_);
   uint8_t last_db = db;
   for (const Command& command : commands_) {
     const std::string_view bytes = rest.substr(0, command.size);
@@ -83,9 +96,9 @@ std::string Transaction::payload(uint8_t db, int64_t databases) const {
     ++head.commands;
     if (own_ > 0) commands.append(bytes);
   }
-  std::string payload = encode(head);
-  payload.append(own_ > 0 ? commands : bytes_);
-  return payload;
+  if (own_ > 0) return encode(head) + commands;
+  bytes_.replace(0, std::exchange(head_bytes_, 0), encode(head));
+  return std::exchange(bytes_, {});
 }
 
 std::string Transaction::merge(std::string_view reply, const Run& run) const {
@@ -93,7 +106,7 @@ std::string Transaction::merge(std::string_view reply, const Run& run) const {
   if (!theirs) return std::string(reply);
   if (own_ == 0) return std::string(reply);
   std::string merged = concat('*', commands_.size(), "\r\n");
-  std::string_view rest = bytes_;
+  std::string_view rest = std::string_view(bytes_).substr(head_bytes_);
   protocol::RequestParser parser;
   for (const Command& command : commands_) {
     if (command.own) {

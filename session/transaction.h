@@ -27,7 +27,7 @@ class Transaction {
  public:
   // ---- MULTI to EXEC
   [[nodiscard]] bool open() const { return open_; }
-  void open_queue() { open_ = true; }
+  void open_queue();
   // An error came while queueing, so EXEC will not run the transaction.
   void fail() { failed_ = open_; }
   [[nodiscard]] bool failed() const { return failed_; }
@@ -39,7 +39,7 @@ class Transaction {
   // Whether there is room for one more command of so many bytes.
   [[nodiscard]] bool has_room(size_t bytes) const {
     return commands_.size() < protocol::kTransactionCommandsMax &&
-           bytes_.size() + bytes <= protocol::kTransactionBytesMax;
+           this->bytes() + bytes <= protocol::kTransactionBytesMax;
   }
   // Queues a command. `own`: the session answers it. `spans`: its keys are at several places. REQUIRES: open(),
   // has_room().
@@ -57,7 +57,7 @@ class Transaction {
   [[nodiscard]] const std::vector<std::string>& wide_replies() const { return wide_replies_; }
 
   [[nodiscard]] size_t count() const { return commands_.size(); }
-  [[nodiscard]] size_t bytes() const { return bytes_.size(); }
+  [[nodiscard]] size_t bytes() const { return bytes_.size() - head_bytes_; }
   [[nodiscard]] bool writes() const { return writes_; }
   [[nodiscard]] bool waits_for_pause() const { return waits_for_pause_; }  // see session/pause.h
   [[nodiscard]] bool runs_scripts() const { return runs_scripts_; }
@@ -70,7 +70,8 @@ class Transaction {
 
   // The payload for the place, as protocol/transaction.h has it: the commands that are not own, each in its database.
   // `db` is the client's database when the first of them runs, `databases` is how many there are.
-  [[nodiscard]] std::string payload(uint8_t db, int64_t databases) const;
+  // Unless has_own(), the commands are moved into it.
+  [[nodiscard]] std::string take_payload(uint8_t db, int64_t databases);
 
   // Combines the reply. The place's reply is an array of the replies to the commands that are not own. For each own
   // command `run` appends its reply to `out`. When `reply` is no such array, it is the answer to the whole transaction.
@@ -103,8 +104,9 @@ class Transaction {
   std::optional<Place> place_;
   std::optional<Place> suggested_;
   std::vector<Command> commands_;
-  std::string bytes_;  // the commands' bytes, one after the other
-  size_t own_ = 0;     // wide ones included
+  std::string bytes_;  // room for the payload's head, then the commands' bytes
+  size_t head_bytes_ = 0;
+  size_t own_ = 0;  // wide ones included
   struct Extent {
     size_t begin, size;
   };
