@@ -56,7 +56,17 @@ void AcceptedLinks::drop(ConnId conn) {
   members_.note_closed(conn);
   peers_.erase(at);
   requests_.remove_sender(conn);
+  state_.reply_frames.forget(conn);
   state_.transport.close(conn);
+}
+
+void AcceptedLinks::tick() {
+  relays_.tick(state_.now.mono);
+  state_.reply_frames.send_pieces([this](ConnId conn) {
+    Peer& peer = peers_.at(conn);
+    peer.full = is_full(conn);
+    update_reading(conn, peer);
+  });
 }
 
 bool AcceptedLinks::on_event(const NetEvent& event) {
@@ -75,7 +85,7 @@ void AcceptedLinks::on_peer_event(const NetEvent& event, Peer& peer) {
     case NetEvent::Kind::closed:
       return drop(event.conn);
     case NetEvent::Kind::drained:
-      peer.full = false;
+      peer.full = is_full(event.conn);
       return update_reading(event.conn, peer);
     case NetEvent::Kind::input:
       break;
@@ -108,7 +118,7 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
   for (;;) {
     if (has_share) {
       state_.owner.update_backpressure();
-      peer.full = state_.transport.unsent(conn) > RouterRequests::kReplyBacklogMax;
+      peer.full = is_full(conn);
       if (peer.full || state_.backpressure) break;
     }
     protocol::Frame frame;
@@ -119,7 +129,10 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
     if (looked_ahead == 0 && has_share) looked_ahead = state_.store.look_ahead(input.substr(taken), true);
     if (looked_ahead > 0) --looked_ahead;
     const size_t unsent = state_.transport.unsent(conn);
-    on_frame(conn, peer, frame);
+    std::shared_ptr<const std::string> owner;
+    const bool is_piece = frame.type == protocol::FrameType::piece;
+    if (is_piece && peer.pieces.add(frame, owner) == protocol::FrameState::error) return false;
+    on_frame(conn, peer, frame, owner);
     taken += frame.size;
     member_bytes += frame.type == protocol::FrameType::copy_part ? kCopyWeight * frame.size : frame.size;
     peer.share.add_request(frame.size);
@@ -151,6 +164,10 @@ void AcceptedLinks::note_read(Peer& peer, size_t taken, size_t left) {
   peer.marked_at = state_.now.mono;
 }
 
+bool AcceptedLinks::is_full(ConnId conn) const {
+  return state_.reply_frames.backlog(conn) > RouterRequests::kReplyBacklogMax;
+}
+
 bool AcceptedLinks::is_stale(const Peer& peer) const {
   return peer.who.role == session::PeerRole::router && state_.now.mono - peer.read_at > kUnreadMax;
 }
@@ -173,13 +190,16 @@ void AcceptedLinks::resume(const std::vector<ConnId>& links) {
   }
 }
 
-void AcceptedLinks::on_frame(ConnId conn, Peer& peer, const protocol::Frame& frame) {
+void AcceptedLinks::on_frame(ConnId conn, Peer& peer, const protocol::Frame& frame,
+                             const std::shared_ptr<const std::string>& owner) {
   const MemberId from = peer.who.role == session::PeerRole::node ? state_.member_of(peer.who.incarnation) : kNoMember;
   switch (frame.type) {
     case protocol::FrameType::ping:
       return session::send_pong(state_.transport, conn);
+    case protocol::FrameType::piece:  // not the last one
+      return;
     case protocol::FrameType::request:
-      return requests_.on_request(peer.sender, frame.payload);
+      return requests_.on_request(peer.sender, frame.payload, owner ? &owner : nullptr);
     case protocol::FrameType::slots_request:
       return requests_.on_slots_request(conn, frame.payload);
     case protocol::FrameType::stop_waiting:

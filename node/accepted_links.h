@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstddef>
+#include <memory>
 #include <span>
 #include <string>
 #include <unordered_map>
@@ -42,8 +43,10 @@ class AcceptedLinks {
   void resume(const std::vector<ConnId>& links);
   [[nodiscard]] bool any_waiting() const { return !waiting_.empty(); }
 
-  void tick() { relays_.tick(state_.now.mono); }
-  [[nodiscard]] Micros next_tick() const { return relays_.next_tick(); }
+  void tick();
+  [[nodiscard]] Micros next_tick() const {
+    return state_.reply_frames.has_pieces_due() ? state_.now.mono : relays_.next_tick();
+  }
 
   // Call it when NodeState::backpressure has changed.
   void update_reading();
@@ -64,6 +67,7 @@ class AcceptedLinks {
     session::PeerIdentity who;
     RouterRequests::Sender& sender;
     session::TurnShare share;
+    session::PieceReceiver pieces;
     bool waits_for_turn = false;  // its share of the turn is used up
     bool full = false;            // too many of its replies are unsent, so no more requests are read from it (R11)
     Micros read_at = 0;           // all bytes that had arrived by this time have been handled
@@ -75,10 +79,12 @@ class AcceptedLinks {
 
   void on_peer_event(const NetEvent& event, Peer& peer);
   [[nodiscard]] bool take_frames(ConnId conn, Peer& peer);  // false when they are malformed
-  void on_frame(ConnId conn, Peer& peer, const protocol::Frame& frame);
+  // `owner` has the payload of a frame that came in pieces; else it is empty.
+  void on_frame(ConnId conn, Peer& peer, const protocol::Frame& frame, const std::shared_ptr<const std::string>& owner);
   void tell_memory_state(ConnId router);
   void pass_on(ConnId conn, const Peer& peer, const protocol::Frame& frame);  // what a router says to others
   void update_reading(ConnId conn, const Peer& peer);
+  [[nodiscard]] bool is_full(ConnId conn) const;
   [[nodiscard]] bool is_stale(const Peer& peer) const;
   void note_read(Peer& peer, size_t taken, size_t left);
   void drop(ConnId conn);

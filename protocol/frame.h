@@ -4,10 +4,13 @@
 // Thread-safety: none needed; functions over the caller's buffers.
 #pragma once
 
+#include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <string>
 #include <string_view>
+#include <type_traits>
 
 #include "base/bytes.h"
 #include "base/check.h"
@@ -43,6 +46,7 @@ enum class FrameType : uint16_t {
   write_reply = 24,    // tail -> router: WriteReply
   try_again = 25,      // node -> router: TryAgain
   stop_waiting = 26,   // router -> node: StopWaiting
+  piece = 27,          // router <-> node: Piece
   memory_state = 28,   // node -> router: MemoryState
   room_wanted = 29,    // member -> head: RoomWanted
   records = 30,        // member -> successor: Records
@@ -82,6 +86,17 @@ struct Frame {
   size_t size = 0;           // header and payload
 };
 
+// A part of a large frame, whose next bytes follow (session/pieces.h).
+struct Piece {
+  uint8_t stream = 0;  // the same in all pieces of a frame, and free again behind the last one
+  FrameType type{};
+  uint32_t size = 0;  // of the whole payload
+  template <class A>
+  void fields(A& a) {
+    a(stream, type, size);
+  }
+};
+
 enum class FrameState { need_more, ready, error };
 // Looks for one frame at the front of `input`. `error` (too long, or non-zero padding) means that the stream can no
 // longer be trusted: close the connection.
@@ -97,12 +112,38 @@ template <class Message>
   return !reader.failed();
 }
 
+// Encodes as ByteWriter does. A message of numbers alone, as before each request and reply, takes a single append.
+struct MessageWriter {
+  static constexpr bool kReads = false;
+  std::string& out;
+
+  template <class Message>
+  void write(const Message& message) {
+    if constexpr (requires(Message& one) { one.fields(*this); }) {
+      const_cast<Message&>(message).fields(*this);  // it only reads them
+    } else {
+      (*this)(message);
+    }
+  }
+  template <class... T>
+  void operator()(const T&... values) {
+    if constexpr (std::endian::native == std::endian::little && ((std::is_integral_v<T> || std::is_enum_v<T>) && ...)) {
+      char bytes[(sizeof(T) + ...)];
+      size_t size = 0;
+      ((std::memcpy(bytes + size, &values, sizeof(T)), size += sizeof(T)), ...);
+      out.append(bytes, size);
+    } else {
+      ByteWriter{out}(values...);
+    }
+  }
+};
+
 // Appends a frame whose payload is written by `write`, without copying it a second time.
 template <class Write>
 void append_frame(std::string& out, FrameType type, Write&& write) {
   const size_t start = out.size();
   ByteWriter header(out);
-  header(uint32_t{0}, static_cast<uint16_t>(type), uint16_t{0});
+  header(uint64_t{static_cast<uint16_t>(type)} << 32);  // the length is filled in below
   write(out);
   const size_t payload = out.size() - start - kFrameHeaderBytes;
   ASSERT(payload <= kFramePayloadMax, "frames are built within their limit");
@@ -111,9 +152,8 @@ void append_frame(std::string& out, FrameType type, Write&& write) {
 template <class Message>
 void append_frame(std::string& out, FrameType type, const Message& message, std::string_view tail) {
   append_frame(out, type, [&](std::string& body) {
-    ByteWriter writer(body);
-    writer(message);
-    writer.raw(tail);
+    MessageWriter{body}.write(message);
+    body.append(tail);
   });
 }
 

@@ -80,7 +80,10 @@ std::vector<const Lane*> Links::silent_node_lanes(Micros now) const {
 Links::NodeLink& Links::add_node(const protocol::TableMember& member) {
   auto& node = nodes_[member.id];
   node = std::make_unique<NodeLink>(transport_, random_, member);
-  node->on_frame = [this, lane = &node->lane](const protocol::Frame& frame) { handler_.on_frame(*lane, frame); };
+  node->on_frame = [this, lane = &node->lane](const protocol::Frame& frame) {
+    if (frame.type == protocol::FrameType::piece) return lane->note_piece();
+    handler_.on_frame(*lane, frame);
+  };
   return *node;
 }
 
@@ -144,6 +147,7 @@ void Links::tick(Micros now, const session::PeerIdentity& ours) {
     node->link.set_keepalive(lease_);
     node->link.tick(now, ours);
     update_connection(*node, now);
+    node->lane.send_pieces();
     if (node->lane.check_silence(now)) handler_.on_silent(node->lane);
   }
 }
@@ -178,6 +182,7 @@ void Links::check_reachability(Micros now) {
 Micros Links::next_tick() const {
   Micros next = coordinators_.next_tick();
   for (const auto& [id, node] : nodes_) {
+    if (node->lane.has_pieces_due()) return 0;
     if (!node->gone) next = std::min({next, node->link.next_tick(), node->lane.next_silence_check()});
   }
   return next;

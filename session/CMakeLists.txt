@@ -19,6 +19,7 @@ chainring_library(session
     observing_commands.cc
     peer.cc
     peer_secrets.cc
+    pieces.cc
     pubsub_commands.cc
     relay.cc
     sender/dispatcher.cc

@@ -67,7 +67,8 @@ void send_pong(Transport& transport, ConnId conn) {
   }
 }
 
-bool consume_frames(Transport& transport, ConnId conn, const std::function<void(const protocol::Frame&)>& on_frame) {
+bool consume_frames(Transport& transport, ConnId conn, const std::function<void(const protocol::Frame&)>& on_frame,
+                    PieceReceiver* pieces) {
   // The input is read once. Bytes that arrive later come with a later event, so a peer cannot keep this turn going for
   // ever.
   const std::string_view input = transport.input(conn);
@@ -77,6 +78,9 @@ bool consume_frames(Transport& transport, ConnId conn, const std::function<void(
     const protocol::FrameState state = protocol::parse_frame(input.substr(taken), frame);
     if (state == protocol::FrameState::error) return false;
     if (state == protocol::FrameState::need_more) break;
+    std::shared_ptr<const std::string> owner;
+    const bool is_piece = frame.type == protocol::FrameType::piece && pieces != nullptr;
+    if (is_piece && pieces->add(frame, owner) == protocol::FrameState::error) return false;
     on_frame(frame);
     if (transport.output(conn) == nullptr) return true;  // on_frame has closed the connection, and its input is gone
     taken += frame.size;
@@ -119,6 +123,7 @@ void PeerLink::redial(Address address, Micros dial_at, Address via) {
   if (conn_ != kNoConn) transport_.close(conn_);
   conn_ = kNoConn;
   backlog_sent_ = 0;
+  pieces_.clear();
   up_ = false;
   address_ = std::move(address);
   via_ = std::move(via);
@@ -256,7 +261,7 @@ void PeerLink::update_relay_history(Micros now) {
 
 bool PeerLink::frames(Micros now, const std::function<void(const protocol::Frame&)>& on_frame) {
   if (!up_) return true;
-  if (consume_frames(transport_, conn_, on_frame)) return true;
+  if (consume_frames(transport_, conn_, on_frame, &pieces_)) return true;
   fail("the other end sent a malformed frame", now);
   return false;
 }

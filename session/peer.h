@@ -17,6 +17,7 @@
 #include "base/transport.h"
 #include "protocol/frame.h"
 #include "session/handshake.h"
+#include "session/pieces.h"
 
 namespace chainring::session {
 
@@ -44,8 +45,10 @@ class LoggedRefusals {
 void send_pong(Transport& transport, ConnId conn);
 
 // Takes the complete frames from the connection's input and gives them to `on_frame`, which may close the connection.
-// Returns false when the stream is broken (a malformed frame): then the caller must close it.
-bool consume_frames(Transport& transport, ConnId conn, const std::function<void(const protocol::Frame&)>& on_frame);
+// Returns false when the stream is broken (a malformed frame): then the caller must close it. `pieces` puts large
+// frames together, on links that have them.
+bool consume_frames(Transport& transport, ConnId conn, const std::function<void(const protocol::Frame&)>& on_frame,
+                    PieceReceiver* pieces = nullptr);
 
 // Growing waits between attempts. Each is drawn from the upper half of a bound that doubles from 40 ms to `most`, so
 // that processes that lost the same peer do not come back at the same moment.
@@ -116,7 +119,7 @@ class PeerLink {
   // the input that made it `up`, so call frames() then, too. REQUIRES: event.conn == conn().
   Change on_event(const NetEvent& event, Micros now, const PeerIdentity& ours);
   // Handles all complete frames; call it after `input` events while up. False: the stream broke and the link is down
-  // now.
+  // now. A frame that came in pieces takes the place of its last one; the others are shown, too, as signs of progress.
   bool frames(Micros now, const std::function<void(const protocol::Frame&)>& on_frame);
 
   [[nodiscard]] ConnId conn() const { return conn_; }  // kNoConn while waiting
@@ -149,6 +152,7 @@ class PeerLink {
   ConnId conn_ = kNoConn;
   bool up_ = false;
   DialHandshake handshake_;
+  PieceReceiver pieces_;
   bool asks_relay_ = false;  // the present handshake is the relay's, not yet the other end's
   std::string trouble_;
   bool timed_out_ = false;

@@ -11,8 +11,6 @@
 namespace chainring::session {
 namespace {
 
-// Storage of a request up to this size is kept for the next request.
-constexpr size_t kReusedBytesMax = 4096;
 // A slot with so many requests under way at once is hot: the whole chain shares its reads.
 constexpr uint32_t kHotFrom = 4;
 
@@ -71,7 +69,7 @@ void Dispatcher::wait_on(Outstanding& request, Micros deadline) {
 void Dispatcher::discard(SlotQueue& queue, Outstanding& request) {
   queue.remove(request);
   by_deadline_.erase(by_deadline_.iterator_to(request));
-  if (request.bytes.capacity() > kReusedBytesMax) std::string().swap(request.bytes);
+  request.bytes.clear();
   free_.push_back(&request);
   --outstanding_;
   misplaced_ -= request.misplaced ? 1 : 0;
@@ -84,7 +82,7 @@ void Dispatcher::submit(const Submission& submission, Micros now) {
   queue.append(request);
   if (queue.order_constraint(request).kind == SlotQueue::OrderConstraint::Kind::none) request.alone = true;
   if (!try_replica_read(queue, request)) queue_for_head(queue, request, now);
-  if (request.out() && request.lane->backlog() > kLaneBacklogMax) congested_member_ = request.lane->member();
+  if (request.out() && request.lane->is_congested()) congested_member_ = request.lane->member();
 }
 
 void Dispatcher::send(SlotQueue& queue, Outstanding& request, Lane& lane) {
@@ -97,7 +95,7 @@ void Dispatcher::send(SlotQueue& queue, Outstanding& request, Lane& lane) {
   request.tail = head_answers ? lane.member() : tail.member();
   if (request.is_write() && head_answers) header.flags |= protocol::kRequestHeadAnswers;
   if (!request.is_write()) ++(&lane == lanes_.lane(request.place) ? reads_.at_heads : reads_.at_others);
-  lane.send(request, protocol::FrameType::request, header, request.bytes);
+  lane.send(request, protocol::FrameType::request, header, request.bytes, request.place);
 }
 
 // Puts the request into the order of the place's head: it is sent, or parked.
@@ -260,7 +258,7 @@ bool Dispatcher::has_earlier_pending(SlotQueue& queue, Outstanding& read) const 
   return !receiver_.is_next(read.to) && queue.own_before(read) != nullptr;
 }
 
-std::string Dispatcher::release_held(SlotQueue& queue, Outstanding& read) {
+SharedBytes Dispatcher::release_held(SlotQueue& queue, Outstanding& read) {
   queue.release_held(read);
   held_bytes_ -= read.answer.size();
   return std::exchange(read.answer, {});
@@ -460,7 +458,7 @@ void Dispatcher::postpone_behind_scripts(SlotQueue& queue) {
 // A request that has not run, and neither waits nor is in flight, begins anew: `take` gets it.
 template <class Take>
 void Dispatcher::give_back(SlotQueue& queue, Outstanding& request, Take&& take) {
-  const auto bytes = std::exchange(request.bytes, {});
+  const SharedBytes bytes = std::exchange(request.bytes, {});
   Submission anew = submission_of(request, bytes);
   Outstanding* const freed = queue.freed_by(request);
   discard(queue, request);
@@ -499,7 +497,7 @@ void Dispatcher::answer_held(SlotQueue& queue, Outstanding* freed) {
     Outstanding& read = *freed;
     freed = queue.freed_by(read);
     const Recipient reader = read.to;
-    const std::string answer = release_held(queue, read);
+    const SharedBytes answer = release_held(queue, read);
     discard(queue, read);
     receiver_.answered(reader, Ending::replied, answer);
   }

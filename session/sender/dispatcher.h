@@ -28,8 +28,6 @@
 
 namespace chainring::session {
 
-// Bytes that may wait to leave on one link. Beyond it, clients whose requests go to that link are held back.
-inline constexpr size_t kLaneBacklogMax = size_t{4} * 1024 * 1024;
 // Bytes of answers that may be held here for earlier requests. An answer beyond the limit is dropped, and the request
 // is sent again.
 inline constexpr size_t kHeldBytesMax = size_t{16} * 1024 * 1024;
@@ -40,7 +38,7 @@ class Dispatcher {
     Place place;
     uint8_t db;
     uint16_t flags;          // of protocol::RequestFlag
-    std::string_view bytes;  // one RESP request; copied
+    std::string_view bytes;  // one RESP request; kept as SharedBytes
     Recipient to;
     Micros deadline;
     bool alone = false;   // all earlier requests of the client have been answered
@@ -178,7 +176,7 @@ class Dispatcher {
   void retry_held_reads(SlotQueue& queue, Outstanding& request, Micros now);
   [[nodiscard]] bool take_answer(SlotQueue& queue, Outstanding& request, Epoch epoch, std::string_view reply);
   [[nodiscard]] bool has_earlier_pending(SlotQueue& queue, Outstanding& read) const;
-  [[nodiscard]] std::string release_held(SlotQueue& queue, Outstanding& read);
+  [[nodiscard]] SharedBytes release_held(SlotQueue& queue, Outstanding& read);
   enum class PoisonCheck : uint8_t { clear, suspected, confirmed };
   [[nodiscard]] PoisonCheck check_poison(const Outstanding& request, Micros now) const;
   void schedule_recheck(SlotQueue& queue, Micros now);

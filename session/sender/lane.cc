@@ -21,6 +21,7 @@ std::vector<InFlight*> Lane::close() {
   window_.clear();
   conn_ = kNoConn;
   backlog_ = 0;
+  pieces_ = {};
   unanswered_ = 0;
   return items;
 }

@@ -14,10 +14,14 @@
 #include "base/time.h"
 #include "base/transport.h"
 #include "protocol/frame.h"
+#include "session/pieces.h"
 #include "session/sender/answer_times.h"
 #include "session/sender/outstanding.h"
 
 namespace chainring::session {
+
+// Bytes that may wait to leave on one link. Beyond it, clients whose requests go to that link are held back.
+inline constexpr size_t kLaneBacklogMax = size_t{4} * 1024 * 1024;
 
 class Lane {
  public:
@@ -41,20 +45,25 @@ class Lane {
   [[nodiscard]] std::vector<InFlight*> close();
 
   // Gives `item` the next id, which `header` then carries, and sends the frame. REQUIRES: open(), !item.lane.
+  // Frames of one `order` do not pass each other (R10).
   template <class Header>
-  void send(InFlight& item, protocol::FrameType type, Header& header, std::string_view tail) {
+  void send(InFlight& item, protocol::FrameType type, Header& header, std::string_view tail,
+            PieceSender::Order order = PieceSender::kUnordered) {
     header.id = add_in_flight(item);
-    std::string* out = transport_.output(conn_);
-    if (out == nullptr) return;  // the connection is dead already; close() follows and returns the item
-    protocol::append_frame(*out, type, header, tail);
-    backlog_ = out->size();
+    write(order, type, header, tail);
   }
 
-  // Sends a message that has no reply. REQUIRES: open().
+  // Sends a message about a slot that has no reply. REQUIRES: open().
   template <class Message>
   void tell(protocol::FrameType type, const Message& message) {
-    if (std::string* out = transport_.output(conn_)) protocol::append_frame(*out, type, message, {});
+    write(message.slot, type, message, {});
   }
+
+  // Large frames leave for nodes in pieces, see PieceSender.
+  [[nodiscard]] bool has_pieces_due() const { return pieces_.is_due(transport_, conn_); }
+  void send_pieces() { pieces_.send(transport_, conn_); }
+  // A piece of a reply has come: the other end is not silent.
+  void note_piece() { active_since_check_ = true; }
 
   // Where to append a frame that has no reply; nullptr when the connection is dead.
   [[nodiscard]] std::string* output() { return open() ? transport_.output(conn_) : nullptr; }
@@ -83,18 +92,34 @@ class Lane {
   [[nodiscard]] AnswerTimes& times() { return times_; }
   [[nodiscard]] const AnswerTimes& times() const { return times_; }
 
-  // Bytes that waited to leave: at the last send(), and now.
-  [[nodiscard]] size_t backlog() const { return backlog_; }
-  [[nodiscard]] size_t unsent() const { return open() ? transport_.unsent(conn_) : 0; }
+  // Whether the frame of the last send() waits among more than kLaneBacklogMax bytes. Those that it passes do not
+  // count.
+  [[nodiscard]] bool is_congested() const { return backlog_ > kLaneBacklogMax; }
+  [[nodiscard]] size_t unsent() const { return open() ? transport_.unsent(conn_) + pieces_.bytes() : 0; }
 
  private:
+  template <class Message>
+  void write(PieceSender::Order order, protocol::FrameType type, const Message& message, std::string_view tail) {
+    if (pieces_.takes(order, tail) && member_ != kNoMember) {
+      pieces_.add(order, type, encode(message), tail);
+      backlog_ = unsent();
+      return;
+    }
+    std::string* const out = transport_.output(conn_);
+    if (out == nullptr) return;  // the connection is dead already; close() follows and returns what is in flight
+    const size_t before = out->size();
+    protocol::append_frame(*out, type, message, tail);
+    backlog_ += out->size() - before;
+    if (is_congested()) backlog_ = transport_.unsent(conn_);
+  }
   uint64_t add_in_flight(InFlight& item);
   InFlight* replace(uint64_t id, InFlight* by);
 
   Transport& transport_;
   const MemberId member_;
   ConnId conn_ = kNoConn;
-  size_t backlog_ = 0;
+  size_t backlog_ = 0;  // counts what has left, too, until that would make it congested
+  PieceSender pieces_;
   AnswerTimes times_;
   // By id, from first_id_ on: nullptr for an item that was answered out of order, &forgotten_ for one that was
   // forgotten and is still owed.

@@ -5,11 +5,11 @@
 
 #include <array>
 #include <cstdint>
-#include <string>
 
 #include <boost/intrusive/list_hook.hpp>
 
 #include "base/ids.h"
+#include "base/shared_bytes.h"
 #include "base/time.h"
 #include "protocol/messages.h"
 #include "session/clients.h"
@@ -70,8 +70,8 @@ struct Outstanding : InFlight {
   Micros deadline = 0;
   uint64_t client = 0;  // see protocol::Request
   Recipient to;
-  std::string bytes;
-  std::string answer;
+  SharedBytes bytes;
+  SharedBytes answer;
   // The member that answers it if it is a write (R37): the tail of the chain whose head it was sent to, or that head.
   MemberId tail = kNoMember;
   // The last two members that received it and gave no answer.

@@ -71,6 +71,8 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       return check_message<protocol::TryAgain>(payload);
     case stop_waiting:
       return check_message<protocol::StopWaiting>(payload);
+    case piece:
+      return check_message<protocol::Piece>(payload);
     case memory_state:
       return check_message<protocol::MemoryState>(payload);
     case room_wanted:

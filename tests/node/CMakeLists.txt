@@ -6,4 +6,4 @@ chainring_test(node_tests LINK chainring_node fake_transport SOURCES
   leader_requests_test.cc long_commands_test.cc memory_pressure_test.cc node_clients_test.cc node_memory_test.cc
   node_reads_test.cc node_test.cc rules_test.cc scripts_test.cc sender_log_test.cc shared_test.cc slot_uses_test.cc
   store_transaction_test.cc
-  tail_answers_test.cc transactions_test.cc turn_share_test.cc wide_reads_test.cc)
+  tail_answers_test.cc transactions_test.cc turn_share_test.cc wide_reads_test.cc reply_frames_test.cc)

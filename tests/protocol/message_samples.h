@@ -39,6 +39,7 @@ void for_each_message(Visit visit) {
   visit("WriteReply", FrameType::write_reply, WriteReply{});
   visit("TryAgain", FrameType::try_again, TryAgain{});
   visit("StopWaiting", FrameType::stop_waiting, StopWaiting{});
+  visit("Piece", FrameType::piece, Piece{});
   visit("MemoryState", FrameType::memory_state, MemoryState{});
   visit("RoomWanted", FrameType::room_wanted, RoomWanted{});
   visit("Records", FrameType::records, Records{});

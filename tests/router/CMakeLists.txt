@@ -9,6 +9,7 @@ chainring_test(router_test
     failure_test.cc
     flush_test.cc
     forward_test.cc
+    large_test.cc
     limits_test.cc
     merge_test.cc
     order_test.cc

@@ -212,4 +212,27 @@ TEST_CASE("Router: follows NotLeader to the leader that it names") {
 }
 
 }  // namespace
+TEST_CASE("Router: a script on locks that meets other keys begins again, and other requests for locks go on") {
+  test::Rig rig;
+  rig.publish(rig.table({1}));
+  const ConnId other = rig.connect();
+  rig.request(rig.connect(), {"EVAL", "return 1", "1", "lock:a"});
+  rig.request(other, {"DEL", "lock:b"});
+  const auto first = rig.requests(kNoMember);
+  REQUIRE(first.size() == 2);
+  rig.reply(kNoMember, first[0].header.id, {}, 0, protocol::ReplyStatus::spans);
+  uint64_t id = first[1].header.id;
+  SECTION("the leader has run what came behind it") {}
+  SECTION("the leader bounces that") {
+    rig.bounce(kNoMember, id);
+    id = rig.requests(kNoMember).at(0).header.id;
+  }
+  rig.reply(kNoMember, id, ":1\r\n", 0);
+  CHECK(rig.read(other) == ":1\r\n");
+  auto again = rig.requests(kNoMember);
+  for (const test::Arrived& at_node : rig.requests(1)) again.push_back(at_node);
+  REQUIRE(again.size() == 1);
+  CHECK((again[0].header.flags & protocol::kRequestSpans) != 0);
+}
+
 }  // namespace chainring::router

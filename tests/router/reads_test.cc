@@ -648,7 +648,7 @@ TEST_CASE("Router reads: of more answers than may be held, the rest is asked for
   Chain chain;
   Rig& rig = chain.rig;
   const At first = chain.get_at(chain.client, kHead);
-  const std::string big(kHeldBytesMax / 2, 'x');
+  const std::string big(session::kHeldBytesMax / 2, 'x');
   const std::string reply = concat("$", big.size(), "\r\n", big, "\r\n");
   for (int i = 0; i < 2; ++i) rig.request(chain.client, {"GET", kSameSlot});
   const std::vector<At> others = chain.arrived();

@@ -193,6 +193,10 @@ void Rig::take_frames(Peer& peer) {
     const protocol::FrameState state = protocol::parse_frame(peer.received, frame);
     ASSERT(state != protocol::FrameState::error, "the router sends frames");
     if (state == protocol::FrameState::need_more) return;
+    std::shared_ptr<const std::string> owner;
+    if (frame.type == protocol::FrameType::piece) {
+      ASSERT(peer.pieces.add(frame, owner) != protocol::FrameState::error, "pieces fit together");
+    }
     ByteReader reader(frame.payload);
     if (frame.type == protocol::FrameType::request) {
       Arrived& arrived = peer.requests.emplace_back();

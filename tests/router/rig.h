@@ -130,6 +130,7 @@ class Rig {
     bool shaken = false;
     bool reads = true;
     std::string received;
+    session::PieceReceiver pieces;
     std::vector<Arrived> requests;
     std::vector<ArrivedCall> calls;
     std::vector<uint64_t> stopped;
