@@ -17,6 +17,7 @@
 #include "base/time.h"
 #include "base/transport.h"
 #include "node/lease.h"
+#include "node/reply_frames.h"
 #include "node/room_requests.h"
 #include "node/serve/known_scripts.h"
 #include "node/serve/store.h"
@@ -107,6 +108,7 @@ struct NodeState {
   // Any part changes these.
   Store store;
   KnownScripts scripts;
+  ReplyFrames reply_frames{transport};
   uint64_t shared_revision = 0;  // of what all processes share (R56)
   Micros paused_until = 0;       // the end of CLIENT PAUSE at routers
   bool heartbeat_due = false;    // the next heartbeat leaves in this turn

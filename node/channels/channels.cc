@@ -178,8 +178,8 @@ void Channels::tell_invalidations() {
     }
     if (link == kNoConn) {
       clients_.invalidate(message);
-    } else if (std::string* out = state_.transport.output(link)) {
-      protocol::append_frame(*out, FrameType::invalidated, message, {});
+    } else {
+      state_.reply_frames.send_behind_replies(link, FrameType::invalidated, message);
     }
   }
 }

@@ -35,8 +35,8 @@ void Outbox::forget_client(const Destination& to) {
   if (is_client(to)) clients_.erase(Age{to.came_at, to.ticket.client, to.ticket.place});
 }
 
-void Outbox::hold(Slot slot, Sequence needs, const Destination& to, std::string reply) {
-  note_client(to, {slot, insert(slot, needs, Held{0, to, std::move(reply)}), 0});
+void Outbox::hold(Slot slot, Sequence needs, const Destination& to, std::string_view reply) {
+  note_client(to, {slot, insert(slot, needs, Held{0, to, SharedBytes(reply)}), 0});
 }
 
 void Outbox::hold_all(std::span<const std::pair<Slot, Sequence>> needs, std::vector<protocol::SlotRange> slots,

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/shared_bytes.h"
 #include "base/time.h"
 #include "base/transport.h"
 #include "protocol/frame.h"
@@ -64,7 +65,7 @@ class Outbox {
   Outbox() : slots_(kSlotCount) {}
 
   // Holds the reply until `needs` of the slot is committed.
-  void hold(Slot slot, Sequence needs, const Destination& to, std::string reply);
+  void hold(Slot slot, Sequence needs, const Destination& to, std::string_view reply);
   // Holds one reply over `slots` until each sequence that it needs is committed. REQUIRES: needs is not empty, and
   // names each slot once.
   void hold_all(std::span<const std::pair<Slot, Sequence>> needs, std::vector<protocol::SlotRange> slots,
@@ -86,7 +87,7 @@ class Outbox {
   struct Held {
     uint64_t group = 0;  // the group made by hold_all(); 0 for none
     Destination to;
-    std::string reply;
+    SharedBytes reply;
   };
   // Sorted by the record that a reply needs, then by arrival. It is a tree because a reply that needs an old record may
   // come after many replies that need newer ones.

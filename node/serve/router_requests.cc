@@ -54,12 +54,14 @@ bool RouterRequests::parse(Request& request) {
          request.db < engine::kDatabaseCount;
 }
 
-void RouterRequests::on_request(const Sender& sender, std::string_view payload) {
+void RouterRequests::on_request(const Sender& sender, std::string_view payload,
+                                const std::shared_ptr<const std::string>* owner) {
   protocol::Request head;
   Request request;
   if (!protocol::split_payload(payload, head, request.payload)) return;
   if (head.slot >= kSlotCount) return answer(sender.link, head.id, 0, ReplyStatus::bounced, {});
   request.door = this;
+  request.owner = owner;
   request.flags = head.flags;
   request.epoch = head.epoch;
   request.slot = head.slot;
@@ -232,13 +234,11 @@ std::optional<std::string> RouterRequests::about_node(const Request& request,
 }
 
 void RouterRequests::answer(ConnId link, uint64_t request, Slot slot, ReplyStatus status, std::string_view body) {
-  std::string* out = state_.transport.output(link);
-  if (out == nullptr) return;
   protocol::Reply reply;
   reply.id = request;
   reply.epoch = state_.store.chains().epoch(slot);
   reply.status = status;
-  protocol::append_frame(*out, protocol::FrameType::reply, reply, body);
+  state_.reply_frames.send(link, protocol::FrameType::reply, reply, body);
 }
 
 // What a request has taken beyond the turn in which it came, it has waited.
@@ -282,10 +282,8 @@ void RouterRequests::unsettled(Slot slot, const Destination& to) {
 
 void RouterRequests::release_all(const Destination& to, std::span<const protocol::SlotRange> slots,
                                  std::string_view reply) {
-  std::string* out = state_.transport.output(to.link);
-  if (out == nullptr) return;
-  protocol::append_frame(*out, protocol::FrameType::slots_reply,
-                         protocol::SlotsReply{to.request, {slots.begin(), slots.end()}}, reply);
+  state_.reply_frames.send(to.link, protocol::FrameType::slots_reply,
+                           protocol::SlotsReply{to.request, {slots.begin(), slots.end()}}, reply);
 }
 
 // A router gives a request up after request-timeout-ms without a message. A long command is under way, and what came

@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "base/shared_bytes.h"
 #include "engine/keyspace/events.h"
 #include "protocol/slot.h"
 
@@ -99,10 +100,12 @@ std::string_view Store::error_for(KeysAt keys) {
 }
 
 void Store::reply_when(Slot slot, Sequence needs, const Destination& to) {
+  const auto large = reply_.size() > kCopiedBytesMax ? offer(std::exchange(reply_, {})) : nullptr;
+  const std::string_view reply = large ? *large : reply_;
   if (needs <= chains_.committed(slot)) {
-    sink_.release(slot, to, reply_);
+    sink_.release(slot, to, reply);
   } else {
-    outbox_.hold(slot, needs, to, reply_);
+    outbox_.hold(slot, needs, to, reply);
     chains_.want_commit(slot, needs);
   }
 }

@@ -423,8 +423,8 @@ TEST_CASE("Node clients: a lock write is sent to the next leader with its number
   scene.turn();
   REQUIRE(scene.net.dials().back().address.port == 7302);
   scene.relink();
-  CHECK(forwarded(scene) == Said{"1 1 SET lock:x me NX"});
-  leader_answers(scene, 1, "+OK\r\n");
+  CHECK(forwarded(scene) == Said{"2 1 SET lock:x me NX"});
+  leader_answers(scene, 2, "+OK\r\n");
   CHECK(scene.net.take_output(client) == "+OK\r\n");
 }
 

@@ -381,11 +381,14 @@ TEST_CASE("Node: a key whose time is over is removed by a record of its own (R12
   CHECK(records->records[0].ops[0] == static_cast<char>(engine::OpCode::drop));
 }
 
+// Its reply is not in pieces, and has a little more than 1 MiB with its header.
+constexpr size_t kWholeValueBytes = kCopiedBytesMax - 16;
+
 TEST_CASE("Node: a router that does not take its replies is not read, and goes on when it does (R11)", "[R11]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf});
-  scene.ask(router, 1, {"SET", "big", std::string(1 << 20, 'x')}, 1);
+  scene.ask(router, 1, {"SET", "big", std::string(kWholeValueBytes, 'x')}, 1);
   scene.replies(router);
   get_big(scene, router, 2, 12);
   scene.settle();
@@ -405,7 +408,7 @@ TEST_CASE("Node: a router's link that is never read to its end, as it is always 
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf}, 1000 * kSecond);
-  scene.ask(router, 1, {"SET", "big", std::string(1 << 20, 'x')}, 1);
+  scene.ask(router, 1, {"SET", "big", std::string(kWholeValueBytes, 'x')}, 1);
   scene.replies(router);
   uint64_t next = 2;
   const auto get = [&](uint64_t count) {
@@ -427,7 +430,7 @@ TEST_CASE("Node: what a router sent is not run when it has not taken its replies
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf}, 1000 * kSecond);
-  scene.ask(router, 1, {"SET", "big", std::string(1 << 20, 'x')}, 1);
+  scene.ask(router, 1, {"SET", "big", std::string(kWholeValueBytes, 'x')}, 1);
   scene.replies(router);
   get_big(scene, router, 2, 200);
   REQUIRE_FALSE(scene.net.reading(router));
@@ -438,7 +441,7 @@ TEST_CASE("Node: what a router sent is not run when it has not taken its replies
   }
   scene.turn();
   CHECK(scene.net.state(router) == FakeTransport::State::closed);
-  CHECK(scene.say(scene.client(), "STRLEN big") == ":1048576\r\n");
+  CHECK(scene.say(scene.client(), "STRLEN big") == concat(':', kWholeValueBytes, "\r\n"));
 }
 
 TEST_CASE("Node: replies that wait are bounded, also those to one batch of requests (R11)", "[R11]") {
@@ -456,7 +459,7 @@ TEST_CASE("Node: replies that wait are bounded, also those to one batch of reque
   CHECK(scene.node.store().held_bytes() == 0);
   size_t answered = 0;
   for (int turns = 0; turns < 30 && answered < 21; ++turns) {
-    answered += scene.frames(router).size();
+    answered += scene.replies(router).size();
     scene.turn();
   }
   CHECK(answered == 21);

@@ -184,13 +184,31 @@ class Scene {
     REQUIRE(rest.empty());
     return found;
   }
+  // Runs turns for as long as pieces come, and puts them together.
+  std::vector<Frame> whole_frames(ConnId conn) {
+    std::vector<Frame> found;
+    session::PieceReceiver pieces;
+    for (bool more = true; std::exchange(more, false);) {
+      for (const Frame& sent : frames(conn)) {
+        protocol::Frame frame{sent.type, sent.payload};
+        std::shared_ptr<const std::string> owner;
+        if (frame.type == protocol::FrameType::piece && pieces.add(frame, owner) != protocol::FrameState::ready) {
+          more = true;
+        } else {
+          found.push_back({frame.type, std::string(frame.payload)});
+        }
+      }
+      if (more) turn();
+    }
+    return found;
+  }
   // "id status epoch body" of each reply.
   std::vector<std::string> replies(ConnId conn) {
     std::vector<std::string> said;
     const auto add = [&](const auto& reply, std::string_view body) {
       said.push_back(concat(reply.id, " ", static_cast<int>(reply.status), " ", reply.epoch, " ", body));
     };
-    for (const Frame& frame : frames(conn)) {
+    for (const Frame& frame : whole_frames(conn)) {
       std::string_view body;
       protocol::Reply reply;
       protocol::WriteReply to_write;
