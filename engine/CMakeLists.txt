@@ -2,7 +2,7 @@ pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 
 # Lua compiled as C++, so that its errors are exceptions; linked in whole.
 add_library(chainring_lua INTERFACE)
-foreach(name 5.1-cjson 5.1-bitop 5.1-c++)
+foreach(name 5.1-bitop 5.1-c++)
   string(MAKE_C_IDENTIFIER LUA_LIBRARY_${name} variable)
   find_library(${variable} liblua${name}.a REQUIRED)
   target_link_libraries(chainring_lua INTERFACE ${${variable}})

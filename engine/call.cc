@@ -18,8 +18,6 @@ constexpr uint64_t kSmallBytesMax = uint64_t{1} << 20;
 constexpr uint64_t kClonedBytesMax = uint64_t{64} << 10;
 // Of the payload of an op on elements that is not worth cutting.
 constexpr size_t kUncutBytesMax = 256;
-// A long reply and long ops have so much room for what is added until the next pace.
-constexpr size_t kSpareBytes = size_t{2} << 20;
 constexpr uint64_t kNanosPerElement = 250;
 
 bool one_is_guest(const Key& first, const Key& second) {
@@ -38,15 +36,7 @@ void Call::give_way(size_t elements) {
 }
 
 void Call::make_room(std::string& out, size_t more) {
-  const size_t size = out.size() + more;
-  if (size < kSpareBytes || size + kSpareBytes <= out.capacity()) return;
-  std::string larger;
-  larger.reserve(size + out.size() + 2 * kSpareBytes);
-  for (size_t at = 0; at < out.size(); at += kBytesPerPace) {
-    larger.append(out, at, kBytesPerPace);
-    give_way(kElementsPerPace);
-  }
-  out.swap(larger);
+  reserve_in_parts(out, more, [this] { give_way(kElementsPerPace); });
 }
 
 void Call::keep_room() {
@@ -55,20 +45,11 @@ void Call::keep_room() {
 }
 
 void Call::append_paced(std::string& out, std::string_view text) {
-  make_room(out, text.size());
-  for (; text.size() > kBytesPerPace; text.remove_prefix(kBytesPerPace)) {
-    out.append(text.substr(0, kBytesPerPace));
-    give_way(kElementsPerPace);
-  }
-  out.append(text);
-  step(text.size());
+  step(append_in_parts(out, text, [this] { give_way(kElementsPerPace); }));
 }
 
 void Call::bulk_paced(std::string_view text) {
-  if (text.size() <= kBytesPerPace) {
-    reply.bulk(text);
-    return step(text.size());
-  }
+  if (context.pacer == nullptr) return reply.bulk(text);
   reply.raw(concat('$', text.size(), "\r\n"));
   append_paced(reply.out(), text);
   reply.raw("\r\n");

@@ -17,6 +17,7 @@
 #include "engine/change/ops.h"
 #include "engine/database.h"
 #include "engine/keyspace/key_store.h"
+#include "engine/paced_copy.h"
 #include "protocol/command.h"
 #include "protocol/reply.h"
 
@@ -26,8 +27,8 @@ inline constexpr std::string_view kStringTooLong =
     "ERR string exceeds maximum allowed size (proto-max-bulk-len)";  // as Redis words it
 
 inline constexpr size_t kElementsPerPace = 1024;  // Call::step() gives way after so many
-inline constexpr size_t kBytesPerElement = 256;   // copying so many takes as long as looking at an element
-inline constexpr size_t kBytesPerPace = kElementsPerPace * kBytesPerElement;
+// Copying so many takes as long as looking at an element.
+inline constexpr size_t kBytesPerElement = kBytesPerPace / kElementsPerPace;
 
 struct Call {
   const protocol::CommandSpec& command;
@@ -106,14 +107,20 @@ struct Call {
     if (context.pacer != nullptr) return append_paced(out, text);
     out.append(text);
   }
-  void bulk(std::string_view text) { context.pacer == nullptr ? reply.bulk(text) : bulk_paced(text); }
+  void bulk(std::string_view text) {
+    if (text.size() > kBytesPerPace) return bulk_paced(text);
+    reply.bulk(text);
+    step(text.size());
+  }
   void append_with_length(std::string& out, std::string_view text) {
     ByteWriter{out}.varint(text.size());
     append(out, text);
   }
-  // Lets a long reply and long ops grow ahead of need, in parts: growing by themselves, they would be copied at once.
-  // REQUIRES: there is a pacer.
-  void keep_room();
+  // Ends a command that may be one of many, in a script or a transaction: what it has counted is not lost.
+  void finish() {
+    constexpr size_t kFewElements = 16;  // whoever runs the commands counts about so many for each
+    if (context.pacer != nullptr) unpaced > kFewElements ? pace(std::exchange(unpaced, 0)) : keep_room();
+  }
 
   // Argument `arg` as an integer; when it is none, writes Redis' error and returns false.
   [[nodiscard]] bool integer(size_t arg, int64_t& value);
@@ -122,6 +129,7 @@ struct Call {
 
  private:
   void give_way(size_t elements);
+  void keep_room();  // for the reply and the ops
   void make_room(std::string& out, size_t more);
   void append_paced(std::string& out, std::string_view text);
   void bulk_paced(std::string_view text);

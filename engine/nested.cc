@@ -38,15 +38,16 @@ std::string_view Nested::run(std::span<const std::string_view> args) {
   ASSERT(protocol::arity_fits(*command, args.size()), "the outer command gives it all arguments");
   Call inner{*command, args, context_, reply, call_.store, call_.statistics, call_.ops, scratch_, call_.scripts};
   handler(inner);
+  inner.finish();
   return reply_;
 }
 
-std::vector<std::string_view> bulks_of(std::string_view reply) {
+std::vector<std::string_view> bulks_of(Call& call, std::string_view reply) {
   std::vector<std::string_view> out;
   int64_t count = 1;
   if (reply.starts_with('*')) count = take_header(reply);
   out.reserve(count < 0 ? 0 : static_cast<size_t>(count));
-  for (; count > 0; --count) {
+  for (; count > 0; --count, call.step()) {
     ASSERT(reply.starts_with('$'), "only bulk strings are expected");
     const int64_t size = take_header(reply);
     if (size < 0) {

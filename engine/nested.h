@@ -33,6 +33,6 @@ class Nested {
 
 // The bulk strings of an array, or the only one of a bulk reply. A null is an empty view whose data() is nullptr.
 // Lifetime: that of the reply. REQUIRES: a reply in RESP2 without other elements.
-[[nodiscard]] std::vector<std::string_view> bulks_of(std::string_view reply);
+[[nodiscard]] std::vector<std::string_view> bulks_of(Call& call, std::string_view reply);
 
 }  // namespace chainring::engine

@@ -14,9 +14,10 @@ const Entry* find_hash(Call& call, const Key& key, size_t first, size_t step, bo
   const HashValue hash(call.store.context(), entry->value());
   TextList expired;
   for (size_t i = first; i < call.args.size(); i += step) {
+    call.step();
     HashValue::Field found;
     IntegerText scratch;
-    if (hash.find(call.args[i], found, scratch) && found.deadline <= call.context.now) expired.add(call.args[i]);
+    if (hash.find(call.args[i], found, scratch) && found.deadline <= call.context.now) expired.add(call, call.args[i]);
   }
   if (expired.count() > 0) call.change(key, kHashRemove, expired.texts());
   return entry;  // there is a field that has not expired, else the key would have been removed

@@ -47,7 +47,7 @@ size_t parse_fields(Call& call, size_t at, std::string_view not_positive = kFiel
 // The fields of one command as it leaves them: what is stored, unless the command has decided otherwise.
 class Decisions {
  public:
-  Decisions(Call& call, const Entry* entry) : call_(call), entry_(entry) {}
+  Decisions(Call& call, const Entry* entry) : call_(call), entry_(entry) { deadlines_.reserve(call.args.size()); }
 
   // The field's deadline and value; false when it is absent.
   [[nodiscard]] bool find(std::string_view field, HashValue::Field& found, IntegerText& scratch) const {
@@ -58,20 +58,20 @@ class Decisions {
   }
   void decide(std::string_view field, Millis deadline) {
     deadlines_[field] = deadline;
-    changed_.add(field);
+    changed_.add(call_, field);
   }
   [[nodiscard]] const TextList& changed() const { return changed_; }
 
   // Carries them out: all fields that were decided about get the same deadline, or go when it has passed.
   void apply(const Key& key, Millis deadline) {
     if (changed_.count() == 0) return;
+    for (; !deadlines_.empty(); call_.step()) deadlines_.erase(deadlines_.begin());
     if (deadline <= call_.context.now) {
       call_.change(key, kHashRemove, changed_.texts());
     } else {
       call_.scratch.clear();
-      ByteWriter writer(call_.scratch);
-      writer(deadline);
-      writer.raw(changed_.texts());
+      ByteWriter{call_.scratch}(deadline);
+      call_.append(call_.scratch, changed_.texts());
       call_.change(key, kHashExpireAt, call_.scratch);
     }
     remove_if_expired(call_, key);
@@ -209,7 +209,7 @@ bool reply_values(Call& call, size_t first, Decisions& decisions, std::optional<
     HashValue::Field found;
     IntegerText scratch;
     if (decisions.find(field, found, scratch)) {
-      call.reply.bulk(found.value);
+      call.bulk(found.value);
       if (deadline && found.deadline != *deadline) decisions.decide(field, *deadline);
     } else {
       call.reply.null();
@@ -319,7 +319,7 @@ class SetexParser {
   SetexOptions options_;
 };
 
-bool setex_condition_holds(const Call& call, const Entry* entry, const SetexOptions& options) {
+bool setex_condition_holds(Call& call, const Entry* entry, const SetexOptions& options) {
   if (options.condition == SetexOptions::Condition::none) return true;
   const bool wanted = options.condition == SetexOptions::Condition::all_there;
   for (size_t i = options.first; i < call.args.size(); i += 2) {
@@ -352,7 +352,7 @@ void hsetex(Call& call) {
   call.scratch.clear();
   ByteWriter writer(call.scratch);
   writer(*options->deadline);
-  for (const std::string_view text : call.args.subspan(options->first)) writer(text);
+  for (const std::string_view text : call.args.subspan(options->first)) call.append_with_length(call.scratch, text);
   call.change(key, kHashSetUntil, call.scratch);
 }
 

@@ -15,8 +15,8 @@ const Entry* find_hash_to_read(Call& call, bool& fails) {
   return entry;
 }
 
-bool find_field(const Call& call, const Entry* entry, std::string_view field, HashValue::Field& found,
-                IntegerText& scratch) {
+bool find_field(Call& call, const Entry* entry, std::string_view field, HashValue::Field& found, IntegerText& scratch) {
+  call.step(field.size());
   return entry != nullptr && HashValue(call.store.context(), entry->value()).find(field, found, scratch) &&
          found.deadline > call.context.now;
 }
@@ -55,7 +55,7 @@ class LiveFields {
 void reply_value(Call& call, const Entry* entry, std::string_view field) {
   HashValue::Field found;
   IntegerText scratch;
-  find_field(call, entry, field, found, scratch) ? call.reply.bulk(found.value) : call.reply.null();
+  find_field(call, entry, field, found, scratch) ? call.bulk(found.value) : call.reply.null();
 }
 
 void hget(Call& call) {
@@ -113,8 +113,8 @@ void reply_all(Call& call, Wanted wanted) {
   if (count == 0) return;
   LiveFields all(call, *entry);
   for (HashValue::Field field; all.next(field);) {
-    if (wanted != Wanted::values) call.reply.bulk(field.field);
-    if (wanted != Wanted::fields) call.reply.bulk(field.value);
+    if (wanted != Wanted::values) call.bulk(field.field);
+    if (wanted != Wanted::fields) call.bulk(field.value);
     if (!reply.fits()) return;
   }
 }
@@ -140,7 +140,8 @@ HashValue::Field random_field(const Call& call, const Entry& entry, HashScratch&
 template <class Visit>
 void draw_fields(Call& call, const Entry& entry, uint64_t live, uint64_t count, Visit&& visit) {
   constexpr uint64_t kDrawnShare = 3;  // up to a third of a large hash is drawn one by one
-  if (entry.encoding() == Encoding::hashtable && live == entry.elements() && count < live / kDrawnShare) {
+  if (entry.encoding() == Encoding::hashtable && live == entry.elements() &&
+      count < std::min(live / kDrawnShare, kDrawnOneByOneMax)) {
     std::unordered_set<std::string_view> drawn;
     HashScratch scratch;
     while (drawn.size() < count) {
@@ -153,7 +154,7 @@ void draw_fields(Call& call, const Entry& entry, uint64_t live, uint64_t count, 
   LiveFields all(call, entry);
   HashValue::Field field;
   for (; count > 0 && all.next(field); --live) {
-    if (live % kElementsPerPace == 0) call.pace(kElementsPerPace);
+    call.step();
     if (call.context.random->below(live) >= count) continue;
     --count;
     if (!visit(field)) return;
@@ -170,8 +171,8 @@ void reply_drawn(Call& call, const Entry* entry, int64_t count, bool with_values
   call.reply.array(with_values && !nested ? 2 * drawn : drawn);
   const auto write = [&](const HashValue::Field& field) {
     if (nested) call.reply.array(2);
-    call.reply.bulk(field.field);
-    if (with_values) call.reply.bulk(field.value);
+    call.bulk(field.field);
+    if (with_values) call.bulk(field.value);
     return reply.fits();
   };
   if (count > 0) return draw_fields(call, *entry, live, drawn, write);
@@ -196,7 +197,7 @@ void hrandfield(Call& call) {
   if (fails) return;
   if (counts) return reply_drawn(call, entry, count, with_values);
   HashScratch scratch;
-  live_fields(call, entry) == 0 ? call.reply.null() : call.reply.bulk(random_field(call, *entry, scratch).field);
+  live_fields(call, entry) == 0 ? call.reply.null() : call.bulk(random_field(call, *entry, scratch).field);
 }
 
 void hscan(Call& call) {
@@ -212,8 +213,8 @@ void hscan(Call& call) {
   const auto take = [&](const HashValue::Field& field) {
     if (field.deadline <= call.context.now || !matcher.matches(field.field)) return;
     if (matching.texts().size() > call.context.reply_bytes_max) return;  // an error in any case
-    matching.add(field.field);
-    if (!scan.no_values) matching.add(field.value);
+    matching.add(call, field.field);
+    if (!scan.no_values) matching.add(call, field.value);
   };
   if (entry->encoding() == Encoding::hashtable) {
     std::vector<HashField*> found;

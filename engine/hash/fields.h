@@ -21,7 +21,7 @@ namespace chainring::engine {
 [[nodiscard]] const Entry* find_hash_to_read(Call& call, bool& fails);
 
 // The field with its value, unless it is absent or has expired. `entry` may be nullptr.
-[[nodiscard]] bool find_field(const Call& call, const Entry* entry, std::string_view field, HashValue::Field& found,
+[[nodiscard]] bool find_field(Call& call, const Entry* entry, std::string_view field, HashValue::Field& found,
                               IntegerText& scratch);
 
 // The hash of this key, which is made when it is missing.

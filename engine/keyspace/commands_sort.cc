@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <cerrno>
 #include <cmath>
+#include <compare>
 #include <cstdlib>
+#include <deque>
+#include <memory_resource>
 #include <optional>
 #include <string>
 #include <utility>
@@ -11,6 +14,7 @@
 
 #include "base/text.h"
 #include "engine/dispatch.h"
+#include "engine/keyspace/many_elements.h"
 #include "engine/nested.h"
 #include "engine/script/host.h"
 #include "protocol/slot.h"
@@ -21,7 +25,9 @@ namespace {
 using protocol::CommandId;
 
 constexpr size_t kStoredAtOnce = 1024;  // elements
-constexpr size_t kComparedAtOnce = 1024;
+
+// Views, so that millions of them are freed at once.
+using Text = std::optional<std::string_view>;
 
 struct SortOptions {
   std::string_view by;  // empty: the elements themselves
@@ -91,8 +97,8 @@ class Lookup {
  public:
   explicit Lookup(Call& call) : call_(call), slot_(call.key(1).slot), nested_(call) {}
 
-  std::optional<std::string> find(std::string_view pattern, std::string_view element) {
-    if (pattern == "#") return std::string(element);
+  Text find(std::string_view pattern, std::string_view element) {
+    if (pattern == "#") return element;
     const size_t star = pattern.find('*');
     if (star == std::string_view::npos) return std::nullopt;
     size_t arrow = pattern.find("->", star + 1);
@@ -110,33 +116,40 @@ class Lookup {
     }
     if (entry->type() != ValueType::string) return std::nullopt;
     TextScratch scratch;
-    return std::string(entry->text(scratch));
+    return keep(entry->text(scratch));
   }
 
   [[nodiscard]] bool refused() const { return refused_; }
 
  private:
-  std::optional<std::string> field(std::string_view key, std::string_view name) {
+  Text field(std::string_view key, std::string_view name) {
     const std::string_view args[] = {"HGET", key, name};
-    const std::string_view value = bulks_of(nested_.run(args)).front();
+    const std::string_view value = bulks_of(call_, nested_.run(args)).front();
     if (value.data() == nullptr) return std::nullopt;
-    return std::string(value);
+    return keep(value);
+  }
+
+  std::string_view keep(std::string_view text) {
+    call_.step(text.size());
+    char* const kept = static_cast<char*>(texts_.allocate(text.size() + 1, 1));
+    return {kept, text.copy(kept, text.size())};
   }
 
   Call& call_;
   const Slot slot_;
   Nested nested_;
+  std::pmr::monotonic_buffer_resource texts_;  // what was found
   bool refused_ = false;
 };
 
 struct Element {
-  std::string text;
-  std::optional<std::string> by;  // with ALPHA and BY
+  std::string_view text;  // in one reply, so that the addresses tell the elements' own order
+  Text by;                // with ALPHA and BY
   double score = 0;
 };
 
 // The elements in their own order; a list's or a sorted set's can be asked for from its end.
-std::optional<std::vector<Element>> read_elements(Call& call, const SortOptions& options) {
+std::optional<std::vector<Element>> read_elements(Call& call, Nested& nested, const SortOptions& options) {
   const Entry* entry = call.find_to_read(call.key(1));
   if (entry == nullptr) return std::vector<Element>();
   const ValueType type = entry->type();
@@ -144,7 +157,6 @@ std::optional<std::vector<Element>> read_elements(Call& call, const SortOptions&
     call.reply.error(protocol::errors::kWrongType);
     return std::nullopt;
   }
-  Nested nested(call);
   const std::string_view range[] = {type == ValueType::list ? "LRANGE" : "ZRANGE", call.args[1], "0", "-1"};
   const std::string_view members[] = {"SMEMBERS", call.args[1]};
   const std::string_view reply = type == ValueType::set ? nested.run(members) : nested.run(range);
@@ -153,9 +165,12 @@ std::optional<std::vector<Element>> read_elements(Call& call, const SortOptions&
     return std::nullopt;
   }
   std::vector<Element> elements;
-  for (const std::string_view text : bulks_of(reply)) elements.push_back({std::string(text), {}});
+  const std::vector<std::string_view> texts = bulks_of(call, reply);
+  elements.reserve(texts.size());
   const bool from_end = options.keeps_order && options.descending && type != ValueType::set;
-  if (from_end) std::reverse(elements.begin(), elements.end());
+  for (size_t i = 0; i < texts.size(); ++i, call.step()) {
+    elements.push_back({texts[from_end ? texts.size() - 1 - i : i], {}});
+  }
   return elements;
 }
 
@@ -171,15 +186,15 @@ std::optional<double> parse_weight(const std::string& text) {
 // Finds what each element is sorted by. Returns false after an error.
 bool weigh(Call& call, const SortOptions& options, Lookup& lookup, std::vector<Element>& elements) {
   for (Element& element : elements) {
-    call.pace(1);
-    std::optional<std::string> weight;
+    call.step();
+    Text weight;
     if (!options.by.empty()) weight = lookup.find(options.by, element.text);
     if (options.by_text) {
-      element.by = std::move(weight);
+      element.by = weight;
       continue;
     }
     if (!weight && !options.by.empty()) continue;  // what is missing weighs 0
-    const std::optional<double> score = parse_weight(weight ? *weight : element.text);
+    const std::optional<double> score = parse_weight(std::string(weight.value_or(element.text)));
     if (!score) {
       call.reply.error("ERR One or more scores can't be converted into double");
       return false;
@@ -190,33 +205,31 @@ bool weigh(Call& call, const SortOptions& options, Lookup& lookup, std::vector<E
 }
 
 void sort_elements(Call& call, const SortOptions& options, std::vector<Element>& elements) {
-  const auto before = [&](const Element& a, const Element& b) {
-    if (!options.by_text) return a.score != b.score ? a.score < b.score : a.text < b.text;
-    return options.by.empty() ? a.text < b.text : a.by < b.by;  // a missing text comes first
+  const auto compare = [&](const Element& a, const Element& b) -> std::partial_ordering {
+    if (!options.by_text && a.score != b.score) return a.score <=> b.score;
+    return options.by_text && !options.by.empty() ? a.by <=> b.by : a.text <=> b.text;  // a missing text comes first
   };
-  size_t compared = 0;
-  std::stable_sort(elements.begin(), elements.end(), [&](const Element& a, const Element& b) {
-    if (++compared % kComparedAtOnce == 0) call.pace(kComparedAtOnce);
-    return options.descending ? before(b, a) : before(a, b);
+  sort_paced(call, elements, [&](const Element& a, const Element& b) {
+    const std::partial_ordering order = options.descending ? compare(b, a) : compare(a, b);
+    return std::is_eq(order) ? a.text.data() < b.text.data() : std::is_lt(order);
   });
 }
 
-void apply_limit(const SortOptions& options, std::vector<Element>& elements) {
+std::span<const Element> within_limit(const SortOptions& options, std::span<const Element> elements) {
   const auto size = static_cast<int64_t>(elements.size());
   const int64_t first = std::clamp<int64_t>(options.offset, 0, size);
   const int64_t count = options.count < 0 ? size - first : std::min(options.count, size - first);
-  elements.erase(elements.begin() + first + count, elements.end());
-  elements.erase(elements.begin(), elements.begin() + first);
+  return elements.subspan(static_cast<size_t>(first), static_cast<size_t>(count));
 }
 
-using Values = std::vector<std::optional<std::string>>;
+using Values = std::deque<Text>;
 
 // What is returned or stored: the elements, or what each GET finds for them.
-Values values_of(Call& call, const SortOptions& options, Lookup& lookup, std::vector<Element>& elements) {
+Values values_of(Call& call, const SortOptions& options, Lookup& lookup, std::span<const Element> elements) {
   Values values;
-  for (Element& element : elements) {
-    call.pace(options.get.size());
-    if (options.get.empty()) values.emplace_back(std::move(element.text));
+  for (const Element& element : elements) {
+    call.step();
+    if (options.get.empty()) values.emplace_back(element.text);
     for (const std::string_view pattern : options.get) values.push_back(lookup.find(pattern, element.text));
   }
   return values;
@@ -224,7 +237,10 @@ Values values_of(Call& call, const SortOptions& options, Lookup& lookup, std::ve
 
 void store(Call& call, size_t destination, const Values& values) {
   uint64_t bytes = 0;
-  for (const auto& value : values) bytes += value ? value->size() : 0;
+  for (const auto& value : values) {
+    call.step();
+    bytes += value ? value->size() : 0;
+  }
   call.expect_change(values.size(), bytes);
   const Key key = call.key(destination);
   if (call.find(key) != nullptr) call.remove(key);
@@ -232,7 +248,7 @@ void store(Call& call, size_t destination, const Values& values) {
   for (size_t from = 0; from < values.size(); from += kStoredAtOnce) {
     std::vector<std::string_view> args = {"RPUSH", call.args[destination]};
     for (size_t i = from; i < std::min(values.size(), from + kStoredAtOnce); ++i) {
-      args.push_back(values[i] ? std::string_view(*values[i]) : std::string_view());
+      args.push_back(values[i].value_or(""));
     }
     nested.run(args);
   }
@@ -241,10 +257,16 @@ void store(Call& call, size_t destination, const Values& values) {
 
 void answer(Call& call, const Values& values) {
   protocol::ReplySize size(call.context.reply_bytes_max);
-  for (const auto& value : values) size.add_bulk(value ? value->size() : 0);
+  for (const auto& value : values) {
+    call.step();
+    size.add_bulk(value ? value->size() : 0);
+  }
   if (!size.fits()) return call.reply.error(protocol::errors::kReplyTooLong);
   call.reply.array(values.size());
-  for (const auto& value : values) value ? call.reply.bulk(*value) : call.reply.null();
+  for (const auto& value : values) {
+    call.step();
+    value ? call.bulk(*value) : call.reply.null();
+  }
 }
 
 void sort(Call& call) {
@@ -259,15 +281,15 @@ void sort(Call& call) {
     options.by_text = true;
     options.by = {};
   }
-  std::optional<std::vector<Element>> elements = read_elements(call, options);
+  Nested source(call);  // has the texts of the elements
+  std::optional<std::vector<Element>> elements = read_elements(call, source, options);
   if (!elements) return;
   Lookup lookup(call);
   if (!options.keeps_order) {
     if (!weigh(call, options, lookup, *elements)) return;
     sort_elements(call, options, *elements);
   }
-  apply_limit(options, *elements);
-  const Values values = values_of(call, options, lookup, *elements);
+  const Values values = values_of(call, options, lookup, within_limit(options, *elements));
   if (lookup.refused()) return refuse_pattern(call, options.get.empty() ? "BY" : "GET");
   options.store ? store(call, *options.store, values) : answer(call, values);
 }

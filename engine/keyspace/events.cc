@@ -150,7 +150,7 @@ struct Change {
 
 class Collector {
  public:
-  Collector(const Call& call, std::string_view ops, size_t offset) : call_(call), ops_(ops), offset_(offset) {}
+  Collector(Call& call, std::string_view ops, size_t offset) : call_(call), ops_(ops), offset_(offset) {}
 
   // Events in their order.
   [[nodiscard]] std::vector<KeyEvent> events();
@@ -164,7 +164,7 @@ class Collector {
   void add_own(const Change& change);
   [[nodiscard]] bool made_to_expire() const;
 
-  const Call& call_;
+  Call& call_;
   const std::string_view ops_;
   const size_t offset_;  // of ops_ among all ops of the slot
   std::vector<Change> changes_;
@@ -172,8 +172,11 @@ class Collector {
 };
 
 Change& Collector::change(uint8_t db, std::string_view key) {
+  // Commands that come back to a key have only a few.
+  constexpr ptrdiff_t kRecent = 8;
+  const auto recent = changes_.end() - std::min(kRecent, std::ssize(changes_));
   const auto known =
-      std::find_if(changes_.begin(), changes_.end(), [&](const Change& one) { return one.db == db && one.key == key; });
+      std::find_if(recent, changes_.end(), [&](const Change& one) { return one.db == db && one.key == key; });
   return known != changes_.end() ? *known : changes_.emplace_back(Change{db, key});
 }
 
@@ -229,6 +232,7 @@ bool Collector::made_to_expire() const {
 std::vector<KeyEvent> Collector::events() {
   size_t at = offset_;
   for_each_op(ops_, [&](const Op& op, std::string_view bytes) {
+    call_.step();
     note(op, call_.ops.marked_at(at));
     at += bytes.size();
   });
@@ -244,6 +248,7 @@ std::vector<KeyEvent> Collector::events() {
     return std::move(events_);
   }
   for (const Change& change : changes_) {
+    call_.step();
     if (!protocol::may_write(call_.command)) continue;  // PFCOUNT keeps what it has counted
     if (!change.dropped || removes_elements(call_.command)) add_own(change);
     if (change.dropped) add(kGenericEvent, "del", change.db, change.key);
@@ -264,13 +269,23 @@ void tell_event(uint32_t wanted, const KeyEvent& event,
 
 void run_with_events(Call& call, Handler handler) {
   const uint32_t wanted = call.context.events;
-  if (wanted == 0 || call.command.group == "scripting") return handler(call);
+  if (wanted == 0 || call.command.group == "scripting") {
+    handler(call);
+    return call.finish();
+  }
   const Slot slot = call.context.slot.value_or(0);
   const size_t before = call.ops.empty() ? 0 : call.ops.bytes_of(slot).size();
   handler(call);
+  call.finish();
   if (call.ops.empty() && call.command.id != CommandId::set) return;
-  const std::string made = call.ops.empty() ? std::string() : call.ops.bytes_of(slot).substr(before);
+  std::string made;
+  if (!call.ops.empty()) {
+    // Its own copy: the ops move when they grow.
+    const std::string_view ops = call.ops.bytes_of(slot);
+    call.append(made, ops.substr(before));
+  }
   for (const KeyEvent& event : Collector(call, made, before).events()) {
+    call.step();
     tell_event(wanted, event, [&](std::string_view channel, std::string_view message) {
       if (call.context.audience->listeners(channel, false) == 0) return;
       call.ops.add(slot, {OpCode::publish, 0, channel, message});

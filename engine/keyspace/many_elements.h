@@ -3,7 +3,9 @@
 // Thread-safety: none. Lifetime: one execution.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -12,6 +14,26 @@
 
 namespace chainring::engine {
 
+// Different elements that are drawn one by one. The table of those that were drawn grows and is freed at once.
+inline constexpr uint64_t kDrawnOneByOneMax = 32768;
+
+// std::sort that gives way.
+template <class Items, class Less = std::less<>>
+void sort_paced(Call& call, Items& items, const Less& less = {}) {
+  constexpr size_t kComparedPerStep = 4;
+  size_t compared = 0;
+  std::sort(items.begin(), items.end(), [&](const auto& a, const auto& b) {
+    if (++compared % kComparedPerStep == 0) call.step();
+    return less(a, b);
+  });
+}
+
+// Frees the items behind the first `size` ones, and gives way.
+template <class Items>
+void shrink_paced(Call& call, Items& items, size_t size = 0) {
+  for (; items.size() > size; call.step()) items.pop_back();
+}
+
 // Guards a reply that grows with a value, not with the command. After each element it is asked whether the reply still
 // fits; when it does not, it takes back what was written since its construction, and writes the error.
 class LongReply {
@@ -19,7 +41,6 @@ class LongReply {
   explicit LongReply(Call& call) : call_(call), from_(call.reply.out().size()) {}
 
   [[nodiscard]] bool fits() {
-    if (++elements_ % kElementsPerPace == 0) call_.pace(kElementsPerPace);
     if (call_.reply.out().size() - from_ <= call_.context.reply_bytes_max) return true;
     call_.reply.out().resize(from_);
     call_.reply.error(protocol::errors::kReplyTooLong);
@@ -29,14 +50,13 @@ class LongReply {
  private:
   Call& call_;
   size_t from_;
-  uint64_t elements_ = 0;
 };
 
 // Elements that a command has found, one behind the other as ops carry them.
 class TextList {
  public:
-  void add(std::string_view text) {
-    ByteWriter{texts_}(text);
+  void add(Call& call, std::string_view text) {
+    call.append_with_length(texts_, text);
     ++count_;
   }
   [[nodiscard]] uint64_t count() const { return count_; }
@@ -46,7 +66,7 @@ class TextList {
     ByteReader reader(texts_);
     for (std::string_view text; !reader.rest().empty();) {
       reader(text);
-      call.reply.bulk(text);
+      call.bulk(text);
     }
   }
   enum class As { set, array };
@@ -57,7 +77,7 @@ class TextList {
     ByteReader reader(texts_);
     for (std::string_view text; !reader.rest().empty();) {
       reader(text);
-      call.reply.bulk(text);
+      call.bulk(text);
       if (!reply.fits()) return false;
     }
     return true;
@@ -71,8 +91,7 @@ class TextList {
 // The arguments from `from` on, every `step`-th, as the payload of an op.
 [[nodiscard]] inline std::string_view args_as_texts(Call& call, size_t from, size_t step = 1) {
   call.scratch.clear();
-  ByteWriter writer(call.scratch);
-  for (size_t i = from; i < call.args.size(); i += step) writer(call.args[i]);
+  for (size_t i = from; i < call.args.size(); i += step) call.append_with_length(call.scratch, call.args[i]);
   return call.scratch;
 }
 

@@ -14,8 +14,6 @@ namespace {
 
 using protocol::CommandId;
 
-constexpr uint64_t kReadAtOnce = 1024;  // elements between two calls of Call::pace()
-
 void push_args(Call& call, ListEnd end, bool makes_key) {
   const Key key = call.key(1);
   bool fails = false;
@@ -83,7 +81,6 @@ void lrange(Call& call) {
   call.reply.array(count);
   ListReader reader(entry->value(), static_cast<uint64_t>(first));
   for (uint64_t i = 0; i < count; ++i, reader.next()) {
-    if (i % kReadAtOnce == kReadAtOnce - 1) call.pace(kReadAtOnce);
     reply_element(call, reader.get());
     if (call.reply.out().size() - reply_begin > call.context.reply_bytes_max) {
       call.reply.out().resize(reply_begin);

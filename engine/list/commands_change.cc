@@ -68,7 +68,7 @@ void linsert(Call& call) {
 
 // The elements that LREM removes, as ranges.
 struct Removal {
-  std::vector<std::pair<uint64_t, uint64_t>> ranges;  // first index and count, in the order in which they were found
+  std::vector<IndexRange> ranges;  // in the order in which they were found
   uint64_t elements = 0;
 
   void add(uint64_t index, Direction direction) {
@@ -85,7 +85,7 @@ struct Removal {
         return;
       }
     }
-    ranges.emplace_back(index, 1);
+    ranges.push_back({index, 1});
   }
 };
 
@@ -113,12 +113,7 @@ void lrem(Call& call) {
   call.reply.integer(removed);
   if (found.elements == size) return call.remove(key);
   if (direction == Direction::to_front) std::reverse(found.ranges.begin(), found.ranges.end());
-  uint64_t end = 0;  // of the range before
-  for (const auto& [first, count] : found.ranges) {
-    ListRanges::add(call.scratch, first - end, count);
-    end = first + count;
-  }
-  call.change(key, kListRemove, call.scratch);
+  remove_ranges(call, key, found.ranges);
 }
 
 void ltrim(Call& call) {
@@ -135,11 +130,9 @@ void ltrim(Call& call) {
   if (first < 0) first = std::max<int64_t>(first + size, 0);
   last = std::min(last < 0 ? last + size : last, size - 1);
   if (first > last) return call.remove(key);
-  if (first > 0) ListRanges::add(call.scratch, 0, static_cast<uint64_t>(first));
-  if (last < size - 1) {
-    ListRanges::add(call.scratch, static_cast<uint64_t>(last - first + 1), static_cast<uint64_t>(size - 1 - last));
-  }
-  if (!call.scratch.empty()) call.change(key, kListRemove, call.scratch);
+  const IndexRange ends[] = {{0, static_cast<uint64_t>(first)},
+                             {static_cast<uint64_t>(last + 1), static_cast<uint64_t>(size - 1 - last)}};
+  remove_ranges(call, key, ends);
 }
 
 struct PositionOptions {

@@ -49,7 +49,7 @@ bool move_element(Call& call, const Move& ends) {
     call.change(from, kListRemove, call.scratch);
     if (same_key) push(call, to, ends.to, moved);
   }
-  call.reply.bulk(text);
+  call.bulk(text);
   return true;
 }
 

@@ -1,5 +1,7 @@
 #include "engine/list/ends.h"
 
+#include <algorithm>
+
 #include "protocol/reply.h"
 
 namespace chainring::engine {
@@ -11,11 +13,17 @@ ListReader read_from(const Value& list, ListEnd end, uint64_t size) {
   return end == ListEnd::left ? ListReader(list, 0) : ListReader(list, size - 1, Direction::to_front);
 }
 
+// An undo log gets a copy of what goes. Without one, whole blocks are freed, which takes next to no time.
+uint64_t removed_at_once_max(const Call& call, const Key& key) {
+  if (call.context.pacer == nullptr || call.store.recording() == nullptr) return UINT64_MAX;
+  const Entry& entry = *call.store.find(key);
+  return std::clamp<uint64_t>(kBytesPerPace * entry.elements() / entry.memory_bytes(), 1, 4 * kElementsPerPace);
+}
+
 void remove_at(Call& call, const Key& key, ListEnd end, uint64_t size, uint64_t count) {
   if (count == size) return call.remove(key);
-  call.scratch.clear();
-  ListRanges::add(call.scratch, end == ListEnd::left ? 0 : size - count, count);
-  call.change(key, kListRemove, call.scratch);
+  const IndexRange range[] = {{end == ListEnd::left ? 0 : size - count, count}};
+  remove_ranges(call, key, range);
 }
 
 }  // namespace
@@ -41,17 +49,44 @@ uint64_t push(Call& call, const Key& key, ListEnd end, std::span<const std::stri
   ByteWriter writer(call.scratch);
   if (end == ListEnd::left) {
     writer.varint(0);
-    for (size_t i = texts.size(); i > 0; --i) writer(texts[i - 1]);
+    for (size_t i = texts.size(); i > 0; --i) call.append_with_length(call.scratch, texts[i - 1]);
   } else {
     writer.varint(size);
-    for (const std::string_view text : texts) writer(text);
+    for (const std::string_view text : texts) call.append_with_length(call.scratch, text);
   }
   call.change(key, kListInsert, call.scratch);
   return size + texts.size();
 }
 
+void remove_ranges(Call& call, const Key& key, std::span<const IndexRange> ranges) {
+  const uint64_t at_once_max = removed_at_once_max(call, key);
+  uint64_t removed = 0;  // with those of the op that is being written
+  uint64_t room = at_once_max;
+  uint64_t gap_from = 0;
+  call.scratch.clear();
+  for (auto [first, count] : ranges) {
+    for (; count > 0; call.step()) {
+      const uint64_t taken = std::min(count, room);
+      ListRanges::add(call.scratch, first - gap_from, taken);
+      gap_from = first += taken;
+      count -= taken;
+      removed += taken;
+      room -= taken;
+      if (room > 0) continue;
+      call.change(key, kListRemove, call.scratch);
+      call.pace(kElementsPerPace);
+      call.scratch.clear();
+      room = at_once_max;
+      gap_from = removed;
+    }
+  }
+  if (!call.scratch.empty()) call.change(key, kListRemove, call.scratch);
+}
+
 void reply_element(Call& call, const Listpack::Element& element) {
-  element.is_integer ? call.reply.bulk_integer(element.integer) : call.reply.bulk(element.text);
+  if (!element.is_integer) return call.bulk(element.text);
+  call.reply.bulk_integer(element.integer);
+  call.step();
 }
 
 void pop_many(Call& call, const Key& key, const Entry& entry, ListEnd end, uint64_t count) {
@@ -63,6 +98,7 @@ void pop_many(Call& call, const Key& key, const Entry& entry, ListEnd end, uint6
   for (uint64_t i = 0; i < count; ++i, measured.next()) {
     const size_t element_bytes = measured.get().as_text(scratch).size();
     bytes += element_bytes;
+    call.step();
     reply_size.add_bulk(element_bytes);
   }
   call.expect_change(count, bytes);

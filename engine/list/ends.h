@@ -31,6 +31,13 @@ void pop_many(Call& call, const Key& key, const Entry& entry, ListEnd end, uint6
 // The same with one element that is not in an array.
 void pop_one(Call& call, const Key& key, const Entry& entry, ListEnd end);
 
+struct IndexRange {
+  uint64_t first;
+  uint64_t count;
+};
+// REQUIRES: the ranges ascend, are in the key's list, and leave an element.
+void remove_ranges(Call& call, const Key& key, std::span<const IndexRange> ranges);
+
 void reply_element(Call& call, const Listpack::Element& element);
 
 }  // namespace chainring::engine

@@ -2,6 +2,7 @@
 #include "base/text.h"
 #include "engine/attempt.h"
 #include "engine/dispatch.h"
+#include "engine/keyspace/many_elements.h"
 #include "engine/nested.h"
 #include "engine/rdb/key_contents.h"
 #include "engine/rdb/rdb_value.h"
@@ -14,13 +15,19 @@ using protocol::CommandId;
 // Of compressed strings, which are longer than the arguments that they came in.
 constexpr size_t kInflatedBytesMax = kStringBytesMax;
 
+void free_paced(Call& call, RdbValue& value) {
+  shrink_paced(call, value.elements);
+  shrink_paced(call, value.stream.entries);
+}
+
 void dump(Call& call) {
   const Entry* entry = call.find_to_read(call.key(1), Call::Use::leave);
   if (entry == nullptr) return call.reply.null();
   RdbValue value;
   if (!read_contents(call, call.args[1], *entry, value)) return;
-  if (value.bytes() >= call.context.reply_bytes_max) return call.reply.error(protocol::errors::kReplyTooLong);
-  call.reply.bulk(write_payload(value));
+  if (value.bytes({&call}) >= call.context.reply_bytes_max) return call.reply.error(protocol::errors::kReplyTooLong);
+  call.bulk(write_payload(value, {&call}));
+  free_paced(call, value);
 }
 
 struct RestoreOptions {
@@ -75,11 +82,11 @@ bool parse_ttl(Call& call, const RestoreOptions& options, Millis& deadline) {
 
 // Reads the value. Writes the error when it is none.
 bool parse_value(Call& call, RdbValue& value) {
-  if (!verify_payload(call.args[3])) {
+  if (!verify_payload(call.args[3], {&call})) {
     call.reply.error("ERR DUMP payload version or checksum are wrong");
     return false;
   }
-  const RdbFault fault = read_payload(call.args[3], kInflatedBytesMax, value);
+  const RdbFault fault = read_payload(call.args[3], kInflatedBytesMax, value, {&call});
   if (fault == RdbFault::malformed) call.reply.error("ERR Bad data format");
   if (fault == RdbFault::too_long) call.reply.error(kStringTooLong);
   if (fault == RdbFault::none && value.type != ValueType::string && !has_type_ops(value.type)) {
@@ -99,13 +106,14 @@ void restore(Call& call) {
   if (!parse_ttl(call, options, deadline)) return;
   RdbValue value;
   if (!parse_value(call, value)) return;
-  call.expect_change(value.elements.size() + value.stream.entries.size(), value.bytes());
+  call.expect_change(value.elements.size() + value.stream.entries.size(), value.bytes({&call}));
   Attempt attempt(call);
   if (present) call.remove(key);
   if (deadline > call.context.now && !write_contents(call, key, value)) {
     return call.reply.error("ERR Bad data format");
   }
   attempt.keep();
+  free_paced(call, value);
   if (call.store.find(key) == nullptr) return call.reply.ok();
   if (deadline != kNoDeadline) call.set_deadline(key, deadline);
   Entry& entry = *call.store.find(key);

@@ -4,13 +4,13 @@
 // Thread-safety: pure functions.
 #pragma once
 
+#include <deque>
 #include <string>
 #include <string_view>
-#include <vector>
 
 namespace chainring::engine {
 
-using Texts = std::vector<std::string>;
+using Texts = std::deque<std::string>;  // millions of them are never moved
 
 [[nodiscard]] bool read_listpack(std::string_view bytes, Texts& out);
 [[nodiscard]] bool read_ziplist(std::string_view bytes, Texts& out);  // before Redis 7.0

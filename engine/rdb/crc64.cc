@@ -29,8 +29,7 @@ constexpr Tables kTables = make_tables();
 
 }  // namespace
 
-uint64_t crc64(std::string_view bytes) {
-  uint64_t crc = 0;
+uint64_t crc64(std::string_view bytes, uint64_t crc) {
   for (; bytes.size() >= 8; bytes.remove_prefix(8)) {
     uint64_t word;
     std::memcpy(&word, bytes.data(), sizeof word);

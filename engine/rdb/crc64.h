@@ -7,6 +7,7 @@
 
 namespace chainring::engine {
 
-[[nodiscard]] uint64_t crc64(std::string_view bytes);
+// `crc`: that of the bytes before these.
+[[nodiscard]] uint64_t crc64(std::string_view bytes, uint64_t crc = 0);
 
 }  // namespace chainring::engine

@@ -22,7 +22,7 @@ bool is_error(std::string_view reply) { return reply.starts_with('-'); }
 // The reply to a command, as texts; nullopt when it is an error, which becomes the reply of the outer call.
 std::optional<Words> ask(Call& call, Nested& nested, std::initializer_list<std::string_view> args) {
   const std::string_view reply = nested.run(std::span(args.begin(), args.size()));
-  if (!is_error(reply)) return bulks_of(reply);
+  if (!is_error(reply)) return bulks_of(call, reply);
   call.reply.raw(reply);
   return std::nullopt;
 }
@@ -44,33 +44,27 @@ void read_deadlines(std::string_view key, Nested& nested, RdbValue& value) {
   }
 }
 
-// Runs a command with the key and all of `words`, a part of them at once. `each` words belong together.
-bool add_all(Nested& nested, std::string_view command, std::string_view key, const Words& words, size_t each) {
+// Runs a command with the key and all elements, a part of them at once. A score stands before its element.
+bool add_all(Nested& nested, std::string_view command, std::string_view key, const RdbValue& value) {
+  static_assert(kElementsAtOnce % 2 == 0, "a field stays with its value");
+  std::vector<IntegerText> scores(std::min(value.scores.size(), kElementsAtOnce));
   Words args;
-  for (size_t from = 0; from < words.size(); from += kElementsAtOnce * each) {
-    const size_t end = std::min(words.size(), from + kElementsAtOnce * each);
+  for (size_t from = 0; from < value.elements.size(); from += kElementsAtOnce) {
     args = {command, key};
-    args.insert(args.end(), words.begin() + static_cast<ptrdiff_t>(from), words.begin() + static_cast<ptrdiff_t>(end));
+    for (size_t i = from; i < std::min(value.elements.size(), from + kElementsAtOnce); ++i) {
+      if (!scores.empty()) {
+        char* const begin = scores[i - from].bytes;
+        args.emplace_back(begin, std::to_chars(begin, begin + sizeof(IntegerText), value.scores[i]).ptr);
+      }
+      args.push_back(value.elements[i]);
+    }
     if (is_error(nested.run(args))) return false;
-    nested.pace(end - from);
   }
   return true;
 }
 
-bool write_zset(Nested& nested, std::string_view key, const RdbValue& value) {
-  std::vector<IntegerText> numbers(value.scores.size());
-  Words words;
-  for (size_t i = 0; i < value.elements.size(); ++i) {
-    char* const begin = numbers[i].bytes;
-    const char* const end = std::to_chars(begin, begin + sizeof numbers[i].bytes, value.scores[i]).ptr;
-    words.emplace_back(begin, static_cast<size_t>(end - begin));
-    words.push_back(value.elements[i]);
-  }
-  return add_all(nested, "ZADD", key, words, 2);
-}
-
 bool write_hash(Nested& nested, std::string_view key, const RdbValue& value) {
-  if (!add_all(nested, "HSET", key, Words(value.elements.begin(), value.elements.end()), 2)) return false;
+  if (!add_all(nested, "HSET", key, value)) return false;
   for (size_t i = 0; i < value.deadlines.size(); ++i) {
     if (value.deadlines[i] == kNoDeadline) continue;
     const std::string deadline = std::to_string(value.deadlines[i]);
@@ -91,7 +85,7 @@ bool read_contents(Call& call, std::string_view key, const Entry& entry, RdbValu
   switch (value.type) {
     case ValueType::string: {
       TextScratch scratch;
-      value.text = entry.text(scratch);
+      call.append(value.text, entry.text(scratch));
       return true;
     }
     case ValueType::list:
@@ -107,16 +101,16 @@ bool read_contents(Call& call, std::string_view key, const Entry& entry, RdbValu
       words = ask(call, nested, {"ZRANGE", key, "0", "-1", "WITHSCORES"});
       if (!words) return false;
       for (size_t i = 0; i < words->size(); i += 2) {
-        value.elements.emplace_back((*words)[i]);
+        call.append(value.elements.emplace_back(), (*words)[i]);
         value.scores.push_back(parse_score((*words)[i + 1]).value_or(0));
       }
       return true;
     case ValueType::stream:
-      read_stream_contents(entry, value.stream);
+      read_stream_contents(call, entry, value.stream);
       return true;
   }
   if (!words) return false;
-  value.elements.assign(words->begin(), words->end());
+  for (const std::string_view word : *words) call.append(value.elements.emplace_back(), word);
   const auto next_deadline = type_ops(value.type).next_deadline;
   const bool some_expire = next_deadline != nullptr && next_deadline(stored) != kNoDeadline;
   if (some_expire) read_deadlines(key, nested, value);
@@ -130,11 +124,11 @@ bool write_contents(Call& call, const Key& key, const RdbValue& value) {
       call.set(key, value.text, kNoDeadline);
       return true;
     case ValueType::list:
-      return add_all(nested, "RPUSH", key.text, Words(value.elements.begin(), value.elements.end()), 1);
+      return add_all(nested, "RPUSH", key.text, value);
     case ValueType::set:
-      return add_all(nested, "SADD", key.text, Words(value.elements.begin(), value.elements.end()), 1);
+      return add_all(nested, "SADD", key.text, value);
     case ValueType::zset:
-      return write_zset(nested, key.text, value);
+      return add_all(nested, "ZADD", key.text, value);
     case ValueType::hash:
       return write_hash(nested, key.text, value);
     case ValueType::stream:

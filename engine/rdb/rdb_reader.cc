@@ -51,6 +51,7 @@ uint64_t RdbReader::big_endian(size_t size) {
 
 // The first two bits tell the form: 6 bits, 14 bits, 4 or 8 bytes, or an encoded string.
 RdbReader::Length RdbReader::any_length() {
+  steps_.step();
   const uint8_t first = byte();
   switch (first >> 6) {
     case 0:
@@ -88,7 +89,7 @@ std::string RdbReader::inflated() {
   }
   const std::string_view compressed = raw(compressed_size);
   std::string out;
-  if (failed_ || !inflate_lzf(compressed, size, out)) {
+  if (failed_ || !inflate_lzf(compressed, size, out, steps_)) {
     fail();
     return {};
   }
@@ -98,7 +99,11 @@ std::string RdbReader::inflated() {
 
 std::string RdbReader::string() {
   const Length length = any_length();
-  if (!length.encoded) return std::string(raw(failed_ ? 0 : length.value));
+  if (!length.encoded) {
+    std::string text;
+    steps_.append(text, raw(failed_ ? 0 : length.value));
+    return text;
+  }
   switch (length.value) {
     case kInt8:
       return std::to_string(static_cast<int8_t>(little_endian(1)));
@@ -127,13 +132,13 @@ double RdbReader::text_double() {
   return value;
 }
 
-bool inflate_lzf(std::string_view compressed, size_t size, std::string& out) {
+bool inflate_lzf(std::string_view compressed, size_t size, std::string& out, RdbSteps steps) {
   constexpr size_t kLiteralsMax = 32;  // a smaller control byte counts literals
   // A reference takes three bytes and gives 264 at most. So no room is made for what cannot come.
   if (size / 264 > compressed.size()) return false;
   out.clear();
   out.reserve(size);
-  for (size_t at = 0; at < compressed.size();) {
+  for (size_t at = 0; at < compressed.size(); steps.step()) {
     const size_t control = static_cast<uint8_t>(compressed[at++]);
     if (control < kLiteralsMax) {
       const size_t literals = control + 1;

@@ -9,12 +9,15 @@
 #include <string>
 #include <string_view>
 
+#include "engine/rdb/rdb_steps.h"
+
 namespace chainring::engine {
 
 class RdbReader {
  public:
   // `inflated_bytes_max` bounds what compressed strings may become, all together.
-  RdbReader(std::string_view bytes, size_t inflated_bytes_max) : rest_(bytes), inflated_left_(inflated_bytes_max) {}
+  RdbReader(std::string_view bytes, size_t inflated_bytes_max, RdbSteps steps = {})
+      : rest_(bytes), inflated_left_(inflated_bytes_max), steps_(steps) {}
 
   [[nodiscard]] bool failed() const { return failed_; }
   // Whether it failed because compressed strings would become too long.
@@ -22,6 +25,7 @@ class RdbReader {
   [[nodiscard]] bool at_end() const { return !failed_ && rest_.empty(); }
   [[nodiscard]] size_t left() const { return rest_.size(); }
   void fail();
+  [[nodiscard]] RdbSteps steps() const { return steps_; }
 
   uint8_t byte();
   std::string_view raw(size_t size);
@@ -44,11 +48,12 @@ class RdbReader {
 
   std::string_view rest_;
   size_t inflated_left_;
+  RdbSteps steps_;
   bool failed_ = false;
   bool too_long_ = false;
 };
 
 // Undoes LZF compression. Returns false when the bytes do not give a text of exactly this size.
-[[nodiscard]] bool inflate_lzf(std::string_view compressed, size_t size, std::string& out);
+[[nodiscard]] bool inflate_lzf(std::string_view compressed, size_t size, std::string& out, RdbSteps steps = {});
 
 }  // namespace chainring::engine

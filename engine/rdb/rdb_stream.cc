@@ -106,6 +106,7 @@ bool read_node(RdbReader& reader, RdbStream& stream) {
   if (items.number() != 0 || items.failed() || living < 0 || deleted < 0) return false;
   const size_t before = stream.entries.size();
   while (!items.at_end()) {
+    reader.steps().step();
     if (!read_entry(items, read_id(key), fields, stream)) return false;
   }
   return stream.entries.size() - before == static_cast<size_t>(living);
@@ -131,6 +132,7 @@ bool read_group(RdbReader& reader, StreamForm form, RdbStream::Group& group) {
     consumer.active_at =
         form == StreamForm::with_active_times ? static_cast<Millis>(reader.little_endian(8)) : consumer.seen_at;
     for (uint64_t owned = reader.count(kIdBytes); owned > 0 && !reader.failed(); --owned) {
+      reader.steps().step();
       const auto place = places.find(read_id(reader.raw(kIdBytes)));
       if (place == places.end() || group.pending[place->second].consumer != SIZE_MAX) return false;
       group.pending[place->second].consumer = group.consumers.size();
@@ -238,11 +240,13 @@ void write_stream(const RdbStream& stream, RdbWriter& writer) {
   for (std::span<const RdbStream::Entry> rest = stream.entries; !rest.empty();) {
     nodes.push_back(rest.first(entries_of_node(rest)));
     rest = rest.subspan(nodes.back().size());
+    writer.steps().step(nodes.back().size() * kBytesPerElement);
   }
   writer.length(nodes.size());
   for (const auto& node : nodes) {
     writer.string(node_key(node.front().id));
     writer.string(node_bytes(node));
+    writer.steps().step(node.size() * kBytesPerElement);
   }
   writer.length(stream.entries.size());
   write_lengths(stream.last, writer);

@@ -111,7 +111,12 @@ class ValueReader {
     return true;
   }
 
-  bool packed(ReadTexts read_all) { return read_all(reader_.string(), value_.elements); }
+  bool packed(ReadTexts read_all) {
+    const size_t before = value_.elements.size();
+    const bool well_formed = read_all(reader_.string(), value_.elements);
+    reader_.steps().step((value_.elements.size() - before) * kBytesPerElement);
+    return well_formed;
+  }
 
   bool read_list(Form form) {
     if (form == Form::list) return read_texts(1);
@@ -235,44 +240,58 @@ void write_value(const RdbValue& value, RdbWriter& writer) {
   }
 }
 
-void write_footer(std::string& payload, uint16_t version) {
+uint64_t checksum(std::string_view bytes, RdbSteps steps) {
+  uint64_t crc = 0;
+  for (size_t at = 0; at < bytes.size(); at += kBytesPerPace) {
+    const std::string_view part = bytes.substr(at, kBytesPerPace);
+    crc = crc64(part, crc);
+    steps.step(part.size());
+  }
+  return crc;
+}
+
+void write_footer(std::string& payload, uint16_t version, RdbSteps steps) {
   RdbWriter writer(payload);
   writer.little_endian(version, kVersionBytes);
-  writer.little_endian(crc64(payload), 8);
+  writer.little_endian(checksum(payload, steps), 8);
 }
 
 }  // namespace
 
-uint64_t RdbValue::bytes() const {
+uint64_t RdbValue::bytes(RdbSteps steps) const {
   uint64_t bytes = text.size();
-  for (const std::string& element : elements) bytes += element.size();
+  for (const std::string& element : elements) {
+    steps.step();
+    bytes += element.size();
+  }
   for (const RdbStream::Entry& entry : stream.entries) {
+    steps.step();
     for (const std::string& field : entry.fields) bytes += field.size();
   }
   return bytes;
 }
 
-std::string write_payload(const RdbValue& value) {
+std::string write_payload(const RdbValue& value, RdbSteps steps) {
   std::string payload;
-  RdbWriter writer(payload);
+  RdbWriter writer(payload, steps);
   write_value(value, writer);
-  write_footer(payload, value.deadlines.empty() ? kWrittenVersion : kExpiringFieldsVersion);
+  write_footer(payload, value.deadlines.empty() ? kWrittenVersion : kExpiringFieldsVersion, steps);
   return payload;
 }
 
-void write_footer(std::string& payload) { write_footer(payload, kWrittenVersion); }
+void write_footer(std::string& payload) { write_footer(payload, kWrittenVersion, {}); }
 
 std::string_view without_footer(std::string_view payload) { return payload.substr(0, payload.size() - kFooterBytes); }
 
-bool verify_payload(std::string_view payload) {
+bool verify_payload(std::string_view payload, RdbSteps steps) {
   if (payload.size() < kFooterBytes) return false;
   RdbReader footer(payload.substr(payload.size() - kFooterBytes), 0);
   if (footer.little_endian(kVersionBytes) > kReadVersionMax) return false;
-  return footer.little_endian(8) == crc64(payload.substr(0, payload.size() - 8));
+  return footer.little_endian(8) == checksum(payload.substr(0, payload.size() - 8), steps);
 }
 
-RdbFault read_payload(std::string_view payload, size_t inflated_bytes_max, RdbValue& value) {
-  RdbReader reader(without_footer(payload), inflated_bytes_max);
+RdbFault read_payload(std::string_view payload, size_t inflated_bytes_max, RdbValue& value, RdbSteps steps) {
+  RdbReader reader(without_footer(payload), inflated_bytes_max, steps);
   if (ValueReader(reader, value).read()) return RdbFault::none;
   return reader.too_long() ? RdbFault::too_long : RdbFault::malformed;
 }

@@ -26,20 +26,21 @@ struct RdbValue {
   std::vector<Millis> deadlines;  // of a hash, one for each field, kNoDeadline for none; empty when no field expires
   RdbStream stream;
 
-  [[nodiscard]] uint64_t bytes() const;  // of all texts
+  [[nodiscard]] uint64_t bytes(RdbSteps steps = {}) const;  // of all texts
 };
 
-[[nodiscard]] std::string write_payload(const RdbValue& value);
+[[nodiscard]] std::string write_payload(const RdbValue& value, RdbSteps steps = {});
 
 // What stands behind every payload: the version and a checksum.
 void write_footer(std::string& payload);
 [[nodiscard]] std::string_view without_footer(std::string_view payload);  // REQUIRES: verify_payload()
 
 // Returns false when the version is newer than ours, or the checksum differs.
-[[nodiscard]] bool verify_payload(std::string_view payload);
+[[nodiscard]] bool verify_payload(std::string_view payload, RdbSteps steps = {});
 
 enum class RdbFault { none, malformed, too_long };
 // REQUIRES: verify_payload(). `inflated_bytes_max` bounds what compressed strings may become.
-[[nodiscard]] RdbFault read_payload(std::string_view payload, size_t inflated_bytes_max, RdbValue& value);
+[[nodiscard]] RdbFault read_payload(std::string_view payload, size_t inflated_bytes_max, RdbValue& value,
+                                    RdbSteps steps = {});
 
 }  // namespace chainring::engine

@@ -6,14 +6,17 @@
 #include <string>
 #include <string_view>
 
+#include "engine/rdb/rdb_steps.h"
+
 namespace chainring::engine {
 
 class RdbWriter {
  public:
-  explicit RdbWriter(std::string& out) : out_(out) {}
+  explicit RdbWriter(std::string& out, RdbSteps steps = {}) : out_(out), steps_(steps) {}
 
+  [[nodiscard]] RdbSteps steps() const { return steps_; }
   void byte(uint8_t value) { out_.push_back(static_cast<char>(value)); }
-  void raw(std::string_view bytes) { out_.append(bytes); }
+  void raw(std::string_view bytes) { steps_.append(out_, bytes); }
   void little_endian(uint64_t value, size_t size) {
     for (; size > 0; --size, value >>= 8) byte(static_cast<uint8_t>(value));
   }
@@ -35,6 +38,7 @@ class RdbWriter {
 
  private:
   std::string& out_;
+  RdbSteps steps_;
 };
 
 }  // namespace chainring::engine

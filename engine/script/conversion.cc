@@ -5,7 +5,9 @@
 #include <string>
 
 #include "base/check.h"
+#include "base/text.h"
 #include "engine/script/environment.h"
+#include "engine/script/interpreter.h"
 
 namespace chainring::engine {
 namespace {
@@ -14,10 +16,11 @@ constexpr int kResultDepthMax = 1000;
 
 class ReplyReader {
  public:
-  ReplyReader(lua_State* lua, std::string_view reply) : lua_(lua), rest_(reply) {}
+  ReplyReader(lua_State* lua, std::string_view reply) : lua_(lua), interpreter_(Interpreter::of(lua)), rest_(reply) {}
 
   void push_next() {
     luaL_checkstack(lua_, 8, "the reply is nested too deeply");
+    interpreter_.work(lua_, Interpreter::kWorkPerValue);
     const char type = rest_.front();
     const std::string_view line = take_line();
     switch (type) {
@@ -125,6 +128,7 @@ class ReplyReader {
   }
 
   lua_State* lua_;
+  Interpreter& interpreter_;
   std::string_view rest_;
 };
 
@@ -144,10 +148,27 @@ void push_names(lua_State* lua) {
   push_script_globals(lua);
 }
 
+void ResultWriter::work(size_t bytes) {
+  Interpreter::of(lua_).work(lua_, Interpreter::kWorkPerValue + bytes / Interpreter::kBytesPerWork);
+}
+
+void ResultWriter::write_text() {
+  const std::string_view text = top_text(false);
+  if (text.size() <= kBytesPerPace) {
+    reply_.bulk(text);
+    return work(text.size());
+  }
+  reply_.raw(concat('$', text.size(), "\r\n"));
+  append_in_parts(reply_.out(), text, [this] { work(kBytesPerPace); });
+  reply_.raw("\r\n");
+}
+
 bool ResultWriter::write(int depth) {
+  work();
+  reserve_in_parts(reply_.out(), 0, [this] { work(kBytesPerPace); });
   switch (lua_type(lua_, -1)) {
     case LUA_TSTRING:
-      reply_.bulk(top_text(false));
+      write_text();
       break;
     case LUA_TNUMBER:
       reply_.integer(integer_of(lua_tonumber(lua_, -1)));
@@ -195,6 +216,7 @@ bool ResultWriter::write_table(int depth) {
     reply_.error("ERR reached lua stack limit");
     return true;
   }
+  work();  // the script may have ended in an allocation, and its error stands in the reply
   // Most tables are arrays: then nothing follows the last index, and there is no need to ask for names.
   const size_t last_index = lua_objlen(lua_, -1);
   if (last_index == 0) {
@@ -233,6 +255,7 @@ bool ResultWriter::write_table(int depth) {
 bool ResultWriter::write_array(int depth) {
   int count = 0;
   while (true) {
+    work();
     lua_rawgeti(lua_, -1, count + 1);
     const bool at_end = lua_isnil(lua_, -1);
     lua_pop(lua_, 1);
@@ -249,7 +272,10 @@ bool ResultWriter::write_array(int depth) {
 
 bool ResultWriter::write_pairs(int depth, bool with_values) {
   uint64_t count = 0;
-  for (lua_pushnil(lua_); lua_next(lua_, -2) != 0; lua_pop(lua_, 1)) ++count;
+  for (lua_pushnil(lua_); lua_next(lua_, -2) != 0; lua_pop(lua_, 1)) {
+    work();
+    ++count;
+  }
   if (with_values) {
     reply_.map(count);
   } else {
@@ -283,6 +309,7 @@ void ResultWriter::write_big_number() {
 bool ResultWriter::write_verbatim() {
   lua_getfield(lua_, -1, "format");
   lua_getfield(lua_, -2, "string");
+  work();
   const bool fits = lua_type(lua_, -1) == LUA_TSTRING && lua_type(lua_, -2) == LUA_TSTRING;
   if (fits) {
     std::string format(lua_tostring(lua_, -2));

@@ -48,6 +48,8 @@ class ResultWriter {
   [[nodiscard]] bool write_array(int depth);
   [[nodiscard]] bool write_pairs(int depth, bool with_values);
   [[nodiscard]] bool push_field(int name, int type);
+  void work(size_t bytes = 0);
+  void write_text();
   void write_big_number();
   [[nodiscard]] bool write_verbatim();
   [[nodiscard]] std::string_view top_text(bool as_line);

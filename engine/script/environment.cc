@@ -1,5 +1,7 @@
 #include "engine/script/environment.h"
 
+#include <algorithm>
+#include <bit>
 #include <cmath>
 #include <string>
 #include <string_view>
@@ -136,8 +138,7 @@ int load_pieces(lua_State* lua) {
     const char* piece = lua_tolstring(lua, -1, &size);
     if (piece == nullptr) return luaL_error(lua, "reader function must return a string");
     if (size == 0) break;
-    if (text.size() + size > Interpreter::of(lua).memory_max()) return luaL_error(lua, "not enough memory");
-    text.append(piece, size);
+    Interpreter::of(lua).append(lua, text, {piece, size});
     lua_pop(lua, 1);
   }
   return load_text(lua, text, name);
@@ -190,11 +191,64 @@ int less_counted(lua_State* lua) {
 int sort(lua_State* lua) {
   constexpr size_t kLongArray = 10'000;
   luaL_checktype(lua, 1, LUA_TTABLE);
-  if (lua_isnoneornil(lua, 2) && lua_objlen(lua, 1) > kLongArray) {
+  const size_t size = lua_objlen(lua, 1);
+  if (size <= kLongArray) {
+    Interpreter::of(lua).work(lua, size * std::bit_width(size) * Interpreter::kWorkPerValue);
+  } else if (lua_isnoneornil(lua, 2)) {
     lua_settop(lua, 1);
     lua_pushcfunction(lua, less_counted);
   }
   return write_unless_read_only<Original::sort>(lua);
+}
+
+// Lua's own function, which goes once over the string or table that it gets first.
+template <Original which, size_t items_per_work>
+int counted(lua_State* lua) {
+  Interpreter& interpreter = Interpreter::of(lua);
+  interpreter.work(lua, lua_objlen(lua, 1) / items_per_work);
+  return interpreter.original(which)(lua);
+}
+
+// With so many arguments, table.insert and table.remove move the elements behind a position.
+template <Original which, int arguments>
+int shift_counted(lua_State* lua) {
+  if (lua_gettop(lua) >= arguments && lua_istable(lua, 1)) {
+    const auto size = static_cast<lua_Integer>(lua_objlen(lua, 1));
+    Interpreter::of(lua).work(lua, static_cast<size_t>(size - std::clamp<lua_Integer>(lua_tointeger(lua, 2), 0, size)));
+  }
+  return write_unless_read_only<which>(lua);
+}
+
+int unpack_counted(lua_State* lua) {
+  Interpreter& interpreter = Interpreter::of(lua);
+  const int results = interpreter.original(Original::unpack)(lua);
+  interpreter.work(lua, static_cast<size_t>(results));
+  return results;
+}
+
+// table.concat
+int join(lua_State* lua) {
+  size_t separator_size = 0;
+  const char* separator = luaL_optlstring(lua, 2, "", &separator_size);
+  luaL_checktype(lua, 1, LUA_TTABLE);
+  const int first = luaL_optint(lua, 3, 1);
+  const int last = luaL_optint(lua, 4, static_cast<int>(lua_objlen(lua, 1)));
+  Interpreter& interpreter = Interpreter::of(lua);
+  std::string out;
+  for (int64_t i = first; i <= last; ++i) {
+    lua_rawgeti(lua, 1, static_cast<int>(i));
+    size_t size = 0;
+    const char* text = lua_tolstring(lua, -1, &size);
+    if (text == nullptr) {
+      return luaL_error(lua, "invalid value (%s) at index %d in table for 'concat'", luaL_typename(lua, -1),
+                        static_cast<int>(i));
+    }
+    interpreter.append(lua, out, {text, size});
+    if (i < last && separator_size > 0) interpreter.append(lua, out, {separator, separator_size});
+    lua_pop(lua, 1);
+  }
+  lua_pushlstring(lua, out.data(), out.size());
+  return 1;
 }
 
 // The generator of POSIX' drand48(), as Redis' scripts have it: the same seeds give the same numbers.
@@ -269,6 +323,11 @@ void remember_originals(lua_State* lua) {
   remember(lua, Original::insert, "table", "insert");
   remember(lua, Original::remove, "table", "remove");
   remember(lua, Original::sort, "table", "sort");
+  remember(lua, Original::max_index, "table", "maxn");
+  remember(lua, Original::unpack, "_G", "unpack");
+  remember(lua, Original::upper, "string", "upper");
+  remember(lua, Original::lower, "string", "lower");
+  remember(lua, Original::reverse, "string", "reverse");
   // What wrap() returns has no name.
   lua_getglobal(lua, "coroutine");
   lua_getfield(lua, -1, "wrap");
@@ -299,6 +358,7 @@ void open_libraries(lua_State* lua) {
                       {"getmetatable", get_metatable},
                       {"rawget", raw_get},
                       {"next", next_pair},
+                      {"unpack", unpack_counted},
                       {"pcall", call_protected},
                       {"xpcall", call_with_handler},
                       {"load", load_pieces},
@@ -312,8 +372,10 @@ void open_libraries(lua_State* lua) {
   lua_getglobal(lua, "coroutine");
   set_functions(lua, {{"resume", resume}, {"wrap", wrap}});
   lua_getglobal(lua, "table");
-  set_functions(lua, {{"insert", write_unless_read_only<Original::insert>},
-                      {"remove", write_unless_read_only<Original::remove>},
+  set_functions(lua, {{"insert", shift_counted<Original::insert, 3>},
+                      {"remove", shift_counted<Original::remove, 2>},
+                      {"maxn", counted<Original::max_index, 1>},
+                      {"concat", join},
                       {"sort", sort}});
   lua_getglobal(lua, "math");
   set_functions(lua, {{"random", random_number}, {"randomseed", seed_random}});
@@ -322,6 +384,10 @@ void open_libraries(lua_State* lua) {
   lua_setglobal(lua, "os");
   lua_getglobal(lua, "string");
   replace_searching_functions(lua);
+  constexpr size_t kMappedPerWork = 8;  // bytes
+  set_functions(lua, {{"upper", counted<Original::upper, kMappedPerWork>},
+                      {"lower", counted<Original::lower, kMappedPerWork>},
+                      {"reverse", counted<Original::reverse, kMappedPerWork>}});
   lua_pushnil(lua);
   lua_setfield(lua, -2, "dump");
   lua_pop(lua, 4);

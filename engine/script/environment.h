@@ -28,8 +28,6 @@ void push_redis_library_for_functions(lua_State* lua);
 void push_json_library(lua_State* lua);
 void push_msgpack_library(lua_State* lua);
 void push_struct_library(lua_State* lua);
-// Sets cjson's settings back. A C function, for lua_cpcall().
-int reset_json(lua_State* lua);
 // Replaces the functions of the string library on top of the stack that search, and can take for ever in Lua's own.
 void replace_searching_functions(lua_State* lua);
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <utility>
+#include <cstring>
 
 #include "base/check.h"
 #include "base/text.h"
@@ -22,12 +22,8 @@ int period_for(size_t memory) {
   return std::max(1, static_cast<int>(kPeriodMax * kSmallMemory / memory));
 }
 
-// One instruction can fill much memory. That counts as others that take as long.
-constexpr size_t kLongText = size_t{64} << 10;
-constexpr size_t kBytesPerInstruction = 64;
-
-// What C functions do is told in pieces of this size.
-constexpr size_t kWorkPiece = 10'000;
+// A larger block takes a millisecond or more to be moved, or to get its pages.
+constexpr size_t kLargeBlockBytes = size_t{4} << 20;
 
 // The stack's lowest places, which stay.
 constexpr int kFailureHandler = 1;
@@ -38,25 +34,47 @@ constexpr int kCollectedKilobytes = 100;
 
 }  // namespace
 
+// Lua's collector, its compiler and its own C functions run no instructions. They give way here.
 void* Interpreter::allocate(void* self, void* block, size_t old_size, size_t new_size) {
   auto& interpreter = *static_cast<Interpreter*>(self);
+  interpreter.goes_on(kWorkPerValue + (new_size < kLargeBlockBytes ? new_size / kBytesPerWork : 0));
   if (new_size == 0) {
     std::free(block);
     interpreter.used_ -= old_size;
     return nullptr;
   }
   const size_t used = interpreter.used_ - old_size + new_size;
-  if (new_size > old_size + kLongText) interpreter.filled_ += new_size - old_size;
   if (new_size > old_size && used > interpreter.limit_) return nullptr;
-  void* moved = std::realloc(block, new_size);
+  const bool in_parts = new_size >= kLargeBlockBytes && new_size > old_size;
+  void* moved = in_parts ? interpreter.grow_in_parts(block, old_size, new_size) : std::realloc(block, new_size);
   if (moved == nullptr) return new_size > old_size ? nullptr : block;
   interpreter.used_ = used;
   if (used > interpreter.alarm_) {
     interpreter.alarm_ = 2 * used;
-    interpreter.period_ = 1;
-    lua_sethook(interpreter.thread_, count, LUA_MASKCOUNT, 1);
+    interpreter.count_next_instruction();
   }
   return moved;
+}
+
+// Lua fills the block at once, which is several times faster when its pages are there. nullptr: the activity has ended.
+void* Interpreter::grow_in_parts(void* block, size_t old_size, size_t new_size) {
+  constexpr size_t kPageBytes = 4096;
+  auto* const grown = static_cast<char*>(std::malloc(new_size));
+  if (grown == nullptr) return nullptr;
+  for (size_t at = 0; at < new_size; at += kPageBytes) {
+    grown[at] = 0;
+    if (at < old_size) std::memcpy(grown + at, static_cast<char*>(block) + at, std::min(kPageBytes, old_size - at));
+    if (goes_on(kPageBytes / kBytesPerWork)) continue;
+    std::free(grown);
+    return nullptr;
+  }
+  std::free(block);
+  return grown;
+}
+
+void Interpreter::count_next_instruction() {
+  period_ = 1;
+  lua_sethook(thread_, count, LUA_MASKCOUNT, 1);
 }
 
 Interpreter::Interpreter() {
@@ -92,6 +110,8 @@ bool Interpreter::run(Activity& activity, lua_CFunction body, void* argument) {
   activity_ = &activity;
   ended_ = false;
   random_seeded = false;
+  json_settings = {};
+  worked_ = 0;
   failure_.message.clear();
   rounds_ = 0;
   if (body != body_) {
@@ -109,10 +129,6 @@ bool Interpreter::run(Activity& activity, lua_CFunction body, void* argument) {
   if (status != 0 && !ended_ && failure_.message.empty()) {
     const char* message = lua_tostring(lua_, -1);
     failure_ = {concat("ERR ", message == nullptr ? "the script failed" : message), {}, 0};
-  }
-  if (json_configured) {
-    json_configured = false;
-    (void)lua_cpcall(lua_, reset_json, nullptr);
   }
   lua_settop(lua_, kBody);
   // Outside of a call, Lua would end the process when it gets no memory.
@@ -164,7 +180,7 @@ int Interpreter::note_failure(lua_State* lua) {
 void Interpreter::count(lua_State* lua, lua_Debug*) {
   Interpreter& self = of(lua);
   const int period = period_for(self.used_);
-  const size_t spent = static_cast<size_t>(self.period_) + std::exchange(self.filled_, 0) / kBytesPerInstruction;
+  const auto spent = static_cast<size_t>(self.period_);
   if (period != self.period_) {
     self.period_ = period;
     lua_sethook(lua, count, LUA_MASKCOUNT, period);
@@ -178,12 +194,15 @@ int Interpreter::end(lua_State* lua) {
   return lua_error(lua);
 }
 
-void Interpreter::work(lua_State* lua, size_t amount) {
-  worked_ += amount;
-  if (worked_ < kWorkPiece) return;
-  const size_t worked = worked_;
-  worked_ = 0;
-  if (ended_ || !activity_->spend(worked)) end(lua);
+bool Interpreter::tell_work() {
+  if (activity_ == nullptr || (!ended_ && activity_->spend(worked_))) {
+    worked_ = 0;
+    return true;
+  }
+  // The allocator cannot raise an error. The next instruction or work() does.
+  ended_ = true;
+  count_next_instruction();
+  return false;
 }
 
 }  // namespace chainring::engine

@@ -21,7 +21,9 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "engine/keyspace/undo.h"
+#include "engine/paced_copy.h"
 #include "engine/script/catalogue.h"
+#include "engine/script/json.h"
 
 namespace chainring::engine {
 
@@ -30,6 +32,7 @@ class Activity {
  public:
   virtual ~Activity() = default;
   // About so many instructions have run since the last time. Returns whether to go on. May not throw.
+  // Lua's allocator calls it too, so it may not use the interpreter.
   [[nodiscard]] virtual bool spend(size_t instructions) = 0;
   [[nodiscard]] virtual uint64_t random() = 0;
   // For os.clock(): the processor's time, which goes on with the instructions.
@@ -81,7 +84,17 @@ class Interpreter {
   // Raises a Lua error that ends the activity.
   int end(lua_State* lua);
   // A C function that may take long says how much it has done, in units of about an instruction.
-  void work(lua_State* lua, size_t amount);
+  void work(lua_State* lua, size_t amount) {
+    if (!goes_on(amount)) end(lua);
+  }
+  static constexpr size_t kWorkPerValue = 4;   // that is read, written, allocated or freed
+  static constexpr size_t kBytesPerWork = 64;  // that are copied
+  // For texts that are put together outside of Lua's memory. It counts as the work on one value, and on its bytes.
+  void append(lua_State* lua, std::string& out, std::string_view text) {
+    if (out.size() + text.size() > limit_) luaL_error(lua, "not enough memory");
+    const size_t last = append_in_parts(out, text, [&] { work(lua, kBytesPerPace / kBytesPerWork); });
+    work(lua, kWorkPerValue + last / kBytesPerWork);
+  }
 
   [[nodiscard]] Activity& activity() const { return *activity_; }
 
@@ -115,6 +128,11 @@ class Interpreter {
     insert,
     remove,
     sort,
+    max_index,
+    unpack,
+    upper,
+    lower,
+    reverse,
     count_
   };
   std::array<lua_CFunction, static_cast<size_t>(Original::count_)> originals{};
@@ -122,7 +140,7 @@ class Interpreter {
   // The state of math.random, and whether it has one: each script begins anew.
   uint64_t random_state = 0;
   bool random_seeded = false;
-  bool json_configured = false;  // the script has changed cjson's settings, which have to be set back
+  JsonSettings json_settings;  // each script begins anew
   // Where redis.register_function adds; nullptr: no library is being loaded.
   std::vector<RegisteredFunction>* registering = nullptr;
 
@@ -148,6 +166,15 @@ class Interpreter {
   static int note_failure(lua_State* lua);
   static int prepare(lua_State* lua);
   void drop_arguments();
+  [[nodiscard]] void* grow_in_parts(void* block, size_t old_size, size_t new_size);
+  void count_next_instruction();
+  // work() without the error.
+  bool goes_on(size_t amount) {
+    constexpr size_t kWorkPiece = 10'000;  // the activity is told so much at once
+    worked_ += amount;
+    return worked_ < kWorkPiece || tell_work();
+  }
+  bool tell_work();
 
   lua_State* lua_ = nullptr;
   lua_State* thread_ = nullptr;
@@ -157,7 +184,6 @@ class Interpreter {
   size_t alarm_ = SIZE_MAX;  // when more is used, the next instruction is counted
   int period_ = 0;           // instructions between two counts
   size_t worked_ = 0;
-  size_t filled_ = 0;  // bytes of long texts since the last count
   int rounds_ = 0;
   lua_CFunction body_ = nullptr;  // on the stack, with its upvalues
   bool ended_ = false;

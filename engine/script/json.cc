@@ -1,120 +1,125 @@
-// The library "cjson": lua-cjson, with two things added. What it encodes is measured first, since its buffer is not
-// bounded by Lua's memory; and its settings are set back after each script.
-#include <string_view>
+// The library "cjson": its functions, and its settings, which are set back after each script.
+#include "engine/script/json.h"
+
+#include <climits>
+#include <new>
 
 #include "engine/script/environment.h"
 #include "engine/script/interpreter.h"
 
-extern "C" int luaopen_cjson(lua_State* lua);  // its header forgets that it is in C
-
 namespace chainring::engine {
 namespace {
 
-const char kJsonTable = 0;  // the registry's key of the library's real table
-
-constexpr size_t kTextBytesMax = size_t{64} << 20;
-
-// Adds up about the bytes that the value on top of the stack takes as JSON. Ends early when they are too many.
-void measure(lua_State* lua, size_t& bytes) {
-  constexpr size_t kPerValue = 2;
-  bytes += kPerValue;
-  const int type = lua_type(lua, -1);
-  if (type == LUA_TSTRING) bytes += lua_objlen(lua, -1);
-  if (type != LUA_TTABLE || lua_checkstack(lua, 3) == 0) return;  // too deep: the encoder says so
-  lua_pushnil(lua);
-  while (lua_next(lua, -2) != 0) {
-    if (lua_type(lua, -2) == LUA_TSTRING) bytes += lua_objlen(lua, -2);
-    measure(lua, bytes);
-    if (bytes > kTextBytesMax) luaL_error(lua, "Cannot serialise: the text would be too long");
-    lua_pop(lua, 1);
-  }
-}
-
-// Calls the function that is the first upvalue. Its errors tell the script's line, as without us in between.
-int call_original(lua_State* lua) {
-  lua_pushvalue(lua, lua_upvalueindex(1));
-  lua_insert(lua, 1);
-  if (lua_pcall(lua, lua_gettop(lua) - 1, LUA_MULTRET, 0) == 0) return lua_gettop(lua);
-  if (lua_isstring(lua, -1) != 0) {
-    luaL_where(lua, 1);
-    lua_insert(lua, -2);
-    lua_concat(lua, 2);
-  }
-  return lua_error(lua);
+// The upvalue of each function.
+JsonSettings& json_settings(lua_State* lua) {
+  return *static_cast<JsonSettings*>(lua_touserdata(lua, lua_upvalueindex(1)));
 }
 
 int encode(lua_State* lua) {
   luaL_argcheck(lua, lua_gettop(lua) == 1, 1, "expected 1 argument");
-  size_t bytes = 0;
-  if (lua_istable(lua, 1)) measure(lua, bytes);
-  return call_original(lua);
+  push_json_text(lua, json_settings(lua));
+  return 1;
 }
 
 int decode(lua_State* lua) {
   luaL_argcheck(lua, lua_gettop(lua) == 1, 1, "expected 1 argument");
-  luaL_checkstring(lua, 1);
-  return call_original(lua);
+  size_t size = 0;
+  const char* text = luaL_checklstring(lua, 1, &size);
+  push_json_value(lua, json_settings(lua), {text, size});
+  return 1;
 }
 
-int configure(lua_State* lua) {
-  Interpreter::of(lua).json_configured = true;
-  return call_original(lua);
+JsonSettings& settings_to_change(lua_State* lua, int arguments) {
+  luaL_argcheck(lua, lua_gettop(lua) <= arguments, arguments + 1, "found too many arguments");
+  lua_settop(lua, arguments);
+  return json_settings(lua);
+}
+
+// These change a setting unless the argument is nil, and push what it is then.
+
+void change_number(lua_State* lua, int arg, int& setting, int least, int greatest) {
+  if (!lua_isnil(lua, arg)) {
+    const int value = luaL_checkint(lua, arg);
+    if (value < least || value > greatest) {
+      luaL_argerror(lua, 1, lua_pushfstring(lua, "expected integer between %d and %d", least, greatest));
+    }
+    setting = value;
+  }
+  lua_pushinteger(lua, setting);
+}
+
+void change_switch(lua_State* lua, JsonSettings::Switch& setting, bool has_null) {
+  const char* const names[] = {"off", "on", has_null ? "null" : nullptr, nullptr};
+  if (!lua_isnil(lua, 1)) {
+    const int value = lua_isboolean(lua, 1) ? lua_toboolean(lua, 1) : luaL_checkoption(lua, 1, nullptr, names);
+    setting = static_cast<JsonSettings::Switch>(value);
+  }
+  setting == JsonSettings::null ? lua_pushliteral(lua, "null") : lua_pushboolean(lua, setting);
+}
+
+template <int JsonSettings::* setting, int greatest = INT_MAX>
+int configure_number(lua_State* lua) {
+  change_number(lua, 1, settings_to_change(lua, 1).*setting, 1, greatest);
+  return 1;
+}
+
+template <JsonSettings::Switch JsonSettings::* setting, bool has_null = false>
+int configure_switch(lua_State* lua) {
+  change_switch(lua, settings_to_change(lua, 1).*setting, has_null);
+  return 1;
+}
+
+int configure_sparse_arrays(lua_State* lua) {
+  JsonSettings& settings = settings_to_change(lua, 3);
+  change_switch(lua, settings.encode_sparse_convert, false);
+  change_number(lua, 2, settings.encode_sparse_ratio, 0, INT_MAX);
+  change_number(lua, 3, settings.encode_sparse_safe, 0, INT_MAX);
+  return 3;
 }
 
 int make_another(lua_State* lua);
 
-void wrap(lua_State* lua, const char* name, lua_CFunction function) {
-  lua_getfield(lua, -1, name);
-  lua_pushcclosure(lua, function, 1);
-  lua_setfield(lua, -2, name);
-}
-
-void wrap_functions(lua_State* lua) {
-  wrap(lua, "encode", encode);
-  wrap(lua, "decode", decode);
-  wrap(lua, "new", make_another);
-  for (const char* setting : {"encode_sparse_array", "encode_max_depth", "decode_max_depth", "encode_number_precision",
-                              "encode_keep_buffer", "encode_invalid_numbers", "decode_invalid_numbers"}) {
-    wrap(lua, setting, configure);
+// Replaces the settings on top of the stack by a library that has them.
+void make_json_library(lua_State* lua) {
+  static constexpr luaL_Reg kJsonFunctions[] = {
+      {"encode", encode},
+      {"decode", decode},
+      {"encode_sparse_array", configure_sparse_arrays},
+      {"encode_max_depth", configure_number<&JsonSettings::encode_max_depth>},
+      {"decode_max_depth", configure_number<&JsonSettings::decode_max_depth>},
+      {"encode_number_precision", configure_number<&JsonSettings::encode_number_precision, 14>},
+      {"encode_keep_buffer", configure_switch<&JsonSettings::encode_keep_buffer>},
+      {"encode_invalid_numbers", configure_switch<&JsonSettings::encode_invalid_numbers, true>},
+      {"decode_invalid_numbers", configure_switch<&JsonSettings::decode_invalid_numbers>},
+      {"new", make_another},
+  };
+  lua_newtable(lua);
+  for (const auto& [name, function] : kJsonFunctions) {
+    lua_pushvalue(lua, -2);
+    lua_pushcclosure(lua, function, 1);
+    lua_setfield(lua, -2, name);
   }
+  lua_remove(lua, -2);
+  lua_pushlightuserdata(lua, nullptr);
+  lua_setfield(lua, -2, "null");
+  lua_pushliteral(lua, "cjson");
+  lua_setfield(lua, -2, "_NAME");
+  lua_pushliteral(lua, "2.1.0");  // whose behaviour this has
+  lua_setfield(lua, -2, "_VERSION");
 }
 
 // cjson.new(): a library with settings of its own.
 int make_another(lua_State* lua) {
-  lua_settop(lua, 0);
-  lua_pushvalue(lua, lua_upvalueindex(1));
-  lua_call(lua, 0, 1);
-  wrap_functions(lua);
+  new (lua_newuserdata(lua, sizeof(JsonSettings))) JsonSettings;
+  make_json_library(lua);
   return 1;
 }
 
 }  // namespace
 
 void push_json_library(lua_State* lua) {
-  lua_pushcfunction(lua, luaopen_cjson);
-  lua_call(lua, 0, 1);
-  wrap_functions(lua);
-  lua_pushlightuserdata(lua, const_cast<char*>(&kJsonTable));
-  lua_pushvalue(lua, -2);
-  lua_rawset(lua, LUA_REGISTRYINDEX);
-}
-
-int reset_json(lua_State* lua) {
-  lua_pushlightuserdata(lua, const_cast<char*>(&kJsonTable));
-  lua_rawget(lua, LUA_REGISTRYINDEX);
-  const int library = lua_gettop(lua);
-  push_json_library(lua);
-  // The table that scripts read from stays; it gets the new functions.
-  lua_pushnil(lua);
-  while (lua_next(lua, -2) != 0) {
-    lua_pushvalue(lua, -2);
-    lua_insert(lua, -2);
-    lua_rawset(lua, library);
-  }
-  lua_pushlightuserdata(lua, const_cast<char*>(&kJsonTable));
-  lua_pushvalue(lua, library);
-  lua_rawset(lua, LUA_REGISTRYINDEX);
-  return 0;
+  lua_pushlightuserdata(lua, &Interpreter::of(lua).json_settings);
+  make_json_library(lua);
 }
 
 }  // namespace chainring::engine

@@ -41,7 +41,7 @@ class Packer {
 
   // Takes the value on top of the stack.
   void pack_top(int depth) {
-    if (out_.size() > Interpreter::of(lua_).memory_max()) luaL_error(lua_, "not enough memory");
+    Interpreter::of(lua_).append(lua_, out_, {});  // makes room for a tag and a number
     switch (lua_type(lua_, -1)) {
       case LUA_TSTRING:
         pack_string();
@@ -88,7 +88,7 @@ class Packer {
     } else {
       put_long_size(kString16, size);
     }
-    out_.append(bytes, size);
+    Interpreter::of(lua_).append(lua_, out_, {bytes, size});
   }
 
   void pack_number(double value) {
@@ -127,6 +127,7 @@ class Packer {
     count = 0;
     for (lua_pushnil(lua_); lua_next(lua_, -2) != 0; lua_pop(lua_, 1)) {
       ++count;
+      Interpreter::of(lua_).work(lua_, Interpreter::kWorkPerValue);
       const double key = lua_type(lua_, -2) == LUA_TNUMBER ? lua_tonumber(lua_, -2) : 0;
       only_indexes = only_indexes && key > 0 && key == std::floor(key);
       if (key > greatest) greatest = key;
@@ -173,7 +174,10 @@ class Unpacker {
     luaL_checkstack(lua_, 4, "too many return values at once; use unpack_one or unpack_limit instead.");
     if (++depth_ > kDepthMax) malformed();
     const uint8_t tag = static_cast<uint8_t>(take(1).front());
+    const size_t before = rest_.size();
     push_value(tag);
+    Interpreter::of(lua_).work(lua_, Interpreter::kWorkPerValue + (lua_istable(lua_, -1) ? 0 : before - rest_.size()) /
+                                                                      Interpreter::kBytesPerWork);
     --depth_;
   }
 

@@ -56,7 +56,8 @@ int log_text(lua_State* lua) {
 
 int digest_text(lua_State* lua) {
   if (lua_gettop(lua) != 1) return raise(lua, "wrong number of arguments");
-  const std::string digest = sha1_hex(lua_isstring(lua, 1) != 0 ? bytes_at(lua, 1) : std::string_view());
+  const std::string digest = sha1_hex(lua_isstring(lua, 1) != 0 ? bytes_at(lua, 1) : std::string_view(),
+                                      [lua] { Interpreter::of(lua).work(lua, Interpreter::kWorkPerValue); });
   lua_pushlstring(lua, digest.data(), digest.size());
   return 1;
 }

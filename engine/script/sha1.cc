@@ -42,10 +42,13 @@ void add_block(Digest& digest, std::string_view block) {
 
 }  // namespace
 
-std::string sha1_hex(std::string_view text) {
+std::string sha1_hex(std::string_view text, const std::function<void()>& after_block) {
   Digest digest = {0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476, 0xc3d2e1f0};
   const uint64_t bits = uint64_t{text.size()} * 8;
-  for (; text.size() >= kBlockBytes; text.remove_prefix(kBlockBytes)) add_block(digest, text.substr(0, kBlockBytes));
+  for (; text.size() >= kBlockBytes; text.remove_prefix(kBlockBytes)) {
+    add_block(digest, text.substr(0, kBlockBytes));
+    if (after_block) after_block();
+  }
   // The rest, a one bit, zeros, and the length at the end of a block.
   std::array<char, 2 * kBlockBytes> last{};
   std::memcpy(last.data(), text.data(), text.size());

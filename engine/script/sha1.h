@@ -3,12 +3,13 @@
 // Thread-safety: pure functions.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
 
 namespace chainring::engine {
 
-// The digest in 40 lower-case hexadecimal digits.
-[[nodiscard]] std::string sha1_hex(std::string_view text);
+// The digest in 40 lower-case hexadecimal digits. `after_block` is called after every 64 bytes, and may throw.
+[[nodiscard]] std::string sha1_hex(std::string_view text, const std::function<void()>& after_block = {});
 
 }  // namespace chainring::engine

@@ -33,6 +33,8 @@ bool is_plain(std::string_view pattern) {
 int find_plain(lua_State* lua, std::string_view text, size_t from, std::string_view wanted) {
   // memmem() takes linear time, which std::string_view::find() does not.
   const void* found = memmem(text.data() + from, text.size() - from, wanted.data(), wanted.size());
+  const char* const searched_to = found == nullptr ? text.data() + text.size() : static_cast<const char*>(found);
+  Interpreter::of(lua).work(lua, (static_cast<size_t>(searched_to - text.data()) - from) / Interpreter::kBytesPerWork);
   if (found == nullptr) {
     lua_pushnil(lua);
     return 1;
@@ -92,8 +94,7 @@ int all_matches(lua_State* lua) {
 }
 
 void append_limited(lua_State* lua, std::string& out, std::string_view bytes) {
-  if (out.size() + bytes.size() > Interpreter::of(lua).memory_max()) luaL_error(lua, "not enough memory");
-  out.append(bytes);
+  Interpreter::of(lua).append(lua, out, bytes);
 }
 
 // Takes the string on top of the stack.
@@ -181,12 +182,13 @@ int repeat(lua_State* lua) {
   std::string out;
   if (times > 0 && !text.empty()) {
     if (text.size() > Interpreter::of(lua).memory_max() / times) return luaL_error(lua, "not enough memory");
-    out.reserve(text.size() * times);
-    if (text.size() == 1) {
-      out.assign(times, text.front());
-    } else {
-      for (size_t i = 0; i < times; ++i) out.append(text);
-    }
+    // A short text is doubled first, so that it is copied in few steps.
+    const size_t size = text.size() * times;
+    std::string doubled(text.size() < kBytesPerPace ? text : std::string_view());
+    while (!doubled.empty() && doubled.size() < std::min(size, kBytesPerPace) / 2) doubled += doubled;
+    const std::string_view part = doubled.empty() ? text : doubled;
+    reserve_in_parts(out, size, [] {});
+    while (out.size() < size) append_limited(lua, out, part.substr(0, size - out.size()));
   }
   lua_pushlstring(lua, out.data(), out.size());
   return 1;

@@ -23,7 +23,7 @@ bool reply_members(Call& call, const Value& set) {
   call.reply.set(SetValue::size(set));
   SetIterator members(set);
   for (std::string_view member; members.next(member);) {
-    call.reply.bulk(member);
+    call.bulk(member);
     if (!reply.fits()) return false;
   }
   return true;
@@ -77,6 +77,7 @@ void smismember(Call& call) {
   const auto members = call.args.subspan(2);
   call.reply.array(members.size());
   for (const std::string_view member : members) {
+    call.step(member.size());
     call.reply.integer(entry != nullptr && SetValue(call.store.context(), entry->value()).contains(member));
   }
 }
@@ -107,14 +108,13 @@ template <class Visit>
 void draw_members(Call& call, const SetValue& set, uint64_t count, Visit&& visit) {
   constexpr uint64_t kDrawnShare = 3;  // up to a third of a large set is drawn one by one
   Random& random = *call.context.random;
-  if (set.value().encoding == Encoding::hashtable && count < set.size() / kDrawnShare) {
+  if (set.value().encoding == Encoding::hashtable && count < std::min(set.size() / kDrawnShare, kDrawnOneByOneMax)) {
     std::unordered_set<std::string_view> drawn;
     IntegerText scratch;
     while (drawn.size() < count) {
       const std::string_view member = set.random(random, scratch);
       if (!drawn.insert(member).second) continue;
       visit(member);
-      if (drawn.size() % kElementsPerPace == 0) call.pace(kElementsPerPace);
     }
     return;
   }
@@ -126,14 +126,14 @@ void draw_members(Call& call, const SetValue& set, uint64_t count, Visit&& visit
       visit(member);
       --count;
     }
-    if (left % kElementsPerPace == 0) call.pace(kElementsPerPace);
+    call.step();
   }
 }
 
 void pop_one(Call& call, const Key& key, const Entry& entry) {
   IntegerText scratch;
   const std::string_view member = SetValue(call.store.context(), entry.value()).random(*call.context.random, scratch);
-  call.reply.bulk(member);
+  call.bulk(member);
   call.scratch.clear();
   ByteWriter{call.scratch}(member);
   call.change(key, kSetRemove, call.scratch);
@@ -147,7 +147,7 @@ void pop_many(Call& call, const Key& key, const Entry& entry, uint64_t count) {
   }
   TextList drawn;
   draw_members(call, SetValue(call.store.context(), entry.value()), count,
-               [&](std::string_view member) { drawn.add(member); });
+               [&](std::string_view member) { drawn.add(call, member); });
   call.expect_change(drawn.count(), drawn.texts().size());
   if (drawn.reply(call, TextList::As::set)) call.change(key, kSetRemove, drawn.texts());
 }
@@ -180,11 +180,11 @@ void srandmember(Call& call) {
   if (entry == nullptr || entry->elements() == 0) return counts ? call.reply.array(0) : call.reply.null();
   const SetValue set(call.store.context(), entry->value());
   IntegerText scratch;
-  if (!counts) return call.reply.bulk(set.random(*call.context.random, scratch));
+  if (!counts) return call.bulk(set.random(*call.context.random, scratch));
   if (count >= 0) {
     TextList drawn;
     draw_members(call, set, std::min(static_cast<uint64_t>(count), set.size()),
-                 [&](std::string_view member) { drawn.add(member); });
+                 [&](std::string_view member) { drawn.add(call, member); });
     static_cast<void>(drawn.reply(call, TextList::As::array));
     return;
   }
@@ -192,7 +192,7 @@ void srandmember(Call& call) {
   LongReply reply(call);
   call.reply.array(static_cast<uint64_t>(-count));
   for (; count < 0; ++count) {
-    call.reply.bulk(set.random(*call.context.random, scratch));
+    call.bulk(set.random(*call.context.random, scratch));
     if (!reply.fits()) return;
   }
 }
@@ -206,7 +206,7 @@ void sscan(Call& call) {
   NameMatcher matcher(scan.pattern);
   TextList matching;
   const auto take = [&](std::string_view member) {
-    if (matcher.matches(member)) matching.add(member);
+    if (matcher.matches(member)) matching.add(call, member);
   };
   if (entry->encoding() == Encoding::hashtable) {
     std::vector<SetMember*> found;

@@ -28,20 +28,8 @@ bool find_sources(Call& call, size_t first, size_t count, bool reads, Sources& s
   return true;
 }
 
-// Counts the members that a command has looked at.
-class Pace {
- public:
-  explicit Pace(Call& call) : call_(call) {}
-  void step() {
-    if (++steps_ % kElementsPerPace == 0) call_.pace(kElementsPerPace);
-  }
-
- private:
-  Call& call_;
-  uint64_t steps_ = 0;
-};
-
-bool has(const Call& call, const Value& set, std::string_view member) {
+bool has(Call& call, const Value& set, std::string_view member) {
+  call.step(member.size());
   return set.data != nullptr && SetValue(call.store.context(), set).contains(member);
 }
 
@@ -51,9 +39,8 @@ template <class Visit>
 void intersect(Call& call, Sources sources, Visit&& visit) {
   if (std::any_of(sources.begin(), sources.end(), is_empty)) return;
   std::sort(sources.begin(), sources.end(), [](const Value& a, const Value& b) { return size_of(a) < size_of(b); });
-  Pace pace(call);
   SetIterator members(sources.front());
-  for (std::string_view member; members.next(member); pace.step()) {
+  for (std::string_view member; members.next(member); call.step(member.size())) {
     const bool in_all =
         std::all_of(sources.begin() + 1, sources.end(), [&](const Value& other) { return has(call, other, member); });
     if (in_all && !visit(member)) return;
@@ -65,19 +52,18 @@ void subtract(Call& call, const Sources& sources, Visit&& visit) {
   if (is_empty(sources.front())) return;
   uint64_t others_size = 0;
   for (size_t i = 1; i < sources.size(); ++i) others_size += size_of(sources[i]);
-  Pace pace(call);
   // Each member is looked up in each other set, or each member of the others in the first: whatever is less.
   const bool marks = others_size < size_of(sources.front()) * (sources.size() - 1) / 2;
   NewSet excluded(call.store);
   for (size_t i = 1; marks && i < sources.size(); ++i) {
     if (is_empty(sources[i])) continue;
     SetIterator others(sources[i]);
-    for (std::string_view member; others.next(member); pace.step()) {
+    for (std::string_view member; others.next(member); call.step(member.size())) {
       if (has(call, sources.front(), member)) excluded.add(member);
     }
   }
   SetIterator members(sources.front());
-  for (std::string_view member; members.next(member); pace.step()) {
+  for (std::string_view member; members.next(member); call.step(member.size())) {
     const bool is_excluded = marks ? excluded.get().contains(member)
                                    : std::any_of(sources.begin() + 1, sources.end(),
                                                  [&](const Value& other) { return has(call, other, member); });
@@ -86,11 +72,10 @@ void subtract(Call& call, const Sources& sources, Visit&& visit) {
 }
 
 void unite(Call& call, const Sources& sources, NewSet& result) {
-  Pace pace(call);
   for (const Value& source : sources) {
     if (is_empty(source)) continue;
     SetIterator members(source);
-    for (std::string_view member; members.next(member); pace.step()) result.add(member);
+    for (std::string_view member; members.next(member); call.step(member.size())) result.add(member);
   }
 }
 
@@ -118,7 +103,7 @@ void reply_combined(Call& call, Algebra how) {
   if (!find_sources(call, 1, call.args.size() - 1, true, sources)) return;
   TextList result;
   combine(call, how, sources, [&](std::string_view member) {
-    result.add(member);
+    result.add(call, member);
     return result.texts().size() <= call.context.reply_bytes_max;  // the reply would be too long in any case
   });
   static_cast<void>(result.reply(call, TextList::As::set));

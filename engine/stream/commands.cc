@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "engine/dispatch.h"
+#include "engine/keyspace/many_elements.h"
 #include "engine/stream/stream_call.h"
 #include "engine/stream/trimming.h"
 
@@ -67,7 +68,8 @@ void xadd(Call& call) {
   ByteWriter writer(call.scratch);
   writer(append);
   writer.varint(fields / 2);
-  for (const std::string_view text : call.args.subspan(options.first_field)) writer(text);
+  for (const std::string_view text : call.args.subspan(options.first_field))
+    call.append_with_length(call.scratch, text);
   call.change(key, stream_op(StreamOp::append), call.scratch);
   trim_stream(call, key, *stream, options.trimming);
   reply_id(call.reply, append.id);
@@ -90,9 +92,12 @@ void xdel(Call& call) {
   if (stream == nullptr) return call.reply.integer(0);
   std::vector<StreamId> ids;
   if (!parse_ids(call, 2, ids)) return;
-  std::sort(ids.begin(), ids.end());
+  sort_paced(call, ids);
   ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
-  std::erase_if(ids, [&](const StreamId& id) { return !stream->contains(id); });
+  std::erase_if(ids, [&](const StreamId& id) {
+    call.step();
+    return !stream->contains(id);
+  });
   if (!ids.empty()) {
     change_stream(call, key, StreamOp::erase, ids);
     Stream::Counters counters = stream->counters;

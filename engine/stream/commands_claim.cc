@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "engine/dispatch.h"
+#include "engine/keyspace/many_elements.h"
 #include "engine/stream/stream_call.h"
 
 namespace chainring::engine {
@@ -82,6 +83,7 @@ class Claims {
 
   // Returns whether the entry's reply was written.
   bool claim(const StreamId& id) {
+    call_.step();
     const StreamGroup::Pending* pending = group_.pending().find(id);
     if (!stream_.contains(id)) {
       if (pending != nullptr) gone_.ids.push_back(id);
@@ -94,7 +96,7 @@ class Claims {
     const uint64_t known = pending == nullptr ? 1 : pending->deliveries;
     const uint64_t more = options_.only_ids ? known : known + 1;
     claimed_.entries.push_back({id, options_.deliveries >= 0 ? static_cast<uint64_t>(options_.deliveries) : more});
-    options_.only_ids ? reply_id(call_.reply, id) : static_cast<void>(reply_entry(call_.reply, stream_, id));
+    options_.only_ids ? reply_id(call_.reply, id) : static_cast<void>(reply_entry(call_, stream_, id));
     return true;
   }
 
@@ -130,6 +132,7 @@ void xclaim(Call& call) {
     const auto id = parse_stream_id(call.args[i], 0);
     if (!id) break;
     ids.push_back(*id);
+    call.step();
   }
   if (!parse_claim_options(call, 5 + ids.size(), options)) return;
   if (options.last_id > group->last_id) {
@@ -137,7 +140,7 @@ void xclaim(Call& call) {
   }
   note_consumer(call, key, *group, call.args[3], false);
   std::vector<StreamId> sorted = ids;
-  std::sort(sorted.begin(), sorted.end());
+  sort_paced(call, sorted);
   const bool repeats = std::adjacent_find(sorted.begin(), sorted.end()) != sorted.end();
   Claims claims(call, key, *stream, *group, options);
   OpenArray entries(call.reply);
@@ -187,6 +190,7 @@ void xautoclaim(Call& call) {
   if (!ok) return;
   const StreamGroup* group = stream == nullptr ? nullptr : stream->group(call.args[2]);
   if (group == nullptr) return no_such_group(call);
+  call.expect_change(std::min<uint64_t>(static_cast<uint64_t>(count), group->pending().size()), 0);
   note_consumer(call, key, *group, call.args[3], false);
 
   const auto& pending = group->pending();

@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "engine/dispatch.h"
+#include "engine/keyspace/many_elements.h"
 #include "engine/stream/stream_call.h"
 
 namespace chainring::engine {
@@ -103,11 +104,26 @@ void xgroup_setid(Call& call) {
   call.reply.ok();
 }
 
+// What is very much goes in parts, before its group or consumer goes by one op.
+template <class Pending>
+void acknowledge_most(Call& call, const NamedInXgroup& named, const Pending& pending) {
+  call.expect_change(pending.size(), 0);
+  while (pending.size() > kElementsPerPace) {
+    Acknowledgement some{named.group->name, {}};
+    for (auto at = pending.first(); some.ids.size() < kElementsPerPace; at = pending.next(at)) {
+      some.ids.push_back(pending[at].id);
+    }
+    change_stream(call, named.key, StreamOp::acknowledge, some);
+  }
+}
+
 void xgroup_destroy(Call& call) {
   const NamedInXgroup named = find_for_xgroup(call, true, false);
   if (!named.ok) return;
-  if (named.group != nullptr) change_stream(call, named.key, StreamOp::drop_group, NamedGroup{call.args[3]});
-  call.reply.integer(named.group == nullptr ? 0 : 1);
+  if (named.group == nullptr) return call.reply.integer(0);
+  acknowledge_most(call, named, named.group->pending());
+  change_stream(call, named.key, StreamOp::drop_group, NamedGroup{call.args[3]});
+  call.reply.integer(1);
 }
 
 void xgroup_createconsumer(Call& call) {
@@ -124,7 +140,7 @@ void xgroup_delconsumer(Call& call) {
   const StreamConsumer* consumer = named.group->find(call.args[4]);
   if (consumer == nullptr) return call.reply.integer(0);
   const uint64_t pending = consumer->pending.size();
-  call.expect_change(pending, 0);
+  acknowledge_most(call, named, consumer->pending);
   change_stream(call, named.key, StreamOp::drop_consumer, NamedConsumer{call.args[3], call.args[4]});
   call.reply.integer(static_cast<int64_t>(pending));
 }
@@ -137,9 +153,12 @@ void xack(Call& call) {
   if (group == nullptr) return call.reply.integer(0);
   Acknowledgement done{call.args[2], {}};
   if (!parse_ids(call, 3, done.ids)) return;
-  std::sort(done.ids.begin(), done.ids.end());
+  sort_paced(call, done.ids);
   done.ids.erase(std::unique(done.ids.begin(), done.ids.end()), done.ids.end());
-  std::erase_if(done.ids, [&](const StreamId& id) { return group->pending().find(id) == nullptr; });
+  std::erase_if(done.ids, [&](const StreamId& id) {
+    call.step();
+    return group->pending().find(id) == nullptr;
+  });
   if (!done.ids.empty()) change_stream(call, key, StreamOp::acknowledge, done);
   call.reply.integer(static_cast<int64_t>(done.ids.size()));
 }

@@ -78,7 +78,7 @@ void info_progress(Call& call, const Stream& stream, const StreamGroup& group) {
 // The first entry, or the last one.
 void info_edge(Call& call, std::string_view name, const Stream& stream, const StreamId& id) {
   call.reply.bulk(name);
-  if (!reply_entry(call.reply, stream, id)) call.reply.null();
+  if (!reply_entry(call, stream, id)) call.reply.null();
 }
 
 // `count` of 0: all.
@@ -128,7 +128,7 @@ void info_full(Call& call, const Stream& stream, uint64_t count) {
   uint64_t written = 0;
   for (StreamReader reader(stream, {}, kGreatestStreamId); (count == 0 || written < count) && reader.next();
        ++written) {
-    reply_entry(call.reply, reader);
+    reply_entry(call, reader);
     call.pace(1);
   }
   entries.close(written);

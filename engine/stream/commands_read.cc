@@ -15,7 +15,6 @@ namespace {
 
 using protocol::CommandId;
 
-constexpr uint64_t kEntriesPerTurn = 1000;  // after so many the command may give way to others
 // So many entries make one record at most. XREADGROUP gives a consumer no more at once; its next call goes on there.
 constexpr uint64_t kDeliveredMax = 250'000;
 
@@ -30,14 +29,13 @@ Written reply_entries(Call& call, size_t begin, StreamReader& reader, uint64_t c
   Written written;
   while (written.ids.size() < count && reader.next()) {
     const size_t before = out.size();
-    reply_entry(call.reply, reader);
+    reply_entry(call, reader);
     written.whole = out.size() - begin <= call.context.reply_bytes_max;
     if (!written.whole) {
       out.resize(before);
       break;
     }
     written.ids.push_back(reader.id());
-    if (written.ids.size() % kEntriesPerTurn == 0) call.pace(kEntriesPerTurn);
   }
   entries.close(written.ids.size());
   return written;
@@ -257,7 +255,7 @@ void read_pending(Call& call, const ReadOptions& options, const GroupSource& sou
          at = pending.next(at), ++written) {
       const StreamId& id = pending[at].id;
       const size_t before = call.reply.out().size();
-      if (reply_entry(call.reply, *source.stream, id)) {
+      if (reply_entry(call, *source.stream, id)) {
         if (call.reply.out().size() - reply.begin() > call.context.reply_bytes_max && written != 0) {
           call.reply.out().resize(before);
           break;
@@ -286,6 +284,7 @@ bool read_new(Call& call, const ReadOptions& options, const GroupSource& source,
   reply.begin_stream(source.key.text);
   StreamReader reader(stream, *id_behind(group.last_id), kGreatestStreamId);
   const Written written = reply_entries(call, reply.begin(), reader, std::min(options.count, kDeliveredMax));
+  if (call.ops.empty()) call.expect_change(written.ids.size(), 0);
   const bool keeps = !options.needs_no_acknowledgement && !written.ids.empty();
   note_consumer(call, source.key, group, options.consumer, keeps);
   if (written.ids.empty()) {

@@ -78,6 +78,7 @@ bool parse_range(Call& call, size_t from_arg, size_t to_arg, StreamId& from, Str
 bool parse_ids(Call& call, size_t first, std::vector<StreamId>& ids) {
   ids.resize(call.args.size() - first);
   for (size_t i = 0; i < ids.size(); ++i) {
+    call.step();
     if (!parse_id(call, first + i, ids[i])) return false;
   }
   return true;
@@ -92,20 +93,20 @@ void note_consumer(Call& call, const Key& key, const StreamGroup& group, std::st
   change_stream(call, key, StreamOp::set_consumer, ConsumerChange{group.name, consumer, call.context.now, active});
 }
 
-void reply_entry(protocol::ReplyWriter& reply, StreamReader& reader) {
-  reply.array(2);
-  reply_id(reply, reader.id());
-  reply.array(2 * uint64_t{reader.fields()});
+void reply_entry(Call& call, StreamReader& reader) {
+  call.reply.array(2);
+  reply_id(call.reply, reader.id());
+  call.reply.array(2 * uint64_t{reader.fields()});
   reader.each_field([&](std::string_view name, std::string_view value) {
-    reply.bulk(name);
-    reply.bulk(value);
+    call.bulk(name);
+    call.bulk(value);
   });
 }
 
-bool reply_entry(protocol::ReplyWriter& reply, const Stream& stream, const StreamId& id) {
+bool reply_entry(Call& call, const Stream& stream, const StreamId& id) {
   StreamReader reader(stream, id, id);
   if (!reader.next()) return false;
-  reply_entry(reply, reader);
+  reply_entry(call, reader);
   return true;
 }
 

@@ -50,9 +50,9 @@ void note_consumer(Call& call, const Key& key, const StreamGroup& group, std::st
 
 inline void reply_id(protocol::ReplyWriter& reply, const StreamId& id) { reply.bulk(StreamIdText(id).view()); }
 // The entry at which the reader is: its id and its fields.
-void reply_entry(protocol::ReplyWriter& reply, StreamReader& reader);
+void reply_entry(Call& call, StreamReader& reader);
 // The same for one id. Returns false, and writes nothing, when there is no such entry.
-bool reply_entry(protocol::ReplyWriter& reply, const Stream& stream, const StreamId& id);
+bool reply_entry(Call& call, const Stream& stream, const StreamId& id);
 
 // An array whose length is known at its end.
 class OpenArray {

@@ -1,6 +1,7 @@
 #include "engine/stream/trimming.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/stream/stream_call.h"
 
@@ -163,7 +164,20 @@ bool parse_trim_options(Call& call, StreamTrimming& trimming) {
 uint64_t trim_stream(Call& call, const Key& key, const Stream& stream, const StreamTrimming& trimming) {
   if (trimming.by == By::nothing) return 0;
   const Trimmed trimmed = plan(call, stream, trimming);
-  if (trimmed.entries != 0) change_stream(call, key, StreamOp::trim, trimmed.through);
+  if (trimmed.entries == 0) return 0;
+  // In parts, since an undo log gets a copy of each block.
+  const auto& blocks = stream.blocks();
+  size_t bytes = 0;
+  for (auto at = blocks.first(); at != blocks.end() && blocks[at].id < trimmed.through;) {
+    const StreamBlock block = blocks[at].view();
+    bytes += block.bytes().size();
+    at = blocks.next(at);
+    if (bytes < kBytesPerPace || block.last_live_id() >= trimmed.through) continue;
+    change_stream(call, key, StreamOp::trim, block.last_live_id());
+    call.step(std::exchange(bytes, 0));
+    at = blocks.first();
+  }
+  change_stream(call, key, StreamOp::trim, trimmed.through);
   return trimmed.entries;
 }
 

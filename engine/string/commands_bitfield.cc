@@ -76,7 +76,9 @@ bool parse_operation_at(Call& call, size_t& at, FieldOperation& operation) {
 std::optional<std::vector<FieldOperation>> parse_operations(Call& call) {
   std::vector<FieldOperation> operations;
   Overflow overflow = Overflow::wrap;
+  operations.reserve(call.args.size() / 3);
   for (size_t at = 2; at < call.args.size();) {
+    call.step();
     if (call.option(at, "overflow") && at + 1 < call.args.size()) {
       if (!parse_overflow(call, at + 1, overflow)) return std::nullopt;
       at += 2;
@@ -167,6 +169,7 @@ void run_operations(Call& call, const std::vector<FieldOperation>& operations, b
   if (writes && !make_room(call, key, entry, operations)) return;
   call.reply.array(operations.size());
   for (const FieldOperation& operation : operations) {
+    call.step();
     entry = call.store.find(key);
     TextScratch scratch;
     const std::string_view text = entry == nullptr ? std::string_view() : entry->text(scratch);

@@ -206,12 +206,20 @@ void bitop(Call& call) {
     return call.reply.integer(0);
   }
   call.expect_change(1, size);
-  std::string result(size, '\0');
-  for (size_t i = 3; i < call.args.size(); ++i) {
-    TextScratch scratch;
-    const bool copies = i == 3 && *operation != BitOperation::invert;
-    combine(result, text_of(call.find(call.key(i)), scratch), copies ? BitOperation::combine_or : *operation);
-    call.pace(1 + size / kBytesPerPace * kElementsPerPace);
+  std::string result;
+  result.reserve(size);
+  std::string part;
+  for (size_t at = 0; at < size; at += part.size()) {
+    part.assign(std::min(size - at, kBytesPerPace), '\0');
+    for (size_t i = 3; i < call.args.size(); ++i) {
+      TextScratch scratch;
+      const std::string_view text = text_of(call.find(call.key(i)), scratch);
+      const bool copies = i == 3 && *operation != BitOperation::invert;
+      combine(part, text.substr(std::min(at, text.size()), part.size()),
+              copies ? BitOperation::combine_or : *operation);
+      call.step(part.size());
+    }
+    result.append(part);
   }
   call.set(target, result, kNoDeadline);
   call.reply.integer(static_cast<int64_t>(size));

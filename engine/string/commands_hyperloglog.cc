@@ -51,6 +51,7 @@ void pfadd(Call& call) {
   HyperLogLog log = hyperloglog_of(entry);
   bool changed = entry == nullptr;
   for (const std::string_view element : call.args.subspan(2)) {
+    call.step(element.size());
     const Change change = log.add(element, call.store.context().limits.hll_sparse_max_bytes);
     if (change == Change::corrupt) return call.reply.error(kCorruptHyperLogLog);
     changed = changed || change == Change::done;
@@ -70,6 +71,7 @@ bool merge_keys(Call& call, size_t first, HyperLogLog::Registers& registers, boo
     if (entry == nullptr) continue;
     TextScratch scratch;
     const std::string_view text = entry->text(scratch);
+    call.step(sizeof registers);
     dense = dense || HyperLogLog::is_dense(text);
     if (!HyperLogLog::merge(text, registers)) {
       call.reply.error(kCorruptHyperLogLog);

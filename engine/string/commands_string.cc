@@ -18,7 +18,7 @@ using Lifetime = SetOptions::Lifetime;
 void reply_text(Call& call, const Entry* entry) {
   if (entry == nullptr) return call.reply.null();
   TextScratch scratch;
-  call.reply.bulk(entry->text(scratch));
+  call.bulk(entry->text(scratch));
 }
 
 bool has_text(const Entry& entry, std::string_view text) {
@@ -51,7 +51,7 @@ void mget(Call& call) {
     reply_text(call, entry);
     any_compressed = any_compressed || (entry != nullptr && entry->encoding() == Encoding::compressed);
   }
-  for (size_t i = 1; i < call.args.size() && any_compressed; ++i) call.store.after_reading(call.key(i));
+  for (size_t i = 1; i < call.args.size() && any_compressed; ++i, call.step()) call.store.after_reading(call.key(i));
 }
 
 void getdel(Call& call) {
@@ -241,7 +241,7 @@ void getrange(Call& call) {
   if (end < 0) end = std::max<int64_t>(end + size, 0);
   end = std::min(end, size - 1);
   if (start > end) return call.reply.bulk({});
-  call.reply.bulk(text.substr(static_cast<size_t>(start), static_cast<size_t>(end - start + 1)));
+  call.bulk(text.substr(static_cast<size_t>(start), static_cast<size_t>(end - start + 1)));
 }
 
 struct LcsOptions {

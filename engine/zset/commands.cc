@@ -58,9 +58,11 @@ void add(Call& call, AddOptions options) {
     ScoredMember one{};
     return read(first, one) ? add_members(call, options, {&one, 1}) : call.reply.error(protocol::errors::kNotFloat);
   }
-  std::vector<ScoredMember> members((call.args.size() - first) / 2);
-  for (size_t i = 0; i < members.size(); ++i) {
-    if (!read(first + 2 * i, members[i])) return call.reply.error(protocol::errors::kNotFloat);
+  std::vector<ScoredMember> members;
+  members.reserve((call.args.size() - first) / 2);
+  for (size_t at = first; at < call.args.size(); at += 2) {
+    call.step();
+    if (!read(at, members.emplace_back())) return call.reply.error(protocol::errors::kNotFloat);
   }
   add_members(call, options, members);
 }
@@ -75,7 +77,8 @@ void zrem(Call& call) {
   if (entry == nullptr) return call.reply.integer(0);
   std::string& payload = call.scratch;
   for (const std::string_view member : call.args.subspan(2)) {
-    if (Zset(entry).score(member)) ByteWriter{payload}(member);
+    call.step(member.size());
+    if (Zset(entry).score(member)) call.append_with_length(payload, member);
   }
   const uint64_t size = entry->elements();
   if (payload.empty()) return call.reply.integer(0);
@@ -100,7 +103,10 @@ void zmscore(Call& call) {
   const auto zset = zset_to_read(call, 1);
   if (!zset) return;
   call.reply.array(call.args.size() - 2);
-  for (const std::string_view member : call.args.subspan(2)) reply_score(call, zset->score(member));
+  for (const std::string_view member : call.args.subspan(2)) {
+    call.step(member.size());
+    reply_score(call, zset->score(member));
+  }
 }
 
 void reply_rank(Call& call, bool reverse) {

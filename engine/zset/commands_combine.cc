@@ -154,13 +154,12 @@ bool CombineQuery::parse(Call& call, size_t numkeys) {
 template <class Take>
 void intersect(Call& call, const CombineQuery& query, Take&& take) {
   const Source& smallest = query.sources.front();
-  Steps steps(call);
   bool goes_on = true;
   smallest.visit_all([&](std::string_view member, double first_score) {
     if (!goes_on) return;
     double score = smallest.weighted(first_score);
     for (size_t i = 1; i < query.sources.size(); ++i) {
-      steps.step();
+      call.step();
       const auto other = query.sources[i].score(member);
       if (!other) return;
       score = query.join(score, query.sources[i].weight * *other);
@@ -170,7 +169,6 @@ void intersect(Call& call, const CombineQuery& query, Take&& take) {
 }
 
 void combine(Call& call, const CombineQuery& query, NewZset& made) {
-  Steps steps(call);
   if (query.combination == Combination::intersect) {
     intersect(call, query, [&](std::string_view member, double score) {
       made->set(member, score);
@@ -179,7 +177,7 @@ void combine(Call& call, const CombineQuery& query, NewZset& made) {
   } else if (query.combination == Combination::unite) {
     for (const Source& source : query.sources) {
       source.visit_all([&](std::string_view member, double score) {
-        steps.step();
+        call.step();
         const ZsetItem* other = made->find(member);
         const double value = source.weighted(score);
         made->set(member, other == nullptr ? value : query.join(other->score(), value));
@@ -188,7 +186,7 @@ void combine(Call& call, const CombineQuery& query, NewZset& made) {
   } else {
     query.sources.front().visit_all([&](std::string_view member, double score) {
       for (size_t i = 1; i < query.sources.size(); ++i) {
-        steps.step();
+        call.step();
         if (query.sources[i].score(member)) return;
       }
       made->set(member, score);

@@ -2,9 +2,11 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdio>
+#include <deque>
 #include <vector>
 
 #include "base/text.h"
+#include "engine/keyspace/many_elements.h"
 #include "engine/string/float_text.h"
 #include "engine/zset/geo.h"
 #include "engine/zset/handlers.h"
@@ -118,7 +120,9 @@ void geoadd(Call& call) {
     return call.reply.error(protocol::errors::kSyntax);
   }
   std::vector<ScoredMember> members;
+  members.reserve(left / 3);
   for (size_t at = first; at < call.args.size(); at += 3) {
+    call.step();
     GeoPoint point;
     if (!parse_place(call, at, point)) return;
     members.push_back({geo_score(point), call.args[at + 2]});
@@ -143,6 +147,7 @@ void geohash(Call& call) {
   if (!zset) return;
   call.reply.array(call.args.size() - 2);
   for (const std::string_view member : call.args.subspan(2)) {
+    call.step();
     const auto score = zset->score(member);
     score ? call.reply.bulk(geo_hash_text(geo_point(*score))) : call.reply.null();
   }
@@ -153,6 +158,7 @@ void geopos(Call& call) {
   if (!zset) return;
   call.reply.array(call.args.size() - 2);
   for (const std::string_view member : call.args.subspan(2)) {
+    call.step();
     const auto score = zset->score(member);
     score ? reply_place(call, geo_point(*score)) : call.reply.null_array();
   }
@@ -163,6 +169,7 @@ struct Found {
   double score;
   double distance;  // meters
   GeoPoint point;
+  size_t number;  // in the order of finding
 };
 
 // GEOSEARCH and the older GEORADIUS commands.
@@ -184,10 +191,10 @@ class GeoSearch {
   [[nodiscard]] bool parse_member(size_t arg);
   [[nodiscard]] bool check_options();
 
-  [[nodiscard]] std::vector<Found> find() const;
-  void sort(std::vector<Found>& found) const;
-  void reply(const std::vector<Found>& found);
-  void store(const std::vector<Found>& found);
+  [[nodiscard]] std::deque<Found> find() const;
+  void sort(std::deque<Found>& found) const;
+  void reply(const std::deque<Found>& found);
+  void store(const std::deque<Found>& found);
 
   Call& call_;
   Form form_;
@@ -310,42 +317,42 @@ bool GeoSearch::check_options() {
   return error.empty();
 }
 
-std::vector<Found> GeoSearch::find() const {
+std::deque<Found> GeoSearch::find() const {
   const uint64_t enough = any_ ? count_ : UINT64_MAX;
-  std::vector<Found> found;
-  Steps steps(call_);
+  std::deque<Found> found;
   for (const ScoreRange& cell : shape_.cells()) {
     if (found.size() >= enough) break;
     source_.visit(source_.ranks(cell), false, [&](std::string_view member, double score) {
-      steps.step();
+      call_.step();
       if (found.size() >= enough) return;
       const GeoPoint point = geo_point(score);
       if (const auto distance = shape_.distance_within(point)) {
-        found.push_back({std::string(member), score, *distance, point});
+        found.push_back({std::string(member), score, *distance, point, found.size()});
       }
     });
   }
   return found;
 }
 
-void GeoSearch::sort(std::vector<Found>& found) const {
+void GeoSearch::sort(std::deque<Found>& found) const {
   // COUNT means the nearest ones.
   const Order order = order_ == Order::none && count_ != 0 && !any_ ? Order::ascending : order_;
   if (order != Order::none) {
-    std::stable_sort(found.begin(), found.end(), [&](const Found& a, const Found& b) {
+    sort_paced(call_, found, [&](const Found& a, const Found& b) {
+      if (a.distance == b.distance) return a.number < b.number;
       return order == Order::ascending ? a.distance < b.distance : a.distance > b.distance;
     });
   }
-  if (count_ != 0 && found.size() > count_) found.resize(count_);
+  if (count_ != 0) shrink_paced(call_, found, count_);
 }
 
-void GeoSearch::reply(const std::vector<Found>& found) {
+void GeoSearch::reply(const std::deque<Found>& found) {
   const size_t begin = call_.reply.out().size();
   const int with = with_distance_ + with_hash_ + with_place_;
   call_.reply.array(found.size());
   for (const Found& one : found) {
     if (with > 0) call_.reply.array(1 + static_cast<uint64_t>(with));
-    call_.reply.bulk(one.member);
+    call_.bulk(one.member);
     if (with_distance_) reply_distance(call_, one.distance / shape_.unit);
     if (with_hash_) call_.reply.integer(static_cast<int64_t>(one.score));
     if (with_place_) reply_place(call_, one.point);
@@ -356,9 +363,10 @@ void GeoSearch::reply(const std::vector<Found>& found) {
   }
 }
 
-void GeoSearch::store(const std::vector<Found>& found) {
+void GeoSearch::store(const std::deque<Found>& found) {
   NewZset members(call_.store);
   for (const Found& one : found) {
+    call_.step();
     members->set(one.member, stores_distance_ ? one.distance / shape_.unit : one.score);
   }
   store_members(call_, call_.key(store_arg_), members);
@@ -370,10 +378,11 @@ void GeoSearch::run() {
   source_ = Zset(entry);
   has_source_ = entry != nullptr;
   if (!parse_fixed()) return;
-  std::vector<Found> found;
+  std::deque<Found> found;
   if (has_source_) found = find();
   sort(found);
   store_arg_ == 0 ? reply(found) : store(found);
+  shrink_paced(call_, found);
 }
 
 using Form = GeoSearch::Form;

@@ -3,6 +3,7 @@
 #include <unordered_set>
 
 #include "base/text.h"
+#include "engine/keyspace/many_elements.h"
 #include "engine/keyspace/waiting.h"
 #include "engine/zset/handlers.h"
 
@@ -122,7 +123,7 @@ void reply_different(Call& call, const Zset& zset, uint64_t count, Scores scores
   const uint64_t size = zset.size();
   MembersReply reply(call, count, scores);
   const auto add = [&](std::string_view member, double score) { reply.add(member, score); };
-  if (count < size / kDrawnOneOf) {
+  if (count < std::min(size / kDrawnOneOf, kDrawnOneByOneMax)) {
     std::unordered_set<uint64_t> drawn;
     while (drawn.size() < count) {
       const uint64_t rank = random.below(size);
@@ -131,9 +132,8 @@ void reply_different(Call& call, const Zset& zset, uint64_t count, Scores scores
   } else {
     uint64_t passed = 0;
     uint64_t taken = 0;
-    Steps steps(call);
     zset.visit_all([&](std::string_view member, double score) {
-      steps.step();
+      call.step();
       const bool takes = random.below(size - passed++) < count - taken;
       if (takes) add(member, score);
       taken += takes;

@@ -112,9 +112,8 @@ void range(Call& call, By by, Order order, bool stores = false) {
   const bool backwards = query.order == Order::descending;
   if (stores) {
     NewZset members(call.store);
-    Steps steps(call);
     zset->visit(found, false, [&](std::string_view member, double score) {
-      steps.step();
+      call.step();
       members->set(member, score);
     });
     return store_members(call, call.key(1), members);

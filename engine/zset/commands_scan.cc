@@ -28,8 +28,8 @@ void zscan(Call& call) {
   const auto take = [&](std::string_view member, std::string_view score) {
     if (!matcher.matches(member)) return;
     if (matching.texts().size() > call.context.reply_bytes_max) return;  // an error in any case
-    matching.add(member);
-    matching.add(score);
+    matching.add(call, member);
+    matching.add(call, score);
   };
   if (zset->large() != nullptr) {
     std::vector<ZsetItem*> found;

@@ -51,7 +51,7 @@ std::optional<Zset> zset_to_read(Call& call, size_t arg) {
 }
 
 MembersReply::MembersReply(Call& call, uint64_t count, Scores scores, const Key* from)
-    : call_(call), steps_(call), scores_(scores), begin_(call.reply.out().size()) {
+    : call_(call), scores_(scores), begin_(call.reply.out().size()) {
   const uint64_t replies = scores == Scores::flat ? 2 * count : count;
   if (from == nullptr) {
     call.reply.array(replies);
@@ -63,10 +63,9 @@ MembersReply::MembersReply(Call& call, uint64_t count, Scores scores, const Key*
 }
 
 void MembersReply::add(std::string_view member, double score) {
-  steps_.step();
-  if (too_long_) return;
+  if (too_long_) return call_.step();
   if (scores_ == Scores::pairs) call_.reply.array(2);
-  call_.reply.bulk(member);
+  call_.bulk(member);
   if (scores_ != Scores::none) call_.reply.number(score);
   too_long_ = call_.reply.out().size() - begin_ > call_.context.reply_bytes_max;
 }
@@ -86,8 +85,7 @@ void add_members(Call& call, const AddOptions& options, std::span<const ScoredMe
     call.create(key, ValueType::zset);
     entry = call.store.find(key);
   }
-  // An op has a member once, and a member's second score is judged by its first.
-  const bool one_by_one = names_one_twice(members);
+  bool one_by_one = false;
   std::string& payload = call.scratch;
   payload.clear();
   const auto change = [&] {
@@ -103,7 +101,14 @@ void add_members(Call& call, const AddOptions& options, std::span<const ScoredMe
     member = at++->member;
     return true;
   };
-  for (const auto& [score, member] : members) {
+  for (size_t i = 0; i < members.size(); ++i) {
+    if (i % kElementsPerPace == 0) {
+      change();
+      // An op has a member once, and a member's second score is judged by its first.
+      one_by_one = names_one_twice(members.subspan(i, std::min(kElementsPerPace, members.size() - i)));
+    }
+    const auto& [score, member] = members[i];
+    call.step(member.size());
     ahead.before_one(next);
     last = Addition::decide(options, Zset(entry).score(member), score);
     if (last.kind == Addition::Kind::not_a_number) {
@@ -114,7 +119,7 @@ void add_members(Call& call, const AddOptions& options, std::span<const ScoredMe
     if (last.kind == Addition::Kind::adds || last.kind == Addition::Kind::changes) {
       write_scored(payload, last.score, member);
     }
-    if (one_by_one) change();
+    if (one_by_one || payload.size() > kBytesPerPace) change();
   }
   change();
   if (!options.increment) return call.reply.integer(options.count_changed ? added + changed : added);
@@ -133,7 +138,7 @@ void remove_ranks(Call& call, const Key& key, const Zset& zset, const Ranks& ran
     return call.change(key, kZsetRemove, payload);
   }
   for (uint64_t left = ranks.count; left > 0;) {
-    const uint64_t count = std::min(left, kReadBetweenPaces);
+    const uint64_t count = std::min(left, kElementsPerPace);
     const Zset present(call.store.find(key));
     payload.clear();
     for (const uint64_t end : {ranks.first, ranks.first + count - 1}) {

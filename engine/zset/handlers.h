@@ -21,21 +21,6 @@ void register_zset_pop_commands(Dispatch& dispatch);      // commands_pop.cc
 void register_zset_combine_commands(Dispatch& dispatch);  // commands_combine.cc
 void register_zset_scan_commands(Dispatch& dispatch);     // commands_scan.cc
 
-inline constexpr uint64_t kReadBetweenPaces = 1024;  // elements between two calls of Call::pace()
-
-// Calls Call::pace() now and then.
-class Steps {
- public:
-  explicit Steps(Call& call) : call_(call) {}
-  void step() {
-    if (++steps_ % kReadBetweenPaces == 0) call_.pace(kReadBetweenPaces);
-  }
-
- private:
-  Call& call_;
-  uint64_t steps_ = 0;
-};
-
 // The sorted set of an argument's key, an empty one when the key is absent. Nothing, with the error written, when the
 // key holds another type.
 [[nodiscard]] std::optional<Zset> zset_to_read(Call& call, size_t arg);
@@ -61,7 +46,6 @@ class MembersReply {
 
  private:
   Call& call_;
-  Steps steps_;
   Scores scores_;
   size_t begin_;
   bool too_long_ = false;

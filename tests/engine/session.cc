@@ -18,15 +18,19 @@ std::string Session::run(std::span<const std::string_view> args) {
     return out;
   }
   if (!Database::runs(command->id)) throw std::runtime_error("not run by the engine: " + std::string(args[0]));
+  std::string scratch;
   const ExecContext context{.now = now,
                             .random = &random,
                             .db = db,
-                            .slot = {},
+                            .slot = slot,
                             .slots = slots,
                             .scan_ends = false,
                             .reply_bytes_max = reply_bytes_max,
                             .looked_at = nullptr,
-                            .may_keep_results = true};
+                            .may_keep_results = true,
+                            .pacer = pacer,
+                            .scratch = &scratch,
+                            .guests = guests};
   database.execute(*command, args, context, reply, ops);
   return out;
 }
@@ -35,7 +39,7 @@ std::string Session::Line(std::string_view line) { return run(words(line)); }
 
 std::string Session::op_lines() const {
   std::string lines;
-  for (const auto& [slot, bytes] : ops.slots()) lines += engine::op_lines(bytes);
+  for (const Ops::OfSlot& of_slot : ops.slots()) lines += engine::op_lines(of_slot.bytes);
   return lines;
 }
 

@@ -24,13 +24,11 @@ struct Killed : std::runtime_error {
 // Ends the command at the given call of pace(). In each call before it does something else.
 class TestPacer final : public Pacer {
  public:
-  void pace(size_t elements) override {
-    most = std::max(most, elements);
+  void pace(size_t) override {
     if (++calls >= kill_at) throw Killed();
     if (meanwhile) meanwhile();
   }
   size_t calls = 0;
-  size_t most = 0;
   size_t kill_at = SIZE_MAX;
   std::function<void()> meanwhile;
 };
@@ -198,7 +196,28 @@ TEST_CASE("a script may have values that are as long as a value can be, and chan
   session.ask({"setrange", "k", "150000000", "x"});
   TestPacer pacer;
   CHECK(session.ask({"eval", "local v = redis.call('get', 'k') return #(v .. 'y')", "0"}, &pacer) == ":150000002\r\n");
-  CHECK(pacer.most > 100'000);  // so others have their turn in between
+  CHECK(pacer.calls > 1000);  // so others have their turn in between
+}
+
+TEST_CASE("C functions of Lua give way, and end when their script is killed", "[R50]") {
+  const std::string_view call =
+      GENERATE(as<std::string_view>(), "cjson.encode(t)", "cjson.decode(json)", "table.concat(t)", "table.sort(t)",
+               "cmsgpack.pack(t)", "cmsgpack.unpack(packed)", "('x'):rep(2e7)", "redis.sha1hex(json:rep(20))", "t");
+  CAPTURE(call);
+  constexpr std::string_view kBefore =
+      "redis.call('set', 'k', 1) local json = '[' .. ('1,'):rep(1e5) .. '1]' local t = cjson.decode(json) "
+      "local packed = cmsgpack.pack(t) return ";
+  TestPacer without;
+  ScriptSession().ask({"eval", kBefore, "0"}, &without);
+  ScriptSession session;
+  TestPacer pacer;
+  pacer.kill_at = without.calls + 20;
+  uint64_t in_use = 0;
+  pacer.meanwhile = [&] { in_use = session.database.script_bytes_in_use(); };
+  CHECK_THROWS_AS(session.ask({"eval", concat(kBefore, call), "0"}, &pacer), Killed);
+  CHECK(in_use > 1'000'000);
+  CHECK(session.database.script_bytes_in_use() == 0);
+  CHECK(session.eval("return redis.call('exists', 'k')") == ":0\r\n");
 }
 
 TEST_CASE("as many arguments as unpack() gives leave room for the reply") {
