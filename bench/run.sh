@@ -2,6 +2,7 @@
 # ./dev bench [--rounds N] [--requests N]: throughput through the router beside one redis-server.
 # ./dev bench writes [--rounds N] [--connections N]: writes on three copies beside redis-server with replicas and WAIT.
 # ./dev bench transactions [--rounds N]: EXEC over several slots beside EXEC in one.
+# ./dev bench several [CASE...]: what touches several slots or takes long, and what others wait, beside redis-server.
 # ./dev bench messages [--rounds N]: PUBLISH to many listeners and BLPOP by many workers, beside redis-server.
 # ./dev bench reads [--rounds N] [--seconds S]: reads from any member beside reads from the head.
 # ./dev bench pipe [--rounds N] [--requests N]: what a reader waits while another client fills the server.
@@ -37,8 +38,12 @@ if [[ ${1:-} == messages ]]; then
   cmake --build build/release --target messages >&2
   export MESSAGES_BINARY=$PWD/build/release/bench/load/messages
 fi
+if [[ ${1:-} == several ]]; then
+  tests/clients/install_libraries.sh >&2
+  export NODE_PATH=$PWD/build/clients/node_modules
+fi
 case ${1:-} in
-  writes | transactions | messages | reads | pipe | commands | memory | hits | large)
+  writes | transactions | several | messages | reads | pipe | commands | memory | hits | large)
     exec python3 "bench/$1.py" "${@:2}"
     ;;
 esac

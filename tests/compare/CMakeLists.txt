@@ -7,7 +7,9 @@ target_link_libraries(engine_server PRIVATE chainring_engine)
 set(environment "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
 
 add_test(NAME "compare: sequences" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/compare.py)
+add_test(NAME "compare: several slots"
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/compare.py --slots several --count 40)
 add_test(NAME "compare: conversations"
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/conversations_test.py)
-set_tests_properties("compare: sequences" "compare: conversations" PROPERTIES TIMEOUT 600 RUN_SERIAL ON
-  ENVIRONMENT "${environment}")
+set_tests_properties("compare: sequences" "compare: several slots" "compare: conversations"
+  PROPERTIES TIMEOUT 600 RUN_SERIAL ON ENVIRONMENT "${environment}")

@@ -6,6 +6,7 @@
     ./dev compare list --seed 17         one sequence
     ./dev compare --play FILE            a sequence as it was printed
     ./dev compare list --engine          at the engine alone, which is built in seconds
+    ./dev compare --slots several        the same sequences with each key in a slot of its own, through the router
 
 It starts its own redis-server and its own cluster. Sequences are played at a node and through a router, in RESP2 and in
 RESP3, taking turns by their seeds. A sequence that differs is shortened until nothing more can be left out.
@@ -106,6 +107,11 @@ MISPLACED = (b"CROSSSLOT", b"MOVED", b"ERR Script attempted to access keys that 
 CLEAN = [[b"SELECT", b"1"], _REMOVE, [b"SELECT", b"0"], _REMOVE]
 
 
+def spread(requests):
+    """The same without the keys' tag, so that each key is in a slot of its own."""
+    return [[word.replace(b"{t}", b"(t)") for word in request] for request in requests]
+
+
 class Difference:
     """place, request, name: of the first command that was answered otherwise; expected and got are replies."""
 
@@ -126,12 +132,15 @@ class Comparison:
         """servers: {"node": Server, "router": Server}; either may be left out."""
         self.redis, self.servers = redis, servers
         self.misplaced = 0
+        self.several_slots = False
 
     def play(self, units, where, version):
-        """The first Difference, or None. Requests that take keys of several slots by mistake are left out."""
+        """The first Difference, or None. In one slot, requests that take other keys by mistake are left out."""
         while True:
             difference = self._play(units, where, version)
-            if difference is None or difference.got[0] != b"-" or not difference.got[1].startswith(MISPLACED):
+            if difference is None or self.several_slots:
+                return difference
+            if difference.got[0] != b"-" or not difference.got[1].startswith(MISPLACED):
                 return difference
             place = difference.place
             for number, unit in enumerate(units):
@@ -141,11 +150,14 @@ class Comparison:
                     break
             self.misplaced += 1
 
+    def _placed(self, requests):
+        return spread(requests) if self.several_slots else requests
+
     def _play(self, units, where, version):
-        requests = [request for unit in units for request in unit.requests()]
+        requests = self._placed([request for unit in units for request in unit.requests()])
         server = self.servers[where]
         for each in (self.redis, server):
-            each.begin(version, CLEAN + requests)
+            each.begin(version, self._placed(CLEAN) + requests)
         (expected, _), (got, error) = self.redis.end(version), server.end(version)
         if error is None and expected == got:
             return None
@@ -156,15 +168,14 @@ class Comparison:
         found = sequences.first_difference(requests, one, replies.parse_all(got)[len(CLEAN):])
         return Difference(requests, found) if found else None
 
-    @staticmethod
-    def _fatal(server, version, units):
+    def _fatal(self, server, version, units):
         """The place of the last request before the connection or the process ends, if it does so again."""
         place = -1
-        server.begin(version, CLEAN)
+        server.begin(version, self._placed(CLEAN))
         server.end(version)
         for unit in units:
             place += len(unit.requests())
-            server.begin(version, unit.requests())
+            server.begin(version, self._placed(unit.requests()))
             if server.end(version)[1] is not None:
                 break
         return place
@@ -300,11 +311,14 @@ def play_file(comparison, path):
 
 
 def run(arguments, comparison):
+    comparison.several_slots = arguments.slots == "several"
+    if comparison.several_slots:
+        del comparison.servers["node"]  # it answers CROSSSLOT, as in Redis Cluster
     if arguments.play:
         return play_file(comparison, arguments.play)
     anywhere = next(iter(comparison.servers.values()))
     commands = grammar.commands_of(docs_of(comparison.redis))
-    generator = sequences.Generator(commands_of_both(commands, anywhere), commands)
+    generator = sequences.Generator(commands_of_both(commands, anywhere), commands, arguments.keyspace)
     families = arguments.families or sequences.FAMILIES
     if arguments.engine and not arguments.families:
         families = [family for family in families if family != "connection"]  # that is a process' own matter
@@ -344,7 +358,11 @@ def main():
     parser.add_argument("--most", type=int, default=20, help="end a family after so many kinds of differences [20]")
     parser.add_argument("--out", metavar="FOLDER", help="write found-FAMILY.md there")
     parser.add_argument("--engine", action="store_true", help="play at the engine alone")
+    parser.add_argument("--slots", choices=("one", "several"), default="one", help="where the keys are [one]")
+    parser.add_argument("--keyspace", action="store_true", help="KEYS, SCAN and their like in MULTI and scripts too")
     arguments = parser.parse_args()
+    if arguments.engine and arguments.slots == "several":
+        parser.error("keys in several slots need a cluster")
     for family in arguments.families:
         if family not in sequences.FAMILIES:
             parser.error(f"there is no family '{family}'; these are: {', '.join(sequences.FAMILIES)}")

@@ -103,7 +103,8 @@ def _shorter(command):
 class Generator:
     """commands: {name: grammar.Command} of what both servers have; documented: of all that redis-server has."""
 
-    def __init__(self, commands, documented_commands):
+    def __init__(self, commands, documented_commands, keyspace_anywhere=False):
+        self.only_plain = {"swapdb"} if keyspace_anywhere else KEYSPACE_WIDE
         self.commands, self.documented = commands, list(documented_commands.values())
         self.beginnings = _beginnings()
         self.by_family = {family: [c for c in commands.values() if c.family == family] for family in FAMILIES}
@@ -169,7 +170,7 @@ class Generator:
             pool = self.by_family["generic"]
         command = random.choice(pool)
         waits = command.name in WAIT and command.family != "stream"  # XREAD: only with BLOCK. 7.0 has no such scripts.
-        if (waits and how != "multi") or (command.name in KEYSPACE_WIDE and how != "plain"):
+        if (waits and how != "multi") or (command.name in self.only_plain and how != "plain"):
             command = random.choice(builders or [c for c in self.by_family["generic"] if c.name not in KEYSPACE_WIDE])
         request = grammar.make(command, random, _DRAWN_KEYS, blocking=how == "multi")
         if command.name.startswith("command|"):  # about another request
