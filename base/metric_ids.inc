@@ -2,6 +2,7 @@
 CHAINRING_METRIC(build_info)
 CHAINRING_METRIC(wire_version)
 CHAINRING_METRIC(uptime)
+CHAINRING_METRIC(longest_turn)
 CHAINRING_METRIC(process_cpu)
 CHAINRING_METRIC(process_memory)
 CHAINRING_METRIC(open_files)

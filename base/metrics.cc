@@ -29,6 +29,9 @@ constexpr MetricSpec kTable[] = {
     {M::wire_version, "chainring_wire_version", gauge, kRoles, "",
      "Processes of one wire version work together, whatever their release."},
     {M::uptime, "chainring_uptime_seconds", gauge, kRoles, "", "Time since the process started."},
+    {M::longest_turn, "chainring_longest_turn_seconds", gauge, kRoles, "",
+     "The longest turn of the event loop since the start or CONFIG RESETSTAT. Every client of the process waits so "
+     "long."},
     {M::process_cpu, "chainring_process_cpu_seconds_total", counter, kRoles, "mode",
      "Processor time that the process has used, by mode: user, system."},
     {M::process_memory, "chainring_process_resident_memory_bytes", gauge, kRoles, "",

@@ -473,6 +473,7 @@ void Session::release_for_backlog(Client& client) {
 // Clients that have used up their share of the last turn go on at the end of this one, after the others.
 void Session::begin_turn(Now now) {
   now_ = now;
+  counters_.longest_turn = std::max(counters_.longest_turn, now.worked);
   if (now.worked >= kMicrosPerMilli) note_event("execution", {}, now.worked);
   ++turn_;
   for (const ClientId id : std::exchange(waiting_for_turn_, {})) {

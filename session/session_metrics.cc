@@ -11,6 +11,7 @@ void process(const Session& session, Now now, MetricsWriter& out) {
   out.value(Metric::build_info, 1, {kChainringVersion, facts.role_name, session.settings().text(Setting::name)});
   out.value(Metric::wire_version, protocol::kWireVersion);
   out.seconds(Metric::uptime, now.mono - facts.started_at);
+  out.seconds(Metric::longest_turn, session.counters().longest_turn);
   if (facts.figures == nullptr) return;
   out.seconds(Metric::process_cpu, facts.figures->cpu_user, {"user"});
   out.seconds(Metric::process_cpu, facts.figures->cpu_system, {"system"});

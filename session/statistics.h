@@ -58,6 +58,7 @@ struct Counters {
   uint64_t query_limit_closed = 0;
   uint64_t evicted_clients = 0;
   uint64_t idle_closed = 0;
+  Micros longest_turn = 0;
   uint64_t login_closed = 0;  // unread output, a long request or too much time before the login
   uint64_t failed_logins = 0;
   LatencyHistogram durations;

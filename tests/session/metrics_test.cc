@@ -41,6 +41,15 @@ TEST_CASE("Clients.metrics: connections, commands by name, errors by code, bytes
   CHECK(text.find("command=\"get\"} 0") == std::string::npos);
 }
 
+TEST_CASE("Clients.metrics: the longest turn stays when shorter ones follow") {
+  Rig rig;
+  for (const Micros worked : {123'456, 10}) {
+    rig.now.worked = worked;
+    rig.connect();
+  }
+  CHECK(has_line(metrics(rig), "chainring_longest_turn_seconds 0.123456"));
+}
+
 TEST_CASE(
     "Clients.metrics: a duration is from the turn of the request to the turn of its reply, in the client's order") {
   Rig rig;
