@@ -17,9 +17,6 @@ constexpr Difference kDifferences[] = {
      "Who waits longest is served first, at whatever router; after a change of the slot's head the order begins anew. "
      "Of several lists, the first that has elements is served, as long as others do not push at the same time. On lock "
      "keys there is no order: clients ask the coordinators again and again."},
-    {"copy restore sunionstore sinterstore sdiffstore zunionstore zinterstore zdiffstore spop bitop",
-     "A command that would change more than a million elements, or 64 MiB that are not in its arguments, is refused, "
-     "because every member has to apply it within a part of its lease."},
     {"dump function|dump",
      "The bytes are those of the plainest encoding that Redis reads, not always those that it writes."},
     {"fcall fcall_ro", "The variables of a library are each node's own, so functions keep in keys what has to last."},
