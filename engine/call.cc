@@ -18,6 +18,7 @@ constexpr uint64_t kSmallBytesMax = uint64_t{1} << 20;
 constexpr uint64_t kClonedBytesMax = uint64_t{64} << 10;
 // Of the payload of an op on elements that is not worth cutting.
 constexpr size_t kUncutBytesMax = 256;
+constexpr size_t kShortOpHeaderBytes = 5;
 constexpr uint64_t kNanosPerElement = 250;
 
 bool one_is_guest(const Key& first, const Key& second) {
@@ -59,6 +60,7 @@ void Call::bulk_paced(std::string_view text) {
 void Call::add_op(const Key& key, OpCode code, std::string_view payload, std::string_view more_payload) {
   std::string& out = ops.bytes_of(key.slot);
   const size_t payload_bytes = payload.size() + more_payload.size();
+  if (out.empty()) out.reserve(kShortOpHeaderBytes + key.text.size() + payload_bytes);  // most commands have one op
   append_op_header(out, code, key.db, key.text, payload_bytes);
   out.append(payload);
   if (!more_payload.empty()) out.append(more_payload);

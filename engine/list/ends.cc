@@ -22,8 +22,11 @@ uint64_t removed_at_once_max(const Call& call, const Key& key) {
 
 void remove_at(Call& call, const Key& key, ListEnd end, uint64_t size, uint64_t count) {
   if (count == size) return call.remove(key);
-  const IndexRange range[] = {{end == ListEnd::left ? 0 : size - count, count}};
-  remove_ranges(call, key, range);
+  const IndexRange range{end == ListEnd::left ? 0 : size - count, count};
+  if (count > 1) return remove_ranges(call, key, {&range, 1});
+  call.scratch.clear();
+  ListRanges::add(call.scratch, range.first, 1);
+  call.change(key, kListRemove, call.scratch);
 }
 
 }  // namespace

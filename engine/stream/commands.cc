@@ -95,7 +95,7 @@ void xdel(Call& call) {
   sort_paced(call, ids);
   ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
   std::erase_if(ids, [&](const StreamId& id) {
-    call.step();
+    call.step(call.store.context().limits.stream_node_max_bytes);  // a block is searched
     return !stream->contains(id);
   });
   if (!ids.empty()) {
