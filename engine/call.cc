@@ -42,7 +42,8 @@ void Call::make_room(std::string& out, size_t more) {
 
 void Call::keep_room() {
   make_room(reply.out(), 0);
-  if (!ops.empty()) make_room(ops.bytes_of(ops.slots().back().slot), 0);
+  if (!ops.empty() && ops.slots().back().bytes.size() > kBytesPerPace)
+    make_room(ops.bytes_of(ops.slots().back().slot), 0);
 }
 
 void Call::append_paced(std::string& out, std::string_view text) {

@@ -11,20 +11,25 @@ namespace chainring::engine {
 
 inline constexpr size_t kBytesPerPace = size_t{256} << 10;
 
+template <class GiveWay>
+[[gnu::noinline]] void reallocate_in_parts(std::string& out, size_t capacity, const GiveWay& give_way) {
+  std::string grown;
+  grown.reserve(capacity);
+  for (size_t at = 0; at < out.size(); at += kBytesPerPace) {
+    grown.append(out, at, kBytesPerPace);
+    give_way();
+  }
+  out.swap(grown);
+}
+
 // Lets a long string grow ahead of need: growing by itself, it would be copied at once. Afterwards it has room for
 // `more`, and for what is added to it until the next pace.
 template <class GiveWay>
-void reserve_in_parts(std::string& out, size_t more, const GiveWay& give_way) {
+inline void reserve_in_parts(std::string& out, size_t more, const GiveWay& give_way) {
   constexpr size_t kSpareBytes = size_t{2} << 20;
   const size_t size = out.size() + more;
   if (size < kSpareBytes || size + kSpareBytes <= out.capacity()) return;
-  std::string larger;
-  larger.reserve(size + out.size() + 2 * kSpareBytes);
-  for (size_t at = 0; at < out.size(); at += kBytesPerPace) {
-    larger.append(out, at, kBytesPerPace);
-    give_way();
-  }
-  out.swap(larger);
+  reallocate_in_parts(out, size + out.size() + 2 * kSpareBytes, give_way);
 }
 
 // Returns the size of the last part, after which it has not given way.

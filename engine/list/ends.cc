@@ -86,12 +86,6 @@ void remove_ranges(Call& call, const Key& key, std::span<const IndexRange> range
   if (!call.scratch.empty()) call.change(key, kListRemove, call.scratch);
 }
 
-void reply_element(Call& call, const Listpack::Element& element) {
-  if (!element.is_integer) return call.bulk(element.text);
-  call.reply.bulk_integer(element.integer);
-  call.step();
-}
-
 void pop_many(Call& call, const Key& key, const Entry& entry, ListEnd end, uint64_t count) {
   const uint64_t size = entry.elements();
   size_t bytes = 0;

@@ -38,6 +38,10 @@ struct IndexRange {
 // REQUIRES: the ranges ascend, are in the key's list, and leave an element.
 void remove_ranges(Call& call, const Key& key, std::span<const IndexRange> ranges);
 
-void reply_element(Call& call, const Listpack::Element& element);
+inline void reply_element(Call& call, const Listpack::Element& element) {
+  if (!element.is_integer) return call.bulk(element.text);
+  call.reply.bulk_integer(element.integer);
+  call.step();
+}
 
 }  // namespace chainring::engine

@@ -7,7 +7,6 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "engine/script/environment.h"
-#include "engine/script/interpreter.h"
 
 namespace chainring::engine {
 namespace {
@@ -149,7 +148,7 @@ void push_names(lua_State* lua) {
 }
 
 void ResultWriter::work(size_t bytes) {
-  Interpreter::of(lua_).work(lua_, Interpreter::kWorkPerValue + bytes / Interpreter::kBytesPerWork);
+  interpreter_.work(lua_, Interpreter::kWorkPerValue + bytes / Interpreter::kBytesPerWork);
 }
 
 void ResultWriter::write_text() {

@@ -8,6 +8,7 @@
 
 #include <lua5.1/lua.hpp>
 
+#include "engine/script/interpreter.h"
 #include "protocol/reply.h"
 
 namespace chainring::engine {
@@ -38,7 +39,11 @@ class ResultWriter {
   // `booleans`: the script has asked for RESP3, where true and false are no numbers. REQUIRES: the running C function
   // has the upvalues of push_names().
   ResultWriter(lua_State* lua, protocol::ReplyWriter& reply, bool booleans, size_t bytes_max)
-      : lua_(lua), reply_(reply), booleans_(booleans), end_(reply.out().size() + bytes_max) {}
+      : lua_(lua),
+        interpreter_(Interpreter::of(lua)),
+        reply_(reply),
+        booleans_(booleans),
+        end_(reply.out().size() + bytes_max) {}
 
   // Takes the value on top of the stack. Returns false when the reply becomes too long.
   [[nodiscard]] bool write(int depth = 0);
@@ -55,6 +60,7 @@ class ResultWriter {
   [[nodiscard]] std::string_view top_text(bool as_line);
 
   lua_State* lua_;
+  Interpreter& interpreter_;
   protocol::ReplyWriter& reply_;
   bool booleans_;
   size_t end_;

@@ -36,6 +36,7 @@ constexpr int kCollectedKilobytes = 100;
 
 // Lua's collector, its compiler and its own C functions run no instructions. They give way here.
 void* Interpreter::allocate(void* self, void* block, size_t old_size, size_t new_size) {
+  if (block == nullptr && new_size == 0) return nullptr;  // the parts that a table does not have
   auto& interpreter = *static_cast<Interpreter*>(self);
   interpreter.goes_on(kWorkPerValue + (new_size < kLargeBlockBytes ? new_size / kBytesPerWork : 0));
   if (new_size == 0) {
@@ -46,7 +47,9 @@ void* Interpreter::allocate(void* self, void* block, size_t old_size, size_t new
   const size_t used = interpreter.used_ - old_size + new_size;
   if (new_size > old_size && used > interpreter.limit_) return nullptr;
   const bool in_parts = new_size >= kLargeBlockBytes && new_size > old_size;
-  void* moved = in_parts ? interpreter.grow_in_parts(block, old_size, new_size) : std::realloc(block, new_size);
+  void* moved = in_parts           ? interpreter.grow_in_parts(block, old_size, new_size)
+                : block == nullptr ? std::malloc(new_size)
+                                   : std::realloc(block, new_size);
   if (moved == nullptr) return new_size > old_size ? nullptr : block;
   interpreter.used_ = used;
   if (used > interpreter.alarm_) {
