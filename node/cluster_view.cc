@@ -45,18 +45,18 @@ size_t count_slots(const std::vector<protocol::SlotRange>& ranges) {
 }
 
 // The node of a shard, as Redis 7 describes it. Chainring has no replication offset, so the field is 0.
-void write_shard_node(ReplyWriter& reply, const TableMember& member, std::string_view id) {
+void write_shard_node(ReplyWriter& reply, const TableMember& member, int port, std::string_view id, bool is_replica) {
   reply.map(7);
   reply.bulk("id");
   reply.bulk(id);
   reply.bulk("port");
-  reply.integer(member.port);
+  reply.integer(port);
   reply.bulk("ip");
   reply.bulk(member.host);
   reply.bulk("endpoint");
   reply.bulk(member.host);
   reply.bulk("role");
-  reply.bulk("master");
+  reply.bulk(is_replica ? "replica" : "master");
   reply.bulk("replication-offset");
   reply.integer(0);
   reply.bulk("health");
@@ -100,8 +100,16 @@ void ClusterView::add_node(const TableMember& member) {
   nodes_.push_back({member, cluster_node_id(member.name, member.incarnation), {}, 0});
 }
 
+std::vector<ClusterView::Endpoint> ClusterView::endpoints(const Node& node) const {
+  const TableMember& member = node.member;
+  std::vector<Endpoint> all = {{member.port, node.id, false}};
+  if (replica_offset_ != 0)
+    all.push_back({member.port + replica_offset_, hex_id("replica", member.name, member.incarnation), true});
+  return all;
+}
+
 void ClusterView::show(const ring::Table& table, const TableMember& self) {
-  *this = ClusterView();
+  *this = ClusterView(replica_offset_);
   version_ = table.version();
   self_ = self.incarnation;
   std::unordered_map<MemberId, size_t> index;
@@ -149,14 +157,17 @@ std::string ClusterView::make_slots(RespVersion version) const {
   reply.array(runs_.size());
   for (const Run& run : runs_) {
     const Node& head = nodes_[run.head];
-    reply.array(3);
+    const std::vector<Endpoint> listed = endpoints(head);
+    reply.array(2 + listed.size());
     reply.integer(run.slots.first);
     reply.integer(run.slots.last);
-    reply.array(4);
-    reply.bulk(head.member.host);
-    reply.integer(head.member.port);
-    reply.bulk(head.id);
-    reply.map(0);  // other names of the node
+    for (const Endpoint& endpoint : listed) {
+      reply.array(4);
+      reply.bulk(head.member.host);
+      reply.integer(endpoint.port);
+      reply.bulk(endpoint.id);
+      reply.map(0);  // other names of the node
+    }
   }
   return out;
 }
@@ -178,8 +189,9 @@ std::string ClusterView::make_shards(RespVersion version) const {
       reply.integer(range.last);
     }
     reply.bulk("nodes");
-    reply.array(1);
-    write_shard_node(reply, node->member, node->id);
+    const std::vector<Endpoint> listed = endpoints(*node);
+    reply.array(listed.size());
+    for (const auto& [port, id, is_replica] : listed) write_shard_node(reply, node->member, port, id, is_replica);
   }
   return out;
 }
@@ -190,11 +202,16 @@ std::string ClusterView::make_nodes() const {
   for (const Node& node : nodes_) {
     const TableMember& member = node.member;
     if (!node.is_shown()) continue;
-    append_text(text, node.id, ' ', member.host, ':', member.port, '@', member.port, ' ',
-                member.incarnation == self_ ? "myself,master" : "master", is_alive(member) ? "" : ",fail", " - 0 0 ",
-                node.epoch, is_alive(member) ? " connected" : " disconnected");
-    for (const protocol::SlotRange& range : node.headed) append_range(text, range);
-    text.push_back('\n');
+    const std::string_view role = member.incarnation == self_ ? "myself,master" : "master";
+    for (const auto& [port, id, is_replica] : endpoints(node)) {
+      append_text(text, id, ' ', member.host, ':', port, '@', port, ' ', is_replica ? "slave" : role,
+                  is_alive(member) ? " " : ",fail ", is_replica ? node.id : "-", " 0 0 ", node.epoch,
+                  is_alive(member) ? " connected" : " disconnected");
+      if (!is_replica) {
+        for (const protocol::SlotRange& range : node.headed) append_range(text, range);
+      }
+      text.push_back('\n');
+    }
   }
   return text;
 }

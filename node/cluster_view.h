@@ -9,7 +9,8 @@
 // - The role of a node. Most libraries keep one for each address: the first that they meet (redis-py, node-redis), or
 //   the last.
 // - The slots of a master. Some keep one shard for each, so all that a node heads has to be in a single one.
-// A library that wants to read from replicas finds none, and reads from masters. Routers spread reads over the copies.
+// Most libraries that find no replica read from masters. For the others each node can have a second port, which is
+// listed as its only replica (replica-port-offset).
 //
 // Each answer is made once for a table, when it is first asked for, and kept as bytes. A planned change has many small
 // steps, and clients fetch everything again when they notice one. So planned steps are shown every kPlannedInterval at
@@ -40,6 +41,8 @@ namespace chainring::node {
 class ClusterView {
  public:
   static constexpr Micros kPlannedInterval = 100 * kMicrosPerMilli;
+
+  explicit ClusterView(uint16_t replica_offset = 0) : replica_offset_(replica_offset) {}
 
   // Shows `table`: now, or at a later call when the last change was shown less than kPlannedInterval ago. `self` is
   // this node, which is listed even when the table does not have it yet.
@@ -77,12 +80,20 @@ class ClusterView {
   };
 
   void show(const ring::Table& table, const protocol::TableMember& self);
+  // The node itself, and its second port if it has one.
+  struct Endpoint {
+    int port;
+    std::string id;
+    bool is_replica;
+  };
+  [[nodiscard]] std::vector<Endpoint> endpoints(const Node& node) const;
   void add_node(const protocol::TableMember& member);
   [[nodiscard]] bool urgent(const ring::Table& table) const;
   [[nodiscard]] std::string make_slots(protocol::RespVersion version) const;
   [[nodiscard]] std::string make_shards(protocol::RespVersion version) const;
   [[nodiscard]] std::string make_nodes() const;
 
+  uint16_t replica_offset_;
   TableVersion version_ = 0;
   bool shown_ = false;
   bool outdated_ = false;

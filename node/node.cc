@@ -75,6 +75,13 @@ Status Node::start(Now now) {
       {std::string(state_.settings.text(Setting::bind)), static_cast<uint16_t>(state_.settings.number(Setting::port))});
   if (!port.ok()) return port.status();
   state_.port = *port;
+  if (const int64_t offset = state_.settings.number(Setting::replica_port_offset); offset != 0) {
+    if (*port + offset > UINT16_MAX)
+      return {ErrorCode::invalid_argument, "port and replica-port-offset add up to no port"};
+    const Result<uint16_t> second = state_.transport.listen(
+        {std::string(state_.settings.text(Setting::bind)), static_cast<uint16_t>(*port + offset)});
+    if (!second.ok()) return second.status();
+  }
   direct_clients_.sessions().set_port(state_.port);
   state_.store.use_audience(channels_);
   state_.store.use_observer(channels_);

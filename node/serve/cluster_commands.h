@@ -28,7 +28,7 @@ class ClusterCommands {
 
   const NodeState& state_;
   session::Clients& clients_;
-  ClusterView view_;
+  ClusterView view_{static_cast<uint16_t>(state_.settings.number(Setting::replica_port_offset))};
 };
 
 }  // namespace chainring::node

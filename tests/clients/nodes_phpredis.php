@@ -17,6 +17,9 @@ $modes = [
     'masters alone' => RedisCluster::FAILOVER_NONE,
     'any node' => RedisCluster::FAILOVER_DISTRIBUTE,
 ];
+if (getenv('REPLICAS')) {
+    $modes['replicas alone'] = RedisCluster::FAILOVER_DISTRIBUTE_SLAVES;
+}
 foreach ($modes as $name => $mode) {
     $cluster = new RedisCluster(null, ["127.0.0.1:$port"]);
     $cluster->setOption(RedisCluster::OPT_SLAVE_FAILOVER, $mode);

@@ -11,12 +11,12 @@ def expect(what, got, expected)
   exit 1
 end
 
-# With `replica: true` this version asks replicas alone for SCAN, KEYS and DBSIZE, and there are none.
+# With `replica: true` this version asks replicas alone for SCAN, KEYS and DBSIZE.
 [false, true].each do |replica|
   redis = Redis.new(cluster: ["redis://127.0.0.1:#{PORT}"], replica: replica)
   KEYS.each { |key| expect("SET #{key}", redis.set(key, key), 'OK') }
   KEYS.each { |key| expect("GET #{key}", redis.get(key), key) }
-  unless replica
+  if !replica || ENV.key?('REPLICAS')
     expect('SCAN', redis.scan_each(match: 'redis-rb:*').sort, KEYS.sort)
     expect('KEYS', redis.keys('redis-rb:*'), KEYS.sort)
     expect('DBSIZE', redis.dbsize, KEYS.size)

@@ -118,6 +118,13 @@ class Nodes(unittest.TestCase):
         with CLUSTER.client() as client:
             self.assertEqual(client.call("FLUSHALL"), "OK")
 
+    def test_libraries_that_ask_replicas_alone_find_all_keys(self):
+        with Cluster("--nodes", 3, "--replica-port-offset", 5) as cluster:
+            port = str(cluster.endpoints()["n1"][1])
+            for name in ("redis-rb", "phpredis"):
+                with self.subTest(name), Program(*CHECKED[name], HEADS="3", NODE_PORTS=port, REPLICAS="1") as program:
+                    program.finish()
+
     def test_redis_cli_follows_slots(self):
         wait_until_settled(NODES)
         names = [f"follow:{i}" for i in range(50)]
