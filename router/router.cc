@@ -261,6 +261,8 @@ session::CommandPlacement Router::placement(const protocol::CommandSpec& command
     });
     return {first->place, {}, false, true};
   }
+  // Redis queues an MSET whose last key has no value, and refuses it when it runs.
+  if (command.routing == protocol::Routing::split_ok && args.size() % 2 == 0) return {served_slot(), {}, false, true};
   if (plan.kind == Plan::Kind::refused) return {{}, plan.refusal};
   return {{}, session::not_in_transaction(command)};
 }

@@ -108,6 +108,7 @@ DeferredReply run_at_each(const PlannedCommand& command) {
 // ---- first: LMPOP, BZPOPMIN
 
 std::string run_at_first(const PlannedCommand& command) {
+  if (command.keys.back().position + 1 == command.args.size()) return command.syntax_error();  // which end?
   std::string reply;
   for (const PlannedCommand::Key& key : command.keys) {
     reply = command.attempt.call(for_one_key(command, Kind::run, key)).reply;

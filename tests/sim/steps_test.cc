@@ -142,6 +142,13 @@ TEST_CASE("Steps: values travel in pieces, and leave nothing behind", "[R36]") {
   }
 }
 
+TEST_CASE("Steps: a malformed command gets its own error, and the others run") {
+  StepScene scene;
+  CHECK(
+      scene.exec({{"LMPOP", "2", "a", "b"}, {"MSET", "a", "1", "b"}, {"COPY", "a", "b", "DB", "99"}, {"INCR", "a"}}) ==
+      "ERR syntax error ERR wrong number of arguments for 'mset' command ERR DB index is out of range 1");
+}
+
 TEST_CASE("Steps: a script finds thousands of keys, one by another") {
   StepScene scene;
   CHECK(scene.eval("for i = 1, 2000 do redis.call('set', 'page:' .. i, 'page:' .. i + 1) end return 1") == "1");
