@@ -137,8 +137,9 @@ class Store final : private ChainObserver {
   [[nodiscard]] engine::ExecContext context_for(const RequestContext& requested) const;
   // Whether a command that needs memory may run. Under a policy of eviction, room is made first.
   [[nodiscard]] bool admits_growth(const RequestContext& requested, std::span<const std::string_view> args);
-  // Whether the keys of all marks are unchanged since the marks were made. Adds the keys' hashes to `watched`.
-  [[nodiscard]] bool unchanged(Slot slot, const std::vector<std::string>& marks, std::vector<uint64_t>& watched) const;
+  // Whether the keys of all marks are unchanged since the marks were made.
+  [[nodiscard]] bool unchanged(Slot slot, const std::vector<std::string>& marks, Millis now) const;
+  static void add_watched_keys(const std::vector<std::string>& marks, std::vector<uint64_t>& hashes);
   // Removes expired keys of the slot. Returns false when there were too many to remove them all.
   bool expire_slot(Slot slot, Millis now);
 
@@ -321,7 +322,7 @@ class Store final : private ChainObserver {
   void used_behind(Slot slot, std::span<const uint64_t> key_hashes) override { database_->note_uses(slot, key_hashes); }
   void committed(Slot slot, Sequence sequence) override;
   void dropped(Slot slot, bool outlived) override;
-  [[nodiscard]] bool may_copy(Slot slot) const override { return !is_busy(slot); }
+  [[nodiscard]] bool may_copy(Slot slot) const override { return !is_busy(slot) && !provisional_->is_large(slot); }
   uint32_t copy_out(Slot slot, engine::CopyCursor& cursor, size_t bytes_max, std::string& ops) override;
   void copy_ops(Slot slot, engine::CopyCursor& cursor, std::string_view record_ops, std::string& out) override;
 

@@ -36,7 +36,7 @@ std::optional<uint64_t> Store::line_up(const protocol::Transaction& transaction,
   std::string why;
   if (find_keys(transaction, requested.slot, why) != KeysAt::here) return std::nullopt;
   if (!key_hashes_.empty()) {
-    static_cast<void>(unchanged(requested.slot, transaction.marks, key_hashes_));
+    add_watched_keys(transaction.marks, key_hashes_);
     const std::span<const uint64_t> met = locks_.met(requested.slot);
     if ((transaction.flags() & protocol::kNoMandatoryKeys) != 0)
       key_hashes_.insert(key_hashes_.end(), met.begin(), met.end());

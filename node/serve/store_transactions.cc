@@ -21,10 +21,11 @@ struct WatchMark {
   uint64_t rules_number =
       0;  // number of the placement rules: under other rules a key may be in another slot, and change there
   uint8_t db = 0;
+  Millis valid_until = engine::kNoDeadline;  // when the first key expires: in a locked slot no record tells of that
   std::vector<uint64_t> key_hashes;
   template <class A>
   void fields(A& a) {
-    a(kind, slot, epoch, as_of, rules_number, db, key_hashes);
+    a(kind, slot, epoch, as_of, rules_number, db, valid_until, key_hashes);
   }
 };
 
@@ -43,7 +44,8 @@ bool runs_in_transaction(const protocol::CommandSpec& command) {
 // Expired keys are removed first, so that the removal does not count as a change of the key.
 void Store::watch(const Execution& execution) {
   const Slot slot = execution.slot;
-  expire_slot(slot, chains_.execution_time(slot, execution.now));
+  const Millis now = chains_.execution_time(slot, execution.now);
+  expire_slot(slot, now);
   const Sequence needs = chains_.rests_on(slot, key_hashes_);
   WatchMark mark;
   mark.slot = slot;
@@ -51,6 +53,10 @@ void Store::watch(const Execution& execution) {
   mark.as_of = std::max(needs, chains_.committed(slot));
   mark.rules_number = rules_number_;
   mark.db = execution.db;
+  for (const std::string_view key : execution.args.subspan(1)) {
+    const Millis deadline = database_->deadline_of(slot, key, execution.db);
+    if (deadline > now) mark.valid_until = std::min(mark.valid_until, deadline);
+  }
   mark.key_hashes = key_hashes_;
   for (const uint64_t hash : key_hashes_) watches_.watch(slot, watched_name(mark.db, hash), mark.as_of);
   reply_.clear();
@@ -82,12 +88,19 @@ bool Store::expire_slot(Slot slot, Millis now) {
   return false;
 }
 
-bool Store::unchanged(Slot slot, const std::vector<std::string>& marks, std::vector<uint64_t>& watched) const {
+void Store::add_watched_keys(const std::vector<std::string>& marks, std::vector<uint64_t>& hashes) {
+  for (const std::string& bytes : marks) {
+    if (const auto mark = decode<WatchMark>(bytes))
+      hashes.insert(hashes.end(), mark->key_hashes.begin(), mark->key_hashes.end());
+  }
+}
+
+bool Store::unchanged(Slot slot, const std::vector<std::string>& marks, Millis now) const {
   bool unchanged = true;
   for (const std::string& bytes : marks) {
     const auto mark = decode<WatchMark>(bytes);
     if (!mark || mark->kind != kMarkOfKeys) return false;
-    watched.insert(watched.end(), mark->key_hashes.begin(), mark->key_hashes.end());
+    if (mark->valid_until <= now) unchanged = false;
     // Under another epoch another member may have been head meanwhile, and watches_ does not know its changes.
     if (mark->epoch != chains_.epoch(slot)) unchanged = false;
     if (mark->rules_number != rules_number_) unchanged = false;
@@ -156,8 +169,9 @@ bool Store::execute(const protocol::Transaction& transaction, const RequestConte
   engine::ExecContext context = context_for(requested);
   context.may_keep_results = true;
   std::vector<uint64_t> watched;
+  add_watched_keys(transaction.marks, watched);
   const bool may_run =
-      transaction.marks.empty() || (expire_slot(slot, context.now) && unchanged(slot, transaction.marks, watched));
+      transaction.marks.empty() || (expire_slot(slot, context.now) && unchanged(slot, transaction.marks, context.now));
   reply_.clear();
   ops_.clear();
   if (!may_run) {

@@ -33,6 +33,23 @@ class AtExit {
   Action action_;
 };
 
+// What others change while a step is suspended must not get into its undo log.
+class StepPacer final : public engine::Pacer {
+ public:
+  StepPacer(PacedFiber& fiber, engine::Database& database, engine::Undo& undo)
+      : fiber_(fiber), database_(database), undo_(undo) {}
+  void pace(size_t elements) override {
+    database_.record(nullptr);
+    fiber_.pace(elements);
+    database_.record(&undo_);
+  }
+
+ private:
+  PacedFiber& fiber_;
+  engine::Database& database_;
+  engine::Undo& undo_;
+};
+
 // Notes the keys that the patterns of SORT name, and that the step does not have.
 class PatternKeys final : public engine::ScriptHost {
  public:
@@ -193,15 +210,13 @@ void Branch::lock_marked(const Step& step, Part& part) {
   std::vector<uint64_t> keys = step.hashes;
   if (!marks.empty()) {
     part.used = true;
-    store_.expire_slot(step.slot, results_.now);
-    static_cast<void>(store_.unchanged(step.slot, marks, keys));
+    Store::add_watched_keys(marks, keys);
   }
   if (step.kind == Kind::lock_all) keys.clear();
   lock(step, keys);
-  std::vector<uint64_t> watched;
-  if (store_.unchanged(step.slot, marks, watched)) return;
+  if (store_.unchanged(step.slot, marks, state_.lease.wall(state_.now.mono))) return;
   PartRecorder recorder(store_, *fiber_, id_, results_.now);
-  recorder.rest_on(step.slot, watched);
+  recorder.rest_on(step.slot, keys);
   recorder.wait_for_commits();
   give_up(Verdict::changed);
 }
@@ -276,13 +291,14 @@ protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep&
   engine::ExecContext context = store_.context_for(request_in(slot));
   context.now = results_.now;
   context.slots = here;
-  context.pacer = fiber_;
   context.scratch = &scratch;
   context.scripts = &patterns;
   context.guests = change.guests.empty() ? nullptr : &change.guests;
 
   engine::Ops ops;
   engine::Undo undo;
+  StepPacer pacer(*fiber_, database, undo);
+  context.pacer = &pacer;
   // Also a step that is given up half way hides what it has done, until release() has taken that back.
   const AtExit keep_undo([&] {
     database.record(nullptr);
@@ -302,7 +318,9 @@ protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep&
 
   std::string made = std::move(ops.bytes_of(slot));
   if (step.kind == Kind::write) fiber_->pace(cost_of_applying(made));
+  const size_t with_guests = made.size();
   if (!change.guests.empty()) separate_guests(made, result.guests, *fiber_);
+  provisional.count_guests(change, with_guests - made.size());
   result.changed = !made.empty();
   if (result.changed) provisional.add(change, std::move(made), undo.bytes());
   return result;

@@ -30,7 +30,7 @@ void TransactionLeader::begin(const RequestContext& requested, std::string_view 
   running.payload = requested.owner != nullptr ? payload : *running.bytes;
   running.single = single;
   running.seed = state_.random.next();
-  running.told_at = requested.to.came_at;
+  running.waits_from = running.told_at = requested.to.came_at;
   running.lines_up = state_.store.locks().any(requested.slot);  // most likely its first key is locked
   work_at_ = std::min(work_at_, state_.now.mono + kCheckInterval);
   if (!crowded_) start_attempt(running);
@@ -199,6 +199,7 @@ void TransactionLeader::fail(Running& running, const Attempt::Failure& failure) 
     running_.erase(running.number);
     return;
   }
+  if (!std::exchange(running.has_failed, true)) running.waits_from = state_.now.mono;
   const bool met_lock = failure.verdict == Verdict::busy;
   if (met_lock) ++counts_.met_locks;
   running.lines_up = running.lines_up || met_lock;
@@ -267,7 +268,7 @@ void TransactionLeader::list_holders(std::vector<MemoryHolder>& holders) {
 bool TransactionLeader::may_wait_on(const Running& running) const {
   const Micros patience = NodeState::kPatience * state_.request_timeout();
   if (running.attempt != nullptr) return running.attempt->waits_since() > state_.now.mono - patience;
-  return !running.unserved && state_.now.mono < running.requested.to.came_at + patience;
+  return !running.unserved && state_.now.mono < running.waits_from + patience;
 }
 
 // A sender gives its request up after request-timeout-ms without a message, and then nobody knows whether it ran. So it
@@ -290,7 +291,8 @@ void TransactionLeader::work() {
                                  protocol::ReplyStatus::in_line};
       messenger_.send(to.link, protocol::FrameType::reply, encode(told));
     }
-    const bool out_of_patience = running.attempt == nullptr && now >= to.came_at + NodeState::kPatience * timeout;
+    const bool out_of_patience =
+        running.attempt == nullptr && now >= running.waits_from + NodeState::kPatience * timeout;
     if (out_of_patience || running.told_at + timeout / 4 * 3 <= now) {
       refuse(running, running.unserved ? protocol::errors::kClusterDown : protocol::errors::kKeysInUse);
     } else if (running.attempt == nullptr && running.begins_at <= now) {

@@ -85,7 +85,9 @@ class TransactionLeader {
     bool unserved = false;  // see Attempt::Failure
     bool given_up = false;  // by its sender, which has written again since
     Micros begins_at = 0;   // while there is no attempt
-    Micros told_at = 0;     // when its sender learned last that it is under way
+    Micros waits_from = 0;  // its arrival, or the end of its first attempt, which may have computed for long
+    bool has_failed = false;
+    Micros told_at = 0;  // when its sender learned last that it is under way
 
     // The present attempt.
     std::unique_ptr<Attempt> attempt;

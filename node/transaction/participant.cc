@@ -18,7 +18,8 @@ void Participant::on_frame(ConnId via, FrameType type, std::string_view payload)
   if (reader.failed() || id.home >= kSlotCount) return;
   if (!open_.contains(id)) {
     // T17: what was lost of an attempt does not begin in the middle. Who leads one under an old epoch may be gone.
-    const bool begins = before == 0 && state_.table.range(id.home).epoch <= id.epoch && open_.size() < kBranchesMax;
+    const bool begins =
+        before == 0 && state_.table.range(id.home).epoch <= id.epoch && open_.size() < kBranchesMax && !full_;
     if (!begins) return messenger_.send(via, FrameType::vote, encode(protocol::Vote{id, kMoved}));
     open_[id] = {std::make_shared<Branch>(state_, messenger_, via, id), state_.now.mono};
   }

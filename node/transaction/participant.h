@@ -47,6 +47,7 @@ class Participant {
   void follow_table(bool all);
   // Adds the attempts that other nodes lead.
   void list_holders(std::vector<MemoryHolder>& holders);
+  void set_full(bool full) { full_ = full; }  // new attempts are told to come again
   [[nodiscard]] bool frees_memory() const { return releasing_ > 0; }
 
   // Asks for the outcomes that are overdue. Call it when next_tick() has come.
@@ -70,6 +71,7 @@ class Participant {
   std::map<TransactionId, Open> open_;
   size_t releasing_ = 0;                 // branches that are over, and take their changes back
   std::set<TransactionId> carried_out_;  // at present
+  bool full_ = false;
   Micros ask_at_ = 0;
   std::map<TransactionId, std::vector<Slot>> overdue_;  // recorded locks that were there at the last tick
 };

@@ -38,6 +38,20 @@ void ProvisionalChanges::add(Change& change, std::string ops, uint64_t undo_byte
   }
 }
 
+bool ProvisionalChanges::is_large(Slot slot) const {
+  constexpr uint64_t kSmallBytesMax = uint64_t{128} << 10;
+  if (bytes_ <= kSmallBytesMax) return false;
+  for (auto at = changes_.lower_bound({slot, {}}); at != changes_.end() && at->first.first == slot; ++at) {
+    if (at->second.applied && at->second.bytes > kSmallBytesMax) return true;
+  }
+  return false;
+}
+
+void ProvisionalChanges::count_guests(Change& change, uint64_t bytes) {
+  change.guest_bytes += bytes;
+  bytes_ += bytes;
+}
+
 bool ProvisionalChanges::is_guest(Slot slot, const TransactionId& id, std::string_view key) const {
   const auto at = changes_.find({slot, id});
   return at != changes_.end() && at->second.guests.contains(key);
@@ -45,6 +59,7 @@ bool ProvisionalChanges::is_guest(Slot slot, const TransactionId& id, std::strin
 
 void ProvisionalChanges::dismiss_guests(Slot slot, Change& change) {
   if (change.guests.empty()) return;
+  bytes_ -= std::exchange(change.guest_bytes, 0);
   std::string drops;
   for (const std::string& name : std::exchange(change.guests, {})) {
     engine::TextScratch scratch;

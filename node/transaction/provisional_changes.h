@@ -1,7 +1,7 @@
 // What steps have changed in the database of a head, before their transaction's outcome. No record has these changes.
 //
-// Who reads a changed key waits for its lock (T8). Who looks at a whole slot does not wait: the changes are taken back
-// for that one, and applied again before the next step.
+// Who reads a changed key waits for its lock (T8). Who looks at a whole slot does not wait: small changes are taken
+// back for that one, and applied again before the next step.
 //
 // Pure. Thread-safety: none; one owner. The database and the waiters are not owned and outlive it.
 #pragma once
@@ -33,7 +33,8 @@ class ProvisionalChanges {
     std::vector<std::string> ops;               // in chunks, so that none is copied as they grow
     bool applied = true;                        // the database has all of the ops
     std::set<std::string, std::less<>> guests;  // keys of other slots, in engine::kGuestDatabase
-    uint64_t bytes = 0;                         // its share of bytes()
+    uint64_t bytes = 0;                         // of its ops and undo log
+    uint64_t guest_bytes = 0;
   };
 
   ProvisionalChanges(engine::Database& database, KeyWaiters& waiters) : database_(database), waiters_(waiters) {}
@@ -44,13 +45,16 @@ class ProvisionalChanges {
   ProvisionalChanges& operator=(const ProvisionalChanges&) = delete;
 
   [[nodiscard]] engine::Database& database() { return database_; }
-  [[nodiscard]] uint64_t bytes() const { return bytes_; }  // of ops and undo logs
+  [[nodiscard]] uint64_t bytes() const { return bytes_; }  // of ops, undo logs and guests
+  // Whether hide() would take long in the slot. Who can, waits for the outcome instead.
+  [[nodiscard]] bool is_large(Slot slot) const;
 
   // The attempt's change, applied, for a step. Lifetime: until end() or discard_if(). REQUIRES: the slot is kept busy.
   Change& open(Slot slot, const TransactionId& id, engine::Pacer& pacer);
   // A step has made these ops, and the undo log has grown by so much.
   void add(Change& change, std::string ops, uint64_t undo_bytes);
   [[nodiscard]] bool is_guest(Slot slot, const TransactionId& id, std::string_view key) const;
+  void count_guests(Change& change, uint64_t bytes);  // they have grown by so much
   void dismiss_guests(Slot slot, Change& change);
   // Takes the change back for good, and returns its ops.
   std::vector<std::string> end(Slot slot, const TransactionId& id, engine::Pacer& pacer);

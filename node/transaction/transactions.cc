@@ -94,11 +94,12 @@ void Transactions::work() {
   limit_memory();
 }
 
-// The oldest never gives up for another one, so it ends. Nobody gives up while memory is on its way.
+// Beyond the bound nobody comes, so the oldest here is soon alone. Nobody gives up while memory is on its way.
 void Transactions::limit_memory() {
   const auto most = static_cast<uint64_t>(state_.settings.number(Setting::maxmemory_transactions));
   const uint64_t used = memory_bytes();
   state_.store.set_crowded(used > most / 4 * 3);
+  participant_.set_full(used > most);
   if (used <= most || participant_.frees_memory() || state_.store.frees_memory()) return;
   std::vector<MemoryHolder> holders;
   state_.store.list_holders(holders);

@@ -9,6 +9,7 @@
 #include "engine/nested.h"
 #include "engine/step.h"
 #include "node/transaction/plans.h"
+#include "protocol/lock_keys.h"
 
 namespace chainring::node {
 namespace {
@@ -32,18 +33,20 @@ std::string walk_on(const PlannedCommand& command, uint32_t& at, std::vector<std
 }
 
 // The keys that a walk names. A script that may write locks them: else it could rename what has gone meanwhile, and end
-// half done.
+// half done. Locks are left to their owners until it uses them.
 class FoundKeys {
  public:
   explicit FoundKeys(const PlannedCommand& command) : command_(command) {}
 
-  // `reply`: a key, an array of keys, or null.
+  // `reply`: a key, an array of keys, or null; of slots or of locks.
   void add(std::string_view reply) {
     Attempt& attempt = command_.attempt;
     std::vector<std::string_view> keys = engine::bulks_of(reply);
     std::erase_if(keys, [](std::string_view key) { return key.data() == nullptr; });
+    const bool locks = command_.locks_found && !keys.empty() &&
+                       !protocol::is_lock_key(keys.front(), command_.state.table.message().lock_prefixes);
     std::vector<Slot> slots;  // all are known before one of them turns out to be locked
-    for (size_t at = 0; command_.locks_found && at < keys.size(); ++at) slots.push_back(attempt.locate(keys[at]));
+    for (size_t at = 0; locks && at < keys.size(); ++at) slots.push_back(attempt.locate(keys[at]));
     std::vector<Attempt::Ticket> tickets;
     for (size_t at = 0; at < slots.size(); ++at)
       tickets.push_back(attempt.send(command_.step(Kind::look, slots[at], {keys[at]})));

@@ -112,6 +112,36 @@ TEST_CASE("Participant: nobody sees what steps have changed, and the next step d
   CHECK(part.scene.net.take_output(part.client) == "$-1\r\n");
 }
 
+TEST_CASE("Participant: what others write while a step is suspended is not undone with it (R51)", "[R51]") {
+  Part part;
+  for (const char* key : {"a", "{a}b"}) part.scene.say(part.client, concat("SETRANGE ", key, " 5000 x"));
+  protocol::Step step{protocol::Step::Kind::run, protocol::slot_of("a"), 0, {"LCS", "a", "{a}b", "LEN"}};
+  step.epoch = 1;
+  part.scene.send(part.home, FrameType::steps, protocol::Steps{part.id(1), 0, part.scene.now.wall}, encode(step));
+  REQUIRE(part.scene.node.store().is_busy(step.slot));
+  CHECK(part.scene.say(part.client, "INCR c") == ":1\r\n");
+  part.end(1, "a", false);
+  CHECK(part.scene.say(part.client, "INCR c") == ":2\r\n");
+}
+
+TEST_CASE("Participant: a watched key has changed by its deadline, also while its slot has locks (T10)", "[T10]") {
+  Part part;
+  part.scene.say(part.client, "SET a 1 PX 100");
+  CHECK(part.scene.say(part.client, "WATCH a") == "+OK\r\n");
+  CHECK(part.step(1, {"GET", "{a}other"}) == "$-1\r\n");
+  part.scene.pass(kSecond / 2);
+  for (const char* line : {"MULTI", "SET {a}result 1"}) part.scene.say(part.client, line);
+  CHECK(part.scene.say(part.client, "EXEC") == "*-1\r\n");
+}
+
+TEST_CASE("Participant: a walk waits for a large change instead of taking it back (R13)", "[R13]") {
+  Part part;
+  CHECK(part.step(1, {"SET", "a", std::string(900'000, 'v')}) == "+OK\r\n");
+  CHECK(part.scene.say(part.client, "DBSIZE").empty());
+  part.end(1, "a", false);
+  CHECK(part.scene.net.take_output(part.client) == ":0\r\n");
+}
+
 TEST_CASE("Participant: steps are undone before their slot promises to stop (R51)", "[R51]") {
   Part part;
   part.home_epoch = 9;

@@ -142,6 +142,22 @@ TEST_CASE("Steps: values travel in pieces, and leave nothing behind", "[R36]") {
   }
 }
 
+TEST_CASE("Steps: KEYS in a script names more locks than a transaction may use") {
+  StepScene scene;
+  std::vector<Command> locks;
+  for (int lock = 0; lock < 1100; ++lock) locks.push_back({"SET", concat("lock:", lock), "x"});
+  scene.ask(1, locks);
+  CHECK(scene.eval("return #redis.call('keys', '*')") == "1100");
+}
+
+TEST_CASE("Steps: guests count against maxmemory-transactions", "[T15]") {
+  StepScene scene;
+  for (const char* key : {"a", "b"}) scene.say({"SETRANGE", key, "4000000", "x"});
+  REQUIRE(scene.say({"CONFIG", "SET", "maxmemory-transactions", "2mb"}) == "OK");
+  CHECK_THAT(scene.say({"SINTER", "a", "b"}), Catch::StartsWith("OOM the command needs more"));
+  scene.wait([&] { return scene.is_at_rest(); });
+}
+
 TEST_CASE("Steps: a malformed command gets its own error, and the others run") {
   StepScene scene;
   CHECK(
