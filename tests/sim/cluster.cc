@@ -143,6 +143,8 @@ RunReport Cluster::run() {
   for (const HostId host : hosts_.nodes()) world_.start(host);
   for (const HostId host : hosts_.routers()) world_.start(host);
   wait(kFoundedWithin, "the cluster did not come up", [this] { return all_served(); });
+  duties_.check_begun_slots();
+  notebook_.lost_slots.clear();  // the first beginning is no loss
   for (const HostId host : hosts_.clients()) world_.start(host);
   for (const HostId host : hosts_.node_clients()) world_.start(host);
   for (const HostId host : hosts_.spanning_clients()) world_.start(host);
@@ -178,6 +180,9 @@ RunReport Cluster::run() {
   if (violation_.empty()) invariants_.check_all_slots();
   if (violation_.empty()) violation_ = invariants_.violation();
   duties_.update_losses();
+  // Transactions and queues are not judged after a loss.
+  if (plan_.scenario == Scenario::calm && !notebook_.lost_slots.empty())
+    violate("nothing failed, and slots count as lost");
   if (violation_.empty() && !notebook_.complaints.empty()) violate(notebook_.complaints.front());
   if (violation_.empty()) judge_waits(report);
   if (violation_.empty()) judge_histories(report);
