@@ -326,6 +326,14 @@ std::optional<KeyView> Database::view(Slot slot, std::string_view key, uint8_t d
                  entry->memory_bytes()};
 }
 
+bool Database::is_long_string(Slot slot, std::string_view key, uint8_t db) const {
+  constexpr uint64_t kLongBytes = uint64_t{8} << 20;
+  const Keyspace* const keys = state_->store.keyspace(slot, db);
+  if (keys == nullptr || keys->entry_bytes < kLongBytes) return false;
+  const Entry* const entry = state_->store.find(state_->store.key_in(slot, key, db));
+  return entry != nullptr && entry->type() == ValueType::string && entry->text_size() > kLongBytes;
+}
+
 uint64_t Database::elements_of(Slot slot, std::string_view key, uint8_t db, ValueType type) const {
   const Entry* entry = state_->store.find(state_->store.key_in(slot, key, db));
   return entry != nullptr && entry->type() == type ? entry->elements() : 0;

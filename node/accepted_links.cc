@@ -132,7 +132,7 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
     std::shared_ptr<const std::string> owner;
     const bool is_piece = frame.type == protocol::FrameType::piece;
     if (is_piece && peer.pieces.add(frame, owner) == protocol::FrameState::error) return false;
-    on_frame(conn, peer, frame, owner);
+    on_frame(conn, peer, frame);
     taken += frame.size;
     member_bytes += frame.type == protocol::FrameType::copy_part ? kCopyWeight * frame.size : frame.size;
     peer.share.add_request(frame.size);
@@ -190,8 +190,7 @@ void AcceptedLinks::resume(const std::vector<ConnId>& links) {
   }
 }
 
-void AcceptedLinks::on_frame(ConnId conn, Peer& peer, const protocol::Frame& frame,
-                             const std::shared_ptr<const std::string>& owner) {
+void AcceptedLinks::on_frame(ConnId conn, Peer& peer, const protocol::Frame& frame) {
   const MemberId from = peer.who.role == session::PeerRole::node ? state_.member_of(peer.who.incarnation) : kNoMember;
   switch (frame.type) {
     case protocol::FrameType::ping:
@@ -199,7 +198,7 @@ void AcceptedLinks::on_frame(ConnId conn, Peer& peer, const protocol::Frame& fra
     case protocol::FrameType::piece:  // not the last one
       return;
     case protocol::FrameType::request:
-      return requests_.on_request(peer.sender, frame.payload, owner ? &owner : nullptr);
+      return requests_.on_request(peer.sender, frame.payload);
     case protocol::FrameType::slots_request:
       return requests_.on_slots_request(conn, frame.payload);
     case protocol::FrameType::stop_waiting:

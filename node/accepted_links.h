@@ -80,7 +80,7 @@ class AcceptedLinks {
   void on_peer_event(const NetEvent& event, Peer& peer);
   [[nodiscard]] bool take_frames(ConnId conn, Peer& peer);  // false when they are malformed
   // `owner` has the payload of a frame that came in pieces; else it is empty.
-  void on_frame(ConnId conn, Peer& peer, const protocol::Frame& frame, const std::shared_ptr<const std::string>& owner);
+  void on_frame(ConnId conn, Peer& peer, const protocol::Frame& frame);
   void tell_memory_state(ConnId router);
   void pass_on(ConnId conn, const Peer& peer, const protocol::Frame& frame);  // what a router says to others
   void update_reading(ConnId conn, const Peer& peer);

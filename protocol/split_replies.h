@@ -40,6 +40,13 @@ template <class Replies>
   return merged;
 }
 
+// The text of the bulk string at the front of `replies`, which loses it. nullopt for null and all else.
+[[nodiscard]] inline std::optional<std::string_view> take_bulk(std::string_view& replies) {
+  std::string_view bulk = take_reply(replies).value_or("");
+  const int64_t size = take_number('$', bulk).value_or(-1);
+  return size < 0 ? std::nullopt : std::optional(bulk.substr(0, static_cast<size_t>(size)));
+}
+
 // One array, or one map, with the elements of all these. REQUIRES: there is one.
 [[nodiscard]] inline std::string join_aggregates(const std::vector<std::string>& replies) {
   const char type = replies.front().front();

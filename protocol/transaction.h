@@ -57,6 +57,7 @@ struct Transaction {
 
 // `db` is the request's database. All commands in the result are in the command table and their arity fits. The error
 // says why the payload is malformed. `pace` is called for each command.
-[[nodiscard]] Result<Transaction> parse_transaction(std::string_view payload, uint8_t db, const std::function<void()>& pace = {});
+[[nodiscard]] Result<Transaction> parse_transaction(std::string_view payload, uint8_t db,
+                                                    const std::function<void()>& pace = {});
 
 }  // namespace chainring::protocol

@@ -5,7 +5,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -41,8 +40,6 @@ struct RequestContext {
   bool looks = false;       // it takes nothing, and its client keeps its turn until it says that it does not wait
   bool stays = false;       // it is kept when it comes before its client's turn (Store::came_early)
   bool may_span = false;    // its sender leads it over several slots when a script needs that (StoreSink::undone)
-  // During the call only: who has the bytes of a large request, so that they need not be copied. May be nullptr.
-  const std::shared_ptr<const std::string>* owner = nullptr;
   Destination to;
 };
 

@@ -24,11 +24,8 @@ Wait in_line_at(Slot slot, uint64_t ticket) { return {.reason = HoldReason::keys
 }  // namespace
 
 OwnedRequest::OwnedRequest(const Request& request)
-    : Request(request),
-      bytes_(owner != nullptr ? *owner : std::make_shared<const std::string>(payload)),
-      slots_(request.slots.begin(), request.slots.end()) {
-  if (owner == nullptr) payload = *bytes_;
-  owner = &bytes_;
+    : Request(request), bytes_(payload), slots_(request.slots.begin(), request.slots.end()) {
+  payload = bytes_;
   slots = slots_;
   key_hash.reset();  // the placement rules may change
   if (command == nullptr) return;
@@ -176,9 +173,12 @@ std::optional<Wait> Requests::read_slots(const Request& request, const Wait* ove
   if (over == nullptr || over->reason != HoldReason::keys || over->as_of != state_.table.version()) {
     Wait wait{HoldReason::keys, state_.table.version()};
     store.locks().for_each_recorded([&](Slot slot, const auto& lock) {
-      if (protocol::contains(slots, slot)) wait.recorded.emplace_back(slot, lock.id);
+      if (protocol::contains(slots, slot)) wait.locks.emplace_back(slot, lock.id);
     });
-    if (!wait.recorded.empty()) return wait;
+    for (const protocol::SlotRange& range : slots) {
+      for (const auto& change : store.provisional().large(range)) wait.locks.push_back(change);
+    }
+    if (!wait.locks.empty()) return wait;
   }
   store.execute_over(store.slice(store.idle_slots(std::move(slots)), request.command->id, request.db), request);
   return std::nullopt;
@@ -270,10 +270,10 @@ bool Requests::must_wait(Parked& parked) const {
     case HoldReason::script:
       return state_.scripts.is_wanted(wait.script);
     case HoldReason::keys:
-      while (!wait.recorded.empty() && !locks.is_recorded(wait.recorded.back().first, wait.recorded.back().second)) {
-        wait.recorded.pop_back();
+      while (!wait.locks.empty() && !locks.is_held(wait.locks.back().first, wait.locks.back().second)) {
+        wait.locks.pop_back();
       }
-      return !wait.recorded.empty() || (wait.ticket != 0 && !locks.may_go(wait.slot, wait.ticket)) ||
+      return !wait.locks.empty() || (wait.ticket != 0 && !locks.may_go(wait.slot, wait.ticket)) ||
              is_busy(parked.request);
     default:
       return is_busy(parked.request);

@@ -20,6 +20,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/shared_bytes.h"
 #include "node/node_state.h"
 #include "node/serve/execution.h"
 #include "protocol/messages.h"
@@ -58,7 +59,7 @@ class OwnedRequest : public Request {
   OwnedRequest& operator=(const OwnedRequest&) = delete;
 
  private:
-  std::shared_ptr<const std::string> bytes_;
+  SharedBytes bytes_;
   std::vector<protocol::SlotRange> slots_;
   protocol::RequestParser parser_;
 };
@@ -70,7 +71,7 @@ struct Wait {
   std::string script = {};  // script: see KnownScripts
   Slot slot = 0;            // keys: it has this ticket in the line of this slot,
   uint64_t ticket = 0;
-  std::vector<std::pair<Slot, protocol::TransactionId>> recorded = {};  // or waits for the end of these locks
+  std::vector<std::pair<Slot, protocol::TransactionId>> locks = {};  // or waits for the end of these locks
 };
 
 // What differs between routers and direct clients.

@@ -74,11 +74,8 @@ void ResumableExecution::copy_arguments() {
 
 bool ResumableExecution::begin(const RequestContext& request, const engine::ExecContext& context, size_t budget) {
   ASSERT(undo_.empty(), "the last run has ended");
-  if (request.owner != nullptr) {
-    shared_ = *request.owner;
-  } else {
-    copy_arguments();
-  }
+  if (request.bytes > kCopiedBytesMax && !commands_.empty()) shared_ = OfferedMemory::owner_of(commands_[0].args[0]);
+  if (shared_ == nullptr) copy_arguments();
   requested = request;
   context_ = context;
   context_.pacer = this;

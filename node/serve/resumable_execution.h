@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "base/shared_bytes.h"
 #include "engine/database.h"
 #include "engine/keyspace/undo.h"
 #include "node/serve/execution.h"
@@ -89,8 +90,8 @@ class ResumableExecution final : private engine::Pacer {
   engine::Undo undo_;
   engine::ExecContext context_;
   std::vector<protocol::QueuedCommand> commands_;
-  std::string arguments_;                      // of all commands,
-  std::shared_ptr<const std::string> shared_;  // unless they are here
+  std::string arguments_;                        // of all commands,
+  std::shared_ptr<const OfferedMemory> shared_;  // unless they are here
   std::string scratch_;
   bool transaction_ = false;
   bool undoable_ = false;

@@ -54,14 +54,12 @@ bool RouterRequests::parse(Request& request) {
          request.db < engine::kDatabaseCount;
 }
 
-void RouterRequests::on_request(const Sender& sender, std::string_view payload,
-                                const std::shared_ptr<const std::string>* owner) {
+void RouterRequests::on_request(const Sender& sender, std::string_view payload) {
   protocol::Request head;
   Request request;
   if (!protocol::split_payload(payload, head, request.payload)) return;
   if (head.slot >= kSlotCount) return answer(sender.link, head.id, 0, ReplyStatus::bounced, {});
   request.door = this;
-  request.owner = owner;
   request.flags = head.flags;
   request.epoch = head.epoch;
   request.slot = head.slot;

@@ -61,8 +61,8 @@ class RouterRequests final : private Door, private AnswerSink {
     state_.store.forget_waiters(link);
   }
 
-  // Payloads of `request` and `slots_request` frames. `owner`: see RequestContext.
-  void on_request(const Sender& sender, std::string_view payload, const std::shared_ptr<const std::string>* owner);
+  // Payloads of `request` and `slots_request` frames.
+  void on_request(const Sender& sender, std::string_view payload);
   void on_slots_request(ConnId link, std::string_view payload);
   void on_stop_waiting(ConnId link, std::string_view payload);
 

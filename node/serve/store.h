@@ -164,7 +164,7 @@ class Store final : private ChainObserver {
   [[nodiscard]] std::vector<Slot> take_decided() { return std::exchange(decided_, {}); }
   [[nodiscard]] bool any_decided() const { return !decided_.empty(); }
   // Answers a request that has changed nothing, when the record `needs` is committed.
-  void answer(const RequestContext& requested, Sequence needs, std::string_view reply);
+  void answer(const RequestContext& requested, Sequence needs, std::string reply);
   // The same for a message to a peer.
   void send_when(Slot slot, Sequence needs, const Destination& to, std::string message);
 
@@ -322,7 +322,9 @@ class Store final : private ChainObserver {
   void used_behind(Slot slot, std::span<const uint64_t> key_hashes) override { database_->note_uses(slot, key_hashes); }
   void committed(Slot slot, Sequence sequence) override;
   void dropped(Slot slot, bool outlived) override;
-  [[nodiscard]] bool may_copy(Slot slot) const override { return !is_busy(slot) && !provisional_->is_large(slot); }
+  [[nodiscard]] bool may_copy(Slot slot) const override {
+    return !is_busy(slot) && provisional_->large({slot, slot}).empty();
+  }
   uint32_t copy_out(Slot slot, engine::CopyCursor& cursor, size_t bytes_max, std::string& ops) override;
   void copy_ops(Slot slot, engine::CopyCursor& cursor, std::string_view record_ops, std::string& out) override;
 
@@ -375,7 +377,7 @@ class Store final : private ChainObserver {
   void give_up_changed(const ring::Table& table, MemberId self);
   // Whether it may look at so many elements that it gets a stack of its own. That costs less than looking up how large
   // its keys' values are.
-  [[nodiscard]] static bool may_take_long(const Execution& execution);
+  [[nodiscard]] bool may_take_long(const Execution& execution) const;
   [[nodiscard]] static bool may_take_long(const protocol::Transaction& transaction, size_t bytes);
   [[nodiscard]] ResumableExecution* run_of(Slot slot) const;
   // The record that must be committed before an answer without a record of its own is sent (R7). No keys: the whole

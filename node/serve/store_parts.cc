@@ -135,8 +135,8 @@ void Store::decide(const RequestContext& requested, const Decision& decision, st
   settle(requested, chains_.execution_time(requested.slot, requested.now));
 }
 
-void Store::answer(const RequestContext& requested, Sequence needs, std::string_view reply) {
-  reply_ = reply;
+void Store::answer(const RequestContext& requested, Sequence needs, std::string reply) {
+  reply_ = std::move(reply);
   note_answer(requested, needs);
   reply_when(requested.slot, needs, requested.to);
 }

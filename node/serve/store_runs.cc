@@ -26,13 +26,16 @@ constexpr uint64_t kScriptBytes = 4096;
 // A longer request may take long, and change much, whatever its command is.
 constexpr size_t kShortRequestBytesMax = size_t{64} << 10;
 
-enum Trait : uint8_t { kLong = 1, kLongWithOptions = 2 };
+enum Trait : uint8_t { kLong = 1, kLongWithOptions = 2, kLongWithString = 3 };
 
 // Redis' "fast" commands look at few elements whatever their keys hold. So do nearly all on strings, and those that
 // drop keys, whose memory is freed later.
 uint8_t traits_of(const protocol::CommandSpec& command) {
   if (command.name.find("pop") != std::string_view::npos && command.arity == -2) return kLongWithOptions;
   const bool on_strings = command.group == "string" && command.id != protocol::CommandId::lcs;
+  if (on_strings && command.name.find("get") != std::string_view::npos) return kLongWithString;
+  if (command.id == protocol::CommandId::xautoclaim || command.id == protocol::CommandId::xgroup_delconsumer)
+    return kLong;
   const bool one_slot = command.routing == protocol::Routing::slot;
   if ((command.flags & protocol::kFast) != 0 || !one_slot || on_strings || command.complexity == "O(1)") return 0;
   return kLong;
@@ -62,7 +65,11 @@ Store::~Store() {
   }
 }
 
-bool Store::may_take_long(const Execution& execution) {
+bool Store::may_take_long(const Execution& execution) const {
+  if (traits(*execution.command) == kLongWithString &&
+      database_->is_long_string(execution.slot, execution.args[1], execution.db)) {
+    return true;
+  }
   return is_long(*execution.command, execution.args.size()) || execution.bytes > kShortRequestBytesMax;
 }
 

@@ -26,8 +26,7 @@ void TransactionLeader::begin(const RequestContext& requested, std::string_view 
   running.number = last_number_;
   running.requested = requested;
   running.requested.db = db;
-  running.bytes = requested.owner != nullptr ? *requested.owner : std::make_shared<const std::string>(payload);
-  running.payload = requested.owner != nullptr ? payload : *running.bytes;
+  running.payload.assign(payload);
   running.single = single;
   running.seed = state_.random.next();
   running.waits_from = running.told_at = requested.to.came_at;
@@ -172,7 +171,7 @@ void TransactionLeader::conclude(Running& running) {
     participant_.end(id);
     ++counts_.committed;
   } else {
-    state_.store.answer(running.requested, 0, running.reply);
+    state_.store.answer(running.requested, 0, std::move(running.reply));
   }
   end_attempt(running, commits);
   running_.erase(running.number);

@@ -18,6 +18,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/shared_bytes.h"
 #include "node/node_state.h"
 #include "node/serve/execution.h"
 #include "node/transaction/attempt.h"
@@ -75,8 +76,7 @@ class TransactionLeader {
   struct Running {
     uint64_t number = 0;  // in running_
     RequestContext requested;
-    std::shared_ptr<const std::string> bytes;
-    std::string_view payload;                          // in `bytes`
+    SharedBytes payload;
     std::optional<protocol::Transaction> transaction;  // views of the same, once it is parsed
     bool single = false;
     uint64_t seed = 0;

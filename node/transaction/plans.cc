@@ -140,14 +140,13 @@ std::string pass_element(const PlannedCommand& command) {
     attempt.post(command.step(Kind::run, to.slot, {"SADD", to.name, command.args[3]}));
     return reply;
   }
-  std::string_view element = reply;
-  const int64_t size = protocol::take_number('$', element).value_or(-1);
-  if (size < 0) return reply;
+  std::string_view bulk = reply;
+  const std::optional<std::string_view> element = protocol::take_bulk(bulk);
+  if (!element) return reply;
   const bool names_ends = command.spec.id == CommandId::lmove || command.spec.id == CommandId::blmove;
   const bool from_left = names_ends && equals_ignoring_case(command.args[3], "left");
   const bool to_left = !names_ends || equals_ignoring_case(command.args[4], "left");
-  attempt.post(command.step(Kind::run, to.slot,
-                            {to_left ? "LPUSH" : "RPUSH", to.name, element.substr(0, static_cast<size_t>(size))}));
+  attempt.post(command.step(Kind::run, to.slot, {to_left ? "LPUSH" : "RPUSH", to.name, *element}));
   attempt.post(command.step(Kind::run, from.slot, {from_left ? "LPOP" : "RPOP", from.name}));
   return reply;
 }

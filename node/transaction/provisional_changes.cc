@@ -38,13 +38,15 @@ void ProvisionalChanges::add(Change& change, std::string ops, uint64_t undo_byte
   }
 }
 
-bool ProvisionalChanges::is_large(Slot slot) const {
-  constexpr uint64_t kSmallBytesMax = uint64_t{128} << 10;
-  if (bytes_ <= kSmallBytesMax) return false;
-  for (auto at = changes_.lower_bound({slot, {}}); at != changes_.end() && at->first.first == slot; ++at) {
-    if (at->second.applied && at->second.bytes > kSmallBytesMax) return true;
+std::vector<std::pair<Slot, protocol::TransactionId>> ProvisionalChanges::large(protocol::SlotRange slots) const {
+  constexpr uint64_t kSmallBytesMax = uint64_t{128} << 10;  // of all together
+  std::vector<std::pair<Slot, TransactionId>> found;
+  uint64_t bytes = 0;
+  for (auto at = changes_.lower_bound({slots.first, {}}); at != changes_.end() && at->first.first <= slots.last; ++at) {
+    if (at->second.applied) bytes += at->second.bytes;
+    if (at->second.applied && bytes > kSmallBytesMax) found.push_back(at->first);
   }
-  return false;
+  return found;
 }
 
 void ProvisionalChanges::count_guests(Change& change, uint64_t bytes) {

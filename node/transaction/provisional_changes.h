@@ -46,8 +46,8 @@ class ProvisionalChanges {
 
   [[nodiscard]] engine::Database& database() { return database_; }
   [[nodiscard]] uint64_t bytes() const { return bytes_; }  // of ops, undo logs and guests
-  // Whether hide() would take long in the slot. Who can, waits for the outcome instead.
-  [[nodiscard]] bool is_large(Slot slot) const;
+  // The changes in these slots for which hide() would take long. Who can, waits for their outcome instead.
+  [[nodiscard]] std::vector<std::pair<Slot, TransactionId>> large(protocol::SlotRange slots) const;
 
   // The attempt's change, applied, for a step. Lifetime: until end() or discard_if(). REQUIRES: the slot is kept busy.
   Change& open(Slot slot, const TransactionId& id, engine::Pacer& pacer);

@@ -144,6 +144,10 @@ bool TransactionLocks::is_recorded(Slot slot, const TransactionId& id) const {
   return find_lock(recorded(slot), id) != nullptr;
 }
 
+bool TransactionLocks::is_held(Slot slot, const TransactionId& id) const {
+  return is_recorded(slot, id) || (any(slot) && find_lock(find(slot)->claims, id) != nullptr);
+}
+
 bool TransactionLocks::hides(Slot slot, std::span<const uint64_t> keys) const {
   const std::span<const Recorded> locks = recorded(slot);
   return std::any_of(locks.begin(), locks.end(), [&](const Recorded& lock) { return overlap(lock.keys, keys); });

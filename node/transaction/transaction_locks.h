@@ -79,6 +79,7 @@ class TransactionLocks {
   void set_recorded(Slot slot, std::vector<Recorded> locks);
   [[nodiscard]] std::span<const Recorded> recorded(Slot slot) const;
   [[nodiscard]] bool is_recorded(Slot slot, const TransactionId& id) const;
+  [[nodiscard]] bool is_held(Slot slot, const TransactionId& id) const;  // recorded or claimed
   // Whether one of these keys has a recorded lock.
   [[nodiscard]] bool hides(Slot slot, std::span<const uint64_t> keys) const;
 

@@ -6,10 +6,10 @@
 
 #include "base/text.h"
 #include "engine/keyspace/cursor.h"
-#include "engine/nested.h"
 #include "engine/step.h"
 #include "node/transaction/plans.h"
 #include "protocol/lock_keys.h"
+#include "protocol/split_replies.h"
 
 namespace chainring::node {
 namespace {
@@ -41,8 +41,9 @@ class FoundKeys {
   // `reply`: a key, an array of keys, or null; of slots or of locks.
   void add(std::string_view reply) {
     Attempt& attempt = command_.attempt;
-    std::vector<std::string_view> keys = engine::bulks_of(reply);
-    std::erase_if(keys, [](std::string_view key) { return key.data() == nullptr; });
+    std::vector<std::string_view> keys;
+    if (reply.starts_with('*')) static_cast<void>(protocol::take_number('*', reply));
+    while (const std::optional<std::string_view> key = protocol::take_bulk(reply)) keys.push_back(*key);
     const bool locks = command_.locks_found && !keys.empty() &&
                        !protocol::is_lock_key(keys.front(), command_.state.table.message().lock_prefixes);
     std::vector<Slot> slots;  // all are known before one of them turns out to be locked
@@ -133,9 +134,9 @@ std::string walk_scan(const PlannedCommand& command) {
     std::string reply = walk_on(command, at, std::move(args));
     std::string_view rest = reply;
     const std::optional<std::string_view> next =
-        protocol::take_number('*', rest) == 2 ? protocol::take_reply(rest) : std::nullopt;
+        protocol::take_number('*', rest) == 2 ? protocol::take_bulk(rest) : std::nullopt;
     if (!next) return reply;
-    cursor = offset + cursor_of(engine::bulks_of(*next).front()).value_or(kEnd);
+    cursor = offset + cursor_of(*next).value_or(kEnd);
     found.add(rest);
     goes_on = cursor >> engine::kPositionBits >= at;
   }
@@ -169,9 +170,10 @@ std::string keyspace_lines(const PlannedCommand& command) {
 // This node's text, with the keys of the whole cluster. Its client is a router's, and knows of no cluster.
 std::string walk_info(const PlannedCommand& command) {
   const std::string own = command.state.owner.run_in_session(command.args);
+  std::string_view bulk = own;
   std::string text;
   bool in_keyspace = false;
-  for (std::string_view rest = engine::bulks_of(own).front(); !rest.empty();) {
+  for (std::string_view rest = protocol::take_bulk(bulk).value_or(""); !rest.empty();) {
     std::string_view line = rest.substr(0, std::min(rest.find('\n'), rest.size() - 1) + 1);
     rest.remove_prefix(line.size());
     if (in_keyspace && line.starts_with("db")) continue;

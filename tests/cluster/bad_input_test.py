@@ -81,7 +81,7 @@ class Clients(SharedCluster):
                     (("SET", "a", "b", "NX", "XX"), "ERR syntax error"),
                     (("CLIENT", "NOSUCH"), "ERR unknown subcommand 'NOSUCH'. Try CLIENT HELP."),
                     (("SELECT", "16"), "ERR DB index is out of range"),
-                    (("RENAME", "a", "lock:b"), "CROSSSLOT Keys in request don't hash to the same slot"),
+                    (("RENAME", "never set", "lock:b"), "ERR no such key"),
                     (("LOCK", "ACQUIRE", "lock:a", "me", "TTL", "-1"), "ERR"),
                     (("HELLO", "4"), "NOPROTO unsupported protocol version")):
                 with self.subTest(words=words):

@@ -8,7 +8,7 @@ set(environment "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECO
 
 add_test(NAME "compare: sequences" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/compare.py)
 add_test(NAME "compare: several slots"
-  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/compare.py --slots several --count 40)
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/compare.py --slots several --keyspace --count 100)
 add_test(NAME "compare: conversations"
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/conversations_test.py)
 set_tests_properties("compare: sequences" "compare: several slots" "compare: conversations"

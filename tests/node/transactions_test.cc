@@ -476,6 +476,15 @@ TEST_CASE("TransactionLeader: it begins again when a key that it has seen expire
   CHECK(part.scene.replies(router) == Said{"1 0 1 :0\r\n"});
 }
 
+TEST_CASE("Store: a long string is read over several turns (R13)", "[R13]") {
+  Part part;
+  part.scene.say(part.client, "SETRANGE a 20000000 x");
+  CHECK(part.scene.say(part.client, "GET a").empty());
+  CHECK(part.scene.say(part.scene.client(), "INCR b") == ":1\r\n");
+  part.scene.settle();
+  CHECK(part.scene.net.take_output(part.client).starts_with("$20000001\r\n"));
+}
+
 TEST_CASE("Store: a long change of one slot goes in pieces, and is seen whole or not at all (R36)", "[R36]") {
   Leading leading;
   Scene& scene = leading.scene;

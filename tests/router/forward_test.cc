@@ -136,15 +136,13 @@ TEST_CASE("Router: the lock prefixes are the table's, once there is one") {
   CHECK(rig.requests(1).size() == 1);
 }
 
-TEST_CASE("Router: locks and other keys in one command are CROSSSLOT") {
+TEST_CASE("Router: a command on a lock and another key goes to the head of that key") {
   Rig rig;
   rig.publish(rig.table({1}));
   const ConnId client = rig.connect();
-  rig.request(client, {"RENAME", kLow, "lock:a"});
-  rig.request(client, {"MSETNX", kLow, "1", "lock:a", "2"});
-  const std::string expected = concat('-', protocol::errors::kCrossSlot, "\r\n");
-  CHECK(rig.read(client) == expected + expected);
-  CHECK(rig.requests(1).empty());
+  rig.request(client, {"RENAME", "lock:a", kLow});
+  CHECK(rig.read(client).empty());
+  CHECK(rig.requests(1).size() == 1);
 }
 
 TEST_CASE("Router: is a standalone Redis to its clients") {

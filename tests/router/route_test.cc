@@ -87,12 +87,12 @@ TEST_CASE("route: what does not split and lies in several slots is led by the sl
   CHECK(plan_of({"WATCH", "a", "b"}).kind == Plan::Kind::split);
 }
 
-TEST_CASE("route: locks and other keys in one command are CROSSSLOT") {
+TEST_CASE("route: locks and other keys in one command are a transaction that a slot leads") {
   using Words = std::vector<std::string>;
   for (const Words& words : {Words{"RENAME", "lock:a", "a"}, Words{"COPY", "a", "lock:a"}}) {
     const Plan plan = plan_of(words);
-    CHECK(plan.kind == Plan::Kind::refused);
-    CHECK(plan.refusal == protocol::errors::kCrossSlot);
+    CHECK(plan.kind == Plan::Kind::spans);
+    CHECK(plan.place == protocol::slot_of("a"));
   }
   CHECK(plan_of({"RENAME", "lock:a", "lock:b"}).place == kLockPlace);
   CHECK(plan_of({"RENAME", "{t}a", "{t}b"}).kind == Plan::Kind::one_place);
@@ -122,7 +122,6 @@ TEST_CASE("route: commands without keys go where they are answered") {
 // ---- against a dumb twin: the same answer, computed key by key from the text of the rules
 
 struct TwinPlan {
-  bool refused = false;
   bool spans = false;
   std::map<Place, std::vector<size_t>> keys_of;
 };
@@ -143,9 +142,7 @@ TwinPlan twin_of(const std::vector<std::string>& keys, bool splits) {
     }
     twin.keys_of[is_lock ? kLockPlace : static_cast<Place>(protocol::crc16(tag) % kSlotCount)].push_back(i);
   }
-  const bool apart = twin.keys_of.size() > 1 && !splits;
-  twin.refused = apart && twin.keys_of.contains(kLockPlace);
-  twin.spans = apart && !twin.refused;
+  twin.spans = twin.keys_of.size() > 1 && !splits;
   return twin;
 }
 
@@ -171,9 +168,7 @@ TEST_CASE("route: agrees with a twin that takes the rules word by word") {
     }
     const Plan plan = plan_of(words);
     const TwinPlan twin = twin_of(keys, name != "MSETNX");
-    if (twin.refused) {
-      RC_ASSERT(plan.kind == Plan::Kind::refused);
-    } else if (twin.spans) {
+    if (twin.spans) {
       RC_ASSERT(plan.kind == Plan::Kind::spans);
     } else if (twin.keys_of.size() == 1) {
       RC_ASSERT(plan.kind == Plan::Kind::one_place);

@@ -103,8 +103,7 @@ TEST_CASE("Transaction: keys of two places are refused when they are queued") {
 
 TEST_CASE("Transaction: what asks the whole cluster, or would disturb the array, is refused") {
   TransactionRig rig;
-  const std::string_view refused =
-      GENERATE("DBSIZE", "FLUSHALL", "SCAN 0", "KEYS *", "INFO", "HELLO 3", "CLIENT REPLY OFF");
+  const std::string_view refused = GENERATE("DBSIZE", "FLUSHALL", "SCAN 0", "KEYS *", "HELLO 3", "CLIENT REPLY OFF");
   INFO(refused);
   rig.ask(rig.conn, "MULTI");
   CHECK(rig.ask(rig.conn, refused).starts_with("-ERR "));
