@@ -13,6 +13,8 @@ namespace {
 
 // Of uncommitted records: about two megabytes, or what takes a member some milliseconds.
 constexpr size_t kUncommittedElementsMax = 8192;
+// What a record with a note takes beside its ops, in a slot that is in no cache of the processor.
+constexpr size_t kElementsPerRecord = 32;
 // With more keys a lock covers its whole slot: every member reads them again with each note.
 constexpr size_t kNotedKeysMax = 1024;
 
@@ -72,6 +74,7 @@ bool PartRecorder::heads(Slot slot, Epoch epoch) const {
 void PartRecorder::record(Slot slot, Epoch epoch, std::string_view ops, size_t cost) {
   fiber_.wait_until([&] { return store_.is_leased() || !heads(slot, epoch); });
   if (!heads(slot, epoch)) fiber_.give_up();
+  cost += kElementsPerRecord;
   await(slot, store_.change(slot, now_, ops), cost);
   fiber_.pace(cost);
   wait_for_room(kUncommittedElementsMax);

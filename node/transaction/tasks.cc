@@ -7,7 +7,7 @@ namespace chainring::node {
 namespace {
 
 // What a task uses at a time, so that short ones get on beside one that computes.
-constexpr size_t kSliceElements = 1024;
+constexpr size_t kSliceElements = 512;
 constexpr size_t kIdleFibersMax = 128;
 
 }  // namespace

@@ -10,7 +10,7 @@ namespace chainring::node {
 namespace {
 
 // What all transactions together do in one turn. It takes a millisecond or two.
-constexpr size_t kTransactionElementsPerTurn = 8192;
+constexpr size_t kTransactionElementsPerTurn = 2048;
 constexpr std::string_view kNeedsTooMuch =
     "OOM the command needs more than maxmemory-transactions; all that it did was undone";
 
