@@ -30,7 +30,7 @@ class Blocking final : public Operation {
     bool looks = false;                    // it only looks whether there is something: then the part before it is tried
   };
 
-  // `plan`: as route() has it. REQUIRES: request.waits.
+  // `plan`: as route() has it. REQUIRES: request.blocks.
   Blocking(Services& services, const session::ClientRequest& request, Micros deadline, const Plan& plan,
            WaitingKeys& waiting);
 

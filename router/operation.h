@@ -86,7 +86,7 @@ class Operation : public session::LegOwner {
   [[nodiscard]] const session::Ticket& ticket() const { return ticket_; }
   [[nodiscard]] Micros deadline() const { return deadline_; }
   void wait_until(Micros deadline) { deadline_ = std::max(deadline_, deadline); }
-  // Its place in the owner's list.
+  // Its position in the owner's list.
   size_t index = 0;
   // Whether it concerns several slots at once. Then none of its client's other requests is under way with it: each
   // could see it done in part, or be seen by a part of it.

@@ -148,7 +148,7 @@ void Router::start_request(const session::ClientRequest& request, Micros deadlin
   route(*request.command, request.args, Placing{lock_prefixes_, table_.placement()}, plan_);
   if (request.written != nullptr && protocol::may_write(*request.command)) note_places(*request.written);
   if (request.tracks && !can_track()) clients_.distrust(request.ticket);
-  if (request.waits && can_wait(*request.command)) {
+  if (request.blocks && can_wait(*request.command)) {
     return begin_alone(std::make_unique<Blocking>(services_, request, deadline, plan_, waiting_keys_), request.alone);
   }
   switch (plan_.kind) {

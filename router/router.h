@@ -189,7 +189,7 @@ class Router final : public Process, private session::Backend, private Links::Ha
   protocol::RequestParser parser_;  // for requests that are routed again
   EvalTexts eval_texts_;
   SpanningScripts spanning_scripts_;
-  std::pair<session::ClientId, uint64_t> last_slow_;  // client and place of the operation that was logged last
+  std::pair<session::ClientId, uint64_t> last_slow_;  // client and position of the operation that was logged last
   uint64_t script_flushes_ = 0;                       // SCRIPT FLUSH in the cluster, as the leader counts them
   std::string told_;                                  // scratch
   session::Clients clients_;
@@ -212,7 +212,7 @@ class Router final : public Process, private session::Backend, private Links::Ha
   Operations wide_;
   size_t cluster_wide_ = 0;                          // of wide_, those that reach the whole cluster
   std::vector<std::unique_ptr<Operation>> waiting_;  // cluster-wide commands that have not begun, in order of arrival
-  // By client: the place of the first script that has to begin again. Until its client is not held any more.
+  // By client: the position of the first script that has to begin again. Until its client is not held any more.
   std::unordered_map<session::ClientId, uint64_t> scripts_again_;
   NodeFigures figures_;  // in use only while INFO is written
 

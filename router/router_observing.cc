@@ -18,7 +18,7 @@ namespace chainring::router {
 
 void Router::took_long(const Outstanding& request, Micros duration) {
   // A command with keys in many slots is one command to its client.
-  const std::pair whose(request.to.ticket.client, request.to.ticket.place);
+  const std::pair whose(request.to.ticket.client, request.to.ticket.position);
   if (request.to.operation != nullptr && std::exchange(last_slow_, whose) == whose) return;
   const Lane* const head = links_.lane(request.place);
   const protocol::TableMember* const node = head == nullptr ? nullptr : table_.member(head->member());

@@ -101,7 +101,7 @@ void Router::span(const Dispatcher::Submission& request) {
     anew.bytes = whole;
     return dispatcher_.submit(anew, now_.mono);
   }
-  scripts_again_.try_emplace(request.to.ticket.client, request.to.ticket.place);
+  scripts_again_.try_emplace(request.to.ticket.client, request.to.ticket.position);
   begin_alone(std::make_unique<LoneRequest>(services_, request_of(request, now_.mono), request.deadline,
                                             home_for(request.place), flags, whole, request.client),
               false);
@@ -119,7 +119,7 @@ void Router::wait_on(InFlight& item) {
 
 bool Router::is_behind_script(const Recipient& to) const {
   const auto script = scripts_again_.find(to.ticket.client);
-  return to.operation == nullptr && script != scripts_again_.end() && script->second < to.ticket.place;
+  return to.operation == nullptr && script != scripts_again_.end() && script->second < to.ticket.position;
 }
 
 void Router::postpone(const Dispatcher::Submission& request) {

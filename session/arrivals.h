@@ -16,30 +16,30 @@ namespace chainring::session {
 
 class Arrivals {
  public:
-  // REQUIRES: places ascend by one from 0, and times do not go back.
-  void came(uint64_t place, protocol::CommandId command, Micros now) {
+  // REQUIRES: positions ascend by one from 0, and times do not go back.
+  void came(uint64_t position, protocol::CommandId command, Micros now) {
     if (batches_.empty() || batches_.back().at != now || batches_.back().command != command) {
-      batches_.push_back({now, place + 1, command});
+      batches_.push_back({now, position + 1, command});
     } else {
-      batches_.back().end = place + 1;
+      batches_.back().end = position + 1;
     }
   }
 
   // The last request begins now. REQUIRES: it came last, and its reply has not left.
-  void restart(uint64_t place, Micros now) {
-    ASSERT(!batches_.empty() && batches_.back().end == place + 1, "only the last request begins again");
+  void restart(uint64_t position, Micros now) {
+    ASSERT(!batches_.empty() && batches_.back().end == position + 1, "only the last request begins again");
     batches_.back().at = now;
   }
 
-  // REQUIRES: the reply of this place has not left.
-  [[nodiscard]] protocol::CommandId command_at(uint64_t place) const {
+  // REQUIRES: the reply of this position has not left.
+  [[nodiscard]] protocol::CommandId command_at(uint64_t position) const {
     const auto at =
-        std::find_if(batches_.begin(), batches_.end(), [=](const Batch& batch) { return place < batch.end; });
+        std::find_if(batches_.begin(), batches_.end(), [=](const Batch& batch) { return position < batch.end; });
     ASSERT(at != batches_.end(), "a request that is answered has come");
     return at->command;
   }
 
-  // The replies of all places below `head` have left. Calls count(command, duration, requests) for them.
+  // The replies of all positions below `head` have left. Calls count(command, duration, requests) for them.
   template <class Count>
   void left(uint64_t head, Micros now, Count&& count) {
     while (first_ < head) {
@@ -54,11 +54,11 @@ class Arrivals {
  private:
   struct Batch {
     Micros at = 0;
-    uint64_t end = 0;                                           // the place behind its last
+    uint64_t end = 0;                                           // the position behind its last
     protocol::CommandId command = protocol::CommandId::count_;  // count_: of a request that was refused
   };
   Fifo<Batch> batches_;
-  uint64_t first_ = 0;  // the first place whose reply has not left
+  uint64_t first_ = 0;  // the first position whose reply has not left
 };
 
 }  // namespace chainring::session

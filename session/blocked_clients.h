@@ -38,7 +38,7 @@ class BlockedClients {
   struct Request {
     const protocol::CommandSpec* command;
     std::vector<std::string_view> args;  // Lifetime: until the client's next call here
-    bool waits;                          // it is the command itself, and not a look-up for it
+    bool blocks;                         // it is the command itself, and not a look-up for it
   };
   [[nodiscard]] Request next_request(ClientId client);
 

@@ -24,7 +24,7 @@ namespace chainring::session {
 
 // A reply of the Backend that the session itself uses. It does nothing else for the client before that reply has come.
 struct Awaited {
-  uint64_t place = 0;  // the reply's place in the client's order
+  uint64_t position = 0;  // the reply's position in the client's order
   enum class For : uint8_t { watch, exec, wide, blocking, redirect } what = For::exec;  // wide: see next_wide()
   Place keys_place = 0;              // for watch: where the watched keys are
   size_t keys = 0;                   // for watch: how many keys

@@ -39,7 +39,7 @@ void Clients::note_event(std::string_view event, std::string_view of, Micros dur
 }
 void Clients::invalidate(const protocol::Invalidated& invalidated) { state_->session.invalidate(invalidated); }
 void Clients::script_ran(Ticket ticket, const protocol::ScriptRan& ran) { state_->session.script_ran(ticket, ran); }
-void Clients::distrust(Ticket ticket) { state_->session.tracking().distrust(ticket.client, ticket.place); }
+void Clients::distrust(Ticket ticket) { state_->session.tracking().distrust(ticket.client, ticket.position); }
 void Clients::forget_keys(const std::function<bool(std::string_view key)>& gone) { state_->session.forget_keys(gone); }
 size_t Clients::tracked_keys() const { return state_->session.tracking().keys(); }
 bool Clients::is_next(Ticket ticket) const { return state_->session.is_next(ticket); }

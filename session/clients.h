@@ -32,10 +32,10 @@ namespace chainring::session {
 
 using ClientId = uint64_t;  // CLIENT ID: grows with every connection
 
-// The place of one reply in its client's order.
+// The position of one reply in its client's order.
 struct Ticket {
   ClientId client = 0;
-  uint64_t place = 0;
+  uint64_t position = 0;
 };
 
 // A request that the session does not answer itself. Views live until the call returns.
@@ -52,7 +52,7 @@ struct ClientRequest {
   WrittenPlaces* written = nullptr;
   // A blocking command. After a null reply its client waits: the Backend calls Clients::try_again() when there may be
   // something, unless it must_poll().
-  bool waits = false;
+  bool blocks = false;
   // The client caches what it reads. The role calls Clients::invalidate() when that changes, or distrust() when it
   // cannot tell.
   bool tracks = false;

@@ -65,9 +65,9 @@ void CoordinatorLink::follow(const std::vector<protocol::CoordinatorAddress>& co
   }
   if (next == coordinators_) return;
   coordinators_ = std::move(next);
-  const auto place = std::find(coordinators_.begin(), coordinators_.end(), link_.address());
-  const bool listed = place - coordinators_.begin() < static_cast<ptrdiff_t>(listed_);
-  current_ = listed ? static_cast<size_t>(place - coordinators_.begin()) : 0;
+  const auto position = std::find(coordinators_.begin(), coordinators_.end(), link_.address());
+  const bool listed = position - coordinators_.begin() < static_cast<ptrdiff_t>(listed_);
+  current_ = listed ? static_cast<size_t>(position - coordinators_.begin()) : 0;
   if (!listed && !leads_) dial(coordinators_[current_], now);
 }
 
@@ -142,8 +142,8 @@ void CoordinatorLink::redirect(const Address& leader, Micros now, bool heard) {
     const bool can_carry = heard && avoided_.silent && link_.up() && !link_.is_relayed();
     return can_carry ? dial(leader, now, Address(link_.address())) : leader_unknown(now);
   }
-  const auto place = std::find(coordinators_.begin(), coordinators_.end(), leader);
-  if (place != coordinators_.end()) current_ = static_cast<size_t>(place - coordinators_.begin());
+  const auto position = std::find(coordinators_.begin(), coordinators_.end(), leader);
+  if (position != coordinators_.end()) current_ = static_cast<size_t>(position - coordinators_.begin());
   dial(leader, now);
 }
 

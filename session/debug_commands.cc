@@ -121,7 +121,7 @@ bool Session::delay_reply(Client& client, std::span<const std::string_view> args
     answer_error(client, protocol::errors::kNotFloat);
   } else {
     const Micros sleeps = *length == kNever ? 0 : *length;
-    sleeping_.emplace(now_.mono + sleeps, Sleeping{{client.id, open_place(client)}, sleeps, std::string(args[2])});
+    sleeping_.emplace(now_.mono + sleeps, Sleeping{{client.id, open_position(client)}, sleeps, std::string(args[2])});
   }
   return true;
 }

@@ -76,7 +76,7 @@ void Session::subscribe(Client& client, const protocol::CommandSpec& command, st
       reply.error(concat("ERR a client may listen to at most ", Subscriptions::kNamesMax, " channels"));
     }
   }
-  unconfirmed_.push_back({subscriptions_.next_version(), {client.id, open_place(client)}, std::move(text)});
+  unconfirmed_.push_back({subscriptions_.next_version(), {client.id, open_position(client)}, std::move(text)});
 }
 
 void Session::listeners_known(uint64_t version) {

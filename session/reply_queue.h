@@ -1,11 +1,11 @@
 // Puts the replies of one client into the order of its requests.
 //
-// A place is opened for each request. The reply of the first open place goes straight to the output; a reply that comes
-// early waits here. Open places without a reply take no memory, so a client whose replies come in order costs two
-// counters.
+// A position is opened for each request. The reply of the first open position goes straight to the output; a reply that
+// comes early waits here. Open positions without a reply take no memory, so a client whose replies come in order costs
+// two counters.
 //
 // What is pushed to a client, and answers no request, comes behind all replies that came before it, also those that
-// wait. Otherwise a client could cache an old value after the word that it is outdated (R40).
+// wait. Otherwise a client could cache an old value after the message that it is outdated (R40).
 //
 // Thread-safety: none.
 #pragma once
@@ -40,7 +40,7 @@ struct ReplyOutput {
 
 class ReplyQueue {
  public:
-  // With `muted`, the reply of this place is dropped when its turn comes (CLIENT REPLY).
+  // With `muted`, the reply of this position is dropped when its turn comes (CLIENT REPLY).
   uint64_t open(bool muted) {
     if (muted) waiting_at(next_).muted = true;
     return next_++;
@@ -48,16 +48,17 @@ class ReplyQueue {
 
   // Requests without a reply, or whose reply waits for an earlier one.
   [[nodiscard]] size_t pending() const { return next_ - head_; }
-  // The first place whose reply has not left.
+  // The first position whose reply has not left.
   [[nodiscard]] uint64_t head() const { return head_; }
   [[nodiscard]] size_t waiting_count() const { return waiting_.size(); }
   [[nodiscard]] size_t waiting_bytes() const { return waiting_bytes_; }
-  [[nodiscard]] bool is_first(uint64_t place) const { return place == head_; }
+  [[nodiscard]] bool is_first(uint64_t position) const { return position == head_; }
 
-  // Keeps a reply that came before its turn. REQUIRES: the place is open and not answered yet, and !is_first(place).
-  void keep(uint64_t place, std::string_view reply) {
-    check_open(place);
-    Waiting& waiting = waiting_at(place);
+  // Keeps a reply that came before its turn. REQUIRES: the position is open and not answered yet, and
+  // !is_first(position).
+  void keep(uint64_t position, std::string_view reply) {
+    check_open(position);
+    Waiting& waiting = waiting_at(position);
     ASSERT(!waiting.answered, "a request is answered once");
     waiting.answered = true;
     if (waiting.muted) return;
@@ -76,11 +77,11 @@ class ReplyQueue {
     out.append(bytes);
   }
 
-  // Appends the first reply and all replies that waited for it. REQUIRES: the place is open, and is_first(place).
+  // Appends the first reply and all replies that waited for it. REQUIRES: the position is open, and is_first(position).
   template <class Out>
-  void send(uint64_t place, std::string_view reply, Out& out) {
-    check_open(place);
-    ASSERT(is_first(place), "only the first reply can leave");
+  void send(uint64_t position, std::string_view reply, Out& out) {
+    check_open(position);
+    ASSERT(is_first(position), "only the first reply can leave");
     ++head_;
     if (waiting_.empty()) {
       out.append(reply);
@@ -105,19 +106,19 @@ class ReplyQueue {
     bool muted = false;
   };
 
-  void check_open(uint64_t place) const {
-    ASSERT(place >= head_, "a request is answered once");
-    ASSERT(place < next_, "only a request that came is answered");
+  void check_open(uint64_t position) const {
+    ASSERT(position >= head_, "a request is answered once");
+    ASSERT(position < next_, "only a request that came is answered");
   }
-  Waiting& waiting_at(uint64_t place) {
-    const size_t index = place - head_;
+  Waiting& waiting_at(uint64_t position) {
+    const size_t index = position - head_;
     while (waiting_.size() <= index) waiting_.push_back({});
     return waiting_[index];
   }
 
-  uint64_t head_ = 0;      // the first place whose reply has not left
-  uint64_t next_ = 0;      // the place of the next request
-  Fifo<Waiting> waiting_;  // of the places from head_ on, up to the last that has something to keep
+  uint64_t head_ = 0;      // the first position whose reply has not left
+  uint64_t next_ = 0;      // the position of the next request
+  Fifo<Waiting> waiting_;  // of the positions from head_ on, up to the last that has something to keep
   size_t waiting_bytes_ = 0;
 };
 

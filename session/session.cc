@@ -368,9 +368,9 @@ void Session::ask_backend(Client& client, const CommandSpec& command, std::span<
   if ((command.flags & protocol::kBlocking) != 0) {
     if (const auto call = protocol::parse_blocking(command, args)) return block(client, command, args, *call);
   }
-  const Ticket ticket{client.id, open_place(client)};
+  const Ticket ticket{client.id, open_position(client)};
   current_ = &client;
-  const bool alone = client.replies.is_first(ticket.place);
+  const bool alone = client.replies.is_first(ticket.position);
   const bool caches = track_request(ticket, command, args);
   backend_.request({ticket, &command, args, bytes, client.db, client.resp, now_.mono, alone, &client.written, false,
                     caches, tracks(client.id), true});
@@ -383,20 +383,20 @@ void Session::answer_error(Client& client, std::string_view text) {
   answer(client, scratch_);
 }
 
-void Session::answer(Client& client, std::string_view reply) { complete(client, open_place(client), reply); }
+void Session::answer(Client& client, std::string_view reply) { complete(client, open_position(client), reply); }
 
-uint64_t Session::open_place(Client& client) const {
+uint64_t Session::open_position(Client& client) const {
   const bool muted = (client.replies_off || client.skip_this) && !changes_subscriptions(running_);
-  const uint64_t place = client.replies.open(muted);
-  client.arrivals.came(place, running_, now_.mono);
-  return place;
+  const uint64_t position = client.replies.open(muted);
+  client.arrivals.came(position, running_, now_.mono);
+  return position;
 }
 
 void Session::complete(Ticket ticket, std::string_view reply) {
   Client* client = find(ticket.client);
   if (client == nullptr || client->dead) return;
-  if (client->awaited && client->awaited->place == ticket.place) return on_awaited_reply(*client, reply);
-  complete(*client, ticket.place, reply);
+  if (client->awaited && client->awaited->position == ticket.position) return on_awaited_reply(*client, reply);
+  complete(*client, ticket.position, reply);
 }
 
 void Session::push(ClientId id, std::string_view bytes) {
@@ -414,22 +414,22 @@ void Session::push(ClientId id, std::string_view bytes) {
 
 bool Session::is_next(Ticket ticket) const {
   const auto found = by_id_.find(ticket.client);
-  return found == by_id_.end() || found->second->replies.is_first(ticket.place);
+  return found == by_id_.end() || found->second->replies.is_first(ticket.position);
 }
 
-void Session::complete(Client& client, uint64_t place, std::string_view reply) {
+void Session::complete(Client& client, uint64_t position, std::string_view reply) {
   if (reply.starts_with('-')) {
     counters_.count_error(reply);
-    counters_.count_failed(client.arrivals.command_at(place));
+    counters_.count_failed(client.arrivals.command_at(position));
   }
   ++client.completed;
   client.share.add_reply(reply.size());
-  if (!client.replies.is_first(place)) {
-    client.replies.keep(place, reply);
+  if (!client.replies.is_first(position)) {
+    client.replies.keep(position, reply);
     add_memory(client, reply.size());
   } else if (std::string* out = transport_.output(client.conn)) {
     ReplyOutput output{transport_, client.conn, out};
-    client.replies.send(place, reply, output);
+    client.replies.send(position, reply, output);
     const size_t added = output.added;
     client.arrivals.left(client.replies.head(), now_.mono, [this](CommandId command, Micros duration, uint64_t times) {
       counters_.count_answered(command, duration, times);
@@ -441,7 +441,7 @@ void Session::complete(Client& client, uint64_t place, std::string_view reply) {
   } else {
     return;  // the connection is gone, and its `closed` event is about to come
   }
-  if (tracking_.clients() > 0) tell_behind_reply(client, place, reply.starts_with('-'));
+  if (tracking_.clients() > 0) tell_behind_reply(client, position, reply.starts_with('-'));
   check_output(client);
   if (client.closing) remove_if_done(client);
   if (client.stalled) release_for_backlog(client);

@@ -161,10 +161,10 @@ class Session {
   [[nodiscard]] bool admits(const Transaction& transaction, std::optional<Place> place) const;
   void queue(Client& client, const protocol::CommandSpec& command, std::span<const std::string_view> args);
   void exec(Client& client);
-  void ask_wide(Client& client, uint64_t place);
-  void run_queued(Client& client, uint64_t place);
+  void ask_wide(Client& client, uint64_t position);
+  void run_queued(Client& client, uint64_t position);
   void continue_exec(Client& client);  // REQUIRES: the awaited reply has come
-  void finish_exec(Client& client, uint64_t place, std::string_view reply);
+  void finish_exec(Client& client, uint64_t position, std::string_view reply);
   void watch(Client& client, const protocol::CommandSpec& command, std::span<const std::string_view> args,
              std::string_view bytes);
   void wait_for_reply(Client& client, Awaited awaited);
@@ -198,7 +198,7 @@ class Session {
 
   // ---- tracking_commands.cc
   void track(Client& client, std::span<const std::string_view> args);
-  void start_tracking(Client& client, uint64_t place, Tracking::Mode mode);
+  void start_tracking(Client& client, uint64_t position, Tracking::Mode mode);
   void find_elsewhere(Client& client, Tracking::Mode mode);
   void on_found(Client& client, std::string_view reply);
   [[nodiscard]] bool caches_reads(ClientId client);
@@ -207,7 +207,7 @@ class Session {
   [[nodiscard]] bool track_request(Ticket ticket, const protocol::CommandSpec& command,
                                    std::span<const std::string_view> args);
   [[nodiscard]] bool track_transaction(Ticket ticket, std::string_view payload);  // the same
-  void tell_behind_reply(const Client& client, uint64_t place, bool failed);
+  void tell_behind_reply(const Client& client, uint64_t position, bool failed);
   void tell_changes(ClientId client, const std::vector<std::string>& keys);
   void tell_to_forget(ClientId client, const std::vector<std::string>* keys);  // in one message
   void tell_changed(const Client& receiver, bool instead, const std::vector<std::string>* keys);
@@ -226,8 +226,8 @@ class Session {
     rate.sample(counted, now_.mono);
     return rate.per_second();
   }
-  void complete(Client& client, uint64_t place, std::string_view reply);
-  [[nodiscard]] uint64_t open_place(Client& client) const;
+  void complete(Client& client, uint64_t position, std::string_view reply);
+  [[nodiscard]] uint64_t open_position(Client& client) const;
   void check_output(Client& client);
   void hold_for_backlog(Client& client);
   void release_for_backlog(Client& client);

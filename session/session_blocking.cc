@@ -19,7 +19,7 @@ constexpr std::string_view kUnblocked = "UNBLOCKED client unblocked via CLIENT U
 void Session::block(Client& client, const protocol::CommandSpec& command, std::span<const std::string_view> args,
                     const protocol::BlockingCall& call) {
   Awaited awaited;
-  awaited.place = open_place(client);
+  awaited.position = open_position(client);
   awaited.what = Awaited::For::blocking;
   blocked_.begin(client.id, command, args, call, backend_.must_poll(command, args), now_.mono);
   wait_for_reply(client, std::move(awaited));
@@ -30,11 +30,11 @@ void Session::try_blocked(Client& client) {
   const BlockedClients::Request request = blocked_.next_request(client.id);
   std::string bytes;
   protocol::append_request(bytes, request.args);
-  const Ticket ticket{client.id, client.awaited->place};
-  client.arrivals.restart(ticket.place, now_.mono);  // durations are those of tries
+  const Ticket ticket{client.id, client.awaited->position};
+  client.arrivals.restart(ticket.position, now_.mono);  // durations are those of tries
   current_ = &client;
   backend_.request({ticket, request.command, request.args, bytes, client.db, client.resp, now_.mono,
-                    client.replies.is_first(ticket.place), &client.written, request.waits});
+                    client.replies.is_first(ticket.position), &client.written, request.blocks});
   current_ = nullptr;
 }
 
@@ -61,15 +61,15 @@ void Session::watch_for_end(Client& client) {
 }
 
 void Session::answer_blocked(Client& client, std::string_view reply) {
-  const uint64_t place = take_awaited(client).place;
+  const uint64_t position = take_awaited(client).position;
   if (std::exchange(client.watched_for_end, false)) transport_.set_reading(client.conn, false);
-  complete(client, place, reply);
+  complete(client, position, reply);
 }
 
 void Session::end_blocking(Client& client, std::string answer) {
   if (!blocked_.end(client.id, std::move(answer))) return;
   const std::string reply = blocked_.take_answer(client.id);
-  client.arrivals.restart(client.awaited->place, now_.mono);  // waiting is no work
+  client.arrivals.restart(client.awaited->position, now_.mono);  // waiting is no work
   backend_.stop_waiting(client.id);
   answer_blocked(client, reply);
 }

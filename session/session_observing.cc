@@ -89,7 +89,7 @@ void Session::script_ran(Ticket ticket, const protocol::ScriptRan& ran) {
     const CommandSpec* const command = whole ? protocol::find_command(parser.args()) : nullptr;
     if (command != nullptr) show_to_monitors(*command, parser.args(), call.db, "lua");
   }
-  tracking_.script_read(ticket.client, ticket.place, ran.read_all, ran.read);
+  tracking_.script_read(ticket.client, ticket.position, ran.read_all, ran.read);
 }
 
 void Session::show_monitored(std::string_view lines) {

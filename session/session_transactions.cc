@@ -137,51 +137,58 @@ void Session::exec(Client& client) {
     transaction = {};
     return answer_error(client, kAborted);
   }
-  const uint64_t place = open_place(client);
+  const uint64_t position = open_position(client);
   if (transaction.watch_lost()) {
     std::string null;
     ReplyWriter(null, client.resp).null_array();
-    return finish_exec(client, place, null);
+    return finish_exec(client, position, null);
   }
-  if (!transaction.next_wide().empty()) return ask_wide(client, place);
-  run_queued(client, place);
+  if (!transaction.next_wide().empty()) return ask_wide(client, position);
+  run_queued(client, position);
 }
 
 // Asks for the next command that concerns the whole cluster.
-void Session::ask_wide(Client& client, uint64_t place) {
+void Session::ask_wide(Client& client, uint64_t position) {
   const std::string bytes(client.transaction.next_wide());
   protocol::RequestParser parser;
   ASSERT(parser.parse(bytes) == protocol::RequestParser::State::ready, "only whole requests are queued");
   Awaited reply;
-  reply.place = place;
+  reply.position = position;
   reply.what = Awaited::For::wide;
   wait_for_reply(client, std::move(reply));
   const CommandSpec* const command = protocol::find_command(parser.args());
-  const bool alone = client.replies.is_first(place);
+  const bool alone = client.replies.is_first(position);
   current_ = &client;
-  backend_.request(
-      {{client.id, place}, command, parser.args(), bytes, client.db, client.resp, now_.mono, alone, &client.written});
+  backend_.request({{client.id, position},
+                    command,
+                    parser.args(),
+                    bytes,
+                    client.db,
+                    client.resp,
+                    now_.mono,
+                    alone,
+                    &client.written});
   current_ = nullptr;
 }
 
 void Session::continue_exec(Client& client) {
   const std::string reply = std::move(*client.awaited->reply);
-  const uint64_t place = client.awaited->place;
+  const uint64_t position = client.awaited->position;
   const Awaited::For what = take_awaited(client).what;
-  if (what == Awaited::For::exec) return finish_exec(client, place, reply);
+  if (what == Awaited::For::exec) return finish_exec(client, position, reply);
   client.transaction.answer_wide(reply);
-  if (!client.transaction.next_wide().empty()) return ask_wide(client, place);
-  run_queued(client, place);
+  if (!client.transaction.next_wide().empty()) return ask_wide(client, position);
+  run_queued(client, position);
 }
 
 // Sends the commands that have a place.
-void Session::run_queued(Client& client, uint64_t place) {
+void Session::run_queued(Client& client, uint64_t position) {
   Transaction& transaction = client.transaction;
-  if (!transaction.asks_place()) return finish_exec(client, place, "*0\r\n");
+  if (!transaction.asks_place()) return finish_exec(client, position, "*0\r\n");
 
   const auto owner = offer(transaction.take_payload(client.db, settings_.number(Setting::databases)));
   const std::string_view payload = *owner;
-  const ClientTransaction request{{client.id, place},
+  const ClientTransaction request{{client.id, position},
                                   *transaction.place(),
                                   transaction.writes(),
                                   payload,
@@ -190,14 +197,14 @@ void Session::run_queued(Client& client, uint64_t place) {
                                   now_.mono,
                                   transaction.runs_scripts(),
                                   transaction.spans(),
-                                  client.replies.is_first(place),
-                                  track_transaction({client.id, place}, payload),
+                                  client.replies.is_first(position),
+                                  track_transaction({client.id, position}, payload),
                                   tracks(client.id)};
   if (request.writes && request.spans) client.written.add_all();
   if (request.writes && !request.spans) client.written.add(request.place);
   if (transaction.has_own()) {
     Awaited reply;
-    reply.place = place;
+    reply.position = position;
     wait_for_reply(client, std::move(reply));
   } else {
     transaction = {};
@@ -207,7 +214,7 @@ void Session::run_queued(Client& client, uint64_t place) {
   current_ = nullptr;
 }
 
-void Session::finish_exec(Client& client, uint64_t place, std::string_view reply) {
+void Session::finish_exec(Client& client, uint64_t position, std::string_view reply) {
   size_t wide = 0;
   const std::string merged =
       client.transaction.merge(reply, [&](const CommandSpec& command, auto args, std::string& out) {
@@ -222,7 +229,7 @@ void Session::finish_exec(Client& client, uint64_t place, std::string_view reply
       });
   client.transaction = {};
   if (client.awaited) take_awaited(client);
-  complete(client, place, merged);
+  complete(client, position, merged);
 }
 
 void Session::watch(Client& client, const CommandSpec& command, std::span<const std::string_view> args,
@@ -241,12 +248,12 @@ void Session::watch(Client& client, const CommandSpec& command, std::span<const 
     return refuse(concat("ERR a client may watch at most ", protocol::kWatchedKeysMax, " keys"));
   }
   Awaited mark;
-  mark.place = open_place(client);
+  mark.position = open_position(client);
   mark.what = Awaited::For::watch;
   mark.keys_place = *where.place;
   mark.keys = keys;
   mark.spans = where.spans;
-  const Ticket ticket{client.id, mark.place};
+  const Ticket ticket{client.id, mark.position};
   wait_for_reply(client, std::move(mark));
   current_ = &client;
   backend_.request({ticket, &command, args, bytes, client.db, client.resp, now_.mono});
@@ -279,10 +286,10 @@ void Session::on_awaited_reply(Client& client, std::string_view reply) {
     if (awaited.spans) marks = decode<std::vector<std::string>>(*mark).value_or(std::vector<std::string>());
     if (!awaited.spans) marks.push_back(*std::move(mark));
     client.transaction.watch(marks, awaited.keys, awaited.keys_place);
-    return complete(client, awaited.place, "+OK\r\n");
+    return complete(client, awaited.position, "+OK\r\n");
   }
   client.transaction.lose_watch();
-  complete(client, awaited.place, reply);
+  complete(client, awaited.position, reply);
 }
 
 }  // namespace chainring::session

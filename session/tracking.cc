@@ -27,25 +27,25 @@ std::vector<ClientId> Tracking::all_clients() const {
   return ids;
 }
 
-void Tracking::read(ClientId client, uint64_t place, std::vector<std::string> keys) {
+void Tracking::read(ClientId client, uint64_t position, std::vector<std::string> keys) {
   for (const std::string& key : keys) {
     const auto [reader, is_new] = keys_[key].try_emplace(client, 0);
     ++reader->second;
     items_ += is_new ? 1 : 0;
   }
-  clients_.at(client).open[place].reads = std::move(keys);
+  clients_.at(client).open[position].reads = std::move(keys);
 }
 
-void Tracking::read_by_script(ClientId client, uint64_t place, std::vector<std::string> named) {
-  Request& request = clients_.at(client).open[place];
+void Tracking::read_by_script(ClientId client, uint64_t position, std::vector<std::string> named) {
+  Request& request = clients_.at(client).open[position];
   request.runs_scripts = true;
   request.named = std::move(named);
 }
 
-void Tracking::script_read(ClientId client, uint64_t place, bool all, std::span<const std::string_view> keys) {
+void Tracking::script_read(ClientId client, uint64_t position, bool all, std::span<const std::string_view> keys) {
   const auto at = clients_.find(client);
   if (at == clients_.end()) return;
-  const auto found = at->second.open.find(place);
+  const auto found = at->second.open.find(position);
   if (found == at->second.open.end()) return;
   Request& request = found->second;
   request.runs_scripts = false;
@@ -58,22 +58,22 @@ void Tracking::script_read(ClientId client, uint64_t place, bool all, std::span<
   }
 }
 
-void Tracking::write(ClientId client, uint64_t place, std::vector<std::string> keys) {
+void Tracking::write(ClientId client, uint64_t position, std::vector<std::string> keys) {
   std::sort(keys.begin(), keys.end());
-  clients_.at(client).open[place].writes = std::move(keys);
+  clients_.at(client).open[position].writes = std::move(keys);
 }
 
-void Tracking::distrust(ClientId client, uint64_t place) {
+void Tracking::distrust(ClientId client, uint64_t position) {
   const auto at = clients_.find(client);
   if (at == clients_.end()) return;
-  const auto request = at->second.open.find(place);
+  const auto request = at->second.open.find(position);
   if (request != at->second.open.end()) request->second.distrusted = true;
 }
 
-Tracking::Forgotten Tracking::answered(ClientId client, uint64_t place, bool failed) {
+Tracking::Forgotten Tracking::answered(ClientId client, uint64_t position, bool failed) {
   const auto at = clients_.find(client);
   if (at == clients_.end()) return {};
-  const auto request = at->second.open.find(place);
+  const auto request = at->second.open.find(position);
   if (request == at->second.open.end()) return {};
   Request done = std::move(request->second);
   at->second.open.erase(request);
@@ -99,7 +99,7 @@ Tracking::Forgotten Tracking::answered(ClientId client, uint64_t place, bool fai
 
 void Tracking::note_all_changed() {
   for (auto& [id, client] : clients_) {
-    for (auto& [place, request] : client.open) request.distrusted = true;
+    for (auto& [position, request] : client.open) request.distrusted = true;
   }
 }
 
@@ -111,7 +111,7 @@ std::vector<ClientId> Tracking::take(std::string_view key, Readers& readers) {
     const auto client = clients_.find(reader.first);
     if (client == clients_.end() || client->second.mode.broadcasts) return true;
     told.push_back(reader.first);
-    for (auto& [place, request] : client->second.open) {
+    for (auto& [position, request] : client->second.open) {
       const std::vector<std::string>& reads = request.reads;
       if (std::find(reads.begin(), reads.end(), key) != reads.end()) request.changed.emplace(key);
     }

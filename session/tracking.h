@@ -47,23 +47,23 @@ class Tracking {
   [[nodiscard]] size_t prefixes() const;
   [[nodiscard]] std::vector<ClientId> all_clients() const;
 
-  // The request at this place of the client's order reads these keys.
-  void read(ClientId client, uint64_t place, std::vector<std::string> keys);
+  // The request at this position of the client's order reads these keys.
+  void read(ClientId client, uint64_t position, std::vector<std::string> keys);
   // It runs scripts, which read other keys: script_read() tells which. When nobody can, it is `named`.
-  void read_by_script(ClientId client, uint64_t place, std::vector<std::string> named);
-  void script_read(ClientId client, uint64_t place, bool all, std::span<const std::string_view> keys);
+  void read_by_script(ClientId client, uint64_t position, std::vector<std::string> named);
+  void script_read(ClientId client, uint64_t position, bool all, std::span<const std::string_view> keys);
   // It changes these, or all keys.
-  void write(ClientId client, uint64_t place, std::vector<std::string> keys);
-  void write_all(ClientId client, uint64_t place) { clients_.at(client).open[place].writes_all = true; }
+  void write(ClientId client, uint64_t position, std::vector<std::string> keys);
+  void write_all(ClientId client, uint64_t position) { clients_.at(client).open[position].writes_all = true; }
   // Nobody will tell of changes of what that request reads.
-  void distrust(ClientId client, uint64_t place);
+  void distrust(ClientId client, uint64_t position);
   // What a client is to forget.
   struct Forgotten {
     bool all = false;
     std::vector<std::string> keys;
   };
   // The request was answered; `failed`: by an error, which nobody caches. Returns what to forget behind the reply.
-  [[nodiscard]] Forgotten answered(ClientId client, uint64_t place, bool failed);
+  [[nodiscard]] Forgotten answered(ClientId client, uint64_t position, bool failed);
 
   // Any key may have changed, also those that are being read.
   void note_all_changed();
@@ -95,7 +95,7 @@ class Tracking {
   };
   struct Client {
     Mode mode;
-    std::map<uint64_t, Request> open;  // by the place of the request
+    std::map<uint64_t, Request> open;  // by the position of the request
   };
   using Readers = std::map<ClientId, uint32_t>;  // with the number of their requests that are reading it now
 

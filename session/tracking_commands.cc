@@ -168,10 +168,10 @@ void Session::track(Client& client, std::span<const std::string_view> args) {
     return answer(client, "+OK\r\n");
   }
   if (mode.elsewhere) return find_elsewhere(client, std::move(mode));
-  start_tracking(client, open_place(client), std::move(mode));
+  start_tracking(client, open_position(client), std::move(mode));
 }
 
-void Session::start_tracking(Client& client, uint64_t place, Mode mode) {
+void Session::start_tracking(Client& client, uint64_t position, Mode mode) {
   const Mode* const present = tracking_.mode(client.id);
   if (mode.broadcasts && mode.prefixes.empty()) mode.prefixes.emplace_back();
   for (const std::string& prefix : mode.prefixes) {
@@ -182,8 +182,8 @@ void Session::start_tracking(Client& client, uint64_t place, Mode mode) {
   mode.prefixes.erase(std::unique(mode.prefixes.begin(), mode.prefixes.end()), mode.prefixes.end());
   const bool waits = mode.broadcasts;
   tracking_.start(client.id, std::move(mode));
-  if (!waits) return complete(client, place, "+OK\r\n");
-  unconfirmed_.push_back({subscriptions_.next_version(), {client.id, place}, "+OK\r\n"});
+  if (!waits) return complete(client, position, "+OK\r\n");
+  unconfirmed_.push_back({subscriptions_.next_version(), {client.id, position}, "+OK\r\n"});
 }
 
 // Asks the other processes for the client that is to be told.
@@ -193,11 +193,11 @@ void Session::find_elsewhere(Client& client, Mode mode) {
   std::string bytes;
   protocol::append_request(bytes, args);
   Awaited found;
-  found.place = open_place(client);
+  found.position = open_position(client);
   found.what = Awaited::For::redirect;
   found.mode = std::move(mode);
-  const Ticket ticket{client.id, found.place};
-  const bool alone = client.replies.is_first(ticket.place);
+  const Ticket ticket{client.id, found.position};
+  const bool alone = client.replies.is_first(ticket.position);
   wait_for_reply(client, std::move(found));
   current_ = &client;
   backend_.request({ticket, &protocol::command(CommandId::client_list), args, bytes, client.db, RespVersion::resp2,
@@ -208,9 +208,9 @@ void Session::find_elsewhere(Client& client, Mode mode) {
 void Session::on_found(Client& client, std::string_view reply) {
   Awaited awaited = take_awaited(client);
   if (reply.starts_with('$') && !reply.starts_with("$0")) {
-    return start_tracking(client, awaited.place, std::move(awaited.mode));
+    return start_tracking(client, awaited.position, std::move(awaited.mode));
   }
-  complete(client, awaited.place, protocol::error_reply(kNoSuchClient));
+  complete(client, awaited.position, protocol::error_reply(kNoSuchClient));
 }
 
 void Session::stop_tracking(ClientId client) {
@@ -232,22 +232,22 @@ bool Session::track_request(Ticket ticket, const protocol::CommandSpec& command,
                             std::span<const std::string_view> args) {
   if (!tracks(ticket.client)) return false;
   if (command.id == CommandId::flushall || command.id == CommandId::flushdb) {
-    tracking_.write_all(ticket.client, ticket.place);
+    tracking_.write_all(ticket.client, ticket.position);
   }
   if (!protocol::takes_keys(command)) return false;
   const bool caches = caches_reads(ticket.client);
   const bool runs_script = command.group == "scripting";
   std::vector<std::string> keys = keys_of(command, args);
   if (keys.empty() && !runs_script) return false;
-  if (protocol::may_write(command)) tracking_.write(ticket.client, ticket.place, keys);
+  if (protocol::may_write(command)) tracking_.write(ticket.client, ticket.position, keys);
   if (!caches) return false;
   if (runs_script) {
-    tracking_.read_by_script(ticket.client, ticket.place, std::move(keys));
+    tracking_.read_by_script(ticket.client, ticket.position, std::move(keys));
     return true;
   }
   if ((command.flags & protocol::kReadonly) == 0) return false;
-  tracking_.read(ticket.client, ticket.place, std::move(keys));
-  if (protocol::touches_other_keys(command)) tracking_.distrust(ticket.client, ticket.place);
+  tracking_.read(ticket.client, ticket.position, std::move(keys));
+  if (protocol::touches_other_keys(command)) tracking_.distrust(ticket.client, ticket.position);
   return true;
 }
 
@@ -268,17 +268,17 @@ bool Session::track_transaction(Ticket ticket, std::string_view payload) {
     if ((command.spec->flags & protocol::kReadonly) != 0) read.insert(read.end(), keys.begin(), keys.end());
     if (protocol::may_write(*command.spec)) written.insert(written.end(), keys.begin(), keys.end());
   }
-  if (!written.empty()) tracking_.write(ticket.client, ticket.place, std::move(written));
+  if (!written.empty()) tracking_.write(ticket.client, ticket.position, std::move(written));
   if (!caches_reads(ticket.client) || (read.empty() && !runs_scripts)) return false;
-  tracking_.read(ticket.client, ticket.place, std::move(read));
-  if (runs_scripts) tracking_.read_by_script(ticket.client, ticket.place, std::move(named));
+  tracking_.read(ticket.client, ticket.position, std::move(read));
+  if (runs_scripts) tracking_.read_by_script(ticket.client, ticket.position, std::move(named));
   return true;
 }
 
 bool Session::tracks(ClientId client) { return tracking_.mode(client) != nullptr; }
 
-void Session::tell_behind_reply(const Client& client, uint64_t place, bool failed) {
-  const Tracking::Forgotten forgotten = tracking_.answered(client.id, place, failed);
+void Session::tell_behind_reply(const Client& client, uint64_t position, bool failed) {
+  const Tracking::Forgotten forgotten = tracking_.answered(client.id, position, failed);
   if (forgotten.all) return tell_to_forget(client.id, nullptr);
   if (!forgotten.keys.empty()) tell_changes(client.id, forgotten.keys);
 }

@@ -2,8 +2,8 @@
 //
 // The queue holds the client's own bytes. At EXEC the commands for the cluster go to their place as one request.
 // Commands that the session answers itself (PING, SELECT, CLIENT GETNAME ...) run when the reply is put together, in
-// their places among the others. SCRIPT, FUNCTION and INFO concern the whole cluster (*wide*). They are asked one
-// after the other before the commands of the place run, and their replies are put in their places as well.
+// their positions among the others. SCRIPT, FUNCTION and INFO concern the whole cluster (*wide*). They are asked one
+// after the other before the commands of the place run, and their replies are put in their positions as well.
 //
 // Thread-safety: none; owned by its Client. Limits: protocol/transaction.h.
 #pragma once

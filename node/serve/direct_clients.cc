@@ -80,7 +80,7 @@ void DirectClients::request(const session::ClientRequest& asked) {
   request.payload = asked.bytes;
   request.to.reads = reads_only(command);
   if (asked.names_client) request.client = asked.ticket.client;
-  if (asked.waits) request.waiter = asked.ticket.client;
+  if (asked.blocks) request.waiter = asked.ticket.client;
   if (command.routing == Routing::channel) return requests_.run_on_channels(request);
   if (command.id == CommandId::script_kill || command.id == CommandId::function_kill) {
     const size_t killed = state_.owner.kill_scripts(protocol::kAllSlots, command.id == CommandId::function_kill);
@@ -299,7 +299,7 @@ Door::Admission DirectClients::admit_to_all_slots(Request& request) {
 
 DirectClients::Walk* DirectClients::walk_of(const session::Ticket& ticket) {
   const auto walk = walks_.find(ticket.client);
-  return walk != walks_.end() && walk->second.request.to.ticket.place == ticket.place ? &walk->second : nullptr;
+  return walk != walks_.end() && walk->second.request.to.ticket.position == ticket.position ? &walk->second : nullptr;
 }
 
 void DirectClients::continue_walk() {

@@ -1,10 +1,10 @@
 // Clients that wait for elements of keys, at the head of the keys' slot, in the order in which they came (R43, R45).
 //
-// A waiter has no place among the slot's requests. When there is something for it, it is *called*, and its process
+// A waiter has no position among the slot's requests. When there is something for it, it is *called*, and its process
 // sends the blocking command again. As many waiters of a key are called as it has elements; those of a stream are all
 // called, since an entry is for all of them. Several may be on their way at a time, by different routers. One that
 // comes before its turn has to wait for those that were there earlier, so that they get the earlier elements. A waiter
-// that was called and does not come is passed over after kComesWithin, but keeps its place.
+// that was called and does not come is passed over after kComesWithin, but keeps its position.
 //
 // Pure. Thread-safety: none; one owner. Limits: kWaitersMax.
 #pragma once
@@ -49,8 +49,8 @@ class KeyWaiters {
   // The number of elements of a value of that type, 0 when there is none.
   using Count = std::function<uint64_t(const Wish& wish, std::string_view key)>;
 
-  // It waits from now on. If it waits for the same already, it keeps its place and can be called again. Returns false
-  // when there are too many.
+  // It waits from now on. If it waits for the same already, it keeps its position and can be called again. Returns
+  // false when there are too many.
   [[nodiscard]] bool add(const Waiter& waiter, Wish wish);
   enum class Verdict : uint8_t {
     takes,  // what is there, if anything

@@ -28,11 +28,11 @@ Outbox::Held Outbox::take(Slot slot, Queue::iterator at) {
 
 void Outbox::note_client(const Destination& to, const Location& location) {
   if (!is_client(to)) return;
-  clients_.emplace_hint(clients_.end(), Age{to.came_at, to.ticket.client, to.ticket.place}, location);
+  clients_.emplace_hint(clients_.end(), Age{to.came_at, to.ticket.client, to.ticket.position}, location);
 }
 
 void Outbox::forget_client(const Destination& to) {
-  if (is_client(to)) clients_.erase(Age{to.came_at, to.ticket.client, to.ticket.place});
+  if (is_client(to)) clients_.erase(Age{to.came_at, to.ticket.client, to.ticket.position});
 }
 
 void Outbox::hold(Slot slot, Sequence needs, const Destination& to, std::string_view reply) {

@@ -123,7 +123,7 @@ class Store final : private ChainObserver {
   // The slot of a mark that WATCH gave out (protocol/transaction.h); nullopt when it is malformed.
   [[nodiscard]] static std::optional<Slot> slot_of_mark(std::string_view mark);
 
-  // Whether the request has to wait for locked keys: then it is in line, and this is its place (TransactionLocks). Ask
+  // Whether the request has to wait for locked keys: then it is in line, and this is its ticket (TransactionLocks). Ask
   // before execute(), unless the request has waited and may go.
   [[nodiscard]] std::optional<uint64_t> line_up(const Execution& execution);
   [[nodiscard]] std::optional<uint64_t> line_up(const protocol::Transaction& transaction,

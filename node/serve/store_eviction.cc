@@ -79,10 +79,10 @@ protocol::MemoryState Store::memory_state(uint64_t memory_max) const {
 
 void Store::note_member_read(Slot slot) {
   for (const uint64_t hash : key_hashes_) {
-    const uint64_t place = member_uses_seen_++;
-    if (place < kUsesPerReportMax) {
+    const uint64_t position = member_uses_seen_++;
+    if (position < kUsesPerReportMax) {
       member_uses_.emplace_back(slot, hash);
-    } else if (const uint64_t at = random_.below(place + 1); at < kUsesPerReportMax) {
+    } else if (const uint64_t at = random_.below(position + 1); at < kUsesPerReportMax) {
       member_uses_[at] = {slot, hash};
     }
   }

@@ -14,7 +14,7 @@ constexpr std::string_view kNothing = "*-1\r\n";
 
 struct Scene : Rig {
   Scene() {
-    backend.answer = [this](const ClientRequest& request) { return request.waits ? present : looked_up; };
+    backend.answer = [this](const ClientRequest& request) { return request.blocks ? present : looked_up; };
     backend.polls = false;
   }
   ClientId id(ConnId conn) {

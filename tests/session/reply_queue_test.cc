@@ -14,11 +14,11 @@
 namespace chainring::session {
 namespace {
 
-void answer(ReplyQueue& queue, uint64_t place, std::string_view reply, std::string& out) {
-  if (queue.is_first(place)) {
-    queue.send(place, reply, out);
+void answer(ReplyQueue& queue, uint64_t position, std::string_view reply, std::string& out) {
+  if (queue.is_first(position)) {
+    queue.send(position, reply, out);
   } else {
-    queue.keep(place, reply);
+    queue.keep(position, reply);
   }
 }
 
@@ -28,9 +28,9 @@ TEST_CASE("ReplyQueue: replies that come in order leave at once and nothing is k
   ReplyQueue queue;
   std::string out;
   for (int i = 0; i < 100; ++i) {
-    const uint64_t place = queue.open(false);
+    const uint64_t position = queue.open(false);
     REQUIRE(queue.pending() == 1);
-    queue.send(place, "x", out);
+    queue.send(position, "x", out);
     REQUIRE(queue.waiting_count() == 0);
   }
   CHECK(out == std::string(100, 'x'));
