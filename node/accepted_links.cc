@@ -114,7 +114,7 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
   size_t taken = 0;
   size_t member_bytes = 0;  // weighted by what they cost
   protocol::FrameState state = protocol::FrameState::ready;
-  size_t looked_ahead = 0;  // at so many of the next frames
+  std::span<const RouterRequests::Parsed> parsed;  // the next frames
   for (;;) {
     if (has_share) {
       state_.owner.update_backpressure();
@@ -126,13 +126,17 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
     if (state != protocol::FrameState::ready) break;
     share_used_up = has_share ? peer.share.used_up() : member_bytes >= kMemberBytesPerTurn;
     if (share_used_up) break;
-    if (looked_ahead == 0 && has_share) looked_ahead = state_.store.look_ahead(input.substr(taken), true);
-    if (looked_ahead > 0) --looked_ahead;
+    if (parsed.empty() && has_share) parsed = requests_.parse_batch(input.substr(taken));
     const size_t unsent = state_.transport.unsent(conn);
     std::shared_ptr<const std::string> owner;
     const bool is_piece = frame.type == protocol::FrameType::piece;
     if (is_piece && peer.pieces.add(frame, owner) == protocol::FrameState::error) return false;
-    on_frame(conn, peer, frame);
+    if (parsed.empty()) {
+      on_frame(conn, peer, frame);
+    } else {
+      requests_.submit(peer.sender, parsed.front());
+      parsed = parsed.subspan(1);
+    }
     taken += frame.size;
     member_bytes += frame.type == protocol::FrameType::copy_part ? kCopyWeight * frame.size : frame.size;
     peer.share.add_request(frame.size);

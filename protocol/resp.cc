@@ -266,38 +266,4 @@ void append_request(std::string& out, std::span<const std::string_view> args) {
   for (const std::string_view arg : args) append_text(out, '$', arg.size(), "\r\n", arg, "\r\n");
 }
 
-namespace {
-
-// Takes "<type><number>\r\n" of up to eight digits.
-bool skip_count(std::string_view& input, char type, size_t& count) {
-  if (input.empty() || input[0] != type) return false;
-  count = 0;
-  for (size_t i = 1; i < input.size() && i < 10; ++i) {
-    const auto digit = static_cast<unsigned char>(input[i] - '0');
-    if (digit > 9) {
-      if (i == 1 || input.size() < i + kLineEndBytes || input[i] != '\r') return false;
-      input.remove_prefix(i + kLineEndBytes);
-      return true;
-    }
-    count = count * 10 + digit;
-  }
-  return false;
-}
-
-}  // namespace
-
-bool skip_request(std::string_view& input, std::string_view& second) {
-  std::string_view rest = input;
-  size_t words = 0;
-  if (!skip_count(rest, '*', words) || words < 2) return false;
-  for (size_t word = 0; word < words; ++word) {
-    size_t size = 0;
-    if (!skip_count(rest, '$', size) || rest.size() < size + kLineEndBytes) return false;
-    if (word == 1) second = rest.substr(0, size);
-    rest.remove_prefix(size + kLineEndBytes);
-  }
-  input = rest;
-  return true;
-}
-
 }  // namespace chainring::protocol

@@ -22,6 +22,7 @@ chainring_library(session
     pieces.cc
     pubsub_commands.cc
     relay.cc
+    request_batch.cc
     sender/dispatcher.cc
     sender/lane.cc
     sender/reader.cc

@@ -26,6 +26,7 @@
 #include "protocol/reply.h"
 #include "session/holds.h"
 #include "session/place.h"
+#include "session/request_batch.h"
 #include "session/written_places.h"
 
 namespace chainring::session {
@@ -56,8 +57,9 @@ struct ClientRequest {
   // The client caches what it reads. The role calls Clients::invalidate() when that changes, or distrust() when it
   // cannot tell.
   bool tracks = false;
-  bool names_client = false;  // the client tracks keys; its own changes are told behind the replies to them
-  bool from_input = false;    // the input that Backend::look_ahead() got last is still there, unchanged
+  bool names_client = false;              // the client tracks keys; its own changes are told behind the replies to them
+  std::optional<uint64_t> key_hash = {};  // these two as Backend::look_ahead() has set them
+  Slot slot = 0;
 };
 
 // Where keys are. One transaction watches and runs at one place, or where Backend::joins().
@@ -119,12 +121,8 @@ class Backend {
   virtual ~Backend() = default;
   // Must lead to exactly one Clients::complete() for the ticket, now or later, unless client_gone() comes first.
   virtual void request(const ClientRequest& request) = 0;
-  // The first of these requests comes next. The Backend may load what they need, and returns the number of those that
-  // it has looked at.
-  [[nodiscard]] virtual size_t look_ahead(std::string_view requests) {
-    static_cast<void>(requests);
-    return SIZE_MAX;
-  }
+  // These requests come next, unless their client is held. The Backend may load what they need.
+  virtual void look_ahead(std::span<ParsedRequest> /*requests*/) {}
   // Where the command would run as part of a transaction, and whether it may be part of one. Called when the command is
   // queued, and for the keys of WATCH.
   [[nodiscard]] virtual CommandPlacement placement(const protocol::CommandSpec& command,

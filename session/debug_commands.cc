@@ -108,7 +108,7 @@ bool Session::describe_value(Client& client, std::span<const std::string_view> a
   const std::array<std::string_view, 4> script = {"EVAL_RO", kDescribeValue, "1", args[2]};
   std::string bytes;
   protocol::append_request(bytes, script);
-  ask_backend(client, *protocol::find_command(script), script, bytes);
+  ask_backend(client, {bytes, script, protocol::find_command(script)});
   return true;
 }
 

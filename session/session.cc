@@ -217,6 +217,33 @@ std::vector<Client*> Session::clients() const {
 
 // ---- requests ---------------------------------------------------------------------------------------------------
 
+// Returns the requests at the front of `input`: a batch, or else one, or none.
+std::span<const ParsedRequest> Session::parse(Client& client, std::string_view input) {
+  batch_.clear();
+  for (std::string_view rest = input; client.authenticated;) {  // others have lower limits
+    if (!batch_.add(rest, client.db)) break;
+  }
+  if (!batch_.requests().empty()) {
+    backend_.look_ahead(batch_.requests());
+    return batch_.requests();
+  }
+  const RequestParser::State state = client.parser.parse(input);
+  if (state == RequestParser::State::ready) {
+    const auto args = client.parser.args();
+    unbatched_ = {input.substr(0, client.parser.size()), args, args.empty() ? nullptr : protocol::find_command(args)};
+    return {&unbatched_, 1};
+  }
+  if (state == RequestParser::State::need_more) {
+    if (client.ended || winding_up_) close_after_replies(client);
+  } else if (client.parser.too_big()) {
+    close_for_its_query(client);
+  } else {
+    close_after_replies(client);
+    answer_error(client, concat("ERR ", client.parser.error()));
+  }
+  return {};
+}
+
 Clients::Outcome Session::serve(Client& client) {
   const std::string_view input = transport_.input(client.conn);
   input_peak_.see(input.size(), now_.mono);
@@ -224,36 +251,23 @@ Clients::Outcome Session::serve(Client& client) {
   client.share.begin(turn_);
   auto verdict = Verdict::executed;
   size_t taken = 0;
-  size_t looked_ahead = 0;  // at so many of the next requests
+  std::span<const ParsedRequest> parsed;  // the next requests; those of a held client are parsed again
   while (verdict == Verdict::executed) {
     if (!client.stalled) hold_for_backlog(client);
     if (client.dead || client.closing || client.stalled) break;
-    const RequestParser::State state = client.parser.parse(input.substr(taken));
-    if (state == RequestParser::State::need_more) {
-      if (client.ended || winding_up_) close_after_replies(client);
-      break;
-    }
-    if (state == RequestParser::State::error && client.parser.too_big()) {
-      close_for_its_query(client);
-      break;
-    }
-    if (state == RequestParser::State::error) {
-      close_after_replies(client);
-      answer_error(client, concat("ERR ", client.parser.error()));
-      break;
-    }
+    if (parsed.empty() || !client.authenticated) parsed = parse(client, input.substr(taken));
+    if (parsed.empty()) break;
     if (client.share.used_up()) {
       client.parser.next();
       hold(client, HoldReason::turn);
       waiting_for_turn_.push_back(client.id);
       break;
     }
-    const size_t size = client.parser.size();
-    const auto args = client.parser.args();
+    const ParsedRequest& request = parsed.front();
+    parsed = parsed.subspan(1);
+    const size_t size = request.bytes.size();
     client.share.add_request(size);
-    if (looked_ahead == 0) looked_ahead = backend_.look_ahead(input.substr(taken));
-    if (looked_ahead > 0) --looked_ahead;
-    if (!args.empty()) verdict = execute(client, args, input.substr(taken, size));
+    if (!request.args.empty()) verdict = execute(client, request);
     client.parser.next();
     if (verdict != Verdict::postponed) taken += size;
   }
@@ -267,8 +281,9 @@ Clients::Outcome Session::serve(Client& client) {
   return Clients::Outcome::became_peer;
 }
 
-Session::Verdict Session::execute(Client& client, std::span<const std::string_view> args, std::string_view bytes) {
-  const CommandSpec* command = protocol::find_command(args);
+Session::Verdict Session::execute(Client& client, const ParsedRequest& request) {
+  const CommandSpec* const command = request.command;
+  const auto args = request.args;
   if (client.peer_words != nullptr) {
     peer_args_ = std::move(*client.peer_words);
     become_peer(args.subspan(1));
@@ -297,7 +312,7 @@ Session::Verdict Session::execute(Client& client, std::span<const std::string_vi
   client.skip_this = std::exchange(client.skip_next, false);
   if (error.empty()) {
     running_ = command->id;
-    run(client, *command, args, bytes);
+    run(client, request);
     running_ = CommandId::count_;
   } else {
     if (command != nullptr) ++counters_.rejected[static_cast<size_t>(command->id)];
@@ -328,8 +343,9 @@ std::string Session::refusal(const Client& client, const CommandSpec* command,
   return {};
 }
 
-void Session::run(Client& client, const CommandSpec& command, std::span<const std::string_view> args,
-                  std::string_view bytes) {
+void Session::run(Client& client, const ParsedRequest& request) {
+  const CommandSpec& command = *request.command;
+  const auto args = request.args;
   client.last_command = &command;
   ++counters_.commands;
   ++counters_.calls[static_cast<size_t>(command.id)];
@@ -342,7 +358,7 @@ void Session::run(Client& client, const CommandSpec& command, std::span<const st
   const bool gathered = backend_.gathers(command.id);
   const Handler handler = gathered ? nullptr : find_handler(command.id);
   if (handler == nullptr) {
-    ask_backend(client, command, args, bytes);
+    ask_backend(client, request);
     // What takes long is noted by the Backend, which holds the client meanwhile.
     const bool backend_notes = backend_.notes_all_requests() && !gathered;
     if (!backend_notes && (gathered || !client.holds.any() || client.awaited)) note_answered_at_once(client, args);
@@ -357,8 +373,10 @@ void Session::run(Client& client, const CommandSpec& command, std::span<const st
   note_answered_at_once(client, args);
 }
 
-void Session::ask_backend(Client& client, const CommandSpec& command, std::span<const std::string_view> args,
-                          std::string_view bytes) {
+void Session::ask_backend(Client& client, const ParsedRequest& request) {
+  const CommandSpec& command = *request.command;
+  const auto args = request.args;
+  std::string_view bytes = request.bytes;
   if (bytes.front() != '*') {
     inline_bytes_.clear();
     protocol::append_request(inline_bytes_, args);
@@ -373,7 +391,7 @@ void Session::ask_backend(Client& client, const CommandSpec& command, std::span<
   const bool alone = client.replies.is_first(ticket.position);
   const bool caches = track_request(ticket, command, args);
   backend_.request({ticket, &command, args, bytes, client.db, client.resp, now_.mono, alone, &client.written, false,
-                    caches, tracks(client.id), true});
+                    caches, tracks(client.id), request.key_hash, request.slot});
   current_ = nullptr;
 }
 

@@ -142,7 +142,8 @@ class Session {
   };
 
   Clients::Outcome serve(Client& client);
-  Verdict execute(Client& client, std::span<const std::string_view> args, std::string_view bytes);
+  Verdict execute(Client& client, const ParsedRequest& request);
+  [[nodiscard]] std::span<const ParsedRequest> parse(Client& client, std::string_view input);
   bool admit(Client& client);
   void note_turned_away();
   // The error that the request gets instead of being executed; empty for none.
@@ -150,8 +151,7 @@ class Session {
                                     std::span<const std::string_view> args) const;
   void answer_error(Client& client, std::string_view text);
   void answer(Client& client, std::string_view reply);
-  void run(Client& client, const protocol::CommandSpec& command, std::span<const std::string_view> args,
-           std::string_view bytes);
+  void run(Client& client, const ParsedRequest& request);
   Verdict begin_peer_handshake(Client& client, std::span<const std::string_view> args);
   void become_peer(std::span<const std::string_view> args);
 
@@ -175,8 +175,7 @@ class Session {
 
   void show_to_monitors(const protocol::CommandSpec& command, std::span<const std::string_view> args, uint8_t db,
                         std::string_view address);
-  void ask_backend(Client& client, const protocol::CommandSpec& command, std::span<const std::string_view> args,
-                   std::string_view bytes);
+  void ask_backend(Client& client, const ParsedRequest& request);
   void note_duration(protocol::CommandId command, Micros duration);
   void note_answered_at_once(const Client& client, std::span<const std::string_view> args);
   // DEBUG OBJECT. Returns false when it is something else.
@@ -313,6 +312,8 @@ class Session {
 
   Counters counters_;
   RecentRate command_rate_, input_rate_, output_rate_;
+  RequestBatch batch_;  // of the client that is being served
+  ParsedRequest unbatched_;
   std::string scratch_;       // the reply of the session's command that is being executed
   std::string inline_bytes_;  // an inline command as RESP
 };

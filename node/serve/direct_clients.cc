@@ -94,7 +94,10 @@ void DirectClients::request(const session::ClientRequest& asked) {
   if (command.routing == Routing::all_slots || command.routing == Routing::scan) {
     submit_to_all_slots(request);
   } else {
-    if (asked.from_input && has_one_key(command)) use_key_ahead(request);
+    if (asked.key_hash && !protocol::is_lock_key(asked.args[1], state_.table.message().lock_prefixes)) {
+      request.slot = asked.slot;
+      request.key_hash = asked.key_hash;
+    }
     requests_.submit(request);
   }
   written_ = nullptr;
@@ -202,16 +205,6 @@ bool DirectClients::redirect(const Request& request) {
   if (error.starts_with("MOVED")) cluster_.outdate();
   if (!error.empty()) refuse(request, error);
   return !error.empty();
-}
-
-// Requests that the session has answered itself are passed over.
-void DirectClients::use_key_ahead(Request& request) {
-  const std::string_view key = request.args[1];
-  while (next_ahead_ < ahead_.size() && ahead_[next_ahead_].text != key.data()) ++next_ahead_;
-  if (next_ahead_ == ahead_.size() || state_.table.placement().changing()) return;
-  if (protocol::is_lock_key(key, state_.table.message().lock_prefixes)) return;
-  request.slot = ahead_[next_ahead_].slot;
-  request.key_hash = ahead_[next_ahead_++].hash;
 }
 
 // At each try, since the placement rules may have changed. Returns false when it has none, and is dealt with.

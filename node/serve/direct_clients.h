@@ -72,11 +72,7 @@ class DirectClients final : private session::Backend, private Door {
 
   // ---- session::Backend
   void request(const session::ClientRequest& asked) override;
-  [[nodiscard]] size_t look_ahead(std::string_view requests) override {
-    ahead_.clear();
-    next_ahead_ = 0;
-    return state_.store.look_ahead(requests, false, &ahead_);
-  }
+  void look_ahead(std::span<session::ParsedRequest> requests) override { state_.store.look_ahead_at(requests); }
   [[nodiscard]] session::CommandPlacement placement(const protocol::CommandSpec& command,
                                                     std::span<const std::string_view> args) const override;
   void transaction(const session::ClientTransaction& transaction) override;
@@ -117,7 +113,6 @@ class DirectClients final : private session::Backend, private Door {
   [[nodiscard]] session::CommandPlacement locate(const protocol::CommandSpec& command,
                                                  std::span<const std::string_view> args) const;
   [[nodiscard]] Slot own_slot() const;
-  void use_key_ahead(Request& request);
   [[nodiscard]] bool find_slot(Request& request);
   [[nodiscard]] std::string redirection(Slot slot) const;
   [[nodiscard]] bool redirect(const Request& request);
@@ -137,8 +132,6 @@ class DirectClients final : private session::Backend, private Door {
   std::optional<TableVersion> incomplete_as_of_;  // under this table a slot of this node is between two chains
   std::map<session::ClientId, Slot> blocked_in_;  // of clients in blocking commands
   session::WrittenPlaces* written_ = nullptr;     // of the client whose request is being submitted
-  std::vector<KeyAhead> ahead_;                   // of the requests that come next
-  size_t next_ahead_ = 0;
   std::optional<Undone> undone_at_once_;
   mutable std::vector<size_t> key_positions_;  // scratch memory
   std::vector<Epoch> tracked_in_;              // by slot: the epoch at the last forget_keys_elsewhere()

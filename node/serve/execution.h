@@ -55,11 +55,4 @@ struct Execution : RequestContext {
   return command.first_key == 1 && command.last_key == 1 && command.search.kind == protocol::KeySearch::Kind::none;
 }
 
-// What looking ahead has found of the first argument of a request.
-struct KeyAhead {
-  const char* text = nullptr;  // where it is in the input
-  uint64_t hash = 0;
-  Slot slot = 0;
-};
-
 }  // namespace chainring::node

@@ -44,20 +44,46 @@ std::string malformed(const Request& request) {
 
 }  // namespace
 
-bool RouterRequests::parse(Request& request) {
-  parser_.next();
-  const bool whole = parser_.parse(request.payload) == protocol::RequestParser::State::ready;
-  if (!whole || parser_.size() != request.payload.size() || parser_.args().empty()) return false;
-  request.args = parser_.args();
-  request.command = protocol::find_command(request.args);
+std::span<const RouterRequests::Parsed> RouterRequests::parse_batch(std::string_view frames) {
+  batch_.clear();
+  size_t count = 0;
+  for (protocol::Frame frame; count < parsed_.size(); ++count, frames.remove_prefix(frame.size)) {
+    auto& [head, payload, batched] = parsed_[count];
+    if (protocol::parse_frame(frames, frame) != protocol::FrameState::ready) break;
+    if (frame.type != protocol::FrameType::request || !protocol::split_payload(frame.payload, head, payload)) break;
+    const bool is_command = (head.flags & protocol::kRequestTransaction) == 0 && head.db < engine::kDatabaseCount;
+    std::string_view rest = payload;
+    batched = is_command && batch_.add(rest, head.db) && rest.empty() ? &batch_.requests().back() : nullptr;
+  }
+  state_.store.look_ahead_at(batch_.requests());
+  return {parsed_.data(), count};
+}
+
+bool RouterRequests::parse(Request& request, const session::ParsedRequest* batched) {
+  if (batched != nullptr) {
+    request.args = batched->args;
+    request.command = batched->command;
+    if (batched->slot == request.slot) request.key_hash = batched->key_hash;  // otherwise the store finds it misplaced
+  } else {
+    parser_.next();
+    const bool whole = parser_.parse(request.payload) == protocol::RequestParser::State::ready;
+    if (!whole || parser_.size() != request.payload.size() || parser_.args().empty()) return false;
+    request.args = parser_.args();
+    request.command = protocol::find_command(request.args);
+  }
   return request.command != nullptr && protocol::arity_fits(*request.command, request.args.size()) &&
          request.db < engine::kDatabaseCount;
 }
 
 void RouterRequests::on_request(const Sender& sender, std::string_view payload) {
-  protocol::Request head;
+  Parsed parsed;
+  if (protocol::split_payload(payload, parsed.head, parsed.payload)) submit(sender, parsed);
+}
+
+void RouterRequests::submit(const Sender& sender, const Parsed& parsed) {
+  const protocol::Request& head = parsed.head;
   Request request;
-  if (!protocol::split_payload(payload, head, request.payload)) return;
+  request.payload = parsed.payload;
   if (head.slot >= kSlotCount) return answer(sender.link, head.id, 0, ReplyStatus::bounced, {});
   request.door = this;
   request.flags = head.flags;
@@ -76,7 +102,7 @@ void RouterRequests::on_request(const Sender& sender, std::string_view payload) 
   request.client = head.client;
   request.to = {sender.link, head.id, {}, state_.now.mono, false, is_replica_read(head), head.attempt};
   if (request.has(protocol::kRequestTransaction)) return requests_.submit(request);
-  if (!parse(request) ||
+  if (!parse(request, parsed.batched) ||
       (!Store::runs(request.command->id) && request.command->routing != protocol::Routing::channel)) {
     return answer(sender.link, head.id, head.slot, ReplyStatus::done, protocol::error_reply(malformed(request)));
   }

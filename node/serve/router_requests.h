@@ -24,6 +24,7 @@
 #include "protocol/command.h"
 #include "protocol/messages.h"
 #include "protocol/resp.h"
+#include "session/request_batch.h"
 
 namespace chainring::node {
 
@@ -61,6 +62,17 @@ class RouterRequests final : private Door, private AnswerSink {
     state_.store.forget_waiters(link);
   }
 
+  // A `request` frame.
+  struct Parsed {
+    protocol::Request head;
+    std::string_view payload;
+    const session::ParsedRequest* batched = nullptr;  // nullptr: the payload is not parsed yet
+  };
+  // Parses the `request` frames at the front of `frames`, and loads their keys. Lifetime of the result: that of the
+  // frames, and until the next call or table.
+  [[nodiscard]] std::span<const Parsed> parse_batch(std::string_view frames);
+  void submit(const Sender& sender, const Parsed& parsed);
+
   // Payloads of `request` and `slots_request` frames.
   void on_request(const Sender& sender, std::string_view payload);
   void on_slots_request(ConnId link, std::string_view payload);
@@ -97,7 +109,7 @@ class RouterRequests final : private Door, private AnswerSink {
   }
 
   // Sets the command and its arguments. Returns whether the payload is one known command whose arity fits.
-  [[nodiscard]] bool parse(Request& request);
+  [[nodiscard]] bool parse(Request& request, const session::ParsedRequest* batched = nullptr);
   [[nodiscard]] std::optional<std::string> about_node(const Request& request,
                                                       std::span<const protocol::SlotRange> served);
   [[nodiscard]] bool may_read(const Request& request) const;
@@ -119,6 +131,8 @@ class RouterRequests final : private Door, private AnswerSink {
   bool keeps_early_ = true;
   Micros tell_at_ = 0;  // when those who wait for long commands are told so again
   protocol::RequestParser parser_;
+  session::RequestBatch batch_;
+  std::array<Parsed, session::RequestBatch::kRequestsMax> parsed_;
   Counts counts_;
 };
 

@@ -40,6 +40,7 @@
 #include "protocol/slot_figures.h"
 #include "protocol/transaction.h"
 #include "ring/table.h"
+#include "session/request_batch.h"
 
 namespace chainring::node {
 
@@ -79,10 +80,8 @@ class Store final : private ChainObserver {
   [[nodiscard]] SenderLog::Verdict answer_retry(Slot slot, Incarnation sender, uint64_t number, SenderLog::Sent sent,
                                                 const Destination& to);
 
-  // Loads what the requests at the front of `requests` are going to touch; returns their number. `frames`: they are in
-  // frames, as routers send them. Requests that are alone gain nothing, so they are left out. What was found of
-  // them is appended to `found`, if that is given.
-  [[nodiscard]] size_t look_ahead(std::string_view requests, bool frames, std::vector<KeyAhead>* found = nullptr) const;
+  // Loads what the requests of one batch are going to touch, and sets their slots and hashes.
+  void look_ahead_at(std::span<session::ParsedRequest> requests) const;
 
   // Whether execute() runs the command.
   [[nodiscard]] static bool runs(protocol::CommandId id);

@@ -7,6 +7,6 @@ chainring_test(session_test
           info_test.cc limits_test.cc link_rig.cc metrics_test.cc observing_test.cc peer_test.cc
           pipeline_test.cc pubsub_test.cc relay_test.cc reply_queue_test.cc rig.cc server_commands_test.cc
           tracking_test.cc transaction_test.cc transcript_test.cc turn_share_test.cc
-          pieces_test.cc reader_test.cc slot_queue_test.cc)
+          pieces_test.cc reader_test.cc request_batch_test.cc slot_queue_test.cc)
 set_source_files_properties(transcript_test.cc PROPERTIES COMPILE_DEFINITIONS
   "CHAINRING_TESTDATA=\"${CMAKE_CURRENT_SOURCE_DIR}/testdata\"")
