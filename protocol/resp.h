@@ -100,11 +100,6 @@ class RequestParser {
   std::string error_;
 };
 
-// Removes a whole request from the front of `input`, and sets `second` to its second word: most times its first key. It
-// judges nothing; who executes the request parses it. Returns false for anything but an array of two or more short bulk
-// strings that is all there.
-[[nodiscard]] bool skip_request(std::string_view& input, std::string_view& second);
-
 // The length of a reply in bytes. `error` means that the peer does not speak RESP: close the connection.
 struct ReplyExtent {
   enum class State { need_more, ready, error } state;
