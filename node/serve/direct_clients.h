@@ -102,7 +102,7 @@ class DirectClients final : private session::Backend, private Door {
   void hold(const Request& request, session::HoldReason reason) override {
     clients_.hold(request.to.ticket.client, reason);
   }
-  void release(const Request& request, session::HoldReason reason) override {
+  void end_hold(const Request& request, session::HoldReason reason) override {
     clients_.release(request.to.ticket.client, reason);
   }
 

@@ -231,7 +231,7 @@ void Requests::park(const Request& request, Wait wait) {
 
 void Requests::end_wait(const Parked& parked) {
   if (parked.wait.ticket != 0) state_.store.locks().leave(parked.wait.slot, parked.wait.ticket);
-  parked.request.door->release(parked.request, parked.wait.reason);
+  parked.request.door->end_hold(parked.request, parked.wait.reason);
 }
 
 // REQUIRES: it is the first of its queue.

@@ -93,7 +93,7 @@ class Door {
   virtual void send_back(const Request& request, protocol::ReplyStatus status) = 0;
   // A parked request begins and ends to wait for this reason.
   virtual void hold(const Request& /*request*/, session::HoldReason /*reason*/) {}
-  virtual void release(const Request& /*request*/, session::HoldReason /*reason*/) {}
+  virtual void end_hold(const Request& /*request*/, session::HoldReason /*reason*/) {}
 };
 
 class Requests {

@@ -165,7 +165,7 @@ class Store final : private ChainObserver {
   // Answers a request that has changed nothing, when the record `needs` is committed.
   void answer(const RequestContext& requested, Sequence needs, std::string reply);
   // The same for a message to a peer.
-  void send_when(Slot slot, Sequence needs, const Destination& to, std::string message);
+  void send_when(Slot slot, Sequence needs, const Destination& to, std::string_view message);
 
   // ---- clients that wait for elements (store_waiting.cc; R43 to R45) -----------------------------------------------
 

@@ -141,9 +141,9 @@ void Store::answer(const RequestContext& requested, Sequence needs, std::string 
   reply_when(requested.slot, needs, requested.to);
 }
 
-void Store::send_when(Slot slot, Sequence needs, const Destination& to, std::string message) {
+void Store::send_when(Slot slot, Sequence needs, const Destination& to, std::string_view message) {
   if (needs <= chains_.committed(slot)) return sink_.release(slot, to, message);
-  outbox_.hold(slot, needs, to, std::move(message));
+  outbox_.hold(slot, needs, to, message);
   chains_.want_commit(slot, needs);
 }
 

@@ -131,9 +131,8 @@ std::vector<HostId> Hosts::add_processes(Role role, const Row& row) {
   return add(row, [&](size_t, const std::string& name, uint16_t port) {
     return [own = settings(role, name, port), shape = shape_](Transport& transport, Random& random, Log& log) {
       auto process = std::make_unique<Runs>(own, transport, random, log);
-      if constexpr (std::is_same_v<Runs, node::Node>) {
-        if (shape.piece_bytes != 0) process->set_piece_bytes(shape.piece_bytes);
-      }
+      if (shape.piece_bytes == 0) return process;
+      if constexpr (std::is_same_v<Runs, node::Node>) process->set_piece_bytes(shape.piece_bytes);
       return process;
     };
   });
