@@ -326,10 +326,14 @@ std::optional<KeyView> Database::view(Slot slot, std::string_view key, uint8_t d
                  entry->memory_bytes()};
 }
 
+uint64_t Database::slot_bytes(Slot slot, uint8_t db) const {
+  const Keyspace* const keys = state_->store.keyspace(slot, db);
+  return keys == nullptr ? 0 : keys->entry_bytes;
+}
+
 bool Database::is_long_string(Slot slot, std::string_view key, uint8_t db) const {
   constexpr uint64_t kLongBytes = uint64_t{8} << 20;
-  const Keyspace* const keys = state_->store.keyspace(slot, db);
-  if (keys == nullptr || keys->entry_bytes < kLongBytes) return false;
+  if (slot_bytes(slot, db) < kLongBytes) return false;
   const Entry* const entry = state_->store.find(state_->store.key_in(slot, key, db));
   return entry != nullptr && entry->type() == ValueType::string && entry->text_size() > kLongBytes;
 }

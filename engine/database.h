@@ -197,6 +197,7 @@ class Database {
   // What the key holds, also when it has expired; nullopt: the key is not there. It is no use of the key. Lifetime of
   // the text: until the key is next changed, and that of `scratch`. REQUIRES: db < kKeyspaceCount.
   [[nodiscard]] std::optional<KeyView> view(Slot slot, std::string_view key, uint8_t db, TextScratch& scratch) const;
+  [[nodiscard]] uint64_t slot_bytes(Slot slot, uint8_t db) const;  // of its keys and values
   // Whether the key holds a string whose reply is better written in parts. In most slots that needs no search.
   [[nodiscard]] bool is_long_string(Slot slot, std::string_view key, uint8_t db) const;
   // How many elements the key has, also when it has expired; 0 when it is not there, or has another type.

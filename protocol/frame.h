@@ -138,6 +138,12 @@ struct MessageWriter {
   }
 };
 
+// The frame that begins at `start` goes up to the end of `out`.
+inline void end_frame(std::string& out, size_t start) {
+  const size_t payload = out.size() - start - kFrameHeaderBytes;
+  ASSERT(payload <= kFramePayloadMax, "frames are built within their limit");
+  for (size_t i = 0; i < 4; ++i) out[start + i] = static_cast<char>((payload >> (8 * i)) & 0xff);
+}
 // Appends a frame whose payload is written by `write`, without copying it a second time.
 template <class Write>
 void append_frame(std::string& out, FrameType type, Write&& write) {
@@ -145,9 +151,7 @@ void append_frame(std::string& out, FrameType type, Write&& write) {
   ByteWriter header(out);
   header(uint64_t{static_cast<uint16_t>(type)} << 32);  // the length is filled in below
   write(out);
-  const size_t payload = out.size() - start - kFrameHeaderBytes;
-  ASSERT(payload <= kFramePayloadMax, "frames are built within their limit");
-  for (size_t i = 0; i < 4; ++i) out[start + i] = static_cast<char>((payload >> (8 * i)) & 0xff);
+  end_frame(out, start);
 }
 template <class Message>
 void append_frame(std::string& out, FrameType type, const Message& message, std::string_view tail) {

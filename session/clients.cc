@@ -21,6 +21,10 @@ void Clients::accepted(ConnId conn, Now now) { state_->session.accepted(conn, no
 bool Clients::owns(ConnId conn) const { return state_->session.owns(conn); }
 Clients::Outcome Clients::on_event(const NetEvent& event, Now now) { return state_->session.on_event(event, now); }
 std::span<const std::string> Clients::peer_args() const { return state_->session.peer_args(); }
+std::string* Clients::reply_output(Ticket ticket) { return state_->session.reply_output(ticket); }
+void Clients::complete_in_output(Ticket ticket, std::string& out, size_t begin) {
+  state_->session.complete_in_output(ticket, out, begin);
+}
 void Clients::complete(Ticket ticket, std::string_view reply) { state_->session.complete(ticket, reply); }
 
 void Clients::push(ClientId client, std::string_view bytes) { state_->session.push(client, bytes); }

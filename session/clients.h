@@ -241,6 +241,10 @@ class Clients {
   // been. Tickets of clients that are gone are ignored. May be called from within Backend::request(). It never calls
   // the Backend, so it is safe in the midst of any work. REQUIRES: called once for each ticket.
   void complete(Ticket ticket, std::string_view reply);
+  // The same without a copy: the client's output, or nullptr when the reply could not leave now; then the reply, which
+  // was appended there from `begin` on. REQUIRES: nothing else is called between the two.
+  [[nodiscard]] std::string* reply_output(Ticket ticket);
+  void complete_in_output(Ticket ticket, std::string& out, size_t begin);
   // Sends the client something that answers none of its requests, as RESP in its version. It comes behind all replies
   // that were completed before. Clients that are gone are ignored. It never calls the Backend.
   void push(ClientId client, std::string_view bytes);

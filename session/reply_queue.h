@@ -27,11 +27,13 @@ namespace chainring::session {
 struct ReplyOutput {
   Transport& transport;
   ConnId conn;
-  std::string* out;  // transport.output(conn)
+  std::string* out;        // transport.output(conn)
+  bool has_reply = false;  // the only one was written there, and is only counted
   size_t added = 0;
 
   void append(std::string_view bytes) {
     added += bytes.size();
+    if (has_reply) return;
     if (bytes.size() <= kCopiedBytesMax) return static_cast<void>(out->append(bytes));
     transport.write(conn, bytes);
     out = transport.output(conn);

@@ -410,6 +410,17 @@ uint64_t Session::open_position(Client& client) const {
   return position;
 }
 
+std::string* Session::reply_output(Ticket ticket) {
+  const Client* const client = find(ticket.client);
+  const bool leaves = client != nullptr && !client->dead && !client->awaited &&
+                      client->replies.is_first(ticket.position) && client->replies.waiting_count() == 0;
+  return leaves ? transport_.output(client->conn) : nullptr;
+}
+
+void Session::complete_in_output(Ticket ticket, std::string& out, size_t begin) {
+  complete(*find(ticket.client), ticket.position, std::string_view(out).substr(begin), &out);
+}
+
 void Session::complete(Ticket ticket, std::string_view reply) {
   Client* client = find(ticket.client);
   if (client == nullptr || client->dead) return;
@@ -435,7 +446,7 @@ bool Session::is_next(Ticket ticket) const {
   return found == by_id_.end() || found->second->replies.is_first(ticket.position);
 }
 
-void Session::complete(Client& client, uint64_t position, std::string_view reply) {
+void Session::complete(Client& client, uint64_t position, std::string_view reply, std::string* written) {
   if (reply.starts_with('-')) {
     counters_.count_error(reply);
     counters_.count_failed(client.arrivals.command_at(position));
@@ -445,8 +456,8 @@ void Session::complete(Client& client, uint64_t position, std::string_view reply
   if (!client.replies.is_first(position)) {
     client.replies.keep(position, reply);
     add_memory(client, reply.size());
-  } else if (std::string* out = transport_.output(client.conn)) {
-    ReplyOutput output{transport_, client.conn, out};
+  } else if (std::string* out = written != nullptr ? written : transport_.output(client.conn)) {
+    ReplyOutput output{transport_, client.conn, out, written != nullptr};
     client.replies.send(position, reply, output);
     const size_t added = output.added;
     client.arrivals.left(client.replies.head(), now_.mono, [this](CommandId command, Micros duration, uint64_t times) {

@@ -39,6 +39,8 @@ class Session {
   Clients::Outcome on_event(const NetEvent& event, Now now);
   [[nodiscard]] std::span<const std::string> peer_args() const { return peer_args_; }
   void complete(Ticket ticket, std::string_view reply);
+  [[nodiscard]] std::string* reply_output(Ticket ticket);
+  void complete_in_output(Ticket ticket, std::string& out, size_t begin);
   void push(ClientId client, std::string_view bytes);
   [[nodiscard]] bool is_next(Ticket ticket) const;
   [[nodiscard]] bool has(ClientId client) const { return by_id_.contains(client); }
@@ -225,7 +227,8 @@ class Session {
     rate.sample(counted, now_.mono);
     return rate.per_second();
   }
-  void complete(Client& client, uint64_t position, std::string_view reply);
+  // `written`: the client's output, when that has the reply already.
+  void complete(Client& client, uint64_t position, std::string_view reply, std::string* written = nullptr);
   [[nodiscard]] uint64_t open_position(Client& client) const;
   void check_output(Client& client);
   void hold_for_backlog(Client& client);

@@ -102,6 +102,12 @@ class DirectClients final : private session::Backend, private Door {
   void hold(const Request& request, session::HoldReason reason) override {
     clients_.hold(request.to.ticket.client, reason);
   }
+  [[nodiscard]] std::string* begin_reply(const RequestContext& requested) override {
+    return clients_.reply_output(requested.to.ticket);
+  }
+  void end_reply(const RequestContext& requested, std::string& out, size_t begin, bool leaves) override {
+    leaves ? clients_.complete_in_output(requested.to.ticket, out, begin) : out.resize(begin);
+  }
   void end_hold(const Request& request, session::HoldReason reason) override {
     clients_.release(request.to.ticket.client, reason);
   }

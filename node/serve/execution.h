@@ -43,11 +43,23 @@ struct RequestContext {
   Destination to;
 };
 
+// The connection of a request, for a reply that is written straight into its output.
+class ReplyTarget {
+ public:
+  virtual ~ReplyTarget() = default;
+  // Where to append the reply; nullptr when it could not leave now. Else end_reply() follows, before any other use of
+  // the transport.
+  [[nodiscard]] virtual std::string* begin_reply(const RequestContext& requested) = 0;
+  // The reply is in `out` from `begin` on. Unless it `leaves`, the output is cut back.
+  virtual void end_reply(const RequestContext& requested, std::string& out, size_t begin, bool leaves) = 0;
+};
+
 // One command. Views live until execute() returns.
 struct Execution : RequestContext {
   const protocol::CommandSpec* command = nullptr;
   std::span<const std::string_view> args;
   std::optional<uint64_t> key_hash = {};  // the command has_one_key(), which is served in `slot` and has this hash
+  ReplyTarget* target = nullptr;          // not owned; may be nullptr
 };
 
 // Whether the first argument is the command's only key, as it is for most.

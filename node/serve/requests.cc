@@ -51,6 +51,7 @@ std::optional<Wait> Requests::run(Request& request, const Wait* over) {
   if (admission == Door::Admission::later) return Wait{HoldReason::slot, changes()};
   if (is_busy(request)) return wait_unless_running(request, HoldReason::busy);
   request.bytes = request.payload.size();
+  request.target = request.door;
   request.now = state_.lease.wall(state_.now.mono);
   request.memory_max = state_.memory_max();
   if (request.slot == protocol::kNoSlot) {

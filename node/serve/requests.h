@@ -75,7 +75,7 @@ struct Wait {
 };
 
 // What differs between routers and direct clients.
-class Door {
+class Door : public ReplyTarget {
  public:
   enum class Admission : uint8_t {
     head,      // this node executes it
@@ -84,7 +84,6 @@ class Door {
     answered,  // the door has dealt with it
   };
 
-  virtual ~Door() = default;
   // Asked before each try. It may set the slots.
   [[nodiscard]] virtual Admission admit(Request& request) = 0;
   // The store has taken the request, or does not serve its keys here. Returns what the request waits for now.

@@ -271,6 +271,22 @@ void RouterRequests::request_took(Micros took) {
   if (took >= kMicrosPerMilli) sessions_.note_event("wait-chain", {}, took);
 }
 
+std::string* RouterRequests::begin_reply(const RequestContext& requested) {
+  std::string* const out = state_.transport.output(requested.to.link);
+  if (out == nullptr) return nullptr;
+  frame_begin_ = out->size();
+  const protocol::Reply reply{requested.to.request, state_.store.chains().epoch(requested.slot), ReplyStatus::done};
+  protocol::append_frame(*out, protocol::FrameType::reply,
+                         [&](std::string& body) { protocol::MessageWriter{body}.write(reply); });
+  return out;
+}
+
+void RouterRequests::end_reply(const RequestContext& requested, std::string& out, size_t /*begin*/, bool leaves) {
+  if (!leaves) return out.resize(frame_begin_);
+  protocol::end_frame(out, frame_begin_);
+  request_took(state_.now.mono - requested.to.came_at);
+}
+
 void RouterRequests::release(Slot slot, const Destination& to, std::string_view reply) {
   request_took(state_.now.mono - to.came_at);
   answer(to.link, to.request, slot, ReplyStatus::done, reply);

@@ -104,6 +104,8 @@ class RouterRequests final : private Door, private AnswerSink {
   // ---- Door
   [[nodiscard]] Admission admit(Request& request) override;
   [[nodiscard]] std::optional<Wait> after_try(Request& request, bool taken) override;
+  [[nodiscard]] std::string* begin_reply(const RequestContext& requested) override;
+  void end_reply(const RequestContext& requested, std::string& out, size_t begin, bool leaves) override;
   void send_back(const Request& request, protocol::ReplyStatus status) override {
     send_back(request.slot, request.to, status);
   }
@@ -129,7 +131,8 @@ class RouterRequests final : private Door, private AnswerSink {
   size_t early_bytes_ = 0;
   Micros give_up_early_at_ = kNever;
   bool keeps_early_ = true;
-  Micros tell_at_ = 0;  // when those who wait for long commands are told so again
+  Micros tell_at_ = 0;      // when those who wait for long commands are told so again
+  size_t frame_begin_ = 0;  // in the output, between begin_reply() and end_reply()
   protocol::RequestParser parser_;
   session::RequestBatch batch_;
   std::array<Parsed, session::RequestBatch::kRequestsMax> parsed_;

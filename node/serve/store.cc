@@ -201,17 +201,32 @@ engine::ExecContext Store::context_for(const RequestContext& requested) const {
   return context;
 }
 
-void Store::run(const Execution& execution) {
+// A read writes its reply into its connection's output, unless that may become too large to be copied out again.
+bool Store::run_and_reply(const Execution& execution, const engine::ExecContext& context) {
+  const bool at_once = (execution.command->flags & protocol::kReadonly) != 0 && execution.target != nullptr &&
+                       execution.number == 0 && execution.waiter == 0 && !execution.tracks &&
+                       database_->slot_bytes(execution.slot, execution.db) <= kCopiedBytesMax;
+  std::string* const out = at_once ? execution.target->begin_reply(execution) : nullptr;
   reply_.clear();
   ops_.clear();
-  protocol::ReplyWriter writer(reply_, execution.resp);
+  protocol::ReplyWriter writer(out != nullptr ? *out : reply_, execution.resp);
+  const size_t begin = writer.out().size();
+  database_->execute(*execution.command, execution.args, context, writer, ops_);
+  const size_t bytes = writer.out().size() - begin;
+  uses_.note(execution.slot, execution.command->id, execution.bytes, bytes);
+  if (out == nullptr) return false;
+  const bool leaves = ops_.empty() && bytes <= kCopiedBytesMax && chains_.rests_on(execution.slot, key_hashes_) == 0;
+  if (!leaves) reply_.assign(*out, begin);
+  execution.target->end_reply(execution, *out, begin, leaves);
+  return leaves;
+}
+
+void Store::run(const Execution& execution) {
   const std::array here = {protocol::SlotRange{execution.slot, execution.slot}};
   engine::ExecContext context = context_for(execution);
   context.slots = here;  // for FLUSHALL
   context.may_keep_results = true;
-  database_->execute(*execution.command, execution.args, context, writer, ops_);
-  uses_.note(execution.slot, execution.command->id, execution.bytes, reply_.size());
-  settle(execution, context.now);
+  if (!run_and_reply(execution, context)) settle(execution, context.now);
 }
 
 void Store::reply_null(const Execution& execution) {
@@ -309,9 +324,6 @@ bool Store::read(const Execution& execution, Millis margin) {
   ASSERT((execution.command->flags & protocol::kReadonly) != 0, "only the head writes");
   if (!find_keys(execution)) return false;
   if (locks_.any(execution.slot) && locks_.hides(execution.slot, key_hashes_)) return false;
-  reply_.clear();
-  ops_.clear();
-  protocol::ReplyWriter writer(reply_, execution.resp);
   const engine::ExecContext context = context_for(execution);
   const bool some_expire =
       database_->earliest_deadline() - margin <= context.now;  // most times no key has to be looked at
@@ -324,12 +336,11 @@ bool Store::read(const Execution& execution, Millis margin) {
     run_paced(execution, context, true);
     return true;
   }
-  database_->execute(*execution.command, execution.args, context, writer, ops_);
+  const bool replied = run_and_reply(execution, context);
   ASSERT(ops_.empty(), "a read of keys that have not expired changes nothing");
   ++member_reads_;
-  uses_.note(execution.slot, execution.command->id, execution.bytes, reply_.size());
   if (eviction_.policy != engine::EvictionPolicy::noeviction) note_member_read(execution.slot);
-  reply_when(execution.slot, rests_on(execution, key_hashes_), execution.to);
+  if (!replied) reply_when(execution.slot, rests_on(execution, key_hashes_), execution.to);
   return true;
 }
 

@@ -359,6 +359,8 @@ class Store final : private ChainObserver {
   // Whether the command's ops fit a record. REQUIRES: find_keys() has found its keys.
   [[nodiscard]] bool fits_record(const Execution& execution) const;
   void run(const Execution& execution);  // after all checks
+  // Returns whether the reply has left. Else it is in reply_, and the ops are in ops_.
+  [[nodiscard]] bool run_and_reply(const Execution& execution, const engine::ExecContext& context);
   void reply_null(const Execution& execution);
   void run_paced(const Execution& execution, const engine::ExecContext& context, bool member_read);
   void run_paced(const protocol::Transaction& transaction, const RequestContext& requested,

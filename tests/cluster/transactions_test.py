@@ -155,7 +155,7 @@ class Transactions(SharedCluster):
 
     def test_what_is_not_about_keys_is_refused(self):
         with Client(self.port) as client:
-            for refused, why in ((("DBSIZE",), "ERR"), (("FLUSHALL",), "ERR"), (("INFO",), "ERR")):
+            for refused, why in ((("RING", "STATUS"), "ERR"), (("SUBSCRIBE", "news"), "ERR")):
                 replies = client.pipeline([("MULTI",), ("SET", "{t}a", 1), refused, ("EXEC",)])
                 self.assertTrue(str(replies[2]).startswith(why), replies)
                 self.assertTrue(str(replies[3]).startswith("EXECABORT"), replies)
