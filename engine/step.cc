@@ -130,6 +130,8 @@ std::optional<ParsedStep> parse_step(const protocol::Step& step) {
     case StepKind::rehearse:
     case StepKind::walk:
       return parse_command_step(step);
+    case StepKind::arguments:
+      break;
     case StepKind::look:
     case StepKind::read:
     case StepKind::write:

@@ -46,6 +46,8 @@ struct Step {
     read = 6,     // the piece of its value at the position args[1]; the empty position is the first one
     write = 7,    // it gets the piece args[1]; the empty piece removes it
     dismiss = 8,  // all guests of the slot go; no key
+    // args[0] is a piece of the next step's long arguments, which then has none: their bytes u64, then the vector.
+    arguments = 9,
   };
   // What lack of memory does to the step.
   enum class OnFull : uint8_t {
@@ -91,10 +93,11 @@ struct StepResult {
   std::vector<std::string> guests;   // that a command has changed
   std::vector<std::string> lacking;  // keys that SORT needs beside those that it has; it has done nothing then
   Slot last = 0;                     // up to which a walk has come
+  uint64_t missing = 0;              // bytes of a long reply that follow, in further results of the same step
 
   template <class A>
   void fields(A& a) {
-    a(reply, changed, guests, lacking, last);
+    a(reply, changed, guests, lacking, last, missing);
   }
 };
 

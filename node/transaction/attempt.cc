@@ -80,7 +80,30 @@ void Attempt::lock(Locking locking, const std::vector<std::string>& marks) {
   now_ = std::max(now_, state_.lease.wall(state_.now.mono));
 }
 
+void Attempt::send_arguments(Step& step, uint64_t bytes) {
+  std::string piece = encode(bytes);
+  ByteWriter writer(piece);
+  writer.varint(step.args.size());
+  for (std::string_view arg : std::exchange(step.args, {})) {
+    writer.varint(arg.size());
+    do {
+      const std::string_view some = arg.substr(0, kStepPieceBytes / 2);
+      arg.remove_prefix(some.size());
+      if (piece.append(some).size() < kStepPieceBytes / 2) continue;
+      post({Step::Kind::arguments, step.slot, 0, {piece}});
+      piece.clear();
+    } while (!arg.empty());
+  }
+  post({Step::Kind::arguments, step.slot, 0, {piece}});
+}
+
 void Attempt::enqueue(Step& step, Ticket ticket) {
+  constexpr size_t kLengthBytesMax = 5;
+  const bool changes = may_change(step);
+  uint64_t bytes = kLengthBytesMax;
+  for (const std::string_view arg : step.args) bytes += kLengthBytesMax + arg.size();
+  const bool is_long = bytes > 2 * kStepPieceBytes && step.slot != protocol::kLockPart;
+  if (is_long) send_arguments(step, bytes);
   auto part = parts_.find(step.slot);
   if (part == parts_.end()) {
     part = parts_.emplace(step.slot, reach(step.slot)).first;
@@ -96,8 +119,8 @@ void Attempt::enqueue(Step& step, Ticket ticket) {
   writer(step);
   ++peer.steps;
   const size_t cost =
-      step.kind == Step::Kind::write ? cost_of_applying(step.args[1]) : cost_of(peer.frame.size() - before);
-  peer.unanswered.push_back({ticket, cost, may_change(step)});
+      step.kind == Step::Kind::write && !is_long ? cost_of_applying(step.args[1]) : cost_of(peer.frame.size() - before);
+  peer.unanswered.push_back({ticket, cost, changes});
   peer.cost += cost;
   fiber_->pace(cost);
 }
@@ -170,6 +193,13 @@ void Attempt::on_results(ConnId via, protocol::StepResults results) {
   valid_until_ = std::min(valid_until_, results.valid_until);
   for (protocol::StepResult& result : results.results) {
     if (peer.unanswered.empty()) return;
+    if (result.missing != 0 || !peer.long_reply.empty()) {
+      if (peer.long_reply.empty())
+        peer.long_reply.reserve(result.reply.size() + std::min<uint64_t>(result.missing, protocol::kReplyBytesMax));
+      peer.long_reply.append(result.reply);
+      if (result.missing != 0) continue;
+      result.reply = std::exchange(peer.long_reply, {});
+    }
     const Unanswered step = peer.unanswered.front();
     peer.unanswered.pop_front();
     peer.cost -= step.cost;

@@ -95,7 +95,8 @@ class Attempt {
   // A process that takes part.
   struct Peer {
     std::vector<Slot> slots;
-    std::string frame;  // that has not left yet
+    std::string frame;       // that has not left yet
+    std::string long_reply;  // as far as it has come
     uint64_t steps = 0;
     std::deque<Unanswered> unanswered;
     size_t cost = 0;  // of these, in elements
@@ -109,6 +110,7 @@ class Attempt {
 
   [[nodiscard]] Part reach(Slot slot);
   void enqueue(Step& step, Ticket ticket);
+  void send_arguments(Step& step, uint64_t bytes);
   void flush();
   template <class Condition>
   void wait_until(const Condition& holds);

@@ -18,7 +18,7 @@ using Verdict = protocol::Vote::Verdict;
 
 // Results leave when they have so many bytes. No step runs while much is unsent on their link.
 constexpr size_t kResultsBytes = size_t{256} << 10;
-constexpr size_t kUnsentBytesMax = size_t{8} << 20;
+constexpr size_t kUnsentBytesMax = size_t{2} << 20;
 constexpr size_t kWalkedKeysMax = 16384;  // by one step
 
 template <class Action>
@@ -140,20 +140,52 @@ void Branch::run_steps(std::string_view payload) {
     const size_t unread = reader.rest().size();
     reader(step);
     if (reader.failed()) give_up(Verdict::moved);
-    const size_t replied = results_.results.emplace_back(run(step)).reply.size();
+    protocol::StepResult result = receive(step);
+    if (result.reply.size() > kStepPieceBytes) send_long_reply(result.reply);
+    const size_t replied = results_.results.emplace_back(std::move(result)).reply.size();
     fiber_->pace(cost_of(unread - reader.rest().size() + replied));
     bytes += replied;
     if (bytes < kResultsBytes) continue;
     bytes = 0;
     send_results();
-    fiber_->wait_until([this] { return via_ == kNoConn || state_.transport.unsent(via_) <= kUnsentBytesMax; });
   }
   send_results();
+}
+
+protocol::StepResult Branch::receive(Step& step) {
+  if (step.kind == Kind::arguments && step.args.size() == 1) {
+    ByteReader piece(step.args[0]);
+    uint64_t bytes = 0;
+    if (arguments_.empty()) piece(bytes);
+    if (std::max<uint64_t>(bytes, arguments_.size()) > protocol::kRequestBytesMax) {
+      give_up(Verdict::refused, "ERR the command is too long to be executed as one; send less at once");
+    }
+    arguments_.reserve(bytes);
+    arguments_.append(piece.rest());
+    return {};
+  }
+  const std::string arguments = std::exchange(arguments_, {});
+  if (!arguments.empty()) ByteReader{arguments}(step.args);
+  return run(step);
+}
+
+// Leaves its last piece.
+void Branch::send_long_reply(std::string& reply) {
+  std::string_view rest = reply;
+  for (; rest.size() > kStepPieceBytes; rest.remove_prefix(kStepPieceBytes)) {
+    protocol::StepResult& piece = results_.results.emplace_back();
+    piece.reply = rest.substr(0, kStepPieceBytes);
+    piece.missing = rest.size() - kStepPieceBytes;
+    send_results();
+    fiber_->pace(cost_of(kStepPieceBytes));
+  }
+  reply = std::string(rest);
 }
 
 void Branch::send_results() {
   if (!results_.results.empty()) messenger_.send(via_, FrameType::step_results, encode(results_));
   results_.results.clear();
+  fiber_->wait_until([this] { return via_ == kNoConn || state_.transport.unsent(via_) <= kUnsentBytesMax; });
 }
 
 // T1, T17: under the lease, and under the very epoch that home knows.

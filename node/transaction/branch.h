@@ -52,6 +52,8 @@ class Branch {
   };
 
   void run_steps(std::string_view payload);
+  [[nodiscard]] protocol::StepResult receive(Step& step);
+  void send_long_reply(std::string& reply);
   void send_results();
   void prepare(std::string_view payload);
   [[noreturn]] void give_up(protocol::Vote::Verdict verdict, std::string_view error = {});
@@ -77,6 +79,7 @@ class Branch {
   uint64_t steps_ = 0;  // that have come
   std::map<Slot, Part> parts_;
   protocol::StepResults results_;  // that are not sent yet, and the attempt's time
+  std::string arguments_;          // of the next step, when they come in pieces
   std::string own_ops_;
   bool over_ = false;
 };

@@ -125,7 +125,11 @@ void TransactionLeader::execute(Running& running) {
   running.reply.reserve(running.reply.size() +
                         std::min<size_t>(running.attempt->result_bytes(), protocol::kReplyBytesMax));
   for (const DeferredReply& reply : replies) {
-    running.reply.append(reply());
+    const std::string one = reply();
+    for (size_t at = 0; at < one.size(); at += kStepPieceBytes) {
+      if (at > 0) running.attempt->fiber().pace(cost_of(kStepPieceBytes));
+      running.reply.append(one, at, kStepPieceBytes);
+    }
     if (running.reply.size() <= protocol::kReplyBytesMax) continue;
     running.attempt->give_up({Verdict::refused, std::string(protocol::errors::kReplyTooLong)});
   }

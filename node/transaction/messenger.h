@@ -14,6 +14,9 @@
 
 namespace chainring::node {
 
+// Longer arguments and replies of steps travel in pieces, so that other messages pass between them.
+inline constexpr size_t kStepPieceBytes = size_t{512} << 10;
+
 // A frame that waits.
 struct Message {
   protocol::FrameType type;

@@ -476,6 +476,13 @@ TEST_CASE("TransactionLeader: it begins again when a key that it has seen expire
   CHECK(part.scene.replies(router) == Said{"1 0 1 :0\r\n"});
 }
 
+TEST_CASE("Participant: a long reply leaves in pieces (R13)", "[R13]") {
+  Part part;
+  part.scene.say(part.client, "SETRANGE a 1500000 x");
+  CHECK(part.step(1, {"GET", "a"}).size() > 1'500'000);
+  CHECK(part.results.results.back().reply.size() <= kStepPieceBytes);
+}
+
 TEST_CASE("Store: a long string is read over several turns (R13)", "[R13]") {
   Part part;
   part.scene.say(part.client, "SETRANGE a 20000000 x");

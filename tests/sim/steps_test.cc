@@ -158,6 +158,16 @@ TEST_CASE("Steps: guests count against maxmemory-transactions", "[T15]") {
   scene.wait([&] { return scene.is_at_rest(); });
 }
 
+TEST_CASE("Steps: long arguments and replies arrive whole", "[R13]") {
+  StepScene scene;
+  std::string value;
+  for (int number = 0; number < 500'000; ++number) append_text(value, number);
+  const std::string replies = scene.exec(
+      {{"SET", "a", value}, {"RPUSH", "b", "", value, "x"}, {"GET", "a"}, {"LRANGE", "b", "0", "-1"}, {"LLEN", "b"}});
+  const bool whole = replies == concat("OK 3 ", value, "  ", value, " x 3");
+  CHECK(whole);
+}
+
 TEST_CASE("Steps: a malformed command gets its own error, and the others run") {
   StepScene scene;
   CHECK(
