@@ -8,8 +8,8 @@ namespace chainring {
 using Slot = uint16_t;  // 0..16383, as in Redis Cluster
 inline constexpr uint32_t kSlotCount = 16384;
 
-// A member is one *incarnation* of a named node (R1). The coordinators give each incarnation that registers a new id,
-// which is never used again. 0 means no member.
+// A member is one *incarnation* of a named node [new-incarnation]. The coordinators give each incarnation that
+// registers a new id, which is never used again. 0 means no member.
 using MemberId = uint32_t;
 inline constexpr MemberId kNoMember = 0;
 

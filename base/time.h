@@ -17,13 +17,14 @@ inline constexpr Micros kMicrosPerSecond = 1'000'000;
 inline constexpr Millis kMillisPerSecond = 1000;
 
 // The time of keys is told to nodes, which carry it on and differ a little. So it must not go back from one use to the
-// next (R12). Only when it is so much earlier have the coordinators' clocks been set back, and then it follows.
+// next [head-expires]. Only when it is so much earlier have the coordinators' clocks been set back, and then it
+// follows.
 inline constexpr Millis kSetBackFrom = 10 * kMillisPerSecond;
 [[nodiscard]] constexpr Millis no_earlier(Millis before, Millis now) {
   return before - now < kSetBackFrom ? std::max(before, now) : now;
 }
 
-// One reading of both clocks. The event loop reads them once in each turn, after it has read all sockets (R5).
+// One reading of both clocks. The event loop reads them once in each turn, after it has read all sockets [lease-check].
 struct Now {
   Micros mono = 0;
   Millis wall = 0;

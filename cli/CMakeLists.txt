@@ -7,54 +7,17 @@ pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
 chainring_library(cli
   LINK chainring_session chainring_io chainring_protocol chainring_base
   PRIVATE CLI11::CLI11 Boost::json PkgConfig::HIREDIS
-  SOURCES
-    child.cc
-    cluster_plan.cc
-    command_line.cc
-    config_file.cc
-    config_hint.cc
-    config_rewrite.cc
-    confirm.cc
-    control_socket.cc
-    coordinator_survey.cc
-    find_cluster.cc
-    interrupt.cc
-    local_cluster.cc
-    lost_report.cc
-    manual.cc
-    node_manager.cc
-    probe.cc
-    progress_display.cc
-    recover.cc
-    recovery_report.cc
-    redis_client.cc
-    reshard.cc
-    reshard_text.cc
-    rules.cc
-    ring_change.cc
-    ring_connection.cc
-    role_runner.cc
-    secret.cc
-    secret_input.cc
-    serve_empty.cc
-    service_manager.cc
-    status.cc
-    status_json.cc
-    status_text.cc
-    suggest.cc
-    system.cc
-    toml_text.cc
-    up.cc)
+  EXCEPT host/allocator.cc main.cc role/roles.cc write_manual.cc)
 
 # The allocator of a program that links it. Sanitizers have their own.
 add_library(chainring_allocator INTERFACE)
 if(NOT CHAINRING_SANITIZE)
   find_library(JEMALLOC libjemalloc_pic.a REQUIRED)
-  target_sources(chainring_allocator INTERFACE allocator.cc)
+  target_sources(chainring_allocator INTERFACE host/allocator.cc)
   target_link_libraries(chainring_allocator INTERFACE ${JEMALLOC} ${CMAKE_DL_LIBS})
 endif()
 
-add_executable(chainring main.cc roles.cc)
+add_executable(chainring main.cc role/roles.cc)
 target_link_libraries(chainring
   PRIVATE chainring_cli chainring_node chainring_router chainring_coordinator chainring_allocator)
 

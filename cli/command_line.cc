@@ -11,11 +11,11 @@
 
 #include "base/ids.h"
 #include "base/text.h"
-#include "cli/cluster_plan.h"
-#include "cli/config_file.h"
-#include "cli/suggest.h"
-#include "cli/system.h"
-#include "protocol/frame.h"
+#include "cli/config/config_file.h"
+#include "cli/console/suggest.h"
+#include "cli/host/system.h"
+#include "cli/up/cluster_plan.h"
+#include "protocol/wire/frame.h"
 #include "session/version.h"
 
 namespace chainring::cli {

@@ -1,4 +1,4 @@
-// Parses the command line. The options of the roles come from the table of settings (base/settings.h).
+// Parses the command line. The options of the roles come from the table of settings (base/settings/settings.h).
 //
 // Thread-safety: a pure function of its arguments and of the configuration files that they name.
 #pragma once
@@ -9,10 +9,10 @@
 #include <variant>
 #include <vector>
 
-#include "base/settings.h"
+#include "base/settings/settings.h"
+#include "cli/cluster/find_cluster.h"
+#include "cli/cluster/ring_change.h"
 #include "cli/command_doc.h"
-#include "cli/find_cluster.h"
-#include "cli/ring_change.h"
 
 namespace chainring::cli {
 

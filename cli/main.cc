@@ -1,15 +1,15 @@
 #include <cstdio>
 
 #include "cli/command_line.h"
-#include "cli/recover.h"
-#include "cli/reshard.h"
-#include "cli/role_runner.h"
-#include "cli/roles.h"
-#include "cli/rules.h"
-#include "cli/secret.h"
-#include "cli/serve_empty.h"
-#include "cli/status.h"
-#include "cli/up.h"
+#include "cli/commands/recover.h"
+#include "cli/commands/reshard.h"
+#include "cli/commands/rules.h"
+#include "cli/commands/secret.h"
+#include "cli/commands/serve_empty.h"
+#include "cli/commands/status.h"
+#include "cli/role/role_runner.h"
+#include "cli/role/roles.h"
+#include "cli/up/up.h"
 
 namespace chainring::cli {
 namespace {

@@ -1,4 +1,4 @@
-# chainring_library(<folder> LINK <libraries> SOURCES <files>): the one library of a folder, chainring_<folder>.
+# chainring_library(<folder> LINK <libraries> [EXCEPT <files>]): the library chainring_<folder>, of all its sources.
 # Its headers are included as "<folder>/<file>.h". Link only folders below it (docs/architecture.md).
 #
 # Several files are compiled as one, since most of a file's time goes into the headers that all of them include: the
@@ -42,23 +42,42 @@ endfunction()
 
 # Once the folder's CMakeLists.txt has been read, and with it what it sets for single files.
 function(chainring_compile_together target)
-  cmake_language(EVAL CODE "cmake_language(DEFER CALL chainring_add_sources ${target} ${ARGN})")
+  cmake_parse_arguments(arg "" "" "LINK;PRIVATE;SOURCES;EXCEPT" ${ARGN})
+  if(NOT arg_SOURCES)
+    file(GLOB_RECURSE arg_SOURCES RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *.cc)
+    list(REMOVE_ITEM arg_SOURCES ${arg_EXCEPT})
+  endif()
+  cmake_language(EVAL CODE "cmake_language(DEFER CALL chainring_add_sources ${target} ${arg_SOURCES})")
 endfunction()
 
 function(chainring_library folder)
-  cmake_parse_arguments(arg "" "" "LINK;PRIVATE;SOURCES" ${ARGN})
+  cmake_parse_arguments(arg "" "" "LINK;PRIVATE;EXCEPT" ${ARGN})
   add_library(chainring_${folder} STATIC)
   target_include_directories(chainring_${folder} PUBLIC ${PROJECT_SOURCE_DIR})
   target_link_libraries(chainring_${folder} PUBLIC ${arg_LINK} PRIVATE ${arg_PRIVATE})
-  chainring_compile_together(chainring_${folder} ${arg_SOURCES})
+  chainring_compile_together(chainring_${folder} ${ARGN})
 endfunction()
 
-# chainring_test(<name> LINK <libraries> SOURCES <files>): a Catch2 program <name>; each of its cases is a ctest test.
+# chainring_embed(<folder> <variable> <file>): the text of a file as `extern const std::string_view` in the folder's
+# namespace and library.
+function(chainring_embed folder variable file)
+  file(READ ${file} text)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
+  file(CONFIGURE OUTPUT ${variable}.cc @ONLY CONTENT [[#include <string_view>
+namespace chainring::@folder@ {
+extern const std::string_view @variable@ = R"embedded(@text@)embedded";
+}
+]])
+  target_sources(chainring_${folder} PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/${variable}.cc)
+endfunction()
+
+# chainring_test(<name> LINK <libraries> [SOURCES <files> | EXCEPT <files>]): a Catch2 program <name>, of all sources of
+# the folder unless some are named. Each of its cases is a ctest test.
 function(chainring_test name)
-  cmake_parse_arguments(arg "" "" "LINK;SOURCES" ${ARGN})
+  cmake_parse_arguments(arg "" "" "LINK;SOURCES;EXCEPT" ${ARGN})
   add_executable(${name})
   target_link_libraries(${name} PRIVATE ${arg_LINK} Catch2::Catch2WithMain)
-  chainring_compile_together(${name} ${arg_SOURCES})
+  chainring_compile_together(${name} ${ARGN})
   # Test code runs once; optimising it takes longer than it saves. What it tests is optimised.
   target_compile_options(${name} PRIVATE -O0)
   # A name that matches no case (CMake splits names at ';') must not pass for a test.

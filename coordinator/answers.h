@@ -1,5 +1,5 @@
-// The replies to numbered writes on the lock keyspace, by sender, so that a write that is sent twice runs once (R20,
-// R29).
+// The replies to numbered writes on the lock keyspace, by sender, so that a write that is sent twice runs once
+// [run-once].
 //
 // Part of the replicated state: deterministic, bounded, and in every snapshot. The leader's LockService has a second
 // instance for answers that are not in any log entry yet.
@@ -22,12 +22,13 @@
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "protocol/messages.h"
 #include "protocol/resp.h"
+#include "protocol/wire/messages.h"
 
 namespace chainring::coordinator {
 
-// A reply that is kept. A reply that contains a lock's remaining validity is rendered anew each time it is sent (R25).
+// A reply that is kept. A reply that contains a lock's remaining validity is rendered anew each time it is sent
+// [lock-time].
 struct LockReply {
   std::string resp;     // empty when `token` is not 0
   uint64_t token = 0;   // a grant or a renewal: [token, validity in milliseconds]

@@ -1,6 +1,6 @@
 // The leader's side of the barrier: which members have stated which sequence numbers for the intended epochs, which
-// member has to send records to which other one, and when an epoch may be activated (R14, R15; docs/conversations.md,
-// "The barrier").
+// member has to send records to which other one, and when an epoch may be activated ([intention-first, stop-promise];
+// docs/conversations.md, "The barrier").
 //
 // Within one epoch the number that a chain has to reach never decreases. When a donor lapses, records that it was asked
 // for may still be under way; a member that applied them after the activation would be ahead of its head. Therefore the
@@ -24,7 +24,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "coordinator/ranges.h"
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 
 namespace chainring::coordinator {
 

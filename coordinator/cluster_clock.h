@@ -1,5 +1,5 @@
-// The time of keys (R12): the median of the coordinators' wall clocks, carried on by a monotonic clock. So one clock
-// that jumps changes nothing, and a jump of the median counts when it has lasted for a minute.
+// The time of keys [head-expires]: the median of the coordinators' wall clocks, carried on by a monotonic clock. So one
+// clock that jumps changes nothing, and a jump of the median counts when it has lasted for a minute.
 //
 // The leader steers the time. The others are told it once a second and carry it on, and so the next leader continues
 // it. Clocks of two machines are compared by messages, which are late by milliseconds.

@@ -17,12 +17,12 @@
 #include <unordered_map>
 #include <vector>
 
-#include "base/disk.h"
 #include "base/outage.h"
-#include "base/process.h"
 #include "base/random.h"
-#include "base/settings.h"
-#include "base/transport.h"
+#include "base/settings/settings.h"
+#include "base/world/disk.h"
+#include "base/world/process.h"
+#include "base/world/transport.h"
 #include "coordinator/barrier.h"
 #include "coordinator/change_meter.h"
 #include "coordinator/cluster_clock.h"
@@ -45,8 +45,8 @@
 #include "protocol/resp.h"
 #include "raft/replica.h"
 #include "session/clients.h"
-#include "session/peer.h"
-#include "session/relay.h"
+#include "session/peer/peer.h"
+#include "session/peer/relay.h"
 
 namespace chainring::coordinator {
 
@@ -90,14 +90,15 @@ class Coordinator final : public Process,
     protocol::SecretMarks secrets;           // as it told last
     uint64_t disk_id = 0;                    // of a coordinator; 0: not known yet
     TableFeed tables;                        // active once the peer has sent a heartbeat or subscribed on this link
-    std::optional<uint32_t> bounced;         // the last attempt of which a request was bounced (R10)
+    std::optional<uint32_t> bounced;         // the last attempt of which a request was bounced [client-order]
     std::optional<uint32_t> ring_bounced;    // the same for RING commands
-    uint64_t shared_revision = 0;            // of nodes and routers: what they know of what all share (R54, R56)
+    uint64_t shared_revision =
+        0;  // of nodes and routers: what they know of what all share [shared-scripts, shared-settings]
     std::vector<protocol::RunningFunction> functions;  // of a node, as its last heartbeat said
     bool holds_name = false;         // of a coordinator: it is the one process of its name that is heard here
     bool logged_as_foreign = false;  // it is a coordinator outside the group, and that was logged
   };
-  // A heartbeat that waits for the read round that confirms the leadership (R4).
+  // A heartbeat that waits for the read round that confirms the leadership [lease-grant].
   struct PendingGrant {
     ConnId conn = kNoConn;
     Incarnation incarnation = 0;
@@ -126,7 +127,7 @@ class Coordinator final : public Process,
     TableVersion change = 0;
     Micros until = 0;
   };
-  // The founding of the next generation. It waits until no lease of the last generation can be valid (R31).
+  // The founding of the next generation. It waits until no lease of the last generation can be valid [next-generation].
   struct PendingRecovery {
     LockRequest request;
     std::string entry;

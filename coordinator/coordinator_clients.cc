@@ -5,7 +5,7 @@
 #include "base/text.h"
 #include "coordinator/coordinator.h"
 #include "protocol/reply.h"
-#include "session/coordinator_list.h"
+#include "session/peer/coordinator_list.h"
 
 namespace chainring::coordinator {
 namespace {
@@ -69,7 +69,7 @@ void Coordinator::run(LockRequest request) {
   switch (request.spec->id) {
     case CommandId::script_kill:
     case CommandId::function_kill:
-      return answer(request.origin, protocol::ReplyStatus::done, ":0\r\n");  // scripts on locks are short (R53)
+      return answer(request.origin, protocol::ReplyStatus::done, ":0\r\n");  // scripts on locks are short [leader-runs]
     case CommandId::ring_add:
     case CommandId::ring_cancel:
     case CommandId::ring_copies:

@@ -1,5 +1,5 @@
 // Membership of the coordinators' group: the roster that this coordinator knows, changes of the group, and this
-// coordinator's own role in it (R2).
+// coordinator's own role in it [cluster-identity].
 
 #include <algorithm>
 #include <utility>

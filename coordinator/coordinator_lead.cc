@@ -254,7 +254,7 @@ void Coordinator::log_lost_slots() {
   }
 }
 
-// A member that others cannot reach holds up all writes of its chains, although its lease is valid (R19).
+// A member that others cannot reach holds up all writes of its chains, although its lease is valid [gray-failure].
 void Coordinator::check_suspects() {
   if (!std::exchange(suspects_due_, false)) return;
   const auto exclusion = suspects_.decide(state_.ring(), leases_, now_.mono);
@@ -305,7 +305,7 @@ void Coordinator::renew(const std::vector<IntendedRun>& runs) {
   }
 }
 
-// One read round confirms the leadership for all heartbeats and requests that arrived before it began (R4).
+// One read round confirms the leadership for all heartbeats and requests that arrived before it began [lease-grant].
 void Coordinator::begin_round() {
   Round round{std::exchange(pending_grants_, {}), lock_service_.take_round()};
   if (round.grants.empty() && round.requests == 0) return;
@@ -318,7 +318,7 @@ void Coordinator::begin_round() {
 }
 
 // No coordinator has carried the time of keys on. A member that has not been heard yet may have done so, and there may
-// be keys that it has (R12). Returns false while one is awaited.
+// be keys that it has [head-expires]. Returns false while one is awaited.
 bool Coordinator::begin_time(MemberId for_whom) {
   if (clock_.known()) return true;
   const std::vector<Member>& members = state_.ring().members();
@@ -333,14 +333,14 @@ bool Coordinator::begin_time(MemberId for_whom) {
 void Coordinator::grant(const PendingGrant& pending) {
   const Member* member = state_.ring().find(pending.incarnation);
   if (member == nullptr || !may_be_granted(state_.ring(), *member, pending.obeyed)) return;
-  // The entry that declares it gone has been proposed (R18, R32).
+  // The entry that declares it gone has been proposed [last-copy, orderly-stop].
   const auto given_up = leases_denied_.find(member->listed.id);
   if (given_up != leases_denied_.end() && given_up->second > replica_->applied()) return;
   std::string* out = transport_.output(pending.conn);
   if (out == nullptr) return;
   const MemberId id = member->listed.id;
-  // The member may be asked for records that it alone holds, over the very link that is cut (R19). When its lease has
-  // lapsed, the barrier no longer waits for it, and the member does not consider its records saved.
+  // The member may be asked for records that it alone holds, over the very link that is cut [gray-failure]. When its
+  // lease has lapsed, the barrier no longer waits for it, and the member does not consider its records saved.
   if (leases_.is_excluded(id, now_.mono) && is_being_left(state_.ring(), id)) return;
   if (!begin_time(id)) return;
   if (leases_.lapsed(id, now_.mono)) schedule_checks();

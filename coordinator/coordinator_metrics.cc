@@ -32,7 +32,7 @@ void reshard(const RingState& ring, const StatusFacts& facts, MetricsWriter& out
   out.value(Metric::coordinator_reshard_copied, facts.copied.bytes);
 }
 
-// The number of grants so far: the part of the last fencing token below the cluster's generation (R26).
+// The number of grants so far: the part of the last fencing token below the cluster's generation [token-counter].
 uint64_t grants_of(uint64_t token) { return token & ((uint64_t{1} << kTokenGenerationShift) - 1); }
 
 }  // namespace

@@ -1,10 +1,11 @@
-// Names of processes: each belongs to its holder, and a newcomer with the same name waits or is refused (R1).
+// Names of processes: each belongs to its holder, and a newcomer with the same name waits or is refused
+// [new-incarnation].
 
 #include <algorithm>
 
 #include "base/text.h"
 #include "coordinator/coordinator.h"
-#include "session/name_taken.h"
+#include "session/peer/name_taken.h"
 
 namespace chainring::coordinator {
 

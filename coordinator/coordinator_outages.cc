@@ -1,4 +1,5 @@
-// What the log says of coordinators that are missing: the beginning and the end of each outage, once (R2).
+// What the log says of coordinators that are missing: the beginning and the end of each outage, once
+// [cluster-identity].
 
 #include <algorithm>
 #include <cstdlib>

@@ -35,7 +35,7 @@ void Coordinator::on_peer_handshake(ConnId conn) {
   const Result<session::PeerIdentity> dialler =
       session::parse_peer_request(std::vector<std::string_view>(said.begin(), said.end()));
   // Coordinators belong to one Raft group. Nodes and routers belong to the cluster, which may have outlived several
-  // groups (R31).
+  // groups [next-generation].
   session::PeerIdentity ours = self_;
   const bool in_group = !dialler.ok() || dialler->role == session::PeerRole::coordinator;
   if (!in_group) ours.cluster_id = state_.ring().cluster_id();
@@ -173,8 +173,8 @@ void Coordinator::on_table_version(Peer& peer, TableVersion has) {
 
 void Coordinator::register_member(ConnId conn, const protocol::Heartbeat& heartbeat) {
   // The node may have been a member that was gone for so long that it is forgotten; it must not take the place of its
-  // successor. From the newest table it learns that it is no member any more, and ends (R1). A node that is really new
-  // reports the newest table with its next heartbeat.
+  // successor. From the newest table it learns that it is no member any more, and ends [new-incarnation]. A node that
+  // is really new reports the newest table with its next heartbeat.
   if (heartbeat.obeyed != 0 && heartbeat.obeyed < state_.ring().version()) return;
   if (state_.ring().full()) return log_.warning(concat("node ", heartbeat.name, " is refused: too many members"));
   const auto proposed = registering_.find(heartbeat.incarnation);
@@ -194,7 +194,8 @@ void Coordinator::register_member(ConnId conn, const protocol::Heartbeat& heartb
   }
 }
 
-// R31: the cluster was recovered without these coordinators and has gone on, so they must not grant anything.
+// [next-generation]: the cluster was recovered without these coordinators and has gone on, so they must not grant
+// anything.
 void Coordinator::check_generation(std::string_view peer, TableVersion obeyed) {
   if (obeyed >> kGenerationShift <= state_.ring().version() >> kGenerationShift) return;
   end(Status(ErrorCode::invalid_argument,
@@ -237,7 +238,7 @@ void Coordinator::on_subscribe(ConnId conn, Peer& peer, std::string_view payload
 }
 
 // A member's statement about itself. Returns nullopt while this coordinator cannot use it; the member repeats it. Also
-// returns nullopt for a statement about another member: an incarnation speaks for itself alone (R1).
+// returns nullopt for a statement about another member: an incarnation speaks for itself alone [new-incarnation].
 template <class Statement>
 std::optional<Statement> Coordinator::statement_of(const Peer& peer, std::string_view payload) const {
   if (!ready()) return std::nullopt;
@@ -280,11 +281,11 @@ void Coordinator::on_request(ConnId conn, Peer& peer, std::string_view payload) 
   const bool apart = (header.flags & protocol::kRequestRing) != 0;
   Origin origin{conn, header.id, {}};
   if (!apart) origin.attempt = header.attempt;
-  // Requests behind a bounced one must not overtake it (R10).
+  // Requests behind a bounced one must not overtake it [client-order].
   if (origin.attempt && origin.attempt <= peer.bounced) return answer(origin, protocol::ReplyStatus::bounced, {});
   if (!ready()) return answer(origin, protocol::ReplyStatus::not_leader, {});
-  // It was sent to an earlier leader, which may have answered another copy without leaving an entry (R20). Its sender
-  // learns this term from the answer, and sends what it still waits for again.
+  // It was sent to an earlier leader, which may have answered another copy without leaving an entry [run-once]. Its
+  // sender learns this term from the answer, and sends what it still waits for again.
   const bool other_term = header.number != 0 && header.epoch != term_;
   if (apart && other_term) peer.ring_bounced = std::max(peer.ring_bounced, std::optional(header.attempt));
   if (other_term || (apart && header.attempt <= peer.ring_bounced)) {

@@ -1,4 +1,5 @@
-// RING RECOVER: an empty group founds the next generation of a cluster that has lost all its coordinators (R31).
+// RING RECOVER: an empty group founds the next generation of a cluster that has lost all its coordinators
+// [next-generation].
 
 #include <algorithm>
 #include <utility>
@@ -6,8 +7,8 @@
 #include "base/text.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/recovery.h"
-#include "protocol/frame.h"
 #include "protocol/reply.h"
+#include "protocol/wire/frame.h"
 
 namespace chainring::coordinator {
 namespace {
@@ -60,7 +61,7 @@ void Coordinator::recover(const LockRequest& request) {
 }
 
 // By then every node that holds a lease of the lost coordinators has ceased to serve, including nodes that were not
-// asked for their table (R31).
+// asked for their table [next-generation].
 void Coordinator::check_recovery() {
   if (!recovery_ || now_.mono < recovery_->due) return;
   PendingRecovery due = *std::exchange(recovery_, std::nullopt);

@@ -93,7 +93,7 @@ std::optional<ReshardEntry> parse_ring_request(std::span<const std::string_view>
   return entry;
 }
 
-// Adds the fields by which a retry of the request is recognized (R20).
+// Adds the fields by which a retry of the request is recognized [run-once].
 template <class E>
 std::string numbered(E entry, const LockRequest& request) {
   entry.sender = request.sender;
@@ -170,7 +170,8 @@ void Coordinator::run_ring(const LockRequest& request) {
   answer(request.origin, protocol::ReplyStatus::done, body);
 }
 
-// R18: the request declares members without a lease lost. They are granted none until the entry is applied or void.
+// [last-copy]: the request declares members without a lease lost. They are granted none until the entry is applied or
+// void.
 void Coordinator::serve_empty(const LockRequest& request, std::span<const std::string_view> args) {
   if (const auto before = state_.answered_before(request.sender, request.number, request.sent)) {
     const auto status = before->expired ? protocol::ReplyStatus::expired : protocol::ReplyStatus::done;

@@ -1,4 +1,4 @@
-// RING RULES: the placement rules and changes of them (R23).
+// RING RULES: the placement rules and changes of them [agreed-slot].
 
 #include <algorithm>
 #include <utility>

@@ -1,11 +1,12 @@
-// What all processes share: scripts and functions (R54), and what clients set for all at a router (R56).
+// What all processes share: scripts and functions [shared-scripts], and what clients set for all at a router
+// [shared-settings].
 
 #include <algorithm>
 #include <string>
 #include <utility>
 
 #include "coordinator/coordinator.h"
-#include "protocol/command_reach.h"
+#include "protocol/command/command.h"
 #include "protocol/reply.h"
 
 namespace chainring::coordinator {

@@ -1,9 +1,9 @@
 // The entries of the coordinators' log. Each entry is one change of the replicated state.
 //
-// An entry is encoded as the version of the command set (R28), its type, and the fields of one of the structs below.
-// The version is that of the wire, so that coordinators which talk to each other know the same entries. Entries of
-// earlier versions are read from disks: what a type means never changes, and something else takes another type. A
-// coordinator that does not know a version ends its process rather than guess. Thread-safety: plain values.
+// An entry is encoded as the version of the command set [deterministic-apply], its type, and the fields of one of the
+// structs below. The version is that of the wire, so that coordinators which talk to each other know the same entries.
+// Entries of earlier versions are read from disks: what a type means never changes, and something else takes another
+// type. A coordinator that does not know a version ends its process rather than guess. Thread-safety: plain values.
 #pragma once
 
 #include <cstdint>
@@ -14,10 +14,10 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "coordinator/lock_changes.h"
-#include "protocol/chain_messages.h"
-#include "protocol/frame.h"
-#include "protocol/messages.h"
-#include "protocol/transaction_messages.h"
+#include "protocol/wire/chain_messages.h"
+#include "protocol/wire/frame.h"
+#include "protocol/wire/messages.h"
+#include "protocol/wire/transaction_messages.h"
 
 namespace chainring::coordinator {
 
@@ -82,7 +82,8 @@ struct FoundEntry {
   }
 };
 
-// The first entry of the next generation of a cluster that has lost all its coordinators (R31). It replaces FoundEntry.
+// The first entry of the next generation of a cluster that has lost all its coordinators [next-generation]. It replaces
+// FoundEntry.
 struct RecoverEntry {
   static constexpr EntryType kType = EntryType::recover;
   FoundEntry found;              // of the next generation; cluster, copies and so on are those of the table
@@ -93,7 +94,8 @@ struct RecoverEntry {
   }
 };
 
-// The next list of coordinators (R2). It changes nothing when its version is not the next one, or when it is malformed.
+// The next list of coordinators [cluster-identity]. It changes nothing when its version is not the next one, or when it
+// is malformed.
 struct CoordinatorsEntry {
   static constexpr EntryType kType = EntryType::coordinators;
   protocol::CoordinatorList list;
@@ -103,7 +105,7 @@ struct CoordinatorsEntry {
   }
 };
 
-// A new incarnation of a node (R1); it gets the next member id.
+// A new incarnation of a node [new-incarnation]; it gets the next member id.
 struct RegisterEntry {
   static constexpr EntryType kType = EntryType::register_member;
   std::string name;
@@ -134,14 +136,14 @@ struct MemberStatesEntry {
   static constexpr EntryType kType = EntryType::member_states;
   std::vector<MemberStateChange> changes;
   std::vector<MemberId> dropped_from_target = {};  // absent members that get no place in the target
-  Millis time = 0;  // the leader's lock time, which continues under the next leader (R25)
+  Millis time = 0;  // the leader's lock time, which continues under the next leader [lock-time]
   template <class A>
   void fields(A& a) {
     a(changes, dropped_from_target, time);
   }
 };
 
-// The next chain of slots first..last (R14). The epoch is assigned when the entry is applied.
+// The next chain of slots first..last [intention-first]. The epoch is assigned when the entry is applied.
 struct IntendedRun {
   Slot first = 0;
   Slot last = 0;
@@ -155,13 +157,13 @@ struct IntendedRun {
 struct IntentionEntry {
   static constexpr EntryType kType = EntryType::intention;
   std::vector<IntendedRun> runs;  // ascending, disjoint
-  // The slots begin again without data: for the first table, after an orderly stop (R32), or when an operator has
-  // declared their data lost (R18).
+  // The slots begin again without data: for the first table, after an orderly stop [orderly-stop], or when an operator
+  // has declared their data lost [last-copy].
   bool from_empty = false;
   // The RingState::ranges_version() that it was planned for; with any other one it changes nothing.
   TableVersion planned_on = 0;
-  // The change is a move that is not urgent, and is withdrawn when it takes long (R14). Its chains are the slots'
-  // goals.
+  // The change is a move that is not urgent, and is withdrawn when it takes long [intention-first]. Its chains are the
+  // slots' goals.
   bool planned = false;
   template <class A>
   void fields(A& a) {
@@ -169,7 +171,7 @@ struct IntentionEntry {
   }
 };
 
-// Activates the epoch in all slots that still intend it (R14, R15).
+// Activates the epoch in all slots that still intend it [intention-first, stop-promise].
 struct ActivationEntry {
   static constexpr EntryType kType = EntryType::activation;
   Epoch epoch = 0;
@@ -186,7 +188,7 @@ struct ReshardEntry {
   ReshardVerb verb = ReshardVerb::add;
   std::string name;        // of the node, for add, remove and weight
   uint32_t value = 0;      // the weight, or the copies
-  Incarnation sender = 0;  // as a lock command's (R20)
+  Incarnation sender = 0;  // as a lock command's [run-once]
   uint64_t number = 0;
   uint64_t answered_below = 0;
   protocol::Sent sent = protocol::Sent::once;
@@ -209,8 +211,8 @@ struct TargetEntry {
   }
 };
 
-// Sets goals of slots: their chains copy the data to the members of the goal that are new (R16, R17). An empty chain
-// removes the goal.
+// Sets goals of slots: their chains copy the data to the members of the goal that are new [one-barrier, copy-stream].
+// An empty chain removes the goal.
 struct GoalsEntry {
   static constexpr EntryType kType = EntryType::goals;
   std::vector<IntendedRun> runs;
@@ -221,15 +223,15 @@ struct GoalsEntry {
   }
 };
 
-// An operator's declaration that the data of these slots is lost for good, so that they begin again, empty (R18). It
-// refers to the chains as they are: when one of them has changed or can be served again, the whole entry is void.
+// An operator's declaration that the data of these slots is lost for good, so that they begin again, empty [last-copy].
+// It refers to the chains as they are: when one of them has changed or can be served again, the whole entry is void.
 struct ServeEmptyEntry {
   static constexpr EntryType kType = EntryType::serve_empty;
   std::vector<IntendedRun> runs;  // with the new chains
   Epoch planned_at = 0;           // RingState::last_epoch(); a chain that has changed since then has a greater epoch
   std::vector<MemberId>
       gone;  // absent members without a lease that are declared lost: their incarnations never serve again
-  Incarnation sender = 0;  // as a lock command's (R20)
+  Incarnation sender = 0;  // as a lock command's [run-once]
   uint64_t number = 0;
   uint64_t answered_below = 0;
   protocol::Sent sent = protocol::Sent::once;
@@ -239,7 +241,7 @@ struct ServeEmptyEntry {
   }
 };
 
-// An operator's request to change the placement rules (R23); RingState::check() says whether it is allowed.
+// An operator's request to change the placement rules [agreed-slot]; RingState::check() says whether it is allowed.
 enum class RulesVerb : uint8_t { add = 1, remove = 2 };
 struct RulesEntry {
   static constexpr EntryType kType = EntryType::rules;
@@ -263,29 +265,30 @@ struct RulesOutcomeEntry {
   }
 };
 
-// An operator stops the whole cluster in order (R32).
+// An operator stops the whole cluster in order [orderly-stop].
 struct ShutdownEntry {
   static constexpr EntryType kType = EntryType::shutdown;
   template <class A>
   void fields(A&) {}
 };
 
-// The recorded orderly stop did not happen: nodes went on (R32).
+// The recorded orderly stop did not happen: nodes went on [orderly-stop].
 struct StopLapsedEntry {
   static constexpr EntryType kType = EntryType::stop_lapsed;
   template <class A>
   void fields(A&) {}
 };
 
-// One command on the lock keyspace, at the leader's lock time (R25).
+// One command on the lock keyspace, at the leader's lock time [lock-time].
 struct LockCommandEntry {
   static constexpr EntryType kType = EntryType::lock_command;
   Millis time = 0;
-  Incarnation sender = 0;  // 0: the command cannot be sent again (R20)
+  Incarnation sender = 0;  // 0: the command cannot be sent again [run-once]
   uint64_t number = 0;
   uint64_t answered_below = 0;
   protocol::Sent sent = protocol::Sent::once;
-  // Answers that the leader gave this sender without a log entry (R20, R30). Lifetime of the views: the caller's.
+  // Answers that the leader gave this sender without a log entry [run-once, free-poll]. Lifetime of the views: the
+  // caller's.
   std::vector<protocol::EarlierAnswer> earlier;
   uint64_t forgotten_below = 0;  // such answers below this number may have been forgotten: retries below it are refused
   uint8_t db = 0;
@@ -310,14 +313,14 @@ struct LockTransactionEntry {
   uint64_t forgotten_below = 0;
   uint8_t db = 0;
   uint8_t resp = 2;
-  std::string payload;  // protocol/transaction.h
+  std::string payload;  // protocol/wire/transaction.h
   template <class A>
   void fields(A& a) {
     a(time, sender, number, answered_below, sent, earlier, forgotten_below, db, resp, payload);
   }
 };
 
-// What the leader found when it ran a command or a transaction, at its lock time (R53).
+// What the leader found when it ran a command or a transaction, at its lock time [leader-runs].
 struct LockChangesEntry {
   static constexpr EntryType kType = EntryType::lock_changes;
   Millis time = 0;
@@ -335,7 +338,7 @@ struct LockChangesEntry {
 };
 
 // The part that locks have in a transaction over several slots, as the leader found it. From here on it can be carried
-// out, and its locks are pinned until the outcome comes (T3).
+// out, and its locks are pinned until the outcome comes [durable-vote].
 struct LockPartEntry {
   static constexpr EntryType kType = EntryType::lock_part;
   Millis time = 0;
@@ -359,7 +362,7 @@ struct LockOutcomeEntry {
   }
 };
 
-// Advances the lock time, so that locks that have expired by then are removed on every coordinator (R25).
+// Advances the lock time, so that locks that have expired by then are removed on every coordinator [lock-time].
 struct LockTimeEntry {
   static constexpr EntryType kType = EntryType::lock_time;
   Millis time = 0;
@@ -369,7 +372,8 @@ struct LockTimeEntry {
   }
 };
 
-// The leader's digest of all outcomes up to an index. A coordinator with a different digest has a diverged state (R28).
+// The leader's digest of all outcomes up to an index. A coordinator with a different digest has a diverged state
+// [deterministic-apply].
 struct DigestEntry {
   static constexpr EntryType kType = EntryType::digest;
   uint64_t index = 0;
@@ -380,7 +384,7 @@ struct DigestEntry {
   }
 };
 
-// A SCRIPT or FUNCTION command (R54). What the client sent was compiled before, by the leader.
+// A SCRIPT or FUNCTION command [shared-scripts]. What the client sent was compiled before, by the leader.
 enum class ScriptsVerb : uint8_t {
   read = 0,  // changes nothing: the answer is what is loaded at this place of the log
   load_script = 1,
@@ -396,7 +400,7 @@ struct ScriptsEntry {
   std::string contents;    // a script's text, one or several engine::FunctionLibrary, or a library's name
   bool replace = false;    // of load_library and restore_libraries
   bool flush = false;      // of restore_libraries: all others are deleted
-  Incarnation sender = 0;  // as a lock command's (R20)
+  Incarnation sender = 0;  // as a lock command's [run-once]
   uint64_t number = 0;
   uint64_t answered_below = 0;
   protocol::Sent sent = protocol::Sent::once;
@@ -406,7 +410,7 @@ struct ScriptsEntry {
   }
 };
 
-// What a client sets at a router for all processes (R56).
+// What a client sets at a router for all processes [shared-settings].
 enum class SharedVerb : uint8_t { set = 1, pause = 2, unpause = 3, reset_statistics = 4 };
 struct SharedEntry {
   static constexpr EntryType kType = EntryType::shared;
@@ -415,7 +419,7 @@ struct SharedEntry {
   std::vector<protocol::SharedSetting> settings;  // of `set`; kOwnValue: each process has its own again
   Millis pause_until = 0;                         // of `pause`, by the lock time
   bool pauses_all = false;
-  Incarnation sender = 0;  // as a lock command's (R20)
+  Incarnation sender = 0;  // as a lock command's [run-once]
   uint64_t number = 0;
   uint64_t answered_below = 0;
   protocol::Sent sent = protocol::Sent::once;

@@ -1,5 +1,5 @@
-// Founding of a group of coordinators (R2; docs/conversations.md, "Founding the Raft group"). Also detects that the
-// group was founded before without this disk.
+// Founding of a group of coordinators ([cluster-identity]; docs/conversations.md, "Founding the Raft group"). Also
+// detects that the group was founded before without this disk.
 //
 // Pure: takes probes, returns a decision. Thread-safety: none; one owner.
 #pragma once
@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 
 namespace chainring::coordinator {
 

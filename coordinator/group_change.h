@@ -1,4 +1,5 @@
-// Derives the steps by which Raft's configuration follows the roster (R2; docs/conversations.md, "Changing the group").
+// Derives the steps by which Raft's configuration follows the roster ([cluster-identity]; docs/conversations.md,
+// "Changing the group").
 //
 // An operator's command changes the roster, which is replicated and names the coordinators that join and leave. Every
 // leader derives the next step from the roster and Raft's configuration alone, so a new leader continues where the last

@@ -12,9 +12,9 @@
 #include <string_view>
 #include <vector>
 
-#include "base/process.h"
-#include "base/settings.h"
+#include "base/settings/settings.h"
 #include "base/time.h"
+#include "base/world/process.h"
 #include "coordinator/group_change.h"
 #include "coordinator/group_links.h"
 #include "coordinator/lock_service.h"

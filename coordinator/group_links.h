@@ -2,7 +2,7 @@
 // from the dialler only; the single exception is the answer to a probe.
 //
 // Before there is a group, disk ids are learned from probes when a link begins. Afterwards the roster names the disks
-// of the group, and no link is kept to a process with another disk, whatever its name (R2).
+// of the group, and no link is kept to a process with another disk, whatever its name [cluster-identity].
 //
 // Thread-safety: none; one owner. The Transport and the Random are not owned and outlive it.
 #pragma once
@@ -17,13 +17,13 @@
 #include <vector>
 
 #include "base/random.h"
-#include "base/settings.h"
+#include "base/settings/settings.h"
 #include "base/time.h"
-#include "base/transport.h"
+#include "base/world/transport.h"
 #include "coordinator/roster.h"
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 #include "raft/message.h"
-#include "session/peer.h"
+#include "session/peer/peer.h"
 
 namespace chainring::coordinator {
 

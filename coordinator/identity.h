@@ -1,5 +1,5 @@
-// The identity of a coordinator on its disk (R2). It is written and synced before the coordinator contacts any other
-// process.
+// The identity of a coordinator on its disk [cluster-identity]. It is written and synced before the coordinator
+// contacts any other process.
 //
 // Thread-safety: none; one owner. An error of these means that the disk cannot be used; the process must end.
 #pragma once
@@ -8,9 +8,9 @@
 #include <string>
 #include <string_view>
 
-#include "base/disk.h"
 #include "base/random.h"
 #include "base/result.h"
+#include "base/world/disk.h"
 #include "coordinator/founding.h"
 #include "coordinator/roster.h"
 

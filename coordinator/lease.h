@@ -1,7 +1,7 @@
-// The leader's record of leases (R4): which members were granted one, and when each may be counted as lapsed. Also
-// records members that chains do without for a while although they have a lease (R19).
+// The leader's record of leases [lease-grant]: which members were granted one, and when each may be counted as lapsed.
+// Also records members that chains do without for a while although they have a lease [gray-failure].
 //
-// Volatile: a new leader begins with an empty record. Pure: time is an argument, the turn's reading (R5).
+// Volatile: a new leader begins with an empty record. Pure: time is an argument, the turn's reading [lease-check].
 // Thread-safety: none; one owner.
 #pragma once
 
@@ -15,7 +15,8 @@
 namespace chainring::coordinator {
 
 // Whether a member that has obeyed this table version may be granted a lease. It may not while it still has to state
-// "stopped" for a change that names it, nor when it is gone or superseded by a later incarnation of its name (R1, R4).
+// "stopped" for a change that names it, nor when it is gone or superseded by a later incarnation of its name
+// [new-incarnation, lease-grant].
 [[nodiscard]] bool may_be_granted(const RingState& ring, const Member& member, TableVersion obeyed);
 
 // Whether a change that is under way takes the member out of a chain.

@@ -1,5 +1,5 @@
 // Scripts, steps and commands on locks with elements: the leader runs them and undoes them, and all coordinators carry
-// out what they changed (R53).
+// out what they changed [leader-runs].
 
 #include <algorithm>
 #include <set>
@@ -205,7 +205,7 @@ void for_each_changed(const engine::Ops& ops, Visit&& visit) {
 LockAttemptResult LockSpace::attempt(const LockAttempt& wanted, const LockSurroundings& around, uint64_t& elements) {
   const auto holds = [&](const std::string& mark) { return is_unchanged(mark, around.now); };
   if (!std::all_of(wanted.watched.begin(), wanted.watched.end(), holds)) return {End::watch_changed};
-  // A walk shows every lock whose expiry is not committed (R25).
+  // A walk shows every lock whose expiry is not committed [lock-time].
   const bool walks = !wanted.steps.empty() && wanted.steps.front().kind == StepKind::walk;
   const Millis now = walks ? std::min(around.now, earliest_deadline() - 1) : around.now;
   Attempt attempt(*database_, wanted, around, bytes_ >= kLockBytesMax);

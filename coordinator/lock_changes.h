@@ -1,6 +1,6 @@
 // A write on the lock keyspace that the leader has run and undone: scripts, and commands on locks that have elements
-// (R53). It is proposed as what it changed and answered. It takes effect when the locks that it touched are still as
-// they were; otherwise the leader runs it again.
+// [leader-runs]. It is proposed as what it changed and answered. It takes effect when the locks that it touched are
+// still as they were; otherwise the leader runs it again.
 //
 // Thread-safety: value types.
 #pragma once
@@ -15,7 +15,7 @@
 #include "base/time.h"
 #include "coordinator/lock_commands.h"
 #include "engine/script/catalogue.h"
-#include "protocol/transaction_messages.h"
+#include "protocol/wire/transaction_messages.h"
 
 namespace chainring::coordinator {
 

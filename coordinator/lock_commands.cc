@@ -7,7 +7,7 @@
 #include "coordinator/state_locks.h"
 #include "engine/database.h"
 #include "engine/step.h"
-#include "protocol/command_reach.h"
+#include "protocol/command/command.h"
 #include "protocol/lock_keys.h"
 #include "protocol/reply.h"
 
@@ -116,9 +116,11 @@ std::vector<LockCommand::PlacedKey> LockCommand::placed_keys() const {
 }
 
 bool is_attempted(const protocol::CommandSpec& command) {
-  if (command.group == "scripting") return true;
-  if (!protocol::may_write(command) || command.group == "string" || command.group == "lock") return false;
-  return command.group != "generic" || command.id == CommandId::sort || command.id == CommandId::restore;
+  if (protocol::runs_script(command)) return true;
+  if (!protocol::may_write(command) || command.group == protocol::Group::string ||
+      command.group == protocol::Group::lock)
+    return false;
+  return command.group != protocol::Group::generic || command.id == CommandId::sort || command.id == CommandId::restore;
 }
 
 std::string refuse_lock_command(const LockCommand& command, const std::vector<std::string>& prefixes) {
@@ -129,8 +131,7 @@ std::string refuse_lock_command(const LockCommand& command, const std::vector<st
   if (keys.empty() && !runs_without_keys(command.spec->id)) return std::string(protocol::errors::kSyntax);
   const auto is_lock = [&](std::string_view key) { return protocol::is_lock_key(key, prefixes); };
   // Of a script one key is enough. It fails when it touches one that is no lock.
-  const bool may_name_others =
-      protocol::goes_with_locks(*command.spec) && std::any_of(keys.begin(), keys.end(), is_lock);
+  const bool may_name_others = protocol::runs_script(*command.spec) && std::any_of(keys.begin(), keys.end(), is_lock);
   for (const std::string_view key : keys) {
     if (!may_name_others && !is_lock(key)) {
       return concat("ERR '", key.substr(0, 128), "' is not a lock key: it begins with none of the lock-prefixes. ",

@@ -1,5 +1,5 @@
 // Checks and rewrites commands on the lock keyspace before they run: which commands and keys are allowed, and how
-// wall-clock times become durations (R23, R25).
+// wall-clock times become durations [agreed-slot, lock-time].
 //
 // Thread-safety: pure functions over the caller's values.
 #pragma once
@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "base/time.h"
-#include "protocol/command.h"
+#include "protocol/command/command.h"
 #include "protocol/resp.h"
-#include "protocol/transaction.h"
-#include "protocol/transaction_messages.h"
+#include "protocol/wire/transaction.h"
+#include "protocol/wire/transaction_messages.h"
 
 namespace chainring::coordinator {
 
@@ -45,8 +45,8 @@ struct LockCommand {
   [[nodiscard]] std::vector<PlacedKey> placed_keys() const;
 };
 
-// Whether the leader runs the command first, and proposes what it changed (R53): scripts, and writes whose outcome
-// depends on chance, on encodings or on much memory. All others are proposed as they are.
+// Whether the leader runs the command first, and proposes what it changed [leader-runs]: scripts, and writes whose
+// outcome depends on chance, on encodings or on much memory. All others are proposed as they are.
 [[nodiscard]] bool is_attempted(const protocol::CommandSpec& command);
 
 // The error to answer, or empty when coordinators run the command. Checked when the command arrives, and again when its
@@ -73,8 +73,8 @@ struct LockCommand {
 [[nodiscard]] std::string with_durations(const protocol::Transaction& transaction, uint8_t db, Millis wall);
 
 // The arguments to propose. EXAT, PXAT, EXPIREAT and PEXPIREAT are converted to PX and PEXPIRE by the leader's wall
-// clock, because the lock keyspace has a time of its own (R25). Malformed arguments stay as they are, and the engine
-// words the error.
+// clock, because the lock keyspace has a time of its own [lock-time]. Malformed arguments stay as they are, and the
+// engine words the error.
 [[nodiscard]] std::vector<std::string> with_durations(const LockCommand& command, Millis wall);
 
 // The condition of a well-formed SET: NX, XX or IFEQ.

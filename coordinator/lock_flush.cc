@@ -1,5 +1,5 @@
 // LOCK FLUSH: drops all locks by one entry, in the same time for any number of them. Their memory is freed later, so
-// that no coordinator stands still over it (R13).
+// that no coordinator stands still over it [short-turns].
 
 #include <algorithm>
 #include <utility>

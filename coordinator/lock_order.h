@@ -1,5 +1,5 @@
-// Decides which requests on locks have to wait for earlier ones of the same client (R10): two requests of one origin on
-// one key are decided in order of arrival, unless both only read.
+// Decides which requests on locks have to wait for earlier ones of the same client [client-order]: two requests of one
+// origin on one key are decided in order of arrival, unless both only read.
 //
 // A router sends the requests of all its clients on one link without naming the client, so the whole link counts as one
 // origin. Requests of different origins, or on different keys, do not wait for each other.
@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/transport.h"
+#include "base/world/transport.h"
 #include "session/clients.h"
 
 namespace chainring::coordinator {

@@ -66,7 +66,7 @@ LockParticipant::Attempt* LockParticipant::attempt_of(ConnId via, const Transact
     attempt.arrival = ++arrivals_;
   }
   const bool same_link = std::exchange(attempt.via, via) == via || is_new;
-  const bool fits = leads && same_link && before == attempt.steps && !attempt.prepares;  // T17
+  const bool fits = leads && same_link && before == attempt.steps && !attempt.prepares;  // [late-is-void]
   if (fits && attempts_.size() <= kAttemptsMax) return &attempt;
   end(attempt, fits ? Verdict::busy : Verdict::moved);
   return nullptr;
@@ -131,7 +131,7 @@ bool LockParticipant::take_steps(Attempt& attempt, LockAttempt& wanted) {
   return true;
 }
 
-// The client of a part that was pinned before the walk came may have its answer already (T11).
+// The client of a part that was pinned before the walk came may have its answer already [prepared-hidden].
 bool LockParticipant::may_walk(Attempt& attempt) {
   const QueuedStep& walk = attempt.queue.front();
   if (const uint64_t oldest = state_.locks().oldest_part(); oldest != 0 && oldest <= walk.newest_part) {

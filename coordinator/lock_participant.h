@@ -1,10 +1,11 @@
 // The lock keyspace as a part of transactions over several slots, at the coordinators' leader (docs/conversations.md;
-// T3, T8, T9, T13). The head of one of the slots leads the transaction, and sends the same messages as to other parts.
+// [durable-vote, key-isolation, pinned-keys, no-deadlock]). The head of one of the slots leads the transaction, and
+// sends the same messages as to other parts.
 //
 // The leader runs each step once, on top of what the attempt's earlier steps changed, undoes it all, and keeps the ops
-// and a mark of the locks (R53). At Prepare it proposes these. Once that entry is applied, the part votes yes, and its
-// locks are pinned. The outcome is an entry too. So every later leader knows the parts that are under way, and asks for
-// outcomes that are overdue. tests/models/lock_steps.py plays these rules.
+// and a mark of the locks [leader-runs]. At Prepare it proposes these. Once that entry is applied, the part votes yes,
+// and its locks are pinned. The outcome is an entry too. So every later leader knows the parts that are under way, and
+// asks for outcomes that are overdue. tests/models/lock_steps.py plays these rules.
 //
 // Until the vote only the mark guards what steps have seen. Their locks are also *reserved*, so that a hot lock does
 // not starve the attempt. A reservation lapses, so that a slow home does not starve the lock's owner.
@@ -24,11 +25,11 @@
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "base/transport.h"
+#include "base/world/transport.h"
 #include "coordinator/lock_service.h"
 #include "coordinator/state.h"
-#include "protocol/frame.h"
-#include "protocol/transaction_messages.h"
+#include "protocol/wire/frame.h"
+#include "protocol/wire/transaction_messages.h"
 
 namespace chainring::coordinator {
 

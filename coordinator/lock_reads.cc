@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "coordinator/state_locks.h"
-#include "engine/keyspace/cursor.h"
+#include "engine/generic/cursor.h"
 #include "engine/keyspace/entry.h"
 #include "protocol/reply.h"
 #include "protocol/slot.h"

@@ -293,7 +293,7 @@ void LockService::advance(uint64_t id, bool time_awaited) {
   }
   if (request.attempted) return advance_attempted(at);
   const bool behind_writes = is_ahead_of_state(behind);
-  // The request that it waited for may have taken the lock. Then it needs no log entry (R30).
+  // The request that it waited for may have taken the lock. Then it needs no log entry [free-poll].
   const bool judged_later = behind_writes && at->second.deferred && is_conditional(request);
   if (!judged_later && is_to_be_proposed(request)) {
     const ConnId link = request.origin.link;

@@ -1,21 +1,22 @@
 // Requests on the lock keyspace at the leader. A request waits for the read round that confirms the leadership, for its
-// log entry to be committed, or for an expiry to be committed (R20, R25, R30).
+// log entry to be committed, or for an expiry to be committed [run-once, lock-time, free-poll].
 //
 // A request is undecided until it is proposed as a log entry or answered without one. Two requests of one client on one
 // key are decided in the order in which they arrived (LockOrder). A read is answered from a state that contains all
-// writes proposed before its turn. So requests that a client sends at once run in its order (R10).
+// writes proposed before its turn. So requests that a client sends at once run in its order [client-order].
 //
-// Scripts and some other writes are run here first (R53). Such a request stays undecided until its entry has taken
-// effect, because it may have to run again, and what its client sent later has to wait for that. Those that name the
-// same key run one after the other.
+// Scripts and some other writes are run here first [leader-runs]. Such a request stays undecided until its entry has
+// taken effect, because it may have to run again, and what its client sent later has to wait for that. Those that name
+// the same key run one after the other.
 //
 // A numbered write that was answered without an entry changed nothing. It could run again, but not behind a later write
 // of its client. Therefore the next entry of the same sender carries its answer, so that every coordinator that has
 // that entry has the answer too.
 //
 // The number of locks that answers may look at in one turn is bounded, because nodes would lose their leases during a
-// long turn (R13). A request that exceeds the bound waits for the next turn, in order of arrival; a long walk continues
-// there. A waiting request is still undecided. Walks (KEYS, LOCK LIST, SCAN, RANDOMKEY) wait only for other walks.
+// long turn [short-turns]. A request that exceeds the bound waits for the next turn, in order of arrival; a long walk
+// continues there. A waiting request is still undecided. Walks (KEYS, LOCK LIST, SCAN, RANDOMKEY) wait only for other
+// walks.
 //
 // Volatile: a new leader begins without requests. Pure: time and randomness are arguments; the log and the receiver of
 // replies are behind interfaces. Thread-safety: none; one owner. State, Log and Sink are not owned and outlive it.
@@ -34,12 +35,12 @@
 #include "base/random.h"
 #include "base/result.h"
 #include "base/time.h"
-#include "base/transport.h"
+#include "base/world/transport.h"
 #include "coordinator/answers.h"
 #include "coordinator/lock_commands.h"
 #include "coordinator/lock_order.h"
 #include "coordinator/state.h"
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 #include "session/clients.h"
 
 namespace chainring::coordinator {
@@ -49,11 +50,12 @@ struct Origin {
   ConnId link = kNoConn;
   uint64_t request = 0;
   session::Ticket ticket;
-  std::optional<uint32_t> attempt = std::nullopt;  // the request's attempt on its link (R10); nullopt: it has no order
+  std::optional<uint32_t> attempt =
+      std::nullopt;  // the request's attempt on its link [client-order]; nullopt: it has no order
 };
 
-// The lock time at the leader (R25): the greatest time known when its leadership began, plus what its monotonic clock
-// has counted since.
+// The lock time at the leader [lock-time]: the greatest time known when its leadership began, plus what its monotonic
+// clock has counted since.
 class LockClock {
  public:
   void begin(Millis base, Micros now) {
@@ -72,7 +74,7 @@ class LockClock {
 // A command or a transaction. Owns its arguments.
 struct LockRequest {
   LockRequest(Origin from, const protocol::CommandSpec& command, std::span<const std::string_view> arguments);
-  // `payload`: protocol/transaction.h.
+  // `payload`: protocol/wire/transaction.h.
   LockRequest(Origin from, std::string_view payload);
   LockRequest(LockRequest&&) = default;
   LockRequest& operator=(LockRequest&&) = default;
@@ -163,7 +165,8 @@ class LockService {
   void applied(uint64_t index, const Applied& applied);
 
   // ---- lock_service_parts.cc: for transactions over several slots (lock_participant.h). Requests on the locks that
-  // such a transaction uses wait for its end (T8, T12), and walks for the end of all that were there before them (T11).
+  // such a transaction uses wait for its end [key-isolation, key-queue], and walks for the end of all that were there
+  // before them [prepared-hidden].
 
   // Runs commands or steps on the locks, and undoes them. It counts for the looks of this turn.
   [[nodiscard]] LockAttemptResult attempt(const LockAttempt& wanted);
@@ -191,7 +194,7 @@ class LockService {
     size_t keys = 0;
     uint64_t undecided = 0;  // the id of an attempted request; 0: it is another one
   };
-  // The looks that are left in this turn, and the requests that wait for the next one (R13).
+  // The looks that are left in this turn, and the requests that wait for the next one [short-turns].
   struct Share {
     uint64_t left = kLooksPerTurnMax;
     std::map<uint64_t, uint64_t> line;  // waiting requests: id by place
@@ -200,7 +203,7 @@ class LockService {
   };
   struct Undecided {
     LockRequest request;
-    bool in_turn = false;   // it does not wait for an earlier request of its client (R10)
+    bool in_turn = false;   // it does not wait for an earlier request of its client [client-order]
     bool deferred = false;  // it had to wait for one
     uint64_t behind = 0;    // the last entry that was not applied when its turn came; 0: none
     uint64_t looks = 0;     // looks that a walk still needs; 0: it is no walk
@@ -243,7 +246,7 @@ class LockService {
   [[nodiscard]] bool waits_for_part(const LockRequest& request, std::span<const uint64_t> key_hashes,
                                     uint64_t newest_part) const;
 
-  // ---- lock_service_attempts.cc: requests that are run here first (R53)
+  // ---- lock_service_attempts.cc: requests that are run here first [leader-runs]
   void advance_attempted(UndecidedById::iterator at);
   [[nodiscard]] uint64_t entry_on_same_key(const Undecided& one) const;  // 0: there is none under way
   void answer_again(UndecidedById::iterator at);
@@ -254,7 +257,7 @@ class LockService {
   void propose_time();
   [[nodiscard]] Micros next_time_entry() const;
   // Answers the request that was undecided under `id`. The empty reply stands for ReplyStatus::spans, so that this is
-  // kept by its number like any answer, and no late copy runs (R20).
+  // kept by its number like any answer, and no late copy runs [run-once].
   void answer(uint64_t id, const Origin& origin, std::string_view reply);
   void answer_unproposed(UndecidedById::iterator at, std::string body);
   [[nodiscard]] std::string read(const LockCommand& command);

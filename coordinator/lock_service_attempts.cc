@@ -1,11 +1,11 @@
-// Requests that the leader runs first: scripts, and writes on locks with elements (R53).
+// Requests that the leader runs first: scripts, and writes on locks with elements [leader-runs].
 
 #include <algorithm>
 #include <utility>
 
 #include "base/check.h"
 #include "coordinator/lock_service.h"
-#include "protocol/transaction.h"
+#include "protocol/wire/transaction.h"
 
 namespace chainring::coordinator {
 namespace {

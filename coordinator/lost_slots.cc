@@ -9,7 +9,7 @@
 #include "coordinator/json.h"
 #include "coordinator/planner.h"
 #include "coordinator/refusal.h"
-#include "protocol/runs.h"
+#include "protocol/wire/runs.h"
 
 namespace chainring::coordinator {
 namespace {

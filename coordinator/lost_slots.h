@@ -1,5 +1,5 @@
 // Slots without any live member: which members held them, and under which conditions an operator may let them begin
-// again, empty (R18).
+// again, empty [last-copy].
 //
 // A chain whose members have all lapsed stands still. A member that is *gone* never comes back, because a later process
 // has registered under its name. A member that is *absent* may be frozen or cut off; when it returns, it continues with

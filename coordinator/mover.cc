@@ -211,8 +211,8 @@ Mover::Plan Mover::plan(const RingState& ring, const LeaseBook& leases, Micros n
 }
 
 // While the barrier of a planned change is open, its slots are not served. When that takes too long, the change is
-// withdrawn and the old chain goes on (R14). The next attempt gets more time, so that a slow machine succeeds in the
-// end.
+// withdrawn and the old chain goes on [intention-first]. The next attempt gets more time, so that a slow machine
+// succeeds in the end.
 std::optional<IntentionEntry> Mover::withdrawal(const RingState& ring, const LeaseBook& leases, Micros now) {
   std::map<Epoch, Micros> open;
   IntentionEntry entry;

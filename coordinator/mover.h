@@ -1,5 +1,5 @@
-// Moves slots from the table in force to the target (R14, R16, R17). Slots get goals, a batch at a time. When the new
-// members have copied them, one barrier changes the chain to its goal.
+// Moves slots from the table in force to the target [intention-first, one-barrier, copy-stream]. Slots get goals, a
+// batch at a time. When the new members have copied them, one barrier changes the chain to its goal.
 //
 // Volatile: which slots members have copied, which members have no room, and how long a barrier has been open. A new
 // leader continues from the goals in the replicated state and receives the rest within a heartbeat. Pure: time is an

@@ -1,4 +1,4 @@
-// Decides about a process that asks for a name which another process holds (R1).
+// Decides about a process that asks for a name which another process holds [new-incarnation].
 //
 // A name belongs to its holder while the holder renews it: a node by its lease, a router by its subscription, a
 // coordinator by its links. A newcomer waits. When the holder falls silent, its owner gives the name to the newcomer,

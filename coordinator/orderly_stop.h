@@ -1,10 +1,10 @@
-// Detects that a recorded orderly stop (R32) is not carried out. The leader then takes the stop back and handles lost
-// nodes again. An orderly stop ends every process within seconds. A node that still renews its lease long after the
-// last one ended was not asked to end, and its slots must not stand still forever.
+// Detects that a recorded orderly stop [orderly-stop] is not carried out. The leader then takes the stop back and
+// handles lost nodes again. An orderly stop ends every process within seconds. A node that still renews its lease long
+// after the last one ended was not asked to end, and its slots must not stand still forever.
 //
 // Taking the stop back loses no data that a live node holds. Each acknowledged write is at every member of its chain,
 // so the chains go on with the remaining members, as after any failure. Slots whose every member has ended then count
-// as lost, and begin again, empty, only when an operator says so (R18).
+// as lost, and begin again, empty, only when an operator says so [last-copy].
 //
 // Volatile: each coordinator measures the time by its own clock, whether it leads or not. So the time does not begin
 // anew when the leader changes, only when a coordinator restarts. Pure: time is an argument. Thread-safety: none; one

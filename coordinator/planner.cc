@@ -119,7 +119,7 @@ void Planner::plan_states(const RingState& ring, const LeaseBook& leases, Micros
       entry.changes.push_back({id, MemberState::gone});
     } else if (member.placed && !member.dropped_from_target) {
       entry.dropped_from_target.push_back(
-          id);  // it holds slots that no other member can serve, and may return with them (R18)
+          id);  // it holds slots that no other member can serve, and may return with them [last-copy]
     }
   }
   if (!entry.dropped_from_target.empty() && !may_drop_from_target(ring, leases, now)) entry.dropped_from_target.clear();
@@ -136,7 +136,8 @@ bool Planner::is_expected(MemberId id, Micros now) {
 }
 
 // Whether absent members may be struck from the target. Another member must be up, and for so long that members that
-// were cut off together would be back too. After an orderly stop every member with a place is waited for (R32).
+// were cut off together would be back too. After an orderly stop every member with a place is waited for
+// [orderly-stop].
 bool Planner::may_drop_from_target(const RingState& ring, const LeaseBook& leases, Micros now) {
   if (ring.stopped()) return false;
   Micros longest = 0;
@@ -148,9 +149,9 @@ bool Planner::may_drop_from_target(const RingState& ring, const LeaseBook& lease
   return false;
 }
 
-// All slots at once, without data: when the cluster is new, or was stopped in order and its nodes have returned (R32).
-// After a stop, every node with a place is waited for. In a new cluster this is so when an operator names the nodes
-// rather than their number.
+// All slots at once, without data: when the cluster is new, or was stopped in order and its nodes have returned
+// [orderly-stop]. After a stop, every node with a place is waited for. In a new cluster this is so when an operator
+// names the nodes rather than their number.
 void Planner::plan_first_table(const RingState& ring, const LeaseBook& leases, Micros now, Plan& plan) const {
   const MemberId before = ring.stopped() ? ring.stopped_before() : kNoMember;
   const bool by_place = ring.stopped() || options_.initial_nodes == 0;
@@ -214,8 +215,8 @@ std::optional<Chain> Planner::chain_to_intend(const protocol::TableRange& range,
                                               Micros now) {
   const Chain& holders = basis(range);
   if (live.empty()) {
-    // The chain stands still (R18). A change under way is taken back, so that any member of the old chain that returns
-    // can go on.
+    // The chain stands still [last-copy]. A change under way is taken back, so that any member of the old chain that
+    // returns can go on.
     settle_at(range, kNever);
     if (range.next_epoch != 0 && range.next_chain != holders) return holders;
     return std::nullopt;

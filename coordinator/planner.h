@@ -1,6 +1,6 @@
 // Plans changes of membership and chains that are urgent: the first table, chains without members that lapsed or are
-// about to end, the start after an orderly stop (R14, R18, R32). Moves towards the target, which are not urgent, are
-// planned by the Mover.
+// about to end, the start after an orderly stop [intention-first, last-copy, orderly-stop]. Moves towards the target,
+// which are not urgent, are planned by the Mover.
 //
 // Volatile: a new leader plans anew from the replicated state and its own record of leases. Pure: time is an argument.
 // Thread-safety: none; one owner.

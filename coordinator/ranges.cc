@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "protocol/runs.h"
+#include "protocol/wire/runs.h"
 #include "ring/table.h"
 
 namespace chainring::coordinator {

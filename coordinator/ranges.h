@@ -9,7 +9,7 @@
 #include "base/check.h"
 #include "base/ids.h"
 #include "coordinator/entries.h"
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 
 namespace chainring::coordinator {
 

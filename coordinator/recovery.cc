@@ -9,8 +9,8 @@
 #include "coordinator/json.h"
 #include "coordinator/ranges.h"
 #include "coordinator/refusal.h"
-#include "protocol/frame.h"
-#include "protocol/runs.h"
+#include "protocol/wire/frame.h"
+#include "protocol/wire/runs.h"
 #include "ring/table.h"
 
 namespace chainring::coordinator {

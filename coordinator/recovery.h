@@ -1,5 +1,5 @@
-// Computes the first table of the next generation after all coordinators were lost (R31; docs/conversations.md, "After
-// all coordinators were lost"). The input is the newest table that each node has obeyed.
+// Computes the first table of the next generation after all coordinators were lost ([next-generation];
+// docs/conversations.md, "After all coordinators were lost"). The input is the newest table that each node has obeyed.
 //
 // Pure. Thread-safety: plain functions over the caller's values.
 #pragma once
@@ -13,11 +13,11 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "coordinator/entries.h"
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 
 namespace chainring::coordinator {
 
-inline constexpr uint64_t kGenerationMax = 8191;  // lock tokens stay below 2^53 (R26)
+inline constexpr uint64_t kGenerationMax = 8191;  // lock tokens stay below 2^53 [token-counter]
 
 struct Recovery {
   struct Node {

@@ -1,6 +1,6 @@
-// The list of coordinators that the group agrees on (R2): names, disks, addresses, and which of them join or leave. It
-// is replicated and authoritative from the founding on. Raft's configuration follows it one server at a time
-// (coordinator/group_change.h).
+// The list of coordinators that the group agrees on [cluster-identity]: names, disks, addresses, and which of them join
+// or leave. It is replicated and authoritative from the founding on. Raft's configuration follows it one server at a
+// time (coordinator/group_change.h).
 //
 // Pure. Thread-safety: plain values.
 #pragma once
@@ -9,10 +9,10 @@
 #include <string_view>
 #include <vector>
 
-#include "base/settings.h"
-#include "base/transport.h"
+#include "base/settings/settings.h"
+#include "base/world/transport.h"
 #include "coordinator/founding.h"
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 
 namespace chainring::coordinator {
 

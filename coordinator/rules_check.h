@@ -1,5 +1,5 @@
 // Decides whether a change of the placement rules that is under way can be made, from the members' statements about
-// keys that it would move (R23; docs/conversations.md, "A change of the placement rules").
+// keys that it would move ([agreed-slot]; docs/conversations.md, "A change of the placement rules").
 //
 // Volatile: a new leader receives all statements again within a heartbeat. Every coordinator notes by its own clock
 // when the change began, whether it leads or not. Pure: time is an argument. Thread-safety: none; one owner.
@@ -29,7 +29,7 @@ class RulesCheck {
   void begin(Micros now);
   // The ring has changed.
   void follow(const RingState& ring, Micros now);
-  // A member's statement. REQUIRES: the member is its sender (R1).
+  // A member's statement. REQUIRES: the member is its sender [new-incarnation].
   void on_statement(const protocol::RulesChecked& statement);
   // The outcome of the change; nullopt while it is open, or when there is no change.
   [[nodiscard]] std::optional<RulesOutcomeEntry> decide(const RingState& ring, const LeaseBook& leases, Micros now);

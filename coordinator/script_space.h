@@ -1,5 +1,5 @@
-// The scripts and functions that are loaded in the cluster: a part of the replicated state (R54). Nodes keep copies of
-// those that they need, and forget them when the revision changes.
+// The scripts and functions that are loaded in the cluster: a part of the replicated state [shared-scripts]. Nodes keep
+// copies of those that they need, and forget them when the revision changes.
 //
 // Pure and deterministic. Thread-safety: none; one owner. Memory: engine::Catalogue::kBytesMax.
 #pragma once
@@ -14,7 +14,7 @@
 #include "coordinator/entries.h"
 #include "coordinator/lock_commands.h"
 #include "engine/script/catalogue.h"
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 
 namespace chainring::coordinator {
 

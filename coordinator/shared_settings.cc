@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "base/settings.h"
+#include "base/settings/settings.h"
 #include "base/text.h"
-#include "session/pause.h"
+#include "session/shared/pause.h"
 
 namespace chainring::coordinator {
 namespace {

@@ -1,5 +1,5 @@
-// What clients have set at routers for all processes (R56): settings by CONFIG SET, and CLIENT PAUSE; and how often
-// CONFIG RESETSTAT was called. A part of the replicated state.
+// What clients have set at routers for all processes [shared-settings]: settings by CONFIG SET, and CLIENT PAUSE; and
+// how often CONFIG RESETSTAT was called. A part of the replicated state.
 //
 // Pure and deterministic. Thread-safety: none; one owner. Memory: one value for each setting.
 #pragma once
@@ -13,7 +13,7 @@
 #include "base/time.h"
 #include "coordinator/entries.h"
 #include "coordinator/lock_commands.h"
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 
 namespace chainring::coordinator {
 
@@ -49,7 +49,7 @@ class SharedSettings {
   uint64_t revision_ = 0;
   std::vector<protocol::SharedSetting> settings_;
   uint64_t resets_ = 0;
-  Millis pause_until_ = 0;  // by the lock time, which goes on under the next leader (R25)
+  Millis pause_until_ = 0;  // by the lock time, which goes on under the next leader [lock-time]
   bool pauses_all_ = false;
 };
 

@@ -250,7 +250,7 @@ std::optional<LockOutcome> State::run_ring_request(uint64_t index, ByteReader& r
   return outcome;
 }
 
-// Answers to these requests are not stored (R20): a request names the rule to add or remove, so it can be applied
+// Answers to these requests are not stored [run-once]: a request names the rule to add or remove, so it can be applied
 // twice.
 std::optional<LockOutcome> State::run_rules_request(ByteReader& reader) {
   RulesEntry entry;

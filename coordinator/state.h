@@ -1,4 +1,4 @@
-// The replicated state: the ring and the lock keyspace, changed by log entries alone (R28).
+// The replicated state: the ring and the lock keyspace, changed by log entries alone [deterministic-apply].
 //
 // Pure and deterministic. Thread-safety: none; one owner.
 #pragma once
@@ -23,9 +23,9 @@ inline constexpr uint64_t kDigestEvery = 1024;  // entries between the digests t
 // The outcome of a lock command or of an operator's request.
 struct LockOutcome {
   bool expired = false;  // it did not run now: its sender acknowledged the answer before, or it may have run and been
-                         // forgotten (R20)
+                         // forgotten [run-once]
   LockReply reply;
-  bool again = false;  // nothing was done: the leader has to run it again (R53)
+  bool again = false;  // nothing was done: the leader has to run it again [leader-runs]
 };
 
 struct Applied {
@@ -64,7 +64,7 @@ class State {
   // settings. Never 0.
   [[nodiscard]] uint64_t shared_revision() const { return scripts_.revision() + shared_settings_.revision(); }
   [[nodiscard]] const Answers& answers() const { return answers_; }
-  // The answer that this write got the first time; nullopt when it has not run before (R20).
+  // The answer that this write got the first time; nullopt when it has not run before [run-once].
   [[nodiscard]] std::optional<LockOutcome> answered_before(Incarnation sender, uint64_t number,
                                                            protocol::Sent sent) const;
 
@@ -95,7 +95,7 @@ class State {
   [[nodiscard]] std::optional<bool> keep_part(ByteReader& reader);
   [[nodiscard]] bool end_part(ByteReader& reader);
   // Advances the lock time, stores the answers that the entry carries, and calls `run` unless the request has run
-  // before (R20). `run` returns no reply when the leader has to run it again.
+  // before [run-once]. `run` returns no reply when the leader has to run it again.
   template <class E, class Run>
   [[nodiscard]] LockOutcome run_once(uint64_t index, const E& entry, Run&& run);
   [[nodiscard]] Status compare_digest(ByteReader& reader) const;

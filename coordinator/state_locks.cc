@@ -171,10 +171,10 @@ void LockSpace::erase_lock(Locks::iterator lock) {
   locks_.erase(lock);
 }
 
-// The limits are checked against counts that are the same on every coordinator (R28).
+// The limits are checked against counts that are the same on every coordinator [deterministic-apply].
 std::string LockSpace::refuse_growth(const LockCommand& command, uint64_t lock_count_max) const {
   const CommandId id = command.spec->id;
-  if ((command.spec->flags & protocol::kDenyOom) == 0 && id != CommandId::lock_acquire) return {};
+  if (!command.spec->has(protocol::kDenyOom) && id != CommandId::lock_acquire) return {};
   uint64_t added = 0;
   for (const auto& [db, key] : command.placed_keys()) added += find(db, key) == nullptr ? 1 : 0;
   uint64_t bytes = added * kLockOverheadBytes;

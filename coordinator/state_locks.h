@@ -1,5 +1,5 @@
 // The lock keyspace: a database replicated by Raft whose keys are locks, with owners, fencing tokens and a time of its
-// own (R25, R26, R28).
+// own [lock-time, token-counter, deterministic-apply].
 //
 // A key is a lock while it exists, and its value is its owner. A grant is a change from absent to present or a change
 // of the owner. Each grant takes the next token; all other changes keep the token. A lock may have elements instead of
@@ -32,7 +32,7 @@
 #include "engine/database.h"
 #include "protocol/glob.h"
 #include "protocol/reply.h"
-#include "protocol/transaction_messages.h"
+#include "protocol/wire/transaction_messages.h"
 
 namespace chainring::coordinator {
 
@@ -40,7 +40,7 @@ inline constexpr uint64_t kLockBytesMax = uint64_t{512} << 20;  // of all locks,
 inline constexpr uint64_t kLockOverheadBytes = 48;              // of one, beside its key and value
 inline constexpr size_t kExpiredPerEntryMax = 2'000;  // approximately: all locks of one millisecond expire together
 inline constexpr size_t kRemovalPlaces = 4096;
-inline constexpr int kTokenGenerationShift = 40;  // tokens stay below 2^53 up to generation 8191 (R26)
+inline constexpr int kTokenGenerationShift = 40;  // tokens stay below 2^53 up to generation 8191 [token-counter]
 
 struct Lock {
   uint64_t token = 0;
@@ -103,9 +103,9 @@ class LockSpace {
   [[nodiscard]] LockReply run(const protocol::Transaction& transaction, protocol::RespVersion resp,
                               uint64_t lock_count_max);
 
-  // Runs commands or steps at the leader, and undoes them (R53). Without ops in the result, its reply is the answer, as
-  // of a read. A command that takes long, or would exceed a limit, gives an error and changes nothing. `elements` grows
-  // by how much work it was. REQUIRES: they were not refused.
+  // Runs commands or steps at the leader, and undoes them [leader-runs]. Without ops in the result, its reply is the
+  // answer, as of a read. A command that takes long, or would exceed a limit, gives an error and changes nothing.
+  // `elements` grows by how much work it was. REQUIRES: they were not refused.
   [[nodiscard]] LockAttemptResult attempt(const LockAttempt& wanted, const LockSurroundings& around,
                                           uint64_t& elements);
   // Carries out what the leader found. nullopt: nothing was done, because a lock or a limit has changed since; or the
@@ -113,7 +113,8 @@ class LockSpace {
   [[nodiscard]] std::optional<LockReply> carry_out(const LockChanges& changes, uint64_t lock_count_max, Status& fault);
 
   // ---- parts in transactions over several slots (state_lock_parts.cc). The locks that such a transaction reads or
-  // changes are *pinned* until its outcome comes: nobody else changes them, and they do not expire (T3, T8).
+  // changes are *pinned* until its outcome comes: nobody else changes them, and they do not expire [durable-vote,
+  // key-isolation].
 
   // Pins the locks of an attempt, and keeps what it changes. Returns false, and does nothing, when a lock or a limit
   // has changed since the attempt, or another transaction has pinned one. REQUIRES: as carry_out().
@@ -132,7 +133,7 @@ class LockSpace {
   // Whether the answer at `now` depends on an expiry that is not committed yet. Then the time has to be advanced first.
   [[nodiscard]] bool rests_on_expiry(const LockCommand& command, Millis now) const;
   [[nodiscard]] bool rests_on_expiry(uint8_t db, std::string_view key, Millis now) const;
-  // Whether a write would change nothing in the present state, so that it can be answered like a read (R30).
+  // Whether a write would change nothing in the present state, so that it can be answered like a read [free-poll].
   [[nodiscard]] bool changes_nothing(const LockCommand& command) const;
   // Whether that is possible for this command at all.
   [[nodiscard]] static bool is_conditional(const LockCommand& command);

@@ -1,4 +1,4 @@
-// Slots whose every copy is lost, and an operator's request to serve them again, empty (R18).
+// Slots whose every copy is lost, and an operator's request to serve them again, empty [last-copy].
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-// The first state of the next generation, after all coordinators of the last one were lost (R31).
+// The first state of the next generation, after all coordinators of the last one were lost [next-generation].
 
 #include <algorithm>
 #include <set>

@@ -158,7 +158,7 @@ void RingState::apply(const MemberStatesEntry& entry) {
   bool changed = false;
   for (const MemberStateChange& change : entry.changes) {
     Member* member = mutable_member(change.member);
-    // A member never returns from being gone, because its place may belong to another incarnation (R1).
+    // A member never returns from being gone, because its place may belong to another incarnation [new-incarnation].
     if (member == nullptr || member->gone()) continue;
     if (change.state == MemberState::leaving) {
       if (std::exchange(member->draining, true)) continue;
@@ -264,7 +264,7 @@ void RingState::give_place(MemberId beginner) {
   if (member != nullptr && !std::exchange(member->placed, true)) ++placement_revision_;
 }
 
-// The first table after an orderly stop: members from before the stop are gone (R32).
+// The first table after an orderly stop: members from before the stop are gone [orderly-stop].
 void RingState::restart_after_stop() {
   for (Member& member : members_) {
     if (member.listed.id > stopped_before_) continue;

@@ -1,5 +1,6 @@
 // The replicated state of the ring: members, operators' requests, the target that follows from them, the table in
-// force, intended changes, epochs and versions (R1, R14, R16, R18, R32).
+// force, intended changes, epochs and versions [new-incarnation, intention-first, one-barrier, last-copy,
+// orderly-stop].
 //
 // Pure and deterministic: the same entries in the same order give the same state on every coordinator.
 // Thread-safety: none; one owner. Lifetime: references into it are valid until the next apply() or assignment.
@@ -17,7 +18,7 @@
 #include "coordinator/entries.h"
 #include "coordinator/ranges.h"
 #include "coordinator/roster.h"
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 
 namespace chainring::coordinator {
 
@@ -27,12 +28,12 @@ inline constexpr size_t kGoneMembersMax = 64;
 inline constexpr size_t kChangeTextBytesMax = 4096;  // of the description of a change; the oldest parts are dropped
 
 // Table versions and epochs of a recovered generation begin at generation << this, above all earlier generations. Those
-// of the first generation begin at 1 (R31).
+// of the first generation begin at 1 [next-generation].
 inline constexpr int kGenerationShift = 40;
 
 struct Member {
   protocol::TableMember listed;
-  // The version of the last intention that named it; it gets no lease before it has obeyed that (R4).
+  // The version of the last intention that named it; it gets no lease before it has obeyed that [lease-grant].
   TableVersion must_obey = 0;
   bool placed = false;  // it is to have slots; other members are registered and idle
   // Removed from the target because it is absent for too long; it gets its place back when it returns.
@@ -144,15 +145,15 @@ class RingState {
   // Whether a later incarnation of the same name has registered.
   [[nodiscard]] bool superseded(const Member& member) const;
   [[nodiscard]] bool in_any_chain(MemberId id) const;  // in force or intended
-  // Whether every member that held the slots of a range is gone (R18).
+  // Whether every member that held the slots of a range is gone [last-copy].
   [[nodiscard]] bool lost(const protocol::TableRange& range) const;
   [[nodiscard]] Epoch last_epoch() const { return epochs_; }  // the greatest epoch so far
   // The newest incarnation of the name that is not gone; nullptr: none.
   [[nodiscard]] const Member* newest(std::string_view name) const;
   [[nodiscard]] bool full() const;  // no further member can register
 
-  // Whether the cluster was stopped in order and has no new table yet (R32). Members up to stopped_before() registered
-  // before the stop.
+  // Whether the cluster was stopped in order and has no new table yet [orderly-stop]. Members up to stopped_before()
+  // registered before the stop.
   [[nodiscard]] bool stopped() const { return stopped_; }
   [[nodiscard]] MemberId stopped_before() const { return stopped_before_; }
   [[nodiscard]] uint32_t place_size(std::string_view name) const;  // PlaceSize::slots
@@ -168,7 +169,7 @@ class RingState {
   [[nodiscard]] bool paused() const { return paused_; }
   [[nodiscard]] const RingChange& change() const { return change_; }
 
-  // The placement rules in force, in the order in which they were added (R23).
+  // The placement rules in force, in the order in which they were added [agreed-slot].
   [[nodiscard]] const std::vector<std::string>& rules() const { return rules_; }
   [[nodiscard]] const RulesChange& rules_change() const { return rules_change_; }
 

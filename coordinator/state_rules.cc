@@ -1,4 +1,4 @@
-// The placement rules: operators' requests, the change under way, and its outcome (R23).
+// The placement rules: operators' requests, the change under way, and its outcome [agreed-slot].
 
 #include <algorithm>
 

@@ -7,7 +7,7 @@
 #include "base/utf8.h"
 #include "coordinator/json.h"
 #include "coordinator/status_problems.h"
-#include "protocol/frame.h"
+#include "protocol/wire/frame.h"
 #include "ring/table.h"
 
 namespace chainring::coordinator {

@@ -13,7 +13,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "base/transport.h"
+#include "base/world/transport.h"
 #include "coordinator/change_meter.h"
 #include "coordinator/mover.h"
 #include "coordinator/state_ring.h"
@@ -30,7 +30,7 @@ struct CoordinatorStatus {
   bool voter = true;
   // Where a process of this name runs that has another disk, and so is no member. No host: there is none.
   Address empty_at = {};
-  std::optional<Millis> clock_ahead_ms = {};  // of the time of keys (R12); nullopt: not known
+  std::optional<Millis> clock_ahead_ms = {};  // of the time of keys [head-expires]; nullopt: not known
 };
 
 struct RouterStatus {
@@ -63,7 +63,7 @@ struct StatusFacts {
   std::set<std::string> other_password, other_peer_secret;
   uint64_t lock_count = 0;
   uint64_t lock_token = 0;
-  std::vector<protocol::SharedSetting> settings;  // that clients have set for all processes (R56)
+  std::vector<protocol::SharedSetting> settings;  // that clients have set for all processes [shared-settings]
   Millis pause_ms = 0;                            // what is left of CLIENT PAUSE
   Mover::Progress moves;
   Mover::Copied copied;   // since the moving began

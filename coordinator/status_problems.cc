@@ -60,7 +60,7 @@ void find_unserved_slots(const RingState& ring, const StatusFacts& facts, std::v
   }
 }
 
-// A head refuses writes when any member of the slot's chain is near its limit (R11).
+// A head refuses writes when any member of the slot's chain is near its limit [memory-backpressure].
 void find_refused_writes(const RingState& ring, const StatusFacts& facts, std::vector<StatusProblem>& problems) {
   const auto refuses = [&](MemberId id) {
     const auto load = facts.loads.find(id);
@@ -130,7 +130,7 @@ void find_odd_clocks(const StatusFacts& facts, std::vector<StatusProblem>& probl
   }
 }
 
-// While the peers' secrets differ, the marks of the passwords say nothing (session/peer_secrets.h).
+// While the peers' secrets differ, the marks of the passwords say nothing (session/peer/peer_secrets.h).
 void find_other_secrets(const StatusFacts& facts, std::vector<StatusProblem>& problems) {
   const bool passwords = facts.other_peer_secret.empty();
   const std::set<std::string>& others = passwords ? facts.other_password : facts.other_peer_secret;

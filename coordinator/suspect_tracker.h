@@ -1,5 +1,5 @@
-// Detects members that renew their lease but cannot be reached by others that need them (R19): a cut between two hosts,
-// a port that is blocked in one direction, a process that sends heartbeats and does nothing else.
+// Detects members that renew their lease but cannot be reached by others that need them [gray-failure]: a cut between
+// two hosts, a port that is blocked in one direction, a process that sends heartbeats and does nothing else.
 //
 // A process accuses a member that owes it an answer and was silent for a lease: nodes accuse their successors and
 // learners, routers accuse nodes. An accusation is about a link, since neither end can tell which one is at fault. The

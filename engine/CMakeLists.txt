@@ -11,8 +11,6 @@ endforeach()
 # Linked statically, since the dictionaries use parts of it that a shared library may change.
 find_library(ZSTD_LIBRARY libzstd.a REQUIRED)
 
-file(GLOB sources RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *.cc */*.cc)
 chainring_library(engine
   LINK chainring_base chainring_protocol
-  PRIVATE PkgConfig::XXHASH ${ZSTD_LIBRARY} chainring_lua
-  SOURCES ${sources})
+  PRIVATE PkgConfig::XXHASH ${ZSTD_LIBRARY} chainring_lua)

@@ -14,7 +14,7 @@ class Audience {
   virtual ~Audience() = default;
   // The number of clients that listen to the channel now.
   [[nodiscard]] virtual int64_t listeners(std::string_view channel, bool sharded) = 0;
-  // The keyspace events that some process wants to be told (base/keyspace_events.h).
+  // The keyspace events that some process wants to be told (base/settings/keyspace_events.h).
   [[nodiscard]] virtual uint32_t events() const { return 0; }
 };
 

@@ -18,7 +18,7 @@
 #include "engine/database.h"
 #include "engine/keyspace/key_store.h"
 #include "engine/paced_copy.h"
-#include "protocol/command.h"
+#include "protocol/command/command.h"
 #include "protocol/reply.h"
 
 namespace chainring::engine {
@@ -50,8 +50,8 @@ struct Call {
     return store.key_in(slot, name, context.guests != nullptr && is_guest(name) ? kGuestDatabase : db);
   }
 
-  // The key's entry; nullptr when it is absent or has expired. An expired key is removed, by an op of its own (R12).
-  // Lifetime: until the key is next changed or looked up.
+  // The key's entry; nullptr when it is absent or has expired. An expired key is removed, by an op of its own
+  // [head-expires]. Lifetime: until the key is next changed or looked up.
   [[nodiscard]] Entry* find(const Key& key);
   // The same for commands that read, with a hit or a miss counted. `touch`: the read counts as a use of the key.
   enum class Use { touch, leave };

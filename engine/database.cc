@@ -11,11 +11,11 @@
 #include "engine/change/copying.h"
 #include "engine/dispatch.h"
 #include "engine/keyspace/events.h"
-#include "engine/keyspace/hash_table_impl.h"
 #include "engine/keyspace/key_store.h"
 #include "engine/keyspace/victims.h"
 #include "engine/script/runtime.h"
-#include "protocol/runs.h"
+#include "engine/table/hash_table_impl.h"
+#include "protocol/wire/runs.h"
 
 namespace chainring::engine {
 namespace {

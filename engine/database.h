@@ -21,12 +21,12 @@
 #include "base/time.h"
 #include "engine/change/copying_cursor.h"
 #include "engine/change/ops.h"
-#include "engine/keyspace/eviction.h"
-#include "engine/keyspace/key_place.h"
+#include "engine/eviction/eviction.h"
 #include "engine/pacer.h"
-#include "protocol/command.h"
-#include "protocol/messages.h"
+#include "engine/table/key_place.h"
+#include "protocol/command/command.h"
 #include "protocol/reply.h"
+#include "protocol/wire/messages.h"
 
 namespace chainring::engine {
 
@@ -47,7 +47,7 @@ struct ExecContext {
   uint8_t db = 0;
   // The slot of the command's keys by the placement rules. Without it the engine uses Redis' rule.
   std::optional<Slot> slot;
-  // For commands of Routing::all_slots and `scan`: the slots to cover, ascending. engine/keyspace/cursor.h has SCAN's
+  // For commands of Routing::all_slots and `scan`: the slots to cover, ascending. engine/generic/cursor.h has SCAN's
   // answer at the end of these slots.
   std::span<const protocol::SlotRange> slots;
   bool scan_ends = false;  // SCAN answers 0 at the end of these slots, since no other member's slots follow
@@ -73,7 +73,7 @@ struct ExecContext {
 };
 
 struct DatabaseOptions {
-  uint64_t hash_seed = 0;  // the cluster's, so that SCAN positions mean the same on every member (R22)
+  uint64_t hash_seed = 0;  // the cluster's, so that SCAN positions mean the same on every member [slot-coverage]
 };
 
 // Sums over slots, for INFO and DBSIZE.
@@ -138,22 +138,22 @@ class Database {
   // expire() set it themselves.
   void note_time(Millis now);
 
-  // Applies the ops of one record for `slot`, as made by execute() on another member (R9). An error means that they
-  // are malformed or do not fit the state. The member's copy of the slot is then wrong, and must not be used.
+  // Applies the ops of one record for `slot`, as made by execute() on another member [ops-never-fail]. An error means
+  // that they are malformed or do not fit the state. The member's copy of the slot is then wrong, and must not be used.
   [[nodiscard]] Status apply(Slot slot, std::string_view ops);
 
   // Removes up to `keys_max` keys of the given slots that have expired by `now`, and adds a drop for each to `ops`.
   // Returns the number of removed keys. It finds keys by their deadline, without sampling. It ends early after very
-  // long keys, but removes at least one. The head of a slot calls this (R12).
+  // long keys, but removes at least one. The head of a slot calls this [head-expires].
   size_t expire(std::span<const protocol::SlotRange> slots, Millis now, size_t keys_max, Ops& ops);
   // The earliest deadline of any key in any slot; INT64_MAX when no key has one. After DEL it may be too early.
   [[nodiscard]] Millis earliest_deadline() const;
 
-  // How keys are given up when memory is short (engine/keyspace/eviction.h).
+  // How keys are given up when memory is short (engine/eviction/eviction.h).
   void set_eviction(const EvictionSettings& settings);
   // Removes the least worthy keys of the given slots until about `bytes` of memory are given up, `keys_max` at most,
   // and adds a drop for each to `ops`. Returns the bytes; fewer when the policy spares the keys that are left. The
-  // memory of large values is free only after free_some(). The head of a slot calls this (R47).
+  // memory of large values is free only after free_some(). The head of a slot calls this [heads-evict].
   uint64_t evict(std::span<const protocol::SlotRange> slots, uint64_t bytes, size_t keys_max, Random& random, Ops& ops);
   // A full cache compresses strings that are seldom used. Nothing changes for clients and other members, so that each
   // member does it for itself. Whether those of new keys are compressed at once, and those that are read often are
@@ -169,7 +169,7 @@ class Database {
   };
   // Looks at `keys_max` keys. When these are not enough, made + left < bytes; else made + left >= bytes.
   Room compress(std::span<const protocol::SlotRange> slots, uint64_t bytes, size_t keys_max, Random& random);
-  // Keys of the slot were read elsewhere (R49). Hashes of keys that are gone are ignored.
+  // Keys of the slot were read elsewhere [read-hints]. Hashes of keys that are gone are ignored.
   void note_uses(Slot slot, std::span<const uint64_t> key_hashes);
   // Marks one key as used, like a command that reads it. REQUIRES: the key is there.
   void note_use(Slot slot, std::string_view key, uint8_t db);
@@ -189,7 +189,7 @@ class Database {
   // that no request waits for it. Returns whether there are more. memory_bytes() counts them until then.
   bool free_some(size_t keys_max);
 
-  // The key's hash with the cluster's seed, by which members compare keys (engine/keyspace/hash_table.h).
+  // The key's hash with the cluster's seed, by which members compare keys (engine/table/hash_table.h).
   [[nodiscard]] uint64_t hash_of(std::string_view key) const;
   // When the key or the first of its elements expires; INT64_MAX for never, and for a key that is not there. REQUIRES:
   // db < kKeyspaceCount.

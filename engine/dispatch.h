@@ -7,7 +7,7 @@
 #include <array>
 
 #include "engine/call.h"
-#include "protocol/command.h"
+#include "protocol/command/command.h"
 
 namespace chainring::engine {
 

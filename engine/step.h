@@ -12,7 +12,7 @@
 
 #include "base/result.h"
 #include "engine/database.h"
-#include "protocol/transaction_messages.h"
+#include "protocol/wire/transaction_messages.h"
 
 namespace chainring::engine {
 

@@ -36,7 +36,7 @@ struct EncodingLimits {
 
 // What all values of a database share. It outlives them.
 struct ValueContext {
-  uint64_t hash_seed = 0;  // the cluster's: positions within hash tables mean the same on every member (R22)
+  uint64_t hash_seed = 0;  // the cluster's: positions within hash tables mean the same on every member [slot-coverage]
   EncodingLimits limits;
 };
 
@@ -56,16 +56,17 @@ struct TypeOps {
   // Makes the value that `contents` describes: what describe() wrote. Empty contents make an empty value. An error
   // means that they are malformed; nothing is made then.
   Status (*make)(const ValueContext& context, std::string_view contents, Value& value);
-  // Writes what make() needs: the whole of a small value, and of a big one all but its elements (R33). Sets `rest` to
-  // where walk() has to go on, at the end when nothing is missing.
+  // Writes what make() needs: the whole of a small value, and of a big one all but its elements [whole-key-ops]. Sets
+  // `rest` to where walk() has to go on, at the end when nothing is missing.
   void (*describe)(const Value& value, std::string& contents, Place& rest);
   // Appends ops that give another member the elements from `place` on, until there are about `bytes` more or the walk
   // has ended, and moves the place. Elements that exist during the whole walk are in it, whatever happens to others.
   void (*walk)(const Value& value, Place& place, size_t bytes, KeyOps& out);
   // Carries out one of the type's own ops, the same on every member. Ops are assignments ("field f is v", "field f is
-  // absent") that do no harm when a member has them done already, or has only a part of the value (R33, R34). An error
-  // means that the payload is malformed or does not fit. Unless `inverse` is nullptr, ops that take the change back are
-  // added to it, in the order in which they have to run. The value may change its encoding.
+  // absent") that do no harm when a member has them done already, or has only a part of the value [whole-key-ops,
+  // idempotent-ops]. An error means that the payload is malformed or does not fit. Unless `inverse` is nullptr, ops
+  // that take the change back are added to it, in the order in which they have to run. The value may change its
+  // encoding.
   Status (*run)(const ValueContext& context, Value& value, OpCode code, std::string_view payload, KeyOps* inverse);
   // For a member that has the elements before `place`, while the walk goes on: adds what it needs of an op, and moves
   // the place when the op moved the elements. nullptr: it needs every op as it is.

@@ -17,7 +17,7 @@
 #include <string_view>
 
 #include "base/time.h"
-#include "base/transport.h"
+#include "base/world/transport.h"
 
 namespace chainring::io {
 

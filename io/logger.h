@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "base/process.h"
+#include "base/world/process.h"
 
 namespace chainring::io {
 

@@ -1,7 +1,7 @@
-// The event loop that drives one Process (base/process.h) with real sockets and clocks.
+// The event loop that drives one Process (base/world/process.h) with real sockets and clocks.
 //
 // One turn waits for sockets or for next_wake(), reads all ready sockets, reads the clocks once, calls process.turn(),
-// and writes all output (R5). The Process needs transport(), so the Loop is created first and outlives it.
+// and writes all output [lease-check]. The Process needs transport(), so the Loop is created first and outlives it.
 // Thread-safety: none; everything happens on the thread that calls run().
 #pragma once
 
@@ -9,9 +9,9 @@
 #include <memory>
 #include <optional>
 
-#include "base/process.h"
+#include "base/world/process.h"
 #include "io/http_server.h"
-#include "io/network.h"
+#include "io/net/network.h"
 #include "io/poller.h"
 #include "io/signals.h"
 

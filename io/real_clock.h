@@ -1,4 +1,4 @@
-// The two clocks of the system. Only the event loop reads them, once in each turn after its sockets (R5).
+// The two clocks of the system. Only the event loop reads them, once in each turn after its sockets [lease-check].
 // Thread-safety: safe.
 #pragma once
 

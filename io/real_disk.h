@@ -1,4 +1,4 @@
-// The Disk (base/disk.h) over a directory of the file system. This process holds the directory alone.
+// The Disk (base/world/disk.h) over a directory of the file system. This process holds the directory alone.
 //
 // Thread-safety: none; one owner. Files may outlive the RealDisk, but then the directory is no longer locked.
 #pragma once
@@ -6,8 +6,8 @@
 #include <memory>
 #include <string>
 
-#include "base/disk.h"
-#include "base/latency.h"
+#include "base/metrics/latency.h"
+#include "base/world/disk.h"
 #include "io/directory_lock.h"
 
 namespace chainring::io {

@@ -17,10 +17,11 @@ constexpr size_t kCopyWeight = 8;
 // A router's link that was not read for so long is closed without reading it, since a write in its input may be as old.
 // A link stays unread when this process stood still, or under backpressure. A router sends a write only within
 // request-timeout-ms, and this node takes it no later than kUnreadMax after that. So no write arrives after its sender
-// was forgotten as silent (R20).
+// was forgotten as silent [run-once].
 constexpr Micros kUnreadMax = 180 * kMicrosPerSecond;
 static_assert(kRequestTimeoutMsMax * kMicrosPerMilli + kUnreadMax < SenderLog::kSenderSilence);
-// On an idle link a router sends a ping every third of a lease, which is shorter than the longest request timeout (R6).
+// On an idle link a router sends a ping every third of a lease, which is shorter than the longest request timeout
+// [times-fit].
 static_assert(kRequestTimeoutMsMax * kMicrosPerMilli / 3 < kUnreadMax);
 
 }  // namespace
@@ -104,8 +105,9 @@ void AcceptedLinks::on_peer_event(const NetEvent& event, Peer& peer) {
   }
 }
 
-// Requests are read only while there is room for their replies and ops (R11), and until the link's share of the turn is
-// used up. Members have a share too, but are heard under backpressure: their acknowledgements end it.
+// Requests are read only while there is room for their replies and ops [memory-backpressure], and until the link's
+// share of the turn is used up. Members have a share too, but are heard under backpressure: their acknowledgements end
+// it.
 bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
   const bool has_share = peer.who.role == session::PeerRole::router;
   bool share_used_up = false;

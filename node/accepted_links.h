@@ -1,7 +1,7 @@
 // The links of processes that have dialled this node: routers, members that precede it in some chain, and processes
 // that it relays. It answers their handshakes and takes their frames, which go to RouterRequests and MemberLinks.
 //
-// Limits: the open links; and what one router's link may have done in a turn (session/turn_share.h).
+// Limits: the open links; and what one router's link may have done in a turn (session/client/turn_share.h).
 //
 // Thread-safety: none; one owner. Ownership: owns the links; the arguments of the constructor are not owned and outlive
 // it.
@@ -16,14 +16,14 @@
 #include <vector>
 
 #include "base/time.h"
-#include "base/transport.h"
+#include "base/world/transport.h"
 #include "node/member_links.h"
 #include "node/node_state.h"
 #include "node/serve/router_requests.h"
-#include "protocol/frame.h"
-#include "session/peer.h"
-#include "session/relay.h"
-#include "session/turn_share.h"
+#include "protocol/wire/frame.h"
+#include "session/client/turn_share.h"
+#include "session/peer/peer.h"
+#include "session/peer/relay.h"
 
 namespace chainring::node {
 
@@ -69,8 +69,9 @@ class AcceptedLinks {
     session::TurnShare share;
     session::PieceReceiver pieces;
     bool waits_for_turn = false;  // its share of the turn is used up
-    bool full = false;            // too many of its replies are unsent, so no more requests are read from it (R11)
-    Micros read_at = 0;           // all bytes that had arrived by this time have been handled
+    bool full =
+        false;  // too many of its replies are unsent, so no more requests are read from it [memory-backpressure]
+    Micros read_at = 0;  // all bytes that had arrived by this time have been handled
     // A mark in the input: the bytes up to it had arrived by `marked_at`. Counted in bytes that are still to be
     // handled; 0 when there is no mark.
     size_t unread_to_mark = 0;

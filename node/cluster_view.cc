@@ -4,8 +4,8 @@
 #include <unordered_map>
 
 #include "base/text.h"
-#include "protocol/runs.h"
 #include "protocol/slot.h"
+#include "protocol/wire/runs.h"
 
 namespace chainring::node {
 namespace {

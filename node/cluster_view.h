@@ -26,14 +26,15 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "protocol/messages.h"
 #include "protocol/reply.h"
 #include "protocol/resp.h"
+#include "protocol/wire/messages.h"
 #include "ring/table.h"
 
 namespace chainring::node {
 
-// 40 hexadecimal digits, as Redis names its nodes: the same on every node, another for every incarnation (R1).
+// 40 hexadecimal digits, as Redis names its nodes: the same on every node, another for every incarnation
+// [new-incarnation].
 [[nodiscard]] std::string cluster_node_id(std::string_view name, Incarnation incarnation);
 // The shard that a node leads.
 [[nodiscard]] std::string cluster_shard_id(std::string_view name, Incarnation incarnation);

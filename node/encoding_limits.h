@@ -3,7 +3,7 @@
 // Thread-safety: a pure function.
 #pragma once
 
-#include "base/settings.h"
+#include "base/settings/settings.h"
 #include "engine/value.h"
 
 namespace chainring::node {

@@ -1,4 +1,5 @@
-// The node's lease, and the time of keys that the coordinators' leader gives with it (R4, R5, R12).
+// The node's lease, and the time of keys that the coordinators' leader gives with it [lease-grant, lease-check,
+// head-expires].
 //
 // Pure. Thread-safety: none; one owner.
 #pragma once
@@ -6,7 +7,7 @@
 #include <algorithm>
 
 #include "base/time.h"
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 
 namespace chainring::node {
 
@@ -24,7 +25,7 @@ class NodeLease {
     length_ = grant.lease_us;
     wall_base_at_ = now.mono;
   }
-  // REQUIRES: `now` is the turn's reading, taken after its sockets were read (R5).
+  // REQUIRES: `now` is the turn's reading, taken after its sockets were read [lease-check].
   [[nodiscard]] bool valid(Micros now) const { return now < until_; }
   // Counts the leases that began after a gap. It is 0 while there is no lease.
   [[nodiscard]] uint64_t number(Micros now) const { return valid(now) ? number_ : 0; }

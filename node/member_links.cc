@@ -91,7 +91,9 @@ bool MemberLinks::on_event(const NetEvent& event) {
   const protocol::TableMember* listed = state_.table.member(member);
   if (change == session::PeerLink::Change::up) {
     if (listed == nullptr || link.theirs().incarnation != listed->incarnation) {
-      link.drop(state_.now.mono);  // another incarnation answers at this address, which is another, empty member (R1)
+      link.drop(
+          state_.now
+              .mono);  // another incarnation answers at this address, which is another, empty member [new-incarnation]
       return true;
     }
     copies_.erase(member);

@@ -15,12 +15,12 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "base/transport.h"
+#include "base/world/transport.h"
 #include "node/chain/outgoing.h"
 #include "node/copy_window.h"
 #include "node/node_state.h"
-#include "protocol/frame.h"
-#include "session/peer.h"
+#include "protocol/wire/frame.h"
+#include "session/peer/peer.h"
 
 namespace chainring::node {
 
@@ -48,7 +48,7 @@ class MemberLinks {
   // How many bytes of copies the link to a learner can take. Records go first: they are small, and clients wait for
   // them.
   [[nodiscard]] size_t room(MemberId member) const;
-  // Members that do not answer while something waits for them (R19).
+  // Members that do not answer while something waits for them [gray-failure].
   [[nodiscard]] std::vector<MemberId> silent_members() const;
   [[nodiscard]] size_t count_up() const;
 

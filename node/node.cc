@@ -4,15 +4,15 @@
 #include <utility>
 
 #include "base/text.h"
-#include "session/name_taken.h"
-#include "session/peer_secrets.h"
+#include "session/peer/name_taken.h"
+#include "session/peer/peer_secrets.h"
 #include "session/slow_log.h"
 
 namespace chainring::node {
 namespace {
 
-// Backpressure (R11): when uncommitted records or held replies exceed these limits, no requests are read until half of
-// the limit is free.
+// Backpressure [memory-backpressure]: when uncommitted records or held replies exceed these limits, no requests are
+// read until half of the limit is free.
 constexpr size_t kUncommittedBytesMax = size_t{256} << 20;
 constexpr size_t kHeldBytesMax = size_t{64} << 20;
 constexpr size_t kExpiredKeysPerTurnMax = 1000;
@@ -209,7 +209,8 @@ void Node::on_event(const NetEvent& event) {
     if (change == session::PeerLink::Change::up) {
       coordinator_heard_ = state_.now.mono;
       state_.heartbeat_due = true;
-      // A node that does not know its cluster yet takes the id from the first coordinator that it reaches (R2).
+      // A node that does not know its cluster yet takes the id from the first coordinator that it reaches
+      // [cluster-identity].
       if (state_.identity.cluster_id == 0) state_.identity.cluster_id = coordinator_.link().theirs().cluster_id;
     }
     coordinator_.frames(state_.now.mono, [this](const protocol::Frame& frame) { on_coordinator_frame(frame); });
@@ -272,7 +273,7 @@ void Node::adopt_table(const protocol::TableMessage& message) {
   state_.table = *std::move(table);
   const MemberId before = std::exchange(state_.self, state_.member_of(state_.identity.incarnation));
   if (before != kNoMember && state_.self == kNoMember && drained_by_ == kNever) {
-    // A member that is gone never comes back (R1); another incarnation of the node may.
+    // A member that is gone never comes back [new-incarnation]; another incarnation of the node may.
     return end(Status(ErrorCode::unavailable, why_gone()));
   }
   transactions_.follow_table();
@@ -282,7 +283,7 @@ void Node::adopt_table(const protocol::TableMessage& message) {
   state_.store.forget_waiters_elsewhere();
   direct_clients_.forget_keys_elsewhere();
   moved_keys_check_.follow(state_.table);
-  state_.heartbeat_due = true;  // it names the table that is applied, on which the next lease may depend (R4)
+  state_.heartbeat_due = true;  // it names the table that is applied, on which the next lease may depend [lease-grant]
   coordinator_.set_generation(message.generation);
   coordinator_.follow(message.coordinators, state_.now.mono);
 }
@@ -358,7 +359,7 @@ void Node::send_heartbeat() {
   coordinator_.link().send(protocol::FrameType::heartbeat, heartbeat);
 }
 
-// Without a lease this node serves nothing (R4).
+// Without a lease this node serves nothing [lease-grant].
 void Node::log_outage() {
   switch (lease_outage_.update(state_.serving(), state_.now.mono)) {
     case Outage::Change::none:

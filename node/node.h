@@ -16,10 +16,10 @@
 #include <string_view>
 
 #include "base/outage.h"
-#include "base/process.h"
 #include "base/random.h"
-#include "base/settings.h"
-#include "base/transport.h"
+#include "base/settings/settings.h"
+#include "base/world/process.h"
+#include "base/world/transport.h"
 #include "node/accepted_links.h"
 #include "node/chain/copy_pace.h"
 #include "node/chain/copy_rate.h"
@@ -31,7 +31,7 @@
 #include "node/serve/router_requests.h"
 #include "node/transaction/transactions.h"
 #include "session/clients.h"
-#include "session/coordinator_link.h"
+#include "session/peer/coordinator_link.h"
 
 namespace chainring::node {
 
@@ -49,7 +49,7 @@ class Node final : public Process, private NodeState::Owner {
   void metrics(Now now, MetricsWriter& out) const override;
   [[nodiscard]] Status health(Now now) const override;
 
-  // For simulations, whose values are small: changes go in pieces of this size (R36).
+  // For simulations, whose values are small: changes go in pieces of this size [short-records].
   void set_piece_bytes(size_t bytes) { state_.store.set_piece_bytes(bytes); }
 
   // For checkers.

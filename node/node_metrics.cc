@@ -4,7 +4,7 @@
 
 #include "base/text.h"
 #include "node/node.h"
-#include "session/coordinator_list.h"
+#include "session/peer/coordinator_list.h"
 
 namespace chainring::node {
 namespace {

@@ -11,23 +11,23 @@
 #include <unordered_map>
 
 #include "base/ids.h"
-#include "base/process.h"
 #include "base/random.h"
-#include "base/settings.h"
+#include "base/settings/settings.h"
 #include "base/time.h"
-#include "base/transport.h"
+#include "base/world/process.h"
+#include "base/world/transport.h"
 #include "node/lease.h"
 #include "node/reply_frames.h"
 #include "node/room_requests.h"
 #include "node/serve/known_scripts.h"
 #include "node/serve/store.h"
-#include "protocol/channel_messages.h"
-#include "protocol/command.h"
-#include "protocol/frame.h"
-#include "protocol/transaction.h"
+#include "protocol/command/command.h"
+#include "protocol/wire/channel_messages.h"
+#include "protocol/wire/frame.h"
+#include "protocol/wire/transaction.h"
 #include "ring/table.h"
 #include "session/clients.h"
-#include "session/peer.h"
+#include "session/peer/peer.h"
 
 namespace chainring::node {
 
@@ -66,7 +66,7 @@ struct NodeState {
   NodeState(const NodeState&) = delete;
   NodeState& operator=(const NodeState&) = delete;
 
-  // Whether this node may serve its slots (R4).
+  // Whether this node may serve its slots [lease-grant].
   [[nodiscard]] bool serving() const { return lease.valid(now.mono); }
   [[nodiscard]] uint64_t memory_max() const { return static_cast<uint64_t>(settings.number(Setting::maxmemory)); }
   [[nodiscard]] Micros lease_length() const { return settings.number(Setting::lease_ms) * kMicrosPerMilli; }
@@ -103,13 +103,13 @@ struct NodeState {
   NodeLease lease;
   ring::Table table;
   MemberId self = kNoMember;
-  bool backpressure = false;  // too much waits for a commit, so requests are not read (R11)
+  bool backpressure = false;  // too much waits for a commit, so requests are not read [memory-backpressure]
 
   // Any part changes these.
   Store store;
   KnownScripts scripts;
   ReplyFrames reply_frames{transport};
-  uint64_t shared_revision = 0;  // of what all processes share (R56)
+  uint64_t shared_revision = 0;  // of what all processes share [shared-settings]
   Micros paused_until = 0;       // the end of CLIENT PAUSE at routers
   bool heartbeat_due = false;    // the next heartbeat leaves in this turn
 

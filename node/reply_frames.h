@@ -1,5 +1,5 @@
 // Sends replies on the links of routers, large ones in pieces. Replies may pass each other, as they do in the outbox:
-// the router puts them in order (R10).
+// the router puts them in order [client-order].
 //
 // Thread-safety: none; one owner. The Transport is not owned and outlives it.
 #pragma once
@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "session/pieces.h"
+#include "session/peer/pieces.h"
 
 namespace chainring::node {
 
@@ -25,7 +25,7 @@ class ReplyFrames {
     if (body.size() <= kCopiedBytesMax) return protocol::append_frame(*out, type, message, body);
     links_[link].add(session::PieceSender::kUnordered, type, encode(message), body);
   }
-  // For a message that must not pass any reply (R40).
+  // For a message that must not pass any reply [invalidation-order].
   template <class Message>
   void send_behind_replies(ConnId link, protocol::FrameType type, const Message& message) {
     if (!links_.contains(link)) return send(link, type, message, {});

@@ -1,6 +1,6 @@
 // A member whose memory is nearly full asks the heads of all its slots, itself among them, to give up keys: each as
 // many bytes as it heads slots. If the member made room alone, out of the slots that it heads, nothing would be left
-// there, while others kept what nobody uses (R47). Here are the requests that this head still has to meet.
+// there, while others kept what nobody uses [heads-evict]. Here are the requests that this head still has to meet.
 //
 // A request takes the place of the member's last one. A lost one does not matter: it asks again as long as it is short.
 //
@@ -14,7 +14,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 #include "ring/table.h"
 
 namespace chainring::node {

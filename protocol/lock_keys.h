@@ -17,7 +17,7 @@ namespace chainring::protocol {
 [[nodiscard]] bool is_lock_key(std::string_view key, const std::vector<std::string>& prefixes);
 
 // How many lock keys one command or transaction may name, watched keys included. A command is one entry of the log, and
-// each key takes some microseconds of one turn at every coordinator (R13).
+// each key takes some microseconds of one turn at every coordinator [short-turns].
 inline constexpr size_t kLockKeysMax = 1024;
 // The error for a command that names more.
 [[nodiscard]] std::string too_many_lock_keys();

@@ -1,4 +1,5 @@
-// Placement rules: they say which part of a key is its tag, for keys that carry no {tag} (R23; docs/architecture.md).
+// Placement rules: they say which part of a key is its tag, for keys that carry no {tag} ([agreed-slot];
+// docs/architecture.md).
 //
 // A pattern is literal text with wildcards. `*` matches any bytes but ':', also none. `**` matches any bytes. A
 // backslash makes the next byte literal. The part between the one pair of parentheses is the tag. Where a pattern fits
@@ -73,7 +74,7 @@ class Placement {
   [[nodiscard]] Slot slot_of(std::string_view key) const { return in_force_.slot_of(key); }
   [[nodiscard]] bool changing() const { return changing_; }
   // Whether the change that is under way would give the key another slot. Such a key is not served until the change
-  // ends (R23).
+  // ends [agreed-slot].
   [[nodiscard]] bool would_move(std::string_view key) const {
     return changing_ && next_.slot_of(key) != in_force_.slot_of(key);
   }

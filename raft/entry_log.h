@@ -1,6 +1,6 @@
 // The log in memory, as the core uses it: all entries after a base, and the configurations among them.
 //
-// Replica bounds the memory by taking snapshots. raft/write_ahead_log.h is the log on disk.
+// Replica bounds the memory by taking snapshots. raft/storage/write_ahead_log.h is the log on disk.
 // Thread-safety: none; belongs to one Core.
 #pragma once
 

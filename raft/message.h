@@ -44,7 +44,7 @@ struct Message {
   // append_reply: a long snapshot is due at the sender; this is the first entry that no snapshot covers. 0: none is
   // due. append: the receiver may write the snapshot that it asked for with this index.
   Index snapshot_due = 0;
-  // The greatest heartbeat note that the sender knows (R25). Every message carries it, so that the winner of an
+  // The greatest heartbeat note that the sender knows [lock-time]. Every message carries it, so that the winner of an
   // election knows the notes of all servers that voted for it. Notes are compared by note_term first. So a note that a
   // deposed leader sets by its own clock never replaces a later leader's.
   int64_t note = 0;

@@ -9,7 +9,7 @@
 #include "raft/configuration.h"
 #include "raft/raft.h"
 #include "raft/snapshot_schedule.h"
-#include "raft/write_ahead_log.h"
+#include "raft/storage/write_ahead_log.h"
 
 namespace chainring::raft {
 namespace {

@@ -1,6 +1,6 @@
-// One server of a Raft group: the pure core (raft/raft.h) joined to its log on disk (raft/write_ahead_log.h) and to a
-// state machine. It is the only place that orders "persist, then send, then apply". The coordinator and the simulator
-// both use it.
+// One server of a Raft group: the pure core (raft/raft.h) joined to its log on disk (raft/storage/write_ahead_log.h)
+// and to a state machine. It is the only place that orders "persist, then send, then apply". The coordinator and the
+// simulator both use it.
 //
 // Thread-safety: none; one owner. Time comes in by tick(). The disk is an interface. There is no network here: the
 // owner delivers messages by step() and sends what take_messages() returns.
@@ -11,10 +11,10 @@
 #include <string_view>
 #include <vector>
 
-#include "base/disk.h"
 #include "base/random.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "base/world/disk.h"
 #include "raft/limits.h"
 #include "raft/message.h"
 #include "raft/types.h"
@@ -65,7 +65,7 @@ class Replica {
 
   // Whether the disk holds a group already. Before that only found() and join_blank() may be called.
   [[nodiscard]] bool founded() const;
-  // Writes the first configuration durably. It must be the same on every founding server (R2).
+  // Writes the first configuration durably. It must be the same on every founding server [cluster-identity].
   [[nodiscard]] Status found(const Configuration& configuration, Micros now);
   // Starts a server that joins an existing group later. It begins without a log, and the leader's log decides its role.
   [[nodiscard]] Status join_blank(Micros now);
@@ -89,7 +89,8 @@ class Replica {
   [[nodiscard]] Status transfer_leadership(ServerId to);
 
   // Persists all changes with one sync (group commit), applies committed entries, and collects messages for
-  // take_messages(). Called once at the end of each turn. An error is a failed disk: the process must end (R2).
+  // take_messages(). Called once at the end of each turn. An error is a failed disk: the process must end
+  // [cluster-identity].
   [[nodiscard]] Status flush();
   // Returns the messages to send now, and forgets them. They may be lost, duplicated and reordered.
   [[nodiscard]] std::vector<Message> take_messages();
@@ -101,10 +102,10 @@ class Replica {
   [[nodiscard]] Index committed() const;
   [[nodiscard]] const Configuration& configuration() const;
 
-  // The heartbeat note: a number that heartbeats carry (R25), used as the time of the lock keyspace. It grows while one
-  // server leads, and is kept in memory only. A later leader's note replaces an earlier leader's, even a greater one. A
-  // newly elected leader knows a note at least as great as any that quorum_note() has returned, unless servers have
-  // restarted since.
+  // The heartbeat note: a number that heartbeats carry [lock-time], used as the time of the lock keyspace. It grows
+  // while one server leads, and is kept in memory only. A later leader's note replaces an earlier leader's, even a
+  // greater one. A newly elected leader knows a note at least as great as any that quorum_note() has returned, unless
+  // servers have restarted since.
   void set_heartbeat_note(int64_t note);         // leader only, ignored elsewhere; a smaller one is ignored
   [[nodiscard]] int64_t heartbeat_note() const;  // the greatest note set here or received in a message
   [[nodiscard]] int64_t quorum_note() const;     // leader only (0 elsewhere): known to a majority of the voters

@@ -13,7 +13,8 @@
 
 namespace chainring::raft {
 
-using ServerId = uint64_t;  // a coordinator's disk id (R2), so that a blank disk is another server; 0 is nobody
+using ServerId =
+    uint64_t;  // a coordinator's disk id [cluster-identity], so that a blank disk is another server; 0 is nobody
 using Term = uint64_t;
 using Index = uint64_t;  // the first entry has index 1
 inline constexpr ServerId kNobody = 0;

@@ -1,5 +1,5 @@
-// Failure domains and fair shares: which members may form a chain (R3), and how many slots each member should have.
-// Internal to ring.
+// Failure domains and fair shares: which members may form a chain [copies-apart], and how many slots each member should
+// have. Internal to ring.
 //
 // Members form a tree: root, zones, hosts, members. Chains have as many distinct hosts and as many distinct zones as
 // there are, up to `copies`. That bounds the share of a domain: with three zones and three copies each zone is in every

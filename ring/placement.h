@@ -20,7 +20,7 @@ using Chain = std::vector<MemberId>;  // head first
 struct Candidate {
   MemberId id = kNoMember;
   std::string name;  // its virtual nodes are hashed from it, so a new incarnation keeps its places on the ring
-  std::string host;  // failure domains (R3)
+  std::string host;  // failure domains [copies-apart]
   std::string zone;
   uint32_t weight = 100;
 };

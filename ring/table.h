@@ -11,8 +11,8 @@
 
 #include "base/ids.h"
 #include "base/result.h"
-#include "protocol/messages.h"
 #include "protocol/placement_rules.h"
+#include "protocol/wire/messages.h"
 
 namespace chainring::ring {
 

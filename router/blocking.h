@@ -2,7 +2,7 @@
 // asked (WaitingKeys). Keys in several slots are asked one after the other, in their order, so that the first key named
 // is served first.
 //
-// When the client has gone meanwhile, what was taken is given back (R44).
+// When the client has gone meanwhile, what was taken is given back [waiter-retries].
 //
 // Thread-safety: none.
 #pragma once
@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "protocol/blocking.h"
+#include "protocol/command/blocking.h"
 #include "router/operation.h"
 #include "router/waiting_keys.h"
 

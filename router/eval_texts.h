@@ -1,6 +1,6 @@
 // The scripts that clients have run by EVAL lately. A node knows only those that it was told itself. So EVALSHA of one
 // is sent with its text to a node that this router has not sent it to: what one Redis would know is known here, too
-// (R54).
+// [shared-scripts].
 //
 // Thread-safety: none; one router owns it. Memory: kBytesMax of texts.
 #pragma once

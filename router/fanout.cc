@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "protocol/runs.h"
+#include "protocol/wire/runs.h"
 
 namespace chainring::router {
 namespace {
@@ -84,7 +84,7 @@ void Fanout::call_answered(SlotsCall& call, const protocol::SlotsReply& reply, s
   const uint32_t settled = settle(call, reply);
   if (settled > 0) {
     take(body, settled);
-    // A node answers for as many slots as it can in one turn (R13), so the rest is asked for at once.
+    // A node answers for as many slots as it can in one turn [short-turns], so the rest is asked for at once.
     if (!answered() && asked_ != open_) return retry_.retry_now(now);
   }
   if (!answered() && asked_ != open_ && retry_.due() == kNever) retry_.schedule(now);

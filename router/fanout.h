@@ -1,5 +1,6 @@
 // A read of the whole keyspace: DBSIZE, KEYS, RANDOMKEY. Each head answers for its slots. Slots that were not answered
-// for are asked again, at their present heads, until all have been answered for or the deadline has passed (R22).
+// for are asked again, at their present heads, until all have been answered for or the deadline has passed
+// [slot-coverage].
 //
 // The lock keyspace is part of the answer.
 // Thread-safety: none.

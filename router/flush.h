@@ -1,5 +1,5 @@
 // FLUSHALL, FLUSHDB and SWAPDB: one write to every slot. Each has a number like any other write, so that none runs
-// twice (R20, R22). Not atomic. Locks are not deleted.
+// twice [run-once, slot-coverage]. Not atomic. Locks are not deleted.
 //
 // Thread-safety: none.
 #pragma once

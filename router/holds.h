@@ -1,4 +1,5 @@
-// Clients that are held until a condition of the router is over, which is checked again and again (R11, R21).
+// Clients that are held until a condition of the router is over, which is checked again and again [memory-backpressure,
+// read-fallback].
 //
 // Thread-safety: none. Clients is not owned and outlives it.
 #pragma once

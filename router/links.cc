@@ -209,7 +209,7 @@ void Links::update_connection(NodeLink& node, Micros now) {
   }
   if (live == kNoConn) return;
   if (node.link.theirs().incarnation != node.incarnation) {
-    // The node was started again at this address. It is another member, which the table will name (R1).
+    // The node was started again at this address. It is another member, which the table will name [new-incarnation].
     node.link.drop(now);
     return update_connection(node, now);
   }

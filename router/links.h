@@ -13,13 +13,13 @@
 #include <utility>
 #include <vector>
 
-#include "base/process.h"
 #include "base/random.h"
-#include "base/transport.h"
+#include "base/world/process.h"
+#include "base/world/transport.h"
 #include "ring/table.h"
 #include "router/route.h"
-#include "session/coordinator_link.h"
-#include "session/peer.h"
+#include "session/peer/coordinator_link.h"
+#include "session/peer/peer.h"
 #include "session/sender/lanes.h"
 
 namespace chainring::router {

@@ -37,7 +37,7 @@ struct Services {
 
 class Operation;
 
-// A command for many slots at one head (R22). Owned by its operation, at an address that does not change.
+// A command for many slots at one head [slot-coverage]. Owned by its operation, at an address that does not change.
 struct SlotsCall : InFlight {
   SlotsCall() : InFlight(Kind::slots_call) {}
 

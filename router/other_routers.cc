@@ -2,8 +2,8 @@
 
 #include <vector>
 
-#include "protocol/frame.h"
 #include "protocol/resp.h"
+#include "protocol/wire/frame.h"
 
 namespace chainring::router {
 
@@ -19,19 +19,7 @@ constexpr std::string_view kTold = ":1\r\n";  // the answer of the router that h
 
 }  // namespace
 
-bool OtherRouters::concern(CommandId command) {
-  switch (command) {
-    case CommandId::client_kill:
-    case CommandId::client_list:
-    case CommandId::client_unblock:
-    case CommandId::slowlog_get:
-    case CommandId::slowlog_len:
-    case CommandId::slowlog_reset:
-      return true;
-    default:
-      return false;
-  }
-}
+bool OtherRouters::concern(CommandId command) { return protocol::command(command).has(protocol::kAllRouters); }
 
 void OtherRouters::tell(Lane& lane, BetweenRouters said, std::string_view tail) {
   said.from = self_;

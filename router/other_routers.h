@@ -18,8 +18,8 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "protocol/channel_messages.h"
-#include "protocol/command.h"
+#include "protocol/command/command.h"
+#include "protocol/wire/channel_messages.h"
 #include "router/links.h"
 #include "router/operation.h"
 #include "router/redirected_words.h"

@@ -1,4 +1,5 @@
-// Channels whose messages this router carries by itself, because its own clients alone listen and publish there (R55).
+// Channels whose messages this router carries by itself, because its own clients alone listen and publish there
+// [channel-order].
 //
 // Pure. Thread-safety: none; one owner. Memory: what the heads have given leases on lately, see ChannelLeases.
 #pragma once
@@ -10,7 +11,7 @@
 #include <string_view>
 
 #include "base/time.h"
-#include "protocol/channel_messages.h"
+#include "protocol/wire/channel_messages.h"
 
 namespace chainring::router {
 

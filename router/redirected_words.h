@@ -17,7 +17,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "protocol/channel_messages.h"
+#include "protocol/wire/channel_messages.h"
 
 namespace chainring::router {
 

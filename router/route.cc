@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "protocol/command_reach.h"
+#include "protocol/command/command.h"
 #include "protocol/reply.h"
 #include "protocol/slot.h"
 
@@ -63,7 +63,7 @@ void route_by_keys(const CommandSpec& command, Args args, const Placing& placing
   const bool together = place_keys(command, args, placing, plan);
   if (too_many_locks(plan)) return refuse(protocol::too_many_lock_keys(), plan);
   const auto is_lock = [](const Plan::Key& key) { return key.place == kLockPlace; };
-  if (!together && protocol::goes_with_locks(command) && std::any_of(plan.keys.begin(), plan.keys.end(), is_lock)) {
+  if (!together && protocol::runs_script(command) && std::any_of(plan.keys.begin(), plan.keys.end(), is_lock)) {
     return send_to(kLockPlace, plan);
   }
   if (together) {
@@ -117,36 +117,19 @@ void route(const CommandSpec& command, Args args, const Placing& placing, Plan& 
     case Routing::channel:
       return route_to_channel(command, args, plan);
     case Routing::coordinator:
-      return send_to(command.group == "lock" ? kLockPlace : kRingPlace, plan);
+      return send_to(command.group == protocol::Group::lock ? kLockPlace : kRingPlace, plan);
     case Routing::session:
       break;
   }
-  if (describes_nodes(command.id)) {
+  if (command.has(protocol::kAllNodes)) {
     plan.kind = Plan::Kind::info;
     return;
   }
   refuse(protocol::errors::unknown_command(args[0], args.data() + 1, args.size() - 1), plan);
 }
 
-bool describes_nodes(protocol::CommandId command) {
-  using protocol::CommandId;
-  return command == CommandId::info || command == CommandId::memory_stats || command == CommandId::memory_doctor ||
-         command == CommandId::cluster_slot_stats;
-}
-
 bool any_member_answers(const CommandSpec& command) {
-  using protocol::CommandId;
-  switch (command.id) {
-    case CommandId::memory_usage:
-    case CommandId::object_encoding:
-    case CommandId::object_freq:
-    case CommandId::object_idletime:
-    case CommandId::object_refcount:
-    case CommandId::touch:
-      return false;
-    default:
-      return protocol::reads_named_keys(command);
-  }
+  return !command.has(protocol::kHeadOnly) && protocol::reads_named_keys(command);
 }
 
 }  // namespace chainring::router

@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "protocol/command.h"
+#include "protocol/command/command.h"
 #include "protocol/lock_keys.h"
 #include "protocol/placement_rules.h"
-#include "session/place.h"
+#include "session/client/place.h"
 
 namespace chainring::router {
 
@@ -56,9 +56,6 @@ struct Plan {
 // REQUIRES: arity_fits(command, args.size()).
 void route(const protocol::CommandSpec& command, std::span<const std::string_view> args, const Placing& placing,
            Plan& plan);
-
-// Whether the reply has figures of all nodes: INFO, MEMORY about the whole of it, CLUSTER SLOT-STATS.
-[[nodiscard]] bool describes_nodes(protocol::CommandId command);
 
 // Whether any member of a chain answers the command as the head would. Not so for commands that tell how one member
 // keeps a value (its memory, when it was last used), or that change this.

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/text.h"
-#include "protocol/messages.h"
 #include "protocol/reply.h"
+#include "protocol/wire/messages.h"
 #include "router/blocking.h"
 #include "router/every_router.h"
 #include "router/fanout.h"
@@ -206,7 +206,7 @@ void Router::forward(const session::ClientRequest& request, Micros deadline) {
   const bool anywhere = replica_reads_allowed_ && !request.tracks;  // only heads tell of changes
   if (anywhere && any_member_answers(*request.command)) flags |= protocol::kRequestAnyMember;
   const Recipient to{request.ticket};
-  const std::string_view bytes = request.command->group == "scripting" ? with_text(request) : request.bytes;
+  const std::string_view bytes = protocol::runs_script(*request.command) ? with_text(request) : request.bytes;
   const uint64_t client = request.names_client ? request.ticket.client : 0;
   dispatcher_.submit({plan_.place, request.db, flags, bytes, to, deadline, request.alone, client}, now_.mono);
 }
@@ -295,7 +295,7 @@ void Router::begin(std::unique_ptr<Operation> operation, bool held) {
 }
 
 // Begins a cluster-wide command when all earlier requests of its client have been answered (`alone`), and holds the
-// client until it has been answered itself (R10).
+// client until it has been answered itself [client-order].
 void Router::begin_alone(std::unique_ptr<Operation> operation, bool alone) {
   const bool room = !operation->reaches_cluster || cluster_wide_ < kClusterWideMax;
   if (alone && waiting_.empty() && room) return begin(std::move(operation));
@@ -339,7 +339,7 @@ void Router::hold_back(session::ClientId client, size_t parked_before) {
 }
 
 void Router::release_holds() {
-  // The client's next request may use keys of a request that is still to be routed again (R10).
+  // The client's next request may use keys of a request that is still to be routed again [client-order].
   if (!holds_.any() || dispatcher_.misplaced() > 0) return;
   holds_.release_if([this](const HoldCause& cause) {
     if (cause.reason == session::HoldReason::placement) return true;

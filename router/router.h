@@ -1,4 +1,4 @@
-// A router: one thread, one event loop, one sender of requests (R20). To its clients it is one big Redis.
+// A router: one thread, one event loop, one sender of requests [run-once]. To its clients it is one big Redis.
 //
 // It finds the place of each request (route.h), sends the request's bytes on (dispatcher.h), and returns the replies in
 // the client's order. A request that takes several requests to the cluster is an Operation. The router follows the
@@ -16,11 +16,11 @@
 #include <vector>
 
 #include "base/outage.h"
-#include "base/process.h"
 #include "base/random.h"
-#include "base/settings.h"
-#include "base/transport.h"
-#include "protocol/command_reach.h"
+#include "base/settings/settings.h"
+#include "base/world/process.h"
+#include "base/world/transport.h"
+#include "protocol/command/command.h"
 #include "ring/table.h"
 #include "router/eval_texts.h"
 #include "router/holds.h"
@@ -33,9 +33,9 @@
 #include "router/spanning_scripts.h"
 #include "router/waiting_keys.h"
 #include "session/clients.h"
-#include "session/listener_links.h"
-#include "session/peer.h"
+#include "session/peer/peer.h"
 #include "session/sender/dispatcher.h"
+#include "session/shared/listener_links.h"
 
 namespace chainring::router {
 
@@ -206,7 +206,7 @@ class Router final : public Process, private session::Backend, private Links::Ha
   session::ListenerLinks listener_links_;
   OwnChannels own_channels_;
   OtherRouters other_routers_;
-  uint64_t shared_revision_ = 0;  // of what all processes share (R56)
+  uint64_t shared_revision_ = 0;  // of what all processes share [shared-settings]
   Services services_;
   Operations splits_;  // their legs have deadlines, so they need no timer themselves
   Operations wide_;

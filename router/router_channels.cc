@@ -43,7 +43,8 @@ void Router::on_script_ran(Lane& lane, std::string_view payload) {
 }
 
 // PUBLISH, when this router carries the channel by itself. Returns false when the channel's head has to. That is so,
-// too, behind a request of the client that is not answered: it may be a message on its way through the head (R10).
+// too, behind a request of the client that is not answered: it may be a message on its way through the head
+// [client-order].
 bool Router::carry_here(const session::ClientRequest& request) {
   protocol::Published message;
   if (request.command->id == protocol::CommandId::spublish) message.kind = protocol::ChannelKind::shard;
@@ -61,8 +62,8 @@ bool Router::can_track() const {
   return plan_.kind == Plan::Kind::split && std::all_of(plan_.keys.begin(), plan_.keys.end(), in_slot);
 }
 
-// A head that is lost, or does not head a slot any more, tells nobody of its changes (R41). When this router has missed
-// an epoch, another head may have served the slot meanwhile.
+// A head that is lost, or does not head a slot any more, tells nobody of its changes [invalidate-once]. When this
+// router has missed an epoch, another head may have served the slot meanwhile.
 void Router::forget_keys_of_lost_heads() {
   std::vector<SlotHead> heads(kSlotCount);
   for (Place slot = 0; slot < kSlotCount; ++slot) {

@@ -1,10 +1,10 @@
 // The leading coordinator: what the router tells it, and what it does when none answers.
 
 #include "base/text.h"
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 #include "router/router.h"
-#include "session/name_taken.h"
-#include "session/peer_secrets.h"
+#include "session/peer/name_taken.h"
+#include "session/peer/peer_secrets.h"
 
 namespace chainring::router {
 namespace {

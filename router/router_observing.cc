@@ -8,11 +8,11 @@
 
 #include "base/text.h"
 #include "protocol/slot_figures.h"
-#include "protocol/transaction.h"
+#include "protocol/wire/transaction.h"
 #include "ring/explain.h"
 #include "router/node_info.h"
 #include "router/router.h"
-#include "session/coordinator_list.h"
+#include "session/peer/coordinator_list.h"
 
 namespace chainring::router {
 
@@ -76,7 +76,7 @@ int64_t Router::replicas(std::span<const session::Place> written) const {
 }
 
 bool Router::gathers(protocol::CommandId command) const {
-  return describes_nodes(command) || OtherRouters::concern(command) || protocol::sets_for_all(command);
+  return protocol::command(command).has(protocol::kAllNodes | protocol::kAllRouters | protocol::kSetsForAll);
 }
 
 std::unique_ptr<Operation> Router::node_info(const session::ClientRequest& request, Micros deadline) {

@@ -1,8 +1,8 @@
-// Scripts that clients know by their SHA1, on their way to a node that may not know them (R54).
+// Scripts that clients know by their SHA1, on their way to a node that may not know them [shared-scripts].
 
 #include "base/text.h"
 #include "protocol/resp.h"
-#include "protocol/transaction.h"
+#include "protocol/wire/transaction.h"
 #include "router/router.h"
 
 namespace chainring::router {

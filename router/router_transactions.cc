@@ -91,7 +91,7 @@ void Router::span(const Dispatcher::Submission& request) {
   plan_.keys.clear();
   if (!transaction) {
     const protocol::CommandSpec& command = route_again(request.bytes);
-    if (command.group == "scripting") spanning_scripts_.spanned(command, parser_.args()[1]);
+    if (protocol::runs_script(command)) spanning_scripts_.spanned(command, parser_.args()[1]);
   }
   const std::string whole(with_texts(payload, request.db, std::nullopt));
   if (request.to.operation != nullptr) {  // it came behind another script, and runs alone by now

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "engine/keyspace/cursor.h"
+#include "engine/generic/cursor.h"
 #include "protocol/resp.h"
 
 namespace chainring::router {

@@ -1,5 +1,6 @@
 // SCAN: a walk over the slots in their order, then over the lock keyspace. The cursor is a slot and a position
-// (engine/keyspace/cursor.h). Both mean the same on every member, so the walk goes on after a slot has moved (R22).
+// (engine/generic/cursor.h). Both mean the same on every member, so the walk goes on after a slot has moved
+// [slot-coverage].
 //
 // The head of the first slot walks its run of slots; usually that is all. When it reaches the end of the run before it
 // has done the work that COUNT asks for, the keyspace is sparse there. Then all heads walk their slots from that place

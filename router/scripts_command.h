@@ -1,5 +1,6 @@
 // SCRIPT LOAD, FUNCTION DELETE and the like. The coordinators' leader answers them, and all nodes heed them. So none of
-// the client's other requests is under way with one: EVALSHA behind SCRIPT LOAD finds the script (R10, R54).
+// the client's other requests is under way with one: EVALSHA behind SCRIPT LOAD finds the script [client-order,
+// shared-scripts].
 //
 // Thread-safety: none. The EvalTexts are not owned and outlive it.
 #pragma once
@@ -8,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "protocol/command.h"
+#include "protocol/command/command.h"
 #include "router/eval_texts.h"
 #include "router/operation.h"
 #include "router/route.h"
@@ -16,7 +17,7 @@
 namespace chainring::router {
 
 [[nodiscard]] inline bool concerns_scripts(const protocol::CommandSpec& command) {
-  return command.group == "scripting" && command.routing == protocol::Routing::coordinator;
+  return command.has(protocol::kManagesScripts) && command.routing == protocol::Routing::coordinator;
 }
 
 class ScriptsCommand final : public Operation {

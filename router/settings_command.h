@@ -1,5 +1,5 @@
 // CONFIG SET, CONFIG RESETSTAT, CLIENT PAUSE and CLIENT UNPAUSE. The coordinators' leader has all processes do them,
-// and answers when all have (R56). None of the client's other requests is under way with one.
+// and answers when all have [shared-settings]. None of the client's other requests is under way with one.
 //
 // Thread-safety: none.
 #pragma once

@@ -1,5 +1,5 @@
 // A transaction over several slots, or one command whose keys are in several slots. The head of one of them leads it
-// (T7): to the router it is one numbered request, which runs alone among those of its client.
+// [transaction-order]: to the router it is one numbered request, which runs alone among those of its client.
 //
 // Thread-safety: none.
 #pragma once
@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "protocol/transaction.h"
+#include "protocol/wire/transaction.h"
 #include "router/operation.h"
 #include "router/spanning_scripts.h"
 
@@ -62,7 +62,7 @@ class FirstRun final : public LoneRequest {
   const std::string named_;
 };
 
-// Of a transaction over several slots, whose payload is as protocol/transaction.h has it.
+// Of a transaction over several slots, whose payload is as protocol/wire/transaction.h has it.
 [[nodiscard]] constexpr uint16_t spanning_flags(uint16_t flags) {
   return flags | protocol::kRequestTransaction | protocol::kRequestSpans;
 }

@@ -1,6 +1,6 @@
 // What the router has seen of scripts and functions. One that has used keys of several slots without naming them goes
 // out as a transaction over slots the next time. One that has not run yet might do so, too: then it would begin again,
-// behind what its client has sent since. So it runs alone among its client's requests (R10).
+// behind what its client has sent since. So it runs alone among its client's requests [client-order].
 //
 // Thread-safety: none.
 #pragma once
@@ -11,7 +11,7 @@
 #include <unordered_set>
 
 #include "engine/script/sha1.h"
-#include "protocol/command.h"
+#include "protocol/command/command.h"
 #include "protocol/slot.h"
 
 namespace chainring::router {

@@ -1,5 +1,5 @@
 // Where the clients of this router wait for elements: at the heads of their keys' slots, each of which tells when there
-// may be something (R43, R45).
+// may be something [waiters-queue, waiter-turn].
 //
 // Thread-safety: none. Links is not owned and outlives it.
 #pragma once
@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "base/transport.h"
-#include "protocol/messages.h"
+#include "base/world/transport.h"
+#include "protocol/wire/messages.h"
 #include "ring/table.h"
 #include "router/links.h"
 #include "router/route.h"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "session/commands.h"
+#include "session/commands/commands.h"
 #include "session/session.h"
 #include "session/session_metrics.h"
 

@@ -14,20 +14,20 @@
 #include <string_view>
 #include <vector>
 
-#include "base/metrics.h"
-#include "base/process.h"
+#include "base/metrics/metrics.h"
 #include "base/random.h"
-#include "base/settings.h"
+#include "base/settings/settings.h"
 #include "base/time.h"
-#include "base/transport.h"
-#include "protocol/channel_messages.h"
-#include "protocol/command.h"
-#include "protocol/messages.h"
+#include "base/world/process.h"
+#include "base/world/transport.h"
+#include "protocol/command/command.h"
 #include "protocol/reply.h"
-#include "session/holds.h"
-#include "session/place.h"
-#include "session/request_batch.h"
-#include "session/written_places.h"
+#include "protocol/wire/channel_messages.h"
+#include "protocol/wire/messages.h"
+#include "session/client/holds.h"
+#include "session/client/place.h"
+#include "session/client/request_batch.h"
+#include "session/client/written_places.h"
 
 namespace chainring::session {
 
@@ -78,7 +78,7 @@ struct ClientTransaction {
   Ticket ticket;
   Place place;
   bool writes;               // one of its commands writes
-  std::string_view payload;  // protocol/transaction.h
+  std::string_view payload;  // protocol/wire/transaction.h
   uint8_t db;
   protocol::RespVersion resp;
   Micros came_at;  // as of a request
@@ -257,8 +257,8 @@ class Clients {
   // Backend.
   bool try_again(ClientId client);
 
-  // What the clients listen to (protocol/channel_messages.h): the changes since the last call, nullopt for none; and
-  // all of it.
+  // What the clients listen to (protocol/wire/channel_messages.h): the changes since the last call, nullopt for none;
+  // and all of it.
   [[nodiscard]] std::optional<protocol::Listeners> take_listener_changes();
   [[nodiscard]] protocol::Listeners listeners() const;
   // All nodes know of the changes up to that version. Confirms the subscriptions.
@@ -291,8 +291,9 @@ class Clients {
   // monotonic; for idle timeouts and CLIENT PAUSE; a time in the past means at once
   [[nodiscard]] Micros next_tick() const;
 
-  // Backpressure from the Backend (R11, R21): while a client is held, none of its bytes are parsed or read. Each
-  // hold() needs a release() of its own. Clients that are gone are ignored. They never call the Backend.
+  // Backpressure from the Backend [memory-backpressure, read-fallback]: while a client is held, none of its bytes are
+  // parsed or read. Each hold() needs a release() of its own. Clients that are gone are ignored. They never call the
+  // Backend.
   void hold(ClientId client, HoldReason reason);
   void release(ClientId client, HoldReason reason);
   [[nodiscard]] bool is_held(ClientId client, HoldReason reason) const;
@@ -316,7 +317,7 @@ class Clients {
 
   // REQUIRES: `args` is a command of protocol::sets_for_all(). One that is wrong is left to run().
   [[nodiscard]] SettingForAll set_for_all(std::span<const std::string_view> args);
-  // The leader's word of what all processes share (R56).
+  // The leader's word of what all processes share [shared-settings].
   void follow(const protocol::Shared& said);
   // Whether CLIENT PAUSE WRITE holds the command back.
   [[nodiscard]] bool pause_holds(const protocol::CommandSpec& command, std::span<const std::string_view> args) const;

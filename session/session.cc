@@ -4,11 +4,11 @@
 #include <utility>
 
 #include "base/text.h"
-#include "protocol/command_reach.h"
+#include "protocol/command/differences.h"
 #include "protocol/reply.h"
-#include "session/commands.h"
-#include "session/handshake.h"
-#include "session/limits.h"
+#include "session/client/limits.h"
+#include "session/commands/commands.h"
+#include "session/peer/handshake.h"
 
 namespace chainring::session {
 namespace {
@@ -43,7 +43,7 @@ bool is_subscribe(CommandId id) {
 bool changes_subscriptions(CommandId id) {
   if (id == CommandId::count_) return false;
   const CommandSpec& command = protocol::command(id);
-  return (command.flags & protocol::kPubSub) != 0 && command.routing == protocol::Routing::session;
+  return command.has(protocol::kPubSub) && command.routing == protocol::Routing::session;
 }
 
 // In RESP2 a client that listens cannot tell replies from messages, so it may send little else.
@@ -324,15 +324,15 @@ Session::Verdict Session::execute(Client& client, const ParsedRequest& request) 
 std::string Session::refusal(const Client& client, const CommandSpec* command,
                              std::span<const std::string_view> args) const {
   if (command == nullptr) return protocol::unknown_command(args);
-  const bool cluster_disabled = !speaks_cluster() && protocol::is_cluster_command(*command) && args.size() > 1;
-  const bool is_container = (command->flags & protocol::kContainer) != 0;
+  const bool cluster_disabled = !speaks_cluster() && command->has(protocol::kClusterOnly) && args.size() > 1;
+  const bool is_container = command->has(protocol::kContainer);
   if (is_container && args.size() > 1 && !cluster_disabled) return protocol::unknown_command(args);
   if (!cluster_disabled && !protocol::arity_fits(*command, args.size())) {
     return protocol::errors::wrong_arity(command->name);
   }
-  const bool needs_auth = (command->flags & protocol::kNoAuth) == 0;
+  const bool needs_auth = !command->has(protocol::kNoAuth);
   if (needs_auth && !client.authenticated && password_needed()) return std::string(protocol::errors::kNoAuth);
-  if (!speaks_cluster() && protocol::is_cluster_command(*command))
+  if (!speaks_cluster() && command->has(protocol::kClusterOnly))
     return "ERR This instance has cluster support disabled";
   if (client.resp == protocol::RespVersion::resp2 && !may_run_while_listening(command->id) &&
       subscriptions_.any(client.id)) {
@@ -383,7 +383,7 @@ void Session::ask_backend(Client& client, const ParsedRequest& request) {
     bytes = inline_bytes_;
   }
   if (command.id == CommandId::watch) return watch(client, command, args, bytes);
-  if ((command.flags & protocol::kBlocking) != 0) {
+  if (command.has(protocol::kBlocking)) {
     if (const auto call = protocol::parse_blocking(command, args)) return block(client, command, args, *call);
   }
   const Ticket ticket{client.id, open_position(client)};

@@ -1,5 +1,5 @@
 // The implementation of Clients: the table of connections, the loop that executes their requests, and the limits. The
-// commands are in session/commands.h.
+// commands are in session/commands/commands.h.
 //
 // Thread-safety: none. Re-entrancy: the Backend may call complete(), hold() and release() from within request().
 #pragma once
@@ -17,15 +17,15 @@
 #include <utility>
 #include <vector>
 
-#include "session/blocked_clients.h"
-#include "session/client.h"
+#include "session/client/blocked_clients.h"
+#include "session/client/client.h"
+#include "session/client/subscriptions.h"
+#include "session/client/tracking.h"
 #include "session/clients.h"
 #include "session/latency_events.h"
-#include "session/setting_overrides.h"
+#include "session/shared/setting_overrides.h"
 #include "session/slow_log.h"
 #include "session/statistics.h"
-#include "session/subscriptions.h"
-#include "session/tracking.h"
 
 namespace chainring::session {
 

@@ -1,4 +1,4 @@
-// Blocking commands: the session lets their clients wait (session/blocked_clients.h).
+// Blocking commands: the session lets their clients wait (session/client/blocked_clients.h).
 
 #include <utility>
 

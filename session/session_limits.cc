@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/text.h"
-#include "session/limits.h"
+#include "session/client/limits.h"
 #include "session/session.h"
 
 namespace chainring::session {

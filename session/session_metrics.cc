@@ -1,6 +1,6 @@
 #include "session/session_metrics.h"
 
-#include "protocol/frame.h"
+#include "protocol/wire/frame.h"
 #include "session/version.h"
 
 namespace chainring::session {

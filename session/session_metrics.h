@@ -1,7 +1,7 @@
 // The session's metrics for /metrics.
 #pragma once
 
-#include "base/metrics.h"
+#include "base/metrics/metrics.h"
 #include "session/session.h"
 
 namespace chainring::session {

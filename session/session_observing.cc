@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "base/settings.h"
+#include "base/settings/settings.h"
 #include "base/text.h"
-#include "session/commands.h"
+#include "session/commands/commands.h"
 #include "session/session.h"
 
 namespace chainring::session {
@@ -41,7 +41,7 @@ std::vector<std::string_view> without_secrets(std::span<const std::string_view> 
   std::vector<std::string_view> shown(args.begin(), args.end());
   const CommandSpec* const command = protocol::find_command(args);
   if (command == nullptr) return shown;
-  if ((command->flags & protocol::kNoAuth) != 0) {
+  if (command->has(protocol::kNoAuth)) {
     std::fill(shown.begin() + 1, shown.end(), kHidden);
   } else if (command->id == CommandId::config_set) {
     for (size_t i = 2; i + 1 < shown.size(); i += 2) {
@@ -61,8 +61,8 @@ void Session::add_monitor(Client& client) {
 // Neither passwords nor what operators do is shown.
 void Session::show_to_monitors(const protocol::CommandSpec& command, std::span<const std::string_view> args, uint8_t db,
                                std::string_view address) {
-  const bool secret = (command.flags & (protocol::kAdmin | protocol::kNoAuth)) != 0;
-  const bool hidden = (command.flags & protocol::kSkipMonitor) != 0 && !protocol::takes_keys(command);
+  const bool secret = command.has(protocol::kAdmin | protocol::kNoAuth);
+  const bool hidden = command.has(protocol::kSkipMonitor) && !protocol::takes_keys(command);
   if (secret || hidden) return;
   size_t bytes = 0;
   for (const std::string_view arg : args) bytes += arg.size();

@@ -1,12 +1,12 @@
-// What all processes share, as far as it concerns clients: settings, and CLIENT PAUSE (R56).
+// What all processes share, as far as it concerns clients: settings, and CLIENT PAUSE [shared-settings].
 
 #include <algorithm>
 #include <utility>
 
 #include "base/text.h"
 #include "engine/script/first_line.h"
-#include "session/pause.h"
 #include "session/session.h"
+#include "session/shared/pause.h"
 
 namespace chainring::session {
 
@@ -74,7 +74,7 @@ bool Session::pause_holds(const CommandSpec& command, std::span<const std::strin
 
 // Whether it is a script or a function that has declared so.
 bool Session::only_reads(const CommandSpec& command, std::span<const std::string_view> args) const {
-  if (command.group != "scripting" || !protocol::takes_keys(command)) return false;
+  if (!protocol::runs_script(command)) return false;
   if (command.id == CommandId::eval) return engine::only_reads(args[1]);
   const std::string name = concat(protocol::is_function(command) ? 'f' : 's', to_lower(args[1]));
   if (std::binary_search(readers_.begin(), readers_.end(), name)) return true;

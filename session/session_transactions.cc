@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "protocol/reply.h"
 #include "protocol/resp.h"
-#include "session/commands.h"
+#include "session/commands/commands.h"
 #include "session/session.h"
 
 namespace chainring::session {
@@ -21,20 +21,9 @@ constexpr std::string_view kAborted = "EXECABORT Transaction discarded because o
 constexpr std::string_view kAbortedBecause = "EXECABORT Transaction discarded because of: ";
 constexpr std::string_view kNotAllowed = "ERR Command not allowed inside a transaction";
 
-// Whether a command that the session answers may be part of a transaction. Not so for commands that would change the
-// form of the transaction's array while it is being written.
-bool runs_in_transaction(CommandId id) { return id != CommandId::hello && id != CommandId::client_reply; }
-
 // Whether the Backend answers one of the session's commands for the whole cluster, also in a transaction.
 bool asks_cluster(const Backend& backend, CommandId id) {
   return backend.sets_for_all(id) || (id == CommandId::info && backend.gathers(id));
-}
-
-// Whether the command concerns the scripts of the whole cluster.
-bool concerns_scripts(const CommandSpec& command) {
-  const bool reaches_all =
-      command.routing == protocol::Routing::coordinator || command.routing == protocol::Routing::all_slots;
-  return command.group == "scripting" && reaches_all;
 }
 
 void multi(CommandContext& call) {
@@ -101,11 +90,12 @@ void Session::queue(Client& client, const CommandSpec& command, std::span<const 
   };
   const bool asks = asks_cluster(backend_, command.id);
   const bool own = !asks && find_handler(command.id) != nullptr;
-  const bool wide = asks || (!own && concerns_scripts(command));
+  const bool wide = asks || command.has(protocol::kManagesScripts);
   // Its confirmation comes later than the others' replies.
-  const bool subscribes = !own && (command.id == CommandId::client_tracking ||
-                                   (command.group == "pubsub" && command.routing == protocol::Routing::session));
-  if (subscribes || (command.flags & protocol::kNoMulti) != 0 || (own && !runs_in_transaction(command.id))) {
+  const bool subscribes =
+      !own && (command.id == CommandId::client_tracking ||
+               (command.group == protocol::Group::pubsub && command.routing == protocol::Routing::session));
+  if (subscribes || command.has(protocol::kNoMulti | protocol::kNotQueued)) {
     return refuse(kNotAllowed);
   }
   if (wide) {
@@ -116,7 +106,7 @@ void Session::queue(Client& client, const CommandSpec& command, std::span<const 
   if (!own && !wide && !where.place) return refuse(where.refusal);
   if (where.anywhere) transaction.suggest(*std::exchange(where.place, std::nullopt));
   if (!admits(transaction, where.place)) return refuse(protocol::errors::kCrossSlot);
-  const bool grows = (command.flags & protocol::kDenyOom) != 0;
+  const bool grows = command.has(protocol::kDenyOom);
   if (grows && where.place && backend_.is_out_of_memory(*where.place)) return refuse(protocol::errors::kOutOfMemory);
   size_t bytes = 0;
   for (const std::string_view arg : args) bytes += arg.size();

@@ -11,9 +11,9 @@
 #include <string>
 #include <string_view>
 
-#include "base/latency.h"
+#include "base/metrics/latency.h"
 #include "base/time.h"
-#include "protocol/command.h"
+#include "protocol/command/command.h"
 
 namespace chainring::session {
 

@@ -13,7 +13,7 @@
 
 #include "base/fifo.h"
 #include "base/time.h"
-#include "base/transport.h"
+#include "base/world/transport.h"
 #include "bench/load/topology.h"
 #include "protocol/resp.h"
 

@@ -23,8 +23,8 @@
 #include <string_view>
 #include <vector>
 
-#include "base/process.h"
 #include "base/random.h"
+#include "base/world/process.h"
 #include "bench/load/ledger.h"
 #include "bench/load/operations.h"
 #include "bench/load/window.h"

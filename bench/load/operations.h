@@ -14,7 +14,7 @@
 
 #include "base/fifo.h"
 #include "base/time.h"
-#include "base/transport.h"
+#include "base/world/transport.h"
 #include "bench/load/ledger.h"
 #include "bench/load/links.h"
 #include "bench/load/topology.h"

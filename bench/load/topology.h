@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "base/transport.h"
+#include "base/world/transport.h"
 #include "protocol/resp.h"
 
 namespace chainring::load {

@@ -1,5 +1,5 @@
-// Carries out ops on the members behind the head: without conditions, a clock or a reply (R9). An error means that the
-// two members differ, for example when a key that an op needs is missing, or that the ops are malformed.
+// Carries out ops on the members behind the head: without conditions, a clock or a reply [ops-never-fail]. An error
+// means that the two members differ, for example when a key that an op needs is missing, or that the ops are malformed.
 //
 // Thread-safety: none.
 #pragma once

@@ -1,4 +1,5 @@
-// How a slot is copied to another member while it is written to (R17, R33 to R35).
+// How a slot is copied to another member while it is written to [copy-stream, whole-key-ops, idempotent-ops,
+// half-copied].
 //
 // The copy walks over the slot, database by database, in the order of hashes. A key that the walk has passed is kept up
 // to date by the ops of later records. Ops on a key that the walk has not reached are left out, since its value will be

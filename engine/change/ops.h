@@ -1,5 +1,6 @@
 // Ops: the changes that a command made. They are assignments without conditions, with absolute times. Records carry
-// them down a chain; applied to the same state they give the same state on every member, and never fail (R9).
+// them down a chain; applied to the same state they give the same state on every member, and never fail
+// [ops-never-fail].
 //
 // An op is encoded as: code u8, database u8, key and payload, each as a varint length and its bytes. Numbers in
 // payloads are as ByteWriter writes them.

@@ -1,5 +1,5 @@
-// Cuts long changes into pieces, of which a member applies one in a part of a turn (R36). Applied in order, the pieces
-// give the same state as the whole. The states between them are not for clients to see.
+// Cuts long changes into pieces, of which a member applies one in a part of a turn [short-records]. Applied in order,
+// the pieces give the same state as the whole. The states between them are not for clients to see.
 //
 // Times are estimated from the ops alone, so they are the same everywhere. A key, a message and one element of a value
 // are never cut, however long they are.

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/check.h"
-#include "engine/keyspace/hash_table_impl.h"
 #include "engine/keyspace/long_memory.h"
+#include "engine/table/hash_table_impl.h"
 
 namespace chainring::engine {
 

@@ -20,8 +20,8 @@
 #include <utility>
 
 #include "base/time.h"
-#include "engine/keyspace/deadline_heap.h"
 #include "engine/keyspace/dictionary.h"
+#include "engine/table/deadline_heap.h"
 #include "engine/value.h"
 #include "engine/value_type.h"
 

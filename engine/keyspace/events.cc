@@ -17,13 +17,13 @@ using protocol::CommandSpec;
 using Args = std::span<const std::string_view>;
 
 uint32_t class_of(const CommandSpec& command) {
-  const std::string_view group = command.group;
-  if (group == "list" || command.id == CommandId::sort) return kListEvent;
-  if (group == "set") return kSetEvent;
-  if (group == "hash") return kHashEvent;
-  if (group == "sorted-set" || group == "geo") return kZsetEvent;
-  if (group == "stream") return kStreamEvent;
-  return group == "generic" ? kGenericEvent : kStringEvent;
+  const protocol::Group group = command.group;
+  if (group == protocol::Group::list || command.id == CommandId::sort) return kListEvent;
+  if (group == protocol::Group::set) return kSetEvent;
+  if (group == protocol::Group::hash) return kHashEvent;
+  if (group == protocol::Group::sorted_set || group == protocol::Group::geo) return kZsetEvent;
+  if (group == protocol::Group::stream) return kStreamEvent;
+  return group == protocol::Group::generic ? kGenericEvent : kStringEvent;
 }
 
 bool has(Args args, size_t from, std::string_view word) {
@@ -269,7 +269,7 @@ void tell_event(uint32_t wanted, const KeyEvent& event,
 
 void run_with_events(Call& call, Handler handler) {
   const uint32_t wanted = call.context.events;
-  if (wanted == 0 || call.command.group == "scripting") {
+  if (wanted == 0 || protocol::runs_script(call.command)) {
     handler(call);
     return call.finish();
   }

@@ -11,7 +11,7 @@
 #include <functional>
 #include <string_view>
 
-#include "base/keyspace_events.h"
+#include "base/settings/keyspace_events.h"
 #include "engine/call.h"
 #include "engine/dispatch.h"
 

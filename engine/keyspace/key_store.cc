@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "engine/keyspace/hash_table_impl.h"
+#include "engine/table/hash_table_impl.h"
 #include "protocol/slot.h"
 
 namespace chainring::engine {

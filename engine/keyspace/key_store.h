@@ -19,13 +19,13 @@
 #include "base/result.h"
 #include "engine/change/ops.h"
 #include "engine/keyspace/compressor.h"
-#include "engine/keyspace/deadline_heap.h"
 #include "engine/keyspace/entry.h"
-#include "engine/keyspace/hash_table.h"
-#include "engine/keyspace/key_place.h"
 #include "engine/keyspace/key_uses.h"
 #include "engine/keyspace/slot_minimum.h"
 #include "engine/keyspace/undo.h"
+#include "engine/table/deadline_heap.h"
+#include "engine/table/hash_table.h"
+#include "engine/table/key_place.h"
 #include "engine/value.h"
 
 namespace chainring::engine {

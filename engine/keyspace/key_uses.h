@@ -12,11 +12,11 @@
 
 #include "base/random.h"
 #include "base/time.h"
+#include "engine/eviction/evicted_keys.h"
+#include "engine/eviction/eviction.h"
+#include "engine/eviction/recency.h"
+#include "engine/eviction/use_counter.h"
 #include "engine/keyspace/entry.h"
-#include "engine/keyspace/evicted_keys.h"
-#include "engine/keyspace/eviction.h"
-#include "engine/keyspace/recency.h"
-#include "engine/keyspace/use_counter.h"
 
 namespace chainring::engine {
 

@@ -12,17 +12,19 @@
 #include <vector>
 
 #include "engine/call.h"
-#include "engine/keyspace/hash_table.h"
 #include "engine/keyspace/many_elements.h"
+#include "engine/table/hash_table.h"
 #include "protocol/glob.h"
 
 namespace chainring::engine {
 
-inline constexpr uint64_t kScanCountMax = 65536;  // a member that is busy for too long would lose its lease (R13)
+inline constexpr uint64_t kScanCountMax =
+    65536;  // a member that is busy for too long would lose its lease [short-turns]
 
 // Matches names with a command's pattern, within a limit of time. A command runs in one turn, and matching a pattern
 // can take the square of a long name's length. Beyond some 50 ms the command is given up, since the member would lose
-// its lease (R13). The steps for reading a name a few times do not count, so ordinary patterns never reach the limit.
+// its lease [short-turns]. The steps for reading a name a few times do not count, so ordinary patterns never reach the
+// limit.
 class NameMatcher {
  public:
   explicit NameMatcher(std::string_view pattern)

@@ -1,5 +1,5 @@
 // What it takes to undo changes of keys: a script that is killed, or a command that is given up,
-// leaves nothing behind (R51). KeyStore fills it while KeyStore::record() says so.
+// leaves nothing behind [abort-undoes]. KeyStore fills it while KeyStore::record() says so.
 //
 // Thread-safety: none. Ownership: of replaced entries and cleared tables, until KeyStore::roll_back() or forget() takes
 // them.

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/keyspace/hash_table_impl.h"
+#include "engine/table/hash_table_impl.h"
 
 namespace chainring::engine {
 namespace {

@@ -10,9 +10,9 @@
 #include <span>
 
 #include "base/random.h"
-#include "engine/keyspace/eviction_pool.h"
+#include "engine/eviction/eviction_pool.h"
 #include "engine/keyspace/key_store.h"
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 
 namespace chainring::engine {
 

@@ -1,5 +1,5 @@
 // The ops of lists. Indexes count from the front of the list as it is when the op runs, so a member that has only the
-// first elements of a list can tell what it needs of an op (R34).
+// first elements of a list can tell what it needs of an op [idempotent-ops].
 //
 // Thread-safety: value types.
 #pragma once

@@ -2,8 +2,8 @@
 #include <algorithm>
 
 #include "engine/keyspace/entry.h"
-#include "engine/keyspace/hash_table.h"
 #include "engine/list/list.h"
+#include "engine/table/hash_table.h"
 
 namespace chainring::engine {
 namespace {
@@ -202,7 +202,7 @@ void pass_on_remove(Place& place, const Op& op, KeyOps& out) {
   if (!needed.empty()) out.add(op.code, needed);
 }
 
-// The other member has exactly the first place.at elements (R34).
+// The other member has exactly the first place.at elements [idempotent-ops].
 void pass_on_to_part(Place& place, const Op& op, KeyOps& out) {
   if (op.code == kListRemove) return pass_on_remove(place, op, out);
   ByteReader reader(op.payload);

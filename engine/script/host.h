@@ -10,7 +10,7 @@
 
 #include "base/result.h"
 #include "engine/script/catalogue.h"
-#include "protocol/command.h"
+#include "protocol/command/command.h"
 #include "protocol/resp.h"
 
 namespace chainring::engine {
@@ -39,9 +39,9 @@ class ScriptHost {
 
   // What is loaded. The database itself also remembers the latest scripts that EVAL told it.
   [[nodiscard]] virtual const Catalogue& catalogue() const = 0;
-  // A command of the script is about to use this key, declared or not (R52). An error ends the script: all that it did
-  // is undone, and the error's message is the reply. The host may note which slot the key is in, and let the script run
-  // there. A key that is admitted is in ExecContext::slot, if there is one.
+  // A command of the script is about to use this key, declared or not [used-keys]. An error ends the script: all that
+  // it did is undone, and the error's message is the reply. The host may note which slot the key is in, and let the
+  // script run there. A key that is admitted is in ExecContext::slot, if there is one.
   [[nodiscard]] virtual Status admit(std::string_view key, uint8_t db) = 0;
   // The script is about to call KEYS, INFO or their like. Returns true when it is to end, undone, since the host lets
   // it begin again as a transaction over several slots.

@@ -23,7 +23,7 @@
 #include "engine/keyspace/undo.h"
 #include "engine/paced_copy.h"
 #include "engine/script/catalogue.h"
-#include "engine/script/json.h"
+#include "engine/script/libraries/json.h"
 
 namespace chainring::engine {
 

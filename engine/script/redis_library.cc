@@ -8,7 +8,7 @@
 #include "engine/script/library.h"
 #include "engine/script/run.h"
 #include "engine/script/sha1.h"
-#include "protocol/command.h"
+#include "protocol/command/command.h"
 #include "protocol/redis_version.h"
 
 namespace chainring::engine {

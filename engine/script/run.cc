@@ -232,12 +232,12 @@ std::string_view Run::read_arguments(lua_State* lua) {
 // Why the script may not run the command; empty when it may.
 std::string_view Run::refusal(const protocol::CommandSpec* command) const {
   const std::vector<std::string_view>& args = interpreter_.room.args;
-  const bool is_container = command != nullptr && (command->flags & protocol::kContainer) != 0;
+  const bool is_container = command != nullptr && command->has(protocol::kContainer);
   if (command == nullptr || (is_container && args.size() > 1)) return "ERR Unknown Redis command called from script";
   if (is_container || !protocol::arity_fits(*command, args.size())) {
     return "ERR Wrong number of args calling Redis command from script";
   }
-  if ((command->flags & protocol::kNoScript) != 0) return kNotAllowed;
+  if (command->has(protocol::kNoScript)) return kNotAllowed;
   // In Redis, PFCOUNT may write what it has counted, and replicas get messages.
   const bool writes = protocol::may_write(*command) || command->id == protocol::CommandId::pfcount;
   if ((flags_ & kNoWrites) != 0 && writes) {
@@ -250,7 +250,7 @@ std::string_view Run::refusal(const protocol::CommandSpec* command) const {
 
 // A script that has begun to write goes on.
 bool Run::needs_memory(const protocol::CommandSpec& command) const {
-  return (command.flags & protocol::kDenyOom) != 0 && (flags_ & kAllowOom) == 0 && changes_ == 0;
+  return command.has(protocol::kDenyOom) && (flags_ & kAllowOom) == 0 && changes_ == 0;
 }
 
 bool Run::may_touch_keys(const protocol::CommandSpec& command) {
@@ -301,7 +301,7 @@ bool Run::run_command(const protocol::CommandSpec& command) {
     if (given_up_ == nullptr) given_up_ = std::current_exception();
     return false;
   }
-  return (command.flags & protocol::kWrite) == 0 || count_change();
+  return !command.has(protocol::kWrite) || count_change();
 }
 
 size_t Run::ops_bytes() const {

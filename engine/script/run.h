@@ -1,5 +1,5 @@
 // One execution of a script or of a library's function: it carries out redis.call(), keeps within its bounds, and is
-// undone wholly when it exceeds one or is given up (R51). What Redis keeps after an error half way stays.
+// undone wholly when it exceeds one or is given up [abort-undoes]. What Redis keeps after an error half way stays.
 //
 // Thread-safety: none. Lifetime: one command. The command may be suspended within execute(); other commands, and other
 // scripts in other interpreters, may run on the same database meanwhile.

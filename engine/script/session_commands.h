@@ -6,7 +6,7 @@
 #include <cstdint>
 
 #include "engine/call.h"
-#include "protocol/command.h"
+#include "protocol/command/command.h"
 
 namespace chainring::engine {
 

@@ -7,9 +7,9 @@
 
 #include "base/check.h"
 #include "base/text.h"
-#include "engine/keyspace/hash_table_impl.h"
 #include "engine/keyspace/long_memory.h"
 #include "engine/set/intset.h"
+#include "engine/table/hash_table_impl.h"
 
 namespace chainring::engine {
 

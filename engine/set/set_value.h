@@ -8,11 +8,11 @@
 #include <string_view>
 
 #include "base/random.h"
-#include "engine/keyspace/elements_ahead.h"
 #include "engine/keyspace/entry.h"
-#include "engine/keyspace/hash_table.h"
-#include "engine/keyspace/table_iterator.h"
 #include "engine/packed/listpack.h"
+#include "engine/table/elements_ahead.h"
+#include "engine/table/hash_table.h"
+#include "engine/table/table_iterator.h"
 #include "engine/value.h"
 
 namespace chainring::engine {

@@ -7,7 +7,7 @@
 #include "engine/dispatch.h"
 #include "engine/stream/progress.h"
 #include "engine/stream/stream_call.h"
-#include "protocol/command_docs.h"
+#include "protocol/command/command_docs.h"
 
 namespace chainring::engine {
 

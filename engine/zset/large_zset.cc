@@ -2,7 +2,7 @@
 
 #include <limits>
 
-#include "engine/keyspace/hash_table_impl.h"
+#include "engine/table/hash_table_impl.h"
 
 namespace chainring::engine {
 

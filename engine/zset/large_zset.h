@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/keyspace/hash_table.h"
+#include "engine/table/hash_table.h"
 #include "engine/zset/score_tree.h"
 #include "engine/zset/zset_item.h"
 

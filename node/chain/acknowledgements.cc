@@ -93,7 +93,8 @@ void Acknowledgements::send(Outgoing& out) {
   }
 }
 
-// ---- memory (R11) ---------------------------------------------------------------------------------------------------
+// ---- memory [memory-backpressure]
+// ---------------------------------------------------------------------------------------------------
 
 void Acknowledgements::set_near_limit(bool near_limit) {
   if (std::exchange(near_limit_, near_limit) == near_limit) return;

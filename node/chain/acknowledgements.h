@@ -1,9 +1,10 @@
-// What a member tells the members before it: which records are committed (R24), which writes the tail could not answer
-// (R38), whether it is short of memory (R11), and which keys are read here (R49).
+// What a member tells the members before it: which records are committed [chain-prefix], which writes the tail could
+// not answer [head-owes], whether it is short of memory [memory-backpressure], and which keys are read here
+// [read-hints].
 //
 // An acknowledgement waits for kWait and then for the next turn, up to kWaitMax, so that one message serves many
 // records. Were kWait the end, each turn would wait for it: under load a short wait costs more processor time than the
-// message. An acknowledgement does not wait when somebody needs it (R39).
+// message. An acknowledgement does not wait when somebody needs it [lazy-acks].
 //
 // Pure: times are of the turn. Thread-safety: none; one owner. The slots are not owned and outlive it.
 #pragma once
@@ -53,7 +54,7 @@ class Acknowledgements {
   // Call it behind the turn's records, which it may ask about.
   void send(Outgoing& out);
 
-  // ---- memory (R11)
+  // ---- memory [memory-backpressure]
 
   // Sets whether this member is near its memory limit. The predecessors are told of a change at once, even when no
   // record is to be acknowledged: their slots may be idle.
@@ -69,7 +70,7 @@ class Acknowledgements {
   void on_pressure_report(MemberId from, const protocol::AckItem& item, uint64_t revision);
   // maxmemory may have changed with this revision of what all processes share. What was said under an earlier one does
   // not count any more, and is said again where it still holds. So when all know of the change, no head refuses writes
-  // because of the old limit (R56).
+  // because of the old limit [shared-settings].
   void note_revision(uint64_t revision);
   // The slot has a new epoch.
   void forget_before(Slot slot, Epoch epoch) { pressure_.forget_before(slot, epoch); }

@@ -1,4 +1,4 @@
-// The answers to one sender's writes in one slot, by ascending number (R20).
+// The answers to one sender's writes in one slot, by ascending number [run-once].
 //
 // A sender says with each write which earlier ones are answered, so there is nearly always one answer in a slot. It is
 // kept in place: every slot that a router has written to has a queue, and a vector for each would take several times as

@@ -20,7 +20,7 @@ class Applier {
   Applier(ChainObserver& observer, SenderLogs& senders) : observer_(observer), senders_(senders) {}
 
   // Applies the slot's next record: its ops, the answers in it and its time. Returns false when the ops cannot be
-  // applied (R9): then this member is broken(). REQUIRES: head.sequence == state.applied + 1.
+  // applied [ops-never-fail]: then this member is broken(). REQUIRES: head.sequence == state.applied + 1.
   [[nodiscard]] bool apply(SlotState& state, const protocol::RecordHead& head, const RecordBody& body);
   // Applies a part of a copy, in the same way.
   [[nodiscard]] bool apply_copy(Slot slot, std::string_view ops);

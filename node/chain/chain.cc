@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "base/text.h"
-#include "engine/keyspace/hash_table.h"
-#include "protocol/runs.h"
+#include "engine/table/hash_table.h"
+#include "protocol/wire/runs.h"
 
 namespace chainring::node {
 namespace {
@@ -62,7 +62,7 @@ Millis Chains::execution_time(Slot slot, Millis now) const { return no_earlier(s
 Sequence Chains::append(const LocalRecord& record) {
   ASSERT(heads(record.slot, 0), "only the active head makes records");
   SlotState& state = slots_[record.slot];
-  ASSERT(record.time == no_earlier(state.last_time, record.time), "time within a slot never goes back (R12)");
+  ASSERT(record.time == no_earlier(state.last_time, record.time), "time within a slot never goes back [head-expires]");
   protocol::RecordHead head;
   head.slot = record.slot;
   head.epoch = state.epoch;
@@ -113,7 +113,7 @@ Sequence Chains::rests_on(Slot slot, std::span<const uint64_t> key_hashes) const
   return last > state.committed ? last : 0;
 }
 
-// The records stay until they are acknowledged, since the head may owe answers to other senders (R38).
+// The records stay until they are acknowledged, since the head may owe answers to other senders [head-owes].
 bool Chains::learn_answered(Slot slot, Incarnation sender, uint64_t answered_below) {
   SlotState& state = slots_[slot];
   if (!state.active()) return false;
@@ -226,8 +226,8 @@ void Chains::on_record(MemberId from, const protocol::RecordHead& head, const Re
   out_.add_record(state.successor, head, body.bytes);
 }
 
-// Records that bring this member to where others are, before the epoch that it has promised is active (R15). They are
-// answered to nobody: another member of the next chain may not have them yet (R37).
+// Records that bring this member to where others are, before the epoch that it has promised is active [stop-promise].
+// They are answered to nobody: another member of the next chain may not have them yet [tail-answers].
 void Chains::on_levelling(const protocol::RecordHead& head, const RecordBody& body) {
   SlotState& state = slots_[head.slot];
   const bool promised = head.epoch == state.promised && state.promised > state.epoch;
@@ -335,7 +335,7 @@ void Chains::commit_to(Slot slot, Sequence sequence, const protocol::AckItem& ac
   observer_.committed(slot, state.committed);
 }
 
-// The write's record is committed. `owed`: nobody can tell whether the tail has answered it (R38).
+// The write's record is committed. `owed`: nobody can tell whether the tail has answered it [head-owes].
 void Chains::settle_write(Slot slot, const RecordQueue::Record& record, bool owed, Micros committed_at) {
   const bool head = slots_[slot].predecessor == kNoMember;
   if (head) answers_->request_took(std::max<Micros>(committed_at - record.came_at, 0));

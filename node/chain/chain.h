@@ -1,8 +1,9 @@
 // The chain protocol of one member: records down the chain, acknowledgements up, promises and activations
-// (docs/conversations.md; van Renesse and Schneider, OSDI 2004; R5, R7, R8, R14, R15, R24).
+// (docs/conversations.md; van Renesse and Schneider, OSDI 2004; [lease-check, reply-waits, one-record, intention-first,
+// stop-promise, chain-prefix]).
 //
-// The tail answers the writes of routers (R37). The head keeps each record until its acknowledgement comes, and answers
-// itself where the tail may not have (R38).
+// The tail answers the writes of routers [tail-answers]. The head keeps each record until its acknowledgement comes,
+// and answers itself where the tail may not have [head-owes].
 //
 // Pure: tables, records and acknowledgements go in; messages to neighbours and to the coordinator come out. It owns no
 // socket, no clock and no key: the database is behind ChainObserver.
@@ -33,9 +34,9 @@
 #include "node/chain/outgoing.h"
 #include "node/chain/sender_logs.h"
 #include "node/chain/slot_state.h"
-#include "protocol/chain_messages.h"
-#include "protocol/frame.h"
-#include "protocol/messages.h"
+#include "protocol/wire/chain_messages.h"
+#include "protocol/wire/frame.h"
+#include "protocol/wire/messages.h"
 #include "ring/table.h"
 
 namespace chainring::node {
@@ -76,11 +77,12 @@ class Chains {
   // table that is not newer than the last one is ignored. `self` is the member id of this incarnation, kNoMember when
   // the table does not list it. `lease_number` is NodeLease::number(): it changes when there was a gap between two
   // leases, and is 0 without a lease. While it stays the same, the coordinators have waited for this member's
-  // statements (R15). Returns an error when the table contradicts a promise of this member, which must then end.
+  // statements [stop-promise]. Returns an error when the table contradicts a promise of this member, which must then
+  // end.
   [[nodiscard]] Status apply_table(const ring::Table& table, MemberId self, uint64_t lease_number);
   [[nodiscard]] TableVersion table_version() const { return table_version_; }
 
-  // The statements for the coordinators: one for each promised epoch that is not active yet (R15).
+  // The statements for the coordinators: one for each promised epoch that is not active yet [stop-promise].
   [[nodiscard]] std::vector<protocol::Stopped> stopped() const;
   // Whether a statement has changed since the last call. It should then be sent at once.
   [[nodiscard]] bool take_stopped_due() { return std::exchange(stopped_due_, false); }
@@ -98,27 +100,27 @@ class Chains {
   // lease.
   [[nodiscard]] bool heads(Slot slot, Epoch epoch) const;
   // The same for a request that a router has sent under `epoch`. It must not come from before this member became the
-  // head: another head may have answered a copy of it without leaving a record (R20).
+  // head: another head may have answered a copy of it without leaving a record [run-once].
   [[nodiscard]] bool takes_request(Slot slot, Epoch epoch) const;
   [[nodiscard]] Epoch epoch(Slot slot) const { return slots_[slot].epoch; }
   // The slots among `wanted` of which this member is the active head.
   [[nodiscard]] std::vector<protocol::SlotRange> headed(std::span<const protocol::SlotRange> wanted) const;
-  // The time of keys for an execution on the slot: no earlier than that of the last one (R12).
+  // The time of keys for an execution on the slot: no earlier than that of the last one [head-expires].
   [[nodiscard]] Millis execution_time(Slot slot, Millis now) const;
   [[nodiscard]] Millis last_execution(Slot slot) const { return slots_[slot].last_time; }  // of one that left a record
 
-  // Makes one command's ops the slot's next record (R8). The database has applied them already. A chain of one member
-  // has committed it when this returns. REQUIRES: heads(slot, 0).
+  // Makes one command's ops the slot's next record [one-record]. The database has applied them already. A chain of one
+  // member has committed it when this returns. REQUIRES: heads(slot, 0).
   Sequence append(const LocalRecord& record);
 
   // ---- at every member ----------------------------------------------------------------------------------------------
 
-  // The last uncommitted record that touches one of the keys; 0 when all are clean (R7).
+  // The last uncommitted record that touches one of the keys; 0 when all are clean [reply-waits].
   [[nodiscard]] Sequence rests_on(Slot slot, std::span<const uint64_t> key_hashes) const;
   // The sender has got replies to its writes below this number. Returns whether more is known to be committed now: an
   // acknowledgement would have told it later.
   bool learn_answered(Slot slot, Incarnation sender, uint64_t answered_below);
-  // Somebody waits until this record is committed (R39).
+  // Somebody waits until this record is committed [lazy-acks].
   void want_commit(Slot slot, Sequence sequence) { acknowledgements_.want(slot, sequence); }
   [[nodiscard]] Sequence committed(Slot slot) const { return slots_[slot].committed; }
   [[nodiscard]] Sequence applied(Slot slot) const { return slots_[slot].applied; }
@@ -157,11 +159,11 @@ class Chains {
   [[nodiscard]] const Acknowledgements& acknowledgements() const { return acknowledgements_; }
   [[nodiscard]] const CopySource& copies() const { return copies_; }
 
-  // Ok while every record could be applied (R9).
+  // Ok while every record could be applied [ops-never-fail].
   [[nodiscard]] const Status& broken() const { return applier_.broken(); }
-  // Bytes of uncommitted records, for backpressure (R11).
+  // Bytes of uncommitted records, for backpressure [memory-backpressure].
   [[nodiscard]] size_t uncommitted_bytes() const { return applier_.pending_bytes(); }
-  // Bytes of all slots' sender logs (R20), and of the records that are kept for learners.
+  // Bytes of all slots' sender logs [run-once], and of the records that are kept for learners.
   [[nodiscard]] size_t remembered_bytes() const { return senders_.bytes() + copies_.kept_bytes(); }
 
   // For metrics.

@@ -10,7 +10,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/time.h"
-#include "engine/keyspace/key_place.h"
+#include "engine/table/key_place.h"
 #include "node/chain/copy_source.h"
 
 namespace chainring::node {
@@ -31,8 +31,8 @@ class AnswerSink {
   // At the tail: the write is committed. Sends its answer to its sender, which asked `head`. Returns false when there
   // is no link to the sender, or no room on it.
   [[nodiscard]] virtual bool answer_for(MemberId head, const WriteAnswer& answer) = 0;
-  // At the head, when nobody can tell whether the tail has answered (R38). The sender may get the answer twice. Without
-  // `committed` the write is unsettled.
+  // At the head, when nobody can tell whether the tail has answered [head-owes]. The sender may get the answer twice.
+  // Without `committed` the write is unsettled.
   virtual void answer_as_head(const WriteAnswer& answer, bool committed) = 0;
   // At the head: a router's write was committed so long after its request came.
   virtual void request_took(Micros took) { static_cast<void>(took); }
@@ -41,8 +41,8 @@ class AnswerSink {
 // Chains calls these functions from within its own; they must not call back into it.
 class ChainObserver : public CopyContent {
  public:
-  // Changes the database. After an error this member takes part in no chain any more (R9): Chains::broken() has the
-  // error.
+  // Changes the database. After an error this member takes part in no chain any more [ops-never-fail]: Chains::broken()
+  // has the error.
   [[nodiscard]] virtual Status apply(Slot slot, std::string_view ops) = 0;
   // Records that touch these keys are about to be applied.
   virtual void look_ahead(std::span<const engine::KeyPlace> keys) const { static_cast<void>(keys); }

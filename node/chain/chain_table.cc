@@ -1,4 +1,4 @@
-// How a member applies tables: promises, activations, slots that it leaves (R14, R15).
+// How a member applies tables: promises, activations, slots that it leaves [intention-first, stop-promise].
 
 #include <algorithm>
 
@@ -111,7 +111,7 @@ void Chains::activate(Slot slot, const protocol::TableRange& range, MemberId sel
   }
 }
 
-// The tail of the old chain may have answered some of these writes, or none (R38).
+// The tail of the old chain may have answered some of these writes, or none [head-owes].
 void Chains::answer_pending(Slot slot, bool committed) {
   for (const auto* record = slots_[slot].pending.first(); record != nullptr; record = record->next) {
     if (record->head.request != 0) answer_as_head(*record, committed);

@@ -1,12 +1,12 @@
-// The sending side of joining (R17): a slot's tail copies it to learners while the chain serves.
+// The sending side of joining [copy-stream]: a slot's tail copies it to learners while the chain serves.
 //
 // There is one ordered stream for each slot and learner. It begins when the learner asks for it, since a member that
 // does not know yet that it is a learner would drop the stream. The stream consists of parts and an end. Parts hold the
 // keys, in the order of a walk over the slot, and the ops of records that were made meanwhile on keys that the walk
-// has passed. The end holds the sender log, which settles retries (R20). From then on the learner *follows*: it is sent
-// every record, and the source keeps the records that the learner has not acknowledged. A stream begins again when its
-// link broke, or when the kept or waiting bytes would exceed the limits. The owner ends it when the epoch or the tail
-// changes.
+// has passed. The end holds the sender log, which settles retries [run-once]. From then on the learner *follows*: it is
+// sent every record, and the source keeps the records that the learner has not acknowledged. A stream begins again when
+// its link broke, or when the kept or waiting bytes would exceed the limits. The owner ends it when the epoch or the
+// tail changes.
 //
 // Pure: the keys are behind CopyContent, messages come out. Thread-safety: none; one owner. The content is not owned
 // and outlives it.
@@ -27,8 +27,8 @@
 #include "engine/change/copying_cursor.h"
 #include "node/chain/outgoing.h"
 #include "node/chain/record.h"
-#include "protocol/chain_messages.h"
-#include "protocol/frame.h"
+#include "protocol/wire/chain_messages.h"
+#include "protocol/wire/frame.h"
 
 namespace chainring::node {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "protocol/runs.h"
+#include "protocol/wire/runs.h"
 
 namespace chainring::node {
 

@@ -1,4 +1,5 @@
-// The receiving side of joining (R17): the slots of which the table makes this member a learner, and their copies.
+// The receiving side of joining [copy-stream]: the slots of which the table makes this member a learner, and their
+// copies.
 //
 // Pure: messages come out. Thread-safety: none; one owner. All that the constructor takes outlives it.
 #pragma once
@@ -16,7 +17,7 @@
 #include "node/chain/outgoing.h"
 #include "node/chain/sender_logs.h"
 #include "node/chain/slot_state.h"
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 #include "ring/table.h"
 
 namespace chainring::node {
@@ -40,7 +41,7 @@ class Learner {
 
   // Sets whether there is memory for the slots that this member is to learn. While there is not enough, the sources are
   // told to wait and the partial copies are deleted, so that copies never bring a member near its limit. Slots in a
-  // barrier keep what they have, since this member has stated it to the coordinators (R15).
+  // barrier keep what they have, since this member has stated it to the coordinators [stop-promise].
   enum class Room : uint8_t {
     enough,
     for_complete,  // copies that are complete stay, and can join their chains

@@ -1,5 +1,5 @@
 // Records that the coordinators ask this member to send to another one, which has applied fewer, under an epoch that is
-// intended (R15).
+// intended [stop-promise].
 //
 // Pure. Thread-safety: none; one owner. Slots and copies are not owned and outlive it.
 #pragma once
@@ -11,7 +11,7 @@
 #include "node/chain/copy_source.h"
 #include "node/chain/outgoing.h"
 #include "node/chain/slot_state.h"
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 
 namespace chainring::node {
 

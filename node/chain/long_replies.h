@@ -1,7 +1,7 @@
-// Limits the memory of long replies that slots remember for retries (R20). A slot remembers a sender's last answer
+// Limits the memory of long replies that slots remember for retries [run-once]. A slot remembers a sender's last answer
 // until the sender writes to it again. Long answers could take as much memory as the data itself, so all slots together
-// remember kBytesMax of them (R11). The oldest are forgotten first. When a write whose answer was forgotten is sent
-// again, its client is told that the outcome is unknown.
+// remember kBytesMax of them [memory-backpressure]. The oldest are forgotten first. When a write whose answer was
+// forgotten is sent again, its client is told that the outcome is unknown.
 //
 // Thread-safety: none; one owner.
 #pragma once

@@ -1,5 +1,5 @@
-// The members that are short of memory, or have a member behind them in the slot's chain that is (R11). Members say so
-// with their acknowledgements. A report counts only under the epoch in force.
+// The members that are short of memory, or have a member behind them in the slot's chain that is [memory-backpressure].
+// Members say so with their acknowledgements. A report counts only under the epoch in force.
 //
 // Pure. Thread-safety: none; one owner. Limits: one entry for each slot and successor that is short of memory.
 #pragma once

@@ -14,8 +14,8 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/ids.h"
-#include "protocol/chain_messages.h"
-#include "protocol/frame.h"
+#include "protocol/wire/chain_messages.h"
+#include "protocol/wire/frame.h"
 
 namespace chainring::node {
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "protocol/chain_messages.h"
+#include "protocol/wire/chain_messages.h"
 
 namespace chainring::node {
 

@@ -26,7 +26,7 @@ class RecordQueue {
   struct Record {
     protocol::RecordHead head;
     Micros came_at = 0;  // at the head: when the request came
-    bool owed = false;   // nobody can tell whether the tail has answered the write, so the head has to (R38)
+    bool owed = false;   // nobody can tell whether the tail has answered the write, so the head has to [head-owes]
     uint32_t body_bytes = 0;
     Record* next = nullptr;
 

@@ -1,5 +1,5 @@
 // What a slot remembers of the writes that routers and other numbered senders have sent, so that a write that is sent
-// twice runs once (R20).
+// twice runs once [run-once].
 //
 // The log is part of the slot's replicated state. Every member of the chain records the writes that changed something;
 // the head also notes those that changed nothing. Each member forgets senders by its own clock, so two members may
@@ -17,10 +17,10 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "engine/keyspace/hash_table.h"
+#include "engine/table/hash_table.h"
 #include "node/chain/answer_queue.h"
-#include "protocol/chain_messages.h"
-#include "protocol/messages.h"
+#include "protocol/wire/chain_messages.h"
+#include "protocol/wire/messages.h"
 
 namespace chainring::node {
 

@@ -1,4 +1,4 @@
-// The sender logs of all slots (R20), and the limit on the memory of long replies in them.
+// The sender logs of all slots [run-once], and the limit on the memory of long replies in them.
 //
 // Times are of the turn. Thread-safety: none; one owner. Ownership: owns the logs.
 #pragma once
@@ -9,10 +9,10 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "engine/keyspace/hash_table.h"
+#include "engine/table/hash_table.h"
 #include "node/chain/long_replies.h"
 #include "node/chain/sender_log.h"
-#include "protocol/chain_messages.h"
+#include "protocol/wire/chain_messages.h"
 
 namespace chainring::node {
 

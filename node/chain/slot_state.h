@@ -10,12 +10,12 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "engine/keyspace/hash_table.h"
+#include "engine/table/hash_table.h"
 #include "node/chain/record_queue.h"
 
 namespace chainring::node {
 
-// A slot that is being copied to this member (R17).
+// A slot that is being copied to this member [copy-stream].
 struct Learning {
   MemberId source = kNoMember;  // the tail
   Epoch epoch = 0;              // of its chain
@@ -40,7 +40,7 @@ struct alignas(64) SlotState {
   bool dropped_early_record = false;  // a record of an epoch that is not active here yet was dropped
   RecordQueue pending;                // acknowledged() + 1 .. applied
 
-  Sequence ack_wanted = 0;             // the last record for which somebody waits (R39); 0 for none
+  Sequence ack_wanted = 0;             // the last record for which somebody waits [lazy-acks]; 0 for none
   uint32_t ack_place = 0;              // in the list of Acknowledgements, from 1; 0 when none is due
   uint64_t promise_lease = 0;          // the number of the lease in which the promise was made
   Epoch heads_since = 0;               // this member has headed the slot since that epoch, without another head

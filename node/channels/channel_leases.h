@@ -1,5 +1,6 @@
-// Leases on channels (R55). When the clients of one process alone listen to a channel, and publish there a lot, that
-// process carries the messages by itself for a while. Who wants to listen elsewhere is heard when that is over.
+// Leases on channels [channel-order]. When the clients of one process alone listen to a channel, and publish there a
+// lot, that process carries the messages by itself for a while. Who wants to listen elsewhere is heard when that is
+// over.
 //
 // Pure. Thread-safety: none; one owner. Limits: kChannelsMax of each kind, with names up to kNameBytesMax; the messages
 // of further channels go through this node.
@@ -14,7 +15,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "protocol/channel_messages.h"
+#include "protocol/wire/channel_messages.h"
 
 namespace chainring::node {
 

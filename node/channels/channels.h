@@ -17,19 +17,19 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "base/transport.h"
+#include "base/world/transport.h"
 #include "engine/audience.h"
 #include "node/channels/channel_leases.h"
 #include "node/channels/invalidations.h"
 #include "node/channels/listeners.h"
 #include "node/member_links.h"
 #include "node/node_state.h"
-#include "protocol/channel_messages.h"
-#include "protocol/command.h"
-#include "protocol/frame.h"
+#include "protocol/command/command.h"
 #include "protocol/reply.h"
+#include "protocol/wire/channel_messages.h"
+#include "protocol/wire/frame.h"
 #include "session/clients.h"
-#include "session/listener_links.h"
+#include "session/shared/listener_links.h"
 
 namespace chainring::node {
 
@@ -47,7 +47,7 @@ class Channels final : public engine::Audience, public KeyObserver {
 
   // Runs PUBLISH, SPUBLISH or PUBSUB. `origin`: the numbered write that it is; without a number: of an own client.
   // Returns when the answer may leave: while the channel is leased to another process, that could carry a later message
-  // before this one has come (R55).
+  // before this one has come [channel-order].
   [[nodiscard]] Micros run(const protocol::CommandSpec& command, std::span<const std::string_view> args,
                            const protocol::Published& origin, protocol::ReplyWriter& reply);
   void answer_at(Micros at, Slot slot, const Destination& to, std::string reply) {

@@ -1,5 +1,5 @@
 // At the head of a slot: the keys that clients of this node and of routers cache (CLIENT TRACKING), and what these have
-// to be told of changes. A key is told once; to hear of it again, its reader reads it again (R41).
+// to be told of changes. A key is told once; to hear of it again, its reader reads it again [invalidate-once].
 //
 // Pure. Thread-safety: none; one owner. Limits: kKeysMax keys. When there are more, everybody is told to forget all.
 #pragma once
@@ -16,7 +16,7 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include "base/ids.h"
-#include "base/transport.h"
+#include "base/world/transport.h"
 #include "node/chain/slot_key.h"
 #include "node/serve/key_observer.h"
 

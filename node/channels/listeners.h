@@ -1,6 +1,6 @@
 // Who listens to which channels, as the processes with clients have told this node.
 //
-// Pure. Thread-safety: none; one owner. Limits: what each process's clients may name (session/subscriptions.h).
+// Pure. Thread-safety: none; one owner. Limits: what each process's clients may name (session/client/subscriptions.h).
 #pragma once
 
 #include <array>
@@ -13,9 +13,9 @@
 #include <string_view>
 #include <vector>
 
-#include "base/transport.h"
-#include "protocol/channel_messages.h"
+#include "base/world/transport.h"
 #include "protocol/glob.h"
+#include "protocol/wire/channel_messages.h"
 
 namespace chainring::node {
 

@@ -16,7 +16,8 @@ class ClusterCommands {
 
   // CLUSTER.
   void answer(const session::ClientRequest& request);
-  // RING TABLE: the table that this node knows. It is needed when no coordinator knows a table any more (R31).
+  // RING TABLE: the table that this node knows. It is needed when no coordinator knows a table any more
+  // [next-generation].
   void answer_ring_table(const session::ClientRequest& request);
   // A client was answered MOVED: see ClusterView.
   void outdate() { view_.outdate(); }

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "protocol/command_reach.h"
+#include "protocol/command/command.h"
 #include "protocol/lock_keys.h"
 
 namespace chainring::node {
@@ -19,8 +19,7 @@ constexpr std::string_view kUncertain = "TRYAGAIN the answer has not become cert
 
 // Whether a member that follows may answer, as far as the command is concerned.
 bool reads_only(const protocol::CommandSpec& command) {
-  return protocol::takes_keys(command) ? protocol::reads_named_keys(command)
-                                       : (command.flags & protocol::kReadonly) != 0;
+  return protocol::takes_keys(command) ? protocol::reads_named_keys(command) : command.has(protocol::kReadonly);
 }
 
 bool heads_all(const Chains& chains, std::span<const protocol::SlotRange> slots) {
@@ -148,7 +147,7 @@ session::CommandPlacement DirectClients::locate(const protocol::CommandSpec& com
   const auto names_lock = [&](size_t position) {
     return protocol::is_lock_key(args[position], state_.table.message().lock_prefixes);
   };
-  if (protocol::goes_with_locks(command) && std::any_of(key_positions_.begin(), key_positions_.end(), names_lock)) {
+  if (protocol::runs_script(command) && std::any_of(key_positions_.begin(), key_positions_.end(), names_lock)) {
     found.place = kLocks;
     return found;
   }
@@ -194,7 +193,7 @@ std::string DirectClients::redirection(Slot slot) const {
   if (range.next_epoch != 0) return {};
   if (range.chain.empty()) return std::string(protocol::errors::kClusterDown);
   const protocol::TableMember& head = *state_.table.member(range.chain.front());
-  // When it is absent, a failover is about to begin, or the last copy may come back (R18).
+  // When it is absent, a failover is about to begin, or the last copy may come back [last-copy].
   if (head.id == state_.self || head.state == protocol::MemberState::absent) return {};
   if (head.state == protocol::MemberState::gone) return std::string(protocol::errors::kClusterDown);
   return concat("MOVED ", slot, " ", head.host, ":", head.port);

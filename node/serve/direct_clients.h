@@ -1,5 +1,5 @@
 // The door for clients that are connected to this node directly. Their requests go to Requests, are redirected, or are
-// forwarded to the coordinators' leader (R10; docs/conversations.md, "Clients at a node").
+// forwarded to the coordinators' leader ([client-order]; docs/conversations.md, "Clients at a node").
 //
 // Limits: a client whose request waits is held, so none has more than one that waits.
 //
@@ -24,8 +24,8 @@
 #include "node/serve/outbox.h"
 #include "node/serve/requests.h"
 #include "node/serve/slot_walk.h"
-#include "protocol/messages.h"
 #include "protocol/resp.h"
+#include "protocol/wire/messages.h"
 #include "session/clients.h"
 
 namespace chainring::node {
@@ -57,7 +57,7 @@ class DirectClients final : private session::Backend, private Door {
   void undone(const Destination& to, std::optional<Slot> wanted);
 
  private:
-  // Its client is held. The next part waits until the answer to the last one is committed (R7).
+  // Its client is held. The next part waits until the answer to the last one is committed [reply-waits].
   struct Walk {
     explicit Walk(const Request& copied) : request(copied) {}
     OwnedRequest request;

@@ -13,7 +13,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "node/serve/outbox.h"
-#include "protocol/command.h"
+#include "protocol/command/command.h"
 #include "protocol/reply.h"
 
 namespace chainring::node {
@@ -23,10 +23,10 @@ struct RequestContext {
   Slot slot = 0;
   uint8_t db = 0;
   protocol::RespVersion resp = protocol::RespVersion::resp2;
-  Incarnation sender = 0;  // R20; 0 for this node's own clients
+  Incarnation sender = 0;  // [run-once]; 0 for this node's own clients
   uint64_t number = 0;
   uint64_t answered_below = 0;
-  bool tail_answers = false;  // when the request is a write (R37)
+  bool tail_answers = false;  // when the request is a write [tail-answers]
   bool all_answered = false;  // the sender's writes below answered_below are committed
   size_t bytes = 0;           // of the request
   Millis now = 0;

@@ -9,9 +9,9 @@
 #include <string_view>
 
 #include "base/ids.h"
-#include "base/transport.h"
+#include "base/world/transport.h"
 #include "node/serve/outbox.h"
-#include "protocol/channel_messages.h"
+#include "protocol/wire/channel_messages.h"
 
 namespace chainring::node {
 

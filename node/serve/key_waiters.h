@@ -1,4 +1,5 @@
-// Clients that wait for elements of keys, at the head of the keys' slot, in the order in which they came (R43, R45).
+// Clients that wait for elements of keys, at the head of the keys' slot, in the order in which they came
+// [waiters-queue, waiter-turn].
 //
 // A waiter has no position among the slot's requests. When there is something for it, it is *called*, and its process
 // sends the blocking command again. As many waiters of a key are called as it has elements; those of a stream are all
@@ -22,7 +23,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "base/transport.h"
+#include "base/world/transport.h"
 #include "engine/value_type.h"
 
 namespace chainring::node {

@@ -1,6 +1,7 @@
-// What this node knows of the scripts and functions that are loaded in the cluster (R54). The coordinators have all of
-// them. A node asks for one when a request names it and it is not known here, and forgets them all when one was taken
-// back or replaced. Answers come with leases: a node that has not heard of a change yet has no lease any more.
+// What this node knows of the scripts and functions that are loaded in the cluster [shared-scripts]. The coordinators
+// have all of them. A node asks for one when a request names it and it is not known here, and forgets them all when one
+// was taken back or replaced. Answers come with leases: a node that has not heard of a change yet has no lease any
+// more.
 //
 // Pure. Thread-safety: none; one owner. Memory: Catalogue::kBytesMax, and the names that are asked for.
 #pragma once
@@ -18,8 +19,8 @@
 #include "base/time.h"
 #include "engine/database.h"
 #include "engine/script/catalogue.h"
-#include "protocol/command.h"
-#include "protocol/messages.h"
+#include "protocol/command/command.h"
+#include "protocol/wire/messages.h"
 
 namespace chainring::node {
 
@@ -36,7 +37,7 @@ class KnownScripts {
   [[nodiscard]] std::string missing(const protocol::CommandSpec& command, std::span<const std::string_view> args,
                                     const engine::Database& database, Micros came_at) const {
     using protocol::CommandId;
-    if (command.group != "scripting" || args.size() < 2 || args[1].size() > kNameBytesMax) return {};
+    if (!protocol::runs_script(command) || args.size() < 2 || args[1].size() > kNameBytesMax) return {};
     const bool by_sha1 = command.id == CommandId::evalsha || command.id == CommandId::evalsha_ro;
     const bool function = command.id == CommandId::fcall || command.id == CommandId::fcall_ro;
     if (by_sha1 && (args[1].size() != 40 || database.knows_script(args[1], catalogue_))) return {};

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "protocol/command_reach.h"
-#include "protocol/messages.h"
+#include "protocol/command/command.h"
+#include "protocol/wire/messages.h"
 
 namespace chainring::node {
 namespace {
@@ -19,7 +19,8 @@ void LeaderRequests::forward(const session::ClientRequest& request) {
   const bool writes = protocol::may_write(*request.command);
   if (writes && request.written != nullptr) request.written->add(kLocks);
   if (request.command->id == protocol::CommandId::script_exists) told_scripts_[request.ticket.client] = told(request);
-  const bool of_ring = request.command->routing == protocol::Routing::coordinator && request.command->group != "lock";
+  const bool of_ring =
+      request.command->routing == protocol::Routing::coordinator && request.command->group != protocol::Group::lock;
   submit(request.ticket, of_ring ? session::kRingPlace : kLocks, request.db,
          protocol::request_flags(request.resp, writes), request.bytes);
 }
@@ -50,7 +51,8 @@ void LeaderRequests::submit(const session::Ticket& to, session::Place place, uin
   sizes_[to.client] = bytes.size();
   bytes_ += bytes.size();
   dispatcher_.submit({place, db, flags, bytes, {to}, deadline, true}, state_.now.mono);
-  clients_.hold(to.client, session::HoldReason::execution);  // its later requests must not overtake this one (R10)
+  clients_.hold(to.client,
+                session::HoldReason::execution);  // its later requests must not overtake this one [client-order]
 }
 
 // Only routers lead a script on to other places.

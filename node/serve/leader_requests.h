@@ -15,10 +15,10 @@
 #include <string_view>
 
 #include "base/time.h"
-#include "base/transport.h"
+#include "base/world/transport.h"
 #include "node/node_state.h"
 #include "session/clients.h"
-#include "session/coordinator_link.h"
+#include "session/peer/coordinator_link.h"
 #include "session/sender/dispatcher.h"
 
 namespace chainring::node {

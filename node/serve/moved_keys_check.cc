@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "node/transaction/slot_notes.h"
-#include "protocol/runs.h"
+#include "protocol/wire/runs.h"
 
 namespace chainring::node {
 namespace {
@@ -44,7 +44,7 @@ void MovedKeysCheck::work(const engine::Database* database, const Chains& chains
       example_ = key.substr(0, kExampleBytesMax);
     };
     left -= std::min(left, 1 + database->walk(slot, cursor_, left, look_at));
-    if (cursor_.at_end()) for_each_locked_key(*database, slot, look_at);  // T9
+    if (cursor_.at_end()) for_each_locked_key(*database, slot, look_at);  // [pinned-keys]
     if (found_) break;
     if (!cursor_.at_end()) return;
     checked_[slot] = {view.epoch, view.applied};

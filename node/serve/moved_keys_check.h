@@ -1,4 +1,4 @@
-// Searches the slots that this node heads for keys that a change of the placement rules would move (R23;
+// Searches the slots that this node heads for keys that a change of the placement rules would move ([agreed-slot];
 // docs/conversations.md, "A change of the placement rules").
 //
 // Once this node knows the change, it writes no such key any more. So one walk over a slot finds every such key, and
@@ -13,7 +13,7 @@
 #include "engine/change/copying_cursor.h"
 #include "engine/database.h"
 #include "node/chain/chain.h"
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 #include "ring/table.h"
 
 namespace chainring::node {

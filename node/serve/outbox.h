@@ -1,5 +1,6 @@
-// What waits to leave until the records that it rests on are committed (R7): replies, and what is pushed to clients
-// that did not ask for it. Only the answers to routers' writes take another way, since their records carry them (R37).
+// What waits to leave until the records that it rests on are committed [reply-waits]: replies, and what is pushed to
+// clients that did not ask for it. Only the answers to routers' writes take another way, since their records carry them
+// [tail-answers].
 //
 // Thread-safety: none; one owner. Ownership: owns the replies.
 #pragma once
@@ -17,9 +18,9 @@
 #include "base/ids.h"
 #include "base/shared_bytes.h"
 #include "base/time.h"
-#include "base/transport.h"
-#include "protocol/frame.h"
-#include "protocol/messages.h"
+#include "base/world/transport.h"
+#include "protocol/wire/frame.h"
+#include "protocol/wire/messages.h"
 #include "session/clients.h"
 
 namespace chainring::node {
@@ -32,7 +33,7 @@ struct Destination {
   Micros came_at = 0;       // the turn that read the request
   bool reads = false;       // a client's request that changes nothing, so that only its reply can be lost
   bool any_member = false;  // a router's read that any member may answer
-  uint32_t attempt = 0;     // of a router's request (R10)
+  uint32_t attempt = 0;     // of a router's request [client-order]
   bool pushed = false;      // to ticket.client, and no answer: it is dropped when the slot is lost
   // The reply is a message of this type, by the link; without a link to this node itself. It is dropped as well.
   protocol::FrameType message{};

@@ -12,7 +12,7 @@
 #include "base/random.h"
 #include "base/time.h"
 #include "engine/database.h"
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 
 namespace chainring::node {
 

@@ -1,4 +1,5 @@
-// Work on a stack of its own that gives way when its budget is used up, and that can wait for a condition (R13, R50).
+// Work on a stack of its own that gives way when its budget is used up, and that can wait for a condition [short-turns,
+// long-command].
 //
 // The budget counts the elements that the work says it looks at, not time. So the same requests are suspended at the
 // same points each time.

@@ -4,8 +4,8 @@
 
 #include "base/text.h"
 #include "node/transaction/leader.h"
-#include "protocol/runs.h"
-#include "protocol/transaction.h"
+#include "protocol/wire/runs.h"
+#include "protocol/wire/transaction.h"
 
 namespace chainring::node {
 namespace {
@@ -78,7 +78,7 @@ std::optional<Wait> Requests::wait_unless_running(const Request& request, HoldRe
   return running ? std::nullopt : std::optional(Wait{reason});
 }
 
-// Whether the numbered write has run before, or may have: then it is answered (R20).
+// Whether the numbered write has run before, or may have: then it is answered [run-once].
 bool Requests::has_run(const Request& request) {
   if (leader_->under_way() > 0 && leader_->answer_there(request)) return true;
   const SenderLog::Verdict verdict = state_.store.answer_retry(request.slot, request.sender, request.number,
@@ -112,7 +112,7 @@ std::optional<Wait> Requests::run_command(Request& request, bool in_turn) {
     run_on_channels(request);
     return request.door->after_try(request, true);
   }
-  if (command.group == "scripting") {
+  if (protocol::runs_script(command)) {
     std::string name = state_.missing_script(command, request.args, request.to.came_at);
     if (!name.empty()) return wait_for_script(request, std::move(name));
   }
@@ -166,8 +166,8 @@ void Requests::run_on_channels(const Request& request) {
   state_.owner.answer_at(at, request.slot, request.to, std::move(reply));
 }
 
-// A transaction with a recorded lock may be acknowledged already (T11). One that records its lock later is not older
-// than this read, which therefore waits once only. But a new table may bring slots with older locks.
+// A transaction with a recorded lock may be acknowledged already [prepared-hidden]. One that records its lock later is
+// not older than this read, which therefore waits once only. But a new table may bring slots with older locks.
 std::optional<Wait> Requests::read_slots(const Request& request, const Wait* over) {
   Store& store = state_.store;
   std::vector<protocol::SlotRange> slots = store.chains().headed(request.slots);
@@ -185,8 +185,8 @@ std::optional<Wait> Requests::read_slots(const Request& request, const Wait* ove
   return std::nullopt;
 }
 
-// Covers the slots without locks (T8); the door asks again for the others. It waits in the line of one slot at a time,
-// so no transaction that it waits for can wait for it.
+// Covers the slots without locks [key-isolation]; the door asks again for the others. It waits in the line of one slot
+// at a time, so no transaction that it waits for can wait for it.
 std::optional<Wait> Requests::write_slots(const Request& request, const Wait* over) {
   Store& store = state_.store;
   std::vector<protocol::SlotRange> free;

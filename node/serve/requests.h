@@ -1,6 +1,7 @@
 // The one way by which requests reach the store, from routers (router_requests.h) and from direct clients
 // (direct_clients.h). A request runs at once, or is parked until what it waits for is over. Those of one sender and
-// slot run in the order in which they came (R10, R50, T12; docs/conversations.md, "Requests").
+// slot run in the order in which they came ([client-order, long-command, key-queue]; docs/conversations.md,
+// "Requests").
 //
 // Limits: kParkedBytesMax of parked requests, and kLargeBytesMax of those that are larger than that.
 //
@@ -23,10 +24,10 @@
 #include "base/shared_bytes.h"
 #include "node/node_state.h"
 #include "node/serve/execution.h"
-#include "protocol/messages.h"
 #include "protocol/resp.h"
-#include "protocol/transaction_messages.h"
-#include "session/holds.h"
+#include "protocol/wire/messages.h"
+#include "protocol/wire/transaction_messages.h"
+#include "session/client/holds.h"
 
 namespace chainring::node {
 
@@ -36,7 +37,7 @@ class TransactionLeader;
 // A command, or a transaction: that has no `command`. Its views live until the call returns that gets it.
 struct Request : Execution {
   Door* door = nullptr;
-  std::string_view payload;                    // one RESP request, or a transaction as in protocol/transaction.h
+  std::string_view payload;                    // one RESP request, or a transaction as in protocol/wire/transaction.h
   std::span<const protocol::SlotRange> slots;  // where the command runs when `slot` is kNoSlot
   Epoch epoch = 0;                             // of the slot, as a router knows it
   uint16_t flags = 0;                          // of protocol::RequestFlag

@@ -1,5 +1,6 @@
 // The execution of a command or transaction in one slot that may take long. It is suspended when its budget is used up,
-// and its owner resumes it in a later turn (R50). What it has changed can be undone until its record is made (R51).
+// and its owner resumes it in a later turn [long-command]. What it has changed can be undone until its record is made
+// [abort-undoes].
 //
 // Thread-safety: none; one owner. The database is not owned and outlives it. Memory: what Fiber says; run again after
 // it has ended, it takes no new memory for short commands.
@@ -19,8 +20,8 @@
 #include "node/serve/execution.h"
 #include "node/serve/paced_fiber.h"
 #include "node/serve/script_keys.h"
-#include "protocol/transaction.h"
-#include "protocol/transaction_messages.h"
+#include "protocol/wire/transaction.h"
+#include "protocol/wire/transaction_messages.h"
 
 namespace chainring::node {
 
@@ -73,7 +74,7 @@ class ResumableExecution final : private engine::Pacer {
     bool undone = false;
     std::string error;                             // for the client of an undone one; empty: it may run again
     std::optional<Slot> wanted;                    // see StoreSink::undone()
-    std::optional<protocol::TransactionId> noted;  // its change goes in pieces, under this id (R36)
+    std::optional<protocol::TransactionId> noted;  // its change goes in pieces, under this id [short-records]
   } ending;
 
  private:

@@ -128,7 +128,7 @@ Door::Admission RouterRequests::admit(Request& request) {
 }
 
 // Whether this member cannot execute the request now. Later requests must not overtake a bounced request of the same
-// slot (R10).
+// slot [client-order].
 bool RouterRequests::must_bounce(const Request& request) {
   Sender& sender = senders_.at(request.to.link);
   const auto bounced = sender.bounced.find(request.slot);
@@ -138,7 +138,7 @@ bool RouterRequests::must_bounce(const Request& request) {
   return false;
 }
 
-// Whether this member may answer a read of the slot (R5, R7), as its head or not.
+// Whether this member may answer a read of the slot [lease-check, reply-waits], as its head or not.
 bool RouterRequests::may_read(const Request& request) const {
   const Chains::View view = state_.store.chains().view(request.slot);
   return state_.serving() && view.active && request.epoch <= view.epoch;
@@ -292,8 +292,8 @@ void RouterRequests::release(Slot slot, const Destination& to, std::string_view 
   answer(to.link, to.request, slot, ReplyStatus::done, reply);
 }
 
-// The tail answers only while the sender takes its replies (R37). Otherwise the head does, which also stops reading
-// that sender's requests (R11).
+// The tail answers only while the sender takes its replies [tail-answers]. Otherwise the head does, which also stops
+// reading that sender's requests [memory-backpressure].
 bool RouterRequests::answer_for(MemberId head, const WriteAnswer& answer) {
   const ConnId link = state_.link_from(answer.sender);
   if (link == kNoConn || state_.transport.unsent(link) > kReplyBacklogMax) return false;

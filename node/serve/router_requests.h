@@ -1,5 +1,5 @@
-// The door for routers: their frames become requests for Requests, or are sent back; replies become frames (R10, R20;
-// docs/conversations.md, "Requests").
+// The door for routers: their frames become requests for Requests, or are sent back; replies become frames
+// ([client-order, run-once]; docs/conversations.md, "Requests").
 //
 // Thread-safety: none; one owner. The state and the requests are not owned and outlive it.
 #pragma once
@@ -15,16 +15,16 @@
 #include <unordered_map>
 
 #include "base/ids.h"
-#include "base/latency.h"
+#include "base/metrics/latency.h"
 #include "base/time.h"
-#include "base/transport.h"
+#include "base/world/transport.h"
 #include "node/node_state.h"
 #include "node/serve/outbox.h"
 #include "node/serve/requests.h"
-#include "protocol/command.h"
-#include "protocol/messages.h"
+#include "protocol/command/command.h"
 #include "protocol/resp.h"
-#include "session/request_batch.h"
+#include "protocol/wire/messages.h"
+#include "session/client/request_batch.h"
 
 namespace chainring::node {
 
@@ -37,7 +37,7 @@ class RouterRequests final : private Door, private AnswerSink {
   struct Sender {
     ConnId link = kNoConn;
     Incarnation incarnation = 0;
-    std::unordered_map<Slot, uint32_t> bounced = {};  // by slot, the last attempt that was bounced (R10)
+    std::unordered_map<Slot, uint32_t> bounced = {};  // by slot, the last attempt that was bounced [client-order]
   };
   struct Counts {
     std::array<uint64_t, protocol::kCommandCount> requests{};

@@ -33,7 +33,7 @@ void ScriptCalls::calls(const protocol::CommandSpec& command, std::span<const st
     called_bytes_ += bytes;
     called_.push_back(std::move(called));
   }
-  if (!notes_reads_ || read_all_ || (command.flags & protocol::kReadonly) == 0) return;
+  if (!notes_reads_ || read_all_ || !command.has(protocol::kReadonly)) return;
   std::vector<size_t> positions;
   protocol::key_positions(command, args, positions);
   for (const size_t position : positions) {

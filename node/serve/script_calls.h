@@ -1,4 +1,4 @@
-// What the scripts of one request read and call, for clients that cache keys and for MONITOR (R52).
+// What the scripts of one request read and call, for clients that cache keys and for MONITOR [used-keys].
 //
 // Thread-safety: none. Limits: of very many keys it says that all were read; of very many calls it leaves some out.
 #pragma once
@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "engine/script/host.h"
-#include "protocol/channel_messages.h"
-#include "protocol/command.h"
+#include "protocol/command/command.h"
+#include "protocol/wire/channel_messages.h"
 
 namespace chainring::node {
 

@@ -1,5 +1,5 @@
 // What the scripts, or SORT, of one execution may use: keys of their slot, and what is loaded. It notes the keys that
-// they use, declared or not, since records and replies go by them (R52).
+// they use, declared or not, since records and replies go by them [used-keys].
 //
 // Thread-safety: none. Lifetime: what Surroundings points to outlives it.
 #pragma once
@@ -19,7 +19,7 @@
 #include "engine/script/catalogue.h"
 #include "node/serve/script_calls.h"
 #include "node/transaction/transaction_locks.h"
-#include "protocol/command.h"
+#include "protocol/command/command.h"
 #include "protocol/placement_rules.h"
 
 namespace chainring::node {

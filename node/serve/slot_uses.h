@@ -15,8 +15,8 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "protocol/command.h"
-#include "protocol/load_messages.h"
+#include "protocol/command/command.h"
+#include "protocol/wire/load_messages.h"
 
 namespace chainring::node {
 

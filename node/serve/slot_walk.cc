@@ -4,7 +4,7 @@
 
 #include "base/text.h"
 #include "protocol/reply.h"
-#include "protocol/runs.h"
+#include "protocol/wire/runs.h"
 
 namespace chainring::node {
 

@@ -1,5 +1,5 @@
 // A direct client's command that covers its slots in several parts. KEYS takes a slice in each turn: all slots at once
-// could cost the node its lease (R13). FLUSHALL comes back for slots with locked keys (T8).
+// could cost the node its lease [short-turns]. FLUSHALL comes back for slots with locked keys [key-isolation].
 //
 // Thread-safety: none; one owner.
 #pragma once
@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 
 namespace chainring::node {
 

@@ -60,7 +60,7 @@ bool Store::runs(protocol::CommandId id) { return id == protocol::CommandId::wat
 
 // Scripts tell which keys they use (ScriptKeys).
 bool Store::touches_unknown_keys(const protocol::CommandSpec& command) {
-  return protocol::touches_other_keys(command) && command.group != "scripting";
+  return protocol::touches_other_keys(command) && !protocol::runs_script(command);
 }
 
 void Store::set_encoding_limits(const engine::EncodingLimits& limits) {
@@ -139,7 +139,7 @@ void Store::check_memory(uint64_t memory_max, Micros now) {
   const uint64_t limit = evicts ? memory_max + memory_max / kNearLimitParts : memory_max;
   told.set_near_limit(is_near_limit(bytes, limit, told.near_limit()));
   if (evicts) {
-    // Where keys are given up, room for copies is made that way, up to the limit itself (R48).
+    // Where keys are given up, room for copies is made that way, up to the limit itself [room-for-copies].
     const bool fits = copy_room_.update(bytes, memory_max + memory_max / 7, now) == protocol::CopyRoom::any;
     room_ = fits ? protocol::CopyRoom::any : protocol::CopyRoom::none;
     return chains_.learner().set_room(fits ? Learner::Room::enough : Learner::Room::none);
@@ -203,7 +203,7 @@ engine::ExecContext Store::context_for(const RequestContext& requested) const {
 
 // A read writes its reply into its connection's output, unless that may become too large to be copied out again.
 bool Store::run_and_reply(const Execution& execution, const engine::ExecContext& context) {
-  const bool at_once = (execution.command->flags & protocol::kReadonly) != 0 && execution.target != nullptr &&
+  const bool at_once = execution.command->has(protocol::kReadonly) && execution.target != nullptr &&
                        execution.number == 0 && execution.waiter == 0 && !execution.tracks &&
                        database_->slot_bytes(execution.slot, execution.db) <= kCopiedBytesMax;
   std::string* const out = at_once ? execution.target->begin_reply(execution) : nullptr;
@@ -239,7 +239,8 @@ void Store::reply_null(const Execution& execution) {
 }
 
 // The answer to a write from a router depends on all uncommitted records of the slot. One of them may be an earlier
-// write of the same client. If it were lost, the router would send it again, and it would run after this one (R10).
+// write of the same client. If it were lost, the router would send it again, and it would run after this one
+// [client-order].
 Sequence Store::rests_on(const RequestContext& requested, std::span<const uint64_t> key_hashes) {
   if (requested.number != 0) key_hashes = {};
   const Sequence last = chains_.rests_on(requested.slot, key_hashes);
@@ -248,7 +249,8 @@ Sequence Store::rests_on(const RequestContext& requested, std::span<const uint64
   return more_is_known ? chains_.rests_on(requested.slot, key_hashes) : last;
 }
 
-// The tail answers a router's write with the record (R37). The record carries no reply that is too long to be kept.
+// The tail answers a router's write with the record [tail-answers]. The record carries no reply that is too long to be
+// kept.
 void Store::settle(const RequestContext& requested, Millis time) {
   if (requested.waiter != 0) note_tried(requested);
   Sequence needs = 0;
@@ -261,7 +263,7 @@ void Store::settle(const RequestContext& requested, Millis time) {
     record.sender = requested.number != 0 ? requested.sender : 0;
     record.number = requested.number;
     record.answered_below = requested.answered_below;
-    // Messages leave from here, so the answer does, too, behind them (R55).
+    // Messages leave from here, so the answer does, too, behind them [channel-order].
     const bool publishes = ops_.noted(engine::Ops::kMessage);
     const bool by_tail = requested.tail_answers && !publishes && !SenderLog::kept(reply_).empty();
     if (by_tail) record.request = requested.to.request;
@@ -321,7 +323,7 @@ void Store::note_answer(const RequestContext& requested, Sequence needs) {
 
 bool Store::read(const Execution& execution, Millis margin) {
   ASSERT(chains_.view(execution.slot).active, "a member of the chain reads");
-  ASSERT((execution.command->flags & protocol::kReadonly) != 0, "only the head writes");
+  ASSERT(execution.command->has(protocol::kReadonly), "only the head writes");
   if (!find_keys(execution)) return false;
   if (locks_.any(execution.slot) && locks_.hides(execution.slot, key_hashes_)) return false;
   const engine::ExecContext context = context_for(execution);
@@ -374,7 +376,7 @@ void Store::execute_over(std::vector<protocol::SlotRange> slots, const Execution
   }
 
   // The reply depends on all uncommitted records of the slots that were looked at: a key that was found may still be
-  // lost, and so may the removal of a key that was not found (R7).
+  // lost, and so may the removal of a key that was not found [reply-waits].
   std::vector<std::pair<Slot, Sequence>> needs;
   for (const protocol::SlotRange& range : slots) {
     const uint32_t last = std::min(range.last, looked_at.last);

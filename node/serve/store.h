@@ -15,8 +15,8 @@
 #include <string_view>
 #include <vector>
 
-#include "base/keyspace_events.h"
 #include "base/random.h"
+#include "base/settings/keyspace_events.h"
 #include "engine/audience.h"
 #include "engine/database.h"
 #include "engine/value.h"
@@ -33,14 +33,14 @@
 #include "node/transaction/provisional_changes.h"
 #include "node/transaction/slot_notes.h"
 #include "node/transaction/transaction_locks.h"
-#include "protocol/channel_messages.h"
-#include "protocol/command.h"
+#include "protocol/command/command.h"
 #include "protocol/placement_rules.h"
 #include "protocol/reply.h"
 #include "protocol/slot_figures.h"
-#include "protocol/transaction.h"
+#include "protocol/wire/channel_messages.h"
+#include "protocol/wire/transaction.h"
 #include "ring/table.h"
-#include "session/request_batch.h"
+#include "session/client/request_batch.h"
 
 namespace chainring::node {
 
@@ -72,7 +72,7 @@ class Store final : private ChainObserver {
   Store(StoreSink& sink, Random& random);
   ~Store() override;
 
-  // See Chains::apply_table(). The first table has the seed of the database's hashes (R22).
+  // See Chains::apply_table(). The first table has the seed of the database's hashes [slot-coverage].
   [[nodiscard]] Status apply_table(const ring::Table& table, MemberId self, uint64_t lease_number);
 
   // Checks whether a numbered write has run before. The caller executes it only when the result is `fresh`. When the
@@ -93,17 +93,17 @@ class Store final : private ChainObserver {
   // runs(command).
   [[nodiscard]] bool execute(const Execution& execution);
 
-  // Runs all commands of a transaction, with no other command in between and as one record (R8). When a watched key may
-  // have changed, it runs none of them and the reply is null. Returns false while a change of the placement rules would
-  // move a key. A key in another slot is answered by an error. It may be suspended as well. REQUIRES:
+  // Runs all commands of a transaction, with no other command in between and as one record [one-record]. When a watched
+  // key may have changed, it runs none of them and the reply is null. Returns false while a change of the placement
+  // rules would move a key. A key in another slot is answered by an error. It may be suspended as well. REQUIRES:
   // chains().heads(slot, 0), !is_busy(slot).
   [[nodiscard]] bool execute(const protocol::Transaction& transaction, const RequestContext& requested);
 
   // Answers a read at a member that is not the head, under its lease (CRAQ; Terrace and Freedman, 2009). When it reads
   // an uncommitted value, the reply waits until the value is committed. Returns false, and does nothing, when a key has
-  // expired by this member's clock or will within `margin`: only the head decides about expiry (R12). The same when a
-  // key is not served here, as for execute(). It may be suspended as well, and is undone when a record comes for the
-  // slot. REQUIRES: chains().view(slot).active, !is_busy(slot), the arity fits, Database::runs(command), and the
+  // expired by this member's clock or will within `margin`: only the head decides about expiry [head-expires]. The same
+  // when a key is not served here, as for execute(). It may be suspended as well, and is undone when a record comes for
+  // the slot. REQUIRES: chains().view(slot).active, !is_busy(slot), the arity fits, Database::runs(command), and the
   // command only reads.
   [[nodiscard]] bool read(const Execution& execution, Millis margin);
 
@@ -119,7 +119,7 @@ class Store final : private ChainObserver {
   [[nodiscard]] bool refuses_growth(Slot slot, uint64_t memory_max) const;
   // The same about all slots of this node, for routers.
   [[nodiscard]] protocol::MemoryState memory_state(uint64_t memory_max) const;
-  // The slot of a mark that WATCH gave out (protocol/transaction.h); nullopt when it is malformed.
+  // The slot of a mark that WATCH gave out (protocol/wire/transaction.h); nullopt when it is malformed.
   [[nodiscard]] static std::optional<Slot> slot_of_mark(std::string_view mark);
 
   // Whether the request has to wait for locked keys: then it is in line, and this is its ticket (TransactionLocks). Ask
@@ -142,7 +142,7 @@ class Store final : private ChainObserver {
   // Removes expired keys of the slot. Returns false when there were too many to remove them all.
   bool expire_slot(Slot slot, Millis now);
 
-  // Whether these ops are too much for one record, and the bytes of a piece then (R36).
+  // Whether these ops are too much for one record, and the bytes of a piece then [short-records].
   [[nodiscard]] bool needs_pieces(std::span<const std::string> ops) const;
   [[nodiscard]] size_t piece_bytes() const { return piece_bytes_; }
   void set_piece_bytes(size_t bytes) { piece_bytes_ = bytes; }
@@ -157,7 +157,7 @@ class Store final : private ChainObserver {
   // Up to this wall time keys of the slot may have expired, so nothing can be judged by an earlier one.
   [[nodiscard]] Millis expired_by(Slot slot);
   void note_expiry(Slot slot, Millis now);
-  // Commits a transaction, by one record with the decision, home's own ops and the reply (T2, R20).
+  // Commits a transaction, by one record with the decision, home's own ops and the reply [decision-record, run-once].
   void decide(const RequestContext& requested, const Decision& decision, std::string_view ops, std::string reply);
   // The slots in which that has happened since the last call.
   [[nodiscard]] std::vector<Slot> take_decided() { return std::exchange(decided_, {}); }
@@ -167,7 +167,8 @@ class Store final : private ChainObserver {
   // The same for a message to a peer.
   void send_when(Slot slot, Sequence needs, const Destination& to, std::string_view message);
 
-  // ---- clients that wait for elements (store_waiting.cc; R43 to R45) -----------------------------------------------
+  // ---- clients that wait for elements (store_waiting.cc; [waiters-queue, waiter-retries, waiter-turn])
+  // -----------------------------------------------
 
   // With RequestContext::waiter, execute() takes elements only when it is that client's turn; otherwise the reply is
   // null. After a null it waits.
@@ -183,7 +184,8 @@ class Store final : private ChainObserver {
   void forget_waiters_elsewhere();  // in slots that this member does not head
   [[nodiscard]] std::vector<KeyWaiters::Turn> call_waiters(Micros now);
 
-  // ---- executions that take long (store_runs.cc; R50, R51) --------------------------------------------------------
+  // ---- executions that take long (store_runs.cc; [long-command, abort-undoes])
+  // --------------------------------------------------------
 
   // Whether an execution of the slot is suspended. Until it has ended nothing else reads or changes the slot here.
   [[nodiscard]] bool is_busy(Slot slot) const { return busy_slots_[slot]; }
@@ -234,7 +236,7 @@ class Store final : private ChainObserver {
   // Answers by an error instead of executing; a retry gets the same answer.
   void refuse(const RequestContext& requested, std::string_view error);
 
-  // The number of keys that one cluster-wide command may walk over in a turn. It takes some milliseconds (R13).
+  // The number of keys that one cluster-wide command may walk over in a turn. It takes some milliseconds [short-turns].
   static constexpr size_t kKeysPerSlice = 65536;
   // The first of `slots` that the command may cover in one turn; all of them unless it walks over keys. REQUIRES: there
   // is a database().
@@ -266,7 +268,8 @@ class Store final : private ChainObserver {
   void give_up_clients(Micros came_by) { outbox_.give_up_clients(came_by, sink_); }
   [[nodiscard]] Micros oldest_held_client() const { return outbox_.oldest_of_clients(); }
 
-  // Removes expired keys from the slots that this node heads, and makes records of it (R12). Returns their number.
+  // Removes expired keys from the slots that this node heads, and makes records of it [head-expires]. Returns their
+  // number.
   size_t expire(std::span<const protocol::SlotRange> headed, Millis now, size_t keys_max);
 
   [[nodiscard]] Chains& chains() { return chains_; }
@@ -275,7 +278,7 @@ class Store final : private ChainObserver {
   // For the present database, and one that is made later.
   void set_encoding_limits(const engine::EncodingLimits& limits);
 
-  // ---- eviction (store_eviction.cc; R47, R48)
+  // ---- eviction (store_eviction.cc; [heads-evict, room-for-copies])
   // ------------------------------------------------------------------------
 
   // See engine::Database::set_eviction().
@@ -297,15 +300,15 @@ class Store final : private ChainObserver {
   bool free_some(size_t keys_max) { return database_ && database_->free_some(keys_max); }
   [[nodiscard]] size_t held() const { return outbox_.count(); }
   [[nodiscard]] size_t held_bytes() const { return outbox_.bytes(); }
-  // What counts against maxmemory (R11): the database, sender logs, records kept for learners, uncommitted records and
-  // held replies.
+  // What counts against maxmemory [memory-backpressure]: the database, sender logs, records kept for learners,
+  // uncommitted records and held replies.
   [[nodiscard]] uint64_t memory_bytes() const {
     return (database_ ? database_->memory_bytes() : 0) + chains_.remembered_bytes() + chains_.uncommitted_bytes() +
            outbox_.bytes();
   }
   // Compares memory_bytes() with `memory_max` (0: no limit). Near the limit, this member's acknowledgements say so, and
-  // the heads of the slots that it follows refuse writes that need memory (R11). Long before that, copies of slots that
-  // are not served here yet have to wait (CopyRoom).
+  // the heads of the slots that it follows refuse writes that need memory [memory-backpressure]. Long before that,
+  // copies of slots that are not served here yet have to wait (CopyRoom).
   void check_memory(uint64_t memory_max, Micros now);
   [[nodiscard]] protocol::CopyRoom copy_room() const { return room_; }   // as of check_memory()
   [[nodiscard]] uint64_t member_reads() const { return member_reads_; }  // the number of reads that read() has answered
@@ -327,7 +330,7 @@ class Store final : private ChainObserver {
   uint32_t copy_out(Slot slot, engine::CopyCursor& cursor, size_t bytes_max, std::string& ops) override;
   void copy_ops(Slot slot, engine::CopyCursor& cursor, std::string_view record_ops, std::string& out) override;
 
-  // The place of a command's keys by the placement rules (R23).
+  // The place of a command's keys by the placement rules [agreed-slot].
   enum class KeysAt : uint8_t {
     here,       // in the slot of the request
     elsewhere,  // all in another slot: the sender knows other rules
@@ -347,7 +350,7 @@ class Store final : private ChainObserver {
   void count_out_of_memory(const RequestContext& requested);
   [[nodiscard]] static uint64_t bytes_of(std::span<const std::string_view> args);
   [[nodiscard]] static uint64_t bytes_of(const protocol::Transaction& transaction);
-  // A member that is no head has answered a read of key_hashes_ (R49).
+  // A member that is no head has answered a read of key_hashes_ [read-hints].
   void note_member_read(Slot slot);
   void report_uses(Now now);
   [[nodiscard]] bool makes_room(const RequestContext& requested, uint64_t bytes);
@@ -381,8 +384,8 @@ class Store final : private ChainObserver {
   [[nodiscard]] bool may_take_long(const Execution& execution) const;
   [[nodiscard]] static bool may_take_long(const protocol::Transaction& transaction, size_t bytes);
   [[nodiscard]] ResumableExecution* run_of(Slot slot) const;
-  // The record that must be committed before an answer without a record of its own is sent (R7). No keys: the whole
-  // slot.
+  // The record that must be committed before an answer without a record of its own is sent [reply-waits]. No keys: the
+  // whole slot.
   [[nodiscard]] Sequence rests_on(const RequestContext& requested, std::span<const uint64_t> key_hashes);
   void note_answer(const RequestContext& requested, Sequence needs);  // for a write that changed nothing
   // Makes a record of the ops of a request that was executed, and sends reply_ when it may.

@@ -1,4 +1,5 @@
-// Eviction at the head of a slot: it gives up keys while it, or a member behind it, is short of memory (R47, R48).
+// Eviction at the head of a slot: it gives up keys while it, or a member behind it, is short of memory [heads-evict,
+// room-for-copies].
 
 #include <algorithm>
 #include <array>

@@ -1,5 +1,5 @@
 // Executions that take long: suspended when their budget of a turn is used up, resumed in later turns, undone when
-// their slot leaves (R50, R51).
+// their slot leaves [long-command, abort-undoes].
 
 #include <algorithm>
 #include <array>
@@ -7,7 +7,7 @@
 
 #include "node/serve/store.h"
 #include "node/transaction/part_recorder.h"
-#include "protocol/runs.h"
+#include "protocol/wire/runs.h"
 
 namespace chainring::node {
 namespace {
@@ -32,12 +32,12 @@ enum Trait : uint8_t { kLong = 1, kLongWithOptions = 2, kLongWithString = 3 };
 // drop keys, whose memory is freed later.
 uint8_t traits_of(const protocol::CommandSpec& command) {
   if (command.name.find("pop") != std::string_view::npos && command.arity == -2) return kLongWithOptions;
-  const bool on_strings = command.group == "string" && command.id != protocol::CommandId::lcs;
+  const bool on_strings = command.group == protocol::Group::string && command.id != protocol::CommandId::lcs;
   if (on_strings && command.name.find("get") != std::string_view::npos) return kLongWithString;
   if (command.id == protocol::CommandId::xautoclaim || command.id == protocol::CommandId::xgroup_delconsumer)
     return kLong;
   const bool one_slot = command.routing == protocol::Routing::slot;
-  if ((command.flags & protocol::kFast) != 0 || !one_slot || on_strings || command.complexity == "O(1)") return 0;
+  if (command.has(protocol::kFast) || !one_slot || on_strings || command.complexity == "O(1)") return 0;
   return kLong;
 }
 
@@ -215,7 +215,8 @@ void Store::go_on(std::unique_ptr<ResumableExecution> run, bool ended) {
 }
 
 // Takes back what cannot stay as it is. A change that is too long for one record becomes a transaction of this slot
-// alone: it is noted in pieces, decided, and carried out like any other (R36). Returns whether that has ended.
+// alone: it is noted in pieces, decided, and carried out like any other [short-records]. Returns whether that has
+// ended.
 bool Store::wind_up(ResumableExecution& run) {
   ResumableExecution::Ending& ending = run.ending;
   if (run.finds_keys && !ending.undone) {

@@ -3,14 +3,14 @@
 #include <vector>
 
 #include "node/serve/store.h"
-#include "protocol/blocking.h"
+#include "protocol/command/blocking.h"
 
 namespace chainring::node {
 namespace {
 
 engine::ValueType awaited_type(const protocol::CommandSpec& command) {
-  if (command.group == "stream") return engine::ValueType::stream;
-  return command.group == "sorted-set" ? engine::ValueType::zset : engine::ValueType::list;
+  if (command.group == protocol::Group::stream) return engine::ValueType::stream;
+  return command.group == protocol::Group::sorted_set ? engine::ValueType::zset : engine::ValueType::list;
 }
 
 KeyWaiters::Waiter waiter_of(const RequestContext& requested) { return {requested.to.link, requested.waiter}; }

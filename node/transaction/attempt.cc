@@ -51,8 +51,8 @@ Attempt::Part Attempt::reach(Slot slot) {
   return {*link, epoch};
 }
 
-// T13: who holds locks waits only for higher slots, so nobody waits for ever. A process takes its steps in their order,
-// so only the next process has to wait for their results.
+// [no-deadlock]: who holds locks waits only for higher slots, so nobody waits for ever. A process takes its steps in
+// their order, so only the next process has to wait for their results.
 void Attempt::lock(Locking locking, const std::vector<std::string>& marks) {
   std::map<int, Step> steps;
   const auto step_in = [&](Slot slot) -> Step& {
@@ -183,7 +183,7 @@ void Attempt::vote() {
     messenger_.send(link, protocol::FrameType::prepare, encode(protocol::Prepare{id_, peer.steps, records_}));
   }
   for (const auto& peer : peers_) wait_until([&] { return peer.second.voted; });
-  // T16: a key that one step has shown had expired by the time of another one.
+  // [transaction-time]: a key that one step has shown had expired by the time of another one.
   if (now_ >= valid_until_) give_up({protocol::Vote::Verdict::moved});
 }
 

@@ -1,5 +1,5 @@
 // One attempt at a transaction, as home sees it: the steps that it sends to the heads of slots, their results, and the
-// votes (T13, T16, T17).
+// votes [no-deadlock, transaction-time, late-is-void].
 //
 // Pure. Thread-safety: none; one owner. What the constructor gets is not owned and outlives it. Limits: few steps are
 // unanswered at each process; results count against maxmemory-transactions.
@@ -15,7 +15,7 @@
 #include "node/node_state.h"
 #include "node/serve/paced_fiber.h"
 #include "node/transaction/messenger.h"
-#include "protocol/transaction_messages.h"
+#include "protocol/wire/transaction_messages.h"
 
 namespace chainring::node {
 
@@ -54,7 +54,7 @@ class Attempt {
   enum class Locking : uint8_t {
     marked,    // steps lock their keys as they come
     at_once,   // also the known keys, if they are free
-    in_order,  // the same, and it waits for them (T13)
+    in_order,  // the same, and it waits for them [no-deadlock]
   };
   void lock(Locking locking, const std::vector<std::string>& marks);
 

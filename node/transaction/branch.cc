@@ -188,7 +188,7 @@ void Branch::send_results() {
   fiber_->wait_until([this] { return via_ == kNoConn || state_.transport.unsent(via_) <= kUnsentBytesMax; });
 }
 
-// T1, T17: under the lease, and under the very epoch that home knows.
+// [vote-under-lease, late-is-void]: under the lease, and under the very epoch that home knows.
 void Branch::check_head(Slot slot, Epoch epoch) {
   const Chains& chains = store_.chains();
   const bool heads = slot < kSlotCount && state_.serving() && chains.heads(slot, 0) && chains.epoch(slot) == epoch;
@@ -236,7 +236,7 @@ void Branch::lock(const Step& step, std::span<const uint64_t> keys) {
   locks.claim(step.slot, id_, keys);
 }
 
-// T10: a watched key is judged once it is locked.
+// [readers-vote]: a watched key is judged once it is locked.
 void Branch::lock_marked(const Step& step, Part& part) {
   const std::vector<std::string> marks(step.args.begin(), step.args.end());
   std::vector<uint64_t> keys = step.hashes;
@@ -269,7 +269,7 @@ void Branch::lock_named(const Step& step, const engine::ParsedStep& parsed, Part
   for (const std::string_view key : own) note_shown(step, key, part);
 }
 
-// T16. Only the first sight of a key counts: later deadlines are the transaction's own.
+// [transaction-time]. Only the first sight of a key counts: later deadlines are the transaction's own.
 void Branch::note_shown(const Step& step, std::string_view key, Part& part) {
   const engine::Database& database = *store_.database();
   if (!part.shown.insert(shown_name(database.hash_of(key), step.db)).second) return;
@@ -293,8 +293,7 @@ RequestContext Branch::request_in(Slot slot) const {
 
 // As in Redis, what has begun to write goes on.
 bool Branch::has_room(const Step& step, const engine::ParsedStep& parsed, Part& part) {
-  const bool grows =
-      parsed.command == nullptr ? step.kind == Kind::write : (parsed.command->flags & protocol::kDenyOom) != 0;
+  const bool grows = parsed.command == nullptr ? step.kind == Kind::write : parsed.command->has(protocol::kDenyOom);
   if (!grows || part.has_room || step.on_full == Step::OnFull::goes_on) return true;
   part.has_room = store_.admits_growth(request_in(step.slot), step.args);
   return part.has_room;
@@ -359,7 +358,7 @@ protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep&
 }
 
 // Covers the slots up to the first one for which it would have to wait. A transaction that has voted may be
-// acknowledged already (T11); it waits for nobody, so waiting for it is safe.
+// acknowledged already [prepared-hidden]; it waits for nobody, so waiting for it is safe.
 protocol::StepResult Branch::walk(const Step& step, const engine::ParsedStep& parsed) {
   const TransactionLocks& locks = store_.locks();
   std::vector<protocol::TransactionId> earlier;
@@ -398,8 +397,8 @@ protocol::StepResult Branch::walk(const Step& step, const engine::ParsedStep& pa
 
 // ---- the vote -------------------------------------------------------------------------------------------------------
 
-// A part that has only read is a record, too (T10). Else its next head could acknowledge a write of these keys while
-// other slots still show what was before the transaction.
+// A part that has only read is a record, too [readers-vote]. Else its next head could acknowledge a write of these keys
+// while other slots still show what was before the transaction.
 void Branch::prepare(std::string_view payload) {
   const auto prepare = decode<protocol::Prepare>(payload);
   if (!prepare || prepare->before != steps_) give_up(Verdict::moved);

@@ -1,5 +1,5 @@
-// What one attempt at a transaction does at this node: it locks keys, runs steps, and votes (T1, T3, T8 to T17). It has
-// a *part* in each slot in which it has locked keys.
+// What one attempt at a transaction does at this node: it locks keys, runs steps, and votes [vote-under-lease,
+// durable-vote, all-or-nothing]. It has a *part* in each slot in which it has locked keys.
 //
 // Pure. Thread-safety: none; one owner. The state and the messenger are not owned and outlive it. Limits: home sends
 // few steps ahead; changes count against maxmemory-transactions.
@@ -16,7 +16,7 @@
 #include "node/node_state.h"
 #include "node/serve/paced_fiber.h"
 #include "node/transaction/messenger.h"
-#include "protocol/transaction_messages.h"
+#include "protocol/wire/transaction_messages.h"
 
 namespace chainring::node {
 

@@ -20,7 +20,7 @@ bool Decisions::is_committed(const TransactionId& id) const {
          std::any_of(kept->second.begin(), kept->second.end(), [&](const Decision& one) { return one.id == id; });
 }
 
-// T5: the decision is kept until every slot has carried it out.
+// [decision-kept]: the decision is kept until every slot has carried it out.
 void Decisions::on_finished(const protocol::Finished& finished) {
   const auto told = told_.find(finished.id);
   if (told == told_.end()) return;
@@ -34,14 +34,14 @@ void Decisions::on_finished(const protocol::Finished& finished) {
   state_.store.change(home, state_.lease.wall(state_.now.mono), ops);
 }
 
-// T4: what home's head does not know was not committed, and never will be.
+// [presumed-abort]: what home's head does not know was not committed, and never will be.
 void Decisions::on_ask(ConnId via, const protocol::AskOutcome& ask) {
   const Slot home = ask.id.home;
   if (home >= kSlotCount || !state_.serving() || !state_.store.chains().heads(home, ask.id.epoch)) return;
   if (!state_.store.is_noting(ask.id)) send(via, {ask.id, ask.slots, is_committed(ask.id)});
 }
 
-// T2: nobody hears of a decision before it is committed.
+// [decision-record]: nobody hears of a decision before it is committed.
 void Decisions::send(ConnId link, const protocol::Outcome& outcome) {
   const Slot home = outcome.id.home;
   state_.store.send_when(home, state_.store.chains().rests_on(home, {}),

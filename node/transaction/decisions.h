@@ -1,5 +1,5 @@
 // The committed transactions whose home this node heads. Their outcome is told until every slot has carried it out, and
-// the next head takes them over (T2, T4, T5).
+// the next head takes them over [decision-record, presumed-abort, decision-kept].
 //
 // Pure. Thread-safety: none; one owner. The state and the messenger are not owned and outlive it.
 #pragma once
@@ -9,7 +9,7 @@
 
 #include "node/node_state.h"
 #include "node/transaction/messenger.h"
-#include "protocol/transaction_messages.h"
+#include "protocol/wire/transaction_messages.h"
 
 namespace chainring::node {
 

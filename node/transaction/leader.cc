@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "node/transaction/slot_notes.h"
 #include "protocol/reply.h"
-#include "protocol/runs.h"
+#include "protocol/wire/runs.h"
 
 namespace chainring::node {
 namespace {
@@ -102,7 +102,7 @@ void TransactionLeader::lock_keys(Running& running) {
 DeferredReply TransactionLeader::start(Running& running, const protocol::QueuedCommand& command) {
   const RequestContext& requested = running.requested;
   if (!protocol::runs_script(*command.spec)) {
-    const bool needs_memory = (command.spec->flags & protocol::kDenyOom) != 0;
+    const bool needs_memory = command.spec->has(protocol::kDenyOom);
     return start_command(
         {state_, *running.attempt, *command.spec, command.args, command.db, requested.resp, needs_memory});
   }
@@ -135,7 +135,7 @@ void TransactionLeader::execute(Running& running) {
   }
 }
 
-// T17: only the present attempt counts.
+// [late-is-void]: only the present attempt counts.
 TransactionLeader::Running* TransactionLeader::find(ConnId via, const TransactionId& id) const {
   const auto at = attempts_.find(id);
   return at != attempts_.end() && at->second->attempt->uses(via) ? at->second : nullptr;
@@ -154,8 +154,8 @@ void TransactionLeader::on_vote(ConnId via, const protocol::Vote& vote) {
 
 // ---- its end --------------------------------------------------------------------------------------------------------
 
-// T1: under the lease and the epoch in which the votes were asked for. A sender that has heard nothing may have given
-// the transaction up and written again: then it must not run behind that (R20).
+// [vote-under-lease]: under the lease and the epoch in which the votes were asked for. A sender that has heard nothing
+// may have given the transaction up and written again: then it must not run behind that [run-once].
 void TransactionLeader::conclude(Running& running) {
   const Attempt& attempt = *running.attempt;
   if (attempt.failure()) return fail(running, Attempt::Failure(*attempt.failure()));
@@ -191,7 +191,7 @@ void TransactionLeader::end_attempt(Running& running, bool committed) {
   running.attempt.reset();
 }
 
-// All locks are released before it waits (T13).
+// All locks are released before it waits [no-deadlock].
 void TransactionLeader::fail(Running& running, const Attempt::Failure& failure) {
   if (failure.verdict == Verdict::refused) return refuse(running, failure.error);
   end_attempt(running);
@@ -275,7 +275,7 @@ bool TransactionLeader::may_wait_on(const Running& running) const {
 }
 
 // A sender gives its request up after request-timeout-ms without a message, and then nobody knows whether it ran. So it
-// is told in time that the transaction is under way, or that is refused before (T18).
+// is told in time that the transaction is under way, or that is refused before [abort-is-told].
 void TransactionLeader::work() {
   const Micros now = state_.now.mono;
   if (now < work_at_) return;

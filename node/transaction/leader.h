@@ -1,13 +1,13 @@
-// Leads the transactions over several slots whose home this node heads (docs/conversations.md; T1 to T19). Each runs on
-// a fiber. Its commands run as steps at the heads of their keys, and a two-phase commit ends it, whose decision is a
-// record of home.
+// Leads the transactions over several slots whose home this node heads (docs/conversations.md; [all-or-nothing]). Each
+// runs on a fiber. Its commands run as steps at the heads of their keys, and a two-phase commit ends it, whose decision
+// is a record of home.
 //
 // A transaction is attempted until it is decided or answered. When a key is locked, the next attempt locks all keys
 // that are known by then in order, and waits in line. When a slot has moved, or a link has closed, it begins again,
 // too.
 //
 // Pure. Thread-safety: none; one owner. What the constructor gets is not owned and outlives it. Limits: those of one
-// transaction (protocol/transaction.h), kAttemptsMax, maxmemory-transactions.
+// transaction (protocol/wire/transaction.h), kAttemptsMax, maxmemory-transactions.
 #pragma once
 
 #include <map>
@@ -26,7 +26,7 @@
 #include "node/transaction/participant.h"
 #include "node/transaction/spanning_script.h"
 #include "node/transaction/tasks.h"
-#include "protocol/transaction.h"
+#include "protocol/wire/transaction.h"
 
 namespace chainring::node {
 
@@ -46,11 +46,12 @@ class TransactionLeader {
   TransactionLeader(NodeState& state, Participant& participant, Messenger& messenger, Tasks& tasks)
       : state_(state), participant_(participant), messenger_(messenger), tasks_(tasks) {}
 
-  // Leads the transaction, and answers the request. `payload`: as protocol/transaction.h has it. `single`: it is one
-  // command without MULTI. REQUIRES: chains().heads(requested.slot, 0).
+  // Leads the transaction, and answers the request. `payload`: as protocol/wire/transaction.h has it. `single`: it is
+  // one command without MULTI. REQUIRES: chains().heads(requested.slot, 0).
   void begin(const RequestContext& requested, std::string_view payload, uint8_t db, bool single);
-  // The request came again, maybe by another link, while its transaction is under way: it will be answered there (T6).
-  // Returns false when there is none. Call it for each write of a router: it also tells what its sender has given up.
+  // The request came again, maybe by another link, while its transaction is under way: it will be answered there
+  // [transaction-once]. Returns false when there is none. Call it for each write of a router: it also tells what its
+  // sender has given up.
   [[nodiscard]] bool answer_there(const RequestContext& again);
 
   void on_results(ConnId via, protocol::StepResults results);

@@ -9,8 +9,8 @@
 #include <string_view>
 
 #include "base/ids.h"
-#include "base/transport.h"
-#include "protocol/frame.h"
+#include "base/world/transport.h"
+#include "protocol/wire/frame.h"
 
 namespace chainring::node {
 

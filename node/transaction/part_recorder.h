@@ -1,5 +1,5 @@
-// Makes the records by which a slot votes and carries out an outcome (T3). A long change is noted in pieces, each in a
-// record of its own, and carried out in as many (R36). Its keys stay hidden until the last one.
+// Makes the records by which a slot votes and carries out an outcome [durable-vote]. A long change is noted in pieces,
+// each in a record of its own, and carried out in as many [short-records]. Its keys stay hidden until the last one.
 //
 // Few bytes are uncommitted at a time, so that the records of others do not wait behind them.
 //
@@ -14,7 +14,7 @@
 
 #include "node/serve/paced_fiber.h"
 #include "node/serve/store.h"
-#include "protocol/transaction_messages.h"
+#include "protocol/wire/transaction_messages.h"
 
 namespace chainring::node {
 

@@ -17,7 +17,8 @@ void Participant::on_frame(ConnId via, FrameType type, std::string_view payload)
   reader(id, before);
   if (reader.failed() || id.home >= kSlotCount) return;
   if (!open_.contains(id)) {
-    // T17: what was lost of an attempt does not begin in the middle. Who leads one under an old epoch may be gone.
+    // [late-is-void]: what was lost of an attempt does not begin in the middle. Who leads one under an old epoch may be
+    // gone.
     const bool begins =
         before == 0 && state_.table.range(id.home).epoch <= id.epoch && open_.size() < kBranchesMax && !full_;
     if (!begins) return messenger_.send(via, FrameType::vote, encode(protocol::Vote{id, kMoved}));
@@ -47,7 +48,7 @@ void Participant::fail(const TransactionId& id, protocol::Vote::Verdict verdict,
   end(id);
 }
 
-// It leaves the lines at once, and its claims end later: so nothing is granted to an attempt that is over (T19).
+// It leaves the lines at once, and its claims end later: so nothing is granted to an attempt that is over [undo-wakes].
 void Participant::end(const TransactionId& id) {
   const auto open = open_.find(id);
   if (open == open_.end()) return;
@@ -90,7 +91,7 @@ void Participant::link_closed(ConnId link) {
   fail_if([link](const Branch& branch) { return branch.via() == link; });
 }
 
-// R51: a promise, or a search for keys that would move, finds the slots as their records say.
+// [abort-undoes]: a promise, or a search for keys that would move, finds the slots as their records say.
 void Participant::follow_table(bool all) {
   fail_if([&](const Branch& branch) { return all || !branch.fits(state_.table); });
   if (state_.store.database() == nullptr) return;

@@ -1,7 +1,7 @@
 // This node as a participant of transactions over several slots (docs/conversations.md).
 //
 // Before its vote an attempt is a Branch in memory, which ends with the link by which it came. Then its parts are
-// records, and only home's outcome ends them (T3).
+// records, and only home's outcome ends them [durable-vote].
 //
 // Pure. Thread-safety: none; one owner. What the constructor gets is not owned and outlives it.
 #pragma once
@@ -17,7 +17,7 @@
 #include "node/transaction/branch.h"
 #include "node/transaction/messenger.h"
 #include "node/transaction/tasks.h"
-#include "protocol/transaction_messages.h"
+#include "protocol/wire/transaction_messages.h"
 
 namespace chainring::node {
 

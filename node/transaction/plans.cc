@@ -6,7 +6,7 @@
 
 #include "base/text.h"
 #include "engine/step.h"
-#include "protocol/blocking.h"
+#include "protocol/command/blocking.h"
 #include "protocol/split_replies.h"
 
 namespace chainring::node {
@@ -187,15 +187,14 @@ DeferredReply start_command(PlannedCommand command) {
     together = together && command.keys.back().slot == command.keys.front().slot;
   }
   if (protocol::uses_key_patterns(spec, command.args)) return known_reply(command.attempt, run_with_guests(command));
-  // Messages leave with home's record (R55).
+  // Messages leave with home's record [channel-order].
   if (together) return run_in_slot(command, command.keys.empty() ? command.attempt.id().home : command.keys[0].slot);
   const bool lacks_value = spec.step > 1 && (command.args.size() - 1) % static_cast<size_t>(spec.step) != 0;
   if (!well_formed || lacks_value) return known_reply(command.attempt, command.syntax_error());
-  if ((spec.flags & protocol::kApartEach) != 0) return run_at_each(command);
-  if ((spec.flags & protocol::kApartFirst) != 0) return known_reply(command.attempt, run_at_first(command));
-  if ((spec.flags & protocol::kApartPass) != 0) return known_reply(command.attempt, pass_element(command));
-  return known_reply(command.attempt,
-                     (spec.flags & protocol::kApartMove) != 0 ? move_value(command) : run_with_guests(command));
+  if (spec.has(protocol::kApartEach)) return run_at_each(command);
+  if (spec.has(protocol::kApartFirst)) return known_reply(command.attempt, run_at_first(command));
+  if (spec.has(protocol::kApartPass)) return known_reply(command.attempt, pass_element(command));
+  return known_reply(command.attempt, spec.has(protocol::kApartMove) ? move_value(command) : run_with_guests(command));
 }
 
 }  // namespace chainring::node

@@ -13,7 +13,7 @@
 
 #include "node/node_state.h"
 #include "node/transaction/attempt.h"
-#include "protocol/command.h"
+#include "protocol/command/command.h"
 
 namespace chainring::node {
 

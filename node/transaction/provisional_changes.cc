@@ -72,7 +72,7 @@ void ProvisionalChanges::dismiss_guests(Slot slot, Change& change) {
   ASSERT(applied.ok(), "what is there can be dropped");
 }
 
-// T19: a client in BLPOP was not called while a step had taken the element away.
+// [undo-wakes]: a client in BLPOP was not called while a step had taken the element away.
 void ProvisionalChanges::take_back(Slot slot, Change& change) {
   database_.roll_back(change.undo);
   change.applied = false;

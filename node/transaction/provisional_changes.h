@@ -1,7 +1,7 @@
 // What steps have changed in the database of a head, before their transaction's outcome. No record has these changes.
 //
-// Who reads a changed key waits for its lock (T8). Who looks at a whole slot does not wait: small changes are taken
-// back for that one, and applied again before the next step.
+// Who reads a changed key waits for its lock [key-isolation]. Who looks at a whole slot does not wait: small changes
+// are taken back for that one, and applied again before the next step.
 //
 // Pure. Thread-safety: none; one owner. The database and the waiters are not owned and outlive it.
 #pragma once
@@ -19,7 +19,7 @@
 #include "engine/keyspace/undo.h"
 #include "engine/pacer.h"
 #include "node/serve/key_waiters.h"
-#include "protocol/transaction_messages.h"
+#include "protocol/wire/transaction_messages.h"
 
 namespace chainring::node {
 

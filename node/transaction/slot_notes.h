@@ -13,21 +13,21 @@
 #include "base/ids.h"
 #include "engine/database.h"
 #include "node/transaction/transaction_locks.h"
-#include "protocol/transaction_messages.h"
+#include "protocol/wire/transaction_messages.h"
 
 namespace chainring::node {
 
-// Of a slot that has voted yes: what it will do when the transaction is committed (T3).
+// Of a slot that has voted yes: what it will do when the transaction is committed [durable-vote].
 struct LockNote {
   std::vector<uint64_t> keys;  // hashes, ascending; none: the whole slot
-  std::string_view ops;        // empty when they are in pieces, each in a note of its own (R36)
+  std::string_view ops;        // empty when they are in pieces, each in a note of its own [short-records]
   template <class A>
   void fields(A& a) {
     a(keys, ops);
   }
 };
 
-// Of home: the transaction is committed, and these slots have not all carried it out yet (T5).
+// Of home: the transaction is committed, and these slots have not all carried it out yet [decision-kept].
 struct Decision {
   protocol::TransactionId id;
   std::vector<Slot> slots;

@@ -9,7 +9,7 @@
 #include "engine/script/host.h"
 #include "node/serve/script_calls.h"
 #include "node/transaction/plans.h"
-#include "protocol/transaction.h"
+#include "protocol/wire/transaction.h"
 
 namespace chainring::node {
 

@@ -1,4 +1,4 @@
-// The fibers on which transactions are led, run and carried out. They take turns within one budget (R13).
+// The fibers on which transactions are led, run and carried out. They take turns within one budget [short-turns].
 //
 // Pure. Thread-safety: none; one owner. Limits: those who start tasks bound their number.
 #pragma once

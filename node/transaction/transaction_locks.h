@@ -1,4 +1,5 @@
-// Which keys transactions over several slots have locked, and who waits for them in line (T8, T11 to T13).
+// Which keys transactions over several slots have locked, and who waits for them in line [key-isolation,
+// prepared-hidden, key-queue, no-deadlock].
 //
 // A *claim* is a lock in the memory of a slot's head. It keeps others from writing the key and from locking it,
 // and from reading it once a step has changed something. A
@@ -21,7 +22,7 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "protocol/transaction_messages.h"
+#include "protocol/wire/transaction_messages.h"
 
 namespace chainring::node {
 
@@ -65,7 +66,7 @@ class TransactionLocks {
 
   // ---- locks --------------------------------------------------------------------------------------------------------
 
-  // Whether the transaction can claim these keys now. Who has a claim in the slot passes the line there (T13).
+  // Whether the transaction can claim these keys now. Who has a claim in the slot passes the line there [no-deadlock].
   [[nodiscard]] bool may_claim(Slot slot, const TransactionId& id, std::span<const uint64_t> keys) const;
   // Adds the keys to its claim.
   void claim(Slot slot, const TransactionId& id, std::span<const uint64_t> keys);

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "protocol/transaction_messages.h"
+#include "protocol/wire/transaction_messages.h"
 
 namespace chainring::node {
 namespace {

@@ -12,7 +12,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "base/transport.h"
+#include "base/world/transport.h"
 #include "node/member_links.h"
 #include "node/node_state.h"
 #include "node/serve/execution.h"
@@ -20,7 +20,7 @@
 #include "node/transaction/leader.h"
 #include "node/transaction/messenger.h"
 #include "node/transaction/participant.h"
-#include "protocol/frame.h"
+#include "protocol/wire/frame.h"
 
 namespace chainring::node {
 

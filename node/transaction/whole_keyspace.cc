@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "engine/keyspace/cursor.h"
+#include "engine/generic/cursor.h"
 #include "engine/step.h"
 #include "node/transaction/plans.h"
 #include "protocol/lock_keys.h"

@@ -7,9 +7,9 @@
 #include <array>
 #include <cstddef>
 
-#include "base/latency.h"
+#include "base/metrics/latency.h"
 #include "base/time.h"
-#include "protocol/load_messages.h"
+#include "protocol/wire/load_messages.h"
 
 namespace chainring::session {
 

@@ -102,7 +102,8 @@ void Dispatcher::send(SlotQueue& queue, Outstanding& request, Lane& lane) {
 void Dispatcher::queue_for_head(SlotQueue& queue, Outstanding& request, Micros now) {
   Lane* const lane = lanes_.lane(request.place);
   if (!queue.parked() && lane != nullptr && lane->open()) {
-    const bool waits = queue.must_wait(request) || check_poison(request, now) != PoisonCheck::clear;  // R10, R13
+    const bool waits =
+        queue.must_wait(request) || check_poison(request, now) != PoisonCheck::clear;  // [client-order, short-turns]
     if (!waits) return send(queue, request, *lane);
     drain(queue, now);
   }
@@ -111,7 +112,7 @@ void Dispatcher::queue_for_head(SlotQueue& queue, Outstanding& request, Micros n
 }
 
 // The member to which a read goes, other than `but` (nullptr excludes none). nullptr when the read must wait in the
-// order of the head (R10), or when no other member can be asked.
+// order of the head [client-order], or when no other member can be asked.
 Lane* Dispatcher::reader_for(const SlotQueue& queue, const Outstanding& read, const Lane* but) {
   const std::span<Lane* const> chain = lanes_.chain(read.place);
   if (!read.may_be_replica_read() || chain.size() < 2) return nullptr;
@@ -171,7 +172,7 @@ void Dispatcher::on_reply(Outstanding& request, const protocol::Reply& reply, st
   if (request.replica_read) return on_replica_reply(queue, request, reply, body, now);
   switch (reply.status) {
     case protocol::ReplyStatus::done:
-      if (is_slot(request.place) && reply.epoch < queue.epoch()) break;  // R5
+      if (is_slot(request.place) && reply.epoch < queue.epoch()) break;  // [lease-check]
       if (!request.is_write() && queue.would_overtake(request)) break;
       if (!take_answer(queue, request, reply.epoch, body)) break;
       return advance_parked(queue, now);
@@ -222,7 +223,7 @@ void Dispatcher::on_reply(Outstanding& request, const protocol::Reply& reply, st
 
 void Dispatcher::on_replica_reply(SlotQueue& queue, Outstanding& read, const protocol::Reply& reply,
                                   std::string_view body, Micros now) {
-  const bool done = reply.status == protocol::ReplyStatus::done && reply.epoch >= queue.epoch();  // R5
+  const bool done = reply.status == protocol::ReplyStatus::done && reply.epoch >= queue.epoch();  // [lease-check]
   if (!done || !take_answer(queue, read, reply.epoch, body)) {
     if (reply.status == protocol::ReplyStatus::ask_head) ++reads_.referred;
     redirect_to_head(queue, read, now);
@@ -231,8 +232,9 @@ void Dispatcher::on_replica_reply(SlotQueue& queue, Outstanding& read, const pro
 }
 
 // Passes the answer on. The answer to a read is held while earlier requests of its client for this slot are not
-// answered: one of those may come back and run again, and would then see a later state than the read did (R10). This
-// delays nothing, as the client gets its answers in its order anyway. Returns false when no more answers can be held.
+// answered: one of those may come back and run again, and would then see a later state than the read did
+// [client-order]. This delays nothing, as the client gets its answers in its order anyway. Returns false when no more
+// answers can be held.
 bool Dispatcher::take_answer(SlotQueue& queue, Outstanding& request, Epoch epoch, std::string_view reply) {
   const bool early = !request.is_write() && has_earlier_pending(queue, request);
   if (early && (!queue.can_hold() || held_bytes_ + reply.size() > kHeldBytesMax)) return false;
@@ -349,7 +351,7 @@ void Dispatcher::on_lost(Outstanding& request, const Lane& lane, Micros now) {
 }
 
 // The tail of a chain answers its writes, so answers may be lost: on the link that broke, or (nullptr) because another
-// member is the tail than the router thought. The head is asked again, by the numbers of the writes (R38).
+// member is the tail than the router thought. The head is asked again, by the numbers of the writes [head-owes].
 void Dispatcher::ask_heads_again(const Lane* broken, Micros now) {
   std::vector<Outstanding*> writes;
   for (Outstanding& request : by_deadline_) {
@@ -367,9 +369,9 @@ void Dispatcher::ask_heads_again(const Lane* broken, Micros now) {
   }
 }
 
-// A request under which two members lapsed may be what stopped them, and is not tried again (R13). A member may be
-// silent while others serve the place without it. Then it is about to lapse, or will turn out to be alive; the router
-// waits for that.
+// A request under which two members lapsed may be what stopped them, and is not tried again [short-turns]. A member may
+// be silent while others serve the place without it. Then it is about to lapse, or will turn out to be alive; the
+// router waits for that.
 Dispatcher::PoisonCheck Dispatcher::check_poison(const Outstanding& request, Micros now) const {
   PoisonCheck poison = PoisonCheck::confirmed;
   for (const MemberId member : request.lost_at) {
@@ -432,8 +434,9 @@ bool Dispatcher::waits_for(const Lane& lane) const {
                      [&](const Outstanding& one) { return one.lane == &lane || lanes_.lane(one.place) == &lane; });
 }
 
-// Misplaced requests that have not run begin anew in their right place, in their order (R10, R20). A write that may
-// have run is settled here first, and so is a read that is in flight at some member. Requests behind those wait.
+// Misplaced requests that have not run begin anew in their right place, in their order [client-order, run-once]. A
+// write that may have run is settled here first, and so is a read that is in flight at some member. Requests behind
+// those wait.
 void Dispatcher::return_misplaced(SlotQueue& queue) {
   std::vector<Outstanding*> not_run;
   for (Outstanding& request : queue.requests()) {
@@ -444,8 +447,8 @@ void Dispatcher::return_misplaced(SlotQueue& queue) {
   give_back_waiting(queue, not_run, [this](const Submission& anew) { receiver_.reroute(anew); });
 }
 
-// What a client has sent behind a script that begins again runs behind it (R10). A write that may have run already is
-// settled by its number first.
+// What a client has sent behind a script that begins again runs behind it [client-order]. A write that may have run
+// already is settled by its number first.
 void Dispatcher::postpone_behind_scripts(SlotQueue& queue) {
   std::vector<Outstanding*> behind;
   for (Outstanding& request : queue.requests()) {

@@ -1,9 +1,9 @@
-// Sends requests that concern a single place (R10, R20, R21; docs/conversations.md, "Requests").
-// A router sends to all places by it, a node to those of the coordinators' leader. Writes are numbered, so that they
-// run once however often they are sent. Requests leave in the order in which they came and are kept until they are
-// answered. While a place is not served, its requests are parked. At its deadline a request is given up. Reads that any
-// member may answer go to any member of the chain. They have no order with requests of other clients. When such a read
-// comes back unanswered, it goes to another member or waits in the order of the head.
+// Sends requests that concern a single place ([client-order, run-once, read-fallback]; docs/conversations.md,
+// "Requests"). A router sends to all places by it, a node to those of the coordinators' leader. Writes are numbered, so
+// that they run once however often they are sent. Requests leave in the order in which they came and are kept until
+// they are answered. While a place is not served, its requests are parked. At its deadline a request is given up. Reads
+// that any member may answer go to any member of the chain. They have no order with requests of other clients. When
+// such a read comes back unanswered, it goes to another member or waits in the order of the head.
 //
 // Thread-safety: none. Lanes, the Receiver and the random source are not owned and outlive it.
 #pragma once
@@ -19,7 +19,7 @@
 
 #include "base/random.h"
 #include "base/time.h"
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 #include "session/sender/lanes.h"
 #include "session/sender/outstanding.h"
 #include "session/sender/reader.h"

@@ -12,9 +12,9 @@
 
 #include "base/fifo.h"
 #include "base/time.h"
-#include "base/transport.h"
-#include "protocol/frame.h"
-#include "session/pieces.h"
+#include "base/world/transport.h"
+#include "protocol/wire/frame.h"
+#include "session/peer/pieces.h"
 #include "session/sender/answer_times.h"
 #include "session/sender/outstanding.h"
 
@@ -45,7 +45,7 @@ class Lane {
   [[nodiscard]] std::vector<InFlight*> close();
 
   // Gives `item` the next id, which `header` then carries, and sends the frame. REQUIRES: open(), !item.lane.
-  // Frames of one `order` do not pass each other (R10).
+  // Frames of one `order` do not pass each other [client-order].
   template <class Header>
   void send(InFlight& item, protocol::FrameType type, Header& header, std::string_view tail,
             PieceSender::Order order = PieceSender::kUnordered) {
@@ -74,7 +74,7 @@ class Lane {
   // The item that is in flight with this id; nullptr for none.
   [[nodiscard]] InFlight* find(uint64_t id) const;
   // Takes the item out of flight; its reply will be ignored. `owed`: a reply will come by this link all the same. Those
-  // to writes may come from elsewhere (R37). REQUIRES: item.lane == this.
+  // to writes may come from elsewhere [tail-answers]. REQUIRES: item.lane == this.
   void forget(InFlight& item, bool owed);
   [[nodiscard]] std::vector<InFlight*> in_flight() const;  // in the order in which they were sent
 

@@ -11,7 +11,7 @@
 #include "base/ids.h"
 #include "base/shared_bytes.h"
 #include "base/time.h"
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 #include "session/clients.h"
 
 namespace chainring::session {
@@ -63,8 +63,8 @@ struct Outstanding : InFlight {
   bool held = false;              // a read whose answer is in `answer` and waits for earlier requests of its client
   bool holds = false;             // a held read waits for this request, or did
   uint16_t unknown_outcomes = 0;  // unknown outcomes in its place when it was sent last, see SlotQueue
-  uint32_t attempt = 0;           // the attempt under which it was sent last (R10)
-  uint64_t number = 0;            // the number of a write (R20)
+  uint32_t attempt = 0;           // the attempt under which it was sent last [client-order]
+  uint64_t number = 0;            // the number of a write [run-once]
   Micros came_at = 0;
   Micros sent_at = 0;  // the last time
   Micros deadline = 0;
@@ -72,7 +72,8 @@ struct Outstanding : InFlight {
   Recipient to;
   SharedBytes bytes;
   SharedBytes answer;
-  // The member that answers it if it is a write (R37): the tail of the chain whose head it was sent to, or that head.
+  // The member that answers it if it is a write [tail-answers]: the tail of the chain whose head it was sent to, or
+  // that head.
   MemberId tail = kNoMember;
   // The last two members that received it and gave no answer.
   std::array<MemberId, 2> lost_at = {kNoMember, kNoMember};

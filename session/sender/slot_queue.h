@@ -1,4 +1,5 @@
-// The requests of one place that are not answered yet: their order, their numbers, and whether they wait (R10, R20).
+// The requests of one place that are not answered yet: their order, their numbers, and whether they wait [client-order,
+// run-once].
 //
 // A place is *flowing* when requests leave as they come, and *parked* when they wait. It is parked when a request did
 // not come to an end: a bounce, a broken link, or an answer of an older epoch. It stays parked until its head has
@@ -41,12 +42,12 @@ class alignas(64) SlotQueue {
 
   // Whether an earlier read of the same client is not answered yet, or its answer is held. The write must wait for that
   // read: if the link broke now, the read would run again after the write, and the client would see its own later write
-  // (R10). In a slot with more than kLookBackMax requests this may return true without need. That costs the slot a
-  // round trip and saves the search.
+  // [client-order]. In a slot with more than kLookBackMax requests this may return true without need. That costs the
+  // slot a round trip and saves the search.
   static constexpr size_t kLookBackMax = 256;
   [[nodiscard]] bool waits_for_read(const Outstanding& write) const;
 
-  // What the client's nearest earlier request, of those neither answered nor held, demands of this one (R10).
+  // What the client's nearest earlier request, of those neither answered nor held, demands of this one [client-order].
   struct OrderConstraint {
     enum class Kind : uint8_t {
       none,    // there is no such request: a read may go to any member
@@ -89,8 +90,8 @@ class alignas(64) SlotQueue {
   void answered(const Outstanding& request, Epoch epoch);
 
   // A write was given up without an answer. It may still be on its way to the head. The head refuses it only after a
-  // later request that tells so (R20). Until such a request is answered its outcome is unknown. Meanwhile no read goes
-  // to another member, as it could miss the effect of that write.
+  // later request that tells so [run-once]. Until such a request is answered its outcome is unknown. Meanwhile no read
+  // goes to another member, as it could miss the effect of that write.
   void note_unknown_outcome() {
     ++unknown_outcomes_;
     all_answered_ = false;
@@ -118,7 +119,7 @@ class alignas(64) SlotQueue {
   // parked.
   [[nodiscard]] bool serving() const { return serving_; }
 
-  // The newest epoch of the slot that is known. A reply of an older epoch must not be used (R5).
+  // The newest epoch of the slot that is known. A reply of an older epoch must not be used [lease-check].
   [[nodiscard]] Epoch epoch() const { return epoch_; }
   void learn(Epoch epoch) {
     if (epoch > epoch_) epoch_ = epoch;

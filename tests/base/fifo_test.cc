@@ -80,7 +80,8 @@ TEST_CASE("Fifo.pop_front: frees what the item owned at once, strings too") {
   CHECK(allocated < 10'100);
 }
 
-TEST_CASE("Fifo.pop_front: one that has become empty keeps no more room than a few items take (R11)") {
+TEST_CASE("Fifo.pop_front: one that has become empty keeps no more room than a few items take",
+          "[memory-backpressure]") {
   Fifo<int> fifo;
   const auto pass = [&fifo](size_t items) {
     for (size_t i = 0; i < items; ++i) fifo.push_back(1);
@@ -94,7 +95,7 @@ TEST_CASE("Fifo.pop_front: one that has become empty keeps no more room than a f
   CHECK(fifo.capacity() <= Fifo<int>::kKeptItemsMax);
 }
 
-TEST_CASE("Fifo.pop_front: a queue that was long gives its room back before it is empty (R11)") {
+TEST_CASE("Fifo.pop_front: a queue that was long gives its room back before it is empty", "[memory-backpressure]") {
   Fifo<int> fifo;
   for (int i = 0; i < 10'000; ++i) fifo.push_back(i);
   while (fifo.size() > 1) fifo.pop_front();

@@ -5,29 +5,11 @@ target_link_libraries(chainring_double PRIVATE chainring_cli chainring_protocol)
 
 chainring_test(cli_test
   LINK chainring_cli
-  SOURCES
-    cluster_plan_test.cc
-    command_line_test.cc
-    config_file_test.cc
-    config_rewrite_test.cc
-    control_socket_test.cc
-    coordinator_survey_test.cc
-    find_cluster_test.cc
-    local_up.cc
-    operator_reports_test.cc
-    program.cc
-    program_test.cc
-    reshard_test.cc
-    reshard_text_test.cc
-    ring_change_test.cc
-    service_manager_test.cc
-    status_test.cc
-    suggest_test.cc
-    up_test.cc)
+  EXCEPT fake_roles.cc fake_ring.cc host/allocator_test.cc)
 add_dependencies(cli_test chainring_double)
-set_source_files_properties(program.cc status_test.cc PROPERTIES COMPILE_DEFINITIONS
+set_source_files_properties(program.cc commands/status_test.cc PROPERTIES COMPILE_DEFINITIONS
   "CHAINRING_DOUBLE=\"$<TARGET_FILE:chainring_double>\";CHAINRING_TESTDATA=\"${CMAKE_CURRENT_SOURCE_DIR}/testdata\"")
 
 if(NOT CHAINRING_SANITIZE)
-  chainring_test(allocator_test LINK chainring_allocator chainring_base SOURCES allocator_test.cc)
+  chainring_test(allocator_test LINK chainring_allocator chainring_base SOURCES host/allocator_test.cc)
 endif()

@@ -5,7 +5,7 @@
 #include <fstream>
 
 #include "base/text.h"
-#include "protocol/frame.h"
+#include "protocol/wire/frame.h"
 #include "session/version.h"
 #include "tests/cli/program.h"
 

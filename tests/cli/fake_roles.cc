@@ -5,8 +5,8 @@
 #include <map>
 
 #include "base/text.h"
-#include "cli/roles.h"
-#include "cli/system.h"
+#include "cli/host/system.h"
+#include "cli/role/roles.h"
 #include "io/directory_lock.h"
 #include "protocol/resp.h"
 #include "tests/cli/fake_ring.h"

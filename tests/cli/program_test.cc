@@ -10,9 +10,9 @@
 #include <optional>
 #include <utility>
 
-#include "base/settings.h"
-#include "cli/system.h"
-#include "io/socket.h"
+#include "base/settings/settings.h"
+#include "cli/host/system.h"
+#include "io/net/socket.h"
 #include "session/version.h"
 
 namespace chainring::cli {

@@ -1,6 +1,6 @@
 """The coordinators change while clients lock and write: locks stay held, tokens grow, the cluster serves on.
 
-[G13]"""
+[majority-stays]"""
 
 import os
 import shutil

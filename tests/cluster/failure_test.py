@@ -1,6 +1,6 @@
 """Nodes that die and stay away. What comes back, or dies while clients work, is tests/torture's.
 
-[G2]"""
+[self-repair]"""
 
 import os
 import signal

@@ -37,7 +37,7 @@ _reserved = []  # held until the process ends
 def free_base_port():
     """A port P such that the ports of a cluster around it are free now: P - 78 (coordinators), P, P + 22 (nodes), and
     those of their HTTP, 1000 above. Tests run side by side: the block is reserved by the name of a socket, as
-    tests/cli/local_up.cc does it."""
+    tests/cli/up/local_up.cc does it."""
     for number in range(os.getpid(), os.getpid() + 80):
         block = number % 80
         base = 11100 + 2000 * (block // 8) + 125 * (block % 8)

@@ -1,7 +1,7 @@
 """A cluster grows, shrinks, loses processes and changes weights while clients read and write. CHAINRING_KEYS says how
 many keys it holds meanwhile.
 
-[G12]"""
+[reshard-ends]"""
 
 import os
 import random

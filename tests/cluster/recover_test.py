@@ -1,6 +1,6 @@
 """What only an operator can decide: slots whose every copy is lost, and a cluster without any of its coordinators.
 
-[R31]"""
+[next-generation]"""
 
 import contextlib
 import glob

@@ -1,6 +1,6 @@
 """Scripts through a router: what redis-py builds on them while a process dies, and one that never ends.
 
-[R53]"""
+[leader-runs]"""
 
 import hashlib
 import os

@@ -1,6 +1,6 @@
 """The password and the peers' secret: what they keep out, and that nothing shows them.
 
-[G14]"""
+[peers-only]"""
 
 import json
 import os

@@ -1,6 +1,6 @@
 """The tests of several modules on one cluster: what they ask for are the default settings.
 
-[G7] [R1] [R23]"""
+[all-or-nothing] [new-incarnation] [agreed-slot]"""
 
 from harness import run_together
 

@@ -22,8 +22,8 @@
 #include "engine/script/host.h"
 #include "engine/script/library.h"
 #include "engine/script/sha1.h"
-#include "protocol/command.h"
-#include "protocol/command_docs.h"
+#include "protocol/command/command.h"
+#include "protocol/command/command_docs.h"
 #include "protocol/reply.h"
 #include "protocol/resp.h"
 
@@ -177,7 +177,7 @@ class Connection {
     std::vector<size_t> keys;
     protocol::key_positions(command, args, keys);
     // Also of keys that are there by mistake, and of those that scripts do not declare.
-    if (!keys.empty() || command.group == "scripting") context.slot = 0;
+    if (!keys.empty() || command.group == protocol::Group::scripting) context.slot = 0;
     context.scripts = &scripts_;
     engine::Ops ops;
     database_.execute(command, args, context, reply, ops);

@@ -27,7 +27,7 @@ Answers copy_of(const Answers& answers) {
   return copy;
 }
 
-TEST_CASE("Answers.find: fresh, known, expired (R20)") {
+TEST_CASE("Answers.find: fresh, known, expired", "[run-once]") {
   Answers answers;
   REQUIRE(answers.find(7, 1, Sent::once).verdict == Verdict::fresh);
   answers.record(7, 1, 0, 10, reply("a"));
@@ -93,7 +93,7 @@ TEST_CASE("Answers.record: the sender that wrote longest ago is forgotten first"
   REQUIRE(answers.find(2, 1, Sent::once).verdict == Verdict::fresh);
 }
 
-TEST_CASE("Answers.find: what a forgotten sender has run is refused when it is sent again (R20)") {
+TEST_CASE("Answers.find: what a forgotten sender has run is refused when it is sent again", "[run-once]") {
   Answers answers;
   answers.record(1, 4, 3, 1, reply("four"));
   answers.record(1, 6, 3, 2, reply("six"));
@@ -119,7 +119,7 @@ TEST_CASE("Answers.find: what a forgotten sender has run is refused when it is s
   REQUIRE(answers.find(1, 5, Sent::again).verdict == Verdict::known);
 }
 
-TEST_CASE("Answers.note_forgotten: what was forgotten elsewhere is refused when it is sent again (R20)") {
+TEST_CASE("Answers.note_forgotten: what was forgotten elsewhere is refused when it is sent again", "[run-once]") {
   Answers answers;
   answers.record(7, 2, 0, 1, reply("two"));
   answers.note_forgotten(7, 4);
@@ -131,7 +131,7 @@ TEST_CASE("Answers.note_forgotten: what was forgotten elsewhere is refused when 
   REQUIRE(answers.find(7, 4, Sent::again).verdict == Verdict::fresh);
 }
 
-TEST_CASE("Answers.advance: that a sender was forgotten counts for so long, and not for good (R20)") {
+TEST_CASE("Answers.advance: that a sender was forgotten counts for so long, and not for good", "[run-once]") {
   constexpr Millis kNow = 5'000'000;
   Answers answers;
   answers.advance(kNow);
@@ -183,7 +183,7 @@ TEST_CASE("Answers.write: what it writes is what it reads") {
   REQUIRE(read.find(7, 2, Sent::once).verdict == Verdict::expired);
 }
 
-TEST_CASE("LockReply.render: validity is what is left when the reply leaves (R25)") {
+TEST_CASE("LockReply.render: validity is what is left when the reply leaves", "[lock-time]") {
   const LockReply grant{{}, 42, 1000};
   REQUIRE(grant.render(protocol::RespVersion::resp2, 400) == "*2\r\n:42\r\n:600\r\n");
   REQUIRE(grant.render(protocol::RespVersion::resp3, 5000) == "*2\r\n:42\r\n:0\r\n");

@@ -1,4 +1,4 @@
-// The barrier as docs/conversations.md has it (R14, R15), played by hand.
+// The barrier as docs/conversations.md has it [intention-first, stop-promise], played by hand.
 
 #include <set>
 
@@ -154,7 +154,7 @@ TEST_CASE("Barrier.advance: without the tail a new member gets it from whoever h
   f.expect(f.advance(), 1, {0, 3, 4, 5});
 }
 
-TEST_CASE("Barrier.advance: an old member that has neither stated nor lapsed holds everything up", "[R15]") {
+TEST_CASE("Barrier.advance: an old member that has neither stated nor lapsed holds everything up", "[stop-promise]") {
   LossFixture f;
   f.lapsed.clear();
   const Epoch epoch = f.change({{0, 1, {2, 3}}});
@@ -240,7 +240,7 @@ TEST_CASE("Barrier.advance: who comes back while an activation is on its way rai
   CHECK(advice.activate == std::vector<Epoch>{epoch});
 }
 
-TEST_CASE("Barrier.advance: without any statement of an old member nothing is activated (R15)") {
+TEST_CASE("Barrier.advance: without any statement of an old member nothing is activated", "[stop-promise]") {
   BarrierFixture f(3);
   f.place({1, 2});
   f.lapsed = {1, 2};
@@ -261,7 +261,7 @@ TEST_CASE("Barrier.advance: when no old member is left, less than what one of th
   REQUIRE(f.activations() == std::vector<Epoch>{epoch});
 }
 
-TEST_CASE("Barrier.advance: slots of which nobody is left hold up no others of their epoch", "[R18]") {
+TEST_CASE("Barrier.advance: slots of which nobody is left hold up no others of their epoch", "[last-copy]") {
   BarrierFixture f(3);
   f.place({1, 2});
   const Epoch epoch = f.change({{0, 4, {2}}});
@@ -339,7 +339,7 @@ TEST_CASE("Barrier.follow: the old chain as it was") {
   REQUIRE(f.activations() == std::vector<Epoch>{again});
 }
 
-TEST_CASE("Barrier.clear: a new leader knows nothing and asks again (R14)") {
+TEST_CASE("Barrier.clear: a new leader knows nothing and asks again", "[intention-first]") {
   LossFixture f;
   const Epoch epoch = f.lose(1, {2, 3});
   f.state(3, epoch, 0, {7, 4});

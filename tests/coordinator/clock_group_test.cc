@@ -1,4 +1,5 @@
-// The time of keys in a whole group: whichever clock is wrong, and whoever leads, nodes are told the same time (R12).
+// The time of keys in a whole group: whichever clock is wrong, and whoever leads, nodes are told the same time
+// [head-expires].
 
 #include "tests/coordinator/group.h"
 
@@ -49,7 +50,7 @@ TEST_CASE("Clocks in a group: one that is a day ahead or behind changes no time 
   }
 }
 
-TEST_CASE("Clocks in a group: nodes carry the time on while no coordinator runs", "[G8]") {
+TEST_CASE("Clocks in a group: nodes carry the time on while no coordinator runs", "[no-early-expiry]") {
   for (const size_t coordinators : {1, 3}) {
     Telling group({.coordinators = coordinators});
     for (size_t i = 0; i < coordinators; ++i) group.kill(i);

@@ -1,4 +1,4 @@
-// The time of keys: one clock does not change it, and what most clocks say for a minute does (R12).
+// The time of keys: one clock does not change it, and what most clocks say for a minute does [head-expires].
 #include "coordinator/cluster_clock.h"
 
 #include <map>
@@ -45,7 +45,7 @@ struct Scene {
 
 }  // namespace
 
-TEST_CASE("ClusterClock.steer: one clock of three changes nothing, however long it is wrong", "[G8]") {
+TEST_CASE("ClusterClock.steer: one clock of three changes nothing, however long it is wrong", "[no-early-expiry]") {
   for (const Millis wrong : {kDay, -kDay}) {
     Scene scene;
     scene.begin();

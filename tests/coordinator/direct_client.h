@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/process.h"
+#include "base/world/process.h"
 #include "tests/sim/world.h"
 
 namespace chainring::coordinator {

@@ -1,4 +1,4 @@
-// The bytes of the entries of the coordinators' log (R28).
+// The bytes of the entries of the coordinators' log [deterministic-apply].
 #include "coordinator/entries.h"
 
 #include <cstdlib>
@@ -7,8 +7,8 @@
 #include <string>
 
 #include "base/text.h"
-#include "tests/protocol/archives.h"
-#include "tests/protocol/message_samples.h"
+#include "tests/protocol/wire/archives.h"
+#include "tests/protocol/wire/message_samples.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-// How a group begins, for every way in which the others may answer (R2), and the identity on disk.
+// How a group begins, for every way in which the others may answer [cluster-identity], and the identity on disk.
 
 #include "coordinator/founding.h"
 #include "base/random.h"
@@ -30,7 +30,8 @@ TEST_CASE("Founding.decide: one coordinator alone is a group") {
   REQUIRE(founding.founders() == Founders{{"c1", 11}});
 }
 
-TEST_CASE("Founding.decide: a group is founded when all answer that they are empty, and all compute the same", "[R2]") {
+TEST_CASE("Founding.decide: a group is founded when all answer that they are empty, and all compute the same",
+          "[cluster-identity]") {
   Founding first("c1", 11, {"c1", "c2", "c3"}), second("c2", 22, {"c3", "c1", "c2"});
   REQUIRE(first.decide() == Decision::wait);
   first.add_probe(probe("c2", 22));

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/text.h"
-#include "protocol/command_reach.h"
+#include "protocol/command/command.h"
 #include "protocol/resp.h"
 #include "ring/table.h"
 

@@ -12,11 +12,11 @@
 #include <utility>
 #include <vector>
 
-#include "base/settings.h"
+#include "base/settings/settings.h"
 #include "base/text.h"
 #include "coordinator/coordinator.h"
 #include "ring/table.h"
-#include "session/coordinator_link.h"
+#include "session/peer/coordinator_link.h"
 #include "tests/sim/world.h"
 #include "tests/support/sim_disk.h"
 

@@ -1,4 +1,4 @@
-// Each step of a change of the group, and what an operator may not ask for (R2).
+// Each step of a change of the group, and what an operator may not ask for [cluster-identity].
 
 #include <set>
 
@@ -64,7 +64,7 @@ struct Change {
 
 using Voters = std::vector<std::vector<raft::ServerId>>;
 
-TEST_CASE("next_step: who is added votes when it has caught up, and not before", "[G13]") {
+TEST_CASE("next_step: who is added votes when it has caught up, and not before", "[majority-stays]") {
   Change change(3);
   REQUIRE(change.add("c4", 44).ok());
   REQUIRE(change.run() == Voters{{11, 22, 33}});
@@ -150,7 +150,7 @@ TEST_CASE("add_to: a successor whose disk is lost, too, has a successor") {
   REQUIRE(change.rests());
 }
 
-TEST_CASE("remove_from: never without a majority of live ones, never the last", "[G13]") {
+TEST_CASE("remove_from: never without a majority of live ones, never the last", "[majority-stays]") {
   Change change(3);
   change.live = {11, 22};
   REQUIRE(change.remove("c2").status().message().find("c3 do not answer") != std::string_view::npos);

@@ -1,4 +1,4 @@
-// Whole groups whose coordinators come, go, move and lose their disks (R2).
+// Whole groups whose coordinators come, go, move and lose their disks [cluster-identity].
 
 #include "tests/coordinator/group.h"
 

@@ -1,5 +1,5 @@
-// A whole group: founding, leases, fail-over with a change of leader in the midst of it, an orderly stop (R1, R2, R4,
-// R14, R18, R32).
+// A whole group: founding, leases, fail-over with a change of leader in the midst of it, an orderly stop
+// [new-incarnation, cluster-identity, lease-grant, intention-first, last-copy, orderly-stop].
 
 #include <algorithm>
 
@@ -66,7 +66,7 @@ TEST_CASE("Group: a crash at any moment of the founding does not found twice") {
   }));
 }
 
-TEST_CASE("Group: one whose disk was lost does not vote (R2)") {
+TEST_CASE("Group: one whose disk was lost does not vote", "[cluster-identity]") {
   Group group({});
   group.start_coordinators();
   REQUIRE(group.has_leader());
@@ -111,7 +111,8 @@ TEST_CASE("Group: without initial-nodes a cluster begins with the node that an o
   REQUIRE(group.chain_of(0) == std::vector<std::string>{"n2"});
 }
 
-TEST_CASE("Group: chains go on without a node that died, its next life is another member that learns its slots (R1)") {
+TEST_CASE("Group: chains go on without a node that died, its next life is another member that learns its slots",
+          "[new-incarnation]") {
   Serving group;
   const MemberId first = group.running("n2").self();
   group.kill_node("n2");
@@ -128,8 +129,8 @@ TEST_CASE("Group: chains go on without a node that died, its next life is anothe
   REQUIRE(group.all_served());
 }
 
-TEST_CASE("Group: one that is unknown and has an old table is no new member before it has obeyed the newest (R1)",
-          "[R1]") {
+TEST_CASE("Group: one that is unknown and has an old table is no new member before it has obeyed the newest",
+          "[new-incarnation]") {
   Serving group;
   FakeNode& forgotten = group.node("n4");
   forgotten.mute = true;
@@ -152,7 +153,7 @@ TEST_CASE("Group: a node that restarts within its lease is not waited for longer
   }
 }
 
-TEST_CASE("Group: the survivors are levelled before the new chain serves (R15)") {
+TEST_CASE("Group: the survivors are levelled before the new chain serves", "[stop-promise]") {
   Serving group;
   const std::vector<std::string> chain = group.chain_of(77);
   group.running(chain[0]).hold(77, 9);
@@ -164,7 +165,8 @@ TEST_CASE("Group: the survivors are levelled before the new chain serves (R15)")
   REQUIRE(group.running(chain[2]).applied(77) == 7);
 }
 
-TEST_CASE("Group: a node that does not stop is waited for until its lease is over, and not a moment less (R4)") {
+TEST_CASE("Group: a node that does not stop is waited for until its lease is over, and not a moment less",
+          "[lease-grant]") {
   Serving group;
   const std::vector<std::string> chain = group.chain_of(0);
   // The tail dies; the head hears of the change and says nothing.
@@ -178,7 +180,7 @@ TEST_CASE("Group: a node that does not stop is waited for until its lease is ove
   REQUIRE(group.chain_of(0) == std::vector<std::string>{chain[1]});
 }
 
-TEST_CASE("Group: two in a row, and the last one stays (R18)") {
+TEST_CASE("Group: two in a row, and the last one stays", "[last-copy]") {
   Serving group;
   group.kill_node("n1");
   REQUIRE(group.within(kMicrosPerSecond, [&] { return group.all_served(); }));
@@ -203,7 +205,7 @@ TEST_CASE("Group: all nodes are cut off together and come back together, no chai
   REQUIRE(group.chain_of(0).size() == 3);
 }
 
-TEST_CASE("Group: the leader dies in the midst of a change, the next one finishes it (R14)") {
+TEST_CASE("Group: the leader dies in the midst of a change, the next one finishes it", "[intention-first]") {
   const Micros moment = GENERATE(range<Micros>(0, 20)) * 5 * kMicrosPerMilli + kLease - 30 * kMicrosPerMilli;
   CAPTURE(moment);
   Serving group;
@@ -217,7 +219,7 @@ TEST_CASE("Group: the leader dies in the midst of a change, the next one finishe
   REQUIRE(group.running(chain[2]).applied(5) == 4);
 }
 
-TEST_CASE("Group: a new leader counts nobody as lapsed before a whole lease (R4)") {
+TEST_CASE("Group: a new leader counts nobody as lapsed before a whole lease", "[lease-grant]") {
   Serving group;
   group.kill_node("n1");
   group.pass(kLease - 50 * kMicrosPerMilli);
@@ -248,7 +250,8 @@ TEST_CASE("Group: RING STATUS tells which leases a new leader only assumes") {
   REQUIRE(count("\"renewed\":false") == 1);
 }
 
-TEST_CASE("Group: a leader that is cut off with a head grants it nothing that the next leader overlooks (R4)") {
+TEST_CASE("Group: a leader that is cut off with a head grants it nothing that the next leader overlooks",
+          "[lease-grant]") {
   const uint64_t seed = GENERATE(range<uint64_t>(1, 21));
   CAPTURE(seed);
   Serving group({.seed = seed});
@@ -298,8 +301,8 @@ TEST_CASE("Group: coordinators hear each other soon after a cut, whenever TCP wo
   REQUIRE(group.within(2 * kMicrosPerSecond, [&] { return group.leader() != nullptr; }));
 }
 
-TEST_CASE("Group: a node whose link to the leader is cut goes on with leases and tables through a follower (R4, R19)",
-          "[R19]") {
+TEST_CASE("Group: a node whose link to the leader is cut goes on with leases and tables through a follower",
+          "[gray-failure]") {
   const uint64_t seed = GENERATE(range<uint64_t>(1, 11));
   CAPTURE(seed);
   Serving group({.seed = seed});
@@ -320,7 +323,8 @@ TEST_CASE("Group: a node whose link to the leader is cut goes on with leases and
   REQUIRE(group.all_served());
 }
 
-TEST_CASE("Group: a router whose link to the leader is cut has tables, locks and a hearing through a follower (R19)") {
+TEST_CASE("Group: a router whose link to the leader is cut has tables, locks and a hearing through a follower",
+          "[gray-failure]") {
   const uint64_t seed = GENERATE(range<uint64_t>(1, 11));
   CAPTURE(seed);
   Serving group({.seed = seed});
@@ -387,7 +391,8 @@ TEST_CASE("Group: who goes round is carried by a coordinator, and to a coordinat
   REQUIRE(refused->trouble == "refused: ERR peer refused: who is to be reached is not of this cluster");
 }
 
-TEST_CASE("Group: after an orderly stop it begins with empty slots at new epochs, and with the locks (R32)", "[R32]") {
+TEST_CASE("Group: after an orderly stop it begins with empty slots at new epochs, and with the locks",
+          "[orderly-stop]") {
   Serving group;
   group.ask("SET lock:kept me");
   Epoch before = 0;
@@ -406,7 +411,8 @@ TEST_CASE("Group: after an orderly stop it begins with empty slots at new epochs
   REQUIRE(group.ask("GET lock:kept") == "$2\r\nme\r\n");
 }
 
-TEST_CASE("Group: an orderly stop that does not happen lapses, one of which the last node is ending does not (R32)") {
+TEST_CASE("Group: an orderly stop that does not happen lapses, one of which the last node is ending does not",
+          "[orderly-stop]") {
   Serving group;
   const auto stopped = [&] { return group.leader()->state().ring().stopped(); };
   REQUIRE(group.ask("RING SHUTDOWN") == "+OK\r\n");
@@ -425,7 +431,8 @@ TEST_CASE("Group: an orderly stop that does not happen lapses, one of which the 
   REQUIRE(stopped());
 }
 
-TEST_CASE("Group: who goes on long after the last node ended in an orderly stop serves what they held together (R32)") {
+TEST_CASE("Group: who goes on long after the last node ended in an orderly stop serves what they held together",
+          "[orderly-stop]") {
   Serving group;
   REQUIRE(group.ask("RING SHUTDOWN") == "+OK\r\n");
   group.pass(20 * kMicrosPerSecond);
@@ -457,7 +464,8 @@ struct StoppedAsleep : Serving {
   Micros began_at = 0;
 };
 
-TEST_CASE("Group: nobody from before an orderly stop is granted a lease while slots are about to begin anew (R32)") {
+TEST_CASE("Group: nobody from before an orderly stop is granted a lease while slots are about to begin anew",
+          "[orderly-stop]") {
   StoppedAsleep measured(10 * kMicrosPerSecond);
   REQUIRE(measured.within(5 * kMicrosPerSecond, [&] { return measured.begun_again(); }));
   // It wakes up, and asks for its lease, at about the time at which the others begin.
@@ -468,8 +476,8 @@ TEST_CASE("Group: nobody from before an orderly stop is granted a lease while sl
   REQUIRE(group.begun_again() != group.sleeper_has_lease());  // when it was quick enough, they wait for it
 }
 
-TEST_CASE(
-    "Group: when all nodes were killed, the cluster begins again by itself, and who only sleeps is awaited (R18)") {
+TEST_CASE("Group: when all nodes were killed, the cluster begins again by itself, and who only sleeps is awaited",
+          "[last-copy]") {
   constexpr std::string_view kBegins = "the cluster begins again by itself, EMPTY";
   Serving group;
   group.world.pause(group.node_host("n1"), 8 * kMicrosPerSecond);
@@ -493,7 +501,7 @@ TEST_CASE(
   REQUIRE(group.ask("RING STATUS JSON").find("\"kind\":\"began_empty\"") != std::string::npos);
 }
 
-TEST_CASE("Group: that every copy of slots is lost is an error in the log, once of each leader (R18)") {
+TEST_CASE("Group: that every copy of slots is lost is an error in the log, once of each leader", "[last-copy]") {
   Serving group({.settings = {{Setting::copies, "1"}}});
   const auto errors_are = [&](std::string_view begins) {
     const std::vector<std::string> errors = group.errors();
@@ -517,7 +525,8 @@ TEST_CASE("Group: that every copy of slots is lost is an error in the log, once 
   errors_are("every copy of 546");
 }
 
-TEST_CASE("Group: lost slots are served empty by an operator's word, and who comes back late serves nothing (R18)") {
+TEST_CASE("Group: lost slots are served empty by an operator's word, and who comes back late serves nothing",
+          "[last-copy]") {
   Serving group;
   const Epoch before = group.leader()->state().ring().last_epoch();
   for (const char* name : {"n1", "n2", "n3"}) group.world.pause(group.node_host(name), 10 * kMicrosPerSecond);
@@ -542,7 +551,7 @@ TEST_CASE("Group: lost slots are served empty by an operator's word, and who com
   REQUIRE(group.chain_of(0) == std::vector<std::string>{"n4"});
 }
 
-TEST_CASE("Group: nobody is granted a lease while the entry that gives it up is on its way (R18)") {
+TEST_CASE("Group: nobody is granted a lease while the entry that gives it up is on its way", "[last-copy]") {
   const uint64_t seed = GENERATE(range<uint64_t>(1, 25));
   CAPTURE(seed);
   Serving group({.seed = seed});
@@ -561,7 +570,7 @@ TEST_CASE("Group: nobody is granted a lease while the entry that gives it up is 
   REQUIRE(group.within(kMicrosPerSecond, [&] { return group.all_served(); }));
 }
 
-TEST_CASE("Group: a disk that fails ends the process (R2)") {
+TEST_CASE("Group: a disk that fails ends the process", "[cluster-identity]") {
   Serving group;
   const size_t index = group.leader_index();
   group.disk(index).fail_sync_after(0);

@@ -1,4 +1,4 @@
-// The clauses of R4 and R1 about leases, one by one.
+// The clauses of [lease-grant, new-incarnation] about leases, one by one.
 
 #include "tests/coordinator/ring_fixture.h"
 
@@ -9,7 +9,8 @@ namespace {
 
 constexpr Micros kPatience = 1234;
 
-TEST_CASE("LeaseBook.lapsed: not before the lease and the margin for drift have passed since the grant", "[R4]") {
+TEST_CASE("LeaseBook.lapsed: not before the lease and the margin for drift have passed since the grant",
+          "[lease-grant]") {
   RingFixture f(1);
   f.grant({1});
   f.now += RingFixture::kLease + RingFixture::kMargin - 1;
@@ -38,7 +39,7 @@ TEST_CASE("LeaseBook.lapsed: a member that was never granted a lease has none") 
 
 TEST_CASE(
     "LeaseBook.begin: a new leader counts everybody's lease as granted when it began to lead, and then is patient",
-    "[R4]") {
+    "[lease-grant]") {
   RingFixture f(3);
   f.set_state(3, protocol::MemberState::gone);
   f.leases.begin(f.ring.members(), f.now, kPatience);
@@ -50,7 +51,7 @@ TEST_CASE(
   REQUIRE(f.leases.lapsed(3, f.now));
 }
 
-TEST_CASE("LeaseBook.renewed_at: when the lease was granted, however patient the new leader is (R1)") {
+TEST_CASE("LeaseBook.renewed_at: when the lease was granted, however patient the new leader is", "[new-incarnation]") {
   RingFixture f(2);
   f.leases.begin(f.ring.members(), f.now, kPatience);
   CHECK(f.leases.renewed_at(1) == 0);
@@ -65,7 +66,7 @@ TEST_CASE("LeaseBook.begin: what an earlier leadership knew is forgotten") {
   REQUIRE(f.leases.ends(2) == f.now + RingFixture::kLease + kPatience + RingFixture::kMargin);
 }
 
-TEST_CASE("may_be_granted: not while a stopped is owed for a change that names the member", "[R4]") {
+TEST_CASE("may_be_granted: not while a stopped is owed for a change that names the member", "[lease-grant]") {
   RingFixture f(3);
   f.place({1, 2});
   const TableVersion placed = f.ring.version();
@@ -80,7 +81,7 @@ TEST_CASE("may_be_granted: not while a stopped is owed for a change that names t
   REQUIRE(may(3, 0));  // named by nothing
 }
 
-TEST_CASE("is_being_left: from the intention to do without a member until that is in force (R19)") {
+TEST_CASE("is_being_left: from the intention to do without a member until that is in force", "[gray-failure]") {
   RingFixture f(3);
   f.place({1, 2, 3});
   CHECK_FALSE(is_being_left(f.ring, 1));
@@ -102,7 +103,8 @@ TEST_CASE("may_be_granted: one that missed a change owes its promise also after 
   REQUIRE(may_be_granted(f.ring, *f.ring.member(1), intended));
 }
 
-TEST_CASE("may_be_granted: never to an incarnation that a later one has replaced, or that is gone (R1)", "[R1]") {
+TEST_CASE("may_be_granted: never to an incarnation that a later one has replaced, or that is gone",
+          "[new-incarnation]") {
   RingFixture f(2);
   f.place({1, 2});
   f.add("n1");

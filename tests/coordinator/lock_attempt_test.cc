@@ -1,4 +1,5 @@
-// Scripts and elements on lock keys: the leader runs them, and all coordinators carry out what they changed (R53).
+// Scripts and elements on lock keys: the leader runs them, and all coordinators carry out what they changed
+// [leader-runs].
 
 #include "base/text.h"
 #include "tests/coordinator/lock_service_fixture.h"
@@ -61,7 +62,7 @@ struct Scripting : LockServiceFixture {
   }
 };
 
-TEST_CASE("Lock scripts: redis-py's Lock is released and extended by its holder alone (R53)") {
+TEST_CASE("Lock scripts: redis-py's Lock is released and extended by its holder alone", "[leader-runs]") {
   Scripting f;
   f.run("SET lock:a me NX PX 1000");
   const size_t entries = f.log.size();
@@ -93,7 +94,7 @@ TEST_CASE("Lock scripts: Redisson's lock is a hash that counts") {
   REQUIRE(f.state.locks().count() == 0);
 }
 
-TEST_CASE("Lock scripts: what a script has read may have changed before its entry is applied (R10, R53)", "[R53]") {
+TEST_CASE("Lock scripts: what a script has read may have changed before its entry is applied", "[leader-runs]") {
   Scripting f;
   f.submit("SET lock:other 1");
   f.link = 6;
@@ -109,7 +110,7 @@ TEST_CASE("Lock scripts: what a script has read may have changed before its entr
   REQUIRE(f.answers[write].second == "+OK\r\n");
 }
 
-TEST_CASE("Lock scripts: one that is sent to the next leader runs once (R20, R53)", "[R53]") {
+TEST_CASE("Lock scripts: one that is sent to the next leader runs once", "[leader-runs]") {
   Scripting f;
   const std::string count = "return redis.call('incr', KEYS[1])";
   const uint64_t first = f.eval(count, {"lock:n"}, {}, 1);
@@ -126,7 +127,7 @@ TEST_CASE("Lock scripts: one that is sent to the next leader runs once (R20, R53
   REQUIRE(f.run("GET lock:n") == "$1\r\n1\r\n");
 }
 
-TEST_CASE("Lock scripts: one that is sent again by another link while its entry is under way runs once (R20)") {
+TEST_CASE("Lock scripts: one that is sent again by another link while its entry is under way runs once", "[run-once]") {
   Scripting f;
   const std::string count = "return redis.call('incr', KEYS[1])";
   f.eval(count, {"lock:n"}, {}, 1);
@@ -164,7 +165,8 @@ TEST_CASE("Lock scripts: times are those of the wall clock") {
   REQUIRE(f.reply(f.eval("return redis.call('time')[1]", {"lock:a"})) == "$10\r\n1700000000\r\n");
 }
 
-TEST_CASE("Lock elements: every type is the same on all coordinators and in snapshots (R28, R53)") {
+TEST_CASE("Lock elements: every type is the same on all coordinators and in snapshots",
+          "[deterministic-apply][leader-runs]") {
   Scripting f;
   for (const char* line :
        {"HSET lock:h a 1 b 2", "HEXPIRE lock:h 5 FIELDS 1 a", "RPUSH lock:l a b c", "LPOP lock:l",
@@ -211,7 +213,7 @@ TEST_CASE("Lock elements: a transaction with them runs as a whole, unless a watc
   REQUIRE(f.run("GET lock:n") == "$1\r\n1\r\n");
 }
 
-TEST_CASE("Lock elements: another type is another grant (R26)") {
+TEST_CASE("Lock elements: another type is another grant", "[token-counter]") {
   Scripting f;
   uint64_t last = 0;
   for (const char* line : {"SET lock:a \"\"", "RESTORE", "SET lock:a \"\""}) {

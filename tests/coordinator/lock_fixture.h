@@ -7,7 +7,7 @@
 
 #include "base/random.h"
 #include "coordinator/state.h"
-#include "protocol/transaction.h"
+#include "protocol/wire/transaction.h"
 #include "tests/coordinator/ring_fixture.h"
 
 namespace chainring::coordinator {

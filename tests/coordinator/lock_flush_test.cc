@@ -1,4 +1,4 @@
-// LOCK FLUSH: all locks go at once, in the order of its client's requests (R10, R13, R26).
+// LOCK FLUSH: all locks go at once, in the order of its client's requests [client-order, short-turns, token-counter].
 
 #include "tests/coordinator/lock_service_fixture.h"
 
@@ -53,7 +53,8 @@ TEST_CASE("LockSpace.free_some: frees what was dropped bit by bit, and leaves th
   CHECK(f.state.snapshot() == before);
 }
 
-TEST_CASE("LockService: LOCK FLUSH keeps its place among the requests of its client, and others do not wait (R10)") {
+TEST_CASE("LockService: LOCK FLUSH keeps its place among the requests of its client, and others do not wait",
+          "[client-order]") {
   LockServiceFixture f;
   f.run("SET lock:a other");
   const uint64_t read = f.submit("GET lock:a"), refused = f.submit("SET lock:a me NX");

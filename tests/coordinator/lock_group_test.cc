@@ -1,4 +1,5 @@
-// Locks in a whole group: they outlive leaders, keep their time, and are granted once (R20, R25, R26, R30).
+// Locks in a whole group: they outlive leaders, keep their time, and are granted once [run-once, lock-time,
+// token-counter, free-poll].
 
 #include <algorithm>
 #include <array>
@@ -136,7 +137,7 @@ TEST_CASE("Locks in a group: the death of the leader leaves a lock held, and its
   REQUIRE(held <= 4 * kMicrosPerSecond + 1500 * kMicrosPerMilli);  // only the time without a leader was not counted
 }
 
-TEST_CASE("Locks in a group: no change of leader makes a lock shorter", "[R25]") {
+TEST_CASE("Locks in a group: no change of leader makes a lock shorter", "[lock-time]") {
   const uint64_t seed = GENERATE(range<uint64_t>(1, 6));
   CAPTURE(seed);
   Locking group({.seed = seed});
@@ -164,7 +165,7 @@ TEST_CASE("Locks in a group: a restart of everybody keeps locks, their time stoo
   REQUIRE(group.within(5 * kMicrosPerSecond, [&] { return group.ask("EXISTS lock:a") == ":0\r\n"; }));
 }
 
-TEST_CASE("Locks in a group: after a restart of everybody a lock has the time that it had left (R25)", "[R25]") {
+TEST_CASE("Locks in a group: after a restart of everybody a lock has the time that it had left", "[lock-time]") {
   Locking group;
   group.ask("SET lock:a me NX PX 60000");
   group.pass(55 * kMicrosPerSecond);
@@ -179,7 +180,7 @@ TEST_CASE("Locks in a group: after a restart of everybody a lock has the time th
   CHECK(std::stoll(after.substr(1)) > 4000);
 }
 
-TEST_CASE("Locks in a group: writes that are sent again run once, whoever leads (R20, R53)") {
+TEST_CASE("Locks in a group: writes that are sent again run once, whoever leads", "[run-once][leader-runs]") {
   const uint64_t seed = GENERATE(range<uint64_t>(1, 9));
   CAPTURE(seed);
   Locking group({.seed = seed});
@@ -188,7 +189,7 @@ TEST_CASE("Locks in a group: writes that are sent again run once, whoever leads 
   std::vector<size_t> calls;
   SeededRandom random(seed);
   for (int i = 0; i < 60; ++i) {
-    // Some by a script, which the leader runs before there is an entry (R53).
+    // Some by a script, which the leader runs before there is an entry [leader-runs].
     calls.push_back(
         router.call(random.percent(50) ? "INCR lock:n" : "EVAL return(redis.call('incr',KEYS[1])) 1 lock:n"));
     group.pass(static_cast<Micros>(random.below(20'000)));
@@ -204,8 +205,8 @@ TEST_CASE("Locks in a group: writes that are sent again run once, whoever leads 
   REQUIRE(group.ask("GET lock:n") == "$2\r\n60\r\n");
 }
 
-TEST_CASE(
-    "Locks in a group: a release that changed nothing does not undo the grant behind it, whoever leads (R10, R20)") {
+TEST_CASE("Locks in a group: a release that changed nothing does not undo the grant behind it, whoever leads",
+          "[client-order][run-once]") {
   const uint64_t seed = GENERATE(range<uint64_t>(1, 9));
   CAPTURE(seed);
   Locking group({.seed = seed});
@@ -236,8 +237,8 @@ TEST_CASE(
   }
 }
 
-TEST_CASE(
-    "Locks in a group: a client that sends at once what changes nothing and what does gets it in its order (R10)") {
+TEST_CASE("Locks in a group: a client that sends at once what changes nothing and what does gets it in its order",
+          "[client-order]") {
   Locking group;
   group.ask("SET lock:a other");
   DirectClient& client = DirectClient::connect(group.world, group.coordinator(group.leader_index())->port());
@@ -248,7 +249,7 @@ TEST_CASE(
   REQUIRE(client.received() == expected);
 }
 
-TEST_CASE("Coordinator: what comes behind a request that was sent back does not overtake it (R10)") {
+TEST_CASE("Coordinator: what comes behind a request that was sent back does not overtake it", "[client-order]") {
   Group group({.coordinators = 3});
   group.start_coordinators();
   std::vector<FrameClient*> links;
@@ -271,7 +272,7 @@ TEST_CASE("Coordinator: what comes behind a request that was sent back does not 
   REQUIRE(group.ask("GET lock:a") == "$6\r\nsecond\r\n");
 }
 
-TEST_CASE("Locks in a group: a late copy of a write that an earlier leader has refused does not run (R20)", "[R20]") {
+TEST_CASE("Locks in a group: a late copy of a write that an earlier leader has refused does not run", "[run-once]") {
   Locking group;
   const Epoch refused_in = group.leader()->replica()->term();
   group.ask("SET lock:a other");  // so `me` is told no, which leaves no entry
@@ -308,7 +309,8 @@ TEST_CASE("Coordinator: a table that does not arrive is sent again less and less
   REQUIRE(another.tables() == 1);
 }
 
-TEST_CASE("Coordinator: a write that says that it may have run is not run again when its sender was forgotten (R20)") {
+TEST_CASE("Coordinator: a write that says that it may have run is not run again when its sender was forgotten",
+          "[run-once]") {
   Group group({.coordinators = 1});
   group.start_coordinators();
   REQUIRE(group.has_leader());
@@ -333,7 +335,7 @@ TEST_CASE("Coordinator: a write that says that it may have run is not run again 
   REQUIRE(group.within(kMicrosPerSecond, [&] { return link.reply(next) == "0 :1\r\n"; }));
 }
 
-TEST_CASE("Locks in a group: tokens grow over changes of leader (R26)", "[G9]") {
+TEST_CASE("Locks in a group: tokens grow over changes of leader", "[one-owner]") {
   Locking group;
   uint64_t last = 0;
   for (int i = 0; i < 4; ++i) {
@@ -345,7 +347,7 @@ TEST_CASE("Locks in a group: tokens grow over changes of leader (R26)", "[G9]") 
   REQUIRE(group.ask("LOCK LIST").starts_with("*4"));
 }
 
-TEST_CASE("Locks in a group: polling for a lock that is held leaves no entry in the log (R30)", "[R30]") {
+TEST_CASE("Locks in a group: polling for a lock that is held leaves no entry in the log", "[free-poll]") {
   Locking group;
   group.ask("SET lock:a me NX PX 60000");
   const raft::Index before = group.leader()->replica()->applied();

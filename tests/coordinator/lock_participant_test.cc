@@ -125,7 +125,8 @@ struct Spanning : LockServiceFixture, LockParticipant::Links {
 
 }  // namespace
 
-TEST_CASE("Locks in a transaction: they change with its outcome, and others wait until then (T3, T8)", "[T3][T9]") {
+TEST_CASE("Locks in a transaction: they change with its outcome, and others wait until then",
+          "[durable-vote][pinned-keys]") {
   Spanning f;
   f.run("SET lock:a me NX PX 5000");
   const uint64_t token = f.state.locks().find(0, "lock:a")->token;
@@ -204,7 +205,7 @@ TEST_CASE("Locks in a transaction: a watched lock that has changed, and commands
   CHECK(f.votes[3].verdict == Verdict::refused);
 }
 
-TEST_CASE("Locks in a transaction: who holds nothing waits, others are told to come again (T13)") {
+TEST_CASE("Locks in a transaction: who holds nothing waits, others are told to come again", "[no-deadlock]") {
   Spanning f;
   f.prepare(1, {"INCR lock:n"});
   f.prepare(2, {"INCR lock:n"});
@@ -228,7 +229,8 @@ TEST_CASE("Locks in a transaction: a write that came before is seen") {
   CHECK(f.votes[2].verdict == Verdict::busy);
 }
 
-TEST_CASE("Locks in a transaction: the parts are in snapshots, and a new leader asks for their outcomes (T3, T4)") {
+TEST_CASE("Locks in a transaction: the parts are in snapshots, and a new leader asks for their outcomes",
+          "[durable-vote][presumed-abort]") {
   Spanning f;
   f.run("SET lock:a me NX PX 1000");
   f.run("HSET lock:h field value");
@@ -252,7 +254,7 @@ TEST_CASE("Locks in a transaction: the parts are in snapshots, and a new leader 
   CHECK(next.finished == 1);
 }
 
-TEST_CASE("Locks in a transaction: only the leader takes part, and only an entry proves the end", "[T5]") {
+TEST_CASE("Locks in a transaction: only the leader takes part, and only an entry proves the end", "[decision-kept]") {
   Spanning f;
   f.tell(FrameType::prepare, protocol::Prepare{Spanning::id(1)}, false);
   CHECK(f.votes[1].verdict == Verdict::moved);
@@ -262,7 +264,7 @@ TEST_CASE("Locks in a transaction: only the leader takes part, and only an entry
   CHECK(f.finished == 1);
 }
 
-TEST_CASE("Locks in a transaction: walks wait for those that were there, not for later ones (T11)") {
+TEST_CASE("Locks in a transaction: walks wait for those that were there, not for later ones", "[prepared-hidden]") {
   Spanning f;
   f.run("SET lock:a me NX PX 9000");
   f.prepare(1, {"DEL lock:a"});
@@ -275,7 +277,7 @@ TEST_CASE("Locks in a transaction: walks wait for those that were there, not for
   CHECK(f.answer_to(keys) == "*0\r\n");
 }
 
-TEST_CASE("Steps on locks: each sees the earlier ones, and none runs again (R53)", "[R53]") {
+TEST_CASE("Steps on locks: each sees the earlier ones, and none runs again", "[leader-runs]") {
   Spanning f;
   f.run("SADD lock:s a b c d e f g h i j k l m n o p");
   const std::string before = f.state.snapshot();

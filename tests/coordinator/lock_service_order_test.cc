@@ -1,4 +1,4 @@
-// What one client sends at once happens in its order, and delays nobody else (R10, R30).
+// What one client sends at once happens in its order, and delays nobody else [client-order, free-poll].
 
 #include "tests/coordinator/lock_service_fixture.h"
 
@@ -9,7 +9,7 @@ namespace {
 
 using protocol::ReplyStatus;
 
-TEST_CASE("LockService: a write does not overtake what its client asked before it (R10)", "[R10]") {
+TEST_CASE("LockService: a write does not overtake what its client asked before it", "[client-order]") {
   LockServiceFixture f;
   f.run("SET lock:a other");
   const uint64_t poll = f.submit("SET lock:a me NX"), read = f.submit("GET lock:a"), del = f.submit("DEL lock:a");
@@ -22,7 +22,7 @@ TEST_CASE("LockService: a write does not overtake what its client asked before i
   REQUIRE(f.state.locks().count() == 0);
 }
 
-TEST_CASE("LockService: so it is for the clients that are connected here (R10)") {
+TEST_CASE("LockService: so it is for the clients that are connected here", "[client-order]") {
   LockServiceFixture f;
   f.run("SET lock:a other");
   f.link = kNoConn;
@@ -42,7 +42,7 @@ TEST_CASE("LockService: so it is for the clients that are connected here (R10)")
   REQUIRE(f.answers[del].second == ":1\r\n");
 }
 
-TEST_CASE("LockService: what comes behind a poll that gets its entry after all sees what it wrote (R10)") {
+TEST_CASE("LockService: what comes behind a poll that gets its entry after all sees what it wrote", "[client-order]") {
   LockServiceFixture f;
   f.run("SET lock:a other");
   const uint64_t poll = f.submit("SET lock:a me NX"), read = f.submit("GET lock:a"), count = f.submit("DBSIZE"),
@@ -75,7 +75,8 @@ TEST_CASE("LockService: the polls of others delay no release, nor do those of ot
   REQUIRE(f.log.size() == 4);
 }
 
-TEST_CASE("LockService: many polls for one lock on one link are answered in one round, without an entry (R30)") {
+TEST_CASE("LockService: many polls for one lock on one link are answered in one round, without an entry",
+          "[free-poll]") {
   LockServiceFixture f;
   f.run("SET lock:a other");
   std::vector<uint64_t> polls;
@@ -85,7 +86,7 @@ TEST_CASE("LockService: many polls for one lock on one link are answered in one 
   REQUIRE(f.log.size() == 1);
 }
 
-TEST_CASE("LockService: of many polls behind a release the first gets the only entry (R30)", "[R30]") {
+TEST_CASE("LockService: of many polls behind a release the first gets the only entry", "[free-poll]") {
   LockServiceFixture f;
   f.run("SET lock:a other");
   f.submit("GET lock:a");
@@ -101,7 +102,7 @@ TEST_CASE("LockService: of many polls behind a release the first gets the only e
   REQUIRE(f.log.size() == 3);
 }
 
-TEST_CASE("LockService: what reads all locks keeps its place among the writes of its client (R10)") {
+TEST_CASE("LockService: what reads all locks keeps its place among the writes of its client", "[client-order]") {
   LockServiceFixture f;
   f.run("SET lock:a other");
   const uint64_t before = f.submit("DBSIZE"), del = f.submit("DEL lock:a"), after = f.submit("DBSIZE");
@@ -116,8 +117,8 @@ TEST_CASE("LockService: what reads all locks keeps its place among the writes of
   REQUIRE(f.state.locks().count() == 1);
 }
 
-TEST_CASE(
-    "LockService: a transaction keeps its place, for the locks that it changes and for those that it watches (R10)") {
+TEST_CASE("LockService: a transaction keeps its place, for the locks that it changes and for those that it watches",
+          "[client-order]") {
   LockServiceFixture f;
   f.run("SET lock:a other");
   const uint64_t watch = f.submit("WATCH lock:w");
@@ -142,7 +143,7 @@ TEST_CASE(
   REQUIRE(f.answers[watches].second == "*-1\r\n");
 }
 
-TEST_CASE("LockService: a key is the same in every database, as COPY reaches from one into another (R10)") {
+TEST_CASE("LockService: a key is the same in every database, as COPY reaches from one into another", "[client-order]") {
   LockServiceFixture f;
   f.run("SET lock:a v");
   const uint64_t read = f.submit("EXISTS lock:b");  // of database 0
@@ -153,7 +154,8 @@ TEST_CASE("LockService: a key is the same in every database, as COPY reaches fro
   REQUIRE(f.log.size() == 2);
 }
 
-TEST_CASE("LockService.lost: what comes behind on the link is not run either, and is sent again in its order (R10)") {
+TEST_CASE("LockService.lost: what comes behind on the link is not run either, and is sent again in its order",
+          "[client-order]") {
   LockServiceFixture f;
   f.run("SET lock:a other");
   const uint64_t poll = f.submit("SET lock:a me NX"), del = f.submit("DEL lock:a"), other = f.submit("INCR lock:b");
@@ -181,7 +183,8 @@ TEST_CASE("LockService.lost: a client that is connected here is told of the one,
   REQUIRE(f.answers[del].second == ":1\r\n");
 }
 
-TEST_CASE("LockService: what the log does not take in its turn takes those behind it on the link back with it (R10)") {
+TEST_CASE("LockService: what the log does not take in its turn takes those behind it on the link back with it",
+          "[client-order]") {
   LockServiceFixture f;
   f.run("SET lock:a other");
   f.submit("GET lock:a");
@@ -196,7 +199,7 @@ TEST_CASE("LockService: what the log does not take in its turn takes those behin
   REQUIRE(f.run("GET lock:a") == "$5\r\nother\r\n");
 }
 
-TEST_CASE("LockService: whatever clients send at once, each sees its own order (R10)") {
+TEST_CASE("LockService: whatever clients send at once, each sees its own order", "[client-order]") {
   const uint64_t seed = GENERATE(range<uint64_t>(1, 60));
   CAPTURE(seed);
   SeededRandom random(seed);

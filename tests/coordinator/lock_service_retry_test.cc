@@ -1,4 +1,5 @@
-// Writes that changed nothing, and so left no entry, are not run behind later ones when they are sent again (R20, R30).
+// Writes that changed nothing, and so left no entry, are not run behind later ones when they are sent again [run-once,
+// free-poll].
 
 #include "tests/coordinator/lock_service_fixture.h"
 
@@ -20,8 +21,8 @@ struct RetryFixture : LockServiceFixture {
   }
 };
 
-TEST_CASE("LockService: a write without an entry is settled by the next entry of its sender, for every leader (R20)",
-          "[R20]") {
+TEST_CASE("LockService: a write without an entry is settled by the next entry of its sender, for every leader",
+          "[run-once]") {
   RetryFixture f;
   f.submit("LOCK RELEASE lock:a me", 1);
   f.confirm();
@@ -34,7 +35,7 @@ TEST_CASE("LockService: a write without an entry is settled by the next entry of
   REQUIRE(f.state.locks().is_held_by(0, "lock:a", "me"));
 }
 
-TEST_CASE("LockService: it is settled by a transaction, too (R20)") {
+TEST_CASE("LockService: it is settled by a transaction, too", "[run-once]") {
   RetryFixture f;
   f.run("DELIFEQ lock:a me", 1);
   f.submit_transaction({"SET lock:a me"}, {}, 2);
@@ -54,7 +55,8 @@ TEST_CASE("LockService: while its sender has no later entry it may be run again 
   REQUIRE(f.run("SET lock:a me NX", 1) == "+OK\r\n");
 }
 
-TEST_CASE("LockService: the leader that answered it answers the same on another link, without an entry (R20, R30)") {
+TEST_CASE("LockService: the leader that answered it answers the same on another link, without an entry",
+          "[run-once][free-poll]") {
   RetryFixture f;
   f.run("SET lock:a other");
   REQUIRE(f.run("SET lock:a me NX", 1) == "$-1\r\n");
@@ -69,7 +71,8 @@ TEST_CASE("LockService: the leader that answered it answers the same on another 
   REQUIRE(f.state.locks().find(0, "lock:a") == nullptr);
 }
 
-TEST_CASE("LockService: sent again while the entry that settles it is under way, it is not run behind that (R20)") {
+TEST_CASE("LockService: sent again while the entry that settles it is under way, it is not run behind that",
+          "[run-once]") {
   RetryFixture f;
   REQUIRE(f.run("LOCK RELEASE lock:a me", 1) == ":0\r\n");
   f.submit("SET lock:a me NX", 2);
@@ -82,7 +85,7 @@ TEST_CASE("LockService: sent again while the entry that settles it is under way,
   REQUIRE(f.state.locks().is_held_by(0, "lock:a", "me"));
 }
 
-TEST_CASE("LockService: an answer stays noted when the log does not take the entry that would tell it (R20)") {
+TEST_CASE("LockService: an answer stays noted when the log does not take the entry that would tell it", "[run-once]") {
   RetryFixture f;
   f.run("LOCK RELEASE lock:a me", 1);
   f.accepting = false;
@@ -112,7 +115,8 @@ TEST_CASE("LockService: an entry tells each answer once, of its own sender, and 
   REQUIRE(f.log.back().size() < entry_bytes);
 }
 
-TEST_CASE("LockService: a late copy of a write that was called answered is refused, although it left no entry (R20)") {
+TEST_CASE("LockService: a late copy of a write that was called answered is refused, although it left no entry",
+          "[run-once]") {
   RetryFixture f;
   f.run("SET lock:a other");
   f.run("SET lock:a me NX", 1);
@@ -126,7 +130,8 @@ TEST_CASE("LockService: a late copy of a write that was called answered is refus
   REQUIRE(f.state.locks().find(0, "lock:a") == nullptr);
 }
 
-TEST_CASE("LockService: answers that are too much to be noted are refused by the next leader, not run again (R20)") {
+TEST_CASE("LockService: answers that are too much to be noted are refused by the next leader, not run again",
+          "[run-once]") {
   RetryFixture f;
   const std::string big(60'000, 'x');
   f.run(concat("SET lock:a ", big));
@@ -145,8 +150,8 @@ TEST_CASE("LockService: answers that are too much to be noted are refused by the
   REQUIRE(f.state.locks().is_held_by(0, "lock:a", "me"));
 }
 
-TEST_CASE(
-    "LockService: of more senders than are noted, the answers that are forgotten are refused by every leader (R20)") {
+TEST_CASE("LockService: of more senders than are noted, the answers that are forgotten are refused by every leader",
+          "[run-once]") {
   RetryFixture f;
   f.run("SET lock:taken other");
   REQUIRE(f.run("LOCK RELEASE lock:a me", 1) == ":0\r\n");
@@ -168,7 +173,7 @@ TEST_CASE(
   REQUIRE(f.run("DELIFEQ lock:a me", 3) == ":1\r\n");  // so is that it has not run
 }
 
-TEST_CASE("LockService: that senders were forgotten at the desk is told for so long, and not for good (R20)") {
+TEST_CASE("LockService: that senders were forgotten at the desk is told for so long, and not for good", "[run-once]") {
   RetryFixture f;
   f.run("SET lock:taken other");
   for (Incarnation other = 0; other <= Answers::kSendersMax; ++other) {
@@ -183,8 +188,8 @@ TEST_CASE("LockService: that senders were forgotten at the desk is told for so l
   REQUIRE(f.run("SET lock:b me", 1) == "+OK\r\n");
 }
 
-TEST_CASE(
-    "LockService: an answer goes to the newer link, in whatever order the copies of a write are looked at (R20)") {
+TEST_CASE("LockService: an answer goes to the newer link, in whatever order the copies of a write are looked at",
+          "[run-once]") {
   RetryFixture f;
   f.run("SET lock:a other");
   const uint64_t old = f.submit("SET lock:a me NX", 1);

@@ -1,4 +1,4 @@
-// Requests at the leader's desk, with a log that commits when the test says so (R20, R25, R30).
+// Requests at the leader's desk, with a log that commits when the test says so [run-once, lock-time, free-poll].
 
 #include "tests/coordinator/lock_service_fixture.h"
 
@@ -19,7 +19,8 @@ TEST_CASE("LockService.submit: a write is answered when its entry is committed")
   REQUIRE(f.answers[id] == std::pair(ReplyStatus::done, std::string("+OK\r\n")));
 }
 
-TEST_CASE("LockService.submit: reads, and what would change nothing, wait for a round and leave no entry (R30)") {
+TEST_CASE("LockService.submit: reads, and what would change nothing, wait for a round and leave no entry",
+          "[free-poll]") {
   LockServiceFixture f;
   f.run("SET lock:a me NX PX 1000");
   const size_t entries = f.log.size();
@@ -31,7 +32,8 @@ TEST_CASE("LockService.submit: reads, and what would change nothing, wait for a 
   REQUIRE(f.log.size() == entries);
 }
 
-TEST_CASE("LockService.confirmed: a read sees the writes that came before it, and does not wait for later ones (R10)") {
+TEST_CASE("LockService.confirmed: a read sees the writes that came before it, and does not wait for later ones",
+          "[client-order]") {
   LockServiceFixture f;
   f.submit("SET lock:a me PX 1000");
   const uint64_t get = f.submit("GET lock:a"), mark = f.submit("WATCH lock:a"),
@@ -45,8 +47,8 @@ TEST_CASE("LockService.confirmed: a read sees the writes that came before it, an
   REQUIRE(f.answers[token].second == concat(":", f.state.locks().find(0, "lock:a")->token, "\r\n"));
 }
 
-TEST_CASE(
-    "LockService.confirmed: what would change nothing is judged behind the writes that came before it (R10, R30)") {
+TEST_CASE("LockService.confirmed: what would change nothing is judged behind the writes that came before it",
+          "[client-order][free-poll]") {
   LockServiceFixture f;
   f.run("SET lock:a me");
   f.submit("DEL lock:a");
@@ -78,7 +80,7 @@ TEST_CASE("LockService.confirmed: what has come free in the meantime is proposed
   REQUIRE(f.answers[id].second == "+OK\r\n");
 }
 
-TEST_CASE("LockService: an answer that rests on an expiry first commits the time (R25)", "[R25]") {
+TEST_CASE("LockService: an answer that rests on an expiry first commits the time", "[lock-time]") {
   LockServiceFixture f;
   f.run("SET lock:a me PX 100");
   f.now.mono += 150 * kMicrosPerMilli;  // no tick yet that would move the time on by itself
@@ -98,8 +100,8 @@ TEST_CASE("LockService: an answer that rests on an expiry first commits the time
   REQUIRE(f.state.locks().is_held_by(0, "lock:a", "you"));
 }
 
-TEST_CASE(
-    "LockService.tick: who waits for the time to be committed does so no longer than the log takes nothing (R25)") {
+TEST_CASE("LockService.tick: who waits for the time to be committed does so no longer than the log takes nothing",
+          "[lock-time]") {
   LockServiceFixture f;
   f.run("SET lock:a me PX 100");
   f.pass(150);
@@ -152,7 +154,7 @@ TEST_CASE(
   REQUIRE(f.state.locks().time() == f.lock_service.time());
 }
 
-TEST_CASE("LockService: the remaining time is reckoned when the reply leaves (R25)") {
+TEST_CASE("LockService: the remaining time is reckoned when the reply leaves", "[lock-time]") {
   LockServiceFixture f;
   const uint64_t id = f.submit("LOCK ACQUIRE lock:a me TTL 1000");
   f.pass(300);
@@ -178,8 +180,8 @@ TEST_CASE("LockService.lead: time begins at the greatest that is known, and step
   REQUIRE(f.lock_service.time() == f.state.locks().time());
 }
 
-TEST_CASE(
-    "LockService.submit: a write that is sent again while it is under way is answered once, on the new link (R20)") {
+TEST_CASE("LockService.submit: a write that is sent again while it is under way is answered once, on the new link",
+          "[run-once]") {
   LockServiceFixture f;
   const uint64_t first = f.submit("INCR lock:n", 1), again = f.submit("INCR lock:n", 1);
   REQUIRE(f.log.size() == 1);
@@ -252,8 +254,8 @@ TEST_CASE("LockService.submit: what no log ever takes is answered, and not sent 
   REQUIRE(f.run("SET lock:a me", 2) == "+OK\r\n");
 }
 
-TEST_CASE("LockService.submit: what is as long as may be runs, although it is longer when it is proposed (R25)",
-          "[R28]") {
+TEST_CASE("LockService.submit: what is as long as may be runs, although it is longer when it is proposed",
+          "[deterministic-apply]") {
   LockServiceFixture f;
   const size_t others = std::string_view("SETlock:aEXAT9999999999").size();
   const std::string value(kLockCommandBytesMax - others, 'v');
@@ -266,7 +268,7 @@ TEST_CASE("LockService.submit: what is as long as may be runs, although it is lo
   REQUIRE(f.answers[longer].second.starts_with("-ERR a command on lock keys may have at most"));
 }
 
-TEST_CASE("LockService.submit: so does a transaction, whose commands all become longer (R25)", "[R28]") {
+TEST_CASE("LockService.submit: so does a transaction, whose commands all become longer", "[deterministic-apply]") {
   LockServiceFixture f;
   f.run("SET lock:a me");
   const std::string line = concat("EXPIREAT lock:", std::string(2000, 'a'), " 9999999999");
@@ -292,7 +294,7 @@ TEST_CASE("LockService.confirmed: no more is read in one turn than can wait to b
   const size_t fit = LockService::kReadBytesPerTurnMax / (512 * kLockValueBytesMax);
   std::vector<uint64_t> reads;
   for (size_t i = 0; i <= fit; ++i) reads.push_back(f.submit(line));
-  const uint64_t behind = f.submit("DEL lock:a");  // R10
+  const uint64_t behind = f.submit("DEL lock:a");  // [client-order]
   f.confirm();
   for (size_t i = 0; i < fit; ++i) REQUIRE(f.answers[reads[i]].first == ReplyStatus::done);
   REQUIRE(f.answers[reads.back()].first == ReplyStatus::bounced);

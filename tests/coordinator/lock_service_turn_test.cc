@@ -1,4 +1,4 @@
-// What the desk takes of one turn, whatever is asked of it: in locks that are looked at, not in time (R13).
+// What the desk takes of one turn, whatever is asked of it: in locks that are looked at, not in time [short-turns].
 
 #include "protocol/lock_keys.h"
 #include "tests/coordinator/lock_service_fixture.h"
@@ -56,9 +56,8 @@ struct TurnFixture : LockServiceFixture {
   }
 };
 
-TEST_CASE(
-    "LockService: walks that find nothing take of a turn what they look at, in the order in which they came (R13)",
-    "[R13]") {
+TEST_CASE("LockService: walks that find nothing take of a turn what they look at, in the order in which they came",
+          "[short-turns]") {
   TurnFixture f(1000);
   const std::vector<uint64_t> lists = f.submit_many(100, "LOCK LIST MATCH zzz*");
   REQUIRE(f.turns_for(lists, kTurn / 1000 + 1) >= 100 * 1000 / kTurn);
@@ -69,7 +68,8 @@ TEST_CASE(
   REQUIRE(f.turns_for(f.submit_many(100, "RANDOMKEY"), kTurn / 1000 + 1) >= 100 * 1000 / kTurn);
 }
 
-TEST_CASE("LockService: a lock whose name takes long to match takes as much of a turn as many others (R13)") {
+TEST_CASE("LockService: a lock whose name takes long to match takes as much of a turn as many others",
+          "[short-turns]") {
   constexpr size_t kLocks = 5;
   TurnFixture f(0);
   for (size_t i = 0; i < kLocks; ++i) f.run(concat("SET lock:", std::string(4000, 'a'), i, " x"));
@@ -87,7 +87,7 @@ TEST_CASE("LockService: a lock whose name takes long to match takes as much of a
   REQUIRE(told.items.at(0).text != "0");  // there is more to look at
 }
 
-TEST_CASE("LockService: requests that name locks take of a turn what they name (R13)") {
+TEST_CASE("LockService: requests that name locks take of a turn what they name", "[short-turns]") {
   TurnFixture f(10);
   REQUIRE(f.turns_for(f.submit_many(50, with_keys("EXISTS", 1000)), kTurn / 1000 + 1) >= 50 * 1000 / kTurn);
   REQUIRE(f.turns_for(f.submit_many(2 * kTurn, "GET lock:a"), kTurn) >= 2);
@@ -116,15 +116,15 @@ TEST_CASE("LockService: what the other clients of a router write does not wait f
   REQUIRE(f.answers[walk].second == "*0\r\n");
 }
 
-TEST_CASE(
-    "LockService: a walk that is longer than a turn goes on in the next, with all that is held all the while (R13)") {
+TEST_CASE("LockService: a walk that is longer than a turn goes on in the next, with all that is held all the while",
+          "[short-turns]") {
   constexpr uint64_t kLocks = 2 * kTurn + 1000;
   TurnFixture f(kLocks);
   const bool keys = GENERATE(false, true);
   f.link = kNoConn;
   f.client = 1;
   const uint64_t walk = f.submit(keys ? "KEYS lock:*" : "LOCK LIST");
-  const uint64_t next = f.submit("DBSIZE"), own = f.submit("DEL lock:100000");  // R10: of its client
+  const uint64_t next = f.submit("DBSIZE"), own = f.submit("DEL lock:100000");  // [client-order]: of its client
   f.confirm();
   f.link = 6;
   f.run(concat("DEL lock:", 100'000 + kLocks - 1));
@@ -166,7 +166,8 @@ TEST_CASE("LockService: a poll that waits for the next turn is judged there: wha
   REQUIRE(f.answers[poll].second == "+OK\r\n");
 }
 
-TEST_CASE("LockService: what has waited for the time to be committed does not do so again in the next turn (R25)") {
+TEST_CASE("LockService: what has waited for the time to be committed does not do so again in the next turn",
+          "[lock-time]") {
   TurnFixture f(10);
   f.run("SET lock:a me PX 100");
   f.submit_many(kTurn / 1000 + 1, with_keys("EXISTS", 1000));
@@ -237,7 +238,8 @@ TEST_CASE(
   REQUIRE(f.answers[exec].second == "*2\r\n:512\r\n:0\r\n");
 }
 
-TEST_CASE("LockService.submit: so many keys are on their way to be applied, and what is too much is sent back (R13)") {
+TEST_CASE("LockService.submit: so many keys are on their way to be applied, and what is too much is sent back",
+          "[short-turns]") {
   TurnFixture f(0);
   const std::string line = with_keys("DEL", protocol::kLockKeysMax);
   const size_t fit = LockService::kProposedKeysMax / protocol::kLockKeysMax;

@@ -4,7 +4,7 @@
 
 #include "base/text.h"
 #include "protocol/resp.h"
-#include "protocol/transaction.h"
+#include "protocol/wire/transaction.h"
 #include "tests/coordinator/lock_fixture.h"
 
 #include <catch2/catch.hpp>
@@ -52,14 +52,14 @@ TEST_CASE("LockSpace.run: a transaction is one entry, with a reply for each comm
   CHECK(f.token("lock:a") == f.state.locks().last_token());
 }
 
-TEST_CASE("LockSpace.run: a transaction's times of the wall clock become durations (R25)") {
+TEST_CASE("LockSpace.run: a transaction's times of the wall clock become durations", "[lock-time]") {
   TransactionFixture f;
   f.exec({"SET lock:a me PXAT 1700000006000", "SET lock:b me", "PEXPIREAT lock:b 1700000007000"});
   CHECK(f.run("PTTL lock:a") == ":5000\r\n");
   CHECK(f.run("PTTL lock:b") == ":6000\r\n");
 }
 
-TEST_CASE("LockSpace.run: a transaction that is sent again does not run again (R20)") {
+TEST_CASE("LockSpace.run: a transaction that is sent again does not run again", "[run-once]") {
   TransactionFixture f;
   LockTransactionEntry entry = f.entry({"INCR lock:n", "INCR lock:n"});
   entry.sender = 77;

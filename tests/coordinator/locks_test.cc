@@ -1,10 +1,10 @@
-// Locks: tokens, owners, times, limits (R25, R26, R28, R30).
+// Locks: tokens, owners, times, limits [lock-time, token-counter, deterministic-apply, free-poll].
 
 #include <fstream>
 #include <iterator>
 #include <set>
 
-#include "engine/keyspace/cursor.h"
+#include "engine/generic/cursor.h"
 #include "tests/coordinator/lock_fixture.h"
 #include "tests/support/number.h"
 
@@ -28,7 +28,7 @@ std::string visible(std::string_view resp) {
 }
 
 // testdata/locks.txt: "> command" and the reply behind it; "@ ms" moves the lock time on; "# remark".
-TEST_CASE("Locks: the transcript", "[G9]") {
+TEST_CASE("Locks: the transcript", "[one-owner]") {
   const std::string path = std::string(CHAINRING_TESTDATA) + "/locks.txt";
   std::ifstream file(path);
   REQUIRE(file.good());
@@ -50,7 +50,8 @@ TEST_CASE("Locks: the transcript", "[G9]") {
   REQUIRE(played == expected);
 }
 
-TEST_CASE("Locks.token: each grant takes the next one, renewal and re-entry keep theirs (R26)", "[G9][R26]") {
+TEST_CASE("Locks.token: each grant takes the next one, renewal and re-entry keep theirs",
+          "[one-owner][token-counter]") {
   LockFixture f;
   f.run("SET lock:a me NX PX 1000");
   const uint64_t first = f.token("lock:a");
@@ -72,7 +73,7 @@ TEST_CASE("Locks.token: each grant takes the next one, renewal and re-entry keep
   REQUIRE(f.token("lock:a") == first + 3);
 }
 
-TEST_CASE("Locks.token: who holds a lock is known behind a snapshot, too (R26)") {
+TEST_CASE("Locks.token: who holds a lock is known behind a snapshot, too", "[token-counter]") {
   LockFixture f, restored;
   const std::string owner = GENERATE(std::string("me"), std::string("007"), std::string("7"), std::string(5'000, 'o'));
   f.run(concat("SET lock:a ", owner));
@@ -129,7 +130,7 @@ TEST_CASE("Locks.token: several keys of one command are granted in a fixed order
   REQUIRE(tokens.size() == 4);
 }
 
-TEST_CASE("Locks.advance: time never goes back, and what has expired by it is gone (R25)") {
+TEST_CASE("Locks.advance: time never goes back, and what has expired by it is gone", "[lock-time]") {
   LockFixture f;
   f.run("SET lock:a me PX 100");
   f.apply(encode_entry(LockTimeEntry{f.now + 99}));
@@ -155,7 +156,7 @@ TEST_CASE("Locks.rests_on_expiry: a lock whose time is up is there until that is
   REQUIRE(locks.find(0, "lock:a") != nullptr);
 }
 
-TEST_CASE("Locks.changes_nothing: what is refused as things are needs no entry (R30)") {
+TEST_CASE("Locks.changes_nothing: what is refused as things are needs no entry", "[free-poll]") {
   LockFixture f;
   f.run("SET lock:held me PX 10000");
   const auto nothing = [&](std::string_view line) {
@@ -260,7 +261,7 @@ void leave_the_time_behind(LockFixture& f, std::string_view last) {
   f.now += 500;
 }
 
-TEST_CASE("Locks.run: what is granted while the time stays behind is held for all of its time (R25)") {
+TEST_CASE("Locks.run: what is granted while the time stays behind is held for all of its time", "[lock-time]") {
   LockFixture f;
   leave_the_time_behind(f, "lock:last");
   const bool native = GENERATE(false, true);
@@ -272,7 +273,8 @@ TEST_CASE("Locks.run: what is granted while the time stays behind is held for al
   CHECK(lock->granted_at == f.now);
 }
 
-TEST_CASE("Locks.run: what has expired is gone for who names it, although the time stays behind (R25, R26)") {
+TEST_CASE("Locks.run: what has expired is gone for who names it, although the time stays behind",
+          "[lock-time][token-counter]") {
   LockFixture f;
   leave_the_time_behind(f, "lock:last");
   const uint64_t token = f.token("lock:last");
@@ -331,7 +333,7 @@ TEST_CASE("Locks.read: SCAN meets every lock that is held during the whole walk,
   REQUIRE(seen.count("lock:elsewhere") == 0);
 }
 
-TEST_CASE("with_durations: times of the wall clock become lengths of time (R25)") {
+TEST_CASE("with_durations: times of the wall clock become lengths of time", "[lock-time]") {
   const auto shortened = [](std::string_view line, Millis wall) {
     const std::vector<std::string> owned = words(line);
     const std::vector<std::string_view> args(owned.begin(), owned.end());

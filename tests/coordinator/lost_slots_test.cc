@@ -1,4 +1,4 @@
-// Slots whose every copy is lost, and an operator's word to serve them again, empty (R18).
+// Slots whose every copy is lost, and an operator's word to serve them again, empty [last-copy].
 
 #include "coordinator/lost_slots.h"
 
@@ -87,7 +87,7 @@ TEST_CASE("RingState.apply: given-up slots begin empty at a new epoch, the other
   }
 }
 
-TEST_CASE("RingState.apply: the word to serve slots empty is no standing order", "[R18]") {
+TEST_CASE("RingState.apply: the word to serve slots empty is no standing order", "[last-copy]") {
   LostFixture f;
   f.come_back_empty();
   const Result<ServeEmptyEntry> word = f.plan({"0-9"});
@@ -114,7 +114,8 @@ void check_places(const RingState& ring, const std::vector<MemberId>& placed) {
   REQUIRE(found == placed);
 }
 
-TEST_CASE("RingState.apply: who was only to get what is given up has no place by that (R1, R18)") {
+TEST_CASE("RingState.apply: who was only to get what is given up has no place by that",
+          "[new-incarnation][last-copy]") {
   const bool comes_again = GENERATE(false, true);
   CAPTURE(comes_again);
   LostFixture f;
@@ -136,7 +137,8 @@ TEST_CASE("RingState.apply: who was only to get what is given up has no place by
   check_places(f.ring, placed);
 }
 
-TEST_CASE("RingState.apply: who is to begin slots and registers again has one place, the later one (R1)") {
+TEST_CASE("RingState.apply: who is to begin slots and registers again has one place, the later one",
+          "[new-incarnation]") {
   LostFixture f;
   const Result<ServeEmptyEntry> word = f.plan({"0-9", "GONE", "n1", "n2"});
   REQUIRE(word->runs.front().chain == Chain{3});
@@ -163,7 +165,7 @@ TEST_CASE("RingState.check: the word is void when a chain has changed before it 
   REQUIRE(f.ring.range_of(0).chain == Chain{1, 2});
 }
 
-TEST_CASE("State.apply: the word to serve slots empty is answered again as before, and done once (R20)") {
+TEST_CASE("State.apply: the word to serve slots empty is answered again as before, and done once", "[run-once]") {
   State state;
   uint64_t index = 0;
   const auto apply = [&](const std::string& entry) { return *state.apply(++index, entry); };

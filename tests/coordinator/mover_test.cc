@@ -138,7 +138,7 @@ struct RepairFixture : MoverFixture {
 
 }  // namespace
 
-TEST_CASE("Mover.plan: who is set aside is not taught before its time is over (R19)") {
+TEST_CASE("Mover.plan: who is set aside is not taught before its time is over", "[gray-failure]") {
   MoverFixture f(2);
   const MemberId third = f.add("n3");
   f.grant_all();
@@ -151,7 +151,7 @@ TEST_CASE("Mover.plan: who is set aside is not taught before its time is over (R
 }
 
 TEST_CASE("Mover.plan: a node that is added learns its slots before it is in their chains, a batch at a time",
-          "[R16]") {
+          "[one-barrier]") {
   MoverFixture f;
   const MemberId added = f.add("n4");
   f.grant_all();
@@ -182,7 +182,8 @@ TEST_CASE("Mover.plan: a node that is added learns its slots before it is in the
   REQUIRE(f.ring.member(added)->listed.state == protocol::MemberState::up);
 }
 
-TEST_CASE("Mover.plan: what was learned for goals that were taken back counts no more when they are set again (R17)") {
+TEST_CASE("Mover.plan: what was learned for goals that were taken back counts no more when they are set again",
+          "[copy-stream]") {
   MoverFixture f;
   f.add("n4");
   f.grant_all();
@@ -198,7 +199,8 @@ TEST_CASE("Mover.plan: what was learned for goals that were taken back counts no
   CHECK(f.step().intention);
 }
 
-TEST_CASE("Mover.plan: a new leader believes nothing that was learned for goals that were taken back before (R17)") {
+TEST_CASE("Mover.plan: a new leader believes nothing that was learned for goals that were taken back before",
+          "[copy-stream]") {
   MoverFixture f;
   f.add("n4");
   f.grant_all();
@@ -254,7 +256,8 @@ TEST_CASE("Mover.plan: a removed node gives all its slots away and is idle then"
   REQUIRE(f.wish(ReshardVerb::add, "n2"));
 }
 
-TEST_CASE("Mover.plan: a planned change that stays open is taken back, and tried again with more time (R14)", "[G12]") {
+TEST_CASE("Mover.plan: a planned change that stays open is taken back, and tried again with more time",
+          "[reshard-ends]") {
   MoverFixture f;
   f.add("n4");
   f.grant_all();
@@ -293,7 +296,7 @@ TEST_CASE("Mover.plan: slots that stand still in the midst of a change hold up t
   CHECK(move->runs.front().chain.size() == 2);
 }
 
-TEST_CASE("Mover.plan: slots that stand still for good leave no others short of copies (R18)") {
+TEST_CASE("Mover.plan: slots that stand still for good leave no others short of copies", "[last-copy]") {
   RepairFixture f(5, 2);
   const uint32_t only_theirs = f.copies({1, 2})[2];
   REQUIRE(only_theirs > 0);
@@ -395,7 +398,8 @@ TEST_CASE("Mover.plan: a goal that names somebody who lapsed is given up, and sa
   REQUIRE(f.mover.progress().trouble == "waiting for node n4");
 }
 
-TEST_CASE("Mover.plan: who has no room is taught nothing, holds up no others, and is told of (R11)") {
+TEST_CASE("Mover.plan: who has no room is taught nothing, holds up no others, and is told of",
+          "[memory-backpressure]") {
   MoverFixture f;
   const MemberId full = f.add("n4");
   f.grant_all();
@@ -420,7 +424,8 @@ TEST_CASE("Mover.plan: who has no room is taught nothing, holds up no others, an
   CHECK(f.slots_of(full) > kSlotCount / 3);
 }
 
-TEST_CASE("Mover.plan: a slot gets the copies that there is room for, and never has fewer than before (R11)") {
+TEST_CASE("Mover.plan: a slot gets the copies that there is room for, and never has fewer than before",
+          "[memory-backpressure]") {
   MoverFixture f(1);
   const MemberId full = f.add("n2"), roomy = f.add("n3");
   f.grant_all();
@@ -439,7 +444,8 @@ TEST_CASE("Mover.plan: a slot gets the copies that there is room for, and never 
   CHECK(f.slots_of(full) == kSlotCount);
 }
 
-TEST_CASE("Mover.plan: a node that is back gets as many slots as it had, with room for its own alone (R11)", "[R11]") {
+TEST_CASE("Mover.plan: a node that is back gets as many slots as it had, with room for its own alone",
+          "[memory-backpressure]") {
   RepairFixture f(4);
   const uint32_t before = f.slots_of(1);
   f.pass(RepairFixture::kRepair / 5, {2, 3, 4});
@@ -452,7 +458,8 @@ TEST_CASE("Mover.plan: a node that is back gets as many slots as it had, with ro
   CHECK(f.copies({again, 2, 3, 4}) == std::map<size_t, uint32_t>{{3, kSlotCount}});
 }
 
-TEST_CASE("Mover.plan: who has room for its own slots alone takes over from others only what has one copy left (R11)") {
+TEST_CASE("Mover.plan: who has room for its own slots alone takes over from others only what has one copy left",
+          "[memory-backpressure]") {
   RepairFixture f(3, 2);
   const uint32_t before = f.slots_of(1);
   for (const MemberId id : {1, 2}) f.mover.on_room_report(id, protocol::CopyRoom::own);
@@ -470,7 +477,7 @@ TEST_CASE("Mover.plan: who has room for its own slots alone takes over from othe
   CHECK(missing.at(1) + missing.at(2) + missing.at(3) == 3 * kSlotCount - 3 * held);
 }
 
-TEST_CASE("Mover.plan: copies that are complete join their chains when the room is used up (R11)") {
+TEST_CASE("Mover.plan: copies that are complete join their chains when the room is used up", "[memory-backpressure]") {
   MoverFixture f;
   const MemberId full = f.add("n4");
   f.grant_all();

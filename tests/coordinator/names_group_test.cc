@@ -1,4 +1,5 @@
-// A name belongs to one process: newcomers with the name of a node, a router or a coordinator that is running (R1).
+// A name belongs to one process: newcomers with the name of a node, a router or a coordinator that is running
+// [new-incarnation].
 
 #include <algorithm>
 
@@ -23,7 +24,7 @@ struct ServingNodes : Group {
   std::vector<std::string> ends;
 };
 
-TEST_CASE("Group: copies of all nodes are refused, and the nodes notice nothing", "[R1]") {
+TEST_CASE("Group: copies of all nodes are refused, and the nodes notice nothing", "[new-incarnation]") {
   ServingNodes group;
   group.pass(kMicrosPerSecond);
   const TableVersion before = group.leader()->state().ring().version();

@@ -1,4 +1,4 @@
-// When an orderly stop that was not carried out is taken back (R32).
+// When an orderly stop that was not carried out is taken back [orderly-stop].
 #include "coordinator/orderly_stop.h"
 
 #include "tests/coordinator/ring_fixture.h"
@@ -53,7 +53,7 @@ TEST_CASE("OrderlyStop.lapsed: when everybody goes on") {
 }
 
 TEST_CASE("OrderlyStop.lapsed: when one goes on long after the last one has ended, however slowly they ended",
-          "[R32]") {
+          "[orderly-stop]") {
   StopFixture f;
   f.ring.apply(ShutdownEntry{});
   const Micros slowly = OrderlyStop::kLapsesAfter * 9 / 10;

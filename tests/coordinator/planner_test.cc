@@ -100,7 +100,8 @@ TEST_CASE("Planner.plan: the slots of a head that is lost are shared among the o
   CHECK_FALSE(f.step());
 }
 
-TEST_CASE("Planner.plan: chains do without a member that is set aside, unless nobody else is left (R18, R19)") {
+TEST_CASE("Planner.plan: chains do without a member that is set aside, unless nobody else is left",
+          "[last-copy][gray-failure]") {
   PlannerFixture f(3);
   f.place({1, 2, 3});
   f.grant({1, 2, 3});
@@ -146,7 +147,7 @@ TEST_CASE("Planner.plan: a change that can finish is not disturbed by whoever co
   REQUIRE(f.ring.ranges()[0].chain == Chain{2, 3});
 }
 
-TEST_CASE("Planner.plan: the last copy is never removed (R18)", "[R18]") {
+TEST_CASE("Planner.plan: the last copy is never removed", "[last-copy]") {
   PlannerFixture f(1);
   f.place({1});
   f.grant({1});
@@ -216,7 +217,8 @@ TEST_CASE("Planner.plan: a chain that stood still goes on without those that sta
   REQUIRE(f.intended(0) == Chain{2});
 }
 
-TEST_CASE("Planner.plan: who comes back after a cut is waited for, also while other slots stand still for good (R18)") {
+TEST_CASE("Planner.plan: who comes back after a cut is waited for, also while other slots stand still for good",
+          "[last-copy]") {
   const bool others_are_lost = GENERATE(false, true);
   CAPTURE(others_are_lost);
   PlannerFixture f(4);
@@ -264,7 +266,7 @@ TEST_CASE("Planner.plan: each chain that stood still waits for its own members f
   CHECK(f.intended(0).empty());
 }
 
-TEST_CASE("Planner.plan: a later incarnation makes an earlier one gone, when its lease is over (R1)") {
+TEST_CASE("Planner.plan: a later incarnation makes an earlier one gone, when its lease is over", "[new-incarnation]") {
   PlannerFixture f(3);
   f.place({1, 2, 3});
   f.grant({1, 2, 3});
@@ -279,8 +281,8 @@ TEST_CASE("Planner.plan: a later incarnation makes an earlier one gone, when its
   REQUIRE(f.intended(0) == Chain{2, 3});
 }
 
-TEST_CASE("Planner.plan: a chain whose every incarnation is gone stands, or begins empty when that is wanted (R18)",
-          "[R18]") {
+TEST_CASE("Planner.plan: a chain whose every incarnation is gone stands, or begins empty when that is wanted",
+          "[last-copy]") {
   const bool empty_on_loss = GENERATE(false, true);
   PlannerFixture f(3, 0, empty_on_loss);
   f.activate(f.intend({{0, 99, {1, 2}}, {100, kSlotCount - 1, {3}}}, true));
@@ -299,9 +301,8 @@ TEST_CASE("Planner.plan: a chain whose every incarnation is gone stands, or begi
   REQUIRE(f.ring.range_of(100).chain == Chain{3});
 }
 
-TEST_CASE(
-    "Planner.plan: when every member of every chain is gone, all begins again, and who is absent is awaited (R18)",
-    "[R18]") {
+TEST_CASE("Planner.plan: when every member of every chain is gone, all begins again, and who is absent is awaited",
+          "[last-copy]") {
   PlannerFixture f(3);
   f.activate(f.intend({{0, 99, {1, 2}}, {100, kSlotCount - 1, {2, 3}}}, true));
   const MemberId again1 = f.add("n1"), again2 = f.add("n2");
@@ -322,7 +323,8 @@ TEST_CASE(
   REQUIRE(f.intended(100).size() == 3);
 }
 
-TEST_CASE("Planner.plan: after an orderly stop no lapse is acted on until the nodes are back as new ones (R32)") {
+TEST_CASE("Planner.plan: after an orderly stop no lapse is acted on until the nodes are back as new ones",
+          "[orderly-stop]") {
   PlannerFixture f(3, 3);
   f.place({1, 2, 3});
   f.grant({1, 2, 3});
@@ -360,7 +362,7 @@ TEST_CASE("Planner.plan: after an orderly stop nothing begins while somebody fro
   REQUIRE(f.intended(0) == Chain{again});
 }
 
-TEST_CASE("Planner.plan: after an orderly stop it is said who is gone when slots begin again (R32)") {
+TEST_CASE("Planner.plan: after an orderly stop it is said who is gone when slots begin again", "[orderly-stop]") {
   PlannerFixture f(3, 3);
   f.place({1, 2});
   f.grant({1, 2, 3});
@@ -463,7 +465,8 @@ TEST_CASE("Planner.plan: nobody is struck from the target while all are away, or
   REQUIRE(f.ring.placed_count() == 2);
 }
 
-TEST_CASE("Planner.plan: after an orderly stop everybody who has a place is waited for, however long (R32)") {
+TEST_CASE("Planner.plan: after an orderly stop everybody who has a place is waited for, however long",
+          "[orderly-stop]") {
   PlannerFixture f(3);
   f.place({1, 2, 3});
   f.grant({1, 2, 3});
@@ -524,7 +527,8 @@ TEST_CASE("Planner.plan: who dies between its registration and its first lease k
   REQUIRE(f.ring.placed_count() == 1);
 }
 
-TEST_CASE("Planner.plan: leaders that follow each other go on with the time for which somebody is absent", "[G2]") {
+TEST_CASE("Planner.plan: leaders that follow each other go on with the time for which somebody is absent",
+          "[self-repair]") {
   AbsentSecond f;
   const Micros absent_from = f.now;
   const bool comes_back = GENERATE(false, true);

@@ -1,9 +1,10 @@
-// A group of new coordinators goes on with the nodes of a cluster that has lost its own (R2, R31).
+// A group of new coordinators goes on with the nodes of a cluster that has lost its own [cluster-identity,
+// next-generation].
 
 #include <algorithm>
 
 #include "base/text.h"
-#include "protocol/frame.h"
+#include "protocol/wire/frame.h"
 #include "tests/coordinator/direct_client.h"
 #include "tests/coordinator/group.h"
 
@@ -55,7 +56,8 @@ struct Recovering : Group {
   std::vector<testing::SimDisk> old_disks;
 };
 
-TEST_CASE("Recovery: an empty group waits for the order, and goes on with the nodes that hold the data (R31)") {
+TEST_CASE("Recovery: an empty group waits for the order, and goes on with the nodes that hold the data",
+          "[next-generation]") {
   Recovering group(GENERATE(range<uint64_t>(1, 6)));
   group.start_empty();
   group.pass(2 * kMicrosPerSecond);
@@ -81,7 +83,7 @@ TEST_CASE("Recovery: an empty group waits for the order, and goes on with the no
   REQUIRE(group.within(2 * kMicrosPerSecond, [&] { return group.all_served(); }));
 }
 
-TEST_CASE("Recovery: nothing is granted before a full lease has passed since the order (R31)", "[R31]") {
+TEST_CASE("Recovery: nothing is granted before a full lease has passed since the order", "[next-generation]") {
   Recovering group;
   group.start_empty();
   group.pass(2 * kMicrosPerSecond);
@@ -119,7 +121,7 @@ TEST_CASE("Recovery: is refused while a lease runs, where slots are not covered,
   REQUIRE(group.recover("FOUND", group.statements()).find("these coordinators have a cluster") != std::string::npos);
 }
 
-TEST_CASE("Recovery: an old group whose disks come back is refused, and ends (R2, R31)", "[R2]") {
+TEST_CASE("Recovery: an old group whose disks come back is refused, and ends", "[cluster-identity]") {
   Recovering group;
   group.start_empty();
   REQUIRE(group.recover("FOUND", group.statements()) == "+OK\r\n");

@@ -1,11 +1,11 @@
-// The next generation of a cluster that has lost all its coordinators (R31).
+// The next generation of a cluster that has lost all its coordinators [next-generation].
 
 #include "coordinator/recovery.h"
 
 #include <algorithm>
 
 #include "coordinator/state.h"
-#include "protocol/frame.h"
+#include "protocol/wire/frame.h"
 #include "ring/table.h"
 #include "tests/coordinator/ring_fixture.h"
 
@@ -114,8 +114,8 @@ TEST_CASE("evaluate_statements: what cannot be recovered from is refused") {
   REQUIRE_FALSE(weigh({}).ok());
 }
 
-TEST_CASE("RingState.apply: a recovered generation goes on with the members and a barrier for every slot (R31)",
-          "[R31]") {
+TEST_CASE("RingState.apply: a recovered generation goes on with the members and a barrier for every slot",
+          "[next-generation]") {
   Lost lost;
   lost.intend({{0, 49, {2}}});  // which some have promised
   const RingState& old = lost.ring;
@@ -185,8 +185,8 @@ TEST_CASE("RingState.apply: who was absent before the recovery is so from the fi
   REQUIRE(ring.version() == version);  // no table says it
 }
 
-TEST_CASE(
-    "RingState.apply: of a node that the chains name twice, the later incarnation alone has the place (R1, R31)") {
+TEST_CASE("RingState.apply: of a node that the chains name twice, the later incarnation alone has the place",
+          "[new-incarnation][next-generation]") {
   Lost lost;
   lost.ring.apply(register_entry("n1", 500));
   const MemberId later = lost.ring.find(500)->listed.id;
@@ -204,7 +204,7 @@ TEST_CASE(
   REQUIRE(ring.find(500)->placed);
 }
 
-TEST_CASE("State.apply: tokens of a recovered generation are greater than all before (R26)") {
+TEST_CASE("State.apply: tokens of a recovered generation are greater than all before", "[token-counter]") {
   State before, after;
   Lost lost;
   REQUIRE(before.apply(1, encode_entry(found_entry())).ok());

@@ -1,4 +1,4 @@
-// Placement rules in the replicated state, and when the leader ends a change of them (R23).
+// Placement rules in the replicated state, and when the leader ends a change of them [agreed-slot].
 
 #include "coordinator/rules_check.h"
 #include "coordinator/state.h"
@@ -43,7 +43,8 @@ TEST_CASE("RingState: rules are taken at once while there are no chains") {
   CHECK(f.ring.rules().empty());
 }
 
-TEST_CASE("RingState: a change of the rules waits for its outcome, and members owe it their obedience (R4)") {
+TEST_CASE("RingState: a change of the rules waits for its outcome, and members owe it their obedience",
+          "[lease-grant]") {
   Fixture f;
   f.ring.apply(kAdd);
   const TableVersion change = f.ring.rules_change().since;
@@ -75,7 +76,8 @@ TEST_CASE("RingState.check: what is wrong with a rule is said") {
   CHECK(f.ring.check({RulesVerb::remove, "never added"}).ok());
 }
 
-TEST_CASE("RulesCheck.decide: new rules come into force when every head has looked and every member knows", "[R23]") {
+TEST_CASE("RulesCheck.decide: new rules come into force when every head has looked and every member knows",
+          "[agreed-slot]") {
   Fixture f;
   CHECK_FALSE(f.judge().has_value());
   f.ring.apply(kAdd);

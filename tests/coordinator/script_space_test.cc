@@ -1,4 +1,4 @@
-// Scripts and functions in the replicated state (R54).
+// Scripts and functions in the replicated state [shared-scripts].
 #include "coordinator/script_space.h"
 
 #include "base/text.h"
@@ -34,7 +34,7 @@ class Loaded {
 
 }  // namespace
 
-TEST_CASE("ScriptSpace: scripts are loaded, found and forgotten", "[R54]") {
+TEST_CASE("ScriptSpace: scripts are loaded, found and forgotten", "[shared-scripts]") {
   Loaded loaded;
   const std::string sha1 = engine::sha1_hex("return 1");
   CHECK(loaded.ask({"SCRIPT", "LOAD", "return 1"}) == concat("$40\r\n", sha1, "\r\n"));

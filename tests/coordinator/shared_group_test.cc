@@ -1,4 +1,5 @@
-// What all processes share, in a whole group: its commands are answered when everybody knows (R54, R56).
+// What all processes share, in a whole group: its commands are answered when everybody knows [shared-scripts,
+// shared-settings].
 #include <algorithm>
 
 #include "tests/coordinator/group.h"
@@ -23,7 +24,8 @@ const std::vector<protocol::SharedSetting> kOneByte = {{"maxmemory", "1"}};
 
 }  // namespace
 
-TEST_CASE("Group: CONFIG SET is OK when all nodes with a lease and all routers that are heard know (R56)", "[R56]") {
+TEST_CASE("Group: CONFIG SET is OK when all nodes with a lease and all routers that are heard know",
+          "[shared-settings]") {
   Sharing group;
   REQUIRE(group.ask("CONFIG SET maxmemory 1b") == "+OK\r\n");
   group.router().patience = 5 * kMicrosPerSecond;  // it has learned who leads
@@ -50,8 +52,8 @@ TEST_CASE("Group: CONFIG SET is OK when all nodes with a lease and all routers t
   }
 }
 
-TEST_CASE("Group: what was set for all outlives the leader and every node, and CLIENT PAUSE ends in time (R56)",
-          "[R56]") {
+TEST_CASE("Group: what was set for all outlives the leader and every node, and CLIENT PAUSE ends in time",
+          "[shared-settings]") {
   Sharing group;
   REQUIRE(group.ask("CONFIG SET maxmemory 1") == "+OK\r\n");
   REQUIRE(group.ask("CLIENT PAUSE 5000 WRITE") == "+OK\r\n");

@@ -1,4 +1,4 @@
-// What routers set for all processes, in the replicated state (R56); and snapshots of released programs.
+// What routers set for all processes, in the replicated state [shared-settings]; and snapshots of released programs.
 #include "coordinator/shared_settings.h"
 
 #include <fstream>

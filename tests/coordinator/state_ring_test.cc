@@ -29,7 +29,7 @@ TEST_CASE("RingState.apply: only the first founding counts") {
   REQUIRE(ring.version() == 1);
 }
 
-TEST_CASE("RingState.apply: each incarnation is a member of its own, once (R1)") {
+TEST_CASE("RingState.apply: each incarnation is a member of its own, once", "[new-incarnation]") {
   RingFixture f(2);
   REQUIRE(f.ring.members().size() == 2);
   const TableVersion before = f.ring.version();
@@ -43,7 +43,7 @@ TEST_CASE("RingState.apply: each incarnation is a member of its own, once (R1)")
   REQUIRE_FALSE(f.ring.superseded(*f.ring.member(3)));
 }
 
-TEST_CASE("RingState.apply: an intention stands beside the chain in force until it is activated (R14)", "[R14]") {
+TEST_CASE("RingState.apply: an intention stands beside the chain in force until it is activated", "[intention-first]") {
   RingFixture f(3);
   const Epoch first = f.intend({{0, kSlotCount - 1, {1, 2, 3}}}, true);
   REQUIRE(f.ring.ranges().size() == 1);
@@ -111,7 +111,7 @@ TEST_CASE("RingState.apply: malformed intentions change nothing") {
   for (const auto& runs : malformed) REQUIRE(f.intend(runs) == 0);
 }
 
-TEST_CASE("RingState.apply: whom an intention names has to obey its table before the next lease (R4)") {
+TEST_CASE("RingState.apply: whom an intention names has to obey its table before the next lease", "[lease-grant]") {
   RingFixture f(4);
   f.place({1, 2});
   const TableVersion placed = f.ring.version();
@@ -157,7 +157,8 @@ TEST_CASE("RingState.apply: no more members than the limit") {
   REQUIRE_FALSE(f.ring.full());
 }
 
-TEST_CASE("RingState.apply: after an orderly stop the next table begins from empty without the old members (R32)") {
+TEST_CASE("RingState.apply: after an orderly stop the next table begins from empty without the old members",
+          "[orderly-stop]") {
   RingFixture f(2);
   f.ring.apply(ShutdownEntry{});
   REQUIRE_FALSE(f.ring.stopped());  // there is nothing to stop yet
@@ -176,8 +177,8 @@ TEST_CASE("RingState.apply: after an orderly stop the next table begins from emp
   check_table(f.ring);
 }
 
-TEST_CASE("RingState.apply: what was to begin empty does so only while the cluster is stopped as it was (R32)",
-          "[R32]") {
+TEST_CASE("RingState.apply: what was to begin empty does so only while the cluster is stopped as it was",
+          "[orderly-stop]") {
   RingFixture f(3);
   f.place({1, 2});
   f.activate(f.intend({{0, 4, {3}}}));

@@ -1,4 +1,5 @@
-// The replicated state as a whole: determinism, snapshots, digests, entries that cannot be run (R20, R28).
+// The replicated state as a whole: determinism, snapshots, digests, entries that cannot be run [run-once,
+// deterministic-apply].
 
 #include "base/random.h"
 #include "protocol/slot.h"
@@ -134,7 +135,8 @@ TEST_CASE("State: restored from a snapshot at any place, it goes on as if it had
   REQUIRE(encode(restored.state.ring().table()) == encode(whole.state.ring().table()));
 }
 
-TEST_CASE("State: locks that expire at one moment go in the same order, whether it was restored or not (R28)") {
+TEST_CASE("State: locks that expire at one moment go in the same order, whether it was restored or not",
+          "[deterministic-apply]") {
   Twin whole;
   Twin restored;
   for (Twin* twin : {&whole, &restored}) {
@@ -155,7 +157,7 @@ TEST_CASE("State: locks that expire at one moment go in the same order, whether 
   REQUIRE(restored.state.snapshot() == whole.state.snapshot());
 }
 
-TEST_CASE("State.apply: a write that is sent again gets its reply and does not run again (R20)") {
+TEST_CASE("State.apply: a write that is sent again gets its reply and does not run again", "[run-once]") {
   LockFixture f;
   LockCommandEntry entry;
   entry.time = f.now;
@@ -173,7 +175,7 @@ TEST_CASE("State.apply: a write that is sent again gets its reply and does not r
   REQUIRE(f.run("GET lock:n") == "$1\r\n2\r\n");
 }
 
-TEST_CASE("State.apply: of more senders than are remembered, none runs anything twice (R20)") {
+TEST_CASE("State.apply: of more senders than are remembered, none runs anything twice", "[run-once]") {
   LockFixture f;
   LockCommandEntry first;
   first.time = f.now;
@@ -212,7 +214,7 @@ TEST_CASE("State.apply: of more senders than are remembered, none runs anything 
   REQUIRE(f.apply(encode_entry(first)).lock->reply.resp == ":2\r\n");
 }
 
-TEST_CASE("State.apply: marks of forgotten senders end by the time of the entries (R20, R28)") {
+TEST_CASE("State.apply: marks of forgotten senders end by the time of the entries", "[run-once][deterministic-apply]") {
   LockFixture f;
   LockCommandEntry entry;
   entry.time = f.now;
@@ -230,7 +232,7 @@ TEST_CASE("State.apply: marks of forgotten senders end by the time of the entrie
   REQUIRE(f.apply(encode_entry(entry)).lock->reply.resp == ":2\r\n");
 }
 
-TEST_CASE("State.apply: a write that an entry tells the answer of does not run behind it (R20)") {
+TEST_CASE("State.apply: a write that an entry tells the answer of does not run behind it", "[run-once]") {
   LockFixture f;
   LockCommandEntry entry;
   entry.time = f.now;
@@ -285,7 +287,7 @@ TEST_CASE("State.apply: an operator's wish is refused in one line, whatever it n
   REQUIRE(reply.size() < 1024);
 }
 
-TEST_CASE("State: the log and the snapshots of earlier command sets are read (R28)") {
+TEST_CASE("State: the log and the snapshots of earlier command sets are read", "[deterministic-apply]") {
   LockFixture f;
   std::string older = encode_entry(LockTimeEntry{5});
   older[0] = static_cast<char>(kOldestCommandSet);
@@ -299,7 +301,7 @@ TEST_CASE("State: the log and the snapshots of earlier command sets are read (R2
   REQUIRE(restored.snapshot() == snapshot);
 }
 
-TEST_CASE("State.apply: entries that this program cannot run are refused, not guessed (R28)") {
+TEST_CASE("State.apply: entries that this program cannot run are refused, not guessed", "[deterministic-apply]") {
   LockFixture f;
   std::string newer = encode_entry(LockTimeEntry{5});
   newer[0] = static_cast<char>(kCommandSetVersion + 1);
@@ -319,7 +321,7 @@ TEST_CASE("State.apply: entries that this program cannot run are refused, not gu
   }
 }
 
-TEST_CASE("State.apply: whose state has left the path is told by the digest (R28)") {
+TEST_CASE("State.apply: whose state has left the path is told by the digest", "[deterministic-apply]") {
   LockFixture f;
   while (f.state.digest_mark().index == 0) f.run("SET lock:a me");
   const DigestMark mark = f.state.digest_mark();

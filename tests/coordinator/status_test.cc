@@ -3,7 +3,7 @@
 #include "coordinator/json.h"
 #include "coordinator/reshard_plan.h"
 #include "coordinator/status_problems.h"
-#include "protocol/frame.h"
+#include "protocol/wire/frame.h"
 #include "tests/coordinator/ring_fixture.h"
 
 #include <catch2/catch.hpp>

@@ -1,4 +1,4 @@
-// Who is set aside when members accuse each other (R19).
+// Who is set aside when members accuse each other [gray-failure].
 
 #include "coordinator/suspect_tracker.h"
 #include "tests/coordinator/ring_fixture.h"
@@ -50,7 +50,8 @@ TEST_CASE("SuspectTracker.decide: of a link with one accuser the accused end goe
   CHECK(f.wait == SuspectTracker::kFirstWait);
 }
 
-TEST_CASE("SuspectTracker.decide: the end of more accused links goes, also when it is the one who accuses", "[R19]") {
+TEST_CASE("SuspectTracker.decide: the end of more accused links goes, also when it is the one who accuses",
+          "[gray-failure]") {
   GrayFixture f(4);
   f.accuse(1, {2, 3});
   f.accuse(4, {1});

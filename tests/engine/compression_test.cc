@@ -132,7 +132,7 @@ TEST_CASE("Database: a string that is compressed answers every command as before
 }
 
 TEST_CASE("Database.compress: makes room, and leaves a part of it to eviction when most strings are compressed",
-          "[R47]") {
+          "[heads-evict]") {
   Session session;
   session.database.set_eviction({EvictionPolicy::allkeys_lru, 5});
   for (int i = 0; i < 20'000; ++i) session.Run({"set", std::to_string(i), document(i)});

@@ -1,4 +1,4 @@
-// A slot is copied while it is written to (R17): at the end of the walk the copy is exact.
+// A slot is copied while it is written to [copy-stream]: at the end of the walk the copy is exact.
 #include <string>
 #include <vector>
 
@@ -78,7 +78,8 @@ struct Copying {
 
 }  // namespace
 
-TEST_CASE("copy_out: a copy made while keys are written, renamed and flushed is exact at its end", "[R17][R33][R35]") {
+TEST_CASE("copy_out: a copy made while keys are written, renamed and flushed is exact at its end",
+          "[copy-stream][whole-key-ops][half-copied]") {
   const uint64_t seed = GENERATE(range<uint64_t>(1, 60));
   CAPTURE(seed);
   Copying f(seed);

@@ -4,8 +4,8 @@
 
 #include "base/random.h"
 #include "base/text.h"
-#include "engine/keyspace/deadline_heap.h"
 #include "engine/keyspace/slot_minimum.h"
+#include "engine/table/deadline_heap.h"
 #include "protocol/slot.h"
 #include "tests/engine/session.h"
 
@@ -69,7 +69,8 @@ TEST_CASE("SlotMinimum: finds the due slots of a range, and the least of all") {
   }
 }
 
-TEST_CASE("Database.expire: removes what is due, in the slots given, up to the limit, with an op for each", "[G8]") {
+TEST_CASE("Database.expire: removes what is due, in the slots given, up to the limit, with an op for each",
+          "[no-early-expiry]") {
   Session session;
   session.Line("set {a}1 v px 10");
   session.Line("set {a}2 v px 20");

@@ -1,5 +1,6 @@
-// Random commands on values with elements: a member that applies their ops stays equal (R9), a copy that is made
-// meanwhile is exact at its end (R17, R33 to R35), and changes that are undone leave no trace (R51).
+// Random commands on values with elements: a member that applies their ops stays equal [ops-never-fail], a copy that is
+// made meanwhile is exact at its end [copy-stream, whole-key-ops, idempotent-ops, half-copied], and changes that are
+// undone leave no trace [abort-undoes].
 #include <set>
 #include <string>
 #include <vector>
@@ -141,7 +142,7 @@ TEST_CASE("elements: a member that applies the ops of random commands stays equa
   }
 }
 
-TEST_CASE("elements: a copy made in small pieces while values change is exact at its end", "[R33]") {
+TEST_CASE("elements: a copy made in small pieces while values change is exact at its end", "[whole-key-ops]") {
   for (const Family& family : families()) {
     for (uint64_t seed = 1; seed <= 40; ++seed) {
       INFO(family.name << ", seed " << seed);
@@ -218,7 +219,7 @@ struct Undoable {
   Millis now = 1'000'000'000'000;
 };
 
-TEST_CASE("elements: changes that are undone leave no trace", "[R51]") {
+TEST_CASE("elements: changes that are undone leave no trace", "[abort-undoes]") {
   for (const Family& family : families()) {
     for (uint64_t seed = 1; seed <= 30; ++seed) {
       INFO(family.name << ", seed " << seed);

@@ -4,7 +4,7 @@
 #include <set>
 #include <string>
 
-#include "engine/keyspace/eviction.h"
+#include "engine/eviction/eviction.h"
 #include "protocol/slot.h"
 #include "tests/engine/session.h"
 

@@ -139,7 +139,7 @@ TEST_CASE("KEYS and SCAN: refuse to answer with more than a reply may have") {
   CHECK(session.Line("scan 0 count 100").starts_with("*2\r\n"));
 }
 
-TEST_CASE("KEYS and SCAN: give up a pattern that would take minutes to match (R13)") {
+TEST_CASE("KEYS and SCAN: give up a pattern that would take minutes to match", "[short-turns]") {
   constexpr std::string_view kRefused = "-ERR the pattern takes too long to match with so many long keys\r\n";
   Session session;
   const std::string key(20'000, 'a');

@@ -73,7 +73,7 @@ TEST_CASE("Database.apply: takes an op on a key whose deadline has passed") {
   CHECK(session.database.counts(kAllSlots, 0).keys == 0);
 }
 
-TEST_CASE("Database.apply: a key is in the slot that the head says, whatever Redis' rule says (R23)") {
+TEST_CASE("Database.apply: a key is in the slot that the head says, whatever Redis' rule says", "[agreed-slot]") {
   Session session;
   const auto slot = static_cast<Slot>(protocol::slot_of("k") + 1);
   REQUIRE(session.database.apply(slot, encoded(OpCode::set, "k", "5")));

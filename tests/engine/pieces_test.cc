@@ -137,7 +137,7 @@ constexpr LongCase kLongCases[] = {
     {kPendingStream, "copy k to", true},
 };
 
-TEST_CASE("PieceCutter: short pieces give the state of the whole", "[R36]") {
+TEST_CASE("PieceCutter: short pieces give the state of the whole", "[short-records]") {
   const LongCase one = GENERATE(from_range(std::begin(kLongCases), std::end(kLongCases)));
   CAPTURE(one.before, one.command);
   LongChanges rig;
@@ -149,7 +149,7 @@ TEST_CASE("PieceCutter: short pieces give the state of the whole", "[R36]") {
   CHECK((rig.announced > 0) == (rig.paced && one.announces));
 }
 
-TEST_CASE("a long command gives way, does what it does at once, and can be given up half way", "[R50]") {
+TEST_CASE("a long command gives way, does what it does at once, and can be given up half way", "[long-command]") {
   const LongCase one = GENERATE(from_range(std::begin(kLongCases), std::end(kLongCases)));
   CAPTURE(one.before, one.command);
   LongChanges at_once;
@@ -178,7 +178,7 @@ TEST_CASE("a long command gives way, does what it does at once, and can be given
   take_back();
 }
 
-TEST_CASE("is_long: by bytes, by elements, and by what short ops remove", "[R36]") {
+TEST_CASE("is_long: by bytes, by elements, and by what short ops remove", "[short-records]") {
   LongChanges rig;
   for (const std::string_view line : {"set s LONG", "zadd k | # #", "zremrangebyrank k 5 -5"}) {
     rig.run(line);

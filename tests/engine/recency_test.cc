@@ -1,5 +1,5 @@
 // How the LRU policies learn which keys to keep.
-#include "engine/keyspace/recency.h"
+#include "engine/eviction/recency.h"
 
 #include <catch2/catch.hpp>
 

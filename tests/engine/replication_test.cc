@@ -1,4 +1,4 @@
-// Random commands at a head; a second database that only applies the ops must stay equal to it (R9).
+// Random commands at a head; a second database that only applies the ops must stay equal to it [ops-never-fail].
 #include <set>
 #include <string>
 #include <vector>

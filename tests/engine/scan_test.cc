@@ -3,7 +3,7 @@
 #include <string>
 
 #include "base/text.h"
-#include "engine/keyspace/cursor.h"
+#include "engine/generic/cursor.h"
 #include "protocol/resp.h"
 #include "protocol/slot.h"
 #include "tests/engine/session.h"

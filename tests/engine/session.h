@@ -10,7 +10,7 @@
 #include "base/random.h"
 #include "engine/change/ops.h"
 #include "engine/database.h"
-#include "protocol/command.h"
+#include "protocol/command/command.h"
 #include "protocol/reply.h"
 
 namespace chainring::engine {

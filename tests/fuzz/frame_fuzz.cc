@@ -1,10 +1,10 @@
 #include "base/bytes.h"
 #include "base/check.h"
-#include "protocol/chain_messages.h"
-#include "protocol/channel_messages.h"
-#include "protocol/frame.h"
-#include "protocol/messages.h"
-#include "protocol/transaction_messages.h"
+#include "protocol/wire/chain_messages.h"
+#include "protocol/wire/channel_messages.h"
+#include "protocol/wire/frame.h"
+#include "protocol/wire/messages.h"
+#include "protocol/wire/transaction_messages.h"
 #include "tests/fuzz/targets.h"
 
 namespace chainring::fuzz {

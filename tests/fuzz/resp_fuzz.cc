@@ -3,8 +3,8 @@
 #include <vector>
 
 #include "base/check.h"
-#include "protocol/command.h"
-#include "protocol/command_docs.h"
+#include "protocol/command/command.h"
+#include "protocol/command/command_docs.h"
 #include "protocol/resp.h"
 #include "tests/fuzz/targets.h"
 

@@ -35,8 +35,8 @@ TEST_CASE("Loop: a next_wake() that has passed lets sockets be read all the same
   REQUIRE(world.until([&] { return world.process.counts[NetEvent::Kind::input] == 1; }));
 }
 
-TEST_CASE("Loop: a turn's clock is read after its sockets, so that nothing is judged by a time before it came (R5)",
-          "[R5]") {
+TEST_CASE("Loop: a turn's clock is read after its sockets, so that nothing is judged by a time before it came",
+          "[lease-check]") {
   NetworkOptions options;
   options.input_bytes_max = 1;  // so that the loop says something while it reads a socket
   World world(options);

@@ -1,6 +1,6 @@
 """Writes tests/guarantees.md: which tests check each guarantee and rule of docs/consistency.md.
 
-A test says so by its tags: TEST_CASE("...", "[G1][R7]"). Programs that are one test say it in a comment or docstring.
+A test says so by its tags: TEST_CASE("...", "[writes-stay][reply-waits]"). Programs that are one test say it in a comment or docstring.
 Whether a test notices when the rule is broken is shown by a mutation that `breaks` the rule, or by the simulator, whose
 own mutations are in variants.txt. Run this file after a change of tags; guarantees_test.py compares.
 """

@@ -3,7 +3,7 @@
 Each *.txt here holds mutations, with empty lines between them:
 
     name: table-with-gaps          what the table of results calls it
-    breaks: R14                    the guarantees and rules of docs/consistency.md that the tests then find broken
+    breaks: [intention-first]                    the guarantees and rules of docs/consistency.md that the tests then find broken
     in: Table::from_message        a function, with its class and without namespaces
     before: range.first != expected_first
     after: range.first < expected_first

@@ -7,7 +7,7 @@ import run
 
 GOOD = """# a comment
 name: a
-breaks: R1
+breaks: new-incarnation
 in: A::f
 before:
 | if (x)
@@ -39,7 +39,7 @@ class Parse(unittest.TestCase):
     def test_reads_lines_and_blocks(self):
         (mutation,) = run.parse(GOOD, "x.txt")
         self.assertEqual(mutation.before, " if (x)\n   y();\n")
-        self.assertEqual((mutation.after, mutation.name, mutation.breaks, mutation.test), ("y();", "a", "R1", "T"))
+        self.assertEqual((mutation.after, mutation.name, mutation.breaks, mutation.test), ("y();", "a", "[new-incarnation]", "T"))
 
     def test_reads_several(self):
         self.assertEqual(len(run.parse(GOOD + "\n\n" + GOOD, "x.txt")), 2)

@@ -127,7 +127,7 @@ TEST_CASE("Node: clients that wait are told when their slot is another node's") 
 }
 
 TEST_CASE("Node: a router's clients are called in their order, and the next one when the first does not wait any more",
-          "[R43]") {
+          "[waiters-queue]") {
   Alone alone;
   const ConnId router = alone.scene.router();
   alone.block(router, 1, 1, 71);

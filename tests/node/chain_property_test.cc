@@ -166,6 +166,7 @@ void play(uint64_t seed) {
 
 }  // namespace
 
-TEST_CASE("Chains: under loss, breaks and changes nothing acknowledged is lost and all members agree", "[G1]") {
+TEST_CASE("Chains: under loss, breaks and changes nothing acknowledged is lost and all members agree",
+          "[writes-stay]") {
   for (uint64_t seed = 1; seed <= 300; ++seed) play(seed);
 }

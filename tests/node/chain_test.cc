@@ -32,7 +32,7 @@ void lose_head(ChainWorld& world) {
 
 }  // namespace
 
-TEST_CASE("Chains: a record goes down the chain and its acknowledgement comes back up", "[G1]") {
+TEST_CASE("Chains: a record goes down the chain and its acknowledgement comes back up", "[writes-stay]") {
   ChainWorld world(3);
   world.found({1, 2, 3});
   const Sequence sequence = world.execute(1, kSlot, "set a 1");
@@ -53,7 +53,7 @@ TEST_CASE("Chains: a chain of one commits at once") {
   CHECK(world.member(1).chains.uncommitted_bytes() == 0);
 }
 
-TEST_CASE("Chains: nothing is committed before the tail has applied it", "[R24]") {
+TEST_CASE("Chains: nothing is committed before the tail has applied it", "[chain-prefix]") {
   ChainWorld world(3);
   world.found({1, 2, 3});
   world.execute(1, kSlot, "x");
@@ -74,7 +74,7 @@ TEST_CASE("Chains: only the head of the active epoch heads a slot") {
   CHECK_FALSE(world.member(3).chains.heads(kSlot, 0));
 }
 
-TEST_CASE("Chains: a head takes no request from before another one (R20)", "[R20]") {
+TEST_CASE("Chains: a head takes no request from before another one", "[run-once]") {
   ChainWorld world(2);
   const auto change = [&](Epoch to, std::vector<MemberId> chain) {
     world.publish(to - 1, world.range().chain, to, chain);
@@ -96,7 +96,7 @@ TEST_CASE("Chains: a head takes no request from before another one (R20)", "[R20
   CHECK(chains.takes_request(5, 4));
 }
 
-TEST_CASE("Chains: a promise stops requests, records and acknowledgements of the old epoch (R15)", "[R15]") {
+TEST_CASE("Chains: a promise stops requests, records and acknowledgements of the old epoch", "[stop-promise]") {
   ChainWorld world(3);
   world.found({1, 2, 3});
   world.execute(1, kSlot, "x");
@@ -115,7 +115,7 @@ TEST_CASE("Chains: a promise stops requests, records and acknowledgements of the
   CHECK(statement[0].runs[0].applied.at(kSlot) == 1);
 }
 
-TEST_CASE("Chains: an acknowledgement that comes after the promise commits nothing (R15)") {
+TEST_CASE("Chains: an acknowledgement that comes after the promise commits nothing", "[stop-promise]") {
   ChainWorld world(2);
   world.found({1, 2});
   world.execute(1, kSlot, "x");
@@ -126,7 +126,7 @@ TEST_CASE("Chains: an acknowledgement that comes after the promise commits nothi
   CHECK(world.member(1).chains.committed(kSlot) == 0);
 }
 
-TEST_CASE("Chains: levelling brings the new chain to the highest number, and activation commits it (R15)", "[R15]") {
+TEST_CASE("Chains: levelling brings the new chain to the highest number, and activation commits it", "[stop-promise]") {
   ChainWorld world(3);
   lose_head(world);
   world.member(2).chains.on_level({2, {{kSlot, 3, 0, 2}}});
@@ -204,7 +204,8 @@ TEST_CASE("Chains: a learner asks again for a record of the epoch that makes it 
   CHECK(world.member(1).chains.committed(kSlot) == 1);
 }
 
-TEST_CASE("Chains: what a broken link lost is sent again when it comes up, and duplicates are dropped", "[R24]") {
+TEST_CASE("Chains: what a broken link lost is sent again when it comes up, and duplicates are dropped",
+          "[chain-prefix]") {
   ChainWorld world(2);
   world.found({1, 2});
   world.execute(1, kSlot, "x");
@@ -231,7 +232,7 @@ TEST_CASE("Chains: a member that is not in the new chain drops the slot and keep
   CHECK(world.member(1).chains.view(kSlot).promised == 2);
 }
 
-TEST_CASE("Chains: an op that cannot be applied ends the member's part in its chains (R9)", "[R9]") {
+TEST_CASE("Chains: an op that cannot be applied ends the member's part in its chains", "[ops-never-fail]") {
   ChainWorld world(2);
   world.found({1, 2});
   world.execute(1, kSlot, "poison");
@@ -241,7 +242,7 @@ TEST_CASE("Chains: an op that cannot be applied ends the member's part in its ch
   CHECK(world.member(1).chains.committed(kSlot) == 0);
 }
 
-TEST_CASE("Chains: a reply rests on the last uncommitted record of its own keys only (R7)", "[R7]") {
+TEST_CASE("Chains: a reply rests on the last uncommitted record of its own keys only", "[reply-waits]") {
   ChainWorld world(2);
   world.found({1, 2});
   Chains& head = world.member(1).chains;
@@ -259,7 +260,7 @@ TEST_CASE("Chains: a reply rests on the last uncommitted record of its own keys 
   CHECK(rests({3}) == 0);
 }
 
-TEST_CASE("Chains: a sender's answers travel with the records (R20)", "[R20]") {
+TEST_CASE("Chains: a sender's answers travel with the records", "[run-once]") {
   ChainWorld world(2);
   world.found({1, 2});
   world.execute(1, kSlot, "a", {1}, 77, 1, 1);
@@ -276,7 +277,7 @@ TEST_CASE("Chains: a sender's answers travel with the records (R20)", "[R20]") {
   }
 }
 
-TEST_CASE("Chains: a reply that is too long to be kept does not travel, and its write never runs again (R20)") {
+TEST_CASE("Chains: a reply that is too long to be kept does not travel, and its write never runs again", "[run-once]") {
   ChainWorld world(2);
   world.found({1, 2});
   const std::string too_long(SenderLog::kRepliesBytesMax + 1, 'x');
@@ -294,7 +295,7 @@ TEST_CASE("Chains: a reply that is too long to be kept does not travel, and its 
   }
 }
 
-TEST_CASE("Chains: of the answers without a record, those for which there is no room are told as such (R20)") {
+TEST_CASE("Chains: of the answers without a record, those for which there is no room are told as such", "[run-once]") {
   ChainWorld world(2);
   world.found({1, 2});
   Chains& head = world.member(1).chains;
@@ -315,7 +316,7 @@ TEST_CASE("Chains: of the answers without a record, those for which there is no 
   }
 }
 
-TEST_CASE("Chains.drop_silent_senders: comes by all slots, so many at a time (R11, R20)") {
+TEST_CASE("Chains.drop_silent_senders: comes by all slots, so many at a time", "[memory-backpressure][run-once]") {
   ChainWorld world(1);
   world.found({1});
   Chains& chains = world.member(1).chains;
@@ -369,7 +370,8 @@ TEST_CASE("Chains: malformed frames are an error and change nothing") {
   CHECK(world.member(1).chains.committed(kSlot) == 1);
 }
 
-TEST_CASE("Chains: of long replies the newest are remembered, so many bytes of all slots together (R11, R20)") {
+TEST_CASE("Chains: of long replies the newest are remembered, so many bytes of all slots together",
+          "[memory-backpressure][run-once]") {
   ChainWorld world(1);
   world.found({1});
   Chains& chains = world.member(1).chains;
@@ -404,7 +406,7 @@ TEST_CASE("LongReplies.add: what a slot has forgotten by itself takes no place o
   CHECK(forgotten == 2);
 }
 
-TEST_CASE("Chains.remembered_bytes: nothing of slots that have left (R11)") {
+TEST_CASE("Chains.remembered_bytes: nothing of slots that have left", "[memory-backpressure]") {
   ChainWorld world(2);
   world.found({1, 2});
   world.execute(1, kSlot, "a", {1}, 77, 1, 1);

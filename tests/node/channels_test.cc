@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "node/channels/channel_leases.h"
-#include "protocol/channel_messages.h"
+#include "protocol/wire/channel_messages.h"
 #include "tests/node/scene.h"
 
 #include <catch2/catch.hpp>
@@ -65,7 +65,7 @@ TEST_CASE("Node: when a router links anew, the listeners of its old link do not 
   CHECK(scene.say(scene.client(), "PUBLISH a x") == ":3\r\n");
 }
 
-TEST_CASE("Node: a message of a transaction or a script goes out when its record is committed", "[R55]") {
+TEST_CASE("Node: a message of a transaction or a script goes out when its record is committed", "[channel-order]") {
   Scene scene;
   scene.serve({kSelf, kOther});
   const ConnId successor = scene.successor();
@@ -111,8 +111,8 @@ bool hears(Scene& scene, ConnId link, protocol::FrameType type) {
 
 }  // namespace
 
-TEST_CASE("Node: a router whose clients alone listen and publish gets a lease, and others wait for its end (R55)",
-          "[R55]") {
+TEST_CASE("Node: a router whose clients alone listen and publish gets a lease, and others wait for its end",
+          "[channel-order]") {
   using protocol::FrameType;
   Scene scene;
   scene.serve({kSelf});
@@ -142,7 +142,8 @@ TEST_CASE("Node: a router whose clients alone listen and publish gets a lease, a
   CHECK(publish(scene, other, 3) == kAnswered);
 }
 
-TEST_CASE("Node: a channel on which others publish now and then is not leased, so these wait once at most (R55)") {
+TEST_CASE("Node: a channel on which others publish now and then is not leased, so these wait once at most",
+          "[channel-order]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId listens = scene.router(0xa1), other = scene.router(0xa2);
@@ -156,7 +157,8 @@ TEST_CASE("Node: a channel on which others publish now and then is not leased, s
   CHECK(late == 1);
 }
 
-TEST_CASE("Node: the answer to a script that publishes comes behind its messages, by the same link (R55)") {
+TEST_CASE("Node: the answer to a script that publishes comes behind its messages, by the same link",
+          "[channel-order]") {
   Scene scene;
   scene.serve({kSelf, kOther});
   const ConnId successor = scene.successor();
@@ -226,7 +228,7 @@ void ask_tracked(Scene& scene, ConnId router, uint64_t id, const std::vector<std
 
 }  // namespace
 
-TEST_CASE("Node: routers are told of the next change of what their clients have read (R41)", "[R41]") {
+TEST_CASE("Node: routers are told of the next change of what their clients have read", "[invalidate-once]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId one = scene.router(0xa1);

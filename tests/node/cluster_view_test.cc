@@ -56,7 +56,7 @@ ClusterView view_of(const protocol::TableMessage& from, MemberId self = 1) {
 
 }  // namespace
 
-TEST_CASE("cluster_node_id: 40 hexadecimal digits, another for each incarnation (R1)") {
+TEST_CASE("cluster_node_id: 40 hexadecimal digits, another for each incarnation", "[new-incarnation]") {
   const std::string id = cluster_node_id("n1", 7);
   CHECK(id.size() == 40);
   CHECK(id.find_first_not_of("0123456789abcdef") == std::string::npos);

@@ -9,7 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "engine/keyspace/hash_table.h"
+#include "engine/table/hash_table.h"
 
 namespace chainring::node::testing {
 

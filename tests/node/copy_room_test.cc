@@ -9,7 +9,8 @@ constexpr uint64_t kMax = 800;
 
 constexpr auto kAny = protocol::CopyRoom::any, kOwn = protocol::CopyRoom::own, kNone = protocol::CopyRoom::none;
 
-TEST_CASE("CopyRoom: from 7/8 of maxmemory on for a node's own slots alone, until a quarter is free again (R11)") {
+TEST_CASE("CopyRoom: from 7/8 of maxmemory on for a node's own slots alone, until a quarter is free again",
+          "[memory-backpressure]") {
   CopyRoom room;
   Micros now = 0;
   CHECK(room.update(700, kMax, now) == kAny);
@@ -20,7 +21,8 @@ TEST_CASE("CopyRoom: from 7/8 of maxmemory on for a node's own slots alone, unti
   CHECK(room.update(700, kMax, now) == kAny);
 }
 
-TEST_CASE("CopyRoom: none just before writes are refused, and again when a little more is free (R11)") {
+TEST_CASE("CopyRoom: none just before writes are refused, and again when a little more is free",
+          "[memory-backpressure]") {
   CopyRoom room;
   Micros now = 0;
   const uint64_t most = kMax - CopyRoom::kept_free(kMax);

@@ -96,7 +96,7 @@ TEST_CASE("CopySource.has_work: also when what is left comes behind a slot that 
   CHECK_FALSE(source.has_work());
 }
 
-TEST_CASE("CopySource: writes to a slot that is being copied do not pile up for a slow link (R11)") {
+TEST_CASE("CopySource: writes to a slot that is being copied do not pile up for a slow link", "[memory-backpressure]") {
   Source copy;
   REQUIRE(copy.turn(1).size() == 1);
   copy.bytes = 0;

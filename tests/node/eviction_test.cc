@@ -1,4 +1,4 @@
-// A node that gives up keys: for its own maxmemory, and for a member behind it (R47, R48).
+// A node that gives up keys: for its own maxmemory, and for a member behind it [heads-evict, room-for-copies].
 #include "tests/node/scene.h"
 
 #include <catch2/catch.hpp>
@@ -24,7 +24,7 @@ struct FullScene : Scene {
 
 }  // namespace
 
-TEST_CASE("Node: a cache goes on to take writes at maxmemory, and stays below it", "[R47]") {
+TEST_CASE("Node: a cache goes on to take writes at maxmemory, and stays below it", "[heads-evict]") {
   FullScene scene("allkeys-lru");
   scene.limit_memory(60'000);
   for (int i = 0; i < 3000; ++i) REQUIRE(scene.say(scene.user, concat("SET {t}", i, " some-value")) == "+OK\r\n");
@@ -70,7 +70,7 @@ TEST_CASE("Node: a large value does not make a full cache give up more than is m
   CHECK(least > scene.max * 3 / 4);
 }
 
-TEST_CASE("Node: a full cache has room for copies, since it can give up keys (R48)", "[R48]") {
+TEST_CASE("Node: a full cache has room for copies, since it can give up keys", "[room-for-copies]") {
   const auto [policy, has_room] = GENERATE(table<std::string, bool>({{"allkeys-lru", true}, {"noeviction", false}}));
   FullScene scene(policy);
   scene.limit_memory(200'000);
@@ -93,7 +93,7 @@ TEST_CASE("Node: where the policy spares all keys, writes that need memory are r
   CHECK(scene.say(scene.user, "DEL {t}1") == ":1\r\n");
 }
 
-TEST_CASE("Node: a head gives up keys for a member that asks for room, as much as it asks for (R47)", "[R47]") {
+TEST_CASE("Node: a head gives up keys for a member that asks for room, as much as it asks for", "[heads-evict]") {
   FullScene scene("allkeys-lru", {kSelf, kOther});
   const ConnId successor = scene.successor();
   const Slot slot = protocol::slot_of("{t}");
@@ -110,8 +110,8 @@ TEST_CASE("Node: a head gives up keys for a member that asks for room, as much a
   CHECK(scene.evicted() == 10);
 }
 
-TEST_CASE("RoomRequests: all heads of a member's slots are asked, and each answers in those that it heads (R47)",
-          "[R47]") {
+TEST_CASE("RoomRequests: all heads of a member's slots are asked, and each answers in those that it heads",
+          "[heads-evict]") {
   protocol::TableMessage message;
   message.version = 1;
   for (MemberId id = 1; id <= 4; ++id) {
@@ -159,7 +159,7 @@ TEST_CASE("RoomRequests: members get their share in turn, and one for which ther
   CHECK(requests.next(RoomRequests::kPauseAfterNothing) == 2);
 }
 
-TEST_CASE("Node: slots whose chain is about to change give up nothing (R15)") {
+TEST_CASE("Node: slots whose chain is about to change give up nothing", "[stop-promise]") {
   FullScene scene("allkeys-lru", {kSelf, kOther});
   const ConnId successor = scene.successor();
   CHECK(scene.say(scene.user, "SET {t} value").empty());
@@ -169,7 +169,7 @@ TEST_CASE("Node: slots whose chain is about to change give up nothing (R15)") {
   CHECK(scene.evicted() == 0);
 }
 
-TEST_CASE("Node: a member tells the head which keys it answered reads for, and the head spares them (R49)", "[R49]") {
+TEST_CASE("Node: a member tells the head which keys it answered reads for, and the head spares them", "[read-hints]") {
   Middle middle;
   Scene& scene = middle.scene;
   CHECK(scene.say(middle.client, "CONFIG SET maxmemory-policy allkeys-lru") == "+OK\r\n");

@@ -61,7 +61,7 @@ struct World {
 
 }  // namespace
 
-TEST_CASE("KeyWaiters: as many are called as there are elements, in the order in which they came (R43)", "[R43]") {
+TEST_CASE("KeyWaiters: as many are called as there are elements, in the order in which they came", "[waiters-queue]") {
   World world;
   for (const uint64_t id : {11, 12, 13, 14}) world.wait(id, {"q"});
   CHECK(world.call().empty());
@@ -74,7 +74,7 @@ TEST_CASE("KeyWaiters: as many are called as there are elements, in the order in
   CHECK(world.call() == Called{13});
 }
 
-TEST_CASE("KeyWaiters: those that come before their turn wait for the ones that were there earlier (R45)", "[R45]") {
+TEST_CASE("KeyWaiters: those that come before their turn wait for the ones that were there earlier", "[waiter-turn]") {
   World world;
   for (const uint64_t id : {11, 12, 13, 14}) world.wait(id, {"q"});
   world.set("q", 4);
@@ -92,7 +92,7 @@ TEST_CASE("KeyWaiters: those that come before their turn wait for the ones that 
   CHECK(world.waiters.size() == 0);
 }
 
-TEST_CASE("KeyWaiters: who comes later does not take what others were called for (R45)", "[R45]") {
+TEST_CASE("KeyWaiters: who comes later does not take what others were called for", "[waiter-turn]") {
   World world;
   world.wait(11, {"q"});
   world.set("q", 1);
@@ -139,7 +139,7 @@ TEST_CASE("KeyWaiters: one that comes early for a key is called when another of 
   CHECK(world.comes(12, {"a", "b"}) == Verdict::takes);
 }
 
-TEST_CASE("KeyWaiters: one that does not come when it is called is passed over, but keeps its place (R45)", "[R45]") {
+TEST_CASE("KeyWaiters: one that does not come when it is called is passed over, but keeps its place", "[waiter-turn]") {
   World world;
   world.wait(11, {"q"});
   world.wait(12, {"q"});

@@ -1,4 +1,4 @@
-// KEYS over more keys than one turn may walk over (R13).
+// KEYS over more keys than one turn may walk over [short-turns].
 #include "tests/node/scene.h"
 
 #include <catch2/catch.hpp>
@@ -35,7 +35,7 @@ const std::string kAllOfThem = concat("*", 2 * kKeysOfSlot, "\r\n");
 }  // namespace
 
 TEST_CASE("Node clients: KEYS of more than a turn can walk over takes several, and others are served between them",
-          "[R13]") {
+          "[short-turns]") {
   ManyKeys many;
   CHECK(many.scene.say(many.client, "KEYS *\r\nGET {a}10000").empty());
   CHECK(many.scene.node.next_wake() <= many.scene.now.mono);
@@ -70,7 +70,7 @@ TEST_CASE("Node clients: KEYS waits for a lease that ran out in the midst of it,
   }
 }
 
-TEST_CASE("Node clients: KEYS in the midst of a walk waits for what a slice rests on (R7)") {
+TEST_CASE("Node clients: KEYS in the midst of a walk waits for what a slice rests on", "[reply-waits]") {
   ManyKeys many;
   many.scene.table(1, {kSelf}, 2, {kSelf, kOther});
   many.scene.table(2, {kSelf, kOther});

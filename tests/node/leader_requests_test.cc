@@ -42,7 +42,8 @@ struct Forwarding {
 
 }  // namespace
 
-TEST_CASE_METHOD(Forwarding, "LeaderRequests: writes keep their numbers on another link, and reads have none (R20)") {
+TEST_CASE_METHOD(Forwarding,
+                 "LeaderRequests: writes keep their numbers on another link, and reads have none [run-once]") {
   const ConnId first = ask("DEL lock:a");
   ask("GET lock:a");
   ask("DEL lock:b");
@@ -56,7 +57,8 @@ TEST_CASE_METHOD(Forwarding, "LeaderRequests: writes keep their numbers on anoth
   CHECK(sent() == Said{"2 2 0 0 again"});
 }
 
-TEST_CASE_METHOD(Forwarding, "LeaderRequests: after a refusal one request probes, under a later attempt (R10)") {
+TEST_CASE_METHOD(Forwarding,
+                 "LeaderRequests: after a refusal one request probes, under a later attempt [client-order]") {
   ask("DEL lock:a");
   ask("DEL lock:b");
   sent();
@@ -71,7 +73,7 @@ TEST_CASE_METHOD(Forwarding, "LeaderRequests: after a refusal one request probes
   CHECK(sent() == Said{"2 2 2 0"});
 }
 
-TEST_CASE_METHOD(Forwarding, "LeaderRequests: a leader of another term is asked again at once (R20)") {
+TEST_CASE_METHOD(Forwarding, "LeaderRequests: a leader of another term is asked again at once [run-once]") {
   ask("DEL lock:a");
   sent();
   reply(1, Status::bounced, {}, 7);

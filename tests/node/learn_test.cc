@@ -1,4 +1,4 @@
-// How a member learns a slot while the chain serves, and comes into it (R16, R17).
+// How a member learns a slot while the chain serves, and comes into it [one-barrier, copy-stream].
 #include "tests/node/chain_world.h"
 
 #include <catch2/catch.hpp>
@@ -82,7 +82,7 @@ TEST_CASE("Chains.learned: nothing is sent to who has not asked, and nothing is 
   CHECK(world.member(3).log.applied[5] == Lines{"a"});
 }
 
-TEST_CASE("Chains.learned: a link that broke on the way begins the slots again", "[R17]") {
+TEST_CASE("Chains.learned: a link that broke on the way begins the slots again", "[copy-stream]") {
   LearnWorld world;
   for (int i = 0; i < 50; ++i) world.execute(1, 5, concat("r", i));
   world.deliver_all();
@@ -112,8 +112,8 @@ TEST_CASE("Chains.learned: a member that forgot what it learned is sent all anew
   CHECK(world.member(3).log.applied[5] == Lines{"a"});
 }
 
-TEST_CASE(
-    "Chains.set_room_for_copies: who has no room forgets what it has learned, and begins anew when it has (R11)") {
+TEST_CASE("Chains.set_room_for_copies: who has no room forgets what it has learned, and begins anew when it has",
+          "[memory-backpressure]") {
   LearnWorld world;
   world.execute(1, 5, "a");
   world.deliver_all();
@@ -145,7 +145,8 @@ TEST_CASE(
   CHECK(learner.log.applied[5] == Lines{"a", "b", "c"});
 }
 
-TEST_CASE("Learner.set_room: with room for complete copies alone, these stay and follow, and others wait (R11)") {
+TEST_CASE("Learner.set_room: with room for complete copies alone, these stay and follow, and others wait",
+          "[memory-backpressure]") {
   LearnWorld world;
   world.execute(1, 5, "a");
   world.deliver_all();
@@ -177,7 +178,7 @@ TEST_CASE("Chains.set_room_for_copies: what is on its way to who has no room is 
   CHECK(world.member(3).log.applied[5] == Lines{"a"});
 }
 
-TEST_CASE("Chains.set_room_for_copies: a learner in a barrier keeps what it has stated (R15)") {
+TEST_CASE("Chains.set_room_for_copies: a learner in a barrier keeps what it has stated", "[stop-promise]") {
   LearnWorld world;
   world.execute(1, 5, "a");
   world.deliver_all();
@@ -225,7 +226,7 @@ TEST_CASE("Chains.stopped: who has not learned a slot states no number of it") {
   CHECK_FALSE(world.member(1).chains.stopped().empty());
 }
 
-TEST_CASE("Chains.note_answer: what changed nothing is told with the sender's next record (R20)") {
+TEST_CASE("Chains.note_answer: what changed nothing is told with the sender's next record", "[run-once]") {
   ChainWorld world(2);
   world.found({1, 2});
   world.execute(1, 5, "before", {7}, 77, 1, 1);
@@ -242,7 +243,7 @@ TEST_CASE("Chains.note_answer: what changed nothing is told with the sender's ne
   }
 }
 
-TEST_CASE("Chains.learned: a learner knows that the slot has forgotten senders (R20)") {
+TEST_CASE("Chains.learned: a learner knows that the slot has forgotten senders", "[run-once]") {
   LearnWorld world;
   for (uint64_t i = 0; i <= SenderLog::kSendersMax; ++i) world.execute(1, 5, "x", {7}, 77 + i, 1);
   world.deliver_all();
@@ -256,7 +257,8 @@ TEST_CASE("Chains.learned: a learner knows that the slot has forgotten senders (
   CHECK(learner.remembered_bytes() == world.member(1).chains.remembered_bytes());
 }
 
-TEST_CASE("Chains.learned: a learner drops senders when they have been silent for long, before the copy too (R20)") {
+TEST_CASE("Chains.learned: a learner drops senders when they have been silent for long, before the copy too",
+          "[run-once]") {
   LearnWorld world;
   for (uint64_t i = 0; i <= SenderLog::kSendersMax; ++i) {
     world.execute(1, 5, "x", {7}, 77 + i, 1);

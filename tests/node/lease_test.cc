@@ -1,4 +1,4 @@
-// The node's lease, and the wall time that its grants carry (R4, R12).
+// The node's lease, and the wall time that its grants carry [lease-grant, head-expires].
 #include "node/lease.h"
 
 #include <catch2/catch.hpp>

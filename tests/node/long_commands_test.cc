@@ -1,5 +1,5 @@
 // Commands that take longer than a turn: their node serves all other slots meanwhile, and nothing else touches theirs
-// (R50, R51). LCS of two long strings is such a command.
+// [long-command, abort-undoes]. LCS of two long strings is such a command.
 #include "tests/node/scene.h"
 
 #include <catch2/catch.hpp>
@@ -34,7 +34,7 @@ struct LongScene : Scene {
 
 }  // namespace
 
-TEST_CASE("Long commands: the node answers all other slots meanwhile, and its heartbeats go on (R50)", "[R50]") {
+TEST_CASE("Long commands: the node answers all other slots meanwhile, and its heartbeats go on", "[long-command]") {
   LongScene scene;
   const ConnId router = scene.router();
   scene.ask(router, 1, kLong);
@@ -51,7 +51,7 @@ TEST_CASE("Long commands: the node answers all other slots meanwhile, and its he
   CHECK(scene.node.next_wake() > scene.now.mono);  // it is idle again
 }
 
-TEST_CASE("Long commands: requests for the slot wait for it, in their order (R50, R10)") {
+TEST_CASE("Long commands: requests for the slot wait for it, in their order", "[long-command][client-order]") {
   LongScene scene;
   const ConnId router = scene.router();
   const ConnId client = scene.client();
@@ -102,7 +102,8 @@ TEST_CASE("Long commands: several slots take turns, and each client's next reque
   CHECK(scene.net.take_output(other) == kLcs);
 }
 
-TEST_CASE("Long commands: a write that comes again meanwhile runs once, and is answered where it came last (R20)") {
+TEST_CASE("Long commands: a write that comes again meanwhile runs once, and is answered where it came last",
+          "[run-once]") {
   LongScene scene;
   const ConnId router = scene.router();
   protocol::TransactionHead head;
@@ -127,8 +128,8 @@ TEST_CASE("Long commands: a write that comes again meanwhile runs once, and is a
   CHECK(scene.say(scene.client_one, "GET {t}c") == "$1\r\n1\r\n");
 }
 
-TEST_CASE("Long commands: when the table takes the slot, what was begun is undone and may run elsewhere (R51)",
-          "[R51]") {
+TEST_CASE("Long commands: when the table takes the slot, what was begun is undone and may run elsewhere",
+          "[abort-undoes]") {
   LongScene scene;
   const ConnId router = scene.router();
   const ConnId client = scene.client();
@@ -160,7 +161,8 @@ TEST_CASE("Long commands: when the table takes the slot, what was begun is undon
   }
 }
 
-TEST_CASE("Long commands: without a lease nothing is suspended, and what was begun runs anew under the next (R51)") {
+TEST_CASE("Long commands: without a lease nothing is suspended, and what was begun runs anew under the next",
+          "[abort-undoes]") {
   LongScene scene({kSelf}, 200'000);
   const ConnId router = scene.router();
   const ConnId client = scene.client();
@@ -175,7 +177,7 @@ TEST_CASE("Long commands: without a lease nothing is suspended, and what was beg
   CHECK(scene.net.take_output(client) == kLcs);
 }
 
-TEST_CASE("Long commands: a member gives up a read when a record comes, and the head is asked (R50)") {
+TEST_CASE("Long commands: a member gives up a read when a record comes, and the head is asked", "[long-command]") {
   Middle middle;
   Scene& scene = middle.scene;
   const ConnId router = scene.router();
@@ -198,7 +200,7 @@ TEST_CASE("Long commands: a member gives up a read when a record comes, and the 
   }
 }
 
-TEST_CASE("Long commands: expiry and commands for all slots keep off the slot (R50)", "[R50]") {
+TEST_CASE("Long commands: expiry and commands for all slots keep off the slot", "[long-command]") {
   LongScene scene;
   const ConnId router = scene.router();
   const ConnId client = scene.client();

@@ -1,4 +1,5 @@
-// Who is near its memory limit says so with its acknowledgements, and all before it in its chains hear of it (R11).
+// Who is near its memory limit says so with its acknowledgements, and all before it in its chains hear of it
+// [memory-backpressure].
 #include "node/chain/memory_pressure.h"
 #include "tests/node/chain_world.h"
 
@@ -41,7 +42,8 @@ struct MemoryWorld : ChainWorld {
 
 }  // namespace
 
-TEST_CASE("MemoryPressure: the newest word of each member counts, in the epoch of which it was said (R11)") {
+TEST_CASE("MemoryPressure: the newest word of each member counts, in the epoch of which it was said",
+          "[memory-backpressure]") {
   MemoryPressure members;
   members.update(kPressedSlot, 2, 7, true);
   CHECK(members.any(kPressedSlot, 7));
@@ -73,7 +75,8 @@ TEST_CASE("MemoryPressure: forgets a member, or what was said of a slot under ea
   CHECK(members.any(6, 1));
 }
 
-TEST_CASE("Chains: of a tail near its memory limit all before it hear at once, and when it is not any more (R11)") {
+TEST_CASE("Chains: of a tail near its memory limit all before it hear at once, and when it is not any more",
+          "[memory-backpressure]") {
   MemoryWorld world;
   world.say_near_limit(3, true);  // nothing is written
   for (const Slot slot : {Slot{0}, kPressedSlot, Slot{kSlotCount - 1}}) {
@@ -93,7 +96,8 @@ TEST_CASE("Chains: of a tail near its memory limit all before it hear at once, a
   CHECK_FALSE(world.pressure_behind(1));
 }
 
-TEST_CASE("Chains: what was said of memory is of its epoch, also before its hearer has taken that up (R11)") {
+TEST_CASE("Chains: what was said of memory is of its epoch, also before its hearer has taken that up",
+          "[memory-backpressure]") {
   MemoryWorld world;
   world.say_near_limit(3, true);
   world.change_chain({1, 2}, 1);
@@ -108,7 +112,8 @@ TEST_CASE("Chains: what was said of memory is of its epoch, also before its hear
   CHECK_FALSE(world.pressure_behind(2));
 }
 
-TEST_CASE("Chains: what was said of memory goes with the link, and is said again on the next (R11)") {
+TEST_CASE("Chains: what was said of memory goes with the link, and is said again on the next",
+          "[memory-backpressure]") {
   MemoryWorld world;
   world.say_near_limit(3, true);
   world.set_near_limit(3, false);
@@ -127,7 +132,8 @@ TEST_CASE("Chains: what was said of memory goes with the link, and is said again
   CHECK(world.pressure_behind(1));
 }
 
-TEST_CASE("Chains: nobody refuses writes for a learner near its memory limit before it is in the chain (R11)") {
+TEST_CASE("Chains: nobody refuses writes for a learner near its memory limit before it is in the chain",
+          "[memory-backpressure]") {
   MemoryWorld world({1, 2});
   world.set_near_limit(3, true);
   world.publish(1, {1, 2}, 0, {}, {1, 2, 3});

@@ -59,7 +59,8 @@ TEST_CASE("Node clients: CLUSTERDOWN when nobody heads the slot and nobody is ab
   CHECK(scene.say(client, "GET a").starts_with("-CLUSTERDOWN "));
 }
 
-TEST_CASE("Node clients: while the chain changes requests wait, and run in their order when it serves (R10)") {
+TEST_CASE("Node clients: while the chain changes requests wait, and run in their order when it serves",
+          "[client-order]") {
   Scene scene;
   scene.serve({kSelf, kOther});
   const ConnId client = scene.client();
@@ -73,7 +74,7 @@ TEST_CASE("Node clients: while the chain changes requests wait, and run in their
   CHECK(scene.net.take_output(client) == "+OK\r\n:2\r\n+PONG\r\n$2\r\n12\r\n");
 }
 
-TEST_CASE("Node clients: nothing of a client overtakes its request that waits (R10)", "[R10]") {
+TEST_CASE("Node clients: nothing of a client overtakes its request that waits", "[client-order]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId client = scene.client();
@@ -103,7 +104,7 @@ TEST_CASE("Node clients: what waited is MOVED as soon as another member heads th
   CHECK(scene.net.take_output(client) == kMovedA);
 }
 
-TEST_CASE("Node clients: what waits too long is told to try again, and was not run", "[G10]") {
+TEST_CASE("Node clients: what waits too long is told to try again, and was not run", "[bounded-wait]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId client = scene.client();
@@ -120,7 +121,7 @@ TEST_CASE("Node clients: what waits too long is told to try again, and was not r
   CHECK(scene.say(client, "GET a") == "$-1\r\n");
 }
 
-TEST_CASE("Node clients: a head whose lease has run out lets its clients wait for the next one (R5)") {
+TEST_CASE("Node clients: a head whose lease has run out lets its clients wait for the next one", "[lease-check]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId client = scene.client();
@@ -179,7 +180,8 @@ TEST_CASE("Node clients: what a client that has gone asked for is not run any mo
 // ---- reads at any member
 // -------------------------------------------------------------------------------------------------------
 
-TEST_CASE("Node clients: reads are answered by any member, clean keys at once, dirty ones when committed", "[G3]") {
+TEST_CASE("Node clients: reads are answered by any member, clean keys at once, dirty ones when committed",
+          "[linearizable-keys]") {
   Middle middle;
   Scene& scene = middle.scene;
   CHECK(scene.say(middle.client, "GET a") == "$-1\r\n");
@@ -214,7 +216,7 @@ TEST_CASE("Node clients: a member's read needs a lease, and a chain that is acti
   CHECK(lapsed.scene.say(lapsed.client, "GET a") == kMovedA);
 }
 
-TEST_CASE("Node clients: only the head judges that a key has expired, or is about to (R12)", "[R12]") {
+TEST_CASE("Node clients: only the head judges that a key has expired, or is about to", "[head-expires]") {
   Middle middle;
   Scene& scene = middle.scene;
   middle.replicate(1, "a", "1", scene.now.wall + 1000);
@@ -228,7 +230,7 @@ TEST_CASE("Node clients: only the head judges that a key has expired, or is abou
   CHECK(scene.say(middle.client, "GET a") == kMovedA);
 }
 
-TEST_CASE("Node clients: SCAN walks what this node heads, and ends there (R22)") {
+TEST_CASE("Node clients: SCAN walks what this node heads, and ends there", "[slot-coverage]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId client = scene.client();
@@ -287,7 +289,7 @@ TEST_CASE("Node clients: INFO memory has the greatest memory so far beside the p
   CHECK(info.find(concat("used_memory:", scene.node.store().memory_bytes(), "\r\n")) != std::string::npos);
 }
 
-TEST_CASE("Node clients: a FLUSHALL that may have been lost is not acknowledged (R7)", "[R7]") {
+TEST_CASE("Node clients: a FLUSHALL that may have been lost is not acknowledged", "[reply-waits]") {
   Scene scene;
   scene.serve({kSelf, kOther}, 50 * kMicrosPerMilli);
   const ConnId client = scene.client();
@@ -304,7 +306,7 @@ TEST_CASE("Node clients: a FLUSHALL that may have been lost is not acknowledged 
   CHECK(scene.net.take_output(client) == kOutcomeUnknown);
 }
 
-TEST_CASE("Node clients: a FLUSHALL waits for slots that are between two chains", "[R7]") {
+TEST_CASE("Node clients: a FLUSHALL waits for slots that are between two chains", "[reply-waits]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId client = scene.client();
@@ -319,7 +321,7 @@ TEST_CASE("Node clients: a FLUSHALL waits for slots that are between two chains"
   CHECK(scene.say(client, "GET a") == "$-1\r\n");
 }
 
-TEST_CASE("Node clients: a FLUSHALL of what has just been deleted waits for the deletion (R7)", "[R7]") {
+TEST_CASE("Node clients: a FLUSHALL of what has just been deleted waits for the deletion", "[reply-waits]") {
   Scene scene;
   scene.serve({kSelf, kOther});
   const ConnId successor = scene.successor();
@@ -397,7 +399,7 @@ TEST_CASE("Node clients: lock keys, LOCK and RING go to the leader, whoever head
   CHECK(forwarded(scene) == Said{"3 0 RING STATUS"});
 }
 
-TEST_CASE("Node clients: nothing of a client overtakes its request to the leader (R10)") {
+TEST_CASE("Node clients: nothing of a client overtakes its request to the leader", "[client-order]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId client = scene.client();
@@ -412,7 +414,7 @@ TEST_CASE("Node clients: nothing of a client overtakes its request to the leader
   CHECK(scene.net.take_output(client) == "+OK\r\n$2\r\nme\r\n+OK\r\n");
 }
 
-TEST_CASE("Node clients: a lock write is sent to the next leader with its number (R20)") {
+TEST_CASE("Node clients: a lock write is sent to the next leader with its number", "[run-once]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId client = scene.client();
@@ -459,7 +461,8 @@ TEST_CASE("Node clients: CLUSTER tells the table and the keys of a slot") {
   CHECK(scene.say(client, "CLUSTER COUNTKEYSINSLOT x") == "-ERR value is not an integer or out of range\r\n");
 }
 
-TEST_CASE("Node clients: a pipeline waits when the replies that are held for it are too long (R11)") {
+TEST_CASE("Node clients: a pipeline waits when the replies that are held for it are too long",
+          "[memory-backpressure]") {
   Scene scene;
   scene.serve({kSelf, kOther});
   const ConnId successor = scene.successor();

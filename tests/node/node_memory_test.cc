@@ -1,4 +1,5 @@
-// What a node near its memory limit says to its predecessors, and what a head does that was told so (R11).
+// What a node near its memory limit says to its predecessors, and what a head does that was told so
+// [memory-backpressure].
 #include "tests/node/scene.h"
 
 #include <catch2/catch.hpp>
@@ -24,7 +25,8 @@ std::vector<bool> said_of(Slot slot, const std::vector<Frame>& frames) {
 
 }  // namespace
 
-TEST_CASE("Node: says to its predecessors when it is near maxmemory, and when it is not any more (R11)") {
+TEST_CASE("Node: says to its predecessors when it is near maxmemory, and when it is not any more",
+          "[memory-backpressure]") {
   Middle middle;
   Scene& scene = middle.scene;
   const std::string key(1, 'a');
@@ -48,7 +50,7 @@ TEST_CASE("Node: says to its predecessors when it is near maxmemory, and when it
   CHECK(said_of(slot, scene.predecessor_and_frames().second) == std::vector<bool>{true});  // that has dialled again
 }
 
-TEST_CASE("Node: says with a heartbeat at once when it has no room for copies any more (R11)") {
+TEST_CASE("Node: says with a heartbeat at once when it has no room for copies any more", "[memory-backpressure]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId client = scene.client();
@@ -74,7 +76,8 @@ TEST_CASE("Node: says with a heartbeat at once when it has no room for copies an
   CHECK(room().back() == CopyRoom::any);
 }
 
-TEST_CASE("Node: a head takes no writes that need memory while its successor says that there is none (R11)") {
+TEST_CASE("Node: a head takes no writes that need memory while its successor says that there is none",
+          "[memory-backpressure]") {
   Scene scene;
   scene.serve({kSelf, kOther});
   const ConnId successor = scene.successor();
@@ -103,7 +106,8 @@ TEST_CASE("Node: a head takes no writes that need memory while its successor say
   CHECK(scene.say(client, "SET a 2") == kOutOfMemory);
 }
 
-TEST_CASE("Node: what a successor has said by an old maxmemory does not count when the head knows the new one (R56)") {
+TEST_CASE("Node: what a successor has said by an old maxmemory does not count when the head knows the new one",
+          "[shared-settings]") {
   Scene scene;
   scene.serve({kSelf, kOther});
   const ConnId successor = scene.successor();

@@ -1,4 +1,4 @@
-// Reads that routers send to any member of a chain (R5, R7, R10, R12).
+// Reads that routers send to any member of a chain [lease-check, reply-waits, client-order, head-expires].
 #include "tests/node/scene.h"
 
 #include <catch2/catch.hpp>
@@ -6,7 +6,8 @@
 using namespace chainring;
 using namespace chainring::node::test;
 
-TEST_CASE("Node reads: a member answers routers' reads, clean keys at once, dirty ones when committed (R7)", "[G3]") {
+TEST_CASE("Node reads: a member answers routers' reads, clean keys at once, dirty ones when committed",
+          "[linearizable-keys]") {
   Middle middle;
   Scene& scene = middle.scene;
   const ConnId router = scene.router();
@@ -19,7 +20,7 @@ TEST_CASE("Node reads: a member answers routers' reads, clean keys at once, dirt
   CHECK(scene.node.store().member_reads() == 2);
 }
 
-TEST_CASE("Node reads: the head answers them too, in no order with what it has bounced (R10)") {
+TEST_CASE("Node reads: the head answers them too, in no order with what it has bounced", "[client-order]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf});
@@ -31,7 +32,8 @@ TEST_CASE("Node reads: the head answers them too, in no order with what it has b
   CHECK(scene.replies(router) == Said{"4 1 1 "});  // the one for any member has let nothing pass
 }
 
-TEST_CASE("Node reads: who cannot answer sends the read to the head, and bounces nothing else for it (R5)", "[R21]") {
+TEST_CASE("Node reads: who cannot answer sends the read to the head, and bounces nothing else for it",
+          "[read-fallback]") {
   Middle middle;
   Scene& scene = middle.scene;
   const ConnId router = scene.router();
@@ -65,7 +67,7 @@ TEST_CASE("Node reads: who cannot answer sends the read to the head, and bounces
   }
 }
 
-TEST_CASE("Node reads: a key that is about to expire is the head's to judge (R12)") {
+TEST_CASE("Node reads: a key that is about to expire is the head's to judge", "[head-expires]") {
   Middle middle;
   Scene& scene = middle.scene;
   const ConnId router = scene.router();
@@ -92,7 +94,7 @@ TEST_CASE("Node reads: whatever the flags say, a member that is not the head run
   CHECK(scene.node.store().chains().applied(protocol::slot_of("a")) == 0);
 }
 
-TEST_CASE("Node reads: a held one whose slot goes away unheard is unsettled, to be asked again (R20)") {
+TEST_CASE("Node reads: a held one whose slot goes away unheard is unsettled, to be asked again", "[run-once]") {
   Middle middle;
   Scene& scene = middle.scene;
   const ConnId router = scene.router();

@@ -39,7 +39,7 @@ void get_big(Scene& scene, ConnId router, uint64_t first, uint64_t end) {
   scene.turn();
 }
 
-TEST_CASE("Node: a member that is gone is not dialled, since a later one may have its address (R1)") {
+TEST_CASE("Node: a member that is gone is not dialled, since a later one may have its address", "[new-incarnation]") {
   const auto state = GENERATE(protocol::MemberState::absent, protocol::MemberState::gone);
   Scene scene;
   scene.other_state = state;
@@ -52,7 +52,7 @@ TEST_CASE("Node: a member that is gone is not dialled, since a later one may hav
 
 }  // namespace
 
-TEST_CASE("Node: serves its slots under a lease, and bounces when the lease is over (R5)", "[R5]") {
+TEST_CASE("Node: serves its slots under a lease, and bounces when the lease is over", "[lease-check]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf});
@@ -65,7 +65,7 @@ TEST_CASE("Node: serves its slots under a lease, and bounces when the lease is o
   CHECK(scene.replies(router) == Said{"3 1 1 "});
 }
 
-TEST_CASE("Node: the lease runs from the moment that its heartbeat was sent (R4)", "[R4]") {
+TEST_CASE("Node: the lease runs from the moment that its heartbeat was sent", "[lease-grant]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.table(0, {}, 1, {kSelf});
@@ -80,7 +80,7 @@ TEST_CASE("Node: the lease runs from the moment that its heartbeat was sent (R4)
   CHECK(scene.replies(router) == Said{"2 1 1 "});
 }
 
-TEST_CASE("Node: a lease of an earlier generation of its cluster is none (R31)") {
+TEST_CASE("Node: a lease of an earlier generation of its cluster is none", "[next-generation]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.table(0, {}, 1, {kSelf});
@@ -92,7 +92,8 @@ TEST_CASE("Node: a lease of an earlier generation of its cluster is none (R31)")
   CHECK_FALSE(scene.node.lease().valid(scene.now.mono));
 }
 
-TEST_CASE("Node: RING TABLE tells the newest table that was applied, and the lease, without a coordinator (R31)") {
+TEST_CASE("Node: RING TABLE tells the newest table that was applied, and the lease, without a coordinator",
+          "[next-generation]") {
   Scene scene;
   scene.serve({kSelf, kOther});
   scene.table(1, {kSelf, kOther}, 2, {kSelf});
@@ -116,7 +117,7 @@ TEST_CASE("Node: RING TABLE tells the newest table that was applied, and the lea
   CHECK(stated()->lease_left_us == 0);
 }
 
-TEST_CASE("Node: a write's reply waits for the tail, a read of another key does not (R7)", "[G4]") {
+TEST_CASE("Node: a write's reply waits for the tail, a read of another key does not", "[no-dirty-reply]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf, kOther});
@@ -129,7 +130,7 @@ TEST_CASE("Node: a write's reply waits for the tail, a read of another key does 
   CHECK(scene.replies(router) == Said{"1 0 1 +OK\r\n", "2 0 1 $1\r\n1\r\n"});
 }
 
-TEST_CASE("Node: a refused condition waits for what refused it (R7)", "[R7]") {
+TEST_CASE("Node: a refused condition waits for what refused it", "[reply-waits]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf, kOther});
@@ -141,7 +142,8 @@ TEST_CASE("Node: a refused condition waits for what refused it (R7)", "[R7]") {
   CHECK(scene.replies(router) == Said{"1 0 1 +OK\r\n", "2 0 1 $-1\r\n"});
 }
 
-TEST_CASE("Node: a write that changed nothing is not answered ahead of earlier ones, which may run again (R10)") {
+TEST_CASE("Node: a write that changed nothing is not answered ahead of earlier ones, which may run again",
+          "[client-order]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf, kOther});
@@ -154,7 +156,7 @@ TEST_CASE("Node: a write that changed nothing is not answered ahead of earlier o
   CHECK(scene.replies(router) == Said{"1 0 1 +OK\r\n", "2 0 1 :0\r\n"});
 }
 
-TEST_CASE("Node: a write that comes twice runs once and is answered twice (R20)", "[G5]") {
+TEST_CASE("Node: a write that comes twice runs once and is answered twice", "[safe-retry]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf});
@@ -166,7 +168,7 @@ TEST_CASE("Node: a write that comes twice runs once and is answered twice (R20)"
   CHECK(scene.replies(router) == Said{"3 0 1 :2\r\n", "4 3 1 "});
 }
 
-TEST_CASE("Node: a write that may have run is not run again when its sender was forgotten (R20)", "[R20]") {
+TEST_CASE("Node: a write that may have run is not run again when its sender was forgotten", "[run-once]") {
   Scene scene;
   scene.serve({kSelf});
   const Increments increment{scene};
@@ -180,7 +182,8 @@ TEST_CASE("Node: a write that may have run is not run again when its sender was 
   CHECK(increment(router, 2, true) == Said{"1 0 1 :66\r\n"});
 }
 
-TEST_CASE("Node: senders of which nothing was heard for long stand in nobody's way, and take no room (R11, R20)") {
+TEST_CASE("Node: senders of which nothing was heard for long stand in nobody's way, and take no room",
+          "[memory-backpressure][run-once]") {
   Scene scene;
   scene.serve({kSelf}, 2 * node::SenderLog::kSenderSilence);
   const Increments increment{scene};
@@ -194,8 +197,8 @@ TEST_CASE("Node: senders of which nothing was heard for long stand in nobody's w
   CHECK(increment(scene.router(), 1, true) == Said{"1 0 1 :66\r\n"});
 }
 
-TEST_CASE("Node: a router's link that was not read for long is closed, and what came by it does not run (R20)",
-          "[R20]") {
+TEST_CASE("Node: a router's link that was not read for long is closed, and what came by it does not run",
+          "[run-once]") {
   constexpr Micros kLong = 180 * kSecond;
   Scene scene;
   scene.serve({kSelf}, 10 * kLong);
@@ -216,7 +219,7 @@ TEST_CASE("Node: a router's link that was not read for long is closed, and what 
   CHECK(scene.net.state(member) == FakeTransport::State::open);  // chains have numbers and epochs
 }
 
-TEST_CASE("Node: a FLUSHALL of a slot that comes twice runs once (R20)") {
+TEST_CASE("Node: a FLUSHALL of a slot that comes twice runs once", "[run-once]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf});
@@ -245,7 +248,7 @@ TEST_CASE("Node: a FLUSHALL of a slot that comes twice runs once (R20)") {
   CHECK(replies[5].ends_with("$1\r\n2\r\n"));
 }
 
-TEST_CASE("Node: what comes behind a bounced request of its slot does not overtake it (R10)", "[G6]") {
+TEST_CASE("Node: what comes behind a bounced request of its slot does not overtake it", "[program-order]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.ask(router, 1, {"SET", "a", "1"}, 1, 1);
@@ -266,7 +269,7 @@ TEST_CASE("Node: bounces what is asked under an epoch that it does not know yet"
   CHECK(scene.replies(router) == Said{"1 1 1 "});
 }
 
-TEST_CASE("Node: says that it stopped, and answers nothing of the old epoch (R15)") {
+TEST_CASE("Node: says that it stopped, and answers nothing of the old epoch", "[stop-promise]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf, kOther});
@@ -292,7 +295,7 @@ TEST_CASE("Node: says that it stopped, and answers nothing of the old epoch (R15
   CHECK(scene.replies(router) == Said{"1 0 2 +OK\r\n"});  // committed by the activation, in the new epoch
 }
 
-TEST_CASE("Node: what ran before the slot went away in order is answered when the new chain has it (R20)") {
+TEST_CASE("Node: what ran before the slot went away in order is answered when the new chain has it", "[run-once]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf, kOther});
@@ -304,7 +307,7 @@ TEST_CASE("Node: what ran before the slot went away in order is answered when th
   CHECK(scene.replies(router) == Said{"1 0 2 +OK\r\n"});
 }
 
-TEST_CASE("Node: a request that ran where the slot has gone away unheard is unsettled (R20)") {
+TEST_CASE("Node: a request that ran where the slot has gone away unheard is unsettled", "[run-once]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.table(0, {}, 1, {kSelf, kOther});
@@ -333,7 +336,7 @@ TEST_CASE("Node: a link that was dialled again silences the old one") {
   CHECK(scene.replies(fresh) == Said{"1 0 1 +OK\r\n"});
 }
 
-TEST_CASE("Node: a cluster-wide command is answered for the slots that are headed, and says which (R22)", "[R22]") {
+TEST_CASE("Node: a cluster-wide command is answered for the slots that are headed, and says which", "[slot-coverage]") {
   const bool heads = GENERATE(true, false);
   Scene scene;
   const ConnId router = scene.router();
@@ -361,7 +364,7 @@ TEST_CASE("Node: refuses peers of another cluster, and clients get MOVED for slo
   CHECK(scene.net.take_output(client) == "-MOVED 15495 127.0.0.1:7402\r\n");
 }
 
-TEST_CASE("Node: a key whose time is over is removed by a record of its own (R12)", "[R12]") {
+TEST_CASE("Node: a key whose time is over is removed by a record of its own", "[head-expires]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf, kOther});
@@ -384,7 +387,8 @@ TEST_CASE("Node: a key whose time is over is removed by a record of its own (R12
 // Its reply is not in pieces, and has a little more than 1 MiB with its header.
 constexpr size_t kWholeValueBytes = kCopiedBytesMax - 16;
 
-TEST_CASE("Node: a router that does not take its replies is not read, and goes on when it does (R11)", "[R11]") {
+TEST_CASE("Node: a router that does not take its replies is not read, and goes on when it does",
+          "[memory-backpressure]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf});
@@ -426,7 +430,7 @@ TEST_CASE("Node: a router's link that is never read to its end, as it is always 
   CHECK(scene.net.state(router) == FakeTransport::State::open);
 }
 
-TEST_CASE("Node: what a router sent is not run when it has not taken its replies for long (R20)") {
+TEST_CASE("Node: what a router sent is not run when it has not taken its replies for long", "[run-once]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf}, 1000 * kSecond);
@@ -444,7 +448,7 @@ TEST_CASE("Node: what a router sent is not run when it has not taken its replies
   CHECK(scene.say(scene.client(), "STRLEN big") == concat(':', kWholeValueBytes, "\r\n"));
 }
 
-TEST_CASE("Node: replies that wait are bounded, also those to one batch of requests (R11)", "[R11]") {
+TEST_CASE("Node: replies that wait are bounded, also those to one batch of requests", "[memory-backpressure]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf, kOther});
@@ -465,7 +469,7 @@ TEST_CASE("Node: replies that wait are bounded, also those to one batch of reque
   CHECK(answered == 21);
 }
 
-TEST_CASE("Node: what retries need counts against maxmemory (R11)") {
+TEST_CASE("Node: what retries need counts against maxmemory", "[memory-backpressure]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf});
@@ -482,7 +486,7 @@ TEST_CASE("Node: what retries need counts against maxmemory (R11)") {
   CHECK(scene.say(client, "SET a 1") == "+OK\r\n");
 }
 
-TEST_CASE("Node: accuses a successor that is silent for a lease while it owes an acknowledgement (R19)") {
+TEST_CASE("Node: accuses a successor that is silent for a lease while it owes an acknowledgement", "[gray-failure]") {
   Scene scene;
   scene.serve({kSelf, kOther});
   const ConnId router = scene.router();
@@ -508,7 +512,7 @@ TEST_CASE("Node: accuses a successor that is silent for a lease while it owes an
   CHECK(scene.net.state(again) == FakeTransport::State::open);
 }
 
-TEST_CASE("Node: carries a router's link to a member of its table, and to nobody else (R19)") {
+TEST_CASE("Node: carries a router's link to a member of its table, and to nobody else", "[gray-failure]") {
   Scene scene;
   scene.serve({kSelf, kOther});
   const session::PeerIdentity router{kCluster, session::PeerRole::router, "r1", kRouter};
@@ -533,7 +537,7 @@ TEST_CASE("Node: carries a router's link to a member of its table, and to nobody
   CHECK(refusal.starts_with("-ERR peer refused: who is to be reached"));
 }
 
-TEST_CASE("Node: ends when it has lost its place, so that another incarnation can begin (R1)", "[R1]") {
+TEST_CASE("Node: ends when it has lost its place, so that another incarnation can begin", "[new-incarnation]") {
   Scene scene;
   scene.serve({kSelf, kOther});
   scene.self_state = protocol::MemberState::absent;
@@ -627,7 +631,8 @@ TEST_CASE("Node: a request whose reply would fit no frame is answered by an erro
         Said{"1 0 1 +OK\r\n", concat("2 0 1 -", protocol::errors::kReplyTooLong, "\r\n"), "3 0 1 :1048576\r\n"});
 }
 
-TEST_CASE("Node: a write whose reply was too long to be kept is not run again, and its router is told so (R20)") {
+TEST_CASE("Node: a write whose reply was too long to be kept is not run again, and its router is told so",
+          "[run-once]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf});

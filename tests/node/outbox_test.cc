@@ -47,7 +47,7 @@ TEST_CASE("Outbox: a slot that goes leaves its requests unsettled") {
   CHECK(held.count() == 0);
 }
 
-TEST_CASE("Outbox.bytes: those of what is held (R11)") {
+TEST_CASE("Outbox.bytes: those of what is held", "[memory-backpressure]") {
   Outbox held;
   Sink sink;
   const std::string long_reply(10'000, 'x');
@@ -84,7 +84,7 @@ TEST_CASE("Outbox: a reply over several slots waits for the last, and a link hea
   CHECK(held.bytes() == 0);
 }
 
-TEST_CASE("Outbox: a client is told nothing of several slots when one of them was lost (R7)") {
+TEST_CASE("Outbox: a client is told nothing of several slots when one of them was lost", "[reply-waits]") {
   Outbox held;
   Sink sink;
   const std::pair<Slot, Sequence> needs[] = {{3, 1}, {4, 1}, {5, 1}};

@@ -50,7 +50,7 @@ struct LargeValue {
 
 }  // namespace
 
-TEST_CASE_METHOD(LargeValue, "Node: other replies pass a large one, and invalidations do not (R40)") {
+TEST_CASE_METHOD(LargeValue, "Node: other replies pass a large one, and invalidations do not [invalidation-order]") {
   request.flags = protocol::kRequestTracks;
   scene.ask(router, 1, {"GET", "a"}, request);
   scene.settle();
@@ -59,7 +59,9 @@ TEST_CASE_METHOD(LargeValue, "Node: other replies pass a large one, and invalida
   CHECK(receive(1) == Said{"small", "large", "invalidated"});
 }
 
-TEST_CASE_METHOD(LargeValue, "Node: a link is not read while large replies wait behind those that are leaving (R11)") {
+TEST_CASE_METHOD(
+    LargeValue,
+    "Node: a link is not read while large replies wait behind those that are leaving [memory-backpressure]") {
   constexpr size_t kRequests = session::kStreamsMax + 3;
   for (uint64_t id = 1; id <= kRequests; ++id) {
     scene.ask(router, id, {"GET", "a"});

@@ -35,7 +35,8 @@ struct Locked {
 
 }  // namespace
 
-TEST_CASE("Requests: a read of all slots waits for the locks that were recorded when it came, and no others", "[T11]") {
+TEST_CASE("Requests: a read of all slots waits for the locks that were recorded when it came, and no others",
+          "[prepared-hidden]") {
   Locked node;
   const ConnId router = node.scene.router();
   node.record("a", {1});
@@ -56,7 +57,7 @@ TEST_CASE("Requests: a read of all slots waits for the locks that were recorded 
   }
 }
 
-TEST_CASE("Requests: a direct client's FLUSHALL waits for locked keys, one slot after the other", "[T8]") {
+TEST_CASE("Requests: a direct client's FLUSHALL waits for locked keys, one slot after the other", "[key-isolation]") {
   Locked node;
   node.record("a", {1});
   CHECK(node.scene.say(node.client, "FLUSHALL\r\nPING").empty());
@@ -77,7 +78,8 @@ TEST_CASE("Requests: a direct client's FLUSHALL waits for locked keys, one slot 
   }
 }
 
-TEST_CASE("Requests: those of both doors run in the order in which they came, but for senders that are gone", "[T12]") {
+TEST_CASE("Requests: those of both doors run in the order in which they came, but for senders that are gone",
+          "[key-queue]") {
   Locked node;
   const ConnId router = node.scene.router();
   const ConnId gone = node.scene.client();
@@ -91,7 +93,7 @@ TEST_CASE("Requests: those of both doors run in the order in which they came, bu
   CHECK(node.scene.say(node.client, "GET a") == ":2\r\n$4\r\n1234\r\n");
 }
 
-TEST_CASE("Requests: what is parked has a limit, beside which a larger request can wait", "[R11]") {
+TEST_CASE("Requests: what is parked has a limit, beside which a larger request can wait", "[memory-backpressure]") {
   Locked node;
   node.record("a", {1});
   const ConnId large = node.send_set(Requests::kParkedBytesMax + 1);

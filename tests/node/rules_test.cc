@@ -1,4 +1,4 @@
-// Placement rules at a node, and their change (R23).
+// Placement rules at a node, and their change [agreed-slot].
 
 #include "node/serve/moved_keys_check.h"
 #include "tests/node/chain_world.h"
@@ -65,7 +65,7 @@ TEST_CASE("Node: keys are placed by the rules of the newest table") {
   CHECK(replies[1] == "2 6 1 ");  // misplaced
 }
 
-TEST_CASE("Node: serves no key that a change of the rules would move, and all others", "[R23]") {
+TEST_CASE("Node: serves no key that a change of the rules would move, and all others", "[agreed-slot]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId client = scene.client(), other = scene.client(), router = scene.router();

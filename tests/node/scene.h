@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/text.h"
-#include "engine/keyspace/hash_table.h"
+#include "engine/table/hash_table.h"
 #include "node/node.h"
 #include "protocol/slot.h"
 #include "tests/session/fake_handshake.h"

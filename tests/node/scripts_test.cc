@@ -1,5 +1,5 @@
 // Scripts at a node: they are suspended like other long commands, killed, sent to the slot of their keys, and asked for
-// by their SHA1 (R50 to R52, R54).
+// by their SHA1 [long-command, abort-undoes, used-keys, shared-scripts].
 #include "engine/script/sha1.h"
 #include "tests/node/scene.h"
 
@@ -50,7 +50,8 @@ std::vector<std::string> wanted(Scene& scene) {
 
 }  // namespace
 
-TEST_CASE("Scripts: one in an endless loop stops no other slot, and SCRIPT KILL undoes what it wrote (R51)", "[R51]") {
+TEST_CASE("Scripts: one in an endless loop stops no other slot, and SCRIPT KILL undoes what it wrote",
+          "[abort-undoes]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId runs = scene.client();
@@ -90,7 +91,7 @@ TEST_CASE("Scripts: after busy-reply-threshold others who want the slot are told
   CHECK(scene.replies(router) == Said{"1 8 1 ", "1 0 1 " + busy});
 }
 
-TEST_CASE("Scripts: replies and records go by the keys that were used, declared or not (R52)", "[R52]") {
+TEST_CASE("Scripts: replies and records go by the keys that were used, declared or not", "[used-keys]") {
   Scene scene;
   scene.serve({kSelf, kOther});
   const ConnId successor = scene.successor();
@@ -118,7 +119,7 @@ TEST_CASE("Scripts: one without keys runs in the slot of the first key that it u
         Said{concat("1 ", static_cast<int>(protocol::ReplyStatus::misplaced), " 1 ", protocol::slot_of("{t}a"))});
 }
 
-TEST_CASE("Scripts: what comes behind one that has to begin again does not run before it (R10)") {
+TEST_CASE("Scripts: what comes behind one that has to begin again does not run before it", "[client-order]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId router = scene.router();
@@ -130,7 +131,7 @@ TEST_CASE("Scripts: what comes behind one that has to begin again does not run b
                                       concat("2 ", static_cast<int>(protocol::ReplyStatus::bounced), " 1 ")});
 }
 
-TEST_CASE("Scripts: nobody is told NOSCRIPT before the leader was asked (R54)", "[R54]") {
+TEST_CASE("Scripts: nobody is told NOSCRIPT before the leader was asked", "[shared-scripts]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId client = scene.client();
@@ -180,7 +181,7 @@ TEST_CASE("Scripts: nobody is told NOSCRIPT before the leader was asked (R54)", 
   }
 }
 
-TEST_CASE("Scripts: what comes behind a request that goes back to wait does not run before it (R10)", "[R10]") {
+TEST_CASE("Scripts: what comes behind a request that goes back to wait does not run before it", "[client-order]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId other = scene.router(0xdef);

@@ -149,7 +149,8 @@ TEST_CASE("SenderLog: a retry that comes late finds room, and what came later st
   CHECK(log.find(9, 7, kAgain, kThen).verdict == Verdict::known);
 }
 
-TEST_CASE("SenderLog: a write of a forgotten sender that may have run is refused, and what is new is run", "[R20]") {
+TEST_CASE("SenderLog: a write of a forgotten sender that may have run is refused, and what is new is run",
+          "[run-once]") {
   SenderLog log;
   log.record(1000, 5, 5, 1, "ran", kThen);
   CHECK(log.find(1001, 1, kAgain, kThen).verdict == Verdict::fresh);  // nobody is forgotten: it has never run
@@ -305,7 +306,8 @@ TEST_CASE("SenderLog.forget_reply: what was answered is refused, here and in cop
   CHECK(copy.covers(log, kThen, kThen));
 }
 
-TEST_CASE("SenderLog.bytes: a writer whose earlier writes are answered takes little, however many they were (R11)") {
+TEST_CASE("SenderLog.bytes: a writer whose earlier writes are answered takes little, however many they were",
+          "[memory-backpressure]") {
   SenderLog log;
   for (uint64_t number = 1; number <= 10'000; ++number) log.record(9, number, number, number, "+OK\r\n", kThen);
   CHECK(log.bytes() <= 128);
@@ -317,7 +319,7 @@ TEST_CASE("SenderLog.bytes: a writer whose earlier writes are answered takes lit
   CHECK(log.bytes() <= 256);
 }
 
-TEST_CASE("SenderLog.bytes: those of what is remembered, whatever was forgotten meanwhile (R11)") {
+TEST_CASE("SenderLog.bytes: those of what is remembered, whatever was forgotten meanwhile", "[memory-backpressure]") {
   const std::string long_reply(10'000, 'x');
   SenderLog log;
   CHECK(log.bytes() == 0);

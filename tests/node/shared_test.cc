@@ -1,4 +1,4 @@
-// What all processes share, at a node: settings and CLIENT PAUSE, as the leader tells of them (R56).
+// What all processes share, at a node: settings and CLIENT PAUSE, as the leader tells of them [shared-settings].
 #include <array>
 
 #include "tests/node/scene.h"
@@ -32,8 +32,8 @@ uint64_t known(Scene& scene) {
 
 }  // namespace
 
-TEST_CASE(
-    "Node: settings of all override its own until they are taken back, and the leader hears that it knows (R56)") {
+TEST_CASE("Node: settings of all override its own until they are taken back, and the leader hears that it knows",
+          "[shared-settings]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId client = scene.client();
@@ -53,8 +53,8 @@ TEST_CASE(
   CHECK(scene.say(client, "SET b 1") == "+OK\r\n");
 }
 
-TEST_CASE("Node: during CLIENT PAUSE a head keeps writes, whoever sends them, and their routers wait on (R56)",
-          "[R56]") {
+TEST_CASE("Node: during CLIENT PAUSE a head keeps writes, whoever sends them, and their routers wait on",
+          "[shared-settings]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId client = scene.client();

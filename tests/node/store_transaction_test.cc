@@ -155,7 +155,7 @@ class Head final : private StoreSink, private AnswerSink {
 
 }  // namespace
 
-TEST_CASE("Store.transaction: all its ops are one record with one number (R8)", "[R8]") {
+TEST_CASE("Store.transaction: all its ops are one record with one number", "[one-record]") {
   Head head({kHead, kTail});
   CHECK(head.exec({"SET {t}a 1", "INCR {t}a", "GET {t}a", "DEL {t}b"}, {}, 5).empty());
   const auto records = head.sent();
@@ -168,7 +168,7 @@ TEST_CASE("Store.transaction: all its ops are one record with one number (R8)", 
   CHECK(head.replies == std::vector<std::string>{std::string(records[0].reply)});
 }
 
-TEST_CASE("Store.transaction: its reply waits for all keys that it read (R7)", "[R8]") {
+TEST_CASE("Store.transaction: its reply waits for all keys that it read", "[one-record]") {
   Head head({kHead, kTail});
   head.ask("SET {t}b 1");
   CHECK(head.exec({"GET {t}a"}) == "*1\r\n$-1\r\n");
@@ -177,7 +177,7 @@ TEST_CASE("Store.transaction: its reply waits for all keys that it read (R7)", "
   CHECK(head.replies.back() == "*2\r\n$-1\r\n$1\r\n1\r\n");
 }
 
-TEST_CASE("Store.transaction: one that is sent again is answered and does not run again (R20)", "[R8]") {
+TEST_CASE("Store.transaction: one that is sent again is answered and does not run again", "[one-record]") {
   Head head;
   const std::string first = head.exec({"INCR {t}a", "INCR {t}a"}, {}, 1);
   CHECK(first == "*2\r\n:1\r\n:2\r\n");
@@ -186,14 +186,14 @@ TEST_CASE("Store.transaction: one that is sent again is answered and does not ru
   CHECK(head.ask("GET {t}a") == "$1\r\n2\r\n");
 }
 
-TEST_CASE("Store.transaction: an error of one command stops none of the others", "[R8]") {
+TEST_CASE("Store.transaction: an error of one command stops none of the others", "[one-record]") {
   Head head;
   head.ask("SET {t}a word");
   CHECK(head.exec({"INCR {t}a", "SET {t}b 1"}) == "*2\r\n-ERR value is not an integer or out of range\r\n+OK\r\n");
   CHECK(head.ask("GET {t}b") == "$1\r\n1\r\n");
 }
 
-TEST_CASE("Store.transaction: keys of another slot, and what is not for one slot, are refused whole", "[R8]") {
+TEST_CASE("Store.transaction: keys of another slot, and what is not for one slot, are refused whole", "[one-record]") {
   Head head;
   CHECK(head.exec({"SET {t}a 1", "SET elsewhere 1"}).starts_with("-CROSSSLOT"));
   CHECK(head.exec({"SET {t}a 1", "FLUSHALL"}) == "-ERR 'flushall' is not executed in a transaction\r\n");
@@ -201,7 +201,7 @@ TEST_CASE("Store.transaction: keys of another slot, and what is not for one slot
   CHECK(head.ask("GET {t}a") == "$-1\r\n");
 }
 
-TEST_CASE("Store.transaction: without memory one that may need some is discarded", "[R8]") {
+TEST_CASE("Store.transaction: without memory one that may need some is discarded", "[one-record]") {
   Head head;
   head.ask("SET {t}a 1");
   head.memory_max = 1;
@@ -210,7 +210,7 @@ TEST_CASE("Store.transaction: without memory one that may need some is discarded
   CHECK(head.exec({"GET {t}a", "DEL {t}a"}) == "*2\r\n$1\r\n1\r\n:1\r\n");
 }
 
-TEST_CASE("Store.transaction: a long reply is not part of the record, and its writes never run again (R20)", "[R8]") {
+TEST_CASE("Store.transaction: a long reply is not part of the record, and its writes never run again", "[one-record]") {
   Head head({kHead, kTail});
   const std::string value(SenderLog::kRepliesBytesMax * 2 / 3, 'v');
   head.ask({"SET", "{t}a", value});
@@ -273,7 +273,7 @@ TEST_CASE("Store.watch: a change of a watched key makes EXEC null, and it does n
   CHECK(head.ask("GET {t}q") == "$-1\r\n");
 }
 
-TEST_CASE("Store: keys with the same hash hide neither a change nor what is not committed (R7)") {
+TEST_CASE("Store: keys with the same hash hide neither a change nor what is not committed", "[reply-waits]") {
   const uint64_t seed =
       GENERATE(uint64_t{0}, Head::kHashSeed);  // of a client that knows nothing, and of one that knows
   Head head({kHead, kTail});
@@ -367,7 +367,7 @@ TEST_CASE("Store.watch: the mark waits for what the keys rest on, and names no r
   CHECK(as_of == head.store.chains().committed(head.slot));
 }
 
-TEST_CASE("Store.transaction: one that was not run stays so when it is sent again (R20)", "[R8]") {
+TEST_CASE("Store.transaction: one that was not run stays so when it is sent again", "[one-record]") {
   Head head;
   const std::string mark = head.watch("{t}k");
   for (int i = 0; i < 1001; ++i) head.ask(concat("SET {t}", i, " x PX 1"));
@@ -377,7 +377,7 @@ TEST_CASE("Store.transaction: one that was not run stays so when it is sent agai
   CHECK(head.replies.back() == kNull);
 }
 
-TEST_CASE("Store.watch: under another epoch a mark says nothing any more", "[G7]") {
+TEST_CASE("Store.watch: under another epoch a mark says nothing any more", "[all-or-nothing]") {
   Head head({kHead, kTail});
   const std::string mark = head.watch("{t}a");
   CHECK(head.exec({"GET {t}a"}, {mark}) == "*1\r\n$-1\r\n");
@@ -491,7 +491,7 @@ TEST_CASE("Store.watch: the same name in another database is another key") {
   CHECK(head.exec({"GET {t}k"}, {mark}) == kNull);
 }
 
-TEST_CASE("WatchedKeys: keys that were forgotten count as changed", "[G7]") {
+TEST_CASE("WatchedKeys: keys that were forgotten count as changed", "[all-or-nothing]") {
   WatchedKeys book;
   const uint64_t first = 1;
   book.watch(0, first, 5);

@@ -1,5 +1,5 @@
-// Who answers a router's write: the tail of the chain, or the head when the tail may not have (R37, R38), and when
-// acknowledgements come (R39).
+// Who answers a router's write: the tail of the chain, or the head when the tail may not have [tail-answers,
+// head-owes], and when acknowledgements come [lazy-acks].
 
 #include "tests/node/chain_world.h"
 
@@ -38,7 +38,7 @@ using Answers = std::vector<std::string>;
 
 }  // namespace
 
-TEST_CASE("Chains: the tail answers routers' writes when it commits them, and nobody else does (R37)", "[R37]") {
+TEST_CASE("Chains: the tail answers routers' writes when it commits them, and nobody else does", "[tail-answers]") {
   AnswerWorld world;
   world.write();
   world.deliver_one({1, 2});
@@ -61,7 +61,7 @@ TEST_CASE("Chains: the tail answers routers' writes when it commits them, and no
   CHECK(world.answers(3).empty());
 }
 
-TEST_CASE("Chains: the head answers what the tail could not (R38)", "[R38]") {
+TEST_CASE("Chains: the head answers what the tail could not", "[head-owes]") {
   AnswerWorld world;
   world.member(3).log.reaches_senders = false;
   world.write();
@@ -74,7 +74,7 @@ TEST_CASE("Chains: the head answers what the tail could not (R38)", "[R38]") {
   CHECK(world.answers(3) == Answers{"tail for 1: 12 +OK"});
 }
 
-TEST_CASE("Chains: the head answers again when the link broke by which it would have heard of it (R38)", "[R38]") {
+TEST_CASE("Chains: the head answers again when the link broke by which it would have heard of it", "[head-owes]") {
   const std::pair<MemberId, MemberId> links[] = {{1, 2}, {2, 3}};
   for (const auto& [dialler, other] : links) {
     AnswerWorld world;
@@ -90,7 +90,7 @@ TEST_CASE("Chains: the head answers again when the link broke by which it would 
   }
 }
 
-TEST_CASE("Chains: after a change of the chain the old head answers all that was not acknowledged (R38)", "[R38]") {
+TEST_CASE("Chains: after a change of the chain the old head answers all that was not acknowledged", "[head-owes]") {
   AnswerWorld world;
   world.write();
   world.deliver_one({1, 2});
@@ -104,7 +104,7 @@ TEST_CASE("Chains: after a change of the chain the old head answers all that was
   CHECK(world.answers(1).size() == 1);
 }
 
-TEST_CASE("Acknowledgements: wait for others, but not when somebody waits for the record (R39)", "[R39]") {
+TEST_CASE("Acknowledgements: wait for others, but not when somebody waits for the record", "[lazy-acks]") {
   AnswerWorld world;
   const auto deliver = [&] {
     while (world.pending()) world.deliver_one(world.busy_links().front());
@@ -135,8 +135,8 @@ TEST_CASE("Acknowledgements: wait for others, but not when somebody waits for th
   CHECK(world.member(1).chains.committed(kWritten) == 3);
 }
 
-TEST_CASE(
-    "Chains.learn_answered: what a router got replies to is committed, and stays until it is acknowledged (R7, R38)") {
+TEST_CASE("Chains.learn_answered: what a router got replies to is committed, and stays until it is acknowledged",
+          "[reply-waits][head-owes]") {
   AnswerWorld world;
   world.write();
   world.write();

@@ -13,8 +13,8 @@ const protocol::TransactionId kOne{1, 1, 1}, kTwo{1, 1, 2};
 
 }  // namespace
 
-TEST_CASE("TransactionLocks: a claim keeps writers and other transactions away, a recorded lock also readers (T8, T11)",
-          "[T8]") {
+TEST_CASE("TransactionLocks: a claim keeps writers and other transactions away, a recorded lock also readers",
+          "[key-isolation]") {
   TransactionLocks locks;
   CHECK(locks.is_free(kSlot, Keys{1}, Use::lock));
   locks.claim(kSlot, kOne, Keys{1, 2});
@@ -37,7 +37,7 @@ TEST_CASE("TransactionLocks: a claim keeps writers and other transactions away, 
   CHECK_FALSE(locks.any(kSlot));
 }
 
-TEST_CASE("TransactionLocks: who needs the same keys goes in the order of arrival, others pass (T12)", "[T12]") {
+TEST_CASE("TransactionLocks: who needs the same keys goes in the order of arrival, others pass", "[key-queue]") {
   TransactionLocks locks;
   locks.claim(kSlot, kOne, Keys{1});
   const uint64_t first = locks.join(kSlot, Keys{1, 2}, Use::lock);
@@ -59,7 +59,7 @@ TEST_CASE("TransactionLocks: who needs the same keys goes in the order of arriva
   CHECK(locks.may_go(kSlot, second));
 }
 
-TEST_CASE("TransactionLocks: who has a claim in the slot passes the line, and nobody else a reader (T13)", "[T13]") {
+TEST_CASE("TransactionLocks: who has a claim in the slot passes the line, and nobody else a reader", "[no-deadlock]") {
   TransactionLocks locks;
   locks.claim(kSlot, kOne, Keys{1});
   locks.hide(kSlot, kOne);

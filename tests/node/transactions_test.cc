@@ -1,8 +1,8 @@
 // Transactions over several slots at one node: as the head of slots that take part, and as the head of home. The test
 // plays the other head, the router and the clients.
 #include "node/transaction/slot_notes.h"
-#include "protocol/transaction.h"
-#include "protocol/transaction_messages.h"
+#include "protocol/wire/transaction.h"
+#include "protocol/wire/transaction_messages.h"
 #include "tests/node/scene.h"
 
 #include <catch2/catch.hpp>
@@ -84,7 +84,8 @@ struct Part {
 
 }  // namespace
 
-TEST_CASE("Participant: what has voted yes is hidden until the outcome, and then carried out (T3, T11)", "[T3][T11]") {
+TEST_CASE("Participant: what has voted yes is hidden until the outcome, and then carried out",
+          "[durable-vote][prepared-hidden]") {
   Part part;
   part.scene.node.set_piece_bytes(GENERATE(size_t{1}, engine::kPieceBytes));
   part.scene.say(part.client, "SET a old");
@@ -99,7 +100,7 @@ TEST_CASE("Participant: what has voted yes is hidden until the outcome, and then
   CHECK(part.scene.node.store().database()->keys_in(protocol::slot_of("a"), engine::kNotesDatabase, 1).empty());
 }
 
-TEST_CASE("Participant: nobody sees what steps have changed, and the next step does (T8)", "[T8]") {
+TEST_CASE("Participant: nobody sees what steps have changed, and the next step does", "[key-isolation]") {
   Part part;
   CHECK(part.step(1, {"GET", "a"}) == "$-1\r\n");
   CHECK(part.scene.say(part.client, "GET a") == "$-1\r\n");  // locked, and not changed yet
@@ -112,7 +113,7 @@ TEST_CASE("Participant: nobody sees what steps have changed, and the next step d
   CHECK(part.scene.net.take_output(part.client) == "$-1\r\n");
 }
 
-TEST_CASE("Participant: what others write while a step is suspended is not undone with it (R51)", "[R51]") {
+TEST_CASE("Participant: what others write while a step is suspended is not undone with it", "[abort-undoes]") {
   Part part;
   for (const char* key : {"a", "{a}b"}) part.scene.say(part.client, concat("SETRANGE ", key, " 5000 x"));
   protocol::Step step{protocol::Step::Kind::run, protocol::slot_of("a"), 0, {"LCS", "a", "{a}b", "LEN"}};
@@ -124,7 +125,7 @@ TEST_CASE("Participant: what others write while a step is suspended is not undon
   CHECK(part.scene.say(part.client, "INCR c") == ":2\r\n");
 }
 
-TEST_CASE("Participant: a watched key has changed by its deadline, also while its slot has locks (T10)", "[T10]") {
+TEST_CASE("Participant: a watched key has changed by its deadline, also while its slot has locks", "[readers-vote]") {
   Part part;
   part.scene.say(part.client, "SET a 1 PX 100");
   CHECK(part.scene.say(part.client, "WATCH a") == "+OK\r\n");
@@ -134,7 +135,7 @@ TEST_CASE("Participant: a watched key has changed by its deadline, also while it
   CHECK(part.scene.say(part.client, "EXEC") == "*-1\r\n");
 }
 
-TEST_CASE("Participant: a walk waits for a large change instead of taking it back (R13)", "[R13]") {
+TEST_CASE("Participant: a walk waits for a large change instead of taking it back", "[short-turns]") {
   Part part;
   CHECK(part.step(1, {"SET", "a", std::string(900'000, 'v')}) == "+OK\r\n");
   CHECK(part.scene.say(part.client, "DBSIZE").empty());
@@ -142,7 +143,7 @@ TEST_CASE("Participant: a walk waits for a large change instead of taking it bac
   CHECK(part.scene.net.take_output(part.client) == ":0\r\n");
 }
 
-TEST_CASE("Participant: steps are undone before their slot promises to stop (R51)", "[R51]") {
+TEST_CASE("Participant: steps are undone before their slot promises to stop", "[abort-undoes]") {
   Part part;
   part.home_epoch = 9;
   CHECK(part.step(1, {"INCR", "a"}) == ":1\r\n");
@@ -151,7 +152,7 @@ TEST_CASE("Participant: steps are undone before their slot promises to stop (R51
   CHECK(part.said() == "moved");
 }
 
-TEST_CASE("Participant: a client in BLPOP is called when a pop is undone (T19)", "[T19]") {
+TEST_CASE("Participant: a client in BLPOP is called when a pop is undone", "[undo-wakes]") {
   Part part;
   CHECK(part.scene.say(part.client, "BLPOP a 0").empty());
   CHECK(part.vote(1, {"RPUSH", "a", "x"}) == ":1\r\nyes");
@@ -162,7 +163,7 @@ TEST_CASE("Participant: a client in BLPOP is called when a pop is undone (T19)",
   CHECK(part.scene.net.take_output(part.client) == "*2\r\n$1\r\na\r\n$1\r\nx\r\n");
 }
 
-TEST_CASE("Participant: it votes only under its lease and its epoch (T1)", "[T1]") {
+TEST_CASE("Participant: it votes only under its lease and its epoch", "[vote-under-lease]") {
   Part part;
   part.epoch = 2;
   CHECK(part.step(1, {"SET", "a", "1"}) == "moved");
@@ -173,7 +174,7 @@ TEST_CASE("Participant: it votes only under its lease and its epoch (T1)", "[T1]
   CHECK(part.step(3, {"SET", "b", "1"}) == "moved");
 }
 
-TEST_CASE("Participant: what comes late, or behind a gap, does not count (T17)", "[T17]") {
+TEST_CASE("Participant: what comes late, or behind a gap, does not count", "[late-is-void]") {
   Part part;
   part.scene.table(1, {kSelf}, 2, {kSelf});
   part.scene.table(2, {kSelf});
@@ -188,7 +189,7 @@ TEST_CASE("Participant: what comes late, or behind a gap, does not count (T17)",
   CHECK(part.vote(3, {"INCR", "a"}) == ":1\r\nyes");
 }
 
-TEST_CASE("Participant: a step waits in line only if it may, and writers behind it (T12, T13)", "[T12][T13]") {
+TEST_CASE("Participant: a step waits in line only if it may, and writers behind it", "[key-queue][no-deadlock]") {
   Part part;
   CHECK(part.vote(1, {"SET", "a", "1"}) == "+OK\r\nyes");
   CHECK(part.step(2, {"SET", "a", "2"}) == "busy");
@@ -203,7 +204,7 @@ TEST_CASE("Participant: a step waits in line only if it may, and writers behind 
   CHECK(part.scene.say(part.client, "GET a") == "$1\r\n4\r\n");
 }
 
-TEST_CASE("Participant: a script of one slot waits in line for a locked key that it did not name (T12)", "[T12]") {
+TEST_CASE("Participant: a script of one slot waits in line for a locked key that it did not name", "[key-queue]") {
   Part part;
   CHECK(part.step(1, {"SET", "{a}found", "1"}) == "+OK\r\n");
   const ConnId router = part.scene.router();
@@ -222,7 +223,7 @@ TEST_CASE("Participant: a script of one slot waits in line for a locked key that
   CHECK(part.scene.replies(router) == Said{"2 0 1 $1\r\n1\r\n"});
 }
 
-TEST_CASE("Participant: claims end with the link by which they came", "[T13]") {
+TEST_CASE("Participant: claims end with the link by which they came", "[no-deadlock]") {
   Part part;
   CHECK(part.step(1, {"INCR", "a"}) == ":1\r\n");
   CHECK(part.scene.say(part.client, "INCR a").empty());
@@ -232,7 +233,7 @@ TEST_CASE("Participant: claims end with the link by which they came", "[T13]") {
   CHECK(part.scene.net.take_output(part.client) == ":1\r\n");
 }
 
-TEST_CASE("Participant: a locked key does not expire, and time only grows (T8, T16)", "[T8][T16]") {
+TEST_CASE("Participant: a locked key does not expire, and time only grows", "[key-isolation][transaction-time]") {
   Part part;
   part.home_epoch = 9;
   part.scene.say(part.client, "SET a 1 PX 100");
@@ -251,7 +252,7 @@ TEST_CASE("Participant: a locked key does not expire, and time only grows (T8, T
   CHECK(part.results.now >= deadline);
 }
 
-TEST_CASE("Participant: time alone releases no lock (T3)", "[T3]") {
+TEST_CASE("Participant: time alone releases no lock", "[durable-vote]") {
   Part part;
   part.home_epoch = 9;
   CHECK(part.vote(1, {"SET", "a", "1"}) == "+OK\r\nyes");
@@ -260,7 +261,7 @@ TEST_CASE("Participant: time alone releases no lock (T3)", "[T3]") {
   CHECK(part.scene.net.take_output(part.client).empty());
 }
 
-TEST_CASE("Participant: a member without memory refuses before anything is decided (T15)", "[T15]") {
+TEST_CASE("Participant: a member without memory refuses before anything is decided", "[refuse-early]") {
   Part part;
   part.scene.say(part.client, "SET b 1");
   REQUIRE(part.scene.say(part.client, "CONFIG SET maxmemory 1") == "+OK\r\n");
@@ -268,7 +269,8 @@ TEST_CASE("Participant: a member without memory refuses before anything is decid
   CHECK(part.scene.say(part.client, "GET a") == "$-1\r\n");
 }
 
-TEST_CASE("Participant: beyond maxmemory-transactions the youngest gives up, and one alone is refused (T15)", "[T15]") {
+TEST_CASE("Participant: beyond maxmemory-transactions the youngest gives up, and one alone is refused",
+          "[refuse-early]") {
   Part part;
   REQUIRE(part.scene.say(part.client, "CONFIG SET maxmemory-transactions 1mb") == "+OK\r\n");
   const std::string value(900'000, 'v');
@@ -282,7 +284,7 @@ TEST_CASE("Participant: beyond maxmemory-transactions the youngest gives up, and
   CHECK(part.scene.say(part.client, "DBSIZE") == ":0\r\n");
 }
 
-TEST_CASE("Participant: keys that a transaction is about to write count for a change of the rules (T9)", "[T9]") {
+TEST_CASE("Participant: keys that a transaction is about to write count for a change of the rules", "[pinned-keys]") {
   Part part;
   part.scene.node.set_piece_bytes(GENERATE(size_t{1}, engine::kPieceBytes));
   CHECK(part.vote(1, {"SET", "bull:q:1", "1"}) == "+OK\r\nyes");
@@ -297,7 +299,7 @@ TEST_CASE("Participant: keys that a transaction is about to write count for a ch
   CHECK(found);
 }
 
-TEST_CASE("Participant: another member of the chain sends reads of locked keys to the head (T11)", "[T11]") {
+TEST_CASE("Participant: another member of the chain sends reads of locked keys to the head", "[prepared-hidden]") {
   Middle middle;
   const Slot slot = protocol::slot_of("a");
   std::string ops;
@@ -310,9 +312,8 @@ TEST_CASE("Participant: another member of the chain sends reads of locked keys t
 }
 
 TEST_CASE(
-    "TransactionLeader: a slot that has voted and hears nothing asks, and what home does not know was not committed "
-    "(T4)",
-    "[T4]") {
+    "TransactionLeader: a slot that has voted and hears nothing asks, and what home does not know was not committed",
+    "[presumed-abort]") {
   Part part;
   CHECK(part.vote(1, {"SET", "a", "1"}) == "+OK\r\nyes");
   CHECK(part.scene.say(part.client, "APPEND a 2").empty());
@@ -356,9 +357,8 @@ struct Leading {
 }  // namespace
 
 TEST_CASE(
-    "TransactionLeader: nobody hears of the decision before it is committed, and it is kept until all have done it "
-    "(T2, T5)",
-    "[T2][T5]") {
+    "TransactionLeader: nobody hears of the decision before it is committed, and it is kept until all have done it",
+    "[decision-record][decision-kept]") {
   Leading leading;
   leading.exec(1, 1, {{"INCR", "a"}, {"INCR", "b"}, {"INCR", "c"}});
   leading.commit("b", 1);
@@ -375,9 +375,8 @@ TEST_CASE(
   CHECK(leading.scene.node.store().decisions().empty());
 }
 
-TEST_CASE(
-    "TransactionLeader: who waits for others is told so before its time-out, and is given up before it has run (T18)",
-    "[T18]") {
+TEST_CASE("TransactionLeader: who waits for others is told so before its time-out, and is given up before it has run",
+          "[abort-is-told]") {
   Leading leading;
   leading.exec(1, 1, {{"INCR", "a"}, {"INCR", "b"}});  // the other slot never commits its vote
   leading.exec(2, 2, {{"INCR", "c"}, {"INCR", "b"}}, protocol::kRequestSingle);
@@ -395,7 +394,8 @@ TEST_CASE(
   CHECK(replies.back().starts_with("2 0 1 -TRYAGAIN "));
 }
 
-TEST_CASE("TransactionLeader: what its sender has given up does not run behind what that has written since (R20)") {
+TEST_CASE("TransactionLeader: what its sender has given up does not run behind what that has written since",
+          "[run-once]") {
   Leading leading;
   leading.exec(1, 1, {{"INCR", "a"}, {"INCR", "b"}});
   protocol::Request later;
@@ -426,7 +426,7 @@ TEST_CASE("TransactionLeader: when a link closes, the transaction begins again")
   CHECK(std::any_of(said.begin(), said.end(), [](const Frame& frame) { return frame.type == FrameType::steps; }));
 }
 
-TEST_CASE("TransactionLeader: a transaction that comes again runs once, and gets its reply (T6)", "[T6]") {
+TEST_CASE("TransactionLeader: a transaction that comes again runs once, and gets its reply", "[transaction-once]") {
   Scene scene;
   scene.serve({kSelf, kOther});
   const ConnId successor = scene.successor();
@@ -454,8 +454,8 @@ TEST_CASE("TransactionLeader: a transaction that comes again runs once, and gets
   CHECK(scene.replies(router) == Said{"3 0 1 *2\r\n:1\r\n:1\r\n"});
 }
 
-TEST_CASE("TransactionLeader: it begins again when a key that it has seen expires before its last step (T16)",
-          "[T16]") {
+TEST_CASE("TransactionLeader: it begins again when a key that it has seen expires before its last step",
+          "[transaction-time]") {
   Part part;
   part.home_epoch = 9;
   REQUIRE(protocol::slot_of("b") < protocol::slot_of("a"));  // so it may wait for "a"
@@ -476,14 +476,14 @@ TEST_CASE("TransactionLeader: it begins again when a key that it has seen expire
   CHECK(part.scene.replies(router) == Said{"1 0 1 :0\r\n"});
 }
 
-TEST_CASE("Participant: a long reply leaves in pieces (R13)", "[R13]") {
+TEST_CASE("Participant: a long reply leaves in pieces", "[short-turns]") {
   Part part;
   part.scene.say(part.client, "SETRANGE a 1500000 x");
   CHECK(part.step(1, {"GET", "a"}).size() > 1'500'000);
   CHECK(part.results.results.back().reply.size() <= kStepPieceBytes);
 }
 
-TEST_CASE("Store: a long string is read over several turns (R13)", "[R13]") {
+TEST_CASE("Store: a long string is read over several turns", "[short-turns]") {
   Part part;
   part.scene.say(part.client, "SETRANGE a 20000000 x");
   CHECK(part.scene.say(part.client, "GET a").empty());
@@ -492,7 +492,7 @@ TEST_CASE("Store: a long string is read over several turns (R13)", "[R13]") {
   CHECK(part.scene.net.take_output(part.client).starts_with("$20000001\r\n"));
 }
 
-TEST_CASE("Store: a long change of one slot goes in pieces, and is seen whole or not at all (R36)", "[R36]") {
+TEST_CASE("Store: a long change of one slot goes in pieces, and is seen whole or not at all", "[short-records]") {
   Leading leading;
   Scene& scene = leading.scene;
   const Slot slot = protocol::slot_of("a");

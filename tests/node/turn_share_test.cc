@@ -1,5 +1,5 @@
 // What a router's link may have done in a turn, counted; and the order of a client whose requests are forwarded.
-#include "session/turn_share.h"
+#include "session/client/turn_share.h"
 
 #include "tests/node/scene.h"
 
@@ -36,7 +36,7 @@ TEST_CASE("Node: a router's link has its share of each turn, and others are serv
   CHECK(scene.net.reading(router));
 }
 
-TEST_CASE("Node clients: a forwarded request and the client's others keep their order (R10)") {
+TEST_CASE("Node clients: a forwarded request and the client's others keep their order", "[client-order]") {
   Scene scene;
   scene.serve({kSelf});
   const ConnId client = scene.client();

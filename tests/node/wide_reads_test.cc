@@ -1,4 +1,4 @@
-// What DBSIZE, KEYS, RANDOMKEY and SCAN tell of keys whose writes may yet be lost: nothing (R7).
+// What DBSIZE, KEYS, RANDOMKEY and SCAN tell of keys whose writes may yet be lost: nothing [reply-waits].
 #include "tests/node/scene.h"
 
 #include <catch2/catch.hpp>
@@ -37,7 +37,8 @@ struct Uncommitted {
 
 }  // namespace
 
-TEST_CASE("Node clients: SCAN, KEYS, DBSIZE and RANDOMKEY wait for what is uncommitted where they look (R7)", "[G4]") {
+TEST_CASE("Node clients: SCAN, KEYS, DBSIZE and RANDOMKEY wait for what is uncommitted where they look",
+          "[no-dirty-reply]") {
   Uncommitted one;
   Scene& scene = one.scene;
   const Read& read = kReads[GENERATE(range(0, 4))];
@@ -63,7 +64,8 @@ TEST_CASE("Node clients: a SCAN waits for no slot that it has not come to") {
   CHECK(scene.say(client, "SCAN 0 COUNT 2").empty());
 }
 
-TEST_CASE("Node clients: a cluster-wide read is answered only when what it tells of has outlived the head (R7)") {
+TEST_CASE("Node clients: a cluster-wide read is answered only when what it tells of has outlived the head",
+          "[reply-waits]") {
   Uncommitted one(50 * kMicrosPerMilli);
   const ConnId client = one.scene.client();
   CHECK(one.scene.say(client, "KEYS *").empty());
@@ -77,7 +79,8 @@ TEST_CASE("Node clients: a cluster-wide read is answered only when what it tells
   }
 }
 
-TEST_CASE("Node: a router is told nothing of slots that were lost on the way, and asks again (R7, R22)") {
+TEST_CASE("Node: a router is told nothing of slots that were lost on the way, and asks again",
+          "[reply-waits][slot-coverage]") {
   Uncommitted one(50 * kMicrosPerMilli);
   Scene& scene = one.scene;
   const ConnId router = scene.router();

@@ -56,7 +56,7 @@ TEST_CASE("glob_match: a hostile pattern takes quadratic time at most") {
   CHECK_FALSE(glob_match(pattern + "b*", std::string(20'000, 'a')));  // 10^7 steps; with naive recursion, for ever
 }
 
-TEST_CASE("Glob.matches: what it costs depends on the text, not on how long the pattern is", "[R13]") {
+TEST_CASE("Glob.matches: what it costs depends on the text, not on how long the pattern is", "[short-turns]") {
   const std::string text(100, 'a');
   const std::string long_class = "*[" + std::string(1 << 20, 'x') + "]b*", long_tail(1 << 20, 'a');
   Glob with_class(long_class);

@@ -122,7 +122,7 @@ TEST_CASE("Core.step: a follower asks and is asked for nothing that only a leade
   CHECK(group[2].propose_configuration(voters({1, 2})).status().code() == ErrorCode::unavailable);
 }
 
-TEST_CASE("Core.step: a blank server votes for nobody and begins nothing", "[R2]") {
+TEST_CASE("Core.step: a blank server votes for nobody and begins nothing", "[cluster-identity]") {
   CoreGroup group(3);
   group.add_blank(9);
   for (const MessageType type : {MessageType::vote, MessageType::pre_vote}) {
@@ -170,7 +170,7 @@ TEST_CASE("Core.propose_configuration: refused while it would leave the group to
   CHECK(group[1].propose_configuration(voters({2, 3}, {1})).ok());
 }
 
-TEST_CASE("Core.note: the greatest value spreads and reaches whoever is elected", "[R25]") {
+TEST_CASE("Core.note: the greatest value spreads and reaches whoever is elected", "[lock-time]") {
   CoreGroup group(3);
   group.elect(1);
   group[2].set_note(900);  // only a leader sets it
@@ -195,7 +195,7 @@ TEST_CASE("Core.note: the greatest value spreads and reaches whoever is elected"
   CHECK(group[3].note() == 500);  // learned from the voter
 }
 
-TEST_CASE("Core.note: what a deposed leader sets does not take the place of its successor's (R25)", "[R25]") {
+TEST_CASE("Core.note: what a deposed leader sets does not take the place of its successor's", "[lock-time]") {
   CoreGroup group(3);
   group.elect(1);
   group[1].set_note(500);

@@ -104,7 +104,7 @@ TEST_CASE("Replica: losing leadership is told before another leader's entries ar
   CHECK(lost < applied);
 }
 
-TEST_CASE("Replica.flush: after a failed sync nothing is sent and nothing applied, for good", "[R2]") {
+TEST_CASE("Replica.flush: after a failed sync nothing is sent and nothing applied, for good", "[cluster-identity]") {
   Server one(1);
   Server two(2);
   for (Server* server : {&one, &two}) REQUIRE(server->replica->found({{1, 2}, {}}, 0).ok());

@@ -88,7 +88,8 @@ size_t distinct(const std::vector<Candidate>& members, const Chain& chain, std::
   return names.size();
 }
 
-TEST_CASE("target_table: chains have min(copies, members) members, nobody twice, in distinct domains", "[R3]") {
+TEST_CASE("target_table: chains have min(copies, members) members, nobody twice, in distinct domains",
+          "[copies-apart]") {
   rc::prop("after any history", [] {
     require_after_each_change([](const HolderHistory& history, const auto&, const std::vector<Chain>& target) {
       const std::vector<Candidate>& members = history.members();

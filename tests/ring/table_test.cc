@@ -84,7 +84,7 @@ TEST_CASE("Table: begins at version 0 and serves nothing") {
   REQUIRE(table.headed_by(1).empty());
 }
 
-TEST_CASE("Table.from_message: a table without ranges lists its members", "[R14]") {
+TEST_CASE("Table.from_message: a table without ranges lists its members", "[intention-first]") {
   protocol::TableMessage message = three_members();
   message.ranges.clear();
   const Result<Table> table = Table::from_message(message);
@@ -131,7 +131,7 @@ TEST_CASE("Table.headed_by: joins neighbouring ranges") {
   REQUIRE(table->headed_by(3).empty());
 }
 
-TEST_CASE("Table.from_message: refuses ranges that do not cover each slot once", "[R14]") {
+TEST_CASE("Table.from_message: refuses ranges that do not cover each slot once", "[intention-first]") {
   protocol::TableMessage message = three_members();
   SECTION("a gap") {
     message.ranges[1].first = message.ranges[1].last = 101;
@@ -159,7 +159,7 @@ TEST_CASE("Table.from_message: refuses ranges that do not cover each slot once",
   }
 }
 
-TEST_CASE("Table.from_message: refuses members and chains that cannot be", "[R14]") {
+TEST_CASE("Table.from_message: refuses members and chains that cannot be", "[intention-first]") {
   protocol::TableMessage message = three_members();
   SECTION("a member twice") {
     message.members.push_back(listed(2));

@@ -1,4 +1,5 @@
-// Blocking commands through the router: keys in several slots, fail-over, and clients that go (R43 to R45).
+// Blocking commands through the router: keys in several slots, fail-over, and clients that go [waiters-queue,
+// waiter-retries, waiter-turn].
 #include <string>
 #include <vector>
 
@@ -80,7 +81,7 @@ TEST_CASE("Router: who waits asks the new head after a change, and again when a 
   CHECK(served.rig.requests(2).empty());
 }
 
-TEST_CASE("Router: what was taken for a client that has gone is given back (R44)", "[R44]") {
+TEST_CASE("Router: what was taken for a client that has gone is given back", "[waiter-retries]") {
   const auto pair_of = [](std::string_view key, std::string_view value) {
     return concat("*2\r\n$", key.size(), "\r\n", key, "\r\n", value);
   };

@@ -1,8 +1,8 @@
-// Channels at a router: when it carries messages by itself (R55).
+// Channels at a router: when it carries messages by itself [channel-order].
 #include <string>
 
 #include "base/text.h"
-#include "protocol/channel_messages.h"
+#include "protocol/wire/channel_messages.h"
 #include "tests/router/rig.h"
 
 #include <catch2/catch.hpp>
@@ -37,7 +37,8 @@ struct Channels : Rig {
 
 }  // namespace
 
-TEST_CASE("Router: with a lease it carries the messages of a channel by itself, until that is over (R55)") {
+TEST_CASE("Router: with a lease it carries the messages of a channel by itself, until that is over",
+          "[channel-order]") {
   Channels rig;
   for (const bool leased : {false, true}) {
     rig.request(rig.client, {"PUBLISH", "a", "x"});
@@ -61,7 +62,7 @@ TEST_CASE("Router: with a lease it carries the messages of a channel by itself, 
   CHECK(rig.read(rig.listener).empty());
 }
 
-TEST_CASE("Router: a message does not pass an earlier one that is on its way through the head (R10, R55)", "[R55]") {
+TEST_CASE("Router: a message does not pass an earlier one that is on its way through the head", "[channel-order]") {
   Channels rig;
   rig.request(rig.client, {"PUBLISH", "a", "x"});
   rig.request(rig.client, {"PUBLISH", "a", "x"});

@@ -118,7 +118,7 @@ TEST_CASE("Router: a coordinator that does not know the leader is asked again af
   CHECK(rig.read(client) == "$-1\r\n");
 }
 
-TEST_CASE("Router: a leader that is told another term than its own gets it at once (R20)") {
+TEST_CASE("Router: a leader that is told another term than its own gets it at once", "[run-once]") {
   Rig rig;
   const ConnId client = rig.connect();
   rig.request(client, {"SET", "lock:a", "t", "NX"});
@@ -138,7 +138,7 @@ TEST_CASE("Router: a leader that is told another term than its own gets it at on
 }
 
 TEST_CASE("Router: at its deadline a lock write is unknown when a leader had proposed it, else it was not executed",
-          "[G10]") {
+          "[bounded-wait]") {
   Rig rig;
   const ConnId client = rig.connect();
   rig.request(client, {"SET", "lock:a", "t", "NX"});

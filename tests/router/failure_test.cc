@@ -1,4 +1,5 @@
-// Requests to one place each, while nodes stop, links break and tables change (R5, R10, R20, R21).
+// Requests to one place each, while nodes stop, links break and tables change [lease-check, client-order, run-once,
+// read-fallback].
 #include <set>
 #include <vector>
 
@@ -49,7 +50,7 @@ TEST_CASE("Router: requests that come before the first table wait for it") {
 }
 
 TEST_CASE("Router: a bounce parks the slot, the first request is sent again alone, the others follow its answer",
-          "[G11]") {
+          "[only-a-pause]") {
   Served served;
   Rig& rig = served.rig;
   for (const std::string_view value : {"a", "b", "c"}) rig.request(served.client, {"SET", kKey, value});
@@ -158,7 +159,8 @@ TEST_CASE("Router: what is out on a broken link goes to the new head, reads too,
   CHECK(rig.read(served.client) == concat("+a\r\n+", kKey, "\r\n+x\r\n+b\r\n+c\r\n"));
 }
 
-TEST_CASE("Router: a write waits for its client's read of the slot, and for nobody else's (R10)", "[G6][R10]") {
+TEST_CASE("Router: a write waits for its client's read of the slot, and for nobody else's",
+          "[program-order][client-order]") {
   Served served;
   Rig& rig = served.rig;
   const ConnId other = rig.connect();
@@ -199,7 +201,7 @@ TEST_CASE("Router: a link that breaks is dialled again, and its requests sent ag
   CHECK(rig.read(served.client) == ":1\r\n");
 }
 
-TEST_CASE("Router: the head answers a write when its tail cannot, or the head seems to be alone (R38)", "[R38]") {
+TEST_CASE("Router: the head answers a write when its tail cannot, or the head seems to be alone", "[head-owes]") {
   Rig rig;
   const auto head_answers = [&](const std::vector<MemberId>& chain) {
     rig.publish(rig.chain_table(chain));
@@ -219,7 +221,7 @@ TEST_CASE("Router: the head answers a write when its tail cannot, or the head se
   CHECK(head_answers({1, 2}));
 }
 
-TEST_CASE("Router: a write is sent again when another member than it thought may have answered (R38)") {
+TEST_CASE("Router: a write is sent again when another member than it thought may have answered", "[head-owes]") {
   Rig rig;
   rig.publish(rig.chain_table({1, 2}));
   rig.advance(10);
@@ -286,7 +288,7 @@ struct Watched {
   ConnId client = kNoConn;
 };
 
-TEST_CASE("Router: a member that it cannot reach is reached through another, and nobody is accused (R19)", "[R19]") {
+TEST_CASE("Router: a member that it cannot reach is reached through another, and nobody is accused", "[gray-failure]") {
   Watched watched;
   Rig& rig = watched.rig;
   rig.request(watched.client, {"SET", kKey, "a"});
@@ -310,7 +312,7 @@ TEST_CASE("Router: a member that it cannot reach is reached through another, and
   CHECK(watched.silent_members().empty());
 }
 
-TEST_CASE("Router: a member that it reaches on no way is accused, as long as it owes something (R19)") {
+TEST_CASE("Router: a member that it reaches on no way is accused, as long as it owes something", "[gray-failure]") {
   Watched watched;
   Rig& rig = watched.rig;
   rig.cut(2);
@@ -323,7 +325,7 @@ TEST_CASE("Router: a member that it reaches on no way is accused, as long as it 
   CHECK(watched.silent_members() == std::set<MemberId>{2});
 }
 
-TEST_CASE("Router: who was cut off from everybody accuses nobody for that, and dials at once (R19)") {
+TEST_CASE("Router: who was cut off from everybody accuses nobody for that, and dials at once", "[gray-failure]") {
   const Millis cut_off_for = GENERATE(range<Millis>(1500, 2500, 100));
   Watched watched;
   Rig& rig = watched.rig;
@@ -346,7 +348,8 @@ TEST_CASE("Router: who was cut off from everybody accuses nobody for that, and d
   }
 }
 
-TEST_CASE("Router: who was cut off together with a node accuses nobody for that, and dials the others at once (R19)") {
+TEST_CASE("Router: who was cut off together with a node accuses nobody for that, and dials the others at once",
+          "[gray-failure]") {
   const Millis cut_off_for = GENERATE(range<Millis>(1500, 2500, 100));
   Watched watched;
   Rig& rig = watched.rig;
@@ -366,7 +369,8 @@ TEST_CASE("Router: who was cut off together with a node accuses nobody for that,
   }
 }
 
-TEST_CASE("Router: who is gone is not dialled, although slots that stand still are its (R1, R18)") {
+TEST_CASE("Router: who is gone is not dialled, although slots that stand still are its",
+          "[new-incarnation][last-copy]") {
   Watched watched;
   Rig& rig = watched.rig;
   auto table = rig.table({2, 1}, 2);
@@ -412,7 +416,7 @@ TEST_CASE("Router: another incarnation at the address of a member gets none of i
   CHECK(rig.requests(1).size() == 1);
 }
 
-TEST_CASE("Router: a reply of an older epoch than it knows is dropped and the request sent again", "[R5]") {
+TEST_CASE("Router: a reply of an older epoch than it knows is dropped and the request sent again", "[lease-check]") {
   Served served;
   Rig& rig = served.rig;
   rig.request(served.client, {"SET", kKey, "a"});
@@ -474,7 +478,7 @@ TEST_CASE("Router: what had run before the head stopped does not let the parked 
 
 // ---- the end of patience
 
-TEST_CASE("Router: a request under which two members lapsed is not tried at a third (R13)", "[R13]") {
+TEST_CASE("Router: a request under which two members lapsed is not tried at a third", "[short-turns]") {
   const auto [deadly, reply] = GENERATE(table<std::vector<std::string_view>, std::string>({
       {{"SET", kKey, "1"}, kUnknown},
       {{"GETDEL", kKey}, kUnknown},
@@ -516,7 +520,8 @@ TEST_CASE("Router: a request under which two members lapsed is not tried at a th
   CHECK(asked() != kNoMember);
 }
 
-TEST_CASE("Router: what two members were set aside with, silent, waits until they have lapsed or speak (R13)") {
+TEST_CASE("Router: what two members were set aside with, silent, waits until they have lapsed or speak",
+          "[short-turns]") {
   Rig rig;
   rig.lease = 300 * kMicrosPerMilli;
   rig.publish(rig.chain_table({1, 2, 3}));
@@ -568,7 +573,7 @@ TEST_CASE("Router: a request that was never sent is CLUSTERDOWN at its deadline,
   CHECK(rig.router->outstanding() == 0);
 }
 
-TEST_CASE("Router: a write that was only bounced is CLUSTERDOWN", "[G10]") {
+TEST_CASE("Router: a write that was only bounced is CLUSTERDOWN", "[bounded-wait]") {
   Served served;
   Rig& rig = served.rig;
   rig.request(served.client, {"SET", kKey, "1"});

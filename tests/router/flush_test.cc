@@ -1,4 +1,4 @@
-// FLUSHALL and FLUSHDB: one numbered write to each slot (R20, R22).
+// FLUSHALL and FLUSHDB: one numbered write to each slot [run-once, slot-coverage].
 #include <map>
 #include <vector>
 
@@ -50,7 +50,7 @@ struct Pair {  // two nodes, half of the slots each
   Arrived left;
 };
 
-TEST_CASE("Router.FLUSHALL: every slot once, under a number, never the locks, and so many at once", "[R22]") {
+TEST_CASE("Router.FLUSHALL: every slot once, under a number, never the locks, and so many at once", "[slot-coverage]") {
   Pair pair;
   pair.rig.request(pair.client, {"FLUSHALL"});
   CHECK(pair.rig.router->outstanding() == Flush::kSlotsOut);
@@ -66,7 +66,7 @@ TEST_CASE("Router.FLUSHALL: every slot once, under a number, never the locks, an
   CHECK(pair.rig.router->outstanding() == 0);
 }
 
-TEST_CASE("Router.FLUSHALL: what is lost is sent again with its number, what was answered is not (R20)") {
+TEST_CASE("Router.FLUSHALL: what is lost is sent again with its number, what was answered is not", "[run-once]") {
   Pair pair;
   pair.rig.request(pair.client, {"FLUSHALL"});
   static_cast<void>(pair.answer_all(5));

@@ -6,7 +6,7 @@
 
 namespace chainring::router {
 
-TEST_CASE("Router: requests of other slots pass a large one, and those of its slot do not (R10)") {
+TEST_CASE("Router: requests of other slots pass a large one, and those of its slot do not", "[client-order]") {
   test::Rig rig;
   rig.publish(rig.table({1}));
   const std::string large(2 * kLaneBacklogMax, 'x');

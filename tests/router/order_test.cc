@@ -1,7 +1,7 @@
 // Pipelined clients against nodes that stop, hand over, hold replies, fall silent and lose their links, all at random
 // from one seed: every write takes effect once, in its client's order, and its client learns what became of it; no read
-// sees less than what its client has written and read before it, nor anything of what its client writes behind it (R10,
-// R20).
+// sees less than what its client has written and read before it, nor anything of what its client writes behind it
+// [client-order, run-once].
 #include <algorithm>
 #include <array>
 #include <deque>
@@ -204,8 +204,8 @@ class World {
   }
 
   // In any order across slots, and in the order of execution within one; but for reads, at times: of another key, which
-  // waits for nothing that came before (R7). Of a slot that has gone elsewhere: unsettled, or late, under the epoch of
-  // its execution.
+  // waits for nothing that came before [reply-waits]. Of a slot that has gone elsewhere: unsettled, or late, under the
+  // epoch of its execution.
   void release_some() {
     for (MemberId member = 1; member <= kNodes; ++member) {
       if (member == still_) continue;

@@ -1,5 +1,5 @@
-// Reads that go to any member of a chain (R5, R10, R12, R20, R21), and what becomes of them while members refuse them,
-// fall silent or go.
+// Reads that go to any member of a chain [lease-check, client-order, head-expires, run-once, read-fallback], and what
+// becomes of them while members refuse them, fall silent or go.
 #include <algorithm>
 #include <array>
 #include <cstdlib>
@@ -265,9 +265,10 @@ TEST_CASE("Router: how long each node takes is told in metrics, INFO, LATENCY, a
   CHECK(told[0].writes.count == 1);
 }
 
-// ---- the order of one client (R10)
+// ---- the order of one client [client-order]
 
-TEST_CASE("Router reads: behind a write of the same client that is not answered they go to the head", "[R10]") {
+TEST_CASE("Router reads: behind a write of the same client that is not answered they go to the head",
+          "[client-order]") {
   Chain chain;
   Rig& rig = chain.rig;
   for (int i = 0; i < 20; ++i) {
@@ -337,7 +338,8 @@ TEST_CASE("Router reads: FLUSHALL waits for its client's read that is out elsewh
   CHECK(rig.requests(kHead).size() == Flush::kSlotsOut);
 }
 
-TEST_CASE("Router reads: after a write was given up the head is asked first, which then runs it no more (R20)") {
+TEST_CASE("Router reads: after a write was given up the head is asked first, which then runs it no more",
+          "[run-once]") {
   Chain chain;
   Rig& rig = chain.rig;
   rig.request(chain.client, {"SET", kReadKey, "1"});
@@ -360,7 +362,7 @@ TEST_CASE("Router reads: after a write was given up the head is asked first, whi
 
 // ---- members that cannot answer
 
-TEST_CASE("Router reads: what a member refers to the head goes there, and parks nothing (R12, R21)", "[R21]") {
+TEST_CASE("Router reads: what a member refers to the head goes there, and parks nothing", "[read-fallback]") {
   Chain chain;
   Rig& rig = chain.rig;
   const At read = chain.get_at(chain.client, 2);
@@ -411,7 +413,8 @@ TEST_CASE("Router reads: one that is referred waits for its client's earlier one
   CHECK(chain.only().text() == concat("TTL ", kSameSlot));
 }
 
-TEST_CASE("Router reads: an answer of an older epoch than is known is not taken, and the head is asked (R5)") {
+TEST_CASE("Router reads: an answer of an older epoch than is known is not taken, and the head is asked",
+          "[lease-check]") {
   Chain chain;
   Rig& rig = chain.rig;
   const At read = chain.get_at(chain.client, 3);
@@ -425,7 +428,7 @@ TEST_CASE("Router reads: an answer of an older epoch than is known is not taken,
   CHECK(rig.read(chain.client) == "$5\r\nfresh\r\n");
 }
 
-TEST_CASE("Router reads: what the slot left behind at a member is asked of the head (R20)") {
+TEST_CASE("Router reads: what the slot left behind at a member is asked of the head", "[run-once]") {
   Chain chain;
   const At read = chain.get_at(chain.client, 3);
   chain.rig.reply(3, read.id(), {}, 1, ReplyStatus::unsettled);

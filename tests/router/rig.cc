@@ -5,9 +5,9 @@
 
 #include "base/check.h"
 #include "base/text.h"
-#include "protocol/frame.h"
 #include "protocol/resp.h"
 #include "protocol/slot.h"
+#include "protocol/wire/frame.h"
 
 namespace chainring::test {
 namespace {

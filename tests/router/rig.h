@@ -11,11 +11,11 @@
 #include <string_view>
 #include <vector>
 
-#include "base/process.h"
 #include "base/random.h"
-#include "base/settings.h"
-#include "protocol/messages.h"
+#include "base/settings/settings.h"
+#include "base/world/process.h"
 #include "protocol/reply.h"
+#include "protocol/wire/messages.h"
 #include "router/router.h"
 #include "tests/session/fake_handshake.h"
 #include "tests/session/own_flags.h"

@@ -29,7 +29,7 @@ Plan plan_of(const std::vector<std::string>& words, const protocol::Placement& p
   return plan;
 }
 
-TEST_CASE("route: placement rules decide after the lock prefixes (R23)") {
+TEST_CASE("route: placement rules decide after the lock prefixes", "[agreed-slot]") {
   const protocol::Placement placement = placement_by({"(*):**"});
   CHECK(plan_of({"GET", "foo:1"}, placement).place == protocol::slot_of("foo"));
   CHECK(plan_of({"RENAME", "foo:1", "foo:2"}, placement).kind == Plan::Kind::one_place);

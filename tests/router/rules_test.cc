@@ -1,4 +1,4 @@
-// Requests that are under way while the placement rules change (R23).
+// Requests that are under way while the placement rules change [agreed-slot].
 #include <string>
 #include <vector>
 
@@ -49,7 +49,8 @@ std::vector<std::string> told(const std::vector<Arrived>& arrived) {
 
 }  // namespace
 
-TEST_CASE("Router: what was sent by older rules is placed anew, ahead of all that its client asks behind it (R10)") {
+TEST_CASE("Router: what was sent by older rules is placed anew, ahead of all that its client asks behind it",
+          "[client-order]") {
   ServedByRules served;
   Rig& rig = served.rig;
   for (const std::string_view value : {"a", "b"}) rig.request(served.client, {"SET", kRuledKey, value});
@@ -85,7 +86,7 @@ TEST_CASE("Router: what is bounced by newer rules waits for the table that tells
   CHECK(rig.read(served.client) == kUnknown);
 }
 
-TEST_CASE("Router: a write that may have run is settled by its number before it is placed anew (R20)") {
+TEST_CASE("Router: a write that may have run is settled by its number before it is placed anew", "[run-once]") {
   ServedByRules served;
   Rig& rig = served.rig;
   rig.request(served.client, {"SET", kRuledKey, "a"});

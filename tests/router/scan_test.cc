@@ -6,7 +6,7 @@
 #include <set>
 
 #include "base/text.h"
-#include "engine/keyspace/cursor.h"
+#include "engine/generic/cursor.h"
 #include "protocol/reply.h"
 #include "protocol/resp.h"
 #include "protocol/slot.h"

@@ -1,4 +1,5 @@
-// CONFIG SET, CONFIG RESETSTAT and CLIENT PAUSE at a router: the coordinators' leader has all processes do them (R56).
+// CONFIG SET, CONFIG RESETSTAT and CLIENT PAUSE at a router: the coordinators' leader has all processes do them
+// [shared-settings].
 #include <string>
 #include <vector>
 

@@ -1,4 +1,5 @@
-// Clients that cache keys, behind a router: which heads tell of changes, and what is forgotten when one is lost (R41).
+// Clients that cache keys, behind a router: which heads tell of changes, and what is forgotten when one is lost
+// [invalidate-once].
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,7 +31,7 @@ ConnId caching_client(Rig& rig, const std::vector<std::string_view>& options = {
 }  // namespace
 
 TEST_CASE("Router: what a client caches is read at heads, and forgotten with the head that would tell of changes",
-          "[R40][R41]") {
+          "[invalidation-order][invalidate-once]") {
   const std::string near = key_in(0);
   const std::string far = key_in(16000);
   Rig rig;

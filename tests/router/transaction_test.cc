@@ -4,7 +4,7 @@
 
 #include "base/text.h"
 #include "protocol/reply.h"
-#include "protocol/transaction.h"
+#include "protocol/wire/transaction.h"
 #include "tests/router/rig.h"
 
 #include <catch2/catch.hpp>
@@ -104,8 +104,8 @@ TEST_CASE("Router.transaction: locks alone go to the leader, and with other keys
   CHECK(led[0].header.slot == protocol::slot_of(kLowKey));
 }
 
-TEST_CASE("Router.transaction: over several slots it goes to the head of the first key's, alone of its client (T7)",
-          "[T7]") {
+TEST_CASE("Router.transaction: over several slots it goes to the head of the first key's, alone of its client",
+          "[transaction-order]") {
   Rig rig;
   rig.publish(rig.table({1, 2}));
   const ConnId client = rig.connect();
@@ -170,8 +170,8 @@ TEST_CASE("Router.transaction: a command with keys in several slots is a transac
   CHECK(rig.read(client) == "+OK\r\n");
 }
 
-TEST_CASE("Router.transaction: WATCH over several slots asks the head of each, and EXEC takes all marks along (T10)",
-          "[T10]") {
+TEST_CASE("Router.transaction: WATCH over several slots asks the head of each, and EXEC takes all marks along",
+          "[readers-vote]") {
   Rig rig;
   rig.publish(rig.table({1, 2}));
   const ConnId client = rig.connect();
@@ -215,7 +215,8 @@ TEST_CASE("Router.transaction: a script that uses keys of several slots begins a
   CHECK((next[0].header.flags & protocol::kRequestSpans) != 0);
 }
 
-TEST_CASE("Router.transaction: what a client has sent behind a script that begins again runs behind it (R10)") {
+TEST_CASE("Router.transaction: what a client has sent behind a script that begins again runs behind it",
+          "[client-order]") {
   Rig rig;
   rig.publish(rig.table({1, 2}));
   run_before(rig, {"return 1"});
@@ -235,7 +236,8 @@ TEST_CASE("Router.transaction: what a client has sent behind a script that begin
   CHECK(rig.read(other) == "+c\r\n");
 }
 
-TEST_CASE("Router.transaction: what a client has sent behind a script that may use any slot waits for it (R10)") {
+TEST_CASE("Router.transaction: what a client has sent behind a script that may use any slot waits for it",
+          "[client-order]") {
   Rig rig;
   rig.publish(rig.table({1, 2}));
   const ConnId client = rig.connect();
@@ -278,7 +280,8 @@ TEST_CASE("Router.transaction: a second script behind one that begins again may 
   CHECK(rig.read(client) == "+EVAL\r\n+EVAL\r\n+GET\r\n+SET\r\n");
 }
 
-TEST_CASE("Router.transaction: several scripts of one client that begin again do so one after the other (T7)", "[T7]") {
+TEST_CASE("Router.transaction: several scripts of one client that begin again do so one after the other",
+          "[transaction-order]") {
   Rig rig;
   rig.publish(rig.table({1, 2}));
   run_before(rig, {"return 0", "return 1", "return 2"});
@@ -308,7 +311,7 @@ TEST_CASE("Router.transaction: what is not about keys is refused when it is queu
   CHECK(rig.requests(1).empty());
 }
 
-TEST_CASE("Router.transaction: it is sent again with its number when its node did not answer (R20)") {
+TEST_CASE("Router.transaction: it is sent again with its number when its node did not answer", "[run-once]") {
   Rig rig;
   rig.publish(rig.table({1}, 1));
   const ConnId client = queue(rig, {{"INCR", kLowKey}});

@@ -91,7 +91,7 @@ TEST_CASE("Router: slots that were not answered for are asked again, and only th
   CHECK(pair.rig.read(pair.client) == ":111\r\n");
 }
 
-TEST_CASE("Router: a node that answers for a part of its slots is asked for the next ones at once (R13)") {
+TEST_CASE("Router: a node that answers for a part of its slots is asked for the next ones at once", "[short-turns]") {
   TwoNodes pair;
   pair.rig.request(pair.client, {"KEYS", "*"});
   pair.locks("*0\r\n");
@@ -158,8 +158,8 @@ TEST_CASE("Router: when nobody answers, cluster-wide reads are CLUSTERDOWN") {
   CHECK(pair.rig.read(pair.client) == kDown);
 }
 
-TEST_CASE("Router: a cluster-wide command waits for its client's earlier requests, and the later ones for it (R10)",
-          "[R22]") {
+TEST_CASE("Router: a cluster-wide command waits for its client's earlier requests, and the later ones for it",
+          "[slot-coverage]") {
   const std::string before = key_in(0);
   const std::string after = key_in(1);
   for (const std::string_view wide :

@@ -67,7 +67,7 @@ TEST_CASE("Clients: what came while a try was under way leads to the next one") 
 }
 
 TEST_CASE("Clients: a blocking command ends with its time, and by CLIENT UNBLOCK, but not while a try is under way",
-          "[R44]") {
+          "[waiter-retries]") {
   Scene scene;
   const ConnId client = scene.connect();
   const ConnId other = scene.connect();
@@ -84,7 +84,7 @@ TEST_CASE("Clients: a blocking command ends with its time, and by CLIENT UNBLOCK
   CHECK(scene.ask(other, unblock + " ERROR") == ":1\r\n");
   CHECK(scene.transport.take_output(client) == "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n");
 
-  // An element that is on its way counts (R44).
+  // An element that is on its way counts [waiter-retries].
   scene.backend.at_once = false;
   for (const std::string_view reply : {"*2\r\n$1\r\nq\r\n$1\r\nx\r\n", "*-1\r\n"}) {
     scene.ask(client, "BLPOP q 0.2");

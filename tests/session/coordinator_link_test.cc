@@ -1,12 +1,12 @@
 // Staying in touch with the Raft group's leader.
-#include "session/coordinator_link.h"
+#include "session/peer/coordinator_link.h"
 
 #include <algorithm>
 #include <string>
 #include <vector>
 
 #include "base/text.h"
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 #include "tests/session/fake_handshake.h"
 #include "tests/session/rig.h"
 #include "tests/support/fake_transport.h"
@@ -190,7 +190,7 @@ TEST_CASE("CoordinatorLink.suspect: a silent leader is left for the next") {
   CHECK(group.leads());
 }
 
-TEST_CASE("CoordinatorLink: a leader that says nothing is reached through a follower that hears it (R19)") {
+TEST_CASE("CoordinatorLink: a leader that says nothing is reached through a follower that hears it", "[gray-failure]") {
   const uint64_t seed = GENERATE(range(1, 11));
   INFO("seed " << seed);
   Group group(seed);
@@ -339,7 +339,8 @@ TEST_CASE("CoordinatorLink: a Redis in the list of coordinators is told of once,
   }
 }
 
-TEST_CASE("CoordinatorLink: who grants for an earlier generation is left, told once, and not obeyed (R31)") {
+TEST_CASE("CoordinatorLink: who grants for an earlier generation is left, told once, and not obeyed",
+          "[next-generation]") {
   Group group;
   group.leader = group.named = kFirst;
   group.link.set_generation(2);
@@ -354,7 +355,7 @@ TEST_CASE("CoordinatorLink: who grants for an earlier generation is left, told o
   CHECK_FALSE(group.frames.empty());
 }
 
-TEST_CASE("CoordinatorLink: leases of another length than lease-ms are complained of, once (R6)", "[R6]") {
+TEST_CASE("CoordinatorLink: leases of another length than lease-ms are complained of, once", "[times-fit]") {
   Group group;
   group.leader = group.named = kFirst;
   group.run(kMicrosPerSecond);

@@ -12,7 +12,7 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "protocol/resp.h"
-#include "session/handshake.h"
+#include "session/peer/handshake.h"
 #include "tests/support/fake_transport.h"
 
 namespace chainring::session {

@@ -1,13 +1,13 @@
 // The PEER handshake: what each end proves, and to whom.
-#include "session/handshake.h"
+#include "session/peer/handshake.h"
 
 #include <string>
 #include <vector>
 
 #include "base/text.h"
-#include "protocol/frame.h"
 #include "protocol/resp.h"
-#include "session/secret.h"
+#include "protocol/wire/frame.h"
+#include "session/peer/secret.h"
 #include "tests/session/fake_handshake.h"
 
 #include <catch2/catch.hpp>
@@ -135,7 +135,8 @@ TEST_CASE("Handshake: each end learns who the other is, and nobody sends the sec
   CHECK(handshake.said.find("the-secret") == std::string::npos);
 }
 
-TEST_CASE("Handshake: a process that does not know the secret is refused, and learns nothing of the cluster", "[G14]") {
+TEST_CASE("Handshake: a process that does not know the secret is refused, and learns nothing of the cluster",
+          "[peers-only]") {
   const PeerIdentity acceptor = peer(PeerRole::node, "n1", "the-secret");
   for (const std::string guess : {"", "guess", "the-secret "}) {
     const Handshake handshake(peer(PeerRole::router, "r1", guess, 0xdead), {PeerRole::node}, acceptor);
@@ -162,7 +163,7 @@ TEST_CASE("Handshake: a listener that does not know the secret is left") {
   CHECK_FALSE(dialling.done());
 }
 
-TEST_CASE("Handshake: a proof is good for one process and one handshake", "[G14]") {
+TEST_CASE("Handshake: a proof is good for one process and one handshake", "[peers-only]") {
   const PeerIdentity dialler = peer(PeerRole::coordinator, "c1", "s");
   const Handshake meant(dialler, {PeerRole::coordinator, "x"}, peer(PeerRole::coordinator, "x", "s"));
   REQUIRE(meant.refusal.empty());

@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "base/text.h"
-#include "protocol/frame.h"
+#include "protocol/wire/frame.h"
 #include "tests/session/rig.h"
 
 #include <catch2/catch.hpp>

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "session/peer.h"
+#include "session/peer/peer.h"
 #include "tests/support/fake_transport.h"
 
 namespace chainring::session {

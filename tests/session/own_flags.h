@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 
 namespace chainring {
 

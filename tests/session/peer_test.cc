@@ -1,13 +1,13 @@
 // The PEER handshake and links that are kept.
-#include "session/peer.h"
-#include "protocol/frame.h"
+#include "session/peer/peer.h"
+#include "protocol/wire/frame.h"
 
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "base/text.h"
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 #include "tests/session/fake_handshake.h"
 #include "tests/session/link_rig.h"
 #include "tests/session/rig.h"
@@ -192,7 +192,8 @@ struct WatchedLink : LinkRig {
 
 }  // namespace
 
-TEST_CASE("PeerLink.set_keepalive: one that says nothing is asked, and dialled anew without an answer", "[R19]") {
+TEST_CASE("PeerLink.set_keepalive: one that says nothing is asked, and dialled anew without an answer",
+          "[gray-failure]") {
   WatchedLink rig;
   const ConnId conn = rig.conn;
   const auto pass = [&](Micros time) {

@@ -1,10 +1,10 @@
-#include "session/pieces.h"
+#include "session/peer/pieces.h"
 
 #include <map>
 
 #include "base/random.h"
 #include "base/text.h"
-#include "session/peer.h"
+#include "session/peer/peer.h"
 #include "tests/support/fake_transport.h"
 
 #include <rapidcheck.h>

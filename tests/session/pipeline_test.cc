@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "base/text.h"
-#include "protocol/frame.h"
 #include "protocol/resp.h"
+#include "protocol/wire/frame.h"
 #include "tests/session/rig.h"
 
 #include <catch2/catch.hpp>

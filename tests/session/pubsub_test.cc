@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "base/text.h"
-#include "session/listener_links.h"
+#include "session/shared/listener_links.h"
 #include "tests/session/rig.h"
 
 #include <catch2/catch.hpp>
@@ -35,8 +35,8 @@ std::string ask_and_confirm(Rig& rig, ConnId client, std::string_view words) {
 
 }  // namespace
 
-TEST_CASE("Clients: a subscription is confirmed when the nodes know of it, and messages come behind that (R42)",
-          "[R42]") {
+TEST_CASE("Clients: a subscription is confirmed when the nodes know of it, and messages come behind that",
+          "[subscribe-confirmed]") {
   Rig rig;
   const ConnId client = rig.connect();
   CHECK(rig.ask(client, "SUBSCRIBE a b").empty());
@@ -92,7 +92,7 @@ TEST_CASE("Clients: one that listens in RESP2 may send little else, until it sto
   CHECK(rig.ask(client, "GET k") == "$1\r\nk\r\n");
 }
 
-TEST_CASE("Clients: a message that is sent again comes once", "[R55]") {
+TEST_CASE("Clients: a message that is sent again comes once", "[channel-order]") {
   Rig rig;
   const ConnId client = rig.connect();
   ask_and_confirm(rig, client, "SUBSCRIBE a");
@@ -107,7 +107,7 @@ TEST_CASE("Clients: a message that is sent again comes once", "[R55]") {
   CHECK(rig.transport.take_output(client) == one + one);
 }
 
-TEST_CASE("ListenerLinks: listeners are known when nobody here has to wait for a lease any more (R55)") {
+TEST_CASE("ListenerLinks: listeners are known when nobody here has to wait for a lease any more", "[channel-order]") {
   Rig rig;
   const ConnId client = rig.connect();
   ListenerLinks links(rig.clients, rig.transport);

@@ -1,11 +1,11 @@
 // Links that are carried for others.
-#include "session/relay.h"
+#include "session/peer/relay.h"
 
 #include <string>
 #include <vector>
 
 #include "base/text.h"
-#include "protocol/frame.h"
+#include "protocol/wire/frame.h"
 #include "tests/session/rig.h"
 #include "tests/support/fake_transport.h"
 

@@ -1,4 +1,4 @@
-#include "session/reply_queue.h"
+#include "session/client/reply_queue.h"
 
 #include <algorithm>
 #include <numeric>
@@ -74,7 +74,8 @@ TEST_CASE("ReplyQueue: what waits is counted, what is muted is not kept") {
   CHECK(queue.waiting_bytes() == 0);
 }
 
-TEST_CASE("ReplyQueue.push: behind the replies that came before, and before those that come later (R40)") {
+TEST_CASE("ReplyQueue.push: behind the replies that came before, and before those that come later",
+          "[invalidation-order]") {
   ReplyQueue queue;
   std::string out;
   const uint64_t first = queue.open(false), second = queue.open(false), muted = queue.open(true);

@@ -1,4 +1,4 @@
-#include "session/request_batch.h"
+#include "session/client/request_batch.h"
 
 #include <algorithm>
 #include <string>

@@ -8,10 +8,10 @@
 #include <string_view>
 #include <vector>
 
-#include "base/process.h"
 #include "base/random.h"
-#include "base/settings.h"
-#include "protocol/transaction.h"
+#include "base/settings/settings.h"
+#include "base/world/process.h"
+#include "protocol/wire/transaction.h"
 #include "session/clients.h"
 #include "tests/support/fake_transport.h"
 

@@ -291,7 +291,7 @@ TEST_CASE("SlotQueue.doubtful: after a write was given up, until the head answer
   CHECK_FALSE(queue.has_unknown_outcome());
 }
 
-TEST_CASE("SlotQueue.header: a write that may have run says so, a read need not (R20)") {
+TEST_CASE("SlotQueue.header: a write that may have run says so, a read need not", "[run-once]") {
   TwoLanes two;
   Outstanding& write = two.of_client(1, true);
   Outstanding& read = two.of_client(2, false);

@@ -41,7 +41,7 @@ std::string forget(std::string_view key) { return forget({key}); }
 
 }  // namespace
 
-TEST_CASE("Clients: one that caches what it reads is told of the next change, once (R41)") {
+TEST_CASE("Clients: one that caches what it reads is told of the next change, once", "[invalidate-once]") {
   CachingScene scene;
   CHECK(scene.ask(scene.client, "CLIENT TRACKING ON") == "+OK\r\n");
   scene.ask(scene.client, "GET k");
@@ -57,7 +57,7 @@ TEST_CASE("Clients: one that caches what it reads is told of the next change, on
   CHECK(scene.heard().empty());
 }
 
-TEST_CASE("Clients: the word that a key has changed comes behind a reply that was under way (R40)", "[R40]") {
+TEST_CASE("Clients: the word that a key has changed comes behind a reply that was under way", "[invalidation-order]") {
   CachingScene scene;
   scene.ask(scene.client, "CLIENT TRACKING ON");
   scene.backend.at_once = false;
@@ -249,7 +249,7 @@ TEST_CASE("Clients: a client of another router is told instead, once it was foun
   CHECK(scene.transport.take_output(other) == ">2\r\n$10\r\ninvalidate\r\n_\r\n");
 }
 
-TEST_CASE("Clients: all forget what no head tells of any more, and everything after a flush (R41)") {
+TEST_CASE("Clients: all forget what no head tells of any more, and everything after a flush", "[invalidate-once]") {
   CachingScene scene;
   scene.ask(scene.client, "CLIENT TRACKING ON");
   for (const std::string_view key : {"a", "b"}) scene.ask(scene.client, concat("GET ", key));
@@ -261,7 +261,8 @@ TEST_CASE("Clients: all forget what no head tells of any more, and everything af
   CHECK(scene.heard() == ">2\r\n$10\r\ninvalidate\r\n_\r\n");
 }
 
-TEST_CASE("Clients: who is told to forget everything is told again only when it has heard something since (R41)") {
+TEST_CASE("Clients: who is told to forget everything is told again only when it has heard something since",
+          "[invalidate-once]") {
   CachingScene scene;
   scene.ask(scene.client, "CLIENT TRACKING ON");
   protocol::Invalidated all;

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "base/text.h"
-#include "session/turn_share.h"
+#include "session/client/turn_share.h"
 #include "tests/session/rig.h"
 
 #include <catch2/catch.hpp>

@@ -1,11 +1,11 @@
-add_library(histories STATIC engine_model.cc history.cc history_file.cc list_history.cc long_value.cc queue_history.cc)
+add_library(histories STATIC history/engine_model.cc history/history.cc history/history_file.cc history/list_history.cc history/long_value.cc history/queue_history.cc)
 target_link_libraries(histories PUBLIC chainring_engine)
-add_executable(judge_histories judge_main.cc)
+add_executable(judge_histories history/judge_main.cc)
 target_link_libraries(judge_histories PRIVATE histories)
 add_library(cluster_world STATIC
-  world.cc calls.cc client.cc container_calls.cc node_client.cc operator.cc recovery_operator.cc hosts.cc
-  recovery_duties.cc invariants.cc last_words.cc fault_injector.cc spanning_client.cc router_client.cc queue_client.cc
-  listening_client.cc memory_client.cc cluster.cc)
+  world.cc clients/calls.cc clients/client.cc clients/container_calls.cc clients/node_client.cc clients/operator.cc clients/recovery_operator.cc hosts.cc
+  faults/recovery_duties.cc invariants.cc faults/last_words.cc faults/fault_injector.cc clients/spanning_client.cc clients/router_client.cc clients/queue_client.cc
+  clients/listening_client.cc clients/memory_client.cc cluster.cc)
 target_link_libraries(cluster_world PUBLIC histories chainring_node chainring_router chainring_coordinator
   raft_simulation sim_disk)
 add_executable(cluster_sim cluster_sim.cc)
@@ -22,6 +22,6 @@ endforeach()
 add_test(NAME "cluster simulation: calm" COMMAND cluster_sim --seeds 60 --calm)
 add_test(NAME "cluster simulation: failure" COMMAND cluster_sim --seeds 60 --failure)
 set_tests_properties("cluster simulation: calm" "cluster simulation: failure" PROPERTIES TIMEOUT 600)
-chainring_test(sim_tests LINK cluster_world SOURCES commands_test.cc deaths_test.cc history_test.cc
-  history_file_test.cc leases_test.cc list_history_test.cc memory_test.cc steps_test.cc
-  queue_history_test.cc world_test.cc)
+chainring_test(sim_tests LINK cluster_world SOURCES commands_test.cc deaths_test.cc history/history_test.cc
+  history/history_file_test.cc leases_test.cc history/list_history_test.cc memory_test.cc steps_test.cc
+  history/queue_history_test.cc world_test.cc)

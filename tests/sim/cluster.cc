@@ -279,8 +279,8 @@ void Cluster::judge_waits(RunReport& report) {
   }
 }
 
-// A router may give up a request before its timeout only when two members lapsed while they had the request (R13). The
-// router may learn about a lapse late.
+// A router may give up a request before its timeout only when two members lapsed while they had the request
+// [short-turns]. The router may learn about a lapse late.
 void Cluster::judge_what_was_given_up() {
   for (const Notebook::GivenUp& one : notebook_.given_up_early) {
     if (invariants_.lapsed_between(one.called - kTableLateMost, one.answered) >= 2) continue;

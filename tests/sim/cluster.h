@@ -7,11 +7,11 @@
 #include <functional>
 #include <string>
 
-#include "tests/sim/client.h"
-#include "tests/sim/fault_injector.h"
+#include "tests/sim/clients/client.h"
+#include "tests/sim/faults/fault_injector.h"
+#include "tests/sim/faults/recovery_duties.h"
 #include "tests/sim/hosts.h"
 #include "tests/sim/invariants.h"
-#include "tests/sim/recovery_duties.h"
 #include "tests/sim/world.h"
 
 namespace chainring::sim {

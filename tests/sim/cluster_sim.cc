@@ -4,8 +4,10 @@
 // With --calm nothing fails; with --failure one node fails, once. Then the time that clients wait is judged too.
 // Exit status: 0 all held, 1 a violation (its seed is printed), 2 used wrongly.
 //
-// It finds by itself when these are broken: [G1] [G3] [G5] [G6] [G11] [R8] [R15] [R16] [R17] [R37] [R38] [T2] [T3] [T4]
-// [T5] [T6] [T8] [T9] [T10] [T11] [T13] [T16]
+// It finds by itself when these are broken: [writes-stay] [linearizable-keys] [safe-retry] [program-order]
+// [only-a-pause] [one-record] [stop-promise] [one-barrier] [copy-stream] [tail-answers] [head-owes] [decision-record]
+// [durable-vote] [presumed-abort] [decision-kept] [transaction-once] [key-isolation] [pinned-keys] [readers-vote]
+// [prepared-hidden] [no-deadlock] [transaction-time]
 
 #include <algorithm>
 #include <cmath>

@@ -9,10 +9,10 @@
 
 #include "base/text.h"
 #include "engine/database.h"
-#include "protocol/command.h"
+#include "protocol/command/command.h"
+#include "protocol/command/syntax.h"
 #include "protocol/resp.h"
-#include "protocol/syntax.h"
-#include "tests/sim/calls.h"
+#include "tests/sim/clients/calls.h"
 #include "tests/sim/hosts.h"
 #include "tests/sim/world.h"
 
@@ -87,7 +87,7 @@ std::vector<std::string> request_for(const protocol::CommandSpec& command) {
   const size_t bar = command.name.find('|');
   words.emplace_back(command.name.substr(0, bar));
   if (bar != std::string_view::npos) words.emplace_back(command.name.substr(bar + 1));
-  const std::string_view key = command.group == "lock" ? "lock:key" : "key";
+  const std::string_view key = command.group == protocol::Group::lock ? "lock:key" : "key";
   for (const protocol::Argument& argument : protocol::parse_syntax(command)) append_words(argument, key, words);
   return words;
 }
@@ -137,7 +137,7 @@ TEST_CASE("World: each role answers every command that it lists") {
   for (const protocol::CommandSpec& command : protocol::command_table()) {
     const bool of_data = command.routing != protocol::Routing::session &&
                          command.routing != protocol::Routing::coordinator && command.id != protocol::CommandId::watch;
-    const bool known = of_data ? engine::Database::runs(command.id) : command.group != "scripting";
+    const bool known = of_data ? engine::Database::runs(command.id) : command.group != protocol::Group::scripting;
     if (known && (command.flags & protocol::kContainer) == 0) requests.push_back(request_for(command));
   }
   const std::vector<std::string> shutdown = {"ring", "shutdown"};

@@ -93,8 +93,8 @@ int64_t count(const protocol::ReplyValue& list, const std::string& value) {
 
 }  // namespace
 
-TEST_CASE("Cluster: whoever dies after whatever message, a transaction over slots is whole or not there (T1 to T6)",
-          "[T1][T9]") {
+TEST_CASE("Cluster: whoever dies after whatever message, a transaction over slots is whole or not there",
+          "[vote-under-lease][pinned-keys]") {
   DeathScene scene;
   const bool script = GENERATE(false, true);
   const std::string victim = GENERATE("router", "home", "part", "tail of home", "tail of part");
@@ -124,8 +124,8 @@ TEST_CASE("Cluster: whoever dies after whatever message, a transaction over slot
   CHECK(outlived);
 }
 
-TEST_CASE("Cluster: whoever dies after whatever message, a transaction with a lock is whole or not there (T3, T4)",
-          "[T1][T9]") {
+TEST_CASE("Cluster: whoever dies after whatever message, a transaction with a lock is whole or not there",
+          "[vote-under-lease][pinned-keys]") {
   DeathScene scene;
   const std::string lock = "lock:list";
   const std::string victim = GENERATE("router", "home", "tail of home", "leader");
@@ -157,7 +157,7 @@ TEST_CASE("Cluster: whoever dies after whatever message, a transaction with a lo
 
 // The transaction goes on at the next head of its home. What the dead one had sent to the other slot arrives when that
 // has another epoch. It would lock keys for a transaction that nobody leads.
-TEST_CASE("Cluster: a part of a transaction that comes late takes no locks (T17)", "[T17]") {
+TEST_CASE("Cluster: a part of a transaction that comes late takes no locks", "[late-is-void]") {
   DeathScene scene;
   for (int turns = 1; turns <= 10; ++turns) {
     INFO("home dies after turn " << turns);

@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "raft/configuration.h"
 #include "router/router.h"
-#include "tests/sim/recovery_operator.h"
+#include "tests/sim/clients/recovery_operator.h"
 
 namespace chainring::sim {
 namespace {

@@ -10,16 +10,16 @@
 #include <string_view>
 #include <vector>
 
-#include "base/settings.h"
+#include "base/settings/settings.h"
 #include "coordinator/coordinator.h"
 #include "node/node.h"
-#include "tests/sim/client.h"
-#include "tests/sim/listening_client.h"
-#include "tests/sim/memory_client.h"
-#include "tests/sim/node_client.h"
-#include "tests/sim/operator.h"
-#include "tests/sim/queue_client.h"
-#include "tests/sim/spanning_client.h"
+#include "tests/sim/clients/client.h"
+#include "tests/sim/clients/listening_client.h"
+#include "tests/sim/clients/memory_client.h"
+#include "tests/sim/clients/node_client.h"
+#include "tests/sim/clients/operator.h"
+#include "tests/sim/clients/queue_client.h"
+#include "tests/sim/clients/spanning_client.h"
 #include "tests/sim/world.h"
 #include "tests/support/sim_disk.h"
 

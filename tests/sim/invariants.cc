@@ -100,7 +100,7 @@ void Invariants::check_node(HostId host) {
 }
 
 // A member that has stopped accepts neither effects nor acknowledgements of the epoch in which it stopped. It still
-// accepts levelling records, under the promised epoch (R15).
+// accepts levelling records, under the promised epoch [stop-promise].
 void Invariants::check_promise(HostId host, Slot slot, const node::Chains::View& before,
                                const node::Chains::View& view) {
   if (view.active && view.newest_came_under != 0 && view.newest_came_under != view.epoch) {
@@ -171,7 +171,7 @@ void Invariants::check_pair(HostId host, HostId other, Slot slot, const node::Ch
 }
 
 // Members that have applied the same records know the same requests as executed, so that no member executes a retry
-// again (R20).
+// again [run-once].
 void Invariants::check_settled(HostId host, HostId other, Slot slot) {
   const node::SenderLog& ours = hosts_.node(host)->store().chains().senders().of(slot);
   const node::SenderLog& theirs = hosts_.node(other)->store().chains().senders().of(slot);
@@ -247,8 +247,8 @@ void Invariants::check_lease(HostId host) {
   }
 }
 
-// Coordinators that have applied the same entries have the same state, whether from the log or from a snapshot (R28,
-// R29).
+// Coordinators that have applied the same entries have the same state, whether from the log or from a snapshot
+// [deterministic-apply, run-once].
 void Invariants::check_state(HostId host) {
   const coordinator::Coordinator* turned = hosts_.coordinator(host);
   const raft::Index applied = turned->replica()->founded() ? turned->replica()->applied() : 0;

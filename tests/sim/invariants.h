@@ -4,14 +4,15 @@
 // - prefix: for members i before j of a chain under one epoch, applied(i) >= applied(j) >= committed(i);
 // - tables: one table for each version, and one chain for each slot and epoch;
 // - promise: a member that has reported that it stopped applies no effect and no acknowledgement of the old epoch
-//   (R15);
-// - service: no two heads of a slot hold a lease, nor do members of two epochs of a slot (R15); a head writes only in
-//   turns in which its lease is valid by the clock that was read for them (R5);
-// - lease: no node holds a lease that the coordinators' leader counts as lapsed (R4);
-// - requests: members of a chain that have applied the same records know the same requests as executed (R20);
-// - disk: a coordinator whose disk fails to sync ends in that turn (R2);
+//   [stop-promise];
+// - service: no two heads of a slot hold a lease, nor do members of two epochs of a slot [stop-promise]; a head writes
+// only in
+//   turns in which its lease is valid by the clock that was read for them [lease-check];
+// - lease: no node holds a lease that the coordinators' leader counts as lapsed [lease-grant];
+// - requests: members of a chain that have applied the same records know the same requests as executed [run-once];
+// - disk: a coordinator whose disk fails to sync ends in that turn [cluster-identity];
 // - Raft's own invariants, by the checker of tests/raft; and coordinators that have applied the same entries have the
-//   same state (R28).
+//   same state [deterministic-apply].
 //
 // After a turn only the state that the turn can have changed is checked, for the watched slots. Now and then all slots
 // are checked.
@@ -24,7 +25,7 @@
 #include <string>
 #include <vector>
 
-#include "protocol/messages.h"
+#include "protocol/wire/messages.h"
 #include "tests/raft/simulation_checker.h"
 #include "tests/sim/hosts.h"
 #include "tests/sim/world.h"

@@ -36,7 +36,7 @@ void cut_off(Scene& scene, HostId host, std::initializer_list<HostId> but = {}) 
 // The two nodes are on one host, so they have no slot in common, and neither has a part in the other's replacement.
 // The leader of the transaction has its lease, but does not know the new table yet. So it asks a node whose slots
 // others have taken over, and that node does not know of it either.
-TEST_CASE("Cluster: who has lost its lease does not vote on a transaction (T1)", "[T1]") {
+TEST_CASE("Cluster: who has lost its lease does not vote on a transaction", "[vote-under-lease]") {
   const auto seed = GENERATE(range(1, 60));  // each has other delays, and the time is short
   Scene scene({.nodes = 6,
                .founders = 6,

@@ -1,4 +1,4 @@
-// Nodes with different maxmemory: the smallest node limits how much can be written (R11).
+// Nodes with different maxmemory: the smallest node limits how much can be written [memory-backpressure].
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -12,8 +12,8 @@
 
 #include "base/text.h"
 #include "protocol/resp.h"
+#include "tests/sim/clients/metered_caller.h"
 #include "tests/sim/hosts.h"
-#include "tests/sim/metered_caller.h"
 #include "tests/sim/world.h"
 
 #include <catch2/catch.hpp>
@@ -124,8 +124,8 @@ class Memory {
 
 }  // namespace
 
-TEST_CASE("World: no chain outgrows its smallest member, whose memory is there again when keys are gone (R11)",
-          "[R11]") {
+TEST_CASE("World: no chain outgrows its smallest member, whose memory is there again when keys are gone",
+          "[memory-backpressure]") {
   Memory memory;
   const size_t written = memory.write_all();
   CHECK(written > kMemoryMax / kValueBytes * 3 / 4);
@@ -146,7 +146,8 @@ TEST_CASE("World: no chain outgrows its smallest member, whose memory is there a
   CHECK(memory.most_used() <= kMemoryMax + 2 * kValueBytes);
 }
 
-TEST_CASE("World: a node too small for its slots takes what fits, which costs no client an error (R11, R17)", "[R11]") {
+TEST_CASE("World: a node too small for its slots takes what fits, which costs no client an error",
+          "[memory-backpressure]") {
   Memory memory(kFounders + 1);
   const auto reshard = [&] { return memory.call(kCoordinatorPort, {"RING", "RESHARD"}).text; };
   REQUIRE(memory.write_all() == kKeys);
@@ -162,7 +163,7 @@ TEST_CASE("World: a node too small for its slots takes what fits, which costs no
   CHECK(memory.used(memory.smallest()) > kKeys * kValueBytes / 2);
 }
 
-TEST_CASE("World: a full node takes over what the only other one holds alone when that ends (R11, R17)", "[R11]") {
+TEST_CASE("World: a full node takes over what the only other one holds alone when that ends", "[memory-backpressure]") {
   Memory memory(kFounders, kMemoryMax);
   REQUIRE(memory.call(kCoordinatorPort, {"RING", "COPIES", "2"}).text == "OK");
   REQUIRE(memory.call(kCoordinatorPort, {"RING", "REMOVE", "n3"}).text == "OK");
@@ -176,7 +177,8 @@ TEST_CASE("World: a full node takes over what the only other one holds alone whe
   for (size_t i = 0; i < written; ++i) REQUIRE(memory.ask_head({"GET", key_of(i)}).text.size() == kValueBytes);
 }
 
-TEST_CASE("World: nodes that are full to the brim lose nothing when they are restarted in order (R11, R17)", "[R11]") {
+TEST_CASE("World: nodes that are full to the brim lose nothing when they are restarted in order",
+          "[memory-backpressure]") {
   Memory memory(kFounders, kMemoryMax);
   std::vector<size_t> written;
   for (size_t i = 0; i < kKeys; ++i) {

@@ -41,7 +41,8 @@ struct StepScene : Scene {
 
 }  // namespace
 
-TEST_CASE("Steps: a script runs once or not at all, whoever dies at whatever moment", "[T3][T6][R51]") {
+TEST_CASE("Steps: a script runs once or not at all, whoever dies at whatever moment",
+          "[durable-vote][transaction-once][abort-undoes]") {
   const std::string victim = GENERATE("a", "b", "c", "router");  // home, and the other heads
   const Command script = {"EVAL",
                           "redis.call('incr', 'a') redis.call('incr', 'b') redis.call('incr', 'lock:n') "
@@ -66,7 +67,7 @@ TEST_CASE("Steps: a script runs once or not at all, whoever dies at whatever mom
 }
 
 TEST_CASE("Steps: a string is as it was when its change is taken back, though the cache has compressed meanwhile",
-          "[T8]") {
+          "[key-isolation]") {
   StepScene scene({.nodes = 3, .evicts = true, .maxmemory = uint64_t{8} << 20});
   std::string text;
   for (int field = 0; field < 200; ++field) append_text(text, "\"field", field, "\":true,");
@@ -104,7 +105,7 @@ TEST_CASE("Steps: scripts and MULTI see and change the whole keyspace") {
   CHECK(scene.exec({{"KEYS", "*"}}) == "a");
 }
 
-TEST_CASE("Steps: locks and other keys are used together", "[R53]") {
+TEST_CASE("Steps: locks and other keys are used together", "[leader-runs]") {
   StepScene scene;
   REQUIRE(scene.say({"SET", "lock:report", "me", "EX", "100"}) == "OK");
   CHECK(scene.exec({{"COPY", "lock:report", "owner"},
@@ -123,7 +124,7 @@ TEST_CASE("Steps: locks and other keys are used together", "[R53]") {
         "1 1");
 }
 
-TEST_CASE("Steps: values travel in pieces, and leave nothing behind", "[R36]") {
+TEST_CASE("Steps: values travel in pieces, and leave nothing behind", "[short-records]") {
   StepScene scene;
   const std::string fill = "for i = ARGV[1], ARGV[2] do redis.call('sadd', KEYS[1], 'member' .. i) end";
   scene.say({"EVAL", fill, "1", "a", "1", "30000"});
@@ -150,7 +151,7 @@ TEST_CASE("Steps: KEYS in a script names more locks than a transaction may use")
   CHECK(scene.eval("return #redis.call('keys', '*')") == "1100");
 }
 
-TEST_CASE("Steps: guests count against maxmemory-transactions", "[T15]") {
+TEST_CASE("Steps: guests count against maxmemory-transactions", "[refuse-early]") {
   StepScene scene;
   for (const char* key : {"a", "b"}) scene.say({"SETRANGE", key, "4000000", "x"});
   REQUIRE(scene.say({"CONFIG", "SET", "maxmemory-transactions", "2mb"}) == "OK");
@@ -158,7 +159,7 @@ TEST_CASE("Steps: guests count against maxmemory-transactions", "[T15]") {
   scene.wait([&] { return scene.is_at_rest(); });
 }
 
-TEST_CASE("Steps: long arguments and replies arrive whole", "[R13]") {
+TEST_CASE("Steps: long arguments and replies arrive whole", "[short-turns]") {
   StepScene scene;
   std::string value;
   for (int number = 0; number < 500'000; ++number) append_text(value, number);

@@ -20,11 +20,11 @@
 #include <string>
 #include <vector>
 
-#include "base/process.h"
 #include "base/random.h"
 #include "base/time.h"
-#include "base/transport.h"
-#include "tests/sim/fault.h"
+#include "base/world/process.h"
+#include "base/world/transport.h"
+#include "tests/sim/faults/fault.h"
 
 namespace chainring::sim {
 

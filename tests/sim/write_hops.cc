@@ -11,8 +11,8 @@
 
 #include "base/text.h"
 #include "protocol/slot.h"
+#include "tests/sim/clients/metered_caller.h"
 #include "tests/sim/hosts.h"
-#include "tests/sim/metered_caller.h"
 #include "tests/sim/world.h"
 
 namespace {

@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/transport.h"
+#include "base/world/transport.h"
 
 namespace chainring::test {
 

@@ -15,8 +15,8 @@
 #include <string_view>
 #include <vector>
 
-#include "base/disk.h"
 #include "base/random.h"
+#include "base/world/disk.h"
 
 namespace chainring::testing {
 

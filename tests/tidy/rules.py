@@ -228,10 +228,8 @@ def owners(path):
 def named_sources(tree, folder):
     text = re.sub(r"#[^\n]*", "", tree.files.get(folder + "CMakeLists.txt", ""))
     named = {name for name in re.findall(r"[\w./${}+-]+\.cc\b", text) if "$" not in name}
-    for pattern in re.findall(r"file\(GLOB [^)]*CONFIGURE_DEPENDS ([^)]*)\)", text):
-        for glob in pattern.split():  # "*.cc": a * does not reach into folders
-            matches = re.compile(re.escape(folder) + re.escape(glob).replace(r"\*", "[^/]*") + "$").match
-            named |= {path[len(folder) :] for path in tree.files if matches(path)}
+    if any("SOURCES" not in call for call in re.findall(r"chainring_(?:library|test)\([^)]*\)", text)):
+        named |= {path[len(folder) :] for path in tree.select(".cc") if path.startswith(folder)}
     return named
 
 

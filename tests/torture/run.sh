@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # ./dev torture [--minutes N] [--seed S] ...: see --help. In namespaces of its own, see in_namespaces.sh.
-# [G1] [G5]
+# [writes-stay] [safe-retry]
 set -euo pipefail
 
 HERE=$(cd -- "$(dirname -- "$(readlink -f -- "${BASH_SOURCE[0]}")")" && pwd -P)

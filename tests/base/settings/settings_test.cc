@@ -1,4 +1,4 @@
-#include "base/settings.h"
+#include "base/settings/settings.h"
 
 #include <algorithm>
 #include <catch2/catch.hpp>
@@ -147,7 +147,7 @@ TEST_CASE("Settings.validate: the defaults of every role hold, and promise less 
         1000);
 }
 
-TEST_CASE("Settings.validate: a lease outlasts heartbeat, election and two fsyncs (R6)", "[R6]") {
+TEST_CASE("Settings.validate: a lease outlasts heartbeat, election and two fsyncs", "[times-fit]") {
   Settings settings = valid(kCoordinatorRole);
   REQUIRE(settings.set(Setting::lease_ms, "420").ok());
   CHECK(mentions(settings.validate(), "lease-ms: 420 must be more than heartbeat-ms (100) + 2 x election-ms (300)"));
@@ -163,7 +163,7 @@ TEST_CASE("Settings.validate: a lease outlasts heartbeat, election and two fsync
   }
 }
 
-TEST_CASE("Settings.validate: requests outwait the loss of a node, whoever holds them (R6)", "[R6]") {
+TEST_CASE("Settings.validate: requests outwait the loss of a node, whoever holds them", "[times-fit]") {
   for (const Role role : {kNodeRole, kRouterRole, kCoordinatorRole, kUpCommand}) {
     INFO(int(role));
     Settings settings = valid(role);

@@ -106,7 +106,7 @@ TEST_CASE("a member that applies the ops of random list commands stays equal to 
   }
 }
 
-TEST_CASE("a copy of lists that are changed anywhere meanwhile is exact at its end", "[R34][R35]") {
+TEST_CASE("a copy of lists that are changed anywhere meanwhile is exact at its end", "[idempotent-ops][half-copied]") {
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     CAPTURE(seed);
     Session source(seed);
@@ -137,7 +137,8 @@ TEST_CASE("a copy of lists that are changed anywhere meanwhile is exact at its e
   }
 }
 
-TEST_CASE("a queue that loses elements from its middle all the while is copied in as many pieces as it has", "[R34]") {
+TEST_CASE("a queue that loses elements from its middle all the while is copied in as many pieces as it has",
+          "[idempotent-ops]") {
   Session source;
   Database copy({.hash_seed = 7});
   fill_list(source, "{t}queue", 3000);

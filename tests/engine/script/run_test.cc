@@ -98,7 +98,7 @@ void check_filled(ScriptSession& session) {
   CHECK(session.ask({"exists", "made"}) == ":0\r\n");
 }
 
-TEST_CASE("a script that is killed is undone wholly, and its killer's exception comes through", "[R51]") {
+TEST_CASE("a script that is killed is undone wholly, and its killer's exception comes through", "[abort-undoes]") {
   for (const std::string_view caught :
        {"while true do end", "while true do pcall(function() while true do end end) end",
         "while true do xpcall(function() while true do end end, function() end) end",
@@ -170,7 +170,7 @@ TEST_CASE("what a script did before its own error stays, as in Redis") {
   CHECK(session.ask({"get", "k"}) == "$1\r\na\r\n");
 }
 
-TEST_CASE("a script's memory, result and changes are bounded", "[R36]") {
+TEST_CASE("a script's memory, result and changes are bounded", "[short-records]") {
   ScriptSession session;
   CHECK(session.eval("local t = {} for i = 1, 1e9 do t[i] = ('x'):rep(1000000) .. i end")
             .starts_with("-ERR not enough memory"));
@@ -199,7 +199,7 @@ TEST_CASE("a script may have values that are as long as a value can be, and chan
   CHECK(pacer.calls > 1000);  // so others have their turn in between
 }
 
-TEST_CASE("C functions of Lua give way, and end when their script is killed", "[R50]") {
+TEST_CASE("C functions of Lua give way, and end when their script is killed", "[long-command]") {
   const std::string_view call =
       GENERATE(as<std::string_view>(), "cjson.encode(t)", "cjson.decode(json)", "table.concat(t)", "table.sort(t)",
                "cmsgpack.pack(t)", "cmsgpack.unpack(packed)", "('x'):rep(2e7)", "redis.sha1hex(json:rep(20))", "t");

@@ -1,0 +1,130 @@
+// Settings. Each is declared once, in the table in base/settings/settings.cc. --help, the configuration file, CONFIG
+// GET/SET and docs/settings.md are made from it.
+//
+// Thread-safety: one process owns a Settings; copy it for another thread.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+#include "base/settings/output_limits.h"
+
+namespace chainring {
+
+enum Role : uint8_t { kNodeRole = 1, kRouterRole = 2, kCoordinatorRole = 4, kUpCommand = 8 };
+
+enum class Setting : uint8_t {
+#define CHAINRING_SETTING(id) id,
+#include "base/settings/setting_ids.inc"
+#undef CHAINRING_SETTING
+  count_
+};
+inline constexpr size_t kSettingCount = static_cast<size_t>(Setting::count_);
+
+enum class SettingType : uint8_t {
+  text,
+  integer,
+  bytes,
+  milliseconds,
+  boolean,
+  choice,
+  address_list,
+  derived_port,      // a port, "auto" or "none"
+  bytes_or_percent,  // a percentage is stored as a negative number
+  output_limits,     // client-output-buffer-limit
+  secret,            // a text that is never shown; the environment may give it, too
+};
+
+struct SettingSpec {
+  Setting id;
+  std::string_view name;  // "lease-ms": as an option --lease-ms, in TOML, in CONFIG GET
+  SettingType type;
+  uint8_t roles;             // the roles that have it: a set of Role
+  std::string_view initial;  // the default, as text
+  int64_t least, greatest;   // of numbers
+  bool live;                 // CONFIG SET may change it
+  bool fixed;                // always the default; exists because clients ask for it with CONFIG GET
+  std::string_view choices;  // "empty|wait"
+  std::string_view doc;      // one sentence, with unit
+  bool shared = false;       // CONFIG SET at a router changes it in the whole cluster [shared-settings]
+  bool idle = false;         // changes nothing, and exists because clients set it
+};
+
+// CONFIG SET NAME default, at a router: each process has the value of its own again. No shared setting takes this text.
+inline constexpr std::string_view kOwnValue = "default";
+
+// A further name that Redis has for a setting.
+struct SettingAlias {
+  std::string_view name;
+  Setting setting;
+};
+[[nodiscard]] std::span<const SettingAlias> setting_aliases();
+
+[[nodiscard]] std::span<const SettingSpec> setting_table();
+[[nodiscard]] const SettingSpec* find_setting(std::string_view name);              // by any of its names
+[[nodiscard]] std::string_view default_value(const SettingSpec& spec, Role role);  // a few differ by role
+[[nodiscard]] std::string allowed_values(const SettingSpec& spec);                 // "yes, no"
+[[nodiscard]] std::string settings_markdown();                                     // docs/settings.md
+
+// The environment variable for a secret: CHAINRING_REQUIREPASS, CHAINRING_PEER_SECRET. A secret in the command line
+// would be visible in `ps`.
+[[nodiscard]] std::string environment_name(const SettingSpec& spec);
+
+inline constexpr int kHttpPortOffset = 1000;  // http-port "auto" is port plus this
+// The greatest request-timeout-ms. It must stay below the time for which nodes and coordinators remember the outcome of
+// requests [run-once].
+inline constexpr int64_t kRequestTimeoutMsMax = 300'000;
+
+class Settings {
+ public:
+  explicit Settings(Role role);  // all at their defaults
+
+  [[nodiscard]] Role role() const { return role_; }
+  // Checks type and bounds. The message of an error names the setting, the given value and the allowed values. A
+  // refused value changes nothing. Sizes may end in b, k, kb, m, mb, g or gb as in Redis.
+  [[nodiscard]] Status set(Setting id, std::string_view value);
+  // The system has room for so many clients: lowers maxclients to that, and set() refuses more.
+  void limit_clients(int64_t most);
+  // The value as CONFIG GET returns it: booleans are yes or no, sizes are plain bytes.
+  [[nodiscard]] std::string_view text(Setting id) const;
+  [[nodiscard]] int64_t number(Setting id) const;  // integers, bytes, milliseconds, booleans (0/1)
+  [[nodiscard]] bool flag(Setting id) const { return number(id) != 0; }
+  // One part of "a=host:port,b=host:port" or "host:port,host:port".
+  struct NamedAddress {
+    std::string name;
+    std::string host;
+    uint16_t port;
+  };
+  [[nodiscard]] std::vector<NamedAddress> addresses(Setting id) const;
+  // The host at which clients and other processes reach this process: announce-host, or else bind.
+  [[nodiscard]] std::string_view announced_host() const;
+
+  // The port for HTTP; 0: the system chooses one; nullopt: HTTP is off.
+  [[nodiscard]] std::optional<uint16_t> http_port() const;
+
+  [[nodiscard]] const OutputLimit& output_limit(ClientClass which) const {
+    return output_limits_[static_cast<size_t>(which)];
+  }
+
+  // Checks the rules between settings: the times of [times-fit], and that a bind to a non-loopback address has a
+  // password. The message lists every violation, one per line.
+  [[nodiscard]] Status validate() const;
+
+ private:
+  Role role_;
+  std::array<std::string, kSettingCount> values_;
+  std::array<int64_t, kSettingCount> numbers_{};
+  OutputLimits output_limits_{};
+  int64_t clients_possible_ = INT64_MAX;
+};
+
+// Parses "name=host:port", "host:port" or "name=[::1]:port"; nullopt for anything else and for bad names.
+[[nodiscard]] std::optional<Settings::NamedAddress> parse_address(std::string_view text);
+
+}  // namespace chainring

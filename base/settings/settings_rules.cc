@@ -1,0 +1,122 @@
+// The rules between settings: what validate() demands of them together.
+
+#include <string>
+#include <utility>
+
+#include "base/settings/process_name.h"
+#include "base/settings/settings.h"
+#include "base/text.h"
+
+namespace chainring {
+namespace {
+
+using S = Setting;
+
+constexpr int64_t kTwoFsyncsMs = 20;  // how long a coordinator's disk may take within one lease [times-fit]
+constexpr int64_t kGreatestPort = 65535;
+constexpr std::string_view kDerived = "auto";  // of http-port
+
+bool is_loopback(std::string_view host) {
+  if (host == "localhost" || host == "::1") return true;
+  return host.starts_with("127.") && host.find_first_not_of("0123456789.") == std::string_view::npos;
+}
+
+bool is_wildcard(std::string_view host) { return host == "0.0.0.0" || host == "::" || host == "*"; }
+
+// Collects the violations of validate(), one per line.
+class Violations {
+ public:
+  template <class... Parts>
+  void require(bool holds, const Parts&... parts) {
+    if (holds) return;
+    if (!lines_.empty()) lines_.push_back('\n');
+    append_text(lines_, parts...);
+  }
+  [[nodiscard]] Status status() && {
+    return lines_.empty() ? Status() : Status(ErrorCode::invalid_argument, std::move(lines_));
+  }
+
+ private:
+  std::string lines_;
+};
+
+void check_identity(const Settings& settings, Violations& violations) {
+  const std::string_view name = settings.text(S::name);
+  violations.require(!name.empty(), "name: is missing; give this process a name of its own, for example --name n1");
+  violations.require(name.empty() || is_name(name), "name: '", name,
+                     "' is not allowed: 1 to 64 of the characters A-Z a-z 0-9 _ . -");
+  const auto coordinators = settings.addresses(S::coordinators);
+  violations.require(!coordinators.empty(),
+                     "coordinators: is missing; name them all, for example "
+                     "--coordinators c1=127.0.0.1:7301,c2=127.0.0.1:7302,c3=127.0.0.1:7303");
+  bool all_named = true;
+  for (const auto& coordinator : coordinators) {
+    all_named = all_named && !coordinator.name.empty();
+  }
+  if (settings.role() != kCoordinatorRole || coordinators.empty()) return;
+  violations.require(all_named, "coordinators: every one needs its name, as in c1=127.0.0.1:7301");
+}
+
+void check_secrets(const Settings& settings, Violations& violations) {
+  const auto is_set = [&settings](Setting id) { return !settings.text(id).empty(); };
+  violations.require(is_set(S::requirepass) || !is_set(S::requirepass_previous),
+                     "requirepass-previous: is of no use without requirepass");
+}
+
+void check_exposure(const Settings& settings, Violations& violations) {
+  const std::string_view bind = settings.text(S::bind);
+  violations.require(
+      settings.text(S::http_port) != kDerived || settings.number(S::port) + kHttpPortOffset <= kGreatestPort,
+      "http-port: port + ", kHttpPortOffset, " is no port; give a port, or none");
+  if (is_loopback(bind)) return;
+  violations.require(!settings.text(S::requirepass).empty(), "bind: refusing to listen on ", bind,
+                     ", which others can reach, without a password: set requirepass, or bind to 127.0.0.1");
+  violations.require(!settings.text(S::peer_secret).empty(), "bind: refusing to listen on ", bind,
+                     ", which others can reach, without a secret among peers: set peer-secret to the same text at "
+                     "every process of the cluster, or bind to 127.0.0.1");
+  violations.require(!is_wildcard(bind) || !settings.text(S::announce_host).empty(),
+                     "announce-host: is missing; with bind ", bind,
+                     " the others must be told an address at which to reach this process");
+}
+
+// These rules hold for every role, because the requests of every process wait while a node or a leader is replaced.
+void check_times(const Settings& settings, Violations& violations) {
+  const int64_t lease = settings.number(S::lease_ms);
+  const int64_t heartbeat = settings.number(S::heartbeat_ms);
+  const int64_t election = settings.number(S::election_ms);
+  violations.require(settings.number(S::drift_margin_ms) < lease,
+                     "drift-margin-ms: ", settings.number(S::drift_margin_ms), " must be less than lease-ms, ", lease);
+  violations.require(lease > heartbeat + 2 * election + kTwoFsyncsMs, "lease-ms: ", lease,
+                     " must be more than heartbeat-ms (", heartbeat, ") + 2 x election-ms (", 2 * election, ") + ",
+                     kTwoFsyncsMs, " ms for the coordinators' disks, or nodes lose their leases when a leader does");
+  const int64_t pause = 2 * election + lease + settings.number(S::drift_margin_ms);
+  violations.require(settings.number(S::request_timeout_ms) > pause,
+                     "request-timeout-ms: ", settings.number(S::request_timeout_ms),
+                     " must be more than 2 x election-ms + lease-ms + drift-margin-ms (", pause,
+                     "), or the loss of a node is an error and not a pause");
+}
+
+void check_coordination(const Settings& settings, Violations& violations) {
+  const int64_t lease = settings.number(S::lease_ms);
+  const int64_t election = settings.number(S::election_ms);
+  const int64_t raft_heartbeat = settings.number(S::raft_heartbeat_ms);
+  violations.require(2 * raft_heartbeat < election, "raft-heartbeat-ms: ", raft_heartbeat,
+                     " must be less than half of election-ms, ", election);
+  violations.require(settings.number(S::repair_after_ms) >= lease,
+                     "repair-after-ms: ", settings.number(S::repair_after_ms), " must not be less than lease-ms, ",
+                     lease);
+}
+
+}  // namespace
+
+Status Settings::validate() const {
+  Violations violations;
+  check_secrets(*this, violations);
+  check_exposure(*this, violations);
+  if (role_ != kUpCommand) check_identity(*this, violations);
+  check_times(*this, violations);
+  if (role_ == kCoordinatorRole || role_ == kUpCommand) check_coordination(*this, violations);
+  return std::move(violations).status();
+}
+
+}  // namespace chainring

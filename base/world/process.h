@@ -1,0 +1,45 @@
+// A process of the cluster as its event loop sees it: a node, a router or a coordinator.
+//
+// The real loop (io/loop.h) and the simulator (tests/sim) drive the same objects. One turn of the loop reads all
+// sockets, reads the clock once, calls turn(), and writes all output [lease-check]. A Process owns no socket, file or
+// thread.
+//
+// Thread-safety: none; all calls come from one thread.
+#pragma once
+
+#include <span>
+
+#include "base/log.h"
+#include "base/metrics/metrics.h"
+#include "base/result.h"
+#include "base/time.h"
+#include "base/world/transport.h"
+
+namespace chainring {
+
+class Process {
+ public:
+  virtual ~Process() = default;
+
+  // Opens listeners and reads stored state. Called once, before the first turn.
+  [[nodiscard]] virtual Status start(Now now) = 0;
+
+  // Handles all events since the last turn. Called without events when the time next_wake() has come.
+  virtual void turn(Now now, std::span<const NetEvent> events) = 0;
+
+  // The monotonic time at which turn() must be called even without events, or kNever. The loop asks after each turn.
+  [[nodiscard]] virtual Micros next_wake() const = 0;
+
+  // Begins an orderly stop (SIGTERM). finished() turns true when it is done.
+  virtual void request_stop(Now now) = 0;
+  [[nodiscard]] virtual bool finished() const = 0;
+
+  // Once finished() is true: ok after an orderly stop, otherwise the fault. The loop's owner logs it and exits with 1.
+  [[nodiscard]] virtual Status outcome() const = 0;
+
+  // For monitoring; called between turns. While the process cannot serve, health() is an error that says why.
+  virtual void metrics(Now, MetricsWriter&) const {}
+  [[nodiscard]] virtual Status health(Now) const { return {}; }
+};
+
+}  // namespace chainring

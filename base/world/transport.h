@@ -1,0 +1,97 @@
+// The network as a process sees it: byte streams that either deliver in order or break.
+//
+// A process never blocks on the network. It gets the events since its last turn as NetEvents (base/world/process.h).
+// Its output is sent after the turn, with one write for each connection. A broken stream may have lost any suffix of
+// the bytes that were sent. The two ends notice the break at different times, or only by their own timers.
+//
+// Thread-safety: none; belongs to one process (one event loop).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+
+namespace chainring {
+
+using ConnId = uint64_t;  // never used twice by one Transport; *dead* once its connection is closed
+inline constexpr ConnId kNoConn = 0;
+
+// A process that pauses its output because unsent() exceeds this gets a `drained` event when it can continue.
+inline constexpr size_t kOutputLowWater = 64 * 1024;
+
+struct Address {
+  std::string host;  // a numeric address or a name that the system resolves
+  uint16_t port = 0;
+  friend bool operator==(const Address&, const Address&) = default;
+};
+
+struct NetEvent {
+  enum class Kind {
+    accepted,   // a peer or client connected to our listener
+    connected,  // our connect() succeeded
+    input,      // input(conn) has grown, or reading was switched on again with bytes waiting
+    ended,      // the other end has closed its sending side, see allow_half_close(); input(conn) does not grow any more
+    drained,    // the system has taken all output, after more than kOutputLowWater bytes were waiting
+    closed,     // closed by the other end, by an error or by a failed connect(); the id is already dead
+  };
+  Kind kind;
+  ConnId conn;
+};
+
+class Transport {
+ public:
+  virtual ~Transport() = default;
+
+  // Returns the port that was bound (for port 0, the one chosen).
+  [[nodiscard]] virtual Result<uint16_t> listen(const Address& address) = 0;
+
+  // From now on new connections are refused. Those that are there stay.
+  virtual void stop_listening() = 0;
+
+  // Always returns an id. The outcome arrives as an event, `connected` or `closed`.
+  virtual ConnId connect(const Address& address) = 0;
+
+  // All bytes received and not consumed, contiguous. Empty for a dead id.
+  // Lifetime: until consume() on this connection or the end of the turn.
+  [[nodiscard]] virtual std::string_view input(ConnId conn) const = 0;
+  // REQUIRES: bytes <= input(conn).size().
+  virtual void consume(ConnId conn, size_t bytes) = 0;
+
+  // The output buffer to append to; nullptr for a dead id. It may hold bytes that the system has not taken, so a
+  // caller may only append. Lifetime of the pointer: until the next call of this Transport.
+  [[nodiscard]] virtual std::string* output(ConnId conn) = 0;
+  // Appends to the output. Large bytes are not copied where they can be shared (base/shared_bytes.h).
+  virtual void write(ConnId conn, std::string_view bytes) {
+    if (std::string* const out = output(conn)) out->append(bytes);
+  }
+  // Bytes appended and not yet handed to the system.
+  [[nodiscard]] virtual size_t unsent(ConnId conn) const = 0;
+  // How many bytes the system took after it first had no room for them, since the connection was made. While this
+  // number grows the other end is reading, even if it sends nothing. 0 for a dead id.
+  [[nodiscard]] virtual uint64_t backlog_sent(ConnId conn) const = 0;
+
+  // Whether an accepted connection has taken one of the last places, which this process needs for itself. It is to be
+  // told so, and closed at once.
+  [[nodiscard]] virtual bool is_surplus(ConnId /*conn*/) const { return false; }
+
+  // Backpressure: with false, nothing more is read from the peer, and the kernel's buffers fill up.
+  virtual void set_reading(ConnId conn, bool reading) = 0;
+
+  // With true, the connection stays open for output when the other end closes its sending side, and an `ended` event
+  // comes after the last `input`. With false, as at first, the connection is closed then.
+  virtual void allow_half_close(ConnId conn, bool allowed) = 0;
+
+  // Closes and forgets at once; unsent output is lost. No event follows. No effect on a dead id.
+  virtual void close(ConnId conn) = 0;
+  // Closes once the output has been sent, or when the other end has taken none of it for a bounded time. Input is
+  // ignored from now on; no event follows.
+  virtual void close_after_flush(ConnId conn) = 0;
+
+  // "host:port" of the other end, for CLIENT LIST and logs. Empty for a dead id.
+  [[nodiscard]] virtual std::string peer_name(ConnId conn) const = 0;
+};
+
+}  // namespace chainring

@@ -1,0 +1,37 @@
+// Asks the coordinators one by one, when none of them leads: which run, and what an operator does next.
+// Thread-safety: value types and functions without shared state.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cli/cluster/redis_client.h"
+
+namespace chainring::cli {
+
+struct SurveyedCoordinator {
+  std::string name;
+  RedisEndpoint endpoint;
+  std::string state;        // as INFO says: "follower", "leader" ...; empty when it does not answer
+  std::string trouble;      // why it does not answer
+  std::string awaits = {};  // whom it waits for before the group can be founded: "c3 at 10.0.0.3:7301"
+};
+
+// The value of a field of INFO; empty when it is missing.
+[[nodiscard]] std::string info_field(std::string_view info, std::string_view field);
+// Parses "c1=10.0.0.1:7301,c2=10.0.0.2:7301". Entries that are malformed are left out.
+[[nodiscard]] std::vector<SurveyedCoordinator> parse_coordinators(std::string_view list, std::string_view password);
+// The result as a table with the next step below it. Empty without coordinators.
+[[nodiscard]] std::string survey_text(const std::vector<SurveyedCoordinator>& coordinators);
+
+// Asks each of them. It blocks for a second for each one that is silent.
+void ask_coordinators(std::vector<SurveyedCoordinator>& coordinators);
+// Who waits for whom, and the next step. Empty when nobody waits.
+[[nodiscard]] std::string awaited_text(const std::vector<SurveyedCoordinator>& coordinators);
+
+// Asks the process at `asked` for the coordinators, and then each of them. It blocks for a second for each one that is
+// silent. Empty when the process does not answer.
+[[nodiscard]] std::string survey_coordinators(const RedisEndpoint& asked);
+
+}  // namespace chainring::cli

@@ -1,0 +1,155 @@
+#include "cli/cluster/find_cluster.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <set>
+#include <system_error>
+
+#include "base/text.h"
+#include "base/utf8.h"
+#include "cli/cluster/control_socket.h"
+#include "cli/config/config_file.h"
+#include "cli/config/toml_text.h"
+#include "cli/host/system.h"
+
+namespace chainring::cli {
+namespace {
+
+constexpr char kDefaultHost[] = "127.0.0.1";
+constexpr uint16_t kDefaultPort = 7379;
+constexpr Millis kUpTimeout = 5000;
+constexpr Millis kTryTimeout = 1000;
+constexpr size_t kFilesMax = 100;  // of one host
+
+bool contains(const auto& list, const auto& item) { return std::find(list.begin(), list.end(), item) != list.end(); }
+
+// The settings in a file. What is wrong in it is left out: the process that has the file tells that.
+Settings settings_in(const std::string& file, Role role) {
+  Settings settings(role);
+  std::set<Setting> given;
+  static_cast<void>(apply_config_file(file, settings, given));
+  return settings;
+}
+
+std::string variable(Setting id) {
+  const char* value = std::getenv(environment_name(setting_table()[static_cast<size_t>(id)]).c_str());
+  return value == nullptr ? std::string() : std::string(value);
+}
+
+std::string first_of(std::string_view first, std::string_view second) {
+  return std::string(first.empty() ? second : first);
+}
+
+bool is_wildcard(std::string_view host) { return host == "0.0.0.0" || host == "::" || host.empty(); }
+
+// The cluster that `up` runs in the directory. Its router's file has the secrets.
+std::optional<FoundCluster> find_up(const std::string& directory) {
+  Result<RedisClient> up = ControlSocket::connect(directory, kUpTimeout);
+  if (!up) return std::nullopt;
+  const auto answer = up->command({"CLUSTER"});
+  if (!answer) return std::nullopt;
+  Result<UpReport> report = parse_up(answer->text);
+  if (!report || report->routers.empty()) return std::nullopt;
+  const Settings router = settings_in(concat(directory, "/r1/config.toml"), kRouterRole);
+  return FoundCluster{
+      {report->host, static_cast<uint16_t>(report->routers.front()), std::string(router.text(Setting::requirepass))},
+      concat("of `chainring up` in ", directory),
+      *std::move(report),
+      std::string(router.text(Setting::peer_secret))};
+}
+
+bool answers(const FoundCluster& found) {
+  return RedisClient::connect({found.endpoint.host, found.endpoint.port, ""}, kTryTimeout).ok();
+}
+
+// Whether the options mean a process of this `up`.
+bool fits(const ClusterOptions& options, const FoundCluster& found) {
+  if (options.host && *options.host != found.up->host) return false;
+  return !options.port || contains(found.up->routers, *options.port) || contains(found.up->coordinators, *options.port);
+}
+
+FoundCluster find_by_place(const ClusterOptions& options) {
+  if (std::optional<FoundCluster> up = find_up(options.directory); up && fits(options, *up)) return *std::move(up);
+  std::vector<FoundCluster> possible = clusters_in(services_folder());
+  if (options.host || options.port) {  // then the files may only tell the secrets
+    const std::string host = options.host.value_or(kDefaultHost);
+    const uint16_t port = options.port.value_or(kDefaultPort);
+    for (FoundCluster& named : possible) {
+      if (named.endpoint.host == host && named.endpoint.port == port) return std::move(named);
+    }
+    return {{host, port, ""}, "", std::nullopt, ""};
+  }
+  possible.push_back({{kDefaultHost, kDefaultPort, ""}, "the default", std::nullopt, ""});
+  const auto first = std::find_if(possible.begin(), possible.end(), answers);
+  return first == possible.end() ? possible.front() : *first;
+}
+
+}  // namespace
+
+FoundCluster find_cluster(const ClusterOptions& options) {
+  FoundCluster found = find_by_place(options);
+  if (options.port) found.endpoint.port = *options.port;  // another process of the same `up`
+  if (options.host || options.port) found.origin.clear();
+  found.endpoint.password =
+      first_of(options.password, first_of(variable(Setting::requirepass), found.endpoint.password));
+  found.peer_secret = first_of(variable(Setting::peer_secret), found.peer_secret);
+  return found;
+}
+
+std::string services_folder() {
+  const std::filesystem::path prefix = std::filesystem::path(own_executable()).parent_path().parent_path();
+  const std::filesystem::path own = prefix / "etc" / "chainring";
+  std::error_code ignored;
+  return std::filesystem::is_directory(own, ignored) ? own.string() : "/etc/chainring";
+}
+
+std::string environment_file_value(std::string_view text, std::string_view name) {
+  std::string found;
+  for (size_t begin = 0; begin < text.size();) {
+    const size_t end = std::min(text.find('\n', begin), text.size());
+    const std::string_view line = trimmed(text.substr(begin, end - begin));
+    begin = end + 1;
+    if (!line.starts_with(name) || line.substr(name.size(), 1) != "=") continue;
+    found = unquoted(trimmed(line.substr(name.size() + 1)));  // the last one counts
+  }
+  return found;
+}
+
+std::vector<FoundCluster> clusters_in(const std::string& folder) {
+  std::vector<std::pair<Role, std::string>> files = {{kRouterRole, "router.toml"},
+                                                     {kCoordinatorRole, "coordinator.toml"}};
+  std::error_code failed;
+  for (std::filesystem::directory_iterator entry(folder, failed), end; !failed && entry != end;
+       entry.increment(failed)) {
+    const std::string name = entry->path().filename().string();
+    if (name.starts_with("node-") && name.ends_with(".toml") && files.size() < kFilesMax)
+      files.emplace_back(kNodeRole, name);
+  }
+  std::sort(files.begin() + 2, files.end());
+  const Result<std::string> secrets = read_file(concat(folder, "/secrets.env"));
+  const auto secret = [&](const Settings& settings, Setting id) {
+    const std::string name = environment_name(setting_table()[static_cast<size_t>(id)]);
+    return first_of(secrets ? environment_file_value(decode_file(*secrets), name) : "", settings.text(id));
+  };
+  std::vector<FoundCluster> own, others;
+  for (const auto& [role, name] : files) {
+    const std::string path = concat(folder, '/', name);
+    std::error_code missing;
+    if (!std::filesystem::exists(path, missing)) continue;
+    const Settings settings = settings_in(path, role);
+    const auto add = [&](std::vector<FoundCluster>& to, std::string_view host, int64_t port) {
+      to.push_back({{std::string(is_wildcard(host) ? kDefaultHost : host), static_cast<uint16_t>(port),
+                     secret(settings, Setting::requirepass)},
+                    concat("as ", path, " says"),
+                    std::nullopt,
+                    secret(settings, Setting::peer_secret)});
+    };
+    if (role != kNodeRole) add(own, settings.announced_host(), settings.number(Setting::port));
+    for (const Settings::NamedAddress& at : settings.addresses(Setting::coordinators)) add(others, at.host, at.port);
+  }
+  own.insert(own.end(), others.begin(), others.end());
+  return own;
+}
+
+}  // namespace chainring::cli

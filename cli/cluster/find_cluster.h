@@ -1,0 +1,45 @@
+// Finds the cluster that an operator's command is about, when the options do not say it.
+// Thread-safety: none; reads files and the environment, and connects.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/settings/settings.h"
+#include "cli/cluster/redis_client.h"
+#include "cli/cluster/up_report.h"
+
+namespace chainring::cli {
+
+// What the options and the environment say.
+struct ClusterOptions {
+  std::optional<std::string> host;  // of a router or a coordinator
+  std::optional<uint16_t> port;
+  std::string password;
+  std::string directory = "./chainring-data";  // where `chainring up` may run
+};
+
+struct FoundCluster {
+  RedisEndpoint endpoint;
+  std::string origin;          // how it was found, for messages; empty: the options name it
+  std::optional<UpReport> up;  // of the `chainring up` that runs it
+  std::string peer_secret;     // empty: not found
+};
+
+// The options win. Without them it is the cluster that `up` runs in the directory, or the first process that answers of
+// those that the configuration files of this host name, and of 127.0.0.1:7379.
+[[nodiscard]] FoundCluster find_cluster(const ClusterOptions& options);
+
+// The folder with the configuration of the services of this host, as the installation made it.
+[[nodiscard]] std::string services_folder();
+
+// Routers and coordinators that the files in such a folder name, those of this host first, with the secrets as far as
+// the files can be read.
+[[nodiscard]] std::vector<FoundCluster> clusters_in(const std::string& folder);
+
+// The value of a variable in a file that systemd reads (EnvironmentFile); empty when it has none.
+[[nodiscard]] std::string environment_file_value(std::string_view text, std::string_view name);
+
+}  // namespace chainring::cli

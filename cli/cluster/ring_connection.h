@@ -1,0 +1,48 @@
+// Sends commands about the ring to a router or a coordinator. It reconnects after the loss of a connection or a leader.
+// When a coordinator names another one as the leader, it asks the leader.
+// Thread-safety: none; one owner. Every call blocks for a few seconds at most.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cli/cluster/redis_client.h"
+#include "cli/cluster/status_report.h"
+
+namespace chainring::cli {
+
+class RingConnection {
+ public:
+  // `origin` says how the endpoint was found (FoundCluster).
+  explicit RingConnection(RedisEndpoint endpoint, std::string origin = {})
+      : endpoint_(std::move(endpoint)), origin_(std::move(origin)) {}
+
+  // Sends `RING` with these words, and returns the reply's text. Errors are those of RedisClient::command(), and
+  // unavailable when no connection could be made. So only outcome_unknown leaves open whether a change was made.
+  [[nodiscard]] Result<std::string> ask(const std::vector<std::string>& words);
+  [[nodiscard]] Result<ReshardReport> reshard();
+  [[nodiscard]] Result<StatusReport> status();
+
+  // "host:port" of the constructor's endpoint, and how it was found.
+  [[nodiscard]] std::string where() const;
+  // Explains an error of ask() to an operator: its meaning and the next step, and whom this has asked unless the ring
+  // itself refuses.
+  [[nodiscard]] std::string explain(const Status& error) const;
+
+ private:
+  [[nodiscard]] Result<std::string> ask_at(const RedisEndpoint& endpoint, const std::vector<std::string>& words);
+
+  const RedisEndpoint endpoint_;
+  const std::string origin_;
+  std::optional<RedisEndpoint> leader_;  // as named by the coordinator at `endpoint_`
+  std::optional<RedisClient> client_;
+};
+
+// The leader in "NOTLEADER this coordinator does not lead; ask 127.0.0.1:7302".
+[[nodiscard]] std::optional<RedisEndpoint> leader_in(std::string_view error, const RedisEndpoint& asked);
+
+// RingConnection::explain() without whom was asked.
+[[nodiscard]] std::string explain_error(const Status& error);
+
+}  // namespace chainring::cli

@@ -1,0 +1,137 @@
+#include "cli/commands/recover.h"
+
+#include <cstdio>
+
+#include "base/text.h"
+#include "cli/cluster/coordinator_survey.h"
+#include "cli/cluster/recovery_report.h"
+#include "cli/cluster/ring_connection.h"
+#include "cli/console/confirm.h"
+#include "cli/console/interrupt.h"
+#include "cli/console/print.h"
+#include "io/real_clock.h"
+
+namespace chainring::cli {
+namespace {
+
+constexpr Millis kRecoverReplyTimeout = 5000;
+constexpr Micros kRecoverPollInterval = kMicrosPerSecond / 4;
+constexpr Micros kLeaderTimeout = 20 * kMicrosPerSecond;   // until the new coordinators have a leader
+constexpr Micros kFoundedTimeout = 30 * kMicrosPerSecond;  // in addition to one lease
+
+int recover_failed(std::string_view why) {
+  std::fputs(concat("chainring recover: ", without_error_code(why), '\n').c_str(), stderr);
+  return kFailed;
+}
+
+std::vector<std::string> recover_words(std::string_view verb, const std::vector<std::string>& statements) {
+  std::vector<std::string> words{"RECOVER", std::string(verb)};
+  words.insert(words.end(), statements.begin(), statements.end());
+  return words;
+}
+
+class Recover {
+ public:
+  explicit Recover(const RecoverCommand& command) : command_(command) {
+    for (const Settings::NamedAddress& at : command.coordinators) {
+      rings_.emplace_back(RedisEndpoint{at.host, at.port, command.password});
+    }
+  }
+
+  int run() {
+    ask_nodes();
+    if (statements_.empty()) return recover_failed("none of these nodes answers: there is nothing to recover from");
+    const Result<std::string> json = ask_leader(recover_words("PLAN", statements_));
+    if (!json) return recover_failed(json.status().message());
+    const Result<RecoveryReport> plan = parse_recovery(*json);
+    if (!plan) return recover_failed(plan.status().message());
+    print_now(to_text(*plan));
+    if (plan->uncovered_slots > 0 && !command_.accept_loss) {
+      return recover_failed(
+          "ask the nodes that hold these slots, too; or say --accept-loss: the slots are served when one of their "
+          "nodes "
+          "comes with what it holds, or by chainring serve-empty");
+    }
+    print_now("All coordinators of the last generation must have ended for good, also those that are only cut off.\n");
+    if (!command_.yes && !confirm("Found this generation?")) return recover_failed("nothing was done");
+    return found_generation(*plan);
+  }
+
+ private:
+  void ask_nodes() {
+    for (const Settings::NamedAddress& at : command_.nodes) {
+      const std::string where = concat(at.host, ':', at.port);
+      Result<RedisClient> client = RedisClient::connect({at.host, at.port, command_.password}, kRecoverReplyTimeout);
+      const Result<RedisReply> answer =
+          client ? client->command({"RING", "TABLE"}) : Result<RedisReply>(client.status());
+      if (answer) {
+        statements_.push_back(answer->text);
+      } else {
+        print_now(concat("node at ", where, " does not answer: ", without_error_code(answer.status().message()), '\n'));
+      }
+    }
+  }
+
+  // Asks all coordinators, again and again, because they may still be electing a leader.
+  Result<std::string> ask_leader(const std::vector<std::string>& words) {
+    const Micros end = io::read_mono() + kLeaderTimeout;
+    Status last;
+    std::string awaited;
+    do {
+      for (RingConnection& ring : rings_) {
+        Result<std::string> answer = ring.ask(words);
+        if (answer || answer.status().code() == ErrorCode::invalid_argument) return answer;
+        last = answer.status();
+      }
+      if (std::string waits = awaited_founders(); waits != awaited) print_now(awaited = std::move(waits));
+    } while (io::read_mono() < end && interrupts_.wait(kRecoverPollInterval));
+    if (!awaited.empty()) return Status(last.code(), "the new coordinators have not founded their group yet");
+    return Status(last.code(), concat("the new coordinators have no leader; have they all been started, with empty ",
+                                      "directories and --founding recover? ", last.message()));
+  }
+
+  // Whom the new coordinators wait for, as text.
+  std::string awaited_founders() const {
+    std::vector<SurveyedCoordinator> coordinators;
+    for (const Settings::NamedAddress& at : command_.coordinators) {
+      coordinators.push_back({at.name, {at.host, at.port, command_.password}, {}, {}});
+    }
+    ask_coordinators(coordinators);
+    return awaited_text(coordinators);
+  }
+
+  int found_generation(const RecoveryReport& plan) {
+    const Result<std::string> answer =
+        ask_leader(recover_words(command_.accept_loss ? "FOUND-ANYWAY" : "FOUND", statements_));
+    const bool open = !answer && answer.status().code() == ErrorCode::outcome_unknown;
+    if (!answer && !open && !is_founded(plan)) return recover_failed(answer.status().message());
+    const Micros end = io::read_mono() + plan.lease_ms * kMicrosPerMilli + kFoundedTimeout;
+    while (!is_founded(plan)) {
+      if (io::read_mono() > end || !interrupts_.wait(kRecoverPollInterval)) {
+        return recover_failed("it is not known whether the generation was founded; see `chainring status`");
+      }
+    }
+    print_now(
+        concat("generation ", plan.generation, " is founded; `chainring status` shows when all slots are served\n"));
+    return kDone;
+  }
+
+  bool is_founded(const RecoveryReport& plan) {
+    for (RingConnection& ring : rings_) {
+      const Result<StatusReport> report = ring.status();
+      if (report && report->generation == plan.generation && report->cluster_id == plan.cluster_id) return true;
+    }
+    return false;
+  }
+
+  const RecoverCommand& command_;
+  Interrupts interrupts_;
+  std::vector<RingConnection> rings_;
+  std::vector<std::string> statements_;
+};
+
+}  // namespace
+
+int run_recover(const RecoverCommand& command) { return Recover(command).run(); }
+
+}  // namespace chainring::cli

@@ -1,0 +1,352 @@
+#include "cli/commands/reshard.h"
+
+#include <algorithm>
+#include <cstdio>
+#include <utility>
+
+#include "base/text.h"
+#include "cli/cluster/control_socket.h"
+#include "cli/cluster/ring_connection.h"
+#include "cli/cluster/up_report.h"
+#include "cli/commands/reshard_text.h"
+#include "cli/console/interrupt.h"
+#include "cli/console/print.h"
+#include "cli/console/progress_display.h"
+#include "io/real_clock.h"
+
+namespace chainring::cli {
+namespace {
+
+constexpr Millis kUpTimeout = 5000;
+constexpr Micros kAskEvery = kMicrosPerSecond / 4;
+constexpr Micros kSendFor = 30 * kMicrosPerSecond;     // how long to retry while there is no leader
+constexpr Micros kSilenceMax = 60 * kMicrosPerSecond;  // while watching
+constexpr Micros kRegisterTimeout = 30 * kMicrosPerSecond;
+constexpr Micros kNodeRemovalTimeout = 20 * kMicrosPerSecond;
+
+void print_note(std::string_view text) { std::fputs(concat("chainring reshard: ", text, '\n').c_str(), stderr); }
+
+int fail(std::string_view text) {
+  print_note(text);
+  return kFailed;
+}
+
+bool contains(const auto& list, const auto& item) { return std::find(list.begin(), list.end(), item) != list.end(); }
+
+// How many copies every slot has. 0: not known.
+int64_t copies_held(const StatusReport& report) {
+  size_t fewest = SIZE_MAX;
+  for (const auto& range : report.ranges) fewest = std::min(fewest, range.chain.size());
+  return fewest == SIZE_MAX ? 0 : static_cast<int64_t>(fewest);
+}
+
+std::string outcome_text(const RingChange& change, int64_t held) {
+  switch (change.kind) {
+    case RingChange::Kind::add:
+      return concat(change.name, " is in the ring");
+    case RingChange::Kind::remove:
+      return concat(change.name, " is out of the ring");
+    case RingChange::Kind::weight:
+      return concat(change.name, " has the weight ", change.number);
+    case RingChange::Kind::copies:
+      break;
+  }
+  const int64_t copies = held > 0 ? std::min<int64_t>(held, change.number) : change.number;
+  return concat("the ring keeps ", copies, copies == 1 ? " copy" : " copies", " of each slot");
+}
+
+class Reshard {
+ public:
+  Reshard(const ReshardCommand& command, FoundCluster found)
+      : command_(command), up_(std::move(found.up)), ring_(std::move(found.endpoint), std::move(found.origin)) {}
+
+  int run() {
+    switch (command_.verb) {
+      case ReshardCommand::Verb::change:
+        return change(*command_.change);
+      case ReshardCommand::Verb::plan:
+        return plan();
+      case ReshardCommand::Verb::pause:
+        return send_and_print("PAUSE", "paused: nothing more moves until `chainring reshard resume`");
+      case ReshardCommand::Verb::resume:
+        return send_and_print("RESUME", "moves go on; `chainring reshard status --watch` shows them");
+      case ReshardCommand::Verb::cancel:
+        return cancel();
+      case ReshardCommand::Verb::status:
+        break;
+    }
+    return status();
+  }
+
+ private:
+  // Why follow() returned.
+  enum class End { idle, ended, unseen, interrupted, silent, failed };
+
+  int change(RingChange change) {
+    if (change.kind == RingChange::Kind::add && change.name.empty()) {
+      const int named = choose_node_to_add(change);
+      if (named != kDone) return named;
+    }
+    const bool stops = change.kind == RingChange::Kind::remove && up_ && contains(up_->nodes, change.name);
+    if (Status sent = send(change); !sent.ok()) {
+      const bool idle = stops && sent.code() == ErrorCode::invalid_argument && is_idle(change.name);
+      if (!idle) return fail_asking(sent);  // an idle node has no slots, so it can be stopped at once
+      if (Status retired = retire(change.name); !retired.ok()) return fail(retired.message());
+      return await_stop(change.name);
+    }
+    if (stops) {
+      if (Status retired = retire(change.name); !retired.ok()) print_note(retired.message());
+    }
+    if (command_.no_wait) {
+      print_now(concat(change.text(), " has begun; `chainring reshard status --watch` shows how far it is\n"));
+      return kDone;
+    }
+    return finish(change, stops);
+  }
+
+  int finish(const RingChange& change, bool stops) {
+    ChangeWatch watch(change, io::read_mono());
+    switch (follow(change.text(), &watch)) {
+      case End::ended:
+      case End::idle:
+        break;
+      case End::unseen:
+        return fail(concat(change.text(), " was accepted, but nothing of it is seen; see `chainring status`"));
+      default:
+        return kFailed;  // follow() has printed the reason
+    }
+    const Result<bool> done = in_effect(change);
+    if (!done) return fail_asking(done.status());
+    if (!*done) {
+      return fail(
+          concat(change.text(), " was taken back, or gave way to another change; see `chainring reshard status`"));
+    }
+    // A leader that was elected during the change does not know its totals.
+    const bool known = is_part_of(change, last_.change);
+    const Result<StatusReport> report = ring_.status();
+    const int64_t held = report ? copies_held(*report) : 0;
+    print_now(concat(outcome_text(change, held), known ? concat(": ", totals_text(last_)) : "", '\n'));
+    if (held > 0 && held < report->copies) print_now(concat(few_copies_text(held, report->copies), '\n'));
+    if (stops) return await_stop(change.name);
+    if (change.kind == RingChange::Kind::remove) print_now("its process may be stopped now\n");
+    return kDone;
+  }
+
+  // ---- nodes of `chainring up` -------------------------------------------------------------------------------------
+
+  // Chooses the node to add: one that `up` runs and that is not in the ring, or else a new one.
+  int choose_node_to_add(RingChange& change) {
+    if (!up_) {
+      print_note(
+          concat("which node? Give the NAME of one that has registered (`chainring status` lists them), or --dir, the "
+                 "directory of a running `chainring up`, which starts one more; none that serves ",
+                 ring_.where(), " runs in ", command_.directory));
+      return kUsedWrongly;
+    }
+    const Result<StatusReport> report = ring_.status();
+    if (!report) return fail_asking(report.status());
+    change.name = idle_node(*report, up_->nodes);
+    if (!change.name.empty()) return kDone;
+    const Result<std::string> added = ask_up({"NODE", "ADD"});
+    if (!added) return fail(added.status().message());
+    change.name = *added;
+    return await_registered(change.name);
+  }
+
+  int await_registered(const std::string& name) {
+    print_note(concat("`chainring up` has started ", name, "; waiting until it has registered"));
+    const Micros end = io::read_mono() + kRegisterTimeout;
+    while (!is_idle(name)) {
+      if (io::read_mono() > end) {
+        return fail(concat(name, " did not register within ", duration_text(kRegisterTimeout), "; its log is ",
+                           command_.directory, '/', name, "/log"));
+      }
+      if (!interrupts_.wait(kAskEvery)) return fail(concat(name, " runs, and was not added"));
+    }
+    return kDone;
+  }
+
+  bool is_idle(const std::string& name) {
+    const Result<StatusReport> report = ring_.status();
+    return report && idle_node(*report, {name}) == name;
+  }
+
+  int await_stop(const std::string& name) {
+    const Micros end = io::read_mono() + kNodeRemovalTimeout;
+    for (;;) {
+      const Result<std::string> answer = ask_up({"CLUSTER"});
+      const Result<UpReport> report = answer ? parse_up(*answer) : Result<UpReport>(answer.status());
+      if (report && !contains(report->nodes, name)) {
+        print_now(concat(name, " was stopped; the next `chainring up` here is without it\n"));
+        return kDone;
+      }
+      if (io::read_mono() > end)
+        return fail(concat(name, " is out of the ring, but `chainring up` has not stopped it"));
+      if (!interrupts_.wait(kAskEvery)) return fail(concat("`chainring up` stops ", name, " when it can"));
+    }
+  }
+
+  Status retire(const std::string& name) { return ask_up({"NODE", "RETIRE", name}).status(); }
+
+  Result<std::string> ask_up(const std::vector<std::string>& words) {
+    Result<RedisClient> client = ControlSocket::connect(command_.directory, kUpTimeout);
+    const auto reply = client ? client->command(words) : Result<RedisReply>(client.status());
+    if (reply) return reply->text;
+    return Status(reply.status().code(), concat("`chainring up` says: ", without_error_code(reply.status().message())));
+  }
+
+  // ---- the ring ----------------------------------------------------------------------------------------------------
+
+  // Sends the change until the ring has accepted or refused it. After an unknown outcome it first checks whether the
+  // ring has accepted the change, and only then sends it again.
+  Status send(const RingChange& change) {
+    const Micros end = io::read_mono() + kSendFor;
+    bool maybe_taken = false;
+    for (;;) {
+      Status status;
+      if (maybe_taken) {
+        const Result<bool> taken = was_taken(change);
+        if (taken && *taken) return {};
+        if (taken) maybe_taken = false;
+        status = taken.status();
+      }
+      if (!maybe_taken) {
+        status = ring_.ask(change.words()).status();
+        if (status.ok() || status.code() == ErrorCode::invalid_argument) return status;
+        maybe_taken = status.code() == ErrorCode::outcome_unknown;
+      }
+      if (io::read_mono() > end || !interrupts_.wait(kAskEvery)) return status;
+    }
+  }
+
+  Result<bool> was_taken(const RingChange& change) {
+    const Result<ReshardReport> report = ring_.reshard();
+    if (!report) return report.status();
+    if (is_under_way(change, *report)) return true;
+    return in_effect(change);
+  }
+
+  Result<bool> in_effect(const RingChange& change) {
+    const Result<StatusReport> report = ring_.status();
+    if (!report) return report.status();
+    return is_in_effect(change, *report);
+  }
+
+  // Shows the progress until nothing moves, or with a watch until its change has ended.
+  End follow(const std::string& label, ChangeWatch* watch) {
+    ProgressDisplay display;
+    RateMeter meter;
+    bool pause_reported = false;
+    Micros last_answer_at = io::read_mono();
+    do {
+      const Result<ReshardReport> report = ring_.reshard();
+      const Micros now = io::read_mono();
+      if (!report) {
+        if (report.status().code() == ErrorCode::invalid_argument)
+          return end_with_note(display, report.status().message());
+        if (now - last_answer_at > kSilenceMax) return end_unanswered(display);
+        display.show(concat(label, "  no answer (", without_error_code(report.status().message()), "); asking again"),
+                     now);
+        continue;
+      }
+      last_answer_at = now;
+      if (watch == nullptr ? report->idle() : !is_under_way(watch->change(), *report)) {
+        if (watch == nullptr) return End::idle;
+        const auto asked = [&] {
+          const Result<bool> done = in_effect(watch->change());
+          return done && *done;
+        };
+        const ChangeWatch::Verdict verdict = watch->evaluate(*report, now, asked);
+        last_ = report->last;
+        if (verdict == ChangeWatch::Verdict::ended) return End::ended;
+        if (verdict == ChangeWatch::Verdict::unseen) return End::unseen;
+        continue;
+      }
+      if (report->state == "paused" && !std::exchange(pause_reported, true)) {
+        display.end();
+        print_note("moving is paused: this waits for `chainring reshard resume`, or `cancel`");
+      }
+      meter.add(*report, now);
+      display.show(progress_line(label.empty() ? report->change : label, *report, meter), now);
+    } while (interrupts_.wait(kAskEvery));
+    return end_with_note(display,
+                         "the change goes on without this command: `chainring reshard status --watch` shows it again, "
+                         "`pause` stops it for a while, `cancel` undoes it",
+                         End::interrupted);
+  }
+
+  static End end_with_note(ProgressDisplay& display, std::string_view message, End end = End::failed) {
+    display.end();
+    print_note(without_error_code(message));
+    return end;
+  }
+
+  End end_unanswered(ProgressDisplay& display) const {
+    return end_with_note(
+        display,
+        concat("no answer from ", ring_.where(), " for ", duration_text(kSilenceMax),
+               "; the change goes on as soon as the coordinators do: see `chainring reshard status --watch`"),
+        End::silent);
+  }
+
+  int fail_asking(const Status& status) const { return fail(ring_.explain(status)); }
+
+  int send_and_print(const std::string& word, std::string_view done) {
+    const Result<std::string> answer = ring_.ask({word});
+    if (!answer) return fail_asking(answer.status());
+    print_now(concat(done, '\n'));
+    return kDone;
+  }
+
+  int cancel() {
+    const Result<ReshardReport> before = ring_.reshard();
+    if (!before) return fail_asking(before.status());
+    if (before->idle()) return fail("there is no change under way");
+    const Result<std::string> answer = ring_.ask({"CANCEL"});
+    if (!answer) return fail_asking(answer.status());
+    if (!command_.no_wait && follow(concat("undoing ", before->change), nullptr) != End::idle) return kFailed;
+    print_now(concat(before->change, command_.no_wait ? " is being undone\n" : " was undone\n"));
+    return kDone;
+  }
+
+  int plan() {
+    std::vector<std::string> words{"PLAN"};
+    if (command_.change) {
+      for (const std::string& word : command_.change->words()) words.push_back(word);
+    }
+    const Result<std::string> json = ring_.ask(words);
+    if (!json) return fail_asking(json.status());
+    if (command_.json) return print_now(concat(*json, '\n')), kDone;
+    const Result<PlanReport> plan = parse_plan(*json);
+    if (!plan) return fail(plan.status().message());
+    print_now(to_text(*plan));
+    return kDone;
+  }
+
+  int status() {
+    if (command_.watch) {
+      const End end = follow("", nullptr);
+      if (end == End::idle) print_now("nothing moves\n");
+      return end == End::idle || end == End::interrupted ? kDone : kFailed;
+    }
+    const Result<std::string> json = ring_.ask({"RESHARD"});
+    if (!json) return fail_asking(json.status());
+    if (command_.json) return print_now(concat(*json, '\n')), kDone;
+    const Result<ReshardReport> report = parse_reshard(*json);
+    if (!report) return fail(report.status().message());
+    print_now(concat(reshard_text(*report), '\n'));
+    return kDone;
+  }
+
+  const ReshardCommand& command_;
+  Interrupts interrupts_;
+  const std::optional<UpReport> up_;
+  RingConnection ring_;
+  ReshardReport::Last last_;  // as reported when the change had ended
+};
+
+}  // namespace
+
+int run_reshard(const ReshardCommand& command) { return Reshard(command, find_cluster(command)).run(); }
+
+}  // namespace chainring::cli

@@ -1,0 +1,69 @@
+#include "cli/commands/rules.h"
+
+#include <cstdio>
+#include <ctime>
+
+#include "base/text.h"
+#include "base/utf8.h"
+#include "cli/cluster/ring_connection.h"
+
+namespace chainring::cli {
+namespace {
+
+constexpr Millis kRulesReplyTimeout = 5000;
+constexpr int kAttemptsMax = 400;  // while the nodes are still checking their keys against a change
+constexpr timespec kPause{0, 250'000'000};
+
+std::vector<std::string> request_of(const RulesCommand& command) {
+  switch (command.verb) {
+    case RulesCommand::Verb::add:
+      return {"RING", "RULES", "ADD", command.pattern};
+    case RulesCommand::Verb::remove:
+      return {"RING", "RULES", "REMOVE", command.pattern};
+    case RulesCommand::Verb::list:
+      break;
+  }
+  return {"RING", "RULES", "LIST"};
+}
+
+// Repeats the request while the answer is "unavailable". That is safe: a rule is added or removed only once.
+Result<RedisReply> ask(const RulesCommand& command, RedisEndpoint endpoint) {
+  Result<RedisReply> answer = Status(ErrorCode::unavailable, "no answer");
+  for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
+    Result<RedisClient> client = RedisClient::connect(endpoint, kRulesReplyTimeout);
+    if (!client) return client.status();
+    answer = client->command(request_of(command));
+    if (answer || answer.status().code() != ErrorCode::unavailable) break;
+    if (auto leader = leader_in(answer.status().message(), endpoint)) endpoint = *std::move(leader);
+    ::nanosleep(&kPause, nullptr);
+  }
+  return answer;
+}
+
+std::string outcome_text(const RulesCommand& command, const RedisReply& answer) {
+  std::string text;
+  if (command.verb == RulesCommand::Verb::list) {
+    for (const std::string& rule : answer.elements) append_text(text, printable(rule), '\n');
+  } else if (command.verb == RulesCommand::Verb::add) {
+    text = answer.integer != 0 ? "added\n" : "nothing to do: this rule is in force\n";
+  } else {
+    text = answer.integer != 0 ? "removed\n" : "nothing to do: there is no such rule\n";
+  }
+  return text;
+}
+
+}  // namespace
+
+int run_rules(const RulesCommand& command) {
+  const FoundCluster found = find_cluster(command);
+  const Result<RedisReply> answer = ask(command, found.endpoint);
+  if (!answer) {
+    const RingConnection asked(found.endpoint, found.origin);
+    std::fputs(concat("chainring rules: ", asked.explain(answer.status()), '\n').c_str(), stderr);
+    return kFailed;
+  }
+  std::fputs(outcome_text(command, *answer).c_str(), stdout);
+  return kDone;
+}
+
+}  // namespace chainring::cli

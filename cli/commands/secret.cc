@@ -1,0 +1,263 @@
+#include "cli/commands/secret.h"
+
+#include <algorithm>
+#include <cstdio>
+#include <ctime>
+#include <map>
+
+#include "base/text.h"
+#include "base/utf8.h"
+#include "cli/cluster/control_socket.h"
+#include "cli/cluster/coordinator_survey.h"
+#include "cli/cluster/ring_connection.h"
+#include "cli/console/confirm.h"
+#include "cli/console/print.h"
+#include "cli/console/secret_input.h"
+#include "cli/host/system.h"
+#include "cli/up/node_manager.h"
+
+namespace chainring::cli {
+namespace {
+
+constexpr Millis kSecretReplyTimeout = 5000;
+constexpr int kRewritesMax = 20;  // while a disk is slow
+constexpr timespec kBetweenRewrites{0, 250'000'000};
+
+struct Process {
+  std::string name, host;
+  uint16_t port = 0;
+  [[nodiscard]] std::string where() const { return concat(name, " at ", host, ':', port); }
+};
+
+// Always in the same order: of a change that broke off, the first ones are ahead. So what they refuse is refused before
+// anything is changed.
+std::vector<Process> processes_of(const StatusReport& report) {
+  std::vector<Process> all;
+  const auto add = [&all](const auto& one) { all.push_back({one.name, one.host, static_cast<uint16_t>(one.port)}); };
+  const auto sort_from = [&all](size_t first) {
+    std::sort(all.begin() + static_cast<ptrdiff_t>(first), all.end(),
+              [](const Process& a, const Process& b) { return a.name < b.name; });
+  };
+  for (const auto& coordinator : report.coordinators) add(coordinator);
+  sort_from(0);
+  const size_t coordinators = all.size();
+  for (const auto& member : report.members) {
+    if (member.state != "gone") add(member);
+  }
+  sort_from(coordinators);
+  const size_t nodes = all.size();
+  for (const auto& router : report.routers) add(router);
+  sort_from(nodes);
+  return all;
+}
+
+bool is_refused_secret(const Status& status) {
+  return status.message().find("give the present peer-secret") != std::string::npos;
+}
+
+class SecretChange {
+ public:
+  explicit SecretChange(const SecretCommand& command)
+      : command_(command),
+        found_(find_cluster(command)),
+        setting_(command.of_peers ? "peer-secret" : "requirepass"),
+        title_(command.of_peers ? "peers' secret" : "password"),
+        present_(command.of_peers ? found_.peer_secret : found_.endpoint.password) {}
+
+  int run() {
+    if (Status read = read_new(); !read.ok()) return fail(read.message());
+    const Result<StatusReport> report = ask_status();
+    if (!report) return fail(RingConnection(found_.endpoint, found_.origin).explain(report.status()));
+    processes_ = processes_of(*report);
+    const bool is_first = !command_.of_peers && present_.empty();
+    const bool asks = is_at_terminal() && !command_.yes;
+    if (is_first) print_now("There is no password yet. From now on clients that give none are refused.\n");
+    if (is_first && asks && !confirm("Go on?")) return fail("nothing was changed");
+    bool all = everywhere([this](const Process& at) { return accept_both(at); });
+    all = tell_up(accepting()) && all;
+    if (!all) {
+      return fail(concat("the processes above do not have the new ", title_,
+                         ", and the others accept both, so all goes on. Start these again, or take them out of the "
+                         "cluster (chainring reshard remove, RING COORDINATOR REMOVE). Then run this again with the "
+                         "same new one"));
+    }
+    print_now(concat(processes_.size(), " processes accept the new ", title_, "\n", places_text()));
+    const bool is_kept = command_.of_peers && read_file(peer_secret_path(command_.directory)).ok();
+    if (found_.up && !is_kept) print_now("Give it to `chainring up`, too, when you start that again.\n");
+    if (is_first) return kDone;
+    if (!may_forget()) {
+      print_now("The old one is accepted, too, until you run this again with the same new one and say yes.\n");
+      return kDone;
+    }
+    // Who accepts a secret in either way takes it by both names, and what lets nobody in is always taken.
+    const std::vector<std::string> alone = {setting_, new_, previous(), new_}, forget = {previous(), ""};
+    all = everywhere([&](const Process& at) { return set(at, {alone, forget}); });
+    all = tell_up(alone) && tell_up(forget) && all;
+    if (!all) {
+      return fail(concat("the processes above may still accept the old ", title_,
+                         ". Run this again with the same new one when they answer"));
+    }
+    print_now(concat("the old ", title_, " is forgotten everywhere\n"));
+    return kDone;
+  }
+
+ private:
+  [[nodiscard]] int fail(std::string_view why) const {
+    std::fputs(concat(command_.of_peers ? "chainring secret: " : "chainring password: ", why, '\n').c_str(), stderr);
+    return kFailed;
+  }
+  [[nodiscard]] std::string previous() const { return concat(setting_, "-previous"); }
+
+  Status read_new() {
+    if (command_.generate) {
+      new_ = draw_secret();
+      // Before anything else, so that it is known whatever happens.
+      print_now(concat("new ", title_, ": ", new_, '\n'));
+      return {};
+    }
+    const Result<std::string> typed = read_secret(concat("New ", title_));
+    if (!typed) return typed.status();
+    if (is_at_terminal()) {
+      const Result<std::string> again = read_secret("The same again");
+      if (!again || *again != *typed) return Status(ErrorCode::invalid_argument, "these are two different ones");
+    }
+    new_ = *typed;
+    return {};
+  }
+
+  // A process that is ahead of the others may know the new password alone.
+  Result<RedisClient> connect(const std::string& host, uint16_t port) const {
+    std::vector<std::string> passwords = {found_.endpoint.password};
+    if (!command_.of_peers) passwords.insert(present_.empty() ? passwords.begin() : passwords.end(), new_);
+    Result<RedisClient> client = Status(ErrorCode::unavailable, "nobody was asked");
+    for (const std::string& password : passwords) {
+      client = RedisClient::connect({host, port, password}, kSecretReplyTimeout);
+      if (client || !client.status().message().starts_with("WRONGPASS")) break;
+    }
+    return client;
+  }
+
+  Result<StatusReport> ask_status() {
+    Result<StatusReport> report = RingConnection(found_.endpoint).status();
+    const bool kept_out = !report && (report.status().message().starts_with("WRONGPASS") ||
+                                      report.status().message().starts_with("NOAUTH"));
+    if (command_.of_peers || !kept_out) return report;
+    RedisEndpoint ahead = found_.endpoint;
+    ahead.password = new_;
+    Result<StatusReport> second = RingConnection(ahead).status();
+    if (second && present_.empty()) present_ = new_;
+    return second ? second : report;
+  }
+
+  // Does one step at every process, also when some of them fail.
+  template <class Step>
+  bool everywhere(const Step& step) {
+    bool all = true;
+    places_.clear();
+    for (const Process& at : processes_) {
+      const Status done = step(at);
+      if (done.ok()) continue;
+      std::fputs(concat(at.where(), ": ", printable(without_error_code(done.message())), '\n').c_str(), stderr);
+      all = false;
+      if (is_refused_secret(done)) return false;  // the others would refuse it, too
+    }
+    return all;
+  }
+
+  // `chainring up` gives the secrets to the nodes that it adds, and to all at its next start.
+  [[nodiscard]] bool tell_up(std::vector<std::string> pairs) const {
+    if (!found_.up) return true;
+    Result<RedisClient> up = ControlSocket::connect(command_.directory, kSecretReplyTimeout);
+    pairs.insert(pairs.begin(), {"CONFIG", "SET"});
+    const Status told = up ? up->command(pairs).status() : up.status();
+    if (!told.ok()) {
+      std::fputs(concat("`chainring up` says: ", without_error_code(told.message()), '\n').c_str(), stderr);
+    }
+    return told.ok();
+  }
+
+  Status accept_both(const Process& at) {
+    Status done = set(at, {accepting()});
+    if (!command_.of_peers || !is_refused_secret(done)) return done;
+    if (!is_at_terminal()) {
+      return Status(done.code(),
+                    "it has another peers' secret: give the present one in CHAINRING_PEER_SECRET "
+                    "(give the present peer-secret)");
+    }
+    const Result<std::string> typed = read_secret("The peers' secret of before");
+    if (!typed) return typed.status();
+    present_ = *typed;
+    return set(at, {accepting()});
+  }
+
+  // What makes a process accept the new one and the present one. Where the present one is not known here, the new one
+  // is set as the second: a process takes that when it has no peers' secret, or knows the new one already.
+  [[nodiscard]] std::vector<std::string> accepting() const {
+    if (!present_.empty() && present_ != new_) return {setting_, new_, previous(), present_};
+    if (command_.of_peers) return {previous(), new_};
+    return {setting_, new_};
+  }
+
+  // One CONFIG SET after the other.
+  Status set(const Process& at, std::vector<std::vector<std::string>> changes) {
+    Result<RedisClient> client = connect(at.host, at.port);
+    if (!client) return client.status();
+    for (std::vector<std::string>& pairs : changes) {
+      pairs.insert(pairs.begin(), {"CONFIG", "SET"});
+      if (const auto done = client->command(pairs); !done) return done.status();
+    }
+    note_place(at, *client);
+    return {};
+  }
+
+  // Notes where the operator has to write the new one for later starts, unless the process has written it itself.
+  void note_place(const Process& at, RedisClient& client) {
+    const auto info = client.command({"INFO", "server"});
+    const std::string text = info ? info->text : "";
+    const std::string environment = concat(',', info_field(text, "chainring_from_environment"), ',');
+    const std::string file = info_field(text, "config_file");
+    if (environment.find(concat(',', setting_, ',')) != std::string::npos || file.empty()) {
+      places_[concat(services_folder(), "/secrets.env, as ", environment_name(*find_setting(setting_)))].push_back(
+          at.where());
+      return;
+    }
+    Status written;
+    for (int i = 0; i < kRewritesMax; ++i) {
+      written = client.command({"CONFIG", "REWRITE"}).status();
+      if (written.message().find("ask again") == std::string::npos) break;
+      ::nanosleep(&kBetweenRewrites, nullptr);
+    }
+    if (!written.ok()) places_[concat(file, ", as ", setting_)].push_back(at.where());
+  }
+
+  [[nodiscard]] std::string places_text() const {
+    if (places_.empty()) return "";
+    std::string text = "For their next start, write it into\n";
+    for (const auto& [place, processes] : places_) {
+      append_text(text, "  ", place, ": for ");
+      for (size_t i = 0; i < processes.size(); ++i) append_text(text, i == 0 ? "" : ", ", processes[i]);
+      append_text(text, '\n');
+    }
+    return text;
+  }
+
+  [[nodiscard]] bool may_forget() const {
+    if (command_.yes || (command_.of_peers && places_.empty())) return true;
+    return is_at_terminal() &&
+           confirm(command_.of_peers ? "Is it written there? Then the old one is forgotten."
+                                     : "Do all clients and files have it? Then the old one is forgotten.");
+  }
+
+  const SecretCommand& command_;
+  const FoundCluster found_;
+  const std::string setting_, title_;
+  std::string present_, new_;
+  std::vector<Process> processes_;
+  std::map<std::string, std::vector<std::string>> places_;  // where the new one has to be written, and for whom
+};
+
+}  // namespace
+
+int run_secret(const SecretCommand& command) { return SecretChange(command).run(); }
+
+}  // namespace chainring::cli

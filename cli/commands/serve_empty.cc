@@ -1,0 +1,63 @@
+#include "cli/commands/serve_empty.h"
+
+#include <cstdio>
+
+#include "base/text.h"
+#include "cli/cluster/lost_report.h"
+#include "cli/cluster/ring_connection.h"
+#include "cli/console/confirm.h"
+
+namespace chainring::cli {
+namespace {
+
+int serve_empty_failed(std::string_view why) {
+  std::fputs(concat("chainring serve-empty: ", without_error_code(why), '\n').c_str(), stderr);
+  return kFailed;
+}
+
+std::string joined_by_spaces(const std::vector<std::string>& words) {
+  std::string text;
+  for (const std::string& word : words) append_text(text, text.empty() ? "" : " ", word);
+  return text;
+}
+
+}  // namespace
+
+int run_serve_empty(const ServeEmptyCommand& command) {
+  const FoundCluster found = find_cluster(command);
+  RingConnection ring(found.endpoint, found.origin);
+  const Result<std::string> json = ring.ask({"LOST"});
+  if (!json) return serve_empty_failed(ring.explain(json.status()));
+  const Result<LostReport> report = parse_lost(*json);
+  if (!report) return serve_empty_failed(report.status().message());
+  if (report->slots == 0) {
+    std::fputs("nothing is lost: somebody is there for every slot\n", stdout);
+    return kDone;
+  }
+  std::fputs(to_text(*report).c_str(), stdout);
+  if (const std::string_view unknown = first_unknown_name(command.gone, *report); !unknown.empty()) {
+    return serve_empty_failed(concat("--gone ", unknown, ": no node of this name held any of these slots"));
+  }
+  const SlotsToEmpty given = slots_to_empty(*report, command.gone);
+  if (given.count == 0) {
+    return serve_empty_failed(
+        "those who are absent may come back with what they held: wait for them, or start their processes again under "
+        "their names, which says that the old ones are gone. Of nodes that will never run again say so: --gone NAME");
+  }
+  std::fputs(concat("\n", given.count, " slots are to be served again, EMPTY: ", joined_by_spaces(given.slots),
+                    "\nAll that they held is lost for good then, also when one of these nodes comes back.\n")
+                 .c_str(),
+             stdout);
+  if (!command.yes && !confirm("Serve them empty?")) return serve_empty_failed("nothing was done");
+  std::vector<std::string> words{"SERVE-EMPTY"};
+  words.insert(words.end(), given.slots.begin(), given.slots.end());
+  if (!command.gone.empty()) words.push_back("GONE");
+  words.insert(words.end(), command.gone.begin(), command.gone.end());
+  const Result<std::string> answer = ring.ask(words);
+  if (!answer) return serve_empty_failed(ring.explain(answer.status()));
+  std::fputs(concat(given.count, " slots begin again, empty; `chainring status` shows when they are served\n").c_str(),
+             stdout);
+  return kDone;
+}
+
+}  // namespace chainring::cli

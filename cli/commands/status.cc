@@ -1,0 +1,58 @@
+#include "cli/commands/status.h"
+
+#include <cstdio>
+
+#include "base/text.h"
+#include "cli/cluster/coordinator_survey.h"
+#include "cli/cluster/ring_connection.h"
+#include "cli/cluster/status_report.h"
+#include "cli/console/interrupt.h"
+
+namespace chainring::cli {
+namespace {
+
+constexpr char kHomeAndClear[] = "\x1b[H\x1b[J";
+
+Result<std::string> describe(const StatusCommand& command, RingConnection& ring) {
+  Result<std::string> json = ring.ask({"STATUS", "JSON"});
+  if (!json) return json;
+  if (command.json) return concat(*json, '\n');
+  const Result<StatusReport> report = parse_status(*json);
+  if (!report) return report.status();
+  return to_text(*report);
+}
+
+// When no coordinator leads, each of them is asked by itself.
+std::string error_text(const RedisEndpoint& asked, const RingConnection& ring, const Status& status) {
+  std::string text = concat("no status from ", ring.where(), ": ", explain_error(status), '\n');
+  if (status.code() == ErrorCode::invalid_argument) return text;
+  return concat(text, survey_coordinators(asked));
+}
+
+int watch(const StatusCommand& command, const RedisEndpoint& asked, RingConnection& ring) {
+  Interrupts interrupts;
+  do {
+    const Result<std::string> text = describe(command, ring);
+    const std::string shown = text ? *text : error_text(asked, ring, text.status());
+    std::fputs(concat(command.json ? "" : kHomeAndClear, shown).c_str(), stdout);
+    if (std::fflush(stdout) != 0) return kFailed;  // the reader of a pipe has ended
+  } while (interrupts.wait(kMicrosPerSecond));
+  return kDone;
+}
+
+}  // namespace
+
+int run_status(const StatusCommand& command) {
+  const FoundCluster found = find_cluster(command);
+  RingConnection ring(found.endpoint, found.origin);
+  if (command.watch) return watch(command, found.endpoint, ring);
+  const Result<std::string> text = describe(command, ring);
+  if (!text) {
+    std::fputs(concat("chainring: ", error_text(found.endpoint, ring, text.status())).c_str(), stderr);
+    return kFailed;
+  }
+  std::fputs(text->c_str(), stdout);
+  return kDone;
+}
+
+}  // namespace chainring::cli

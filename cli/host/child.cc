@@ -1,0 +1,95 @@
+#include "cli/host/child.h"
+
+#include <fcntl.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <csignal>
+#include <cstring>
+
+#include "base/text.h"
+#include "io/fd.h"
+
+namespace chainring::cli {
+namespace {
+
+struct Prepared {
+  const char* executable;
+  char* const* arguments;
+  char* const* environment;
+  int input;
+  int output;
+  int report;  // receives errno when exec fails
+  pid_t parent;
+};
+
+// Runs in the child between fork and exec, so it makes only calls that are safe there.
+[[noreturn]] void exec_child(const Prepared& child) {
+  sigset_t none;
+  sigemptyset(&none);
+  sigprocmask(SIG_SETMASK, &none, nullptr);
+  ::signal(SIGPIPE, SIG_DFL);
+  ::setpgid(0, 0);
+  ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+  if (::getppid() != child.parent) ::_exit(1);  // the parent died before prctl()
+  ::dup2(child.input, STDIN_FILENO);
+  ::dup2(child.output, STDOUT_FILENO);
+  ::dup2(child.output, STDERR_FILENO);
+  ::execve(child.executable, child.arguments, child.environment);
+  const int error = errno;
+  static_cast<void>(!::write(child.report, &error, sizeof error));
+  ::_exit(1);
+}
+
+// As exec() takes a list of texts. They must outlive the pointers.
+std::vector<char*> pointers(const std::vector<std::string>& texts) {
+  std::vector<char*> list;
+  for (const std::string& text : texts) list.push_back(const_cast<char*>(text.c_str()));
+  list.push_back(nullptr);
+  return list;
+}
+
+}  // namespace
+
+Result<pid_t> start_child(const ChildCommand& command) {
+  const std::vector<char*> arguments = pointers(command.arguments);
+  const std::vector<char*> environment = pointers(command.environment);
+  const io::Fd input(::open("/dev/null", O_RDONLY | O_CLOEXEC));
+  const io::Fd output(::open(command.output_file.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600));
+  int ends[2];
+  if (!input.is_open() || !output.is_open() || ::pipe2(ends, O_CLOEXEC) != 0) {
+    return Status(ErrorCode::io_error, concat("cannot write ", command.output_file, ": ", std::strerror(errno)));
+  }
+  const io::Fd reading(ends[0]);
+  io::Fd writing(ends[1]);
+  const Prepared prepared{
+      command.executable.c_str(), arguments.data(), environment.data(), input.number(), output.number(),
+      writing.number(),           ::getpid()};
+  const pid_t pid = ::fork();
+  if (pid == 0) exec_child(prepared);
+  if (pid < 0) return Status(ErrorCode::resource_exhausted, concat("cannot start a process: ", std::strerror(errno)));
+  writing.reset();
+  int error = 0;
+  ssize_t got = 0;
+  do {
+    got = ::read(reading.number(), &error, sizeof error);  // returns 0 when exec has closed the other end
+  } while (got < 0 && errno == EINTR);
+  if (got != sizeof error) return pid;
+  ::waitpid(pid, nullptr, 0);
+  return Status(ErrorCode::io_error, concat("cannot run ", command.executable, ": ", std::strerror(error)));
+}
+
+std::string ChildExit::text() const {
+  return concat(by_signal ? "was ended by signal " : "ended with status ", number);
+}
+
+std::optional<ChildExit> reap_child(pid_t pid) {
+  int status = 0;
+  if (::waitpid(pid, &status, WNOHANG) != pid) return std::nullopt;
+  if (WIFSIGNALED(status)) return ChildExit{true, WTERMSIG(status)};
+  return ChildExit{false, WEXITSTATUS(status)};
+}
+
+}  // namespace chainring::cli

@@ -1,0 +1,90 @@
+#include "cli/host/system.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdlib>
+#include <cstring>
+#include <memory>
+
+#include "base/text.h"
+#include "io/fd.h"
+
+namespace chainring::cli {
+namespace {
+
+Status file_error(std::string_view what, const std::string& path) {
+  return Status(errno == ENOENT ? ErrorCode::not_found : ErrorCode::io_error,
+                concat("cannot ", what, ' ', path, ": ", std::strerror(errno)));
+}
+
+bool write_all(int fd, std::string_view bytes) {
+  while (!bytes.empty()) {
+    const ssize_t written = ::write(fd, bytes.data(), bytes.size());
+    if (written < 0 && errno == EINTR) continue;
+    if (written < 0) return false;
+    bytes.remove_prefix(static_cast<size_t>(written));
+  }
+  return true;
+}
+
+// Writes a new file and renames it over the old one. `old` has the permissions and the owner to keep.
+Status write_atomically(const std::string& path, std::string_view contents, const struct stat* old) {
+  const std::string unfinished = path + ".new";
+  {
+    const io::Fd fd(::open(unfinished.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
+    if (!fd.is_open()) return file_error("write", unfinished);
+    if (old != nullptr) {
+      // Only root may give files away. Another group must not get the permissions of the old one.
+      const bool same_owner = ::fchown(fd.number(), old->st_uid, old->st_gid) == 0;
+      const mode_t mode = old->st_mode & (same_owner ? 0777 : 0707);
+      if (::fchmod(fd.number(), mode) != 0) return file_error("write", unfinished);
+    }
+    if (!write_all(fd.number(), contents) || ::fdatasync(fd.number()) != 0) return file_error("write", unfinished);
+  }
+  if (::rename(unfinished.c_str(), path.c_str()) != 0) return file_error("write", path);
+  return {};
+}
+
+}  // namespace
+
+std::string own_executable() {
+  char path[4096];
+  const ssize_t size = ::readlink("/proc/self/exe", path, sizeof path);
+  return size <= 0 ? std::string() : std::string(path, static_cast<size_t>(size));
+}
+
+Result<std::string> read_file(const std::string& path) {
+  const io::Fd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (!fd.is_open()) return file_error("open", path);
+  std::string contents;
+  char buffer[16 * 1024];
+  for (;;) {
+    const ssize_t got = ::read(fd.number(), buffer, sizeof buffer);
+    if (got < 0 && errno == EINTR) continue;
+    if (got < 0) return file_error("read", path);
+    if (got == 0) return contents;
+    contents.append(buffer, static_cast<size_t>(got));
+  }
+}
+
+Status write_file(const std::string& path, std::string_view contents) {
+  return write_atomically(path, contents, nullptr);
+}
+
+Status replace_file(const std::string& path, std::string_view contents, ReadableBy readers) {
+  const std::unique_ptr<char, decltype(&std::free)> real(::realpath(path.c_str(), nullptr), &std::free);
+  struct stat status{};
+  if (real == nullptr || ::stat(real.get(), &status) != 0) return file_error("write", path);
+  if (readers == ReadableBy::group) status.st_mode &= ~static_cast<mode_t>(S_IRWXO);
+  return write_atomically(real.get(), contents, &status);
+}
+
+bool all_can_read(const std::string& path) {
+  struct stat status{};
+  return ::stat(path.c_str(), &status) == 0 && (status.st_mode & S_IROTH) != 0;
+}
+
+}  // namespace chainring::cli

@@ -1,0 +1,280 @@
+#include "cli/role/role_runner.h"
+
+#include <sys/resource.h>
+#include <sys/utsname.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <utility>
+
+#include "base/text.h"
+#include "base/utf8.h"
+#include "cli/config/config_rewrite.h"
+#include "cli/host/service_manager.h"
+#include "cli/host/system.h"
+#include "cli/up/cluster_plan.h"
+#include "io/entropy.h"
+#include "io/logger.h"
+#include "io/loop.h"
+#include "io/real_clock.h"
+#include "session/version.h"
+
+namespace chainring::cli {
+namespace {
+
+constexpr Micros kFiguresEvery = 100 * kMicrosPerMilli;
+// Open files for logs, disk and peers, in addition to the clients' sockets: the first number, or where the system
+// allows few, half of them, but never less than the second one.
+constexpr rlim_t kOwnFiles = 64;
+constexpr rlim_t kOwnFilesMin = 40;
+constexpr rlim_t kFreeFiles = 12;  // of these, so many never go to those who connect
+
+constexpr std::string_view kPrivateName =
+    "' stands for a loopback address in this machine's /etc/hosts, so that no other host reaches this process; correct "
+    "that line, or bind to an address";
+
+Micros micros(const timeval& time) { return time.tv_sec * kMicrosPerSecond + time.tv_usec; }
+
+void refresh(session::ProcessFigures& figures) {
+  rusage usage{};
+  if (::getrusage(RUSAGE_SELF, &usage) == 0) {
+    figures.cpu_user = micros(usage.ru_utime);
+    figures.cpu_system = micros(usage.ru_stime);
+  }
+  const int64_t page_bytes = ::sysconf(_SC_PAGESIZE);
+  figures.system_memory_bytes = ::sysconf(_SC_PHYS_PAGES) * page_bytes;
+  std::ifstream statm("/proc/self/statm");
+  int64_t pages = 0;
+  int64_t resident = 0;
+  if (statm >> pages >> resident) figures.rss_bytes = resident * page_bytes;
+}
+
+// Looks at every open file, so it is only called for who asks.
+void count_files(session::ProcessFigures& figures) {
+  std::error_code failed;
+  const std::filesystem::directory_iterator files("/proc/self/fd", failed);
+  if (!failed) figures.open_files = static_cast<uint64_t>(std::distance(begin(files), end(files))) - 1;  // but for this
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) == 0) figures.open_files_max = limit.rlim_cur;
+}
+
+// Does beside a role what a Process cannot do itself. It refreshes the system's figures for INFO (processor time,
+// memory), opens HTTP once the role listens, and tells the log and the service manager when the role begins to serve.
+class MeasuredProcess final : public Process {
+ public:
+  using OnStarted = std::function<Status()>;
+  MeasuredProcess(Process& process, session::ProcessFigures& figures, Log& log, OnStarted on_started)
+      : process_(process),
+        figures_(figures),
+        log_(log),
+        on_started_(std::move(on_started)),
+        service_socket_(take_service_socket()),
+        service_(io::read_mono()) {}
+
+  Status start(Now now) override {
+    refresh(figures_);
+    if (Status started = process_.start(now); !started.ok()) return started;
+    return on_started_();
+  }
+  void turn(Now now, std::span<const NetEvent> events) override {
+    process_.turn(now, events);
+    if (now.mono < refresh_at_) return;
+    refresh(figures_);
+    refresh_at_ = now.mono + kFiguresEvery;
+    if (!serves_) figures_.startup_bytes = figures_.rss_bytes;
+    const Status health = process_.health(now);
+    if (!service_socket_.empty()) {
+      service_.update(health, now.mono,
+                      [&](std::string_view text) { return tell_service_manager(service_socket_, text); });
+    }
+    if (serves_ || !health.ok()) return;
+    serves_ = true;
+    log_.info("serving");
+  }
+  Micros next_wake() const override {
+    const bool told = serves_ && (service_socket_.empty() || service_.told_ready());
+    return told ? process_.next_wake() : std::min(process_.next_wake(), refresh_at_);
+  }
+  void request_stop(Now now) override { process_.request_stop(now); }
+  bool finished() const override { return process_.finished(); }
+  Status outcome() const override { return process_.outcome(); }
+  void metrics(Now now, MetricsWriter& out) const override { process_.metrics(now, out); }
+  Status health(Now now) const override { return process_.health(now); }
+
+ private:
+  Process& process_;
+  session::ProcessFigures& figures_;
+  Log& log_;
+  const OnStarted on_started_;
+  const std::string service_socket_;  // empty: no service manager waits for this process
+  ServiceReport service_;
+  Micros refresh_at_ = 0;
+  bool serves_ = false;
+};
+
+// Sixteen digits.
+std::string random_digits() {
+  char digits[17];
+  std::snprintf(digits, sizeof digits, "%016llx", static_cast<unsigned long long>(io::read_entropy()));
+  return digits;
+}
+
+session::RoleFacts facts_of_this_process(const std::string& config_file, const session::ProcessFigures& figures) {
+  session::RoleFacts facts;
+  constexpr size_t kRunIdDigits = 40;  // as in Redis
+  facts.run_id = (random_digits() + random_digits() + random_digits()).substr(0, kRunIdDigits);
+  facts.pid = ::getpid();
+  utsname system{};
+  if (::uname(&system) == 0) facts.os = concat(system.sysname, ' ', system.release, ' ', system.machine);
+  facts.executable = own_executable();
+  facts.config_file = config_file;
+  facts.started_at = io::read_mono();
+  facts.figures = &figures;
+  return facts;
+}
+
+// Raises a limit as far as the system allows. Returns what it is then.
+template <class Resource>
+rlim_t raise_limit(Resource resource) {
+  rlimit limit{};
+  if (::getrlimit(resource, &limit) != 0) return RLIM_INFINITY;
+  const rlim_t before = std::exchange(limit.rlim_cur, limit.rlim_max);
+  return ::setrlimit(resource, &limit) == 0 ? limit.rlim_max : before;
+}
+
+// Lowers maxclients to what so many open files allow.
+Status fit_clients(Settings& settings, rlim_t files, Log& log) {
+  const rlim_t own = std::clamp(files / 2, kOwnFilesMin, kOwnFiles);
+  const auto clients = static_cast<rlim_t>(settings.number(Setting::maxclients));
+  const rlim_t wanted = clients + kOwnFiles;
+  if (files <= own) {
+    return {ErrorCode::resource_exhausted, concat("the system allows ", files, " open files, and this process needs ",
+                                                  own, " for itself; raise the limit (ulimit -n ", wanted, ")")};
+  }
+  const rlim_t possible = files - own;
+  settings.limit_clients(static_cast<int64_t>(std::min<rlim_t>(possible, INT64_MAX)));
+  if (clients <= possible) return {};
+  log.warning(concat("maxclients is ", clients, ", but the system allows ", files, " open files: it is lowered to ",
+                     possible, "; raise the limit (ulimit -n ", wanted, ") or lower maxclients"));
+  return {};
+}
+
+// Which way sockets go.
+void log_sockets(const io::Network& network, const Settings& settings, Log& log) {
+  if (network.has_ring()) return log.info("sockets go by io_uring");
+  const bool unwanted = settings.number(Setting::io_uring) == 0;
+  log.info(concat("sockets go by epoll: ", unwanted ? "io-uring is no" : network.ring_trouble()));
+}
+
+io::HttpResponse page(const Process& process, session::ProcessFigures& figures, std::string_view path, Now now) {
+  constexpr std::string_view kText = "text/plain; charset=utf-8";
+  if (path == "/metrics") {
+    count_files(figures);
+    MetricsWriter writer;
+    process.metrics(now, writer);
+    return {200, "text/plain; version=0.0.4; charset=utf-8", writer.text()};
+  }
+  if (path == "/healthz") {
+    const Status health = process.health(now);
+    return health.ok() ? io::HttpResponse{200, kText, "ok\n"}
+                       : io::HttpResponse{503, kText, concat(health.message(), '\n')};
+  }
+  return {404, kText, "there are /metrics and /healthz\n"};
+}
+
+// Serves HTTP about `process`, unless the settings switch it off.
+Status serve_http(io::Loop& loop, const Settings& settings, const Process& process, session::ProcessFigures& figures,
+                  Log& log) {
+  const std::optional<uint16_t> wanted = settings.http_port();
+  if (!wanted) return {};
+  const Result<uint16_t> port =
+      loop.serve_http({std::string(settings.text(Setting::bind)), *wanted},
+                      [&](std::string_view path, Now now) { return page(process, figures, path, now); });
+  if (!port) return Status(port.status().code(), concat(port.status().message(), " with --http-port"));
+  log.info(concat("HTTP (/metrics, /healthz) at port ", *port));
+  return {};
+}
+
+// The first line of a log file: what runs here.
+std::string introduction(const Settings& settings) {
+  const int64_t port = settings.number(Setting::port);
+  return concat("chainring ", session::kChainringVersion, ": ", role_name(settings.role()), ' ',
+                settings.text(Setting::name), " at ", settings.announced_host(),
+                port == 0 ? ", at a port that the system chooses" : concat(':', port));
+}
+
+// After log rotation by another program.
+void reopen_log(io::Logger& log, const Settings& settings) {
+  const Status reopened = log.reopen();
+  if (!reopened.ok()) return log.warning(reopened.message());
+  log.info(concat(introduction(settings), "; the log was opened anew"));
+}
+
+int fail(const Status& status, Log* log) {
+  if (log != nullptr) log->error(status.message());
+  std::fputs(concat("chainring: ", printable(status.message()), '\n').c_str(), stderr);
+  return kFailed;
+}
+
+}  // namespace
+
+int run_role(const RoleCommand& command, const RoleFactory& make) {
+  Settings settings = command.settings;
+  const std::string log_file(settings.text(Setting::logfile));
+  const auto logger = io::open_logger(
+      {std::string(settings.text(Setting::name)), log_file, io::log_level(settings.text(Setting::loglevel))});
+  if (!logger) return fail(logger.status(), nullptr);
+  io::Logger& log = **logger;
+  Log* const log_beside_stderr = log_file.empty() ? nullptr : &log;
+
+  const rlim_t files = raise_limit(RLIMIT_NOFILE);
+  raise_limit(RLIMIT_MEMLOCK);  // for io_uring
+  io::NetworkOptions network;
+  if (files < (rlim_t{1} << 30)) network.accepts_below = static_cast<int>(files - std::min(files, kFreeFiles));
+  network.keepalive_seconds = static_cast<int>(settings.number(Setting::tcp_keepalive));
+  network.ring = settings.number(Setting::io_uring) != 0;
+  network.local_sockets = settings.number(Setting::local_sockets) != 0;
+  const std::string bind(settings.text(Setting::bind));
+  network.lookup = io::look_up_beside(bind);
+  io::Loop loop(log, network);
+  loop.watch_signals();
+  loop.watch_hangup([&] { reopen_log(log, settings); });
+  log.info(introduction(settings));
+  for (const std::string& warning : command.warnings) log.warning(warning);
+  if (io::is_private_name(bind)) {
+    log.warning(concat("bind: '", bind, kPrivateName));
+  }
+  if (Status fits = fit_clients(settings, files, log); !fits.ok()) return fail(fits, log_beside_stderr);
+  log_sockets(loop.transport(), settings, log);
+
+  SeededRandom random(io::read_entropy());
+  session::ProcessFigures figures;
+  ConfigRewriter rewriter(command.config_file, settings, command.from_environment);
+  session::RoleFacts facts = facts_of_this_process(command.config_file, figures);
+  for (const Setting id : command.from_environment) {
+    append_text(facts.from_environment, facts.from_environment.empty() ? "" : ",",
+                setting_table()[static_cast<size_t>(id)].name);
+  }
+  if (loop.transport().has_ring()) facts.multiplexing_api = "io_uring";
+  if (!command.config_file.empty()) {
+    facts.rewrite_config = [&](const Settings& now) { return rewriter.rewrite(now); };
+  }
+  facts.settings_changed = [&](const Settings& now) {
+    log.set_min_level(io::log_level(now.text(Setting::loglevel)));
+    loop.transport().set_keepalive(static_cast<int>(now.number(Setting::tcp_keepalive)));
+  };
+  const auto role = make(RoleParts{settings, loop.transport(), random, log, std::move(facts)});
+  if (!role) return fail(role.status(), log_beside_stderr);
+  MeasuredProcess process(**role, figures, log, [&] { return serve_http(loop, settings, **role, figures, log); });
+  const Status outcome = loop.run(process);
+  log.write_counts();
+  if (!outcome.ok()) return fail(outcome, log_beside_stderr);
+  log.info("stopped in order");
+  return kDone;
+}
+
+}  // namespace chainring::cli

@@ -1,0 +1,75 @@
+// Plans the processes of `chainring up`: names, ports, directories, configuration files. Pure.
+//
+// Ports (P is the first router's): routers P, P-1, P-2 ...; node nK P+21+K; coordinators from P-78. Each process
+// answers HTTP at its port + 1000. Thread-safety: pure functions.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/settings/settings.h"
+#include "cli/command_line.h"
+
+namespace chainring::cli {
+
+// The size of a cluster and its ports. They are stored in cluster.toml in its directory, so that the next start runs
+// the same cluster.
+struct ClusterShape {
+  // The numbers K of the nodes nK, ascending. A new cluster has 1 to N; nodes may be added and removed later.
+  std::vector<int> nodes = {1, 2, 3};
+  int coordinators = 3;
+  int routers = 1;
+  int copies = 3;
+  uint16_t port = 7379;
+  friend bool operator==(const ClusterShape&, const ClusterShape&) = default;
+};
+
+inline constexpr int kNodesMax = 200;  // for `up`, on one machine
+
+// 1 to `count`.
+[[nodiscard]] std::vector<int> node_numbers(int count);
+
+[[nodiscard]] std::string to_toml(const ClusterShape& shape);
+[[nodiscard]] Result<ClusterShape> shape_from_toml(std::string_view text, const std::string& file);
+
+// The shape for this start. `remembered` comes from cluster.toml. Options that are not given keep the remembered value;
+// an option that contradicts it is an error.
+[[nodiscard]] Result<ClusterShape> resolve_shape(const UpCommand& up, const std::optional<ClusterShape>& remembered);
+
+struct PlannedProcess {
+  Role role;
+  std::string name;
+  uint16_t port;
+  std::string directory;  // belongs to this process alone
+};
+[[nodiscard]] std::string_view role_name(Role role);
+
+// The node nK of a cluster, where K is `number`.
+[[nodiscard]] PlannedProcess planned_node(int number, const ClusterShape& shape, const std::string& directory);
+
+struct ClusterPlan {
+  std::string bind;
+  std::string host;  // the address at which the processes reach each other
+  // In starting order: coordinators, nodes, routers.
+  std::vector<PlannedProcess> processes;
+  ClusterShape shape;
+};
+
+// "node n1 127.0.0.1:7401", as `up` prints it.
+[[nodiscard]] std::string endpoint_line(const ClusterPlan& plan, const PlannedProcess& process);
+
+// `directory` is that of the cluster. Fails when the processes would need overlapping or invalid ports.
+[[nodiscard]] Result<ClusterPlan> plan_cluster(const ClusterShape& shape, const Settings& up,
+                                               const std::string& directory);
+
+// How one process gets its settings: those from the plan, and those given to `up` that its role has. TOML is UTF-8
+// only, but passwords and paths may be any bytes. So values that are not UTF-8 go another way.
+struct ChildSettings {
+  std::string config;                    // the text of its configuration file
+  std::vector<std::string> options;      // "--dir=..."
+  std::vector<std::string> environment;  // secrets, which `ps` must not show: "CHAINRING_REQUIREPASS=..."
+};
+[[nodiscard]] ChildSettings child_settings(const ClusterPlan& plan, const PlannedProcess& process, const UpCommand& up);
+
+}  // namespace chainring::cli

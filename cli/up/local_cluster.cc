@@ -1,0 +1,250 @@
+#include "cli/up/local_cluster.h"
+
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <csignal>
+#include <utility>
+
+#include "base/text.h"
+#include "cli/host/system.h"
+#include "io/directory_lock.h"
+#include "io/net/socket.h"
+
+namespace chainring::cli {
+namespace {
+
+constexpr Micros kFirstRestartDelay = kMicrosPerSecond / 2;
+constexpr Micros kLongestRestartDelay = 30 * kMicrosPerSecond;
+constexpr Micros kStableAfter = 60 * kMicrosPerSecond;  // a child that ran this long restarts after the shortest delay
+constexpr Micros kNodeStopTimeout = 10 * kMicrosPerSecond;
+constexpr size_t kOutputTailBytesMax = 2000;
+
+std::string config_path(const PlannedProcess& process) { return process.directory + "/config.toml"; }
+std::string output_path(const PlannedProcess& process) { return process.directory + "/output"; }
+std::string pid_path(const PlannedProcess& process) { return process.directory + "/pid"; }
+
+// The end of the child's output.
+std::string output_tail(const PlannedProcess& process) {
+  const Result<std::string> output = read_file(output_path(process));
+  if (!output || output->empty()) return concat("see ", process.directory, "/log");
+  const size_t begin = output->size() > kOutputTailBytesMax ? output->size() - kOutputTailBytesMax : 0;
+  std::string words = output->substr(begin);
+  while (!words.empty() && words.back() == '\n') words.pop_back();
+  return words;
+}
+
+// The configuration file has the secrets that count. An inherited variable would override it.
+std::vector<std::string> environment_without_secrets() {
+  std::vector<std::string> kept;
+  for (char** variable = environ; *variable != nullptr; ++variable) {
+    const std::string_view text = *variable;
+    const std::string_view name = text.substr(0, text.find('='));
+    const auto table = setting_table();
+    const bool secret = std::any_of(table.begin(), table.end(), [&](const SettingSpec& spec) {
+      return spec.type == SettingType::secret && name == environment_name(spec);
+    });
+    if (!secret) kept.emplace_back(text);
+  }
+  return kept;
+}
+
+}  // namespace
+
+LocalCluster::LocalCluster(ClusterPlan plan, bool restart, LinePrinter print)
+    : plan_(std::move(plan)), print_(std::move(print)), executable_(own_executable()), restart_(restart) {
+  for (const PlannedProcess& process : plan_.processes) members_.push_back({process});
+}
+
+LocalCluster::~LocalCluster() { kill_all(); }
+
+Status LocalCluster::check_ports() const {
+  for (const PlannedProcess& process : plan_.processes) {
+    if (Status free = check_ports(process); !free.ok()) return free;
+  }
+  return {};
+}
+
+Status LocalCluster::check_ports(const PlannedProcess& process) const {
+  for (const int port : {int{process.port}, process.port + kHttpPortOffset}) {
+    const auto listener = io::open_listener({plan_.bind, static_cast<uint16_t>(port)});
+    if (listener) continue;
+    return Status(listener.status().code(), concat(role_name(process.role), ' ', process.name, ": ",
+                                                   listener.status().message(), " with --port"));
+  }
+  return {};
+}
+
+Status LocalCluster::prepare(const UpCommand& up) {
+  for (Member& member : members_) {
+    if (Status prepared = prepare(member, up); !prepared.ok()) return prepared;
+  }
+  return {};
+}
+
+Status LocalCluster::prepare(Member& member, const UpCommand& up) const {
+  const PlannedProcess& process = member.process;
+  if (Status made = io::make_directory(process.directory); !made.ok()) return made;
+  ChildSettings settings = child_settings(plan_, process, up);
+  if (Status written = write_file(config_path(process), settings.config); !written.ok()) return written;
+  member.options = std::move(settings.options);
+  member.environment = environment_without_secrets();
+  for (std::string& variable : settings.environment) member.environment.push_back(std::move(variable));
+  return write_file(output_path(process), "");
+}
+
+Status LocalCluster::add_node(const PlannedProcess& node, const UpCommand& up, Micros now) {
+  Member member{node};
+  if (Status prepared = prepare(member, up); !prepared.ok()) return prepared;
+  if (Status started = start(member, now); !started.ok()) return started;
+  note_pid(member);
+  plan_.processes.push_back(node);
+  members_.push_back(std::move(member));
+  return {};
+}
+
+void LocalCluster::stop_node(const std::string& name, Micros now) {
+  for (Member& member : members_) {
+    if (member.process.name != name || member.is_leaving()) continue;
+    member.kill_at = now + kNodeStopTimeout;
+    member.restart_at = kNever;
+    if (member.pid != 0) ::kill(member.pid, SIGTERM);
+  }
+  remove_stopped_members();  // it may not be running
+}
+
+bool LocalCluster::has(const std::string& name) const {
+  return std::any_of(members_.begin(), members_.end(), [&](const Member& m) { return m.process.name == name; });
+}
+
+void LocalCluster::remove_stopped_members() {
+  std::erase_if(members_, [](const Member& member) { return member.is_leaving() && member.pid == 0; });
+  std::erase_if(plan_.processes, [&](const PlannedProcess& process) { return !has(process.name); });
+}
+
+void LocalCluster::start_all(Micros now) {
+  for (Member& member : members_) start_or_wait(member, now);
+}
+
+Status LocalCluster::start(Member& member, Micros now) {
+  const PlannedProcess& process = member.process;
+  std::vector<std::string> arguments{"chainring", std::string(role_name(process.role)), "--config",
+                                     config_path(process)};
+  arguments.insert(arguments.end(), member.options.begin(), member.options.end());
+  const Result<pid_t> pid = start_child({executable_, std::move(arguments), member.environment, output_path(process)});
+  if (!pid) return pid.status();
+  member.pid = *pid;
+  member.started_at = now;
+  member.restart_at = kNever;
+  return {};
+}
+
+// The program may be missing while it is built again, and the system may lack processes or space on the disk. The
+// other children serve on, so this one waits.
+bool LocalCluster::start_or_wait(Member& member, Micros now) {
+  const Status started = start(member, now);
+  if (started.ok()) {
+    note_pid(member);
+  } else {
+    start_later(member, started.message(), now);
+  }
+  return started.ok();
+}
+
+void LocalCluster::start_later(Member& member, std::string_view why, Micros now) {
+  member.restart_delay =
+      member.restart_delay == 0 ? kFirstRestartDelay : std::min(2 * member.restart_delay, kLongestRestartDelay);
+  member.restart_at = now + member.restart_delay;
+  print_(concat(role_name(member.process.role), ' ', member.process.name, " will be started again in ",
+                member.restart_delay / kMicrosPerMilli, " ms; ", why));
+}
+
+// The file is for the operator. While it cannot be written, check_child() tries again.
+void LocalCluster::note_pid(Member& member) {
+  const Status noted = write_file(pid_path(member.process), concat(member.pid, '\n'));
+  const bool was_told = std::exchange(member.lacks_pid_file, !noted.ok());
+  if (!noted.ok() && !was_told) print_(concat(noted.message(), "; it is tried again"));
+}
+
+Status LocalCluster::check_children(Micros now) {
+  for (Member& member : members_) {
+    if (Status status = check_child(member, now); !status.ok()) return status;
+  }
+  remove_stopped_members();
+  return {};
+}
+
+Status LocalCluster::check_child(Member& member, Micros now) {
+  const PlannedProcess& process = member.process;
+  if (member.pid != 0) {
+    const pid_t pid = member.pid;
+    const std::optional<ChildExit> end = reap_child(pid);
+    if (!end) {
+      if (member.kill_at <= now) ::kill(pid, SIGKILL);
+      if (member.lacks_pid_file) note_pid(member);
+      return {};
+    }
+    clear_pid(member);
+    if (member.is_leaving()) return {};
+    print_(concat(role_name(process.role), ' ', process.name, " (pid ", pid, ") ", end->text()));
+    return on_child_exit(member, *end, now);
+  }
+  if (member.restart_at > now) return {};
+  if (start_or_wait(member, now)) {
+    print_(concat(role_name(process.role), ' ', process.name, " was started again, pid ", member.pid));
+  }
+  return {};
+}
+
+Status LocalCluster::on_child_exit(Member& member, const ChildExit& end, Micros now) {
+  if (!was_ready_ && !end.by_signal) {
+    return Status(ErrorCode::unavailable,
+                  concat(member.process.name, " could not start: ", output_tail(member.process)));
+  }
+  if (!restart_) return {};
+  if (now - member.started_at >= kStableAfter) member.restart_delay = 0;
+  start_later(member, concat("its log is ", member.process.directory, "/log"), now);
+  return {};
+}
+
+void LocalCluster::clear_pid(Member& member) {
+  member.pid = 0;
+  ::unlink(pid_path(member.process).c_str());
+}
+
+void LocalCluster::signal_all(int number, Role role) {
+  for (const Member& member : members_) {
+    if (member.pid != 0 && member.process.role == role) ::kill(member.pid, number);
+  }
+}
+
+void LocalCluster::signal_all(int number) {
+  for (const Role role : {kCoordinatorRole, kNodeRole, kRouterRole}) signal_all(number, role);
+}
+
+int LocalCluster::count_running(Role role) {
+  int running = 0;
+  for (Member& member : members_) {
+    if (member.pid == 0 || member.process.role != role) continue;
+    if (reap_child(member.pid)) {
+      clear_pid(member);
+    } else {
+      ++running;
+    }
+  }
+  return running;
+}
+
+void LocalCluster::kill_all() {
+  for (const Member& member : members_) {
+    if (member.pid != 0) ::kill(member.pid, SIGKILL);
+  }
+  for (Member& member : members_) {
+    if (member.pid == 0) continue;
+    ::waitpid(member.pid, nullptr, 0);
+    clear_pid(member);
+  }
+}
+
+}  // namespace chainring::cli

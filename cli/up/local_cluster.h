@@ -1,0 +1,89 @@
+// The child processes of `chainring up`: started, watched, started again, and ended.
+//
+// Thread-safety: none; used only on the thread that created it, which is the children's parent. The destructor kills
+// the remaining children.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "base/time.h"
+#include "cli/host/child.h"
+#include "cli/up/cluster_plan.h"
+
+namespace chainring::cli {
+
+using LinePrinter = std::function<void(const std::string& line)>;  // prints a line for the operator
+
+class LocalCluster {
+ public:
+  LocalCluster(ClusterPlan plan, bool restart, LinePrinter print);
+  ~LocalCluster();
+  LocalCluster(const LocalCluster&) = delete;
+  LocalCluster& operator=(const LocalCluster&) = delete;
+
+  [[nodiscard]] const ClusterPlan& plan() const { return plan_; }
+
+  // Whether all ports are free at the moment; the error names the first that is not.
+  [[nodiscard]] Status check_ports() const;
+  [[nodiscard]] Status check_ports(const PlannedProcess& process) const;
+  // Creates directories and configuration files.
+  [[nodiscard]] Status prepare(const UpCommand& up);
+  void start_all(Micros now);
+
+  // Starts one more node, or says why that cannot be done now.
+  [[nodiscard]] Status add_node(const PlannedProcess& node, const UpCommand& up, Micros now);
+  // Asks a node to end, and kills it when it does not end in time. Once it has ended it is no longer in the plan.
+  void stop_node(const std::string& name, Micros now);
+  [[nodiscard]] bool has(const std::string& name) const;
+
+  // Notices children that have ended, and restarts them after a delay. So it does with those that the system could not
+  // start. Returns an error with the child's own output when a child fails before the cluster was ever ready, because
+  // it would fail again.
+  [[nodiscard]] Status check_children(Micros now);
+  void set_ready() { was_ready_ = true; }
+
+  // For an orderly stop: from now on no child is restarted.
+  void stop_restarting() { restart_ = false; }
+  void signal_all(int number, Role role);
+  void signal_all(int number);
+  // How many children of this role run. Children that have ended are noticed, and nothing is printed about them.
+  [[nodiscard]] int count_running(Role role);
+  void kill_all();  // and waits until they have ended
+
+ private:
+  struct Member {
+    PlannedProcess process;
+    // Beside its configuration file; see ChildSettings.
+    std::vector<std::string> options = {};
+    std::vector<std::string> environment = {};
+    pid_t pid = 0;  // 0: not running
+    Micros started_at = 0;
+    Micros restart_delay = 0;  // the delay before the last restart
+    Micros restart_at = kNever;
+    Micros kill_at = kNever;      // set while stop_node() waits for its end
+    bool lacks_pid_file = false;  // it could not be written, and the operator was told
+    [[nodiscard]] bool is_leaving() const { return kill_at != kNever; }
+  };
+
+  [[nodiscard]] Status prepare(Member& member, const UpCommand& up) const;
+  [[nodiscard]] Status start(Member& member, Micros now);
+  bool start_or_wait(Member& member, Micros now);  // whether it runs
+  void start_later(Member& member, std::string_view why, Micros now);
+  void note_pid(Member& member);
+  [[nodiscard]] Status check_child(Member& member, Micros now);
+  void remove_stopped_members();
+  [[nodiscard]] Status on_child_exit(Member& member, const ChildExit& end, Micros now);
+  void clear_pid(Member& member);
+
+  ClusterPlan plan_;
+  const LinePrinter print_;
+  // Where the program lies. After it was built again, or upgraded, the new one is there.
+  const std::string executable_;
+  bool restart_;
+  bool was_ready_ = false;
+  std::vector<Member> members_;  // one for each process of the plan
+};
+
+}  // namespace chainring::cli

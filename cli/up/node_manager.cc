@@ -1,0 +1,183 @@
+#include "cli/up/node_manager.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "cli/cluster/ring_change.h"
+#include "cli/cluster/up_report.h"
+#include "cli/host/system.h"
+#include "cli/up/probe.h"
+
+namespace chainring::cli {
+namespace {
+
+constexpr Micros kRemovalCheckInterval = kMicrosPerSecond / 2;
+
+std::string bulk(std::string_view text) { return concat('$', text.size(), "\r\n", text, "\r\n"); }
+
+// A message may have several lines, but an error reply must be one line.
+std::string error(std::string_view message) {
+  std::string text = concat("-ERR ", message);
+  std::replace(text.begin(), text.end(), '\n', ' ');
+  return text + "\r\n";
+}
+
+std::string error(const Status& status) { return error(status.message()); }
+
+}  // namespace
+
+std::string shape_path(const std::string& directory) { return directory + "/cluster.toml"; }
+std::string peer_secret_path(const std::string& directory) { return directory + "/peer-secret"; }
+
+RemovalStep removal_step(const StatusReport& report, std::string_view node) {
+  const RingChange removal{RingChange::Kind::remove, std::string(node), 0};
+  if (is_under_way(removal, report.reshard)) return RemovalStep::wait;
+  return is_in_effect(removal, report) ? RemovalStep::stop : RemovalStep::stay;
+}
+
+NodeManager::NodeManager(LocalCluster& cluster, UpCommand& up, std::string directory, ClusterShape shape,
+                         LinePrinter print, LinePrinter announce)
+    : cluster_(cluster),
+      up_(up),
+      directory_(std::move(directory)),
+      shape_(std::move(shape)),
+      print_(std::move(print)),
+      announce_(std::move(announce)) {}
+
+std::string NodeManager::answer(std::span<const std::string_view> words, Micros now) {
+  const auto is = [&](size_t i, std::string_view word) { return equals_ignoring_case(words[i], word); };
+  if (words.size() == 1 && is(0, "CLUSTER")) return bulk(describe());
+  if (words.size() == 2 && is(0, "NODE") && is(1, "ADD")) {
+    const Result<std::string> name = add_node(now);
+    return name ? bulk(*name) : error(name.status());
+  }
+  if (words.size() == 3 && is(0, "NODE") && is(1, "RETIRE")) {
+    const Status retired = retire(words[2]);
+    return retired.ok() ? "+OK\r\n" : error(retired);
+  }
+  if (words.size() >= 4 && words.size() % 2 == 0 && is(0, "CONFIG") && is(1, "SET")) {
+    const Status set = set_secrets(words.subspan(2));
+    return set.ok() ? "+OK\r\n" : error(set);
+  }
+  return error("expected CLUSTER, NODE ADD, NODE RETIRE name or CONFIG SET secret value");
+}
+
+Result<ClusterShape> NodeManager::one_more() const {
+  for (int number = 1; number <= kNodesMax; ++number) {
+    if (std::find(shape_.nodes.begin(), shape_.nodes.end(), number) != shape_.nodes.end()) continue;
+    const PlannedProcess node = planned_node(number, shape_, directory_);
+    const bool fits = node.port > shape_.port && node.port + kHttpPortOffset <= 65535;  // no overflow of 16 bits
+    if (!fits || cluster_.has(node.name) || !cluster_.check_ports(node).ok()) continue;
+    ClusterShape shape = shape_;
+    shape.nodes.insert(std::upper_bound(shape.nodes.begin(), shape.nodes.end(), number), number);
+    return shape;
+  }
+  return Status(ErrorCode::resource_exhausted,
+                concat("there is no free name and port for one more of at most ", kNodesMax, " nodes"));
+}
+
+Result<std::string> NodeManager::add_node(Micros now) {
+  const Result<ClusterShape> shape = one_more();
+  if (!shape) return shape.status();
+  const auto added = std::mismatch(shape_.nodes.begin(), shape_.nodes.end(), shape->nodes.begin()).second;
+  const PlannedProcess node = planned_node(*added, shape_, directory_);
+  const ClusterShape before = shape_;
+  if (Status saved = save_shape(*shape); !saved.ok()) return saved;
+  if (Status started = cluster_.add_node(node, up_, now); !started.ok()) {
+    static_cast<void>(save_shape(before));
+    return started;
+  }
+  announce_(endpoint_line(cluster_.plan(), node));
+  return node.name;
+}
+
+Status NodeManager::retire(std::string_view name) {
+  const std::set<std::string> retired{std::string(name)};
+  const ClusterShape rest = shape_without(retired);
+  if (rest.nodes.size() == shape_.nodes.size()) {
+    return Status(ErrorCode::not_found, concat("'", name, "' is no node that runs here"));
+  }
+  if (rest.nodes.empty()) return Status(ErrorCode::invalid_argument, concat(name, " is the last node"));
+  leaving_.insert(std::string(name));
+  ask_at_ = 0;
+  return {};
+}
+
+Status NodeManager::set_secrets(std::span<const std::string_view> pairs) {
+  UpCommand changed = up_;
+  for (size_t i = 0; i < pairs.size(); i += 2) {
+    const SettingSpec* spec = find_setting(pairs[i]);
+    if (spec == nullptr || spec->type != SettingType::secret) {
+      return Status(ErrorCode::invalid_argument, concat("'", pairs[i], "' is no secret"));
+    }
+    if (Status set = changed.settings.set(spec->id, pairs[i + 1]); !set.ok()) return set;
+    changed.given.insert(spec->id);
+  }
+  const std::string file = peer_secret_path(directory_);
+  const std::string_view secret = changed.settings.text(Setting::peer_secret);
+  if (read_file(file).ok() && !secret.empty()) {
+    if (Status written = write_file(file, concat(secret, '\n')); !written.ok()) return written;
+  }
+  up_ = std::move(changed);
+  return {};
+}
+
+std::string NodeManager::describe() const {
+  UpReport report;
+  report.host = cluster_.plan().host;
+  for (const PlannedProcess& process : cluster_.plan().processes) {
+    if (process.role == kRouterRole) report.routers.push_back(process.port);
+    if (process.role == kCoordinatorRole) report.coordinators.push_back(process.port);
+    if (process.role == kNodeRole) report.nodes.push_back(process.name);
+  }
+  return to_json(report);
+}
+
+Status NodeManager::save_shape(ClusterShape shape) {
+  if (Status written = write_file(shape_path(directory_), to_toml(shape)); !written.ok()) return written;
+  shape_ = std::move(shape);
+  return {};
+}
+
+ClusterShape NodeManager::shape_without(const std::set<std::string>& names) const {
+  ClusterShape shape = shape_;
+  std::erase_if(shape.nodes, [&](int number) { return names.contains(planned_node(number, shape_, directory_).name); });
+  return shape;
+}
+
+void NodeManager::check_leaving_nodes(Micros now) {
+  std::erase_if(stopping_, [&](const std::string& name) {
+    if (cluster_.has(name)) return false;
+    print_(concat("node ", name, " has left the ring and was stopped"));
+    return true;
+  });
+  if (leaving_.empty() || now < ask_at_) return;
+  ask_at_ = now + kRemovalCheckInterval;
+  const Result<StatusReport> report =
+      ring_status(cluster_.plan(), std::string(up_.settings.text(Setting::requirepass)));
+  if (!report) return;
+  for (const std::string& name : std::set<std::string>(leaving_)) {
+    const RemovalStep step = removal_step(*report, name);
+    if (step == RemovalStep::wait) continue;
+    leaving_.erase(name);
+    if (step == RemovalStep::stay) continue;
+    if (Status saved = save_shape(shape_without({name})); !saved.ok()) {
+      print_(concat("node ", name, " will be started again the next time: ", saved.message()));
+    }
+    cluster_.stop_node(name, now);
+    stopping_.insert(name);
+  }
+}
+
+void NodeManager::save_for_next_start() {
+  ClusterShape shape = shape_without(leaving_);
+  const Result<StatusReport> report =
+      ring_status(cluster_.plan(), std::string(up_.settings.text(Setting::requirepass)));
+  if (report && report->copies > 0) shape.copies = static_cast<int>(report->copies);
+  if (shape == shape_) return;
+  if (Status saved = save_shape(std::move(shape)); !saved.ok()) {
+    print_(concat("the change of the cluster's shape is forgotten: ", saved.message()));
+  }
+}
+
+}  // namespace chainring::cli

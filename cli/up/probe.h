@@ -1,0 +1,22 @@
+// Checks from outside, as a client, whether a cluster serves. All functions block for a bounded time.
+#pragma once
+
+#include <string>
+
+#include "cli/cluster/status_report.h"
+#include "cli/up/cluster_plan.h"
+
+namespace chainring::cli {
+
+// What the cluster still waits for. It is empty when all nodes are up, all slots are served, every router answers, and
+// a key could be written, read and removed.
+[[nodiscard]] WaitReason probe_cluster(const ClusterPlan& plan, const std::string& password);
+
+// The status from the first router that answers.
+[[nodiscard]] Result<StatusReport> ring_status(const ClusterPlan& plan, const std::string& password);
+
+// Tells the cluster that all its processes stop now [orderly-stop], through the first router or else coordinator that
+// answers.
+[[nodiscard]] Status announce_shutdown(const ClusterPlan& plan, const std::string& password);
+
+}  // namespace chainring::cli

@@ -1,0 +1,43 @@
+// Which keys a cache gives up when its memory is full: Redis' policies by name. Behind LRU and LFU is one algorithm of
+// our own (engine/eviction/recency.h).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+namespace chainring::engine {
+
+enum class EvictionPolicy : uint8_t {
+  noeviction = 0,
+  allkeys_lru = 1,
+  volatile_lru = 2,  // volatile: only keys with a deadline
+  allkeys_lfu = 3,
+  volatile_lfu = 4,
+  allkeys_random = 5,
+  volatile_random = 6,
+  volatile_ttl = 7,  // those with the earliest deadlines first
+};
+// Redis' settings of these names.
+struct EvictionSettings {
+  EvictionPolicy policy = EvictionPolicy::noeviction;
+  uint32_t samples = 5;  // keys that are looked at for each one that goes
+  uint32_t lfu_log_factor = 10;
+  uint32_t lfu_decay_minutes = 1;
+  bool compresses = true;  // `compress-strings`
+};
+
+[[nodiscard]] std::string_view policy_name(EvictionPolicy policy);  // "allkeys-lru"
+[[nodiscard]] std::optional<EvictionPolicy> parse_policy(std::string_view name);
+[[nodiscard]] constexpr bool spares_keys_without_deadline(EvictionPolicy policy) {
+  return policy == EvictionPolicy::volatile_lru || policy == EvictionPolicy::volatile_lfu ||
+         policy == EvictionPolicy::volatile_random || policy == EvictionPolicy::volatile_ttl;
+}
+[[nodiscard]] constexpr bool uses_recency(EvictionPolicy policy) {
+  return policy == EvictionPolicy::allkeys_lru || policy == EvictionPolicy::volatile_lru;
+}
+[[nodiscard]] constexpr bool counts_frequency(EvictionPolicy policy) {
+  return policy == EvictionPolicy::allkeys_lfu || policy == EvictionPolicy::volatile_lfu;
+}
+
+}  // namespace chainring::engine

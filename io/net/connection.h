@@ -1,0 +1,97 @@
+// One socket of the Network with its buffers. Internal to io.
+//
+// Thread-safety: none; belongs to its Network.
+#pragma once
+
+#include <sys/types.h>
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "base/fifo.h"
+#include "base/shared_bytes.h"
+#include "base/time.h"
+#include "base/world/transport.h"
+#include "io/fd.h"
+#include "io/net/read_buffer.h"
+#include "io/poller.h"
+
+namespace chainring::io {
+
+class Network;
+
+class Connection {
+ public:
+  enum class State {
+    connecting,
+    open,
+    flushing,   // close_after_flush(): output is leaving
+    lingering,  // all output is sent; further input is discarded, so that no reset overtakes the last reply
+    closed,     // kept until the end of the turn, because views of its input are still valid
+  };
+  enum class Received { bytes, nothing, end, failed };
+  enum class Sent { all, part, failed };
+
+  Connection(Network& network, ConnId own_id, Fd socket, std::string peer, State first_state)
+      : owner(network), id(own_id), fd(std::move(socket)), peer_name(std::move(peer)), state(first_state) {}
+
+  // Whether its process may still use the id.
+  [[nodiscard]] bool alive() const { return state == State::open || state == State::connecting; }
+  [[nodiscard]] size_t unsent() const { return sealed_bytes_ + output.size() - sent; }
+  // The waiting bytes that the next send takes.
+  [[nodiscard]] std::string_view next_output() const;
+  // Puts the bytes behind all waiting output, without a copy where they can be shared.
+  void append_shared(std::string_view bytes);
+  // How much memory the next receive() may add to the input buffer.
+  [[nodiscard]] size_t growth() const { return input.capacity_for(wanted_space()) - input.capacity(); }
+
+  // One recv() into the input buffer. Its size adapts to how much this connection has lately received at once.
+  Received receive(BlockPool& pool);
+  // Adds bytes that were received already, `count` of them, in a block that is this connection's from now on.
+  void take(Block block, size_t count, BlockPool& pool);
+  // One recv() whose bytes are dropped.
+  Received discard();
+  // Begins a new `output`, so that the present one need not be copied to grow.
+  void seal_output();
+  // One send() of next_output().
+  Sent send();
+  // The system took so many bytes of the waiting output, or there was an error: an errno, negative.
+  Sent note_sent(ssize_t result);
+  // See Transport::backlog_sent().
+  [[nodiscard]] uint64_t backlog_sent() const { return backlog_sent_; }
+
+  Network& owner;
+  const ConnId id;
+  Fd fd;
+  const std::string peer_name;
+  State state;
+  std::unique_ptr<Watch> watch;  // nullptr until something is to be watched for
+  ReadBuffer input;
+  Block held;  // what the ring received after set_reading(false); no part of the input yet
+  size_t held_bytes = 0;
+  std::string output;        // leaves behind the sealed parts
+  size_t sent = 0;           // of the first sealed part, or else of `output`
+  Micros deadline = kNever;  // for connecting, flushing and lingering
+  bool reading = true;
+  bool wants_input = false;  // reading, or waiting for the end of what is to be discarded
+  bool receiving = false;    // a receive by the ring is asked for, or under way
+  bool in_flush_list = false;
+  bool in_emptied_list = false;
+  bool awaits_drained = false;  // more than kOutputLowWater bytes were waiting: a `drained` event must follow
+  bool waits_for_writable = false;
+  bool half_close_allowed = false;
+  bool peer_ended = false;        // the peer closed its sending side, and may still read our output
+  uint64_t input_event_turn = 0;  // the turn for which an `input` event is already queued
+
+ private:
+  [[nodiscard]] size_t wanted_space() const { return input.size() == 0 ? read_bytes_ : read_bytes_ / 4; }
+
+  Fifo<SharedBytes> sealed_;  // output that is never moved again
+  size_t sealed_bytes_ = 0;
+  size_t read_bytes_ = kBlockBytesMin;
+  uint64_t backlog_sent_ = 0;
+  bool has_backlog_ = false;  // as of the last send()
+};
+
+}  // namespace chainring::io

@@ -1,0 +1,540 @@
+#include "io/net/network.h"
+
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+
+#include "base/check.h"
+#include "base/text.h"
+#include "io/net/local_socket.h"
+#include "io/real_clock.h"
+
+namespace chainring::io {
+namespace {
+
+constexpr int kAcceptedPerTurnMax = 64;
+constexpr int kSurplusPerTurnMax = 2;  // of one listener; they are closed at the end of the turn
+constexpr Micros kAcceptPause = 100 * kMicrosPerMilli;
+constexpr Micros kAcceptWarningInterval = 10 * kMicrosPerSecond;
+constexpr Micros kConnectTimeout = 5 * kMicrosPerSecond;
+constexpr Micros kFlushTimeout = 5 * kMicrosPerSecond;
+constexpr Micros kLingerTimeout = 1 * kMicrosPerSecond;
+constexpr size_t kSpareOutputsMax = 64;
+constexpr size_t kSpareOutputBytesMax = 64 * 1024;
+const size_t kInlineCapacity = std::string().capacity();
+
+// Whether accept() failed because the system has no room for one more connection.
+bool lacks_resources(int error) { return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM; }
+
+constexpr unsigned kIndexBits = 24;
+constexpr uint64_t kIndexMask = (uint64_t{1} << kIndexBits) - 1;
+
+}  // namespace
+
+Network::Network(Poller& poller, Log& log, const NetworkOptions& options)
+    : poller_(poller),
+      log_(log),
+      options_(options),
+      now_(read_mono()),
+      resolver_(options.lookup),
+      resolved_watch_(poller, resolver_.fd(), &Network::on_resolved, this) {
+  resolved_watch_.start(EPOLLIN);
+  open_ring();
+}
+
+Network::~Network() = default;
+
+// ---- turns of the loop
+
+Micros Network::next_deadline() const {
+  return deadlines_.empty() ? accept_again_at_ : std::min(deadlines_.top().at, accept_again_at_);
+}
+
+std::span<const NetEvent> Network::begin_turn(Micros now) {
+  now_ = now;
+  ++turn_;
+  if (now >= accept_again_at_) resume_accepting();
+  while (!deadlines_.empty() && deadlines_.top().at <= now) {
+    const Deadline due = deadlines_.top();
+    deadlines_.pop();
+    Connection* connection = find_any(due.conn);
+    if (connection != nullptr && connection->deadline == due.at) on_deadline(*connection);
+  }
+  turn_events_.clear();
+  turn_events_.swap(pending_events_);
+  return turn_events_;
+}
+
+void Network::finish_turn() {
+  for (Connection* connection : to_flush_) {
+    connection->in_flush_list = false;
+    if (connection->output.size() > kCopiedBytesMax) connection->seal_output();
+    // What is to follow a send, beyond the next turn, is not left to the ring: wait() would not return because of it.
+    const bool by_ring = ring_ != nullptr && connection->state == Connection::State::open &&
+                         !connection->waits_for_writable && !connection->awaits_drained && connection->unsent() > 0 &&
+                         connection->unsent() <= kOutputLowWater;
+    if (by_ring) {
+      leaving_.push_back({connection, 0});
+    } else if (connection->state != Connection::State::closed) {
+      flush(*connection);
+    }
+  }
+  to_flush_.clear();
+  for (Connection* connection : emptied_) {
+    connection->in_emptied_list = false;
+    if (connection->state != Connection::State::closed) release_input(*connection);
+  }
+  emptied_.clear();
+  closed_.clear();
+}
+
+// ---- listening
+
+Result<uint16_t> Network::listen(const Address& address) {
+  Result<Listener> listener = open_listener(address);
+  if (!listener) return listener.status();
+  const uint16_t port = listener->port;
+  if (options_.local_sockets) {
+    if (Fd local = listen_locally(listener->bound); local.is_open()) accept_from(std::move(local));
+  }
+  accept_from(std::move(listener->fd));
+  return port;
+}
+
+void Network::accept_from(Fd listener) {
+  auto socket = std::make_unique<ListenSocket>(ListenSocket{*this, std::move(listener), nullptr});
+  socket->watch = std::make_unique<Watch>(poller_, socket->fd.number(), &Network::on_acceptable, socket.get());
+  socket->watch->start(EPOLLIN);
+  listeners_.push_back(std::move(socket));
+}
+
+void Network::on_acceptable(void* listen_socket, uint32_t) {
+  auto& socket = *static_cast<ListenSocket*>(listen_socket);
+  socket.owner.accept_pending(socket);
+}
+
+void Network::accept_pending(ListenSocket& socket) {
+  int surplus = 0;
+  for (int i = 0; i < kAcceptedPerTurnMax && surplus < kSurplusPerTurnMax; ++i) {
+    std::optional<Accepted> accepted = accept_one(socket.fd.number(), options_.keepalive_seconds);
+    if (!accepted) {
+      if (errno == EAGAIN || errno == EWOULDBLOCK) return;
+      if (lacks_resources(errno)) return pause_accepting(errno);
+      continue;  // an error of the new connection, which is gone (accept(2), "Error handling")
+    }
+    Connection& connection = add(std::move(accepted->fd), std::move(accepted->peer), Connection::State::open);
+    if (is_surplus(connection)) ++surplus;
+    watch_readable(connection, true);
+    queue_event(NetEvent::Kind::accepted, connection.id);
+  }
+}
+
+// A listener that cannot accept stays ready. Without this pause the loop would spin.
+void Network::pause_accepting(int error) {
+  for (const auto& socket : listeners_) socket->watch->stop();
+  accept_again_at_ = now_ + kAcceptPause;
+  if (now_ < next_accept_warning_at_) return;
+  next_accept_warning_at_ = now_ + kAcceptWarningInterval;
+  const bool lacks_files = error == EMFILE || error == ENFILE;
+  log_.warning(concat("cannot accept connections for now: ", std::strerror(error),
+                      lacks_files ? "; raise the limit of open files (ulimit -n) or lower maxclients" : ""));
+}
+
+void Network::resume_accepting() {
+  accept_again_at_ = kNever;
+  for (const auto& socket : listeners_) socket->watch->start(EPOLLIN);
+}
+
+// ---- connecting
+
+ConnId Network::connect(const Address& address) {
+  Connection& connection = add(Fd(), concat(address.host, ':', address.port), Connection::State::connecting);
+  const ConnId id = connection.id;
+  set_deadline(connection, kConnectTimeout);
+  if (const std::optional<SocketAddress> found = find_address(address)) {
+    dial(connection, *found);
+  } else {
+    std::erase_if(unresolved_, [&](const Unresolved& waiting) { return find(waiting.conn) == nullptr; });
+    unresolved_.push_back({id, address});
+  }
+  return id;
+}
+
+// nullopt while the name is being looked up.
+std::optional<SocketAddress> Network::find_address(const Address& address) {
+  if (const std::optional<SocketAddress> numeric = numeric_address(address)) return numeric;
+  const HostCache::Found found = hosts_.find(address.host, now_);
+  if (found.look_up) resolver_.look_up(address.host);
+  if (!found.address) return std::nullopt;
+  return with_port(*found.address, address.port);
+}
+
+void Network::on_resolved(void* network, uint32_t) { static_cast<Network*>(network)->take_resolved(); }
+
+void Network::take_resolved() {
+  for (const Resolver::Answer& answer : resolver_.take_answers()) {
+    if (hosts_.on_answer(answer.host, answer.address, now_)) {
+      if (answer.address) {
+        log_.info(concat("the host '", answer.host, "' is found again"));
+      } else {
+        log_.warning(answer.address.status().message());
+      }
+    }
+    std::erase_if(unresolved_, [&](const Unresolved& waiting) {
+      if (waiting.to.host != answer.host) return false;
+      Connection* connection = find(waiting.conn);
+      if (connection == nullptr) return true;
+      if (answer.address) {
+        dial(*connection, with_port(*answer.address, waiting.to.port));
+      } else {
+        close_with_event(*connection);
+      }
+      return true;
+    });
+  }
+}
+
+void Network::dial(Connection& connection, const SocketAddress& address) {
+  Fd local = options_.local_sockets ? connect_locally(address) : Fd();
+  Result<Fd> fd = local.is_open() ? Result<Fd>(std::move(local)) : begin_connect(address);
+  if (!fd) {
+    log_.debug(fd.status().message());
+    return close_with_event(connection);
+  }
+  connection.fd = *std::move(fd);
+  watch_writable(connection, true);
+}
+
+void Network::finish_connect(Connection& connection) {
+  if (!is_connected(connection.fd.number())) return close_with_event(connection);
+  connection.state = Connection::State::open;
+  connection.deadline = kNever;
+  connection.waits_for_writable = false;
+  watch_readable(connection, connection.reading);
+  queue_event(NetEvent::Kind::connected, connection.id);
+  if (connection.unsent() > 0) flush(connection);
+}
+
+// ---- input
+
+void Network::on_ready(void* context, uint32_t events) {
+  auto& connection = *static_cast<Connection*>(context);
+  Network& network = connection.owner;
+  if (connection.state == Connection::State::connecting) return network.finish_connect(connection);
+  const bool failed = (events & (EPOLLERR | EPOLLHUP)) != 0;
+  if (connection.peer_ended && failed) return network.close_with_event(connection);
+  if ((events & EPOLLIN) != 0) network.receive(connection);
+  if (connection.state == Connection::State::closed || !connection.waits_for_writable) return;
+  if (!failed && (events & EPOLLOUT) == 0) return;
+  network.watch_writable(connection, false);
+  network.flush(connection);
+}
+
+void Network::receive(Connection& connection) {
+  if (connection.state != Connection::State::open) return on_discarded(connection, connection.discard());
+  if (!has_room_for_input(connection)) return;
+  const size_t capacity_before = connection.input.capacity();
+  const Connection::Received received = connection.receive(pool_);
+  input_capacity_ += connection.input.capacity() - capacity_before;
+  on_received(connection, received);
+}
+
+// Closes the connection when there is none.
+bool Network::has_room_for_input(Connection& connection) {
+  if (input_capacity_ + connection.growth() <= options_.input_bytes_max) return true;
+  log_.stranger_warning(concat("closing the connection of ", connection.peer_name,
+                               ": the input of all connections reached ", options_.input_bytes_max, " bytes"));
+  close_with_event(connection);
+  return false;
+}
+
+void Network::on_received(Connection& connection, Connection::Received received) {
+  switch (received) {
+    case Connection::Received::bytes:
+      queue_input_event(connection);
+      break;
+    case Connection::Received::nothing:
+      release_input(connection);
+      break;
+    case Connection::Received::end:
+      on_input_end(connection);
+      break;
+    case Connection::Received::failed:
+      close_with_event(connection);
+      break;
+  }
+}
+
+void Network::on_input_end(Connection& connection) {
+  if (!connection.half_close_allowed) return close_with_event(connection);
+  connection.peer_ended = true;
+  update_watch(connection);
+  queue_event(NetEvent::Kind::ended, connection.id);
+}
+
+void Network::allow_half_close(ConnId conn, bool allowed) {
+  Connection* connection = find(conn);
+  if (connection == nullptr) return;
+  connection->half_close_allowed = allowed;
+  if (!allowed && connection->peer_ended) close_with_event(*connection);
+}
+
+void Network::on_discarded(Connection& connection, Connection::Received received) {
+  if (received == Connection::Received::bytes || received == Connection::Received::nothing) return;
+  const bool failed = received == Connection::Received::failed;
+  if (failed || connection.state == Connection::State::lingering) return close_silently(connection);
+  connection.peer_ended = true;  // the peer may have closed only its sending side, and still read our output
+  update_watch(connection);
+}
+
+std::string_view Network::input(ConnId conn) const {
+  const Connection* connection = find(conn);
+  return connection == nullptr ? std::string_view() : connection->input.bytes();
+}
+
+void Network::consume(ConnId conn, size_t bytes) {
+  Connection* connection = find(conn);
+  if (connection == nullptr) {
+    ASSERT(bytes == 0, "a dead connection has no input to consume");
+    return;
+  }
+  connection->input.consume(bytes);
+  if (connection->input.size() > 0 || connection->in_emptied_list) return;
+  connection->in_emptied_list = true;
+  emptied_.push_back(connection);
+}
+
+void Network::set_reading(ConnId conn, bool reading) {
+  Connection* connection = find(conn);
+  if (connection == nullptr || connection->reading == reading) return;
+  connection->reading = reading;
+  if (connection->state == Connection::State::open) watch_readable(*connection, reading);
+  if (reading && connection->input.size() + connection->held_bytes > 0) queue_input_event(*connection);
+}
+
+void Network::release_input(Connection& connection) {
+  const size_t capacity_before = connection.input.capacity();
+  connection.input.release_if_empty(pool_);
+  input_capacity_ -= capacity_before - connection.input.capacity();
+}
+
+// ---- output
+
+std::string* Network::output(ConnId conn) {
+  Connection* connection = find(conn);
+  if (connection == nullptr) return nullptr;
+  if (connection->output.capacity() <= kInlineCapacity && connection->output.empty() && !spare_outputs_.empty()) {
+    connection->output = std::move(spare_outputs_.back());
+    spare_outputs_.pop_back();
+  }
+  schedule_flush(*connection);
+  return &connection->output;
+}
+
+void Network::write(ConnId conn, std::string_view bytes) {
+  std::string* const out = output(conn);
+  if (out == nullptr) return;
+  if (bytes.size() > kCopiedBytesMax) return find(conn)->append_shared(bytes);
+  out->append(bytes);
+}
+
+size_t Network::unsent(ConnId conn) const {
+  const Connection* connection = find(conn);
+  return connection == nullptr ? 0 : connection->unsent();
+}
+
+uint64_t Network::backlog_sent(ConnId conn) const {
+  const Connection* connection = find(conn);
+  return connection == nullptr ? 0 : connection->backlog_sent();
+}
+
+bool Network::is_surplus(const Connection& connection) const {
+  return connection.fd.number() >= options_.accepts_below;
+}
+
+bool Network::is_surplus(ConnId conn) const {
+  const Connection* connection = find(conn);
+  return connection != nullptr && is_surplus(*connection);
+}
+
+void Network::flush(Connection& connection) {
+  if (connection.state == Connection::State::connecting || connection.waits_for_writable) return;
+  if (connection.unsent() == 0) return on_output_sent(connection);
+  const size_t unsent = connection.unsent();
+  if (unsent > kOutputLowWater) connection.awaits_drained = true;
+  on_sent(connection, unsent, connection.send());
+}
+
+void Network::on_sent(Connection& connection, size_t unsent_before, Connection::Sent sent) {
+  switch (sent) {
+    case Connection::Sent::all:
+      return on_output_sent(connection);
+    case Connection::Sent::part:
+      if (connection.state == Connection::State::flushing && connection.unsent() < unsent_before) {
+        set_deadline(connection, kFlushTimeout);  // the other end still reads
+      }
+      return watch_writable(connection, true);
+    case Connection::Sent::failed:
+      return close_with_event(connection);
+  }
+}
+
+void Network::on_output_sent(Connection& connection) {
+  recycle_output(connection);
+  if (connection.state == Connection::State::flushing) return begin_lingering_close(connection);
+  if (!connection.awaits_drained) return;
+  connection.awaits_drained = false;
+  queue_event(NetEvent::Kind::drained, connection.id);
+}
+
+// A connection without waiting output keeps no buffer.
+void Network::recycle_output(Connection& connection) {
+  connection.output.clear();
+  connection.sent = 0;
+  const size_t capacity = connection.output.capacity();
+  if (capacity > kSpareOutputBytesMax || spare_outputs_.size() >= kSpareOutputsMax) {
+    std::string().swap(connection.output);
+  } else if (capacity > kInlineCapacity) {
+    spare_outputs_.push_back(std::move(connection.output));
+    connection.output = std::string();
+  }
+}
+
+// ---- closing
+
+void Network::close(ConnId conn) {
+  if (Connection* connection = find(conn); connection != nullptr) close_silently(*connection);
+}
+
+void Network::close_after_flush(ConnId conn) {
+  Connection* connection = find(conn);
+  if (connection == nullptr) return;
+  if (connection->state == Connection::State::connecting) return close_silently(*connection);
+  connection->state = Connection::State::flushing;
+  watch_readable(*connection, true);
+  set_deadline(*connection, kFlushTimeout);
+  schedule_flush(*connection);
+}
+
+// Closing a socket with unread input sends a reset, which can destroy our last reply before the other end has read it.
+// So the sending side is closed first, and further input is read and discarded for a while.
+void Network::begin_lingering_close(Connection& connection) {
+  connection.state = Connection::State::lingering;
+  if (is_surplus(connection)) {  // it gets no time, as others need its descriptor
+    static_cast<void>(connection.discard());
+    return close_silently(connection);
+  }
+  if (connection.peer_ended || ::shutdown(connection.fd.number(), SHUT_WR) != 0) return close_silently(connection);
+  set_deadline(connection, kLingerTimeout);
+}
+
+void Network::on_deadline(Connection& connection) {
+  if (connection.state == Connection::State::connecting) {
+    close_with_event(connection);
+  } else {
+    close_silently(connection);
+  }
+}
+
+void Network::close_with_event(Connection& connection) {
+  if (connection.alive()) queue_event(NetEvent::Kind::closed, connection.id);
+  close_silently(connection);
+}
+
+void Network::close_silently(Connection& connection) {
+  connection.state = Connection::State::closed;
+  if (connection.receiving) to_cancel_.push_back(connection.id);
+  connection.watch.reset();
+  connection.fd.reset();
+  input_capacity_ -= connection.input.capacity();
+  const auto index = static_cast<uint32_t>(connection.id & kIndexMask);
+  closed_.push_back(std::move(connections_[index]));
+  free_indices_.push_back(index);
+}
+
+std::string Network::peer_name(ConnId conn) const {
+  const Connection* connection = find(conn);
+  return connection == nullptr ? std::string() : connection->peer_name;
+}
+
+// ---- bookkeeping
+
+Connection& Network::add(Fd fd, std::string peer, Connection::State state) {
+  if (free_indices_.empty()) {
+    ASSERT(connections_.size() <= kIndexMask, "the system has fewer file descriptors than this");
+    free_indices_.push_back(static_cast<uint32_t>(connections_.size()));
+    connections_.emplace_back();
+  }
+  const uint32_t index = free_indices_.back();
+  free_indices_.pop_back();
+  const ConnId id = (next_serial_++ << kIndexBits) | index;
+  connections_[index] = std::make_unique<Connection>(*this, id, std::move(fd), std::move(peer), state);
+  return *connections_[index];
+}
+
+Connection* Network::find_any(ConnId conn) const {
+  const uint64_t index = conn & kIndexMask;
+  if (index >= connections_.size()) return nullptr;
+  Connection* connection = connections_[index].get();
+  return connection != nullptr && connection->id == conn ? connection : nullptr;
+}
+
+Connection* Network::find(ConnId conn) const {
+  Connection* connection = find_any(conn);
+  return connection != nullptr && connection->alive() ? connection : nullptr;
+}
+
+void Network::queue_event(NetEvent::Kind kind, ConnId conn) { pending_events_.push_back(NetEvent{kind, conn}); }
+
+void Network::queue_input_event(Connection& connection) {
+  if (connection.input_event_turn == turn_) return;  // already queued
+  connection.input_event_turn = turn_;
+  queue_event(NetEvent::Kind::input, connection.id);
+}
+
+void Network::schedule_flush(Connection& connection) {
+  if (connection.in_flush_list) return;
+  connection.in_flush_list = true;
+  to_flush_.push_back(&connection);
+}
+
+void Network::watch_readable(Connection& connection, bool wanted) {
+  connection.wants_input = wanted;
+  update_watch(connection);
+}
+
+void Network::watch_writable(Connection& connection, bool wanted) {
+  connection.waits_for_writable = wanted;
+  update_watch(connection);
+}
+
+// A socket at its end stays readable, so that the loop would spin: from then on only failures are watched for, which
+// the system always tells.
+void Network::update_watch(Connection& connection) {
+  const bool connecting = connection.state == Connection::State::connecting;
+  const bool receives = connection.wants_input && !connection.peer_ended && !connecting;
+  if (receives && ring_ != nullptr && !connection.receiving) {
+    connection.receiving = true;
+    to_receive_.push_back(connection.id);
+  }
+  uint32_t events = 0;
+  if (connection.waits_for_writable) events |= EPOLLOUT;
+  if (receives && ring_ == nullptr) events |= EPOLLIN;
+  if (events == 0 && !connection.peer_ended) {
+    if (connection.watch != nullptr) connection.watch->stop();
+    return;
+  }
+  if (connection.watch == nullptr) {
+    connection.watch = std::make_unique<Watch>(poller_, connection.fd.number(), &Network::on_ready, &connection);
+  }
+  connection.watch->start(events);
+}
+
+void Network::set_deadline(Connection& connection, Micros delay) {
+  connection.deadline = now_ + delay;
+  deadlines_.push(Deadline{connection.deadline, connection.id});
+}
+
+}  // namespace chainring::io

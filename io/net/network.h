@@ -1,0 +1,197 @@
+// The Transport (base/world/transport.h) of one event loop, over TCP sockets, and Unix sockets within a machine.
+//
+// wait() reads the sockets that are ready. The loop then collects the events, and after the process' turn it tells the
+// Network to write all output. So each connection is read from once and written to once in a turn.
+//
+// Open connections go by a SocketRing where the system has one: all that is to be sent leaves with the next wait(), by
+// the same system call. Everything else, and all where there is no ring, goes by the Poller.
+// Thread-safety: none; belongs to one Loop.
+#pragma once
+
+#include <queue>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/time.h"
+#include "base/world/process.h"
+#include "base/world/transport.h"
+#include "io/net/block_pool.h"
+#include "io/net/connection.h"
+#include "io/net/host_cache.h"
+#include "io/net/resolver.h"
+#include "io/net/socket.h"
+#include "io/net/socket_ring.h"
+#include "io/poller.h"
+
+namespace chainring::io {
+
+struct NetworkOptions {
+  // Memory for the input of all connections. A connection that would exceed it is closed. This most likely hits the
+  // connection with the longest unfinished request. Processes have lower limits for each client.
+  size_t input_bytes_max = size_t{4} << 30;
+  // After how many silent seconds a connection is probed (TCP keep-alive); 0: never.
+  int keepalive_seconds = 300;
+  // Whether to use io_uring where the system has it.
+  bool ring = true;
+  // Whether to use Unix sockets within the machine (io/net/local_socket.h).
+  bool local_sockets = true;
+  // An accepted connection whose descriptor is not below this is surplus: see Transport::is_surplus(). The system gives
+  // the lowest free number, so that as many are always left for files, other processes and HTTP.
+  int accepts_below = 1 << 30;
+  // Finds the addresses of host names, on threads beside the loop.
+  HostLookup lookup = look_up_host;
+};
+
+class Network final : public Transport {
+ public:
+  // `poller` and `log` outlive it.
+  Network(Poller& poller, Log& log, const NetworkOptions& options);
+  ~Network() override;
+  Network(const Network&) = delete;
+  Network& operator=(const Network&) = delete;
+
+  // See NetworkOptions; for connections that are accepted from now on.
+  void set_keepalive(int seconds) { options_.keepalive_seconds = seconds; }
+
+  // For the loop. A turn is wait(), begin_turn(), the process' turn, and finish_turn().
+  // Waits for anything that the Poller watches, and for these connections.
+  void wait(Micros at_most);
+  [[nodiscard]] bool has_ring() const { return ring_ != nullptr; }
+  // Why there is none, although the options ask for it.
+  [[nodiscard]] const std::string& ring_trouble() const { return ring_trouble_; }
+  // Whether events are waiting already, so that the loop must not wait for sockets.
+  [[nodiscard]] bool has_events() const { return !pending_events_.empty(); }
+  // The latest time for the next turn, because of the network's own deadlines.
+  [[nodiscard]] Micros next_deadline() const;
+  // All events since the last call. Lifetime: until the next call.
+  [[nodiscard]] std::span<const NetEvent> begin_turn(Micros now);
+  void finish_turn();
+
+  [[nodiscard]] Result<uint16_t> listen(const Address& address) override;
+  void stop_listening() override { listeners_.clear(); }
+  ConnId connect(const Address& address) override;
+  [[nodiscard]] std::string_view input(ConnId conn) const override;
+  void consume(ConnId conn, size_t bytes) override;
+  [[nodiscard]] std::string* output(ConnId conn) override;
+  void write(ConnId conn, std::string_view bytes) override;
+  [[nodiscard]] size_t unsent(ConnId conn) const override;
+  [[nodiscard]] uint64_t backlog_sent(ConnId conn) const override;
+  [[nodiscard]] bool is_surplus(ConnId conn) const override;
+  void set_reading(ConnId conn, bool reading) override;
+  void allow_half_close(ConnId conn, bool allowed) override;
+  void close(ConnId conn) override;
+  void close_after_flush(ConnId conn) override;
+  [[nodiscard]] std::string peer_name(ConnId conn) const override;
+
+  // The memory for input of all connections together; for tests and INFO.
+  [[nodiscard]] size_t input_capacity() const { return input_capacity_; }
+
+ private:
+  struct ListenSocket {
+    Network& owner;
+    Fd fd;
+    std::unique_ptr<Watch> watch;
+  };
+  // A connection whose host is being looked up.
+  struct Unresolved {
+    ConnId conn;
+    Address to;
+  };
+  struct Deadline {
+    Micros at;
+    ConnId conn;
+    bool operator>(const Deadline& other) const { return at > other.at; }
+  };
+
+  // Output that leaves with the next wait(), which follows each finish_turn().
+  struct Leaving {
+    Connection* connection;
+    ssize_t result;  // as of Connection::note_sent()
+  };
+
+  static void on_acceptable(void* listen_socket, uint32_t events);
+  static void on_ready(void* connection, uint32_t events);
+  static void on_resolved(void* network, uint32_t events);
+
+  // network_ring.cc
+  void open_ring();
+  void leave_ring();
+  void ask_ring();
+  void take_from_ring();
+  void on_ring_received(SocketRing::Received& received);
+  void take_block(Connection& connection, Block block, size_t count);
+
+  void accept_from(Fd listener);
+  void accept_pending(ListenSocket& socket);
+  void pause_accepting(int error);
+  void resume_accepting();
+  void receive(Connection& connection);
+  [[nodiscard]] bool has_room_for_input(Connection& connection);
+  void on_received(Connection& connection, Connection::Received received);
+  void on_input_end(Connection& connection);
+  void on_discarded(Connection& connection, Connection::Received received);
+  [[nodiscard]] std::optional<SocketAddress> find_address(const Address& address);
+  void take_resolved();
+  void dial(Connection& connection, const SocketAddress& address);
+  void finish_connect(Connection& connection);
+  void flush(Connection& connection);
+  void on_sent(Connection& connection, size_t unsent_before, Connection::Sent sent);
+  void on_output_sent(Connection& connection);
+  void begin_lingering_close(Connection& connection);
+  void on_deadline(Connection& connection);
+
+  Connection& add(Fd fd, std::string peer, Connection::State state);
+  [[nodiscard]] bool is_surplus(const Connection& connection) const;
+  [[nodiscard]] Connection* find_any(ConnId conn) const;  // also one that is only flushing or lingering
+  [[nodiscard]] Connection* find(ConnId conn) const;      // one that the process may still use
+  void queue_event(NetEvent::Kind kind, ConnId conn);
+  void queue_input_event(Connection& connection);
+  void schedule_flush(Connection& connection);
+  void watch_readable(Connection& connection, bool wanted);
+  void watch_writable(Connection& connection, bool wanted);
+  void update_watch(Connection& connection);
+  void set_deadline(Connection& connection, Micros delay);
+  void close_with_event(Connection& connection);  // closes it and tells the process with a `closed` event
+  void close_silently(Connection& connection);    // closes it without an event; it is freed at the end of the turn
+  void release_input(Connection& connection);
+  void recycle_output(Connection& connection);
+
+  Poller& poller_;
+  Log& log_;
+  NetworkOptions options_;
+  Micros now_;
+  uint64_t turn_ = 1;
+
+  std::vector<std::unique_ptr<ListenSocket>> listeners_;
+  Micros accept_again_at_ = kNever;
+  Micros next_accept_warning_at_ = 0;
+
+  HostCache hosts_;
+  Resolver resolver_;
+  Watch resolved_watch_;
+  std::vector<Unresolved> unresolved_;
+
+  // The low bits of a ConnId are an index into this, the high bits a serial number; see add().
+  std::vector<std::unique_ptr<Connection>> connections_;
+  std::vector<uint32_t> free_indices_;
+  uint64_t next_serial_ = 1;
+
+  std::vector<NetEvent> pending_events_;  // for the next turn
+  std::vector<NetEvent> turn_events_;
+  std::vector<Connection*> to_flush_;
+  std::vector<Connection*> emptied_;
+  std::vector<std::unique_ptr<Connection>> closed_;
+  std::priority_queue<Deadline, std::vector<Deadline>, std::greater<>> deadlines_;
+
+  BlockPool pool_;
+  std::unique_ptr<SocketRing> ring_;  // nullptr: the Poller does it all
+  std::string ring_trouble_;
+  std::vector<Leaving> leaving_;
+  std::vector<ConnId> to_receive_;
+  std::vector<ConnId> to_cancel_;
+  std::vector<std::string> spare_outputs_;
+  size_t input_capacity_ = 0;
+};
+
+}  // namespace chainring::io

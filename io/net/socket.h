@@ -1,0 +1,66 @@
+// Creates TCP sockets, which are non-blocking and closed on exec. Error messages name the address and say what to do.
+//
+// Thread-safety: pure functions over the system.
+#pragma once
+
+#include <netinet/in.h>
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/world/transport.h"
+#include "io/fd.h"
+
+namespace chainring::io {
+
+// An IPv4 or IPv6 address with its port.
+union SocketAddress {
+  sockaddr any;
+  sockaddr_in v4;
+  sockaddr_in6 v6;
+};
+
+[[nodiscard]] socklen_t size_of(const SocketAddress& address);
+inline constexpr int kListenBacklog = 4096;
+
+// "host:port" with a numeric host; "[host]:port" for IPv6.
+[[nodiscard]] std::string to_text(const SocketAddress& address);
+
+// The address when `address.host` is numeric, else nullopt. Never blocks.
+[[nodiscard]] std::optional<SocketAddress> numeric_address(const Address& address);
+// Asks the system for the address of a host name; its port is 0. Blocks, for many seconds when no name server answers.
+[[nodiscard]] Result<SocketAddress> look_up_host(const std::string& host);
+[[nodiscard]] bool is_loopback(const SocketAddress& address);
+[[nodiscard]] bool is_wildcard(const SocketAddress& address);  // 0.0.0.0 or ::
+[[nodiscard]] bool is_localhost(std::string_view host);        // one of the names that always stand for loopback
+// Whether this is a host name other than localhost, and stands for a loopback address here. Debian gives 127.0.1.1 to
+// the machine's own name in /etc/hosts. Blocks when the host is a name.
+[[nodiscard]] bool is_private_name(const std::string& host);
+[[nodiscard]] uint16_t port_of(const SocketAddress& address);
+[[nodiscard]] SocketAddress with_port(SocketAddress address, uint16_t port);
+
+struct Listener {
+  Fd fd;
+  uint16_t port = 0;      // the port that was bound
+  SocketAddress bound{};  // the same, with its host
+};
+// Blocks when the host is a name.
+[[nodiscard]] Result<Listener> open_listener(const Address& address);
+
+struct Accepted {
+  Fd fd;
+  std::string peer;  // "host:port"
+};
+// nullopt with errno set when no connection is waiting, when the new one has failed already, or when the system has no
+// room for it.
+// `keepalive_seconds`: see NetworkOptions.
+[[nodiscard]] std::optional<Accepted> accept_one(int listener, int keepalive_seconds);
+
+// Starts to connect. The attempt has succeeded or
+// failed once the socket becomes writable.
+[[nodiscard]] Result<Fd> begin_connect(const SocketAddress& address);
+// Whether begin_connect() has succeeded. REQUIRES: the socket has become writable.
+[[nodiscard]] bool is_connected(int fd);
+
+}  // namespace chainring::io

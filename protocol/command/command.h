@@ -1,0 +1,200 @@
+// The command table: one declaration for each command. COMMAND, COMMAND DOCS, arity checks, routing, key extraction and
+// docs/commands.md all come from it. The engine and the roles attach handlers to its ids.
+//
+// Rows are in protocol/command/rows/, one file for each group.
+//
+// Thread-safety: constant data.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+
+namespace chainring::protocol {
+
+// There is one id for each row, also for containers ("CLIENT") and subcommands ("CLIENT ID").
+// protocol/command/command_ids.inc lists the ids: get, set, client, client_id ...
+enum class CommandId : uint16_t {
+#define CHAINRING_COMMAND(id) id,
+#include "protocol/command/command_ids.inc"
+#undef CHAINRING_COMMAND
+  count_  // not a command
+};
+inline constexpr size_t kCommandCount = static_cast<size_t>(CommandId::count_);
+
+// Which process answers a command that a router receives. (A node answers `session` itself and `slot` for its slots.)
+enum class Routing : uint8_t {
+  session,       // the role that the client is connected to: PING, HELLO, CLIENT, CONFIG, COMMAND ...
+  slot,          // the one slot of its keys (CROSSSLOT when they differ)
+  split_sum,     // split by slot, integer replies added: DEL UNLINK EXISTS TOUCH
+  split_values,  // split by slot, values joined into one array in the keys' order: MGET
+  split_ok,      // split by slot, OK when all say OK: MSET
+  all_slots,     // to every head with its list of slots, replies merged: DBSIZE KEYS RANDOMKEY FLUSHALL SWAPDB
+  scan,          // SCAN: by its cursor
+  channel,       // PUBLISH and SPUBLISH: the head of the slot that the channel's name has; PUBSUB: any node
+  coordinator,   // the Raft group's leader: LOCK, RING (lock keys of `slot` and `split_*` commands go there too)
+};
+
+// Flags as COMMAND reports them, and some of our own. Combined by |.
+enum CommandFlag : uint64_t {
+  kWrite = 1u << 0,
+  kReadonly = 1u << 1,
+  kDenyOom = 1u << 2,
+  kAdmin = 1u << 3,
+  kFast = 1u << 4,
+  kNoAuth = 1u << 5,  // allowed before AUTH
+  kLoading = 1u << 6,
+  kStale = 1u << 7,
+  kNoScript = 1u << 8,
+  kBlocking = 1u << 9,
+  kPubSub = 1u << 10,
+  kMovableKeys = 1u << 11,
+  kContainer = 1u << 12,  // ours: has subcommands, is not run itself
+  kNoMulti = 1u << 13,
+  kAllowBusy = 1u << 14,
+  kSkipMonitor = 1u << 15,
+  kNoMandatoryKeys = 1u << 16,  // scripts: may have no keys, and may touch others than are named
+  kMayWrite = 1u << 17,         // ours: scripts and PUBLISH, which Redis does not mark as writes
+  // Ours: the plan by which a command runs whose keys are in several slots (node/transaction/plans.h). Without one, all
+  // values but the largest travel to the largest.
+  kApartEach = 1u << 18,   // every slot takes its keys, and the replies are merged
+  kApartFirst = 1u << 19,  // it runs on the first key that has elements
+  kApartPass = 1u << 20,   // an element is removed here and added there
+  kApartMove = 1u << 21,   // the whole value goes to the other key
+  // Ours: where it works, beyond what follows from its keys and its Routing.
+  kManagesScripts = 1u << 22,  // concerns the scripts or functions of the whole cluster: SCRIPT LOAD, FUNCTION KILL
+  kSetsForAll = 1u << 23,      // a router has the coordinators set it for all processes [shared-settings]
+  kAllRouters = 1u << 24,      // a router asks the other routers, too
+  kAllNodes = 1u << 25,        // a router adds the figures of all nodes
+  kHeadOnly = 1u << 26,        // a read that tells or changes how one member keeps a value
+  kClusterOnly = 1u << 27,     // for clients that know the cluster; routers refuse it
+  kNotQueued = 1u << 28,       // refused after MULTI: it would change the form of EXEC's reply
+  kInScripts = 1u << 29,       // scripts may call it, although it has no keys
+  kOnLocks = 1u << 30,         // covers the lock keyspace, although it has no keys
+  kNotOnLocks = 1u << 31,      // refused on locks: it would cost the coordinators too much
+};
+
+// As COMMAND DOCS names them; `lock` and `ring` are our own.
+enum class Group : uint8_t {
+  string,
+  generic,
+  hash,
+  list,
+  set,
+  sorted_set,
+  stream,
+  bitmap,
+  hyperloglog,
+  geo,
+  scripting,
+  transactions,
+  pubsub,
+  lock,
+  connection,
+  server,
+  cluster,
+  ring
+};
+[[nodiscard]] std::string_view name_of(Group group);
+
+// How to find keys that have no fixed positions.
+struct KeySearch {
+  enum class Kind : uint8_t {
+    none,     // first_key, last_key and step tell all keys
+    count,    // their number stands at `from`, and they follow it: EVAL LMPOP ZUNIONSTORE
+    streams,  // the first half of what follows STREAMS, which stands at `from` or later: XREAD
+    store,    // behind each STORE and STOREDIST from `from` on: GEORADIUS
+    sort,     // behind the last STORE among the options of SORT, which begin at `from`
+  };
+  Kind kind = Kind::none;
+  uint8_t from = 0;
+};
+
+struct CommandSpec {
+  CommandId id;
+  std::string_view name;  // lower case; of a subcommand: "client|id"
+  std::string_view
+      syntax;      // arguments as protocol/command/syntax.h reads them: "key value [NX | XX] [GET] [EX seconds]"
+  int arity;       // Redis': counts the name(s), negative for "at least"
+  uint64_t flags;  // of CommandFlag
+  int first_key, last_key, step;  // Redis'; 0 0 0 for none, or when a search alone finds the keys
+  Routing routing;
+  Group group;
+  std::string_view since;  // version of Redis, or of Chainring for our own
+  std::string_view complexity;
+  std::string_view summary;
+  // ACL categories that do not follow from the flags: "keyspace dangerous".
+  std::string_view categories = {};
+  // How the command uses its keys, as the key specifications of COMMAND INFO report it: "RW access update". Several
+  // parts, "RO access; OW update", are specifications of their own: of one key each, the last one of all further keys
+  // (COPY, BITOP). Empty for commands without keys.
+  std::string_view key_use = {};
+  std::string_view tips = {};        // COMMAND INFO's tips: "request_policy:multi_shard response_policy:agg_sum"
+  std::string_view deprecated = {};  // since which version, and the replacement: "6.2.0 GET with the PERSIST option"
+  KeySearch search = {};             // finds more keys, behind those at fixed positions
+
+  // Whether it has any of these flags.
+  [[nodiscard]] constexpr bool has(uint64_t any) const { return (flags & any) != 0; }
+};
+
+[[nodiscard]] inline bool takes_keys(const CommandSpec& command) {
+  return !command.key_use.empty() && command.key_use != "not_key";
+}
+[[nodiscard]] inline bool publishes(const CommandSpec& command) {
+  return command.id == CommandId::publish || command.id == CommandId::spublish;
+}
+[[nodiscard]] inline bool may_write(const CommandSpec& command) { return command.has(kWrite | kMayWrite); }
+// EVAL, FCALL and their like.
+[[nodiscard]] inline bool runs_script(const CommandSpec& command) { return command.has(kNoMandatoryKeys); }
+// KEYS, FLUSHALL and their like: commands on the keys of all slots.
+[[nodiscard]] inline bool covers_keyspace(const CommandSpec& command) {
+  return (command.routing == Routing::all_slots || command.routing == Routing::scan) && !command.has(kManagesScripts);
+}
+// Whether the leader of the coordinators runs the command on lock keys, which it keeps.
+[[nodiscard]] inline bool runs_on_locks(const CommandSpec& command) {
+  return command.has(kOnLocks) || (takes_keys(command) && !command.has(kNotOnLocks));
+}
+[[nodiscard]] inline bool runs_in_scripts(const CommandSpec& command) {
+  return command.has(kInScripts) || covers_keyspace(command) ||
+         (!command.has(kNoScript) && takes_keys(command) && command.routing != Routing::coordinator);
+}
+// FCALL and its form that only reads.
+[[nodiscard]] inline bool is_function(const CommandSpec& command) { return command.name.starts_with("fcall"); }
+// Whether the command only reads, and only the keys that key_positions() finds. Members that follow may then answer it.
+[[nodiscard]] bool reads_named_keys(const CommandSpec& command);
+// Whether the command may touch keys that no argument names: scripts, and patterns of SORT.
+[[nodiscard]] inline bool touches_other_keys(const CommandSpec& command) {
+  return command.has(kNoMandatoryKeys) || command.search.kind == KeySearch::Kind::sort;
+}
+
+// All rows, sorted by name.
+[[nodiscard]] std::span<const CommandSpec> command_table();
+[[nodiscard]] const CommandSpec& command(CommandId id);
+[[nodiscard]] inline bool sets_for_all(CommandId id) { return command(id).has(kSetsForAll); }
+
+// The row for a request; case is ignored. For "CLIENT ID" it is the subcommand's row. When the subcommand is unknown or
+// missing it is the container's row, and the caller answers as Redis does. nullptr for an unknown command.
+// REQUIRES: !args.empty().
+[[nodiscard]] const CommandSpec* find_command(std::span<const std::string_view> args);
+[[nodiscard]] const CommandSpec* find_command(std::string_view name);  // top level, or "client|id"
+
+[[nodiscard]] bool arity_fits(const CommandSpec& command, size_t arg_count);
+
+// Finds the positions of the keys in args; none for commands without keys. Returns false when the arguments do not fit
+// together, such as a number of keys that is greater than what follows. `out` then has the keys that are sure, and the
+// command's handler answers by Redis' error. REQUIRES: arity_fits().
+bool key_positions(const CommandSpec& command, std::span<const std::string_view> args, std::vector<size_t>& out);
+// The patterns by which SORT finds further keys, `weight:*`.
+[[nodiscard]] std::vector<std::string_view> key_patterns(const CommandSpec& command,
+                                                         std::span<const std::string_view> args);
+[[nodiscard]] inline bool uses_key_patterns(const CommandSpec& command, std::span<const std::string_view> args) {
+  return command.search.kind == KeySearch::Kind::sort && !key_patterns(command, args).empty();
+}
+
+}  // namespace chainring::protocol

@@ -1,0 +1,58 @@
+#include "protocol/command/differences.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "base/text.h"
+#include "protocol/command/words.h"
+#include "protocol/reply.h"
+
+namespace chainring::protocol {
+
+extern const std::string_view kDifferencesText;
+extern const std::string_view kAbsentText;
+
+namespace {
+
+std::vector<Difference> parse_paragraphs(std::string_view file) {
+  std::vector<Difference> all;
+  for (const std::string_view line : split_words(file, '\n')) {
+    if (line.empty() || line.starts_with('#')) continue;
+    const bool is_text = line.starts_with("| ");
+    if (all.empty() || (!is_text && !all.back().text.empty())) all.emplace_back();
+    std::string& part = is_text ? all.back().text : all.back().command;
+    append_text(part, part.empty() ? "" : " ", line.substr(is_text ? 2 : 0));
+  }
+  return all;
+}
+
+}  // namespace
+
+std::span<const Difference> differences() {
+  static const std::vector<Difference> all = parse_paragraphs(kDifferencesText);
+  return all;
+}
+
+std::span<const Difference> absent_commands() {
+  static const std::vector<Difference> all = parse_paragraphs(kAbsentText);
+  return all;
+}
+
+// The beginning is Redis' own, by which programs know that a command is missing.
+std::string unknown_command(std::span<const std::string_view> args) {
+  constexpr size_t kNameBytesMax = 64;
+  const CommandSpec* const container = find_command(args);
+  const std::string_view said = container == nullptr ? args[0] : args[1];
+  std::string error = container == nullptr ? errors::unknown_command(said, args.data() + 1, args.size() - 1)
+                                           : errors::unknown_subcommand(container->name, said);
+  std::string name = to_lower(said.substr(0, kNameBytesMax));
+  if (container != nullptr) name = concat(container->name, '|', name);
+  for (const Difference& group : absent_commands()) {
+    const std::vector<std::string_view> names = split_words(group.command, ' ');
+    if (std::find(names.begin(), names.end(), name) == names.end()) continue;
+    return concat(error, error.ends_with(' ') ? "(" : " (", group.text, ')');
+  }
+  return error;
+}
+
+}  // namespace chainring::protocol

@@ -1,0 +1,10 @@
+// Commands about HyperLogLogs, which are strings. Columns: struct CommandSpec in protocol/command/command.h.
+{CommandId::pfadd, "pfadd", "key [element [element ...]]", -2, kWrite | kDenyOom | kFast, 1, 1, 1, Routing::slot,
+ Group::hyperloglog, "2.8.9", "O(1) for each element",
+ "Adds elements to a HyperLogLog. Creates the key when it is missing.", "hyperloglog", "RW insert"},
+{CommandId::pfcount, "pfcount", "key [key ...]", -2, kReadonly, 1, -1, 1, Routing::slot,
+ Group::hyperloglog, "2.8.9", "O(N) where N is the number of keys",
+ "Estimates how many different elements were added to HyperLogLogs.", "hyperloglog", "RW access"},
+{CommandId::pfmerge, "pfmerge", "destkey [sourcekey [sourcekey ...]]", -2, kWrite | kDenyOom, 1, -1, 1, Routing::slot,
+ Group::hyperloglog, "2.8.9", "O(N) where N is the number of keys", "Merges HyperLogLogs into one.", "hyperloglog",
+ "RW access insert; RO access"},

@@ -1,0 +1,148 @@
+// The payloads of frames about channels. Each process with clients tells all nodes which channels these listen to, so
+// that every node can count listeners and send a message only where somebody listens.
+//
+// Thread-safety: plain values. Views in decoded messages point into the frame.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+
+namespace chainring::protocol {
+
+enum class ChannelKind : uint8_t {
+  channel = 0,
+  pattern = 1,  // of channels
+  shard = 2,    // a channel of SSUBSCRIBE and SPUBLISH, whose names are their own
+  prefix = 3,   // of keys, whose changes are told (CLIENT TRACKING with BCAST)
+};
+inline constexpr size_t kChannelKinds = 4;
+
+// To a node: what the sender's clients listen to. The first one on a link is `whole`, and so replaces what was known.
+struct Listeners {
+  struct Name {
+    ChannelKind kind = ChannelKind::channel;
+    std::string name;
+    uint32_t clients = 0;  // 0: nobody listens any more
+    template <class A>
+    void fields(A& a) {
+      a(kind, name, clients);
+    }
+  };
+  uint64_t version = 0;
+  bool whole = false;
+  uint32_t events = 0;  // the keyspace events that the sender wants (base/settings/keyspace_events.h)
+  std::vector<Name> names;
+  template <class A>
+  void fields(A& a) {
+    a(version, whole, events, names);
+  }
+};
+
+// The node knows of the listeners up to that version.
+struct ListenersKnown {
+  uint64_t version = 0;
+  template <class A>
+  void fields(A& a) {
+    a(version);
+  }
+};
+
+// For how long a process may carry the messages of a channel by itself, from when it sent the one that got the lease.
+inline constexpr Micros kChannelLease = 10 * kMicrosPerMilli;
+
+// From a node to each process whose clients listen to the channel, or to a pattern that it matches.
+struct Published {
+  ChannelKind kind = ChannelKind::channel;  // or shard
+  std::string_view channel;
+  std::string_view message;
+  // The numbered write that published it [run-once]; number 0: it was part of a record, and is never sent twice.
+  Incarnation sender = 0;
+  Slot slot = 0;
+  uint64_t number = 0;
+  bool leased = false;  // the sender has got a lease on the channel [channel-order]
+  template <class A>
+  void fields(A& a) {
+    a(kind, channel, message, sender, slot, number, leased);
+  }
+};
+
+// From the head of their slot, to a process whose clients cache keys: these have changed.
+struct Invalidated {
+  struct Key {
+    std::string_view key;
+    uint64_t by = 0;  // the receiver's client that has changed it, when its request named it; else 0
+    template <class A>
+    void fields(A& a) {
+      a(key, by);
+    }
+  };
+  bool all = false;  // any key may have changed; `keys` is empty then
+  std::vector<Key> keys;
+  template <class A>
+  void fields(A& a) {
+    a(all, keys);
+  }
+};
+
+// What a script has done, for clients that cache keys or MONITOR. From the node that runs it, to the process whose
+// client has sent it. What it has read comes before the reply, and before the word of any later change.
+struct ScriptRan {
+  struct Call {
+    uint8_t db = 0;
+    std::string_view request;  // as RESP
+    template <class A>
+    void fields(A& a) {
+      a(db, request);
+    }
+  };
+  uint64_t request = 0;   // its id on the link
+  bool read_all = false;  // more keys than can be named
+  std::vector<std::string_view> read;
+  std::vector<Call> calls;
+  template <class A>
+  void fields(A& a) {
+    a(request, read_all, read, calls);
+  }
+};
+
+// A client caches keys, and has asked that another one, of another router, is told of their changes (CLIENT TRACKING
+// with REDIRECT).
+struct Redirected {
+  uint64_t reader = 0;
+  uint64_t told = 0;
+  bool all = false;  // any key may have changed; `keys` is empty then
+  std::vector<std::string> keys;
+  template <class A>
+  void fields(A& a) {
+    a(reader, told, all, keys);
+  }
+};
+
+// What one router has to say to the others. Routers have no links with each other, so a node passes it on. Some kinds
+// have bytes behind them.
+struct BetweenRouters {
+  enum class Kind : uint8_t {
+    call = 0,        // the request that follows concerns the clients of all routers
+    passed = 1,      // from the node to the sender of a call: so many routers have got it
+    answer = 2,      // the reply to a call follows, as RESP2
+    monitors = 3,    // the sender has clients that MONITOR; it is repeated as long as it has
+    monitored = 4,   // lines for them follow
+    redirected = 5,  // Redirected follows; it is answered like a call, by the number of clients that were told
+  };
+  Kind kind = Kind::call;
+  Incarnation from = 0;
+  Incarnation to = 0;  // 0: all others
+  uint64_t call = 0;   // its number at its sender
+  uint32_t routers = 0;
+  template <class A>
+  void fields(A& a) {
+    a(kind, from, to, call, routers);
+  }
+};
+
+}  // namespace chainring::protocol

@@ -1,0 +1,164 @@
+// Frames: the unit in which peers (nodes, routers, coordinators) exchange messages after the PEER handshake.
+// docs/wire.md specifies the encoding, protocol/wire/messages.h the payloads.
+//
+// Thread-safety: none needed; functions over the caller's buffers.
+#pragma once
+
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <string>
+#include <string_view>
+#include <type_traits>
+
+#include "base/bytes.h"
+#include "base/check.h"
+#include "protocol/resp.h"
+
+namespace chainring::protocol {
+
+// Both ends of a link must have the same one. A change of the messages, or of the entries of the coordinators' log,
+// takes the next number; tests compare recorded bytes of both.
+inline constexpr uint32_t kWireVersion = 19;
+
+// Pinned: a number on the wire never changes its meaning.
+enum class FrameType : uint16_t {
+  raft = 1,            // coordinator <-> coordinator: raft/message.h
+  probe = 2,           // coordinator <-> coordinator, when a link begins and every second: Probe
+  not_leader = 3,      // coordinator -> node, router: NotLeader
+  ping = 4,            // to a node, and between coordinators, by the side that connected: Ping
+  pong = 5,            // the other way: Ping
+  name_taken = 6,      // coordinator -> node, router, coordinator: NameTaken
+  heartbeat = 10,      // node -> coordinator: Heartbeat
+  grant = 11,          // coordinator -> node: Grant
+  table = 12,          // coordinator -> node, router: TableMessage
+  stopped = 13,        // node -> coordinator: Stopped
+  level = 14,          // coordinator -> node: Level
+  subscribe = 15,      // router -> coordinator: Subscribe
+  learned = 16,        // node -> coordinator: Learned
+  rules_checked = 17,  // node -> coordinator: RulesChecked
+  shared = 18,         // coordinator -> node, router: Shared
+  request = 20,        // router or node -> node or coordinator: Request
+  reply = 21,          // the other way: Reply
+  slots_request = 22,  // router -> node: SlotsRequest
+  slots_reply = 23,    // the other way: SlotsReply
+  write_reply = 24,    // tail -> router: WriteReply
+  try_again = 25,      // node -> router: TryAgain
+  stop_waiting = 26,   // router -> node: StopWaiting
+  piece = 27,          // router <-> node: Piece
+  memory_state = 28,   // node -> router: MemoryState
+  room_wanted = 29,    // member -> head: RoomWanted
+  records = 30,        // member -> successor: Records
+  ack = 31,            // successor -> predecessor: Ack
+  gap = 32,            // successor -> predecessor: Gap
+  copy_part = 33,      // tail -> learner: CopyPart, then ops
+  copy_end = 34,       // tail -> learner: CopyEnd
+  learn = 35,          // learner -> tail: Learn
+  ack_wanted = 36,     // member -> successor: AckWanted
+  // Between heads of slots: protocol/wire/transaction_messages.h.
+  prepare = 41,       // home -> part: Prepare
+  vote = 42,          // the other way: Vote
+  outcome = 43,       // home -> part: Outcome
+  finished = 44,      // the other way: Finished
+  ask_outcome = 45,   // part -> home: AskOutcome
+  steps = 46,         // home -> part: Steps, then each Step
+  step_results = 47,  // the other way: StepResults
+  // Channels: protocol/wire/channel_messages.h.
+  listeners = 50,        // router or node -> node: Listeners
+  listeners_known = 51,  // the other way: ListenersKnown
+  published = 52,        // node -> router or node: Published
+  invalidated = 53,      // node -> router: Invalidated
+  between_routers = 54,  // router -> node -> other routers: BetweenRouters
+  script_ran = 55,       // node -> router: ScriptRan
+};
+
+// Header: payload length u32, type u16, zero u16; little-endian.
+inline constexpr size_t kFrameHeaderBytes = 8;
+// The longest request fits with its header. So does its record: the request's ops and the answers that settle
+// retries. Code that fills frames with clients' data bounds that data: replies by kReplyBytesMax, records in
+// node/chain/chain.h.
+inline constexpr size_t kFramePayloadMax = size_t{kRequestBytesMax} + (size_t{64} << 20);
+
+struct Frame {
+  FrameType type{};
+  std::string_view payload;  // into the input
+  size_t size = 0;           // header and payload
+};
+
+// A part of a large frame, whose next bytes follow (session/peer/pieces.h).
+struct Piece {
+  uint8_t stream = 0;  // the same in all pieces of a frame, and free again behind the last one
+  FrameType type{};
+  uint32_t size = 0;  // of the whole payload
+  template <class A>
+  void fields(A& a) {
+    a(stream, type, size);
+  }
+};
+
+enum class FrameState { need_more, ready, error };
+// Looks for one frame at the front of `input`. `error` (too long, or non-zero padding) means that the stream can no
+// longer be trusted: close the connection.
+[[nodiscard]] FrameState parse_frame(std::string_view input, Frame& frame);
+
+// Decodes the message at the front of a payload. `tail` is the rest of the payload. Returns false when the message is
+// malformed.
+template <class Message>
+[[nodiscard]] bool split_payload(std::string_view payload, Message& message, std::string_view& tail) {
+  ByteReader reader(payload);
+  reader(message);
+  tail = reader.rest();
+  return !reader.failed();
+}
+
+// Encodes as ByteWriter does. A message of numbers alone, as before each request and reply, takes a single append.
+struct MessageWriter {
+  static constexpr bool kReads = false;
+  std::string& out;
+
+  template <class Message>
+  void write(const Message& message) {
+    if constexpr (requires(Message& one) { one.fields(*this); }) {
+      const_cast<Message&>(message).fields(*this);  // it only reads them
+    } else {
+      (*this)(message);
+    }
+  }
+  template <class... T>
+  void operator()(const T&... values) {
+    if constexpr (std::endian::native == std::endian::little && ((std::is_integral_v<T> || std::is_enum_v<T>) && ...)) {
+      char bytes[(sizeof(T) + ...)];
+      size_t size = 0;
+      ((std::memcpy(bytes + size, &values, sizeof(T)), size += sizeof(T)), ...);
+      out.append(bytes, size);
+    } else {
+      ByteWriter{out}(values...);
+    }
+  }
+};
+
+// The frame that begins at `start` goes up to the end of `out`.
+inline void end_frame(std::string& out, size_t start) {
+  const size_t payload = out.size() - start - kFrameHeaderBytes;
+  ASSERT(payload <= kFramePayloadMax, "frames are built within their limit");
+  for (size_t i = 0; i < 4; ++i) out[start + i] = static_cast<char>((payload >> (8 * i)) & 0xff);
+}
+// Appends a frame whose payload is written by `write`, without copying it a second time.
+template <class Write>
+void append_frame(std::string& out, FrameType type, Write&& write) {
+  const size_t start = out.size();
+  ByteWriter header(out);
+  header(uint64_t{static_cast<uint16_t>(type)} << 32);  // the length is filled in below
+  write(out);
+  end_frame(out, start);
+}
+template <class Message>
+void append_frame(std::string& out, FrameType type, const Message& message, std::string_view tail) {
+  append_frame(out, type, [&](std::string& body) {
+    MessageWriter{body}.write(message);
+    body.append(tail);
+  });
+}
+
+}  // namespace chainring::protocol

@@ -1,0 +1,61 @@
+// What nodes and routers tell the leading coordinator of load and latency, for RING STATUS.
+//
+// Thread-safety: plain values.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "base/ids.h"
+
+namespace chainring::protocol {
+
+// A slot that takes much of a node's time.
+struct HotSlot {
+  Slot slot = 0;
+  uint32_t busy_us = 0;  // of a second
+  template <class A>
+  void fields(A& a) {
+    a(slot, busy_us);
+  }
+};
+
+// At most a second old.
+struct NodeLoad {
+  uint64_t keys = 0;        // in the slots that it heads
+  uint64_t memory = 0;      // bytes that count against memory_max
+  uint64_t memory_max = 0;  // the setting maxmemory; 0: no limit
+  bool refuses_writes =
+      false;  // so near memory_max that writes that need memory are refused in all its slots [memory-backpressure]
+  uint64_t requests = 0;  // in a second
+  uint64_t busy_us = 0;   // of a second
+  std::vector<HotSlot> hot_slots = {};
+  template <class A>
+  void fields(A& a) {
+    a(keys, memory, memory_max, refuses_writes, requests, busy_us, hot_slots);
+  }
+};
+
+// How long requests of one kind took of late, from when they were sent to a node until they were answered.
+struct AnswerTimes {
+  uint64_t count = 0;
+  uint64_t sum_us = 0;
+  uint64_t p99_us = 0;  // 99 % took less
+  template <class A>
+  void fields(A& a) {
+    a(count, sum_us, p99_us);
+  }
+};
+
+// What a router knows of one node.
+struct NodeTimes {
+  MemberId member = kNoMember;
+  AnswerTimes reads;
+  AnswerTimes writes;
+  template <class A>
+  void fields(A& a) {
+    a(member, reads, writes);
+  }
+};
+
+}  // namespace chainring::protocol

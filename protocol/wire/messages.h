@@ -1,0 +1,593 @@
+// The payloads of frames. Fields are on the wire in the order in which they stand here. docs/wire.md has the encoding,
+// and which process sends which frame. Views in decoded messages point into the frame.
+//
+// Those of chains are in protocol/wire/chain_messages.h, load and latency in protocol/wire/load_messages.h.
+//
+// Thread-safety: plain values.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "protocol/resp.h"
+#include "protocol/wire/load_messages.h"
+
+namespace chainring::protocol {
+
+// ---- coordinators, nodes, routers: membership, leases, tables -----------------------------------------------
+
+enum class MemberState : uint8_t { joining = 0, up = 1, absent = 2, leaving = 3, gone = 4 };
+
+// A member as the table lists it: one incarnation of a node.
+struct TableMember {
+  MemberId id = kNoMember;
+  std::string name;
+  Incarnation incarnation = 0;
+  std::string host;  // where it listens
+  uint16_t port = 0;
+  std::string failure_host;  // failure domains [copies-apart]
+  std::string failure_zone;
+  uint32_t weight = 100;
+  MemberState state = MemberState::joining;
+  template <class A>
+  void fields(A& a) {
+    a(id, name, incarnation, host, port, failure_host, failure_zone, weight, state);
+  }
+  friend bool operator==(const TableMember&, const TableMember&) = default;
+};
+
+// Slots first..last have one chain. With next_epoch != 0 a change to next_chain is intended [intention-first]: every
+// member that sees it has to stop serving under `epoch` [stop-promise]. With a goal, the chain is being changed into it
+// step by step [one-barrier]: the goal's members that are not in the chain yet are learners, and the chain's tail
+// copies the slots to them [copy-stream].
+struct TableRange {
+  Slot first = 0;
+  Slot last = 0;
+  Epoch epoch = 0;              // 0: the slots were never served
+  std::vector<MemberId> chain;  // head first
+  Epoch next_epoch = 0;
+  std::vector<MemberId> next_chain;
+  std::vector<MemberId> goal;  // empty: the chain stays as it is
+  template <class A>
+  void fields(A& a) {
+    a(first, last, epoch, chain, next_epoch, next_chain, goal);
+  }
+  friend bool operator==(const TableRange&, const TableRange&) = default;
+};
+
+struct CoordinatorAddress {
+  std::string name;
+  std::string host;
+  uint16_t port = 0;
+  template <class A>
+  void fields(A& a) {
+    a(name, host, port);
+  }
+  friend bool operator==(const CoordinatorAddress&, const CoordinatorAddress&) = default;
+};
+
+// The whole table, in force and intended, for nodes and routers.
+struct TableMessage {
+  uint64_t cluster_id = 0;
+  uint64_t generation = 0;
+  TableVersion version = 0;
+  // Seed of the nodes' hashes of keys, the same everywhere: SCAN cursors survive a move [slot-coverage], and members
+  // agree on the keys that a record touches [reply-waits].
+  uint64_t hash_seed = 0;
+  uint32_t copies = 0;
+  bool stopped = false;  // the cluster was shut down in order and does not serve again yet [orderly-stop]
+  std::vector<std::string> lock_prefixes;
+  std::vector<std::string> rules;  // placement rules [agreed-slot]
+  TableVersion rules_change = 0;  // the table's version at which a change of the rules began; 0: no change is under way
+  std::vector<std::string> next_rules;  // the rules after that change
+  std::vector<CoordinatorAddress> coordinators;
+  std::vector<TableMember> members;
+  std::vector<TableRange> ranges;  // ascending, without gaps or overlaps; empty before the first table
+  template <class A>
+  void fields(A& a) {
+    a(cluster_id, generation, version, hash_seed, copies, stopped, lock_prefixes, rules, rules_change, next_rules,
+      coordinators, members, ranges);
+  }
+};
+
+// Checks that the other end is alive. The receiver answers by a `pong` of the same payload, ahead of all other work.
+struct Ping {
+  template <class A>
+  void fields(A&) {}
+};
+
+// Registers the node and asks for a lease. Sent every heartbeat interval, and after the node has applied a new table.
+// A function that a node has been running for some time, for FUNCTION STATS.
+struct RunningFunction {
+  std::string name;
+  std::vector<std::string> command;
+  Micros runs_for = 0;
+  template <class A>
+  void fields(A& a) {
+    a(name, command, runs_for);
+  }
+};
+
+// Numbers that are equal at processes with the same secrets, and tell nobody else anything
+// (session/peer/peer_secrets.h).
+struct SecretMarks {
+  uint64_t peer_secret = 0;
+  uint64_t password = 0;
+  friend bool operator==(const SecretMarks&, const SecretMarks&) = default;
+  template <class A>
+  void fields(A& a) {
+    a(peer_secret, password);
+  }
+};
+
+// The copies of further slots that a node has memory for [memory-backpressure].
+enum class CopyRoom : uint8_t {
+  any,
+  own,   // of slots of its own place (RingState::place_size), and of those that have no other copy
+  none,  // it keeps those that are complete
+};
+
+struct Heartbeat {
+  std::string name;
+  Incarnation incarnation = 0;
+  std::string host;
+  uint16_t port = 0;
+  std::string failure_host;
+  std::string failure_zone;
+  uint32_t weight = 100;
+  Micros sent_at = 0;       // by the node's monotonic clock; the lease runs from here [lease-grant]
+  TableVersion obeyed = 0;  // version of the newest table that the node has applied
+  bool leaving = false;     // the node was asked to end and waits until other nodes serve its slots
+  CopyRoom room = CopyRoom::any;
+  // Members that owe the node an acknowledgement and have been silent for a lease [gray-failure].
+  std::vector<MemberId> silent_members;
+  NodeLoad load;
+  uint64_t shared_revision = 0;             // Shared::revision, as the node knows it
+  std::vector<std::string> wanted_scripts;  // as Scripts::Known::name [shared-scripts]
+  std::vector<RunningFunction> functions;   // the one that has run for longest, if any
+  Millis time_ms = 0;                       // the time of keys, as the node carries it on [head-expires]; 0: not known
+  SecretMarks secrets = {};
+  template <class A>
+  void fields(A& a) {
+    a(name, incarnation, host, port, failure_host, failure_zone, weight, sent_at, obeyed, leaving, room, silent_members,
+      load, shared_revision, wanted_scripts, functions, time_ms, secrets);
+  }
+};
+
+// What is loaded of the scripts and functions that a heartbeat asks for [shared-scripts].
+struct Scripts {
+  struct Known {
+    std::string name;  // 's' and the SHA1 of a script, or 'f' and the name of a function, in lower case
+    bool loaded = false;
+    std::string contents;  // the script's text, or the function's library (engine::FunctionLibrary)
+    template <class A>
+    void fields(A& a) {
+      a(name, loaded, contents);
+    }
+  };
+  uint64_t revision = 0;  // grows when something that was loaded is taken back or replaced
+  uint64_t flushes = 0;   // how often all scripts were forgotten
+  Micros asked_at = 0;    // copied from the heartbeat
+  std::vector<Known> known;
+  template <class A>
+  void fields(A& a) {
+    a(revision, flushes, asked_at, known);
+  }
+};
+
+// A setting that a client has changed for the whole cluster, by CONFIG SET at a router.
+struct SharedSetting {
+  std::string name;
+  std::string value;
+  template <class A>
+  void fields(A& a) {
+    a(name, value);
+  }
+  friend bool operator==(const SharedSetting&, const SharedSetting&) = default;
+};
+
+// What all processes share [shared-settings]. To a node it comes before the Grant.
+struct Shared {
+  uint64_t revision = 0;  // grows with every change that is in force only when its receivers know of it
+  Scripts scripts = {};
+  std::vector<SharedSetting> settings = {};  // by name; of all others each process has its own value
+  uint64_t resets = 0;                       // how often CONFIG RESETSTAT was called
+  Millis pause_ms = 0;                       // what is left of CLIENT PAUSE; 0: there is none
+  bool pauses_all = false;                   // it holds all commands; else those that write
+  std::vector<std::string> readers = {};     // during a pause: what is loaded and only reads, as Scripts::Known::name
+  template <class A>
+  void fields(A& a) {
+    a(revision, scripts, settings, resets, pause_ms, pauses_all, readers);
+  }
+};
+
+// A lease. It is valid while the node's monotonic clock is below sent_at + lease_us. A router gets a Grant without a
+// member as the answer to its Subscribe: it says that the leader is alive and how long leases are.
+struct Grant {
+  MemberId member = kNoMember;
+  Micros sent_at = 0;  // copied from the heartbeat that this Grant answers
+  Micros lease_us = 0;
+  Millis wall_ms = 0;       // the time of keys [head-expires]
+  uint64_t generation = 0;  // generation of the cluster whose coordinators granted it [cluster-identity]
+  template <class A>
+  void fields(A& a) {
+    a(member, sent_at, lease_us, wall_ms, generation);
+  }
+};
+
+// The newest table that a node has applied. Recovery founds the cluster's next generation from these statements
+// [next-generation].
+struct TableStatement {
+  uint32_t wire_version = 0;
+  std::string name;
+  Incarnation incarnation = 0;
+  Micros lease_us = 0;       // full length of the node's newest lease
+  Micros lease_left_us = 0;  // 0: the node holds no lease
+  TableMessage table;
+  template <class A>
+  void fields(A& a) {
+    a(wire_version, name, incarnation, lease_us, lease_left_us, table);
+  }
+};
+
+struct NotLeader {
+  std::string host;  // the leader's; empty when unknown
+  uint16_t port = 0;
+  bool has_contact = false;  // a process that cannot reach the leader may go through the sender
+  template <class A>
+  void fields(A& a) {
+    a(host, port, has_contact);
+  }
+};
+
+// The name of the receiver belongs to another process, which is running [new-incarnation]: the receiver ends.
+struct NameTaken {
+  std::string host;  // of the holder
+  uint16_t port = 0;
+  template <class A>
+  void fields(A& a) {
+    a(host, port);
+  }
+};
+
+// A router asks for tables, every heartbeat interval, so that RING STATUS can list the routers.
+struct Subscribe {
+  std::string name;
+  Incarnation incarnation = 0;
+  std::string host;
+  uint16_t port = 0;
+  TableVersion version = 0;      // version of the newest table that the router has
+  uint64_t shared_revision = 0;  // Shared::revision, as the router knows it
+  std::vector<MemberId>
+      silent_members;                 // that owe the router a reply and have been silent for two leases [gray-failure]
+  bool tells_times = false;           // about once a second
+  std::vector<NodeTimes> times = {};  // of nodes that were asked of late
+  SecretMarks secrets = {};
+  template <class A>
+  void fields(A& a) {
+    a(name, incarnation, host, port, version, shared_revision, silent_members, tells_times, times, secrets);
+  }
+};
+
+// The member has stopped serving these slots and promises to take part in `epoch` [stop-promise]. The message has the
+// number of the last record that it applied in each slot. It is sent again when levelling has changed a number, when
+// another coordinator leads, and every heartbeat interval until the new chain is active.
+struct StoppedRun {
+  Slot first = 0;
+  std::vector<Sequence> applied;  // the last applied record of slot first, first + 1 ...
+  template <class A>
+  void fields(A& a) {
+    a(first, applied);
+  }
+};
+struct Stopped {
+  MemberId member = kNoMember;
+  Epoch epoch = 0;
+  std::vector<StoppedRun> runs;
+  template <class A>
+  void fields(A& a) {
+    a(member, epoch, runs);
+  }
+};
+
+// A learner has complete copies of these slots up to some record, and receives all later records [copy-stream]. Sent
+// when the list has grown, and every heartbeat interval.
+struct LearnedRun {
+  Slot first = 0;
+  Slot last = 0;
+  Epoch epoch = 0;  // of the chain that the learner copies from
+  template <class A>
+  void fields(A& a) {
+    a(first, last, epoch);
+  }
+};
+struct Learned {
+  MemberId member = kNoMember;
+  TableVersion obeyed = 0;  // version of the newest table applied, which names the chains that it learns from
+  uint64_t keys = 0;        // keys copied to the learner since it started
+  uint64_t bytes = 0;
+  std::vector<LearnedRun> runs;
+  template <class A>
+  void fields(A& a) {
+    a(member, obeyed, keys, bytes, runs);
+  }
+};
+
+// A member has applied a table with this change of the placement rules, and has looked for keys that the change would
+// move to another slot [agreed-slot]. `runs` lists the slots that it heads and that hold no such key. Every member
+// sends this when its result has changed, and every heartbeat interval while the change is under way.
+struct RulesChecked {
+  MemberId member = kNoMember;
+  TableVersion change = 0;  // TableMessage::rules_change
+  bool found = false;
+  std::string example;           // a key that the change would move, when one was found
+  std::vector<LearnedRun> runs;  // slots without such keys, with the epochs in which the member heads them
+  template <class A>
+  void fields(A& a) {
+    a(member, change, found, example, runs);
+  }
+};
+
+// To the member that has applied the most: send `to` the records after `after` up to `through`, under the promised
+// epoch.
+struct LevelItem {
+  Slot slot = 0;
+  MemberId to = kNoMember;
+  Sequence after = 0;
+  Sequence through = 0;
+  template <class A>
+  void fields(A& a) {
+    a(slot, to, after, through);
+  }
+};
+struct Level {
+  Epoch epoch = 0;
+  std::vector<LevelItem> items;
+  template <class A>
+  void fields(A& a) {
+    a(epoch, items);
+  }
+};
+
+// ---- requests [run-once, read-fallback]
+// -------------------------------------------------------------------------------------
+
+inline constexpr Slot kNoSlot = 0xffff;  // in requests to the coordinators
+
+enum RequestFlag : uint16_t {
+  kRequestResp3 = 1u << 0,
+  kRequestWrite = 1u << 1,
+  kRequestTransaction = 1u << 2,
+  // A read that any member of the chain may answer; it has no order relative to other requests.
+  kRequestAnyMember = 1u << 3,
+  kRequestResent = 1u << 4,  // a write that was sent before and was neither answered nor bounced: it may have run
+  // A RING command: it has no order relative to lock commands, and has its own numbers and attempts.
+  kRequestRing = 1u << 5,
+  // The sender has no link with the tail of the slot's chain, so the head answers its write [head-owes].
+  kRequestHeadAnswers = 1u << 6,
+  // The sender has got a reply to each of its writes below `answered_below`: so these are committed [reply-waits].
+  kRequestAllAnswered = 1u << 7,
+  // With kRequestTransaction: its keys are in several slots, and the receiver, the head of one of them, leads it. No
+  // other request of its client is under way [transaction-order].
+  kRequestSpans = 1u << 8,
+  // With kRequestSpans: it is one command without MULTI, so its reply is the command's own.
+  kRequestSingle = 1u << 9,
+  // A blocking command, whose client waits when there is nothing: `client` is the waiter's id.
+  kRequestWaits = 1u << 10,
+  // Its client caches what it reads, and has to be told of changes (CLIENT TRACKING).
+  kRequestTracks = 1u << 11,
+  // Some client MONITORs, and is to see what the request's scripts call.
+  kRequestMonitored = 1u << 12,
+  // With kRequestTransaction: none of its commands is a script, so the receiver need not look for missing ones.
+  kRequestNoScripts = 1u << 15,
+};
+[[nodiscard]] constexpr uint16_t request_flags(RespVersion resp, bool writes) {
+  return static_cast<uint16_t>((resp == RespVersion::resp3 ? kRequestResp3 : 0) | (writes ? kRequestWrite : 0));
+}
+[[nodiscard]] constexpr RespVersion resp_of(uint16_t flags) {
+  return (flags & kRequestResp3) != 0 ? RespVersion::resp3 : RespVersion::resp2;
+}
+// Whether an earlier copy of a write may have run, as far as its sender knows [run-once].
+enum class Sent : uint8_t { once = 0, again = 1 };
+[[nodiscard]] constexpr Sent sent_of(uint16_t flags) {
+  return (flags & kRequestResent) != 0 ? Sent::again : Sent::once;
+}
+
+// The command's own bytes follow: one RESP request, or the transaction that protocol/wire/transaction.h describes.
+struct Request {
+  uint64_t id = 0;  // unique on this link; the reply repeats it
+  Slot slot = kNoSlot;
+  uint8_t db = 0;
+  uint16_t flags = 0;           // of RequestFlag
+  uint32_t attempt = 0;         // counts the attempts for this slot on this link; see [client-order] and docs/wire.md
+  Epoch epoch = 0;              // of the slot as the sender knows it; for the coordinators' leader its term
+  uint64_t number = 0;          // numbers the sender's writes to this slot, from 1; 0 for a read
+  uint64_t answered_below = 0;  // all writes of the sender to this slot with lower numbers are answered
+  uint64_t client = 0;          // a waiter, or a client that tracks keys
+  template <class A>
+  void fields(A& a) {
+    a(id, slot, db, flags, attempt, epoch, number, answered_below, client);
+  }
+};
+
+enum class ReplyStatus : uint8_t {
+  done = 0,     // the body is the client's RESP reply
+  bounced = 1,  // not executed: the sender's or the receiver's table is old, or the slot is stopped; park the request,
+                // then retry
+  not_leader = 2,  // not executed: this coordinator does not lead; the body is the leader's "host:port", or empty
+  expired = 3,  // not executed now: its sender has declared it answered, or an earlier copy may have run and the answer
+                // is not kept
+  unsettled = 4,  // executed or proposed, but its head or leader was replaced before it was committed: send it again,
+                  // same number
+  // A read for any member, not executed: this member cannot answer it at the moment, or only the head may.
+  ask_head = 5,
+  misplaced = 6,  // not executed, and no earlier copy was: its keys are not served in this slot [agreed-slot]
+  spans = 7,      // the same: it is a script that uses keys of several slots, so it has to come with kRequestSpans
+  in_line = 8,    // no answer yet: it is under way, or waits for others at the head, so its sender waits on
+};
+
+struct Reply {
+  uint64_t id = 0;
+  Epoch epoch = 0;  // of the slot when the reply left [lease-check]; from the coordinators' leader its term
+  ReplyStatus status = ReplyStatus::done;
+  template <class A>
+  void fields(A& a) {
+    a(id, epoch, status);
+  }
+};
+
+// The answer to a write that a record carries, from the tail of the slot's chain [tail-answers], or from the head when
+// the tail may not have answered [head-owes]. The client's RESP reply follows.
+struct WriteReply {
+  MemberId head = kNoMember;  // that took the request
+  uint64_t id = 0;            // of the request, on the link with the head
+  Slot slot = 0;
+  uint64_t number = 0;                     // of the write
+  Epoch epoch = 0;                         // of the slot when the reply left [lease-check]
+  ReplyStatus status = ReplyStatus::done;  // or `unsettled`
+  template <class A>
+  void fields(A& a) {
+    a(head, id, slot, number, epoch, status);
+  }
+};
+
+// There is something for clients that wait: their blocking commands have to be tried again [waiters-queue].
+struct TryAgain {
+  struct Turn {
+    Slot slot = 0;
+    uint64_t waiter = 0;  // as its request named it
+    template <class A>
+    void fields(A& a) {
+      a(slot, waiter);
+    }
+  };
+  std::vector<Turn> turns;
+  template <class A>
+  void fields(A& a) {
+    a(turns);
+  }
+};
+
+// The client does not wait any more [waiter-turn].
+struct StopWaiting {
+  Slot slot = 0;
+  uint64_t waiter = 0;
+  template <class A>
+  void fields(A& a) {
+    a(slot, waiter);
+  }
+};
+
+// A node tells routers when this changes, so that they refuse writes when these are queued in a transaction.
+struct MemoryState {
+  bool full = false;        // it refuses writes that need memory in the slots that it heads
+  bool near_limit = false;  // the heads of its other slots do [memory-backpressure]
+  template <class A>
+  void fields(A& a) {
+    a(full, near_limit);
+  }
+  friend bool operator==(const MemoryState&, const MemoryState&) = default;
+};
+
+// A member is short of memory: the head of some of its slots is to give up keys in these [room-for-copies].
+struct RoomWanted {
+  uint64_t bytes = 0;
+  template <class A>
+  void fields(A& a) {
+    a(bytes);
+  }
+};
+
+// A command for many slots at once [slot-coverage]: DBSIZE, KEYS, RANDOMKEY, FLUSHALL, or a step of SCAN. The command's
+// bytes follow.
+struct SlotRange {
+  Slot first = 0;
+  Slot last = 0;
+  template <class A>
+  void fields(A& a) {
+    a(first, last);
+  }
+  friend bool operator==(const SlotRange&, const SlotRange&) = default;
+};
+inline constexpr std::array kAllSlots = {SlotRange{0, kSlotCount - 1}};
+struct SlotsRequest {
+  uint64_t id = 0;
+  uint8_t db = 0;
+  uint16_t flags = 0;
+  std::vector<SlotRange> slots;
+  template <class A>
+  void fields(A& a) {
+    a(id, db, flags, slots);
+  }
+};
+// The RESP reply for the slots in `answered` follows. The sender of the request asks again for the others.
+struct SlotsReply {
+  uint64_t id = 0;
+  std::vector<SlotRange> answered;
+  template <class A>
+  void fields(A& a) {
+    a(id, answered);
+  }
+};
+
+// ---- founding [cluster-identity]
+// -----------------------------------------------------------------------------------------------
+
+// Where a coordinator stands in its group.
+enum class Standing : uint8_t {
+  member = 0,   // votes
+  joining = 1,  // is to vote: it receives the log as a learner, then is promoted
+  leaving = 2,  // is to leave the Raft group, then the list
+};
+
+// An entry in the group's list of coordinators: a name, and the disk that holds the name.
+struct ListedCoordinator {
+  std::string name;
+  uint64_t disk_id = 0;
+  std::string host;
+  uint16_t port = 0;
+  Standing standing = Standing::member;
+  template <class A>
+  void fields(A& a) {
+    a(name, disk_id, host, port, standing);
+  }
+  friend bool operator==(const ListedCoordinator&, const ListedCoordinator&) = default;
+};
+
+// The list of coordinators that the group has agreed on.
+struct CoordinatorList {
+  uint64_t version = 0;                         // grows with every change; 0: no list is known
+  std::vector<ListedCoordinator> coordinators;  // by name
+  std::vector<std::string> removed;             // names of removed coordinators, the latest last
+  template <class A>
+  void fields(A& a) {
+    a(version, coordinators, removed);
+  }
+  friend bool operator==(const CoordinatorList&, const CoordinatorList&) = default;
+};
+
+// Coordinators exchange probes before there is a group, and whenever a link begins. The side that was connected to
+// answers with its own probe on the same link.
+struct Probe {
+  std::string name;
+  uint64_t disk_id = 0;  // written when the disk was first formatted
+  bool founded = false;
+  uint64_t cluster_id = 0;  // when founded
+  std::string host;         // where the others can reach it
+  uint16_t port = 0;
+  CoordinatorList list;  // the newest list that it knows
+  Millis wall_ms = 0;    // its wall clock
+  Millis time_ms = 0;    // the time of keys, as it carries it on [head-expires]; 0: not known
+  SecretMarks secrets = {};
+  template <class A>
+  void fields(A& a) {
+    a(name, disk_id, founded, cluster_id, host, port, list, wall_ms, time_ms, secrets);
+  }
+};
+
+}  // namespace chainring::protocol

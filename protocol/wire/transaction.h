@@ -1,0 +1,63 @@
+// A transaction on the wire: the commands between MULTI and EXEC, as one request to the process that executes them. The
+// payload follows a Request with kRequestTransaction. It is a TransactionHead, then the commands' own bytes.
+//
+// Thread-safety: plain values.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+#include "protocol/command/command.h"
+
+namespace chainring::protocol {
+
+// Limits of one transaction. It is one message, and so is its reply.
+inline constexpr size_t kTransactionCommandsMax = 65'536;
+inline constexpr size_t kTransactionBytesMax = size_t{64} << 20;
+inline constexpr size_t kWatchedKeysMax = 1024;  // of one client
+
+// A SELECT that was queued: commands from index `from` on use database `db`.
+struct DatabaseChange {
+  uint32_t from = 0;
+  uint8_t db = 0;
+  template <class A>
+  void fields(A& a) {
+    a(from, db);
+  }
+};
+
+struct TransactionHead {
+  // The marks that the executing process returned to WATCH; only that process can read them. The transaction runs only
+  // if all of them still hold.
+  std::vector<std::string> marks;
+  std::vector<DatabaseChange> databases;  // by ascending `from`
+  uint32_t commands = 0;
+  template <class A>
+  void fields(A& a) {
+    a(marks, databases, commands);
+  }
+};
+
+// One queued command. Lifetime of the views: the payload's.
+struct QueuedCommand {
+  const CommandSpec* spec = nullptr;
+  std::vector<std::string_view> args;
+  uint8_t db = 0;
+};
+struct Transaction {
+  std::vector<std::string> marks;
+  std::vector<QueuedCommand> commands;
+
+  [[nodiscard]] uint32_t flags() const;  // the flags of all commands, combined
+};
+
+// `db` is the request's database. All commands in the result are in the command table and their arity fits. The error
+// says why the payload is malformed. `pace` is called for each command.
+[[nodiscard]] Result<Transaction> parse_transaction(std::string_view payload, uint8_t db,
+                                                    const std::function<void()>& pace = {});
+
+}  // namespace chainring::protocol

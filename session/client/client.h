@@ -1,0 +1,95 @@
+// One client's connection, as the session keeps it.
+// Thread-safety: none; owned by the Session.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/time.h"
+#include "base/world/transport.h"
+#include "protocol/command/command.h"
+#include "protocol/resp.h"
+#include "session/client/arrivals.h"
+#include "session/client/reply_queue.h"
+#include "session/client/tracking.h"
+#include "session/client/transaction.h"
+#include "session/client/turn_share.h"
+#include "session/clients.h"
+
+namespace chainring::session {
+
+// A reply of the Backend that the session itself uses. It does nothing else for the client before that reply has come.
+struct Awaited {
+  uint64_t position = 0;  // the reply's position in the client's order
+  enum class For : uint8_t { watch, exec, wide, blocking, redirect } what = For::exec;  // wide: see next_wide()
+  Place keys_place = 0;              // for watch: where the watched keys are
+  size_t keys = 0;                   // for watch: how many keys
+  bool spans = false;                // for watch: they are at several places
+  std::optional<std::string> reply;  // for exec and wide: the reply, once it has come
+  Tracking::Mode mode;               // for redirect: how it will track, when the client that is told instead is found
+
+  [[nodiscard]] HoldReason reason() const {
+    return what == For::blocking ? HoldReason::blocked : HoldReason::execution;
+  }
+};
+
+struct Client {
+  Client(ClientId client_id, ConnId connection, Micros now)
+      : id(client_id), conn(connection), created_at(now), active_at(now) {}
+
+  const ClientId id;
+  const ConnId conn;
+  protocol::RequestParser parser;
+  ReplyQueue replies;
+  uint64_t completed = 0;               // replies that have come for it
+  uint64_t forgot_all_at = UINT64_MAX;  // of these, when it was last told to forget all that it has cached
+  Arrivals arrivals;
+
+  // Set by the client; RESET takes most of it back.
+  protocol::RespVersion resp = protocol::RespVersion::resp2;
+  uint8_t db = 0;
+  bool authenticated = false;
+  bool no_evict = false;
+  bool no_touch = false;
+  bool readonly = false;     // READONLY
+  bool monitors = false;     // MONITOR
+  bool replies_off = false;  // CLIENT REPLY OFF
+  bool skip_this = false;    // CLIENT REPLY SKIP came before this request,
+  bool skip_next = false;    // or is this request
+  std::string name;
+  std::string library;
+  std::string library_version;
+
+  // Of a peer that is in its handshake: the words of its first request, and the nonce that it was sent.
+  std::unique_ptr<std::vector<std::string>> peer_words;
+
+  Holds holds;
+  TurnShare share;
+  Transaction transaction;
+  std::optional<Awaited> awaited;
+  WrittenPlaces written;
+
+  // The state of the connection.
+  bool admitted = false;            // counts against maxclients; false for a client that came while the table was full
+  bool asked = false;               // its first request has come
+  bool ended = false;               // has closed its sending side
+  bool closing = false;             // takes no more requests and closes when its replies have left
+  bool dead = false;                // will be removed as soon as no caller works with it
+  bool watched_for_end = false;     // it waits in a blocking command, and is read only to see whether it closes
+  bool stalled = false;             // nothing is read or executed: from its first hold until it is resumed
+  bool resuming = false;            // is in the list of clients that will be resumed
+  size_t output_bytes = 0;          // unsent, as last seen
+  size_t counted_bytes = 0;         // its part of the memory counted for all clients
+  Micros over_soft_since = kNever;  // when its unread replies rose above the soft limit
+  const Micros created_at;          // monotonic
+  Micros login_by = kNever;         // closed then, unless it has logged in
+  uint32_t failed_logins = 0;       // since it last logged in
+  Micros active_at;
+  const protocol::CommandSpec* last_command = nullptr;
+};
+
+}  // namespace chainring::session

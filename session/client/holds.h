@@ -1,0 +1,72 @@
+// Why a client's next request is not taken up [client-order, memory-backpressure, read-fallback]. A client is read
+// while it has no hold.
+//
+// Thread-safety: none; plain state of one client.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace chainring::session {
+
+enum class HoldReason : uint8_t {
+  // In every role.
+  turn,       // its share of this turn is used up
+  pipeline,   // too many of its requests are under way
+  output,     // it does not read its replies
+  order,      // its earlier requests have to be answered first
+  pause,      // CLIENT PAUSE
+  login,      // it has given wrong passwords
+  blocked,    // it is in a blocking command
+  execution,  // a request is under way that no later one may overtake
+  // At routers.
+  parked,     // too many bytes are parked
+  link,       // too many bytes wait to leave for a node
+  placement,  // its requests are routed again, since the placement rules have changed
+  // At nodes.
+  slot,    // the slot is between two chains, or this head has no lease or too much to commit
+  busy,    // the slot is busy with an execution that takes long
+  keys,    // a transaction has locked its keys
+  script,  // the coordinators are asked for its script
+  count_,
+};
+
+// Holds are counted: several requests of a client may each need one for the same reason.
+class Holds {
+ public:
+  [[nodiscard]] bool any() const { return total_ != 0; }
+  [[nodiscard]] bool has(HoldReason reason) const { return counts_[static_cast<size_t>(reason)] != 0; }
+  void add(HoldReason reason) {
+    ++counts_[static_cast<size_t>(reason)];
+    ++total_;
+  }
+  // Returns false when there is none for this reason.
+  bool remove(HoldReason reason) {
+    if (!has(reason)) return false;
+    --counts_[static_cast<size_t>(reason)];
+    --total_;
+    return true;
+  }
+  // For CLIENT LIST: "output,pause".
+  [[nodiscard]] std::string names() const {
+    std::string all;
+    for (size_t i = 0; i < kNames.size(); ++i) {
+      if (counts_[i] != 0) all.append(all.empty() ? "" : ",").append(kNames[i]);
+    }
+    return all;
+  }
+
+ private:
+  static constexpr auto kNames =
+      std::to_array<std::string_view>({"turn", "pipeline", "output", "order", "pause", "login", "blocked", "execution",
+                                       "parked", "link", "placement", "slot", "busy", "keys", "script"});
+  static_assert(kNames.size() == static_cast<size_t>(HoldReason::count_));
+
+  uint32_t total_ = 0;
+  std::array<uint32_t, kNames.size()> counts_{};
+};
+
+}  // namespace chainring::session

@@ -1,0 +1,249 @@
+// COMMAND, CONFIG, INFO, TIME, ROLE, WAIT, LOLWUT, MEMORY DOCTOR and every HELP.
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/text.h"
+#include "protocol/command/command_docs.h"
+#include "protocol/glob.h"
+#include "session/commands/commands.h"
+#include "session/peer/secret.h"
+#include "session/version.h"
+
+namespace chainring::session {
+namespace {
+
+using protocol::CommandId;
+
+// ---- CONFIG -----------------------------------------------------------------------------------------------------
+
+bool is_ours(const SettingSpec& spec, const Settings& settings) { return (spec.roles & settings.role()) != 0; }
+
+bool is_peer_secret(Setting id) { return id == Setting::peer_secret || id == Setting::peer_secret_previous; }
+
+// The peers' secrets are shown to no client.
+bool is_shown(const SettingSpec& spec, const Settings& settings) {
+  return is_ours(spec, settings) && !is_peer_secret(spec.id);
+}
+
+const SettingSpec* find_own_setting(std::string_view name, const Settings& settings) {
+  const SettingSpec* spec = find_setting(name);
+  return spec != nullptr && is_ours(*spec, settings) ? spec : nullptr;
+}
+
+void config_get(CommandContext& call) {
+  const Settings& settings = call.session.settings();
+  std::vector<std::pair<std::string_view, std::string_view>> found;
+  const auto add_if_wanted = [&](std::string_view name, const SettingSpec& spec) {
+    const auto patterns = call.args.subspan(2);
+    const bool wanted = std::any_of(patterns.begin(), patterns.end(), [&](std::string_view pattern) {
+      return protocol::glob_match(pattern, name, protocol::GlobCase::ignored);
+    });
+    if (wanted && is_shown(spec, settings)) found.emplace_back(name, settings.text(spec.id));
+  };
+  for (const SettingSpec& spec : setting_table()) add_if_wanted(spec.name, spec);
+  for (const SettingAlias& alias : setting_aliases()) add_if_wanted(alias.name, *find_setting(alias.name));
+  call.reply.map(found.size());
+  for (const auto& [name, value] : found) {
+    call.reply.bulk(name);
+    call.reply.bulk(value);
+  }
+}
+
+// A client may change the peers' secret only when it knows the present one, and names it as one of the two new values;
+// or when it keeps the previous one, by naming it. Otherwise every client with the password could let processes of its
+// own join the cluster. To forget the previous one lets nobody in.
+bool may_change_peer_secret(const Settings& settings, std::span<const std::string_view> pairs) {
+  const std::string_view present = settings.text(Setting::peer_secret);
+  const std::string_view previous = settings.text(Setting::peer_secret_previous);
+  bool lets_in = false, is_named = present.empty();
+  for (size_t i = 0; i < pairs.size(); i += 2) {
+    const Setting id = find_own_setting(pairs[i], settings)->id;
+    if (!is_peer_secret(id)) continue;
+    const std::string_view value = pairs[i + 1];
+    const bool is_previous = id == Setting::peer_secret_previous;
+    lets_in |= !is_previous || !value.empty();
+    is_named |= secrets_equal(present, value) || (is_previous && !previous.empty() && secrets_equal(previous, value));
+  }
+  return is_named || !lets_in;
+}
+
+std::string config_failure(std::string_view name, std::string_view why) {
+  return concat("ERR CONFIG SET failed (possibly related to argument '", name, "') - ", why);
+}
+
+// Sets all pairs in `settings`. Returns the text of the error, or empty.
+std::string set_all(Settings& settings, std::span<const std::string_view> pairs) {
+  std::vector<Setting> seen;
+  for (size_t i = 0; i < pairs.size(); i += 2) {
+    const SettingSpec* spec = find_own_setting(pairs[i], settings);
+    if (spec == nullptr) {
+      return concat("ERR Unknown option or number of arguments for CONFIG SET - '", pairs[i], "'");
+    }
+    if (!spec->live && !spec->fixed) return config_failure(pairs[i], "can't set immutable config");
+    if (std::find(seen.begin(), seen.end(), spec->id) != seen.end()) {
+      return config_failure(pairs[i], "duplicate parameter");
+    }
+    seen.push_back(spec->id);
+    const bool taken_back = settings.role() == kRouterRole && spec->shared && pairs[i + 1] == kOwnValue;
+    if (taken_back) continue;
+    const Status status = settings.set(spec->id, pairs[i + 1]);
+    if (!status.ok()) return config_failure(pairs[i], status.message());
+  }
+  return {};
+}
+
+// The error that CONFIG SET gets, or empty. `changed`: a copy of the settings, so that either all change or none.
+std::string refuse_change(const Settings& settings, std::span<const std::string_view> args, Settings& changed) {
+  if (args.size() % 2 != 0) return std::string(protocol::errors::kSyntax);
+  if (std::string error = set_all(changed, args.subspan(2)); !error.empty()) return error;
+  const Status rules = changed.validate();
+  const bool breaks_rules = !rules.ok() && settings.validate().ok();
+  return breaks_rules ? concat("ERR CONFIG SET failed - ", rules.message()) : std::string();
+}
+
+void config_set(CommandContext& call) {
+  Settings& settings = call.session.settings();
+  Settings changed = settings;
+  const std::string error = refuse_change(settings, call.args, changed);
+  if (!error.empty()) return call.reply.error(error);
+  if (!may_change_peer_secret(settings, call.args.subspan(2))) {
+    call.session.note_failed_login(call.client);
+    return call.reply.error(
+        "ERR CONFIG SET failed - give the present peer-secret, too: CONFIG SET peer-secret NEW peer-secret-previous "
+        "PRESENT");
+  }
+  settings = std::move(changed);
+  call.session.overrides().note_own(call.args.subspan(2), settings);
+  call.session.settings_changed();
+  call.reply.ok();
+}
+
+void config_resetstat(CommandContext& call) {
+  call.session.reset_statistics();
+  call.reply.ok();
+}
+
+void config_rewrite(CommandContext& call) {
+  const auto& rewrite = call.session.facts().rewrite_config;
+  if (!rewrite) return call.reply.error("ERR The server is running without a config file");
+  // The coordinators keep what is set for all. In the file it could not be taken back.
+  const Status written = rewrite(call.session.overrides().own(call.session.settings()));
+  if (!written.ok()) return call.reply.error(concat("ERR Rewriting config file: ", written.message()));
+  call.reply.ok();
+}
+
+// ---- the server -------------------------------------------------------------------------------------------------
+
+// Not client.last_command: within a transaction that is EXEC.
+void command(CommandContext& call) {
+  protocol::answer_command(*protocol::find_command(call.args), call.args, call.reply);
+}
+
+void help(CommandContext& call) {
+  const protocol::CommandSpec* container = protocol::find_command(call.args[0]);
+  ASSERT(container != nullptr, "a subcommand has a container");
+  protocol::answer_help(*container, call.reply);
+}
+
+void info(CommandContext& call) { call.reply.verbatim(info_text(call.session, call.args.subspan(1))); }
+
+void time(CommandContext& call) {
+  const Millis now = call.session.now().wall;
+  call.reply.array(2);
+  call.reply.bulk_integer(now / 1000);
+  call.reply.bulk_integer(now % 1000 * kMicrosPerMilli);
+}
+
+// To clients every process is a master that takes writes. Copies of the data are the cluster's own affair.
+void role(CommandContext& call) {
+  call.reply.array(3);
+  call.reply.bulk("master");
+  call.reply.integer(0);
+  call.reply.array(0);
+}
+
+// A write is acknowledged only when all members of its chain have it, and WAIT runs when all earlier requests of the
+// client are answered. So there is nothing more to wait for.
+void wait(CommandContext& call) {
+  const auto replicas = parse_int(call.args[1]);
+  if (!replicas) return call.reply.error(protocol::errors::kNotInteger);
+  const auto timeout = parse_int(call.args[2]);
+  if (!timeout) return call.reply.error("ERR timeout is not an integer or out of range");
+  if (*timeout < 0) return call.reply.error("ERR timeout is negative");
+  call.reply.integer(call.session.backend().replicas(call.client.written.places()));
+  call.client.written.waited();
+}
+
+void lolwut(CommandContext& call) {
+  constexpr std::string_view kPicture =
+      "      o---o\n"
+      "     /     \\\n"
+      "    o       o     a chain of three,\n"
+      "     \\     /      closed to a ring\n"
+      "      o---o\n\n";
+  call.reply.verbatim(concat(kPicture, "Redis ver. ", kRedisVersion, ", Chainring ver. ", kChainringVersion, '\n'));
+}
+
+void module_list(CommandContext& call) { call.reply.array(0); }
+
+void memory_stats(CommandContext& call) { write_memory_stats(call.session, call.reply); }
+
+void memory_doctor(CommandContext& call) { call.reply.verbatim(memory_advice(call.session)); }
+
+}  // namespace
+
+SettingForAll split_setting(Session& session, std::span<const std::string_view> args) {
+  const std::vector<std::string> whole(args.begin(), args.end());
+  const CommandId command = protocol::find_command(args)->id;
+  if (command == CommandId::client_unpause) return {whole, whole};  // a transaction may have paused clients here alone
+  if (command != CommandId::config_set) return {whole, {}};
+  Settings& settings = session.settings();
+  Settings changed = settings;
+  const bool refused =
+      !refuse_change(settings, args, changed).empty() || !may_change_peer_secret(settings, args.subspan(2));
+  if (refused) return {{}, whole};
+  SettingForAll split = {{"CONFIG", "SET"}, {"CONFIG", "SET"}};
+  for (size_t i = 2; i < args.size(); i += 2) {
+    const SettingSpec& spec = *find_setting(args[i]);
+    std::vector<std::string>& part = spec.shared ? split.told : split.own;
+    part.insert(part.end(), {std::string(spec.name), std::string(args[i + 1])});
+    // Who looks for what is wrong with the coordinators needs the log of this process.
+    if (spec.id != Setting::loglevel) continue;
+    session.overrides().set_early(spec.id, args[i + 1], settings);
+    session.settings_changed();
+  }
+  if (split.told.size() == 2) split.told.clear();
+  if (split.own.size() == 2) split.own.clear();
+  return split;
+}
+
+void add_server_commands(HandlerTable& table) {
+  for (const CommandId id : {CommandId::command, CommandId::command_count, CommandId::command_docs,
+                             CommandId::command_getkeys, CommandId::command_getkeysandflags, CommandId::command_help,
+                             CommandId::command_info, CommandId::command_list}) {
+    set_handler(table, id, command);
+  }
+  for (const CommandId id :
+       {CommandId::client_help, CommandId::config_help, CommandId::memory_help, CommandId::object_help,
+        CommandId::ring_help, CommandId::cluster_help, CommandId::xgroup_help, CommandId::xinfo_help,
+        CommandId::script_help, CommandId::function_help, CommandId::pubsub_help, CommandId::acl_help,
+        CommandId::latency_help, CommandId::slowlog_help, CommandId::module_help}) {
+    set_handler(table, id, help);
+  }
+  set_handler(table, CommandId::config_get, config_get);
+  set_handler(table, CommandId::config_set, config_set);
+  set_handler(table, CommandId::config_resetstat, config_resetstat);
+  set_handler(table, CommandId::config_rewrite, config_rewrite);
+  set_handler(table, CommandId::info, info);
+  set_handler(table, CommandId::time, time);
+  set_handler(table, CommandId::role, role);
+  set_handler(table, CommandId::wait, wait);
+  set_handler(table, CommandId::lolwut, lolwut);
+  set_handler(table, CommandId::memory_doctor, memory_doctor);
+  set_handler(table, CommandId::memory_stats, memory_stats);
+  set_handler(table, CommandId::module_list, module_list);
+}
+
+}  // namespace chainring::session

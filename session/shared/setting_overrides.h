@@ -1,0 +1,40 @@
+// What this process makes of the settings that clients have set for all processes [shared-settings]. It keeps its own
+// values, which count again when those are taken back.
+//
+// Thread-safety: none; plain state of one process. Memory: one value for each setting.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/log.h"
+#include "base/settings/settings.h"
+#include "protocol/wire/messages.h"
+
+namespace chainring::session {
+
+class SettingOverrides {
+ public:
+  // `told`: all that are set for all processes. Returns whether `settings` has changed. The log says what overrides the
+  // value of this process.
+  bool follow(const std::vector<protocol::SharedSetting>& told, Settings& settings, Log& log);
+  // Sets one before the coordinators have agreed. REQUIRES: the value is allowed.
+  void set_early(Setting id, std::string_view value, Settings& settings);
+  // A client of this process has set these here alone.
+  void note_own(std::span<const std::string_view> pairs, const Settings& settings);
+  // `settings` with the values of this process in the place of what is set for all.
+  [[nodiscard]] Settings own(Settings settings) const;
+
+ private:
+  struct Override {
+    std::string own;
+    std::optional<std::string> told;  // by the coordinators; nullopt: they have not agreed
+  };
+  std::map<Setting, Override> overrides_;
+};
+
+}  // namespace chainring::session

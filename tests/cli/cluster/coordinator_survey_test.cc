@@ -1,0 +1,38 @@
+#include "cli/cluster/coordinator_survey.h"
+
+#include "tests/cli/program.h"
+
+namespace chainring::cli {
+
+TEST_CASE("info_field: the value of a field, and nothing else that begins alike") {
+  const std::string info = "# Chainring\r\nchainring_coordinator_state:follower\r\nchainring_coordinator:c1\r\n";
+  CHECK(info_field(info, "chainring_coordinator") == "c1");
+  CHECK(info_field(info, "chainring_coordinator_state") == "follower");
+  CHECK(info_field(info, "chainring").empty());
+}
+
+TEST_CASE("survey_text: names who runs, and what to start while there is no majority") {
+  std::vector<SurveyedCoordinator> found = parse_coordinators("c1=10.0.0.1:7301,junk,c2=[::1]:7302,c3=h:7303", "pw");
+  REQUIRE(found.size() == 3);
+  CHECK(found[1].endpoint.host == "::1");
+  CHECK(found[2].endpoint.port == 7303);
+  CHECK(found[0].endpoint.password == "pw");
+  found[0].state = "follower";
+  found[1].trouble = "Connection refused";
+  found[2].trouble = "no answer in time";
+  std::string text = survey_text(found);
+  CHECK(contains(text, "1 of 3 coordinators run, and 2 have to"));
+  CHECK(contains(text, "Connection refused"));
+  CHECK(contains(text, "Start c2, c3 again"));
+  found[1].state = "follower";
+  text = survey_text(found);
+  CHECK(contains(text, "2 of 3 coordinators run"));
+  CHECK(contains(text, "check the network"));
+  found[0].awaits = "c3 at h:7303";
+  text = survey_text(found);
+  CHECK(contains(text, "\nc1 waits for c3 at h:7303.\n"));
+  CHECK_FALSE(contains(text, "check the network"));
+  CHECK(survey_text({}).empty());
+}
+
+}  // namespace chainring::cli

@@ -1,0 +1,285 @@
+#include "tests/sim/clients/calls.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "protocol/slot.h"
+#include "tests/sim/clients/container_calls.h"
+#include "tests/sim/history/engine_model.h"
+#include "tests/sim/history/long_value.h"
+
+namespace chainring::sim {
+namespace {
+
+using Kind = Operation::Kind;
+
+constexpr size_t kLookedBack = 20;  // operations
+constexpr Millis kTtlLeast = 800;
+constexpr Millis kTtlMost = 2500;
+constexpr std::string_view kAbsent = "nothing";
+constexpr std::string_view kBroken = "what nobody has written";
+constexpr size_t kPartsLeast = 3;  // of a long value when it is set
+constexpr size_t kPartsMost = 8;
+
+const std::vector<std::string> kStrings = {"key1", "key2", "key4", "key5"};
+const std::vector<std::string> kCounters = {"count0", "count3"};
+const std::vector<std::string> kTotals = {"total"};
+const std::vector<std::string> kOrdered = {"{order}first", "{order}second"};
+const std::vector<std::string> kTransient = {"brief0", "brief1"};
+const std::vector<std::string> kRuled = {"bull:queue:a", "bull:queue:b"};
+const std::vector<std::string> kPairs = {"pair0", "pair1"};
+const std::vector<std::string> kLong = {"{key1}long0", "{key1}long1"};  // in one slot
+const std::vector<std::string> kSlow = {"slow"};
+const std::vector<std::string> kLockStrings = {"lock:plain"};
+// These say that the command did not run, or that nobody knows. Other errors are what the command answers.
+constexpr std::string_view kErrorsOfTheCluster[] = {"CLUSTERDOWN", "TIMEOUT", "MOVED", "TRYAGAIN", "OOM"};
+constexpr std::string_view kLockPrefix = "lock:";
+
+bool is_one_of(const std::vector<std::string>& keys, const std::string& key) {
+  return std::find(keys.begin(), keys.end(), key) != keys.end();
+}
+
+std::vector<std::string> joined(std::initializer_list<const std::vector<std::string>*> kinds) {
+  std::vector<std::string> keys;
+  for (const auto* kind : kinds) keys.insert(keys.end(), kind->begin(), kind->end());
+  return keys;
+}
+
+struct Chance {
+  uint64_t percent;
+  Kind kind;
+};
+
+Kind draw_of(Random& random, std::initializer_list<Chance> chances) {
+  uint64_t drawn = random.below(100);
+  for (const Chance& chance : chances) {
+    if (drawn < chance.percent) return chance.kind;
+    drawn -= chance.percent;
+  }
+  return Kind::get;
+}
+
+}  // namespace
+
+std::vector<std::string> string_keys() { return kStrings; }
+std::vector<std::string> counted_keys() { return joined({&kTotals, &kPairs, &kOrdered}); }
+std::vector<std::string> ordered_keys() { return kOrdered; }
+std::vector<std::string> lock_strings() { return kLockStrings; }
+std::vector<std::string> long_keys() { return kLong; }
+std::string slow_key() { return kSlow.front(); }
+std::vector<std::string> pairs() { return kPairs; }
+std::string half_of(const std::string& pair, std::string_view half) { return concat("{", pair, "}", half); }
+std::string draw_pair(Random& random) { return kPairs[random.below(kPairs.size())]; }
+
+std::vector<std::string> data_keys() { return joined({&kStrings, &kCounters, &kTotals, &kTransient, &kRuled}); }
+
+std::vector<std::string> all_keys() {
+  const std::vector<std::string> data = data_keys();
+  const std::vector<std::string> groups = container_groups(), long_groups = long_container_groups();
+  return joined({&data, &kPairs, &kOrdered, &kLong, &kSlow, &groups, &long_groups});
+}
+
+std::vector<Slot> slots_in_use() {
+  std::vector<Slot> slots;
+  for (const std::string& key : data_keys()) slots.push_back(protocol::slot_of(key));
+  for (const std::string& pair : kPairs) slots.push_back(protocol::slot_of(pair));
+  slots.push_back(protocol::slot_of(kOrdered.front()));
+  slots.push_back(protocol::slot_of_tag(kPlacementTag));
+  slots.push_back(protocol::slot_of(kSlow.front()));
+  return slots;
+}
+
+std::vector<Loss> losses_of(const std::string& key, const Notebook& notebook) {
+  if (key.starts_with(kLockPrefix)) return notebook.lost_locks;
+  std::vector<Loss> losses;
+  for (const SlotLoss& lost : notebook.lost_slots) {
+    // The placement rules in force decided where such a key was, so it may have been lost with either slot.
+    const bool ruled = is_one_of(kRuled, key);
+    const bool with_rule = ruled && lost.slots.test(protocol::slot_of_tag(kPlacementTag));
+    if (!lost.slots.test(protocol::slot_of(key)) && !with_rule) continue;
+    Loss loss = lost.when;
+    if (ruled) loss.certain = false;
+    losses.push_back(loss);
+  }
+  return losses;
+}
+
+Calls::Calls(size_t client, uint64_t long_per_mille, Notebook& notebook, const Micros& world_time, Random& random)
+    : client_(client), long_per_mille_(long_per_mille), notebook_(notebook), world_time_(world_time), random_(random) {}
+
+Operation Calls::draw() { return draw_for(draw_key()); }
+
+const std::string& Calls::draw_key() {
+  static const std::vector<std::string> data = data_keys(), groups = container_groups(),
+                                        long_groups = long_container_groups();
+  const auto any = [this](const std::vector<std::string>& keys) -> const std::string& {
+    return keys[random_.below(keys.size())];
+  };
+  if (random_.below(1000) < long_per_mille_) return any(random_.percent(50) ? kLong : long_groups);
+  if (random_.percent(10)) return any(kLockStrings);
+  return any(random_.percent(30) ? groups : data);
+}
+
+Operation Calls::draw_for(const std::string& key) { return make(draw_kind(key), key); }
+
+Kind Calls::draw_kind(const std::string& key) {
+  if (is_container_group(key)) return Kind::run;
+  if (is_one_of(kCounters, key)) return draw_of(random_, {{60, Kind::incr}, {10, Kind::getdel}});
+  if (is_one_of(kTotals, key)) return draw_of(random_, {{80, Kind::incr}});
+  if (is_one_of(kTransient, key)) {
+    return draw_of(random_, {{25, Kind::set_px}, {10, Kind::pexpire}, {8, Kind::set}, {7, Kind::getdel}});
+  }
+  // Mostly deletes: the rule can be changed only while no such key exists.
+  if (is_one_of(kRuled, key)) return draw_of(random_, {{15, Kind::set_nx}, {55, Kind::del}});
+  if (is_one_of(kLockStrings, key)) {
+    return draw_of(random_, {{40, Kind::set_nx}, {25, Kind::del}, {10, Kind::set_ifeq}});
+  }
+  if (is_one_of(kLong, key)) {
+    return draw_of(random_, {{25, Kind::set}, {20, Kind::append}, {20, Kind::set_part}, {5, Kind::getdel}});
+  }
+  return draw_of(random_,
+                 {{35, Kind::set}, {10, Kind::set_nx}, {10, Kind::set_ifeq}, {10, Kind::getdel}, {5, Kind::del}});
+}
+
+Operation Calls::make(Kind kind, std::string key) {
+  Operation operation;
+  operation.client = client_;
+  operation.place = notebook_.calls++;
+  operation.kind = kind;
+  operation.argument = concat("v", client_, ".", operation.place);
+  operation.called = world_time_;
+  if (kind == Kind::run) operation.commands = {draw_container_command(key, operation.argument, random_)};
+  if (kind == Kind::set_ifeq) operation.compare = lately_written(key);
+  if (kind == Kind::set_px || kind == Kind::pexpire) {
+    const Millis ttl = kTtlLeast + static_cast<Millis>(random_.below(kTtlMost - kTtlLeast));
+    operation.ttl_least = ttl * kMicrosPerMilli - kExpirySkew;
+    operation.ttl_most = ttl * kMicrosPerMilli + kExpirySkew;
+  }
+  if (is_one_of(kLong, key)) {
+    operation.part = random_.below(kPartsMost);
+    if (kind == Kind::set) {
+      const size_t parts = kPartsLeast + random_.below(kPartsMost - kPartsLeast + 1);
+      operation.argument = joined_parts(std::vector<std::string>(parts, operation.argument));
+    }
+  }
+  operation.key = std::move(key);
+  return operation;
+}
+
+void Calls::add_commands(Operation& operation) {
+  for (size_t more = 1 + random_.below(2); more > 0; --more) {
+    const std::string value = concat(operation.argument, ".", more);
+    operation.commands.push_back(draw_container_command(operation.key, value, random_));
+  }
+  // The judge takes members that are drawn at random in single commands only.
+  std::erase_if(operation.commands,
+                [](const Operation::Command& command) { return command[0] == "SPOP" || command[0] == "SRANDMEMBER"; });
+  if (operation.commands.size() < 2) operation.commands = container_reads(operation.key);
+}
+
+// A value that some client wrote to the key lately. It may still be there.
+std::string Calls::lately_written(const std::string& key) const {
+  const std::vector<Operation>& operations = notebook_.operations;
+  const auto end = operations.rbegin() + static_cast<std::ptrdiff_t>(std::min(kLookedBack, operations.size()));
+  const auto last = std::find_if(operations.rbegin(), end, [&](const Operation& other) {
+    return other.key == key && (other.kind == Kind::set || other.kind == Kind::set_nx);
+  });
+  return last == end ? std::string(kAbsent) : last->argument;
+}
+
+std::vector<std::string> Calls::words(const Operation& operation) {
+  const std::string ttl = concat((operation.ttl_most - kExpirySkew) / kMicrosPerMilli);
+  switch (operation.kind) {
+    case Kind::set:
+      return {"SET", operation.key,
+              is_one_of(kLong, operation.key) ? spelled_out(operation.argument) : operation.argument};
+    case Kind::get:
+      return {"GET", operation.key};
+    case Kind::incr:
+      return {"INCR", operation.key};
+    case Kind::getdel:
+      return {"GETDEL", operation.key};
+    case Kind::del:
+      return {"DEL", operation.key};
+    case Kind::set_nx:
+      return {"SET", operation.key, operation.argument, "NX"};
+    case Kind::set_ifeq:
+      return {"SET", operation.key, operation.argument, "IFEQ", operation.compare};
+    case Kind::set_px:
+      return {"SET", operation.key, operation.argument, "PX", ttl};
+    case Kind::pexpire:
+      return {"PEXPIRE", operation.key, ttl};
+    case Kind::append:
+      return {"APPEND", operation.key, spelled_out(operation.argument)};
+    case Kind::set_part:
+      return {"SETRANGE", operation.key, concat(operation.part * kLongPartBytes), spelled_out(operation.argument)};
+    case Kind::run:
+      return operation.commands[0];
+    case Kind::flush:  // one request for all keys
+    case Kind::loss:   // no command
+      break;
+  }
+  return {};
+}
+
+// Scripts and transactions have words of their own before it.
+bool says_out_of_memory(std::string_view error) {
+  return error.find("OOM command not allowed") != std::string_view::npos;
+}
+
+bool says_out_of_memory(const protocol::ReplyValue& reply) {
+  return says_out_of_memory(std::string_view(reply.text)) ||
+         std::any_of(reply.items.begin(), reply.items.end(),
+                     [](const protocol::ReplyValue& item) { return says_out_of_memory(item); });
+}
+
+size_t Calls::note(Operation operation) {
+  notebook_.operations.push_back(std::move(operation));
+  return notebook_.operations.size() - 1;
+}
+
+bool Calls::take(Operation& operation, const protocol::ReplyValue& reply) {
+  using Reply = protocol::ReplyValue::Kind;
+  const bool of_the_cluster = std::any_of(std::begin(kErrorsOfTheCluster), std::end(kErrorsOfTheCluster),
+                                          [&](std::string_view error) { return reply.text.starts_with(error); });
+  if (operation.kind == Kind::run && says_out_of_memory(reply)) {  // some of its commands may have run
+    operation.happened_by = world_time_;
+    return true;
+  }
+  if (reply.kind == Reply::error && (operation.kind != Kind::run || of_the_cluster)) return false;
+  operation.outcome = Operation::Outcome::returned;
+  operation.returned = world_time_;
+  const bool null = reply.kind == Reply::null;
+  switch (operation.kind) {
+    case Kind::get:
+    case Kind::getdel:
+      if (null) break;
+      operation.result =
+          is_one_of(kLong, operation.key) ? summed_up(reply.text).value_or(std::string(kBroken)) : reply.text;
+      break;
+    case Kind::append:
+    case Kind::set_part:
+      operation.result = concat(static_cast<size_t>(reply.integer) / kLongPartBytes);
+      break;
+    case Kind::incr:
+    case Kind::del:
+    case Kind::pexpire:
+      operation.result = concat(reply.integer);
+      break;
+    case Kind::set_nx:
+    case Kind::set_ifeq:
+      operation.result = null ? "0" : "1";
+      break;
+    case Kind::run:
+      operation.result = told(operation.commands, reply);
+      break;
+    case Kind::set:
+    case Kind::set_px:
+    case Kind::flush:
+    case Kind::loss:
+      break;
+  }
+  return true;
+}
+
+}  // namespace chainring::sim

@@ -1,0 +1,134 @@
+// The commands of simulated clients, for routers and for nodes. All clients share a few keys. This file draws the
+// commands, records calls and results, and interprets replies.
+//
+// There are several kinds of keys, so that the answer to each command can be judged: strings, counters (numbers only),
+// totals (only ever incremented), keys that expire, keys that a placement rule would move, and keys in the lock
+// keyspace, and groups of containers (container_calls.h). Some worlds also have keys with long values and a counter
+// whose increments take long.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <bitset>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/random.h"
+#include "base/time.h"
+#include "protocol/resp.h"
+#include "tests/sim/history/history.h"
+#include "tests/sim/history/list_history.h"
+#include "tests/sim/history/queue_history.h"
+
+namespace chainring::sim {
+
+// A placement rule that operators add and remove, and the tag that it gives to matching keys.
+inline constexpr std::string_view kPlacementRule = "bull:(*):**";
+inline constexpr std::string_view kPlacementTag = "queue";
+
+// By how much a key's expiry may differ from true time: wall clocks are stepped by 250 ms to either side, and a node
+// learns the leader's clock only now and then.
+inline constexpr Micros kExpirySkew = 600 * kMicrosPerMilli;
+
+// Slots that are served again, empty, because an operator gave up their data.
+struct SlotLoss {
+  std::bitset<kSlotCount> slots;
+  Loss when;
+};
+
+// The record that all clients and operators of a world write to. Times are the world's, not a process's.
+struct Notebook {
+  // Calls that a router gave up before their timeout. That is allowed only when the leases of two members lapsed
+  // [short-turns].
+  struct GivenUp {
+    Micros called = 0, answered = 0;
+    std::string what;
+  };
+  std::vector<Operation> operations;
+  std::vector<Grant> grants;
+  std::vector<OrderedRead> ordered_reads;
+  std::vector<Walk> walks;
+  // Of transactions over several slots (spanning_client.h).
+  struct Sum {
+    Micros called = 0, returned = 0;
+    int64_t sum = 0;  // of all accounts, in one read
+  };
+  std::vector<Sum> sums;
+  std::vector<ListTransaction> list_transactions;
+  std::vector<std::string> seen_in_part;  // transactions of which a read saw only some changes
+  bool baton_made = false;
+  QueueHistory queues;            // queue_client.h
+  bool last_write_begun = false;  // the last one that is told to listening clients
+  std::vector<SlotLoss> lost_slots;
+  std::vector<Loss> lost_locks;
+  std::vector<std::string> complaints;  // replies that no client should ever see
+  std::vector<GivenUp> given_up_early;
+  // Some node has less memory than it uses, now and then. Where that is so at all, keys may go at any time.
+  bool memory_is_short = false;
+  bool keys_may_go = false;
+  // For calls from this time on, every error of a router is a complaint.
+  Micros no_errors_from = kNever;
+  // For calls from this time on, errors of nodes are complaints too, except MOVED: nothing fails any more, and the ring
+  // does not change.
+  Micros at_rest_from = kNever;
+  // Locks that are requested from this time on are granted: all earlier ones have expired.
+  Micros locks_free_from = kNever;
+  // Numbers all calls, so that no two write the same value, not even in different lives of a client.
+  uint64_t calls = 0;
+  uint64_t answered = 0;
+  uint64_t errors = 0;
+};
+
+[[nodiscard]] std::vector<std::string> data_keys();     // all but pairs
+[[nodiscard]] std::vector<std::string> string_keys();   // plain strings
+[[nodiscard]] std::vector<std::string> counted_keys();  // totals, pairs, and the ordered keys
+[[nodiscard]] std::vector<std::string> ordered_keys();  // two of one slot: clients increment the first, then the second
+[[nodiscard]] std::vector<std::string> lock_strings();  // strings in the lock keyspace
+[[nodiscard]] std::vector<std::string> long_keys();     // with long values
+[[nodiscard]] std::string slow_key();                   // alone in its slot: a write there keeps its node busy for long
+[[nodiscard]] std::vector<std::string> all_keys();      // of all kinds except locks
+[[nodiscard]] std::vector<std::string> pairs();
+[[nodiscard]] std::string half_of(const std::string& pair, std::string_view half);  // "left" or "right"
+[[nodiscard]] std::string draw_pair(Random& random);
+[[nodiscard]] std::vector<Slot> slots_in_use();
+// The losses in the notebook that affected this key.
+[[nodiscard]] std::vector<Loss> losses_of(const std::string& key, const Notebook& notebook);
+
+// Whether the reply, or one within it, refuses a command for lack of memory.
+[[nodiscard]] bool says_out_of_memory(const protocol::ReplyValue& reply);
+[[nodiscard]] bool says_out_of_memory(std::string_view error);
+
+class Calls {
+ public:
+  // `long_per_mille` of a thousand calls are on keys with long values.
+  Calls(size_t client, uint64_t long_per_mille, Notebook& notebook, const Micros& world_time, Random& random);
+
+  // Draw an operation on any key, or on this one. It is not recorded yet.
+  [[nodiscard]] Operation draw();
+  [[nodiscard]] Operation draw_for(const std::string& key);
+  [[nodiscard]] Operation make(Operation::Kind kind, std::string key);
+  // Adds commands on the same containers, which make it a transaction. REQUIRES: Kind::run.
+  void add_commands(Operation& operation);
+  // REQUIRES: no transaction.
+  [[nodiscard]] static std::vector<std::string> words(const Operation& operation);
+  // Records the operation. Returns its index in the notebook.
+  size_t note(Operation operation);
+
+  // Sets the operation's result from the reply. Returns false for an error, which the caller judges.
+  bool take(Operation& operation, const protocol::ReplyValue& reply);
+
+ private:
+  [[nodiscard]] Operation::Kind draw_kind(const std::string& key);
+  [[nodiscard]] const std::string& draw_key();
+  [[nodiscard]] std::string lately_written(const std::string& key) const;
+
+  size_t client_;
+  uint64_t long_per_mille_;
+  Notebook& notebook_;
+  const Micros& world_time_;
+  Random& random_;
+};
+
+}  // namespace chainring::sim
