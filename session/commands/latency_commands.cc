@@ -41,7 +41,7 @@ void history(CommandContext& call) {
   }
 }
 
-void reset(CommandContext& call) {
+void reset_events(CommandContext& call) {
   LatencyEvents& events = call.session.latency_events();
   int64_t count = static_cast<int64_t>(events.all().size());
   if (call.args.size() == 2) {
@@ -184,7 +184,7 @@ void add_latency_commands(HandlerTable& table) {
   set_handler(table, CommandId::latency_histogram, histogram);
   set_handler(table, CommandId::latency_history, history);
   set_handler(table, CommandId::latency_latest, latest);
-  set_handler(table, CommandId::latency_reset, reset);
+  set_handler(table, CommandId::latency_reset, reset_events);
 }
 
 }  // namespace chainring::session
