@@ -73,8 +73,8 @@ class Listener final : public Process {
   std::vector<Heard>& heard_;
 };
 
-struct Scene {
-  Scene() {
+struct SmallWorld {
+  SmallWorld() {
     listener = world.add_host(
         "listener", kPort,
         [this](Transport& transport, Random&, Log&) { return std::make_unique<Listener>(transport, world, heard); }, 0);
@@ -102,7 +102,7 @@ struct Scene {
 }  // namespace
 
 TEST_CASE("World: words arrive soon, on one stream") {
-  Scene scene;
+  SmallWorld scene;
   scene.run_for(kMicrosPerSecond);
   CHECK(scene.heard.size() > 500);
   CHECK(scene.dialled.size() == 1);
@@ -110,7 +110,7 @@ TEST_CASE("World: words arrive soon, on one stream") {
 }
 
 TEST_CASE("World.stall: what a stalled turn says leaves when it is over") {
-  Scene scene;
+  SmallWorld scene;
   scene.run_for(kMicrosPerSecond);
   scene.world.stall(scene.talker, 300 * kMicrosPerMilli);
   scene.run_for(kMicrosPerSecond);
@@ -120,7 +120,7 @@ TEST_CASE("World.stall: what a stalled turn says leaves when it is over") {
 }
 
 TEST_CASE("World.slow: each turn takes so many times as long") {
-  Scene scene;
+  SmallWorld scene;
   scene.run_for(kMicrosPerSecond);
   const size_t quick = scene.heard.size();
   scene.world.slow(scene.talker, 100);
@@ -130,7 +130,7 @@ TEST_CASE("World.slow: each turn takes so many times as long") {
 }
 
 TEST_CASE("World: more than a link takes waits at its sender, and what comes behind it as well") {
-  Scene scene;
+  SmallWorld scene;
   scene.world.faults().bytes_per_us = 100;
   scene.word = std::string(200'000, 'x');  // every millisecond: twice as much as the link takes
   scene.run_for(100 * kMicrosPerMilli);
@@ -150,7 +150,7 @@ TEST_CASE("World: more than a link takes waits at its sender, and what comes beh
 }
 
 TEST_CASE("World.cut: what a cut holds up comes when it is mended") {
-  Scene scene;
+  SmallWorld scene;
   scene.world.cut(scene.talker, scene.listener, true);
   scene.run_for(kMicrosPerSecond);
   CHECK(scene.heard.empty());
@@ -160,7 +160,7 @@ TEST_CASE("World.cut: what a cut holds up comes when it is mended") {
 }
 
 TEST_CASE("World: an old stream's words may come after those of a new one") {
-  Scene scene;
+  SmallWorld scene;
   scene.world.faults().late_per_100k = 1000;
   bool overtaken = false;
   for (int second = 0; second < 20 && !overtaken; ++second) {
@@ -173,7 +173,7 @@ TEST_CASE("World: an old stream's words may come after those of a new one") {
 }
 
 TEST_CASE("World: clocks drift and step, and a monotonic one never jumps") {
-  Scene scene;
+  SmallWorld scene;
   const Now begun = scene.world.local_now(scene.talker);
   scene.world.set_drift(scene.talker, 10'000);
   CHECK(scene.world.local_now(scene.talker).mono == begun.mono);
