@@ -1,4 +1,5 @@
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
+find_package(OpenSSL 3.0 REQUIRED COMPONENTS Crypto)
 
 # Lua compiled as C++, so that its errors are exceptions; linked in whole.
 add_library(chainring_lua INTERFACE)
@@ -13,4 +14,4 @@ find_library(ZSTD_LIBRARY libzstd.a REQUIRED)
 
 chainring_library(engine
   LINK chainring_base chainring_protocol
-  PRIVATE PkgConfig::XXHASH ${ZSTD_LIBRARY} chainring_lua)
+  PRIVATE PkgConfig::XXHASH OpenSSL::Crypto ${ZSTD_LIBRARY} chainring_lua)

@@ -1,6 +1,7 @@
 pkg_check_modules(URING REQUIRED IMPORTED_TARGET liburing)
+pkg_check_modules(LIBEVENT REQUIRED IMPORTED_TARGET GLOBAL libevent_core)
 find_package(spdlog REQUIRED)
 
 chainring_library(io
-  LINK chainring_base
+  LINK chainring_base PkgConfig::LIBEVENT
   PRIVATE PkgConfig::URING spdlog::spdlog)

@@ -34,29 +34,13 @@ Result<uint16_t> Loop::serve_http(const Address& address, HttpServer::Pages page
 
 void Loop::watch_signals() {
   std::signal(SIGPIPE, SIG_IGN);  // the log may go into a pipe whose reader has ended
-  watch(SIGTERM);
-  watch(SIGINT);
+  for (const int signal : {SIGTERM, SIGINT}) {
+    signals_.emplace_back(poller_, signal, [this](int) { ++stop_signals_; }).set(EV_SIGNAL);
+  }
 }
 
 void Loop::watch_hangup(std::function<void()> on_hangup) {
-  on_hangup_ = std::move(on_hangup);
-  watch(SIGHUP);
-}
-
-void Loop::watch(int signal) {
-  if (!signals_) {
-    signals_.emplace();
-    signal_watch_ = std::make_unique<Watch>(poller_, signals_->fd(), &Loop::on_signal, this);
-    signal_watch_->start(EPOLLIN);
-  }
-  signals_->watch(signal);
-}
-
-void Loop::on_signal(void* context, uint32_t) {
-  auto& loop = *static_cast<Loop*>(context);
-  loop.signals_->clear();
-  loop.stop_signals_ += loop.signals_->take(SIGTERM) + loop.signals_->take(SIGINT);
-  if (loop.signals_->take(SIGHUP) > 0) loop.on_hangup_();
+  signals_.emplace_back(poller_, SIGHUP, [call = std::move(on_hangup)](int) { call(); }).set(EV_SIGNAL);
 }
 
 Status Loop::run(Process& process) {

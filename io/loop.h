@@ -6,14 +6,13 @@
 #pragma once
 
 #include <functional>
+#include <list>
 #include <memory>
-#include <optional>
 
 #include "base/world/process.h"
 #include "io/http_server.h"
 #include "io/net/network.h"
 #include "io/poller.h"
-#include "io/signals.h"
 
 namespace chainring::io {
 
@@ -51,8 +50,6 @@ class Loop {
     HttpServer server;
   };
 
-  void watch(int signal);
-  static void on_signal(void* loop, uint32_t events);
   void wait(Micros deadline, Micros wait_max);
   void turn_http(Now now);
 
@@ -61,9 +58,7 @@ class Loop {
   const int http_accepts_below_;
   std::unique_ptr<Network> network_;
   std::unique_ptr<HttpEndpoint> http_;  // nullptr: HTTP is off
-  std::optional<Signals> signals_;      // nullopt: signals do what they do by default
-  std::unique_ptr<Watch> signal_watch_;
-  std::function<void()> on_hangup_;
+  std::list<Watch> signals_;
   Micros turned_at_ = 0;  // when the turn began that has not ended yet; 0: there is none
   Micros worked_ = 0;     // how long the process' last turn took
   int stop_signals_ = 0;

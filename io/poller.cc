@@ -1,63 +1,57 @@
 #include "io/poller.h"
 
-#include <algorithm>
-#include <cerrno>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
 
 #include "base/check.h"
+#include "io/fd.h"
 
 namespace chainring::io {
 namespace {
 
-constexpr size_t kReadyMax = 256;  // in one wait; others are told of by the next one
-
-int milliseconds(Micros time) {
-  constexpr Micros kLongest = 3600 * kMicrosPerSecond;
-  return static_cast<int>((std::clamp<Micros>(time, 0, kLongest) + kMicrosPerMilli - 1) / kMicrosPerMilli);
+event_base* make_base() {
+  const std::unique_ptr<event_config, void (*)(event_config*)> config(event_config_new(), event_config_free);
+  event_config_require_features(config.get(), EV_FEATURE_ET);
+  event_config_set_flag(config.get(),
+                        EVENT_BASE_FLAG_NOLOCK | EVENT_BASE_FLAG_IGNORE_ENV | EVENT_BASE_FLAG_NO_CACHE_TIME);
+  event_base* const base = event_base_new_with_config(config.get());
+  ASSERT(base != nullptr, "the system has epoll at the start");
+  return base;
 }
+
+void end_wait(int, short, void*) {}
 
 }  // namespace
 
-Poller::Poller() : fd_(::epoll_create1(EPOLL_CLOEXEC)) { ASSERT(fd_.is_open(), "the system has epoll at the start"); }
+Poller::Poller()
+    : base_(make_base(), event_base_free), timer_(evtimer_new(base_.get(), end_wait, nullptr), event_free) {}
 
 void Poller::wait(Micros at_most) {
-  epoll_event ready[kReadyMax];
-  const int count = ::epoll_wait(fd_.number(), ready, kReadyMax, milliseconds(at_most));
-  if (count < 0) {
-    ASSERT(errno == EINTR, "epoll knows its own descriptor");
-    return;
-  }
-  ready_ = {ready, static_cast<size_t>(count)};
-  while (!ready_.empty()) {
-    const epoll_event event = ready_.front();
-    ready_ = ready_.subspan(1);
-    const auto* const watch = static_cast<const Watch*>(event.data.ptr);
-    if (watch != nullptr) watch->callback_(watch->context_, event.events);
-  }
+  const timeval time{at_most / kMicrosPerSecond, at_most % kMicrosPerSecond};
+  if (at_most > 0) evtimer_add(timer_.get(), &time);
+  const int result = event_base_loop(base_.get(), at_most > 0 ? EVLOOP_ONCE : EVLOOP_ONCE | EVLOOP_NONBLOCK);
+  ASSERT(result >= 0, "libevent knows its own descriptors");
 }
 
-void Poller::forget(const Watch& watch) {
-  for (epoll_event& event : ready_) {
-    if (event.data.ptr == &watch) event.data.ptr = nullptr;
-  }
+// libevent does not name its epoll descriptor. It is the only one that knows a probe which libevent watches.
+int Poller::find_descriptor() {
+  const Fd probe(::eventfd(0, EFD_CLOEXEC));
+  if (!probe.is_open()) return -1;
+  Watch watch(*this, probe.number(), {});
+  watch.set(EV_READ);
+  epoll_event none{};
+  int fd = probe.number();
+  while (fd >= 0 && ::epoll_ctl(fd, EPOLL_CTL_MOD, probe.number(), &none) != 0) --fd;
+  return fd;
 }
 
-void Watch::start(uint32_t events) {
-  if (started_ && events == events_) return;
-  epoll_event event{};
-  event.events = events;
-  event.data.ptr = this;
-  const int done = ::epoll_ctl(poller_.fd(), started_ ? EPOLL_CTL_MOD : EPOLL_CTL_ADD, fd_, &event);
-  ASSERT(done == 0, "epoll takes an open descriptor");
-  started_ = true;
-  events_ = events;
-}
-
-void Watch::stop() {
-  if (!started_) return;
-  epoll_event unused{};
-  static_cast<void>(::epoll_ctl(poller_.fd(), EPOLL_CTL_DEL, fd_, &unused));
-  started_ = false;
-  poller_.forget(*this);
+void Watch::set(int events) {
+  if (std::exchange(events_, events) == events) return;
+  event_.reset();
+  if (events == 0) return;
+  const auto call = [](int, short ready, void* watch) { static_cast<Watch*>(watch)->callback_(ready); };
+  event_.reset(event_new(poller_.base_.get(), fd_, static_cast<short>(events | EV_PERSIST), call, this));
+  ASSERT(event_ != nullptr && event_add(event_.get(), nullptr) == 0, "libevent takes an open descriptor");
 }
 
 }  // namespace chainring::io

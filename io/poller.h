@@ -1,65 +1,57 @@
-// Tells which file descriptors are ready, by epoll.
+// Waits for file descriptors, signals and time, by libevent.
 //
 // Thread-safety: none; belongs to one Loop.
 #pragma once
 
-#include <sys/epoll.h>
+#include <event2/event.h>
 
-#include <cstdint>
-#include <span>
+#include <functional>
+#include <memory>
+#include <utility>
 
 #include "base/time.h"
-#include "io/fd.h"
 
 namespace chainring::io {
-
-class Watch;
 
 class Poller {
  public:
   Poller();
-  Poller(const Poller&) = delete;
-  Poller& operator=(const Poller&) = delete;
 
-  // Waits until a watched descriptor is ready, a signal comes or `at_most` is over (rounded up to milliseconds), and
-  // calls the functions of those that are ready.
+  // Waits until a Watch is ready or `at_most` is over, and calls those that are ready. The time is exact to one tick of
+  // the kernel, some milliseconds: libevent's precise timer would take a system call more in each turn.
   void wait(Micros at_most);
-  // Readable while a watched descriptor is ready.
-  [[nodiscard]] int fd() const { return fd_.number(); }
+  // Finds a descriptor that is readable while a Watch is ready; -1 when there is none.
+  [[nodiscard]] int find_descriptor();
 
  private:
   friend class Watch;
-  void forget(const Watch& watch);
+  using Event = std::unique_ptr<event, void (*)(event*)>;
 
-  Fd fd_;
-  std::span<epoll_event> ready_;  // those whose functions wait() has still to call
+  std::unique_ptr<event_base, void (*)(event_base*)> base_;
+  Event timer_;
 };
 
-// Calls a function while a descriptor is ready. The Poller and the descriptor outlive it, neither is owned.
+// Calls a function while a descriptor is ready, or after a signal. The Poller and the descriptor outlive it. Only one
+// Poller of a program may watch signals.
 class Watch {
  public:
-  // `events` are EPOLLIN, EPOLLOUT and, whether wanted or not, EPOLLERR and EPOLLHUP. The function may destroy watches,
-  // this one too.
-  using Callback = void (*)(void* context, uint32_t events);
+  // `events` are EV_READ, EV_WRITE or EV_SIGNAL. A failed socket is ready for all that it is watched for. The function
+  // may stop any Watch, and destroy others.
+  using Callback = std::function<void(int events)>;
 
-  Watch(Poller& poller, int fd, Callback callback, void* context)
-      : poller_(poller), fd_(fd), callback_(callback), context_(context) {}
-  ~Watch() { stop(); }
+  Watch(Poller& poller, int fd_or_signal, Callback callback)
+      : poller_(poller), fd_(fd_or_signal), callback_(std::move(callback)) {}
   Watch(const Watch&) = delete;
   Watch& operator=(const Watch&) = delete;
 
-  void start(uint32_t events);  // takes the place of what was watched for
-  void stop();
+  void set(int events);  // takes the place of what was watched for; 0 stops it
 
  private:
-  friend class Poller;
-
   Poller& poller_;
   const int fd_;
   const Callback callback_;
-  void* const context_;
-  uint32_t events_ = 0;
-  bool started_ = false;
+  int events_ = 0;
+  Poller::Event event_{nullptr, event_free};
 };
 
 }  // namespace chainring::io

@@ -56,17 +56,15 @@ Entry* Entry::allocate(std::string_view key, const Shape& shape, Millis deadline
   return entry;
 }
 
-size_t Entry::allocation_bytes(const LongString* value) { return sizeof(LongString) + value->capacity; }
-
-Entry::LongString* Entry::with_capacity(LongString* old, size_t capacity) {
+Entry::LongString* Entry::LongString::with_capacity(LongString* old, size_t capacity) {
   ASSERT(capacity <= kStringBytesMax, "a string longer than the limit");
-  const size_t old_bytes = old == nullptr ? 0 : allocation_bytes(old);
+  const size_t old_bytes = old == nullptr ? 0 : old->allocation_bytes();
   auto* made = static_cast<LongString*>(resize_long(old, old_bytes, sizeof(LongString) + capacity));
   made->capacity = static_cast<uint32_t>(capacity);
   return made;
 }
 
-Entry::LongString* Entry::make_long(std::string_view text, size_t capacity) {
+Entry::LongString* Entry::LongString::make(std::string_view text, size_t capacity) {
   ASSERT(text.size() <= capacity, "a string longer than its room");
   LongString* made = with_capacity(nullptr, capacity);
   made->size = static_cast<uint32_t>(text.size());
@@ -97,7 +95,7 @@ void Entry::fill(const Shape& shape, std::string_view text, int64_t integer) {
   if (shape.encoding == Encoding::integer) {
     std::memcpy(beside_key(), &integer, shape.value_size);  // the low bytes come first
   } else if (shape.encoding == Encoding::raw) {
-    set_pointer(make_long(text, text.size()));
+    set_pointer(LongString::make(text, text.size()));
   } else {
     put_bytes(beside_key(), text);
   }
@@ -155,7 +153,7 @@ Entry* Entry::make_copy(const ValueContext& context, std::string_view key, const
 
 void Entry::release_value() {
   if (encoding() == Encoding::raw) {
-    free_long(long_string(), allocation_bytes(long_string()));
+    free_long(long_string(), long_string()->allocation_bytes());
   } else if (encoding() == Encoding::compressed) {
     dictionary()->release();
   } else if (type() != ValueType::string) {
@@ -288,7 +286,7 @@ void Entry::take_value(const Entry& from, const Shape& shape) {
 uint64_t Entry::memory_bytes() const {
   uint64_t bytes = allocated_bytes(allocation_bytes(shape()));
   if (encoding() == Encoding::raw) {
-    bytes += allocated_bytes(allocation_bytes(long_string()));
+    bytes += allocated_bytes(long_string()->allocation_bytes());
   } else if (type() != ValueType::string) {
     bytes += type_ops(type()).bytes(value());
   }
@@ -366,11 +364,11 @@ Entry* Entry::with_overwritten(Entry* entry, size_t offset, std::string_view tex
   if (entry->encoding() != Encoding::raw) {
     entry = made_raw(entry, roomy);
   } else if (entry->long_string()->capacity < size) {
-    entry->set_pointer(with_capacity(entry->long_string(), roomy));
+    entry->set_pointer(LongString::with_capacity(entry->long_string(), roomy));
   }
   LongString* value = entry->long_string();
   // Memory that was just mapped has zeros already, so that a long gap takes no time.
-  const size_t gap_end = allocation_bytes(value) >= kMappedBytes ? std::min(offset, old_capacity) : offset;
+  const size_t gap_end = value->allocation_bytes() >= kMappedBytes ? std::min(offset, old_capacity) : offset;
   if (gap_end > value->size) std::memset(value->bytes + value->size, 0, gap_end - value->size);
   put_bytes(value->bytes + offset, text);
   value->size = static_cast<uint32_t>(size);
@@ -384,7 +382,7 @@ void Entry::truncate(Entry* entry, size_t size) {
 
 Entry* Entry::made_raw(Entry* entry, size_t capacity) {
   TextScratch scratch;
-  LongString* value = make_long(entry->text(scratch), capacity);
+  LongString* value = LongString::make(entry->text(scratch), capacity);
   const Shape shape{entry->key().size(), entry->timed(), ValueType::string, Encoding::raw, 0};
   Entry* fresh = allocate(entry->key(), shape, entry->deadline());
   fresh->access_ = entry->access_;

@@ -135,6 +135,11 @@ class Entry {
     uint32_t size;
     uint32_t capacity;
     char bytes[];
+
+    [[nodiscard]] static LongString* make(std::string_view text, size_t capacity);
+    // Moves the string to an allocation for `capacity` bytes. For nullptr it makes one whose size is not set.
+    [[nodiscard]] static LongString* with_capacity(LongString* old, size_t capacity);
+    [[nodiscard]] size_t allocation_bytes() const { return sizeof(LongString) + capacity; }
   };
   struct Shape {
     size_t key_size;
@@ -148,13 +153,9 @@ class Entry {
   static constexpr uint8_t kLongKey = UINT8_MAX;  // the size stands before the key
 
   [[nodiscard]] static size_t allocation_bytes(const Shape& shape);
-  [[nodiscard]] static size_t allocation_bytes(const LongString* value);
   [[nodiscard]] static Entry* allocate(std::string_view key, const Shape& shape, Millis deadline);
   // Moves the value to a new entry of another shape, and frees the old one.
   [[nodiscard]] static Entry* rebuilt(Entry* entry, std::string_view key, Millis deadline, bool timed);
-  [[nodiscard]] static LongString* make_long(std::string_view text, size_t capacity);
-  // Moves the string to an allocation for `capacity` bytes. For nullptr it allocates a new one, whose size is not set.
-  [[nodiscard]] static LongString* with_capacity(LongString* old, size_t capacity);
   // Moves the text to a new entry with a raw string, and frees the old one. REQUIRES: the string is not raw yet.
   [[nodiscard]] static Entry* made_raw(Entry* entry, size_t capacity);
   // Of a string that is no number.

@@ -89,7 +89,6 @@ class ScoreTree {
   [[nodiscard]] T* make_node();
   template <class T>
   void free_node(T* node);
-  void free_tree(Node* node, int height);
 
   void insert_at(Path& path, Leaf* leaf, uint32_t at, const Entry& entry);
   void erase_at(Path& path, Leaf* leaf, uint32_t at, uint32_t count);

@@ -19,8 +19,6 @@
 
 namespace chainring::io {
 
-class Network;
-
 class Connection {
  public:
   enum class State {
@@ -33,8 +31,8 @@ class Connection {
   enum class Received { bytes, nothing, end, failed };
   enum class Sent { all, part, failed };
 
-  Connection(Network& network, ConnId own_id, Fd socket, std::string peer, State first_state)
-      : owner(network), id(own_id), fd(std::move(socket)), peer_name(std::move(peer)), state(first_state) {}
+  Connection(ConnId own_id, Fd socket, std::string peer, State first_state)
+      : id(own_id), fd(std::move(socket)), peer_name(std::move(peer)), state(first_state) {}
 
   // Whether its process may still use the id.
   [[nodiscard]] bool alive() const { return state == State::open || state == State::connecting; }
@@ -61,7 +59,6 @@ class Connection {
   // See Transport::backlog_sent().
   [[nodiscard]] uint64_t backlog_sent() const { return backlog_sent_; }
 
-  Network& owner;
   const ConnId id;
   Fd fd;
   const std::string peer_name;

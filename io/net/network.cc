@@ -1,10 +1,10 @@
 #include "io/net/network.h"
 
+#include <poll.h>
 #include <sys/socket.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <cstring>
 
 #include "base/check.h"
 #include "base/text.h"
@@ -14,10 +14,6 @@
 namespace chainring::io {
 namespace {
 
-constexpr int kAcceptedPerTurnMax = 64;
-constexpr int kSurplusPerTurnMax = 2;  // of one listener; they are closed at the end of the turn
-constexpr Micros kAcceptPause = 100 * kMicrosPerMilli;
-constexpr Micros kAcceptWarningInterval = 10 * kMicrosPerSecond;
 constexpr Micros kConnectTimeout = 5 * kMicrosPerSecond;
 constexpr Micros kFlushTimeout = 5 * kMicrosPerSecond;
 constexpr Micros kLingerTimeout = 1 * kMicrosPerSecond;
@@ -25,11 +21,18 @@ constexpr size_t kSpareOutputsMax = 64;
 constexpr size_t kSpareOutputBytesMax = 64 * 1024;
 const size_t kInlineCapacity = std::string().capacity();
 
-// Whether accept() failed because the system has no room for one more connection.
-bool lacks_resources(int error) { return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM; }
-
 constexpr unsigned kIndexBits = 24;
 constexpr uint64_t kIndexMask = (uint64_t{1} << kIndexBits) - 1;
+
+Connection::Received outcome_of(int result) {
+  if (result > 0) return Connection::Received::bytes;
+  return result == 0 ? Connection::Received::end : Connection::Received::failed;
+}
+
+bool has_failed(int socket) {
+  pollfd asked{socket, 0, 0};
+  return ::poll(&asked, 1, 0) > 0;
+}
 
 }  // namespace
 
@@ -38,29 +41,28 @@ Network::Network(Poller& poller, Log& log, const NetworkOptions& options)
       log_(log),
       options_(options),
       now_(read_mono()),
+      acceptor_(poller, log, options_.keepalive_seconds, [this](Accepted one) { return on_accepted(std::move(one)); }),
       resolver_(options.lookup),
-      resolved_watch_(poller, resolver_.fd(), &Network::on_resolved, this) {
-  resolved_watch_.start(EPOLLIN);
+      resolved_watch_(poller, resolver_.fd(), [this](int) { take_resolved(); }) {
+  resolved_watch_.set(EV_READ);
   open_ring();
 }
-
-Network::~Network() = default;
 
 // ---- turns of the loop
 
 Micros Network::next_deadline() const {
-  return deadlines_.empty() ? accept_again_at_ : std::min(deadlines_.top().at, accept_again_at_);
+  return deadlines_.empty() ? acceptor_.paused_until() : std::min(deadlines_.top().at, acceptor_.paused_until());
 }
 
 std::span<const NetEvent> Network::begin_turn(Micros now) {
   now_ = now;
   ++turn_;
-  if (now >= accept_again_at_) resume_accepting();
+  if (now >= acceptor_.paused_until()) acceptor_.resume();
   while (!deadlines_.empty() && deadlines_.top().at <= now) {
     const Deadline due = deadlines_.top();
     deadlines_.pop();
     Connection* connection = find_any(due.conn);
-    if (connection != nullptr && connection->deadline == due.at) on_deadline(*connection);
+    if (connection != nullptr && connection->deadline == due.at) close_with_event(*connection);
   }
   turn_events_.clear();
   turn_events_.swap(pending_events_);
@@ -90,6 +92,109 @@ void Network::finish_turn() {
   closed_.clear();
 }
 
+// ---- io_uring
+
+void Network::open_ring() {
+  ring_trouble_.clear();
+  if (!options_.ring) return;
+  Result<std::unique_ptr<SocketRing>> ring = SocketRing::open(pool_, poller_.find_descriptor());
+  if (ring.ok()) {
+    ring_ = *std::move(ring);
+  } else {
+    ring_trouble_ = ring.status().message();
+  }
+}
+
+void Network::wait(Micros at_most) {
+  if (ring_ == nullptr) return poller_.wait(at_most);
+  ask_ring();
+  ring_->wait(at_most);
+  if (ring_->has_lost_any()) return leave_ring();
+  take_from_ring();
+  if (ring_->has_other_events()) poller_.wait(0);
+}
+
+void Network::ask_ring() {
+  std::erase_if(leaving_, [](const Leaving& one) { return one.connection->state == Connection::State::closed; });
+  for (size_t i = 0; i < leaving_.size(); ++i) {
+    const Connection& connection = *leaving_[i].connection;
+    leaving_[i].result = static_cast<ssize_t>(connection.next_output().size());  // unless the ring says otherwise
+    ring_->send(i, connection.fd.number(), connection.next_output());
+  }
+  for (const ConnId conn : to_cancel_) ring_->cancel_receive(conn);
+  to_cancel_.clear();
+  for (const ConnId conn : to_receive_) {
+    Connection* const connection = find_any(conn);
+    if (connection == nullptr) continue;
+    // Only now, since views of the input were valid until the end of the turn.
+    if (connection->held_bytes > 0 && connection->state == Connection::State::open) {
+      take_block(*connection, std::move(connection->held), std::exchange(connection->held_bytes, 0));
+    }
+    if (connection->state != Connection::State::closed) ring_->receive(conn, connection->fd.number());
+  }
+  to_receive_.clear();
+}
+
+void Network::take_from_ring() {
+  for (const SocketRing::Unsent& unsent : ring_->unsent()) leaving_[unsent.send].result = unsent.result;
+  for (const auto& [connection, result] : leaving_) {
+    const size_t unsent = connection->unsent();
+    on_sent(*connection, unsent, connection->note_sent(result));
+  }
+  leaving_.clear();
+  for (SocketRing::Received& received : ring_->received()) on_ring_received(received);
+}
+
+// Whose bytes were lost is unknown, so that no stream can be trusted any more.
+void Network::leave_ring() {
+  size_t ended = 0;
+  for (size_t i = 0; i < connections_.size(); ++i) {
+    Connection* const connection = connections_[i].get();
+    if (connection == nullptr || connection->state == Connection::State::connecting) continue;
+    close_with_event(*connection);
+    ++ended;
+  }
+  leaving_.clear();
+  to_receive_.clear();
+  to_cancel_.clear();
+  ring_.reset();
+  open_ring();
+  log_.warning(concat("the system had no memory to tell what sockets received or sent: ", ended,
+                      " connections are closed with an error, and may come again"));
+}
+
+void Network::on_ring_received(SocketRing::Received& received) {
+  Connection* const connection = find_any(received.conn);
+  if (connection == nullptr) return pool_.give(std::move(received.block));
+  connection->receiving = false;
+  if (received.result == -ENOBUFS) {  // many connections had something at once
+    if (connection->wants_input) receive(*connection);
+  } else if (connection->state != Connection::State::open) {
+    pool_.give(std::move(received.block));
+    on_discarded(*connection, outcome_of(received.result));
+  } else if (!connection->reading) {
+    // set_reading(false) came too late. An end or an error is found again by the next receive.
+    connection->held = std::move(received.block);
+    connection->held_bytes = static_cast<size_t>(std::max(received.result, 0));
+  } else if (received.result <= 0) {
+    on_received(*connection, outcome_of(received.result));
+  } else {
+    take_block(*connection, std::move(received.block), static_cast<size_t>(received.result));
+  }
+  if (connection->state != Connection::State::closed) update_watch(*connection);
+}
+
+void Network::take_block(Connection& connection, Block block, size_t count) {
+  if (!has_room_for_input(connection)) return;
+  const size_t capacity_before = connection.input.capacity();
+  const bool is_full = count == block.size;
+  connection.take(std::move(block), count, pool_);
+  // More is likely to wait. Whatever else this finds, the ring finds it again, in the next turn.
+  if (is_full) static_cast<void>(connection.receive(pool_));
+  input_capacity_ += connection.input.capacity() - capacity_before;
+  queue_input_event(connection);
+}
+
 // ---- listening
 
 Result<uint16_t> Network::listen(const Address& address) {
@@ -97,54 +202,17 @@ Result<uint16_t> Network::listen(const Address& address) {
   if (!listener) return listener.status();
   const uint16_t port = listener->port;
   if (options_.local_sockets) {
-    if (Fd local = listen_locally(listener->bound); local.is_open()) accept_from(std::move(local));
+    if (Fd local = listen_locally(listener->bound); local.is_open()) acceptor_.add(std::move(local));
   }
-  accept_from(std::move(listener->fd));
+  acceptor_.add(std::move(listener->fd));
   return port;
 }
 
-void Network::accept_from(Fd listener) {
-  auto socket = std::make_unique<ListenSocket>(ListenSocket{*this, std::move(listener), nullptr});
-  socket->watch = std::make_unique<Watch>(poller_, socket->fd.number(), &Network::on_acceptable, socket.get());
-  socket->watch->start(EPOLLIN);
-  listeners_.push_back(std::move(socket));
-}
-
-void Network::on_acceptable(void* listen_socket, uint32_t) {
-  auto& socket = *static_cast<ListenSocket*>(listen_socket);
-  socket.owner.accept_pending(socket);
-}
-
-void Network::accept_pending(ListenSocket& socket) {
-  int surplus = 0;
-  for (int i = 0; i < kAcceptedPerTurnMax && surplus < kSurplusPerTurnMax; ++i) {
-    std::optional<Accepted> accepted = accept_one(socket.fd.number(), options_.keepalive_seconds);
-    if (!accepted) {
-      if (errno == EAGAIN || errno == EWOULDBLOCK) return;
-      if (lacks_resources(errno)) return pause_accepting(errno);
-      continue;  // an error of the new connection, which is gone (accept(2), "Error handling")
-    }
-    Connection& connection = add(std::move(accepted->fd), std::move(accepted->peer), Connection::State::open);
-    if (is_surplus(connection)) ++surplus;
-    watch_readable(connection, true);
-    queue_event(NetEvent::Kind::accepted, connection.id);
-  }
-}
-
-// A listener that cannot accept stays ready. Without this pause the loop would spin.
-void Network::pause_accepting(int error) {
-  for (const auto& socket : listeners_) socket->watch->stop();
-  accept_again_at_ = now_ + kAcceptPause;
-  if (now_ < next_accept_warning_at_) return;
-  next_accept_warning_at_ = now_ + kAcceptWarningInterval;
-  const bool lacks_files = error == EMFILE || error == ENFILE;
-  log_.warning(concat("cannot accept connections for now: ", std::strerror(error),
-                      lacks_files ? "; raise the limit of open files (ulimit -n) or lower maxclients" : ""));
-}
-
-void Network::resume_accepting() {
-  accept_again_at_ = kNever;
-  for (const auto& socket : listeners_) socket->watch->start(EPOLLIN);
+bool Network::on_accepted(Accepted accepted) {
+  Connection& connection = add(std::move(accepted.fd), std::move(accepted.peer), Connection::State::open);
+  watch_readable(connection, true);
+  queue_event(NetEvent::Kind::accepted, connection.id);
+  return is_surplus(connection);
 }
 
 // ---- connecting
@@ -170,8 +238,6 @@ std::optional<SocketAddress> Network::find_address(const Address& address) {
   if (!found.address) return std::nullopt;
   return with_port(*found.address, address.port);
 }
-
-void Network::on_resolved(void* network, uint32_t) { static_cast<Network*>(network)->take_resolved(); }
 
 void Network::take_resolved() {
   for (const Resolver::Answer& answer : resolver_.take_answers()) {
@@ -219,17 +285,14 @@ void Network::finish_connect(Connection& connection) {
 
 // ---- input
 
-void Network::on_ready(void* context, uint32_t events) {
-  auto& connection = *static_cast<Connection*>(context);
-  Network& network = connection.owner;
-  if (connection.state == Connection::State::connecting) return network.finish_connect(connection);
-  const bool failed = (events & (EPOLLERR | EPOLLHUP)) != 0;
-  if (connection.peer_ended && failed) return network.close_with_event(connection);
-  if ((events & EPOLLIN) != 0) network.receive(connection);
-  if (connection.state == Connection::State::closed || !connection.waits_for_writable) return;
-  if (!failed && (events & EPOLLOUT) == 0) return;
-  network.watch_writable(connection, false);
-  network.flush(connection);
+void Network::on_ready(Connection& connection, int events) {
+  if (connection.state == Connection::State::connecting) return finish_connect(connection);
+  if (connection.peer_ended && has_failed(connection.fd.number())) return close_with_event(connection);
+  if ((events & EV_READ) != 0 && !connection.peer_ended) receive(connection);
+  if (connection.state == Connection::State::closed || !connection.waits_for_writable || (events & EV_WRITE) == 0)
+    return;
+  watch_writable(connection, false);
+  flush(connection);
 }
 
 void Network::receive(Connection& connection) {
@@ -430,14 +493,6 @@ void Network::begin_lingering_close(Connection& connection) {
   set_deadline(connection, kLingerTimeout);
 }
 
-void Network::on_deadline(Connection& connection) {
-  if (connection.state == Connection::State::connecting) {
-    close_with_event(connection);
-  } else {
-    close_silently(connection);
-  }
-}
-
 void Network::close_with_event(Connection& connection) {
   if (connection.alive()) queue_event(NetEvent::Kind::closed, connection.id);
   close_silently(connection);
@@ -446,7 +501,7 @@ void Network::close_with_event(Connection& connection) {
 void Network::close_silently(Connection& connection) {
   connection.state = Connection::State::closed;
   if (connection.receiving) to_cancel_.push_back(connection.id);
-  connection.watch.reset();
+  if (connection.watch != nullptr) connection.watch->set(0);
   connection.fd.reset();
   input_capacity_ -= connection.input.capacity();
   const auto index = static_cast<uint32_t>(connection.id & kIndexMask);
@@ -470,7 +525,7 @@ Connection& Network::add(Fd fd, std::string peer, Connection::State state) {
   const uint32_t index = free_indices_.back();
   free_indices_.pop_back();
   const ConnId id = (next_serial_++ << kIndexBits) | index;
-  connections_[index] = std::make_unique<Connection>(*this, id, std::move(fd), std::move(peer), state);
+  connections_[index] = std::make_unique<Connection>(id, std::move(fd), std::move(peer), state);
   return *connections_[index];
 }
 
@@ -510,8 +565,8 @@ void Network::watch_writable(Connection& connection, bool wanted) {
   update_watch(connection);
 }
 
-// A socket at its end stays readable, so that the loop would spin: from then on only failures are watched for, which
-// the system always tells.
+// A socket at its end stays readable, so that the loop would spin: from then on only changes are watched for, to
+// notice a failure.
 void Network::update_watch(Connection& connection) {
   const bool connecting = connection.state == Connection::State::connecting;
   const bool receives = connection.wants_input && !connection.peer_ended && !connecting;
@@ -519,17 +574,14 @@ void Network::update_watch(Connection& connection) {
     connection.receiving = true;
     to_receive_.push_back(connection.id);
   }
-  uint32_t events = 0;
-  if (connection.waits_for_writable) events |= EPOLLOUT;
-  if (receives && ring_ == nullptr) events |= EPOLLIN;
-  if (events == 0 && !connection.peer_ended) {
-    if (connection.watch != nullptr) connection.watch->stop();
-    return;
-  }
+  int events = (connection.waits_for_writable ? EV_WRITE : 0) | (receives && ring_ == nullptr ? EV_READ : 0);
+  if (events == 0 && connection.peer_ended) events = EV_READ | EV_ET;
   if (connection.watch == nullptr) {
-    connection.watch = std::make_unique<Watch>(poller_, connection.fd.number(), &Network::on_ready, &connection);
+    if (events == 0) return;
+    connection.watch = std::make_unique<Watch>(poller_, connection.fd.number(),
+                                               [this, &connection](int ready) { on_ready(connection, ready); });
   }
-  connection.watch->start(events);
+  connection.watch->set(events);
 }
 
 void Network::set_deadline(Connection& connection, Micros delay) {

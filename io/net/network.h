@@ -4,8 +4,9 @@
 // Network to write all output. So each connection is read from once and written to once in a turn.
 //
 // Open connections go by a SocketRing where the system has one: all that is to be sent leaves with the next wait(), by
-// the same system call. Everything else, and all where there is no ring, goes by the Poller.
-// Thread-safety: none; belongs to one Loop.
+// the same system call. Everything else, and all where there is no ring, goes by the Poller. The ring waits for the
+// Poller, not the Poller for the ring: that would take two more system calls in each turn. Thread-safety: none; belongs
+// to one Loop.
 #pragma once
 
 #include <queue>
@@ -16,6 +17,7 @@
 #include "base/time.h"
 #include "base/world/process.h"
 #include "base/world/transport.h"
+#include "io/net/acceptor.h"
 #include "io/net/block_pool.h"
 #include "io/net/connection.h"
 #include "io/net/host_cache.h"
@@ -47,7 +49,6 @@ class Network final : public Transport {
  public:
   // `poller` and `log` outlive it.
   Network(Poller& poller, Log& log, const NetworkOptions& options);
-  ~Network() override;
   Network(const Network&) = delete;
   Network& operator=(const Network&) = delete;
 
@@ -69,7 +70,7 @@ class Network final : public Transport {
   void finish_turn();
 
   [[nodiscard]] Result<uint16_t> listen(const Address& address) override;
-  void stop_listening() override { listeners_.clear(); }
+  void stop_listening() override { acceptor_.clear(); }
   ConnId connect(const Address& address) override;
   [[nodiscard]] std::string_view input(ConnId conn) const override;
   void consume(ConnId conn, size_t bytes) override;
@@ -88,11 +89,6 @@ class Network final : public Transport {
   [[nodiscard]] size_t input_capacity() const { return input_capacity_; }
 
  private:
-  struct ListenSocket {
-    Network& owner;
-    Fd fd;
-    std::unique_ptr<Watch> watch;
-  };
   // A connection whose host is being looked up.
   struct Unresolved {
     ConnId conn;
@@ -110,11 +106,6 @@ class Network final : public Transport {
     ssize_t result;  // as of Connection::note_sent()
   };
 
-  static void on_acceptable(void* listen_socket, uint32_t events);
-  static void on_ready(void* connection, uint32_t events);
-  static void on_resolved(void* network, uint32_t events);
-
-  // network_ring.cc
   void open_ring();
   void leave_ring();
   void ask_ring();
@@ -122,10 +113,8 @@ class Network final : public Transport {
   void on_ring_received(SocketRing::Received& received);
   void take_block(Connection& connection, Block block, size_t count);
 
-  void accept_from(Fd listener);
-  void accept_pending(ListenSocket& socket);
-  void pause_accepting(int error);
-  void resume_accepting();
+  bool on_accepted(Accepted accepted);  // an Acceptor::Taker
+  void on_ready(Connection& connection, int events);
   void receive(Connection& connection);
   [[nodiscard]] bool has_room_for_input(Connection& connection);
   void on_received(Connection& connection, Connection::Received received);
@@ -139,7 +128,6 @@ class Network final : public Transport {
   void on_sent(Connection& connection, size_t unsent_before, Connection::Sent sent);
   void on_output_sent(Connection& connection);
   void begin_lingering_close(Connection& connection);
-  void on_deadline(Connection& connection);
 
   Connection& add(Fd fd, std::string peer, Connection::State state);
   [[nodiscard]] bool is_surplus(const Connection& connection) const;
@@ -163,10 +151,7 @@ class Network final : public Transport {
   Micros now_;
   uint64_t turn_ = 1;
 
-  std::vector<std::unique_ptr<ListenSocket>> listeners_;
-  Micros accept_again_at_ = kNever;
-  Micros next_accept_warning_at_ = 0;
-
+  Acceptor acceptor_;
   HostCache hosts_;
   Resolver resolver_;
   Watch resolved_watch_;

@@ -52,7 +52,7 @@ std::string_view hint_for(int error) {
 
 Result<std::unique_ptr<SocketRing>> SocketRing::open(BlockPool& pool, int other_events) {
   std::unique_ptr<SocketRing> ring(new SocketRing(pool, other_events));
-  const int error = ring->set_up();
+  const int error = other_events < 0 ? EMFILE : ring->set_up();
   if (error == 0) return ring;
   return Status(ErrorCode::unavailable, concat("io_uring: ", std::strerror(error), hint_for(error)));
 }

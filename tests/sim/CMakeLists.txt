@@ -1,11 +1,15 @@
-add_library(histories STATIC history/engine_model.cc history/history.cc history/history_file.cc history/list_history.cc history/long_value.cc history/queue_history.cc)
+add_library(histories STATIC)
+chainring_compile_together(histories SOURCES history/engine_model.cc history/history.cc history/history_file.cc
+  history/list_history.cc history/long_value.cc history/queue_history.cc)
 target_link_libraries(histories PUBLIC chainring_engine)
 add_executable(judge_histories history/judge_main.cc)
 target_link_libraries(judge_histories PRIVATE histories)
-add_library(cluster_world STATIC
-  world.cc clients/calls.cc clients/client.cc clients/container_calls.cc clients/node_client.cc clients/operator.cc clients/recovery_operator.cc hosts.cc
-  faults/recovery_duties.cc invariants.cc faults/last_words.cc faults/fault_injector.cc clients/spanning_client.cc clients/router_client.cc clients/queue_client.cc
-  clients/listening_client.cc clients/memory_client.cc cluster.cc)
+add_library(cluster_world STATIC)
+chainring_compile_together(cluster_world SOURCES cluster.cc hosts.cc invariants.cc world.cc
+  clients/calls.cc clients/client.cc clients/container_calls.cc clients/listening_client.cc clients/memory_client.cc
+  clients/node_client.cc clients/operator.cc clients/queue_client.cc clients/recovery_operator.cc
+  clients/router_client.cc clients/spanning_client.cc faults/fault_injector.cc faults/last_words.cc
+  faults/recovery_duties.cc)
 target_link_libraries(cluster_world PUBLIC histories chainring_node chainring_router chainring_coordinator
   raft_simulation sim_disk)
 add_executable(cluster_sim cluster_sim.cc)

@@ -23,7 +23,6 @@ class Pattern {
   [[nodiscard]] const char* match_at(const char* from);
 
   // Of the last match.
-  [[nodiscard]] int captures() const { return captures_; }
   // Pushes capture `index`, or the whole match from `begin` to `end` as the first one when the pattern has none.
   void push_capture(int index, const char* begin, const char* end);
   // Pushes all; returns their number.

@@ -48,8 +48,8 @@ const std::vector<FaultInjector::Kind>& FaultInjector::kinds() {
       {Fault::coordinator_disk_lost, 6, &FaultInjector::lose_disk},
       {Fault::disk_slowed, 4, &FaultInjector::slow_disk},
       {Fault::disk_sync_failed, 4, &FaultInjector::fail_sync},
-      {Fault::link_cut, 6, &FaultInjector::cut_link},
-      {Fault::link_cut_one_way, 6, &FaultInjector::cut_link_one_way},
+      {Fault::link_cut, 6, &FaultInjector::cut_link<true>},
+      {Fault::link_cut_one_way, 6, &FaultInjector::cut_link<false>},
       {Fault::neighbours_cut, 5, &FaultInjector::cut_neighbours},
       {Fault::router_cut_from_leader, 3, &FaultInjector::cut_router_from_leader},
       {Fault::router_cut_from_node, 3, &FaultInjector::cut_router_from_node},
@@ -408,7 +408,8 @@ void FaultInjector::cut_for(HostId from, HostId to, bool both, Micros length) {
   });
 }
 
-bool FaultInjector::cut(bool both) {
+template <bool both>
+bool FaultInjector::cut_link() {
   std::vector<HostId> hosts = hosts_.coordinators();
   hosts.insert(hosts.end(), hosts_.nodes().begin(), hosts_.nodes().end());
   hosts.insert(hosts.end(), hosts_.routers().begin(), hosts_.routers().end());
@@ -420,9 +421,6 @@ bool FaultInjector::cut(bool both) {
   disturb(to, length);
   return true;
 }
-
-bool FaultInjector::cut_link() { return cut(true); }
-bool FaultInjector::cut_link_one_way() { return cut(false); }
 
 bool FaultInjector::cut_neighbours() {
   const node::Node* informed = node_with_newest_table();

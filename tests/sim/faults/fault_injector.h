@@ -74,8 +74,8 @@ class FaultInjector {
   [[nodiscard]] bool lose_disk();
   [[nodiscard]] bool slow_disk();
   [[nodiscard]] bool fail_sync();
+  template <bool both>  // directions
   [[nodiscard]] bool cut_link();
-  [[nodiscard]] bool cut_link_one_way();
   [[nodiscard]] bool cut_neighbours();
   [[nodiscard]] bool cut_router_from_leader();
   [[nodiscard]] bool cut_router_from_node();
@@ -94,7 +94,6 @@ class FaultInjector {
   [[nodiscard]] bool kill_client();
   [[nodiscard]] bool pause_client();
 
-  [[nodiscard]] bool cut(bool both);
   void cut_for(HostId from, HostId to, bool both, Micros length);
   [[nodiscard]] std::optional<HostId> disturb_a_node(Micros length);  // nullopt: that may lose something
   void disturb(HostId host, Micros length);

@@ -1,0 +1,59 @@
+#include "io/net/acceptor.h"
+
+#include <cerrno>
+#include <cstring>
+
+#include "base/text.h"
+#include "io/real_clock.h"
+
+namespace chainring::io {
+namespace {
+
+constexpr int kAcceptedPerTurnMax = 64;
+constexpr int kSurplusPerTurnMax = 2;  // of one listener; they are closed at the end of the turn
+constexpr Micros kAcceptPause = 100 * kMicrosPerMilli;
+constexpr Micros kAcceptWarningInterval = 10 * kMicrosPerSecond;
+
+// Whether accept() failed because the system has no room for one more connection.
+bool lacks_resources(int error) { return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM; }
+
+}  // namespace
+
+void Acceptor::add(Fd listener) {
+  const int fd = listener.number();
+  Socket& socket = sockets_.emplace_back();
+  socket.fd = std::move(listener);
+  socket.watch.emplace(poller_, fd, [this, fd](int) { accept_pending(fd); }).set(EV_READ);
+}
+
+void Acceptor::accept_pending(int listener) {
+  int surplus = 0;
+  for (int i = 0; i < kAcceptedPerTurnMax && surplus < kSurplusPerTurnMax; ++i) {
+    std::optional<Accepted> accepted = accept_one(listener, keepalive_seconds_);
+    if (!accepted) {
+      if (errno == EAGAIN || errno == EWOULDBLOCK) return;
+      if (lacks_resources(errno)) return pause(errno);
+      continue;  // an error of the new connection, which is gone (accept(2), "Error handling")
+    }
+    if (take_(*std::move(accepted))) ++surplus;
+  }
+}
+
+// A listener that cannot accept stays ready. Without this pause the loop would spin.
+void Acceptor::pause(int error) {
+  for (Socket& socket : sockets_) socket.watch->set(0);
+  const Micros now = read_mono();
+  paused_until_ = now + kAcceptPause;
+  if (now < next_warning_at_) return;
+  next_warning_at_ = now + kAcceptWarningInterval;
+  const bool lacks_files = error == EMFILE || error == ENFILE;
+  log_.warning(concat("cannot accept connections for now: ", std::strerror(error),
+                      lacks_files ? "; raise the limit of open files (ulimit -n) or lower maxclients" : ""));
+}
+
+void Acceptor::resume() {
+  paused_until_ = kNever;
+  for (Socket& socket : sockets_) socket.watch->set(EV_READ);
+}
+
+}  // namespace chainring::io

@@ -1,0 +1,49 @@
+// The listening sockets of a Network.
+//
+// Thread-safety: none; belongs to its Network.
+#pragma once
+
+#include <functional>
+#include <list>
+
+#include "base/log.h"
+#include "io/net/socket.h"
+#include "io/poller.h"
+
+namespace chainring::io {
+
+class Acceptor {
+ public:
+  // Takes a new connection, and returns whether it is surplus (Transport::is_surplus()).
+  using Taker = std::function<bool(Accepted)>;
+
+  // All references outlive it.
+  Acceptor(Poller& poller, Log& log, const int& keepalive_seconds, Taker take)
+      : poller_(poller), log_(log), keepalive_seconds_(keepalive_seconds), take_(std::move(take)) {}
+
+  void add(Fd listener);
+  void clear() { sockets_.clear(); }
+
+  // Accepting pauses while the system has no room for connections. When resume() is due; kNever without a pause.
+  [[nodiscard]] Micros paused_until() const { return paused_until_; }
+  void resume();
+
+ private:
+  struct Socket {
+    Fd fd;
+    std::optional<Watch> watch;
+  };
+
+  void accept_pending(int listener);
+  void pause(int error);
+
+  Poller& poller_;
+  Log& log_;
+  const int& keepalive_seconds_;
+  const Taker take_;
+  std::list<Socket> sockets_;
+  Micros paused_until_ = kNever;
+  Micros next_warning_at_ = 0;
+};
+
+}  // namespace chainring::io
