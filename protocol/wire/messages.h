@@ -1,5 +1,5 @@
 // The payloads of frames. Fields are on the wire in the order in which they stand here. docs/wire.md has the encoding,
-// and which process sends which frame. Views in decoded messages point into the frame.
+// frame.h which process sends which frame. Views in decoded messages point into the frame.
 //
 // Those of chains are in protocol/wire/chain_messages.h, load and latency in protocol/wire/load_messages.h.
 //

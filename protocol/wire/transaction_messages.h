@@ -1,6 +1,6 @@
 // The payloads of the frames that heads of slots send each other while they run a transaction over several slots
-// (docs/conversations.md, "Transactions over several slots"). The head of one of the slots, the transaction's *home*,
-// leads it; the heads of the others take part.
+// (docs/design/transactions.md). The head of one of the slots, the transaction's *home*, leads it; the heads of the
+// others take part.
 //
 // Thread-safety: plain values. Views in decoded messages point into the frame.
 #pragma once

@@ -4,7 +4,8 @@
 // With --calm nothing fails; with --failure one node fails, once. Then the time that clients wait is judged too.
 // Exit status: 0 all held, 1 a violation (its seed is printed), 2 used wrongly.
 //
-// It finds by itself when these are broken: [writes-stay] [linearizable-keys] [safe-retry] [program-order]
+// It finds by itself when these are broken:
+// [writes-stay] [linearizable-keys] [safe-retry] [program-order]
 // [only-a-pause] [one-record] [stop-promise] [one-barrier] [copy-stream] [tail-answers] [head-owes] [decision-record]
 // [durable-vote] [presumed-abort] [decision-kept] [transaction-once] [key-isolation] [pinned-keys] [readers-vote]
 // [prepared-hidden] [no-deadlock] [transaction-time]

@@ -1,9 +1,9 @@
 """clients.py PLAN: one process of clients under torture. PLAN is JSON, see Plan.
 
 Each client is a thread with a connection of its own, and draws what it calls from its seed. Everything is written down
-for the judge (tests/sim/history/history_file.h), in a file for each generation: the keys change every GENERATION_SECONDS,
-so that the history of one key stays short. Beside that each client keeps a ledger: keys that are written once, and a
-counter, which are looked at when all is over.
+for the judge (tests/sim/history/history_file.h), in a file for each generation: the keys change every
+GENERATION_SECONDS, so that the history of one key stays short. Beside that each client keeps a ledger: keys that are
+written once, and a counter, which are looked at when all is over.
 
 What happened is told on standard output as lines of JSON, see Teller; the end of standard input ends the clients.
 """

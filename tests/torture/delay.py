@@ -1,7 +1,7 @@
 """delay.py QUEUE DELAY-MS JITTER-MS: holds each packet of a netfilter queue for DELAY-MS and up to JITTER-MS more.
 
 Says "ready" when packets are taken. SIGTERM lets go what is held and ends it. Speaks the kernel's netlink messages
-(linux/netfilter/nfnetlink_queue.h) itself: numbers of the payload are big endian, those of netlink the machine's.
+(<linux/netfilter/nfnetlink_queue.h>) itself: numbers of the payload are big endian, those of netlink the machine's.
 """
 
 import heapq

@@ -1,7 +1,7 @@
 """What goes wrong on purpose: one incident at a time, drawn from a seed.
 
 An incident that takes one node, coordinator, client, connection or change of the ring is *single*: no client of a
-router may see an error because of it (docs/consistency.md). Of others (a router dies or is cut off, two nodes die or
+router may see an error because of it (docs/guarantees.md). Of others (a router dies or is cut off, two nodes die or
 are kept from their leases one after the other, all coordinators freeze or are cut off) errors are counted apart; what
 was acknowledged counts all the same.
 """

@@ -1,8 +1,8 @@
 """A command that keeps a node for seconds: a transaction of LCS over two long strings, as often as it takes.
 
 Nothing in it yields, so the head of its slot loses its lease. Sent again it keeps the next head as long, and its client
-is told at last that nobody knows what became of it [short-turns]. It writes what was there before, so whether it ran makes no
-difference to what is counted at the end.
+is told at last that nobody knows what became of it [short-turns]. It writes what was there before, so whether it ran
+makes no difference to what is counted at the end.
 """
 
 import math
