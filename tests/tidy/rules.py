@@ -3,11 +3,16 @@
 A rule is found by its name; tests/tidy/CMakeLists.txt makes a test of each, self_test.py tests each on bad samples.
 """
 
+import collections
+import posixpath
 import re
 
+import prose
+from classes import classes
 from source import (
     code_only,
     condition_at,
+    is_data,
     line_of,
     quoted_includes,
     system_includes,
@@ -33,6 +38,9 @@ DECISION_WORDS = {"epoch", "epochs", "lease", "leases", "term", "terms", "chain"
 FILE_LINES_MAX = 600
 TEST_LINES_MAX = 900
 LINE_COLUMNS_MAX = 120
+CLASS_METHODS_MAX = 60
+CLASS_MEMBERS_MAX = 30
+FOLDER_FILES_MAX = 25
 
 GLOBAL = r"|(?<![\w>])::"  # of the system: ::open(), not Log::open()
 WORLD_CALLS = {
@@ -104,6 +112,22 @@ def cycles(tree):
             yield cycle[0], 0, "is in a cycle: " + " > ".join(cycle)
 
 
+def subfolder_cycles(tree):
+    """Nor do the subfolders of one folder. Its own files take no part: they are its interface and its common types."""
+    graphs = {}  # for each folder: {subfolder: {included subfolder: an include that shows it}}
+    for path in tree.cpp():
+        for included, _ in quoted_includes(tree.files[path]):
+            for depth, (own, other) in enumerate(zip(path.split("/")[:-1], included.split("/")[:-1])):
+                if own != other:
+                    graph = graphs.setdefault("/".join(path.split("/")[:depth]), {})
+                    graph.setdefault(own, {}).setdefault(other, f"{path} includes {included}")
+                    break
+    for folder, graph in graphs.items():
+        while folder and (cycle := find_cycle(graph)):
+            includes = [graph[own].pop(other) for own, other in zip(cycle, cycle[1:])]
+            yield folder, 0, "has subfolders in a cycle: " + "; ".join(includes)
+
+
 def find_cycle(graph):
     done = set()
 
@@ -153,6 +177,24 @@ def length(tree):
         for number, line in enumerate(lines, start=1):
             if len(line) > LINE_COLUMNS_MAX:
                 yield path, number, f"is {len(line)} columns wide; at most {LINE_COLUMNS_MAX}"
+
+
+def class_size(tree):
+    """A class has one subject, over however many files its methods are spread."""
+    for path in tree.cpp():
+        for name, line, methods, members in classes(tree.files[path]):
+            if methods > CLASS_METHODS_MAX:
+                yield path, line, f"{name} has {methods} methods; at most {CLASS_METHODS_MAX}"
+            if members > CLASS_MEMBERS_MAX:
+                yield path, line, f"{name} has {members} members; at most {CLASS_MEMBERS_MAX}"
+
+
+def folder_size(tree):
+    """A folder's listing fits a screen; test data aside."""
+    counts = collections.Counter(posixpath.dirname(path) or "." for path in tree.paths if not is_data(path))
+    for folder, count in counts.items():
+        if count > FOLDER_FILES_MAX:
+            yield folder, 0, f"has {count} files; at most {FOLDER_FILES_MAX}"
 
 
 def readme(tree):
@@ -298,4 +340,12 @@ RULES = {
     "own-paths": own_paths,
     "skipped": skipped,
     "complaints": complaints,
+    "subfolder-cycles": subfolder_cycles,
+    "class-size": class_size,
+    "folder-size": folder_size,
+    "words": prose.words,
+    "links": prose.links,
+    "named-files": prose.named_files,
+    "readme-names": prose.readme_names,
+    "named-rules": prose.named_rules,
 }

@@ -268,6 +268,70 @@ class Headers(unittest.TestCase):
         self.assertEqual(headers.headers_to_check(tree), ["ring/b.h"])
 
 
+class Sizes(unittest.TestCase):
+    def test_finds_a_class_with_one_method_or_member_too_many(self):
+        def header(methods, members):
+            body = "  int f() const { return g(1); }\n" * methods + "  std::function<void(int)> a_;\n" * members
+            return "class A {\n public:\n  A();\n  static constexpr int kB = 1;\n" + body + "};\n"
+
+        files = {"a.h": header(61, 0), "b.h": header(0, 31), "c.h": header(60, 30)}
+        self.assertEqual(found("class-size", files), ["a.h", "b.h"])
+
+    def test_finds_a_full_folder_but_lets_test_data_be(self):
+        counts = {"a": 26, "b": 25, "b/c": 25, "b/testdata": 26, "b/corpus/d": 26}
+        files = {f"{folder}/{number}": "" for folder, count in counts.items() for number in range(count)}
+        self.assertEqual(found("folder-size", files), ["a"])
+
+    def test_counts_the_words_of_hand_written_pages(self):
+        files = {"README.md": "a " * 24_999, "docs/commands.md": "a", "ring/README.md": "a"}
+        self.assertEqual(found("words", files), [])
+        self.assertEqual(found("words", files | {"docs/design/a.md": "a"}), ["docs"])
+
+
+class SubfolderCycles(unittest.TestCase):
+    FILES = {"node/a/a.h": '#include "node/b/deep/b.h"\n', "node/b/b.cc": '#include "node/c/c.h"\n'}
+
+    def test_finds_a_cycle_of_three(self):
+        self.assertEqual(found("subfolder-cycles", self.FILES | {"node/c/c.cc": '#include "node/a/a.h"\n'}), ["node"])
+
+    def test_lets_all_use_the_files_of_the_folder_itself(self):
+        files = {"node/c/c.cc": '#include "node/n.h"\n', "node/n.cc": '#include "node/a/a.h"\n'}
+        self.assertEqual(found("subfolder-cycles", self.FILES | files), [])
+
+
+class Prose(unittest.TestCase):
+    FILES = {
+        "docs/design/a.md": "# Redis' `own` errors\n```\n# code\n```\n- **[run-once]** Once.\n",
+        "node/chain/chain.h": "class Chain { void commit(); };  // gray\n",
+    }
+
+    def expect(self, rule, path, good, bad):
+        for text in (*good, *bad):
+            with self.subTest(text):
+                self.assertEqual(found(rule, self.FILES | {path: text}), [path] if text in bad else [])
+
+    def test_links(self):
+        good = ("[a](design/a.md#redis-own-errors)", "[a](../node)", "# B\n[b](#b)", "[a](https://a.example)")
+        self.expect("links", "docs/b.md", good, bad=("[a](a.md)", "[a\nb](design/a.md#code)", "![a](a.svg)"))
+
+    def test_files_in_pages(self):
+        good = ("`chain.h`, `chain/`, node/chain/chain.h.", "`<subject>_test.cc`, `*_test.cc`, build/a.h")
+        self.expect("named-files", "node/README.md", good, bad=("`keeper.h`", "See node/chain.h.", "`serve/`"))
+
+    def test_files_in_comments(self):
+        self.expect("named-files", "node/a.cc", good=('f("// b.h");',), bad=("f();  // docs/b.md",))
+        self.expect("named-files", "a.py", good=('f("b.h")',), bad=("f()  # b.h", 'def f():\n  """See\n  b.h"""'))
+
+    def test_bare_names(self):
+        self.expect("readme-names", "node/README.md", good=("`chain`, `Chain::commit()`",),
+                    bad=("`gray`", "`lock_desk`", "`Chain::obey()`"))
+
+    def test_rules(self):
+        self.expect("named-rules", "node/a.cc", good=("// [run-once], [a-z]", "a[end-begin] = R10;"),
+                    bad=("// [run-twice]", "// [run-once,\n// run-twice]", "// (R10)"))
+        self.expect("named-rules", "docs/z.md", good=("[redis-py](a.md)",), bad=("T14", "- **[run-once]** Again."))
+
+
 class EveryRule(unittest.TestCase):
     def test_is_tested_here(self):
         with open(__file__, encoding="utf-8") as file:

@@ -3,35 +3,45 @@
 import os
 import re
 
-SKIPPED_FOLDERS = {".git", "build", "chainring-data", "node_modules", "testdata", "__pycache__"}
+SKIPPED_FOLDERS = {".git", "build", "chainring-data", "node_modules", "__pycache__"}
+DATA_FOLDERS = {"testdata", "corpus"}
 CHECKED_SUFFIXES = (".h", ".cc", ".inc", ".py", ".sh", ".cmake", ".md", ".toml", ".json")
 CHECKED_NAMES = {"CMakeLists.txt", "dev", "run", "LICENSE", ".clang-tidy", ".clang-format"}
 
 
 class Tree:
-    """Files by their path from the root of the project, '/' between folders. Immutable."""
+    """Files by their path from the root of the project, '/' between folders. Immutable.
 
-    def __init__(self, files):
+    `files` has the texts that are checked; `paths` also names all other files, such as test data and pictures.
+    """
+
+    def __init__(self, files, unread=()):
         self.files = dict(files)
+        self.paths = {*self.files, *unread}
 
     @staticmethod
     def read(root):
-        files = {}
+        files, unread = {}, []
         for folder, names, file_names in os.walk(root):
             names[:] = sorted(name for name in names if name not in SKIPPED_FOLDERS)
             for name in sorted(file_names):
-                if not name.endswith(CHECKED_SUFFIXES) and name not in CHECKED_NAMES:
+                path = os.path.relpath(os.path.join(folder, name), root).replace(os.sep, "/")
+                if is_data(path) or not (name.endswith(CHECKED_SUFFIXES) or name in CHECKED_NAMES):
+                    unread.append(path)
                     continue
-                path = os.path.join(folder, name)
-                with open(path, encoding="utf-8") as file:
-                    files[os.path.relpath(path, root).replace(os.sep, "/")] = file.read()
-        return Tree(files)
+                with open(os.path.join(folder, name), encoding="utf-8") as file:
+                    files[path] = file.read()
+        return Tree(files, unread)
 
     def select(self, *suffixes):
         return [path for path in sorted(self.files) if path.endswith(suffixes)]
 
     def cpp(self):
         return self.select(".h", ".cc", ".inc")
+
+
+def is_data(path):
+    return not DATA_FOLDERS.isdisjoint(path.split("/")[:-1])
 
 
 def top_folder(path):
