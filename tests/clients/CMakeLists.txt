@@ -9,7 +9,7 @@ target_link_libraries(router_hiredis PRIVATE Boost::json PkgConfig::HIREDIS)
 add_test(NAME "clients: libraries" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install_libraries.sh)
 set_tests_properties("clients: libraries" PROPERTIES TIMEOUT 300 FIXTURES_SETUP client_libraries)
 
-foreach(name router nodes)
+foreach(name router nodes tutorial)
   add_test(NAME "clients: ${name}" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   set_tests_properties("clients: ${name}" PROPERTIES TIMEOUT 600 RUN_SERIAL ON FIXTURES_REQUIRED client_libraries
     ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;HIREDIS_BINARY=$<TARGET_FILE:router_hiredis>;\

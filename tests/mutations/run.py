@@ -3,7 +3,7 @@
 Each *.txt here holds mutations, with empty lines between them:
 
     name: table-with-gaps          what the table of results calls it
-    breaks: [intention-first]                    the guarantees and rules of docs/consistency.md that the tests then find broken
+    breaks: intention-first        the guarantees and rules of the manual that the tests then find broken
     in: Table::from_message        a function, with its class and without namespaces
     before: range.first != expected_first
     after: range.first < expected_first
@@ -41,7 +41,6 @@ PASSED_TOLD_EVERY = 20
 SEARCHES = 5
 SEARCH_SEEDS_APART = 10_000
 
-
 @dataclasses.dataclass
 class Mutation:
     name: str = ""
@@ -66,10 +65,8 @@ class Mutation:
         edits = ((self.in_, self.before, self.after), (self.in2, self.before2, self.after2))
         return [edit for edit in edits if edit[0]]
 
-
 class BadMutation(Exception):
     """A mutation that cannot be tried; the message is for people."""
-
 
 def parse(text, source):
     """The mutations in a file's text. Raises BadMutation."""
@@ -97,14 +94,12 @@ def parse(text, source):
             setattr(current, field, value.strip())
     return mutations
 
-
 def require_whole(mutation, where):
     for key in ("name", "in_", "before", "target"):
         if not getattr(mutation, key):
             raise BadMutation(f"{where}: a mutation without '{key.strip('_')}:' ends here")
     if bool(mutation.test) == bool(mutation.sim):
         raise BadMutation(f"{where}: {mutation.name} needs one of 'test:' and 'sim:'")
-
 
 class Code:
     """The product's sources, and the simulator's, by their paths."""
@@ -137,7 +132,6 @@ class Code:
             changed[path] = text[:first] + after.rstrip("\n") + text[end:]
         return changed
 
-
 def load_code(root=ROOT):
     texts = {}
     for folder, names, files in os.walk(root):
@@ -149,11 +143,9 @@ def load_code(root=ROOT):
                 texts[os.path.relpath(path, root)] = read(path)
     return Code(texts)
 
-
 def read(path):
     with open(path, encoding="utf-8") as file:
         return file.read()
-
 
 def load_all():
     mutations = []
@@ -165,7 +157,6 @@ def load_all():
         if names.count(name) > 1:
             raise BadMutation(f"two mutations are called {name}")
     return mutations
-
 
 def copy_tree(source, target):
     """Makes `target` equal to `source`; files that are equal already keep their times, so that little is rebuilt."""
@@ -185,11 +176,9 @@ def copy_tree(source, target):
             if os.path.join(folder, name) not in wanted:
                 os.remove(os.path.join(folder, name))
 
-
 def same_bytes(a, b):
     with open(a, "rb") as left, open(b, "rb") as right:
         return left.read() == right.read()
-
 
 class Workshop:
     """A copy of the tree and its build."""
@@ -262,11 +251,9 @@ class Workshop:
             for file in mutated:
                 write(os.path.join(self.tree, file), self.code.texts[file])
 
-
 def write(path, text):
     with open(path, "w", encoding="utf-8") as file:
         file.write(text)
-
 
 def require_passing(workshop, mutations):
     built = workshop.build(sorted({target for mutation in mutations for target in mutation.target.split()}))
@@ -278,7 +265,6 @@ def require_passing(workshop, mutations):
             print(f"  {number} of {len(tests)} tests have passed", flush=True)
         if not workshop.test(command):
             raise BadMutation(f"the test of {name} does not pass on the code as it is: {shlex.join(command)}")
-
 
 def run(arguments):
     mutations = load_all()
@@ -308,7 +294,6 @@ def run(arguments):
     print(f"{caught} of {len(results)} mutations caught")
     return 0 if caught == len(results) else 1
 
-
 def main():
     parser = argparse.ArgumentParser(description="Breaks the code on purpose and shows that the tests notice.")
     parser.add_argument("names", nargs="*", metavar="NAME", help="only these mutations")
@@ -319,7 +304,6 @@ def main():
     except BadMutation as error:
         print(error)
         return 1
-
 
 if __name__ == "__main__":
     sys.exit(main())

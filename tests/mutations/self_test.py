@@ -39,7 +39,8 @@ class Parse(unittest.TestCase):
     def test_reads_lines_and_blocks(self):
         (mutation,) = run.parse(GOOD, "x.txt")
         self.assertEqual(mutation.before, " if (x)\n   y();\n")
-        self.assertEqual((mutation.after, mutation.name, mutation.breaks, mutation.test), ("y();", "a", "[new-incarnation]", "T"))
+        self.assertEqual((mutation.after, mutation.name, mutation.breaks, mutation.test),
+                         ("y();", "a", "new-incarnation", "T"))
 
     def test_reads_several(self):
         self.assertEqual(len(run.parse(GOOD + "\n\n" + GOOD, "x.txt")), 2)
