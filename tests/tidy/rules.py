@@ -31,7 +31,7 @@ LAYERS = [
 LAYER_OF = {folder: level for level, folders in enumerate(LAYERS) for folder in folders}
 
 # What decides: pure, whatever else its folder does.
-DECIDES = re.compile(r"^(raft/|ring/|node/chain|coordinator/state|router/route)")
+DECIDES = re.compile(r"^(raft/|ring/|node/chain|node/deduplication|coordinator/state|coordinator/locks|router/route)")
 # What touches the world does not decide: no branch on these in a file that includes io.
 DECISION_WORDS = {"epoch", "epochs", "lease", "leases", "term", "terms", "chain", "chains"}
 
