@@ -7,6 +7,8 @@
 #include "engine/change/apply.h"
 #include "engine/change/copying.h"
 #include "engine/change/pieces.h"
+#include <cmath>
+#include "engine/string/float_text.h"
 
 namespace chainring::engine {
 namespace {
@@ -284,5 +286,20 @@ bool Call::integer(size_t arg, int64_t& value) {
 void Call::invalid_expire() { reply.error(concat(protocol::errors::kInvalidExpire, command.name, "' command")); }
 
 bool Call::option(size_t arg, std::string_view name) const { return equals_ignoring_case(args[arg], name); }
+
+bool check_timeout(Call& call, size_t arg) {
+  const auto seconds = parse_long_double(call.args[arg]);
+  const long double millis = seconds.value_or(0) * kMillisPerSecond;
+  if (!seconds) {
+    call.reply.error("ERR timeout is not a float or out of range");
+  } else if (std::ceil(millis) < 0) {
+    call.reply.error("ERR timeout is negative");
+  } else if (millis > static_cast<long double>(INT64_MAX - call.context.now)) {
+    call.reply.error("ERR timeout is out of range");
+  } else {
+    return true;
+  }
+  return false;
+}
 
 }  // namespace chainring::engine

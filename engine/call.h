@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "engine/change/ops.h"
+#include "engine/ops.h"
 #include "engine/database.h"
 #include "engine/keyspace/key_store.h"
 #include "engine/paced_copy.h"
@@ -139,5 +139,9 @@ struct Call {
   [[nodiscard]] bool is_guest(std::string_view name) const;
   [[nodiscard]] bool holds_keys(Slot slot, uint8_t db) const;
 };
+
+// Whether the argument is a time to wait, in seconds; writes Redis' error when it is none. The engine never waits: when
+// there is nothing, BLPOP answers null, and who speaks to the client asks again later.
+[[nodiscard]] bool check_timeout(Call& call, size_t arg);
 
 }  // namespace chainring::engine

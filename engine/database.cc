@@ -10,7 +10,7 @@
 #include "engine/change/apply.h"
 #include "engine/change/copying.h"
 #include "engine/dispatch.h"
-#include "engine/keyspace/events.h"
+#include "engine/change/events.h"
 #include "engine/keyspace/key_store.h"
 #include "engine/keyspace/victims.h"
 #include "engine/script/runtime.h"

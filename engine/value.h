@@ -12,7 +12,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "engine/change/ops.h"
+#include "engine/ops.h"
 #include "engine/value_type.h"
 
 namespace chainring::engine {

@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "engine/change/ops.h"
+#include "engine/ops.h"
 #include "engine/change/pieces.h"
 
 namespace chainring::engine {

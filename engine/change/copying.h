@@ -15,7 +15,7 @@
 #include <string_view>
 
 #include "base/ids.h"
-#include "engine/change/copying_cursor.h"
+#include "engine/copying_cursor.h"
 #include "engine/keyspace/key_store.h"
 
 namespace chainring::engine {

@@ -12,7 +12,7 @@
 #include <string>
 #include <string_view>
 
-#include "engine/change/ops.h"
+#include "engine/ops.h"
 
 namespace chainring::engine {
 

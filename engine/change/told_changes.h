@@ -5,7 +5,7 @@
 
 #include <string_view>
 
-#include "engine/change/ops.h"
+#include "engine/ops.h"
 #include "engine/stream/changes.h"
 
 namespace chainring::engine {

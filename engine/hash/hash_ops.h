@@ -2,7 +2,7 @@
 // Thread-safety: constants.
 #pragma once
 
-#include "engine/change/ops.h"
+#include "engine/ops.h"
 
 namespace chainring::engine {
 

@@ -17,7 +17,7 @@
 
 #include "base/ids.h"
 #include "base/result.h"
-#include "engine/change/ops.h"
+#include "engine/ops.h"
 #include "engine/keyspace/compressor.h"
 #include "engine/keyspace/entry.h"
 #include "engine/keyspace/key_uses.h"

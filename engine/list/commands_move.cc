@@ -4,7 +4,6 @@
 
 #include "base/text.h"
 #include "engine/dispatch.h"
-#include "engine/keyspace/waiting.h"
 #include "engine/list/ends.h"
 
 namespace chainring::engine {

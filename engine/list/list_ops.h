@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
-#include "engine/change/ops.h"
+#include "engine/ops.h"
 
 namespace chainring::engine {
 

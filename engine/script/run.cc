@@ -6,7 +6,7 @@
 
 #include "base/text.h"
 #include "engine/dispatch.h"
-#include "engine/keyspace/events.h"
+#include "engine/change/events.h"
 #include "engine/script/conversion.h"
 #include "engine/script/environment.h"
 #include "engine/script/library.h"

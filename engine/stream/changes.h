@@ -10,7 +10,7 @@
 
 #include "base/bytes.h"
 #include "base/time.h"
-#include "engine/change/ops.h"
+#include "engine/ops.h"
 #include "engine/stream/stream.h"
 
 namespace chainring::engine {

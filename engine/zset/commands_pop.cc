@@ -4,7 +4,6 @@
 
 #include "base/text.h"
 #include "engine/keyspace/many_elements.h"
-#include "engine/keyspace/waiting.h"
 #include "engine/zset/handlers.h"
 
 namespace chainring::engine {

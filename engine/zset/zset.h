@@ -13,7 +13,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "engine/change/ops.h"
+#include "engine/ops.h"
 #include "engine/keyspace/entry.h"
 #include "engine/table/elements_ahead.h"
 #include "engine/value.h"

@@ -51,7 +51,7 @@ struct Record : RecordHead {
   std::vector<uint64_t> key_hashes;
   std::vector<EarlierAnswer> earlier;  // answers to writes of the same sender before this one
   std::string_view reply;              // the client's reply, kept for a retry; empty: no client's write, or not kept
-  std::string_view ops;                // engine/change/ops.h
+  std::string_view ops;                // engine/ops.h
   template <class A>
   void fields(A& a) {
     RecordHead::fields(a);

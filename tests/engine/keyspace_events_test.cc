@@ -1,5 +1,5 @@
 // Keyspace events of each command, as redis-server 7.0 tells them.
-#include "engine/keyspace/events.h"
+#include "engine/change/events.h"
 
 #include <map>
 #include <string>

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "base/bytes.h"
-#include "engine/change/ops.h"
+#include "engine/ops.h"
 #include "protocol/slot.h"
 #include "tests/engine/session.h"
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "engine/change/ops.h"
+#include "engine/ops.h"
 #include "engine/database.h"
 #include "protocol/command/command.h"
 #include "protocol/reply.h"

@@ -1,7 +1,7 @@
 // A script undoes itself within something larger that can be undone, too.
 #include <string>
 
-#include "engine/change/ops.h"
+#include "engine/ops.h"
 #include "engine/keyspace/key_store.h"
 
 #include <catch2/catch.hpp>

@@ -1,4 +1,4 @@
-#include "engine/keyspace/events.h"
+#include "engine/change/events.h"
 
 #include <algorithm>
 #include <optional>

@@ -170,4 +170,7 @@ void for_each_op(std::string_view bytes, Visit&& visit) {
   }
 }
 
+// Whether the op may give something to clients that wait for elements of its key, or tell them that they wait in vain.
+[[nodiscard]] bool may_end_waiting(OpCode code);
+
 }  // namespace chainring::engine

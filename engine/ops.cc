@@ -1,4 +1,5 @@
-#include "engine/change/ops.h"
+#include "engine/ops.h"
+#include "engine/stream/changes.h"
 
 namespace chainring::engine {
 namespace {
@@ -37,6 +38,12 @@ void Ops::cut_back(const Sizes& sizes) {
     slots_.pop_back();
   }
   for (size_t i = 0; i < sizes.size(); ++i) slots_[i].bytes.resize(sizes[i]);
+}
+
+bool may_end_waiting(OpCode code) {
+  if (!is_op_of(ValueType::stream, code)) return true;
+  return code == stream_op(StreamOp::append) || code == stream_op(StreamOp::block) ||
+         code == stream_op(StreamOp::drop_group);
 }
 
 }  // namespace chainring::engine
