@@ -14,9 +14,22 @@ namespace {
 // A slot with so many requests under way at once is hot: the whole chain shares its reads.
 constexpr uint32_t kHotFrom = 4;
 
-// For a request that begins anew.
-Dispatcher::Submission submission_of(const Outstanding& request, std::string_view bytes) {
-  return {request.place, request.db, request.flags, bytes, request.to, request.deadline, false, request.client};
+enum class PoisonCheck : uint8_t { clear, suspected, confirmed };
+
+// A request under which two members lapsed may be what stopped them, and is not tried again [short-turns]. A member may
+// be silent while others serve the place without it. Then it is about to lapse, or will turn out to be alive; the
+// router waits for that.
+PoisonCheck check_poison(const Lanes& lanes, const Outstanding& request, Micros now) {
+  PoisonCheck poison = PoisonCheck::confirmed;
+  for (const MemberId member : request.lost_at) {
+    if (member == kNoMember) return PoisonCheck::clear;
+    if (lanes.has_lapsed(member)) continue;
+    const Lane* const head = lanes.lane(request.place);
+    const bool replaced = head == nullptr || head->member() != member;
+    if (!replaced || !lanes.may_be_about_to_lapse(member, now)) return PoisonCheck::clear;
+    poison = PoisonCheck::suspected;
+  }
+  return poison;
 }
 
 }  // namespace
@@ -25,16 +38,12 @@ Dispatcher::Dispatcher(Lanes& lanes, Receiver& receiver, Random& random, Place f
     : lanes_(lanes),
       receiver_(receiver),
       random_(random),
-      first_(first),
-      queues_(kPlaceCount - first),
-      parking_(queues_.size()),
+      queues_(first),
       not_run_reply_(protocol::error_reply(protocol::errors::kClusterDown)),
       unknown_reply_(protocol::error_reply(protocol::errors::kOutcomeUnknown)) {}
 
 Outstanding& Dispatcher::keep(const Submission& submission) {
-  if (free_.empty()) free_.push_back(&slab_.emplace_back());
-  Outstanding& request = *free_.back();
-  free_.pop_back();
+  Outstanding& request = pool_.add(submission.deadline);
   request.place = submission.place;
   request.db = submission.db;
   request.flags = submission.flags | more_flags_;
@@ -44,39 +53,20 @@ Outstanding& Dispatcher::keep(const Submission& submission) {
   request.alone = submission.alone;
   request.holds = false;
   request.number = 0;
-  request.deadline = submission.deadline;
   request.to = submission.to;
   request.client = submission.client;
   request.bytes.assign(submission.bytes);
-  insert_by_deadline(request);
-  ++outstanding_;
   return request;
-}
-
-// Looks from the end: only requests of operations, and those that are routed again, began earlier.
-void Dispatcher::insert_by_deadline(Outstanding& request) {
-  auto behind = by_deadline_.end();
-  while (behind != by_deadline_.begin() && std::prev(behind)->deadline > request.deadline) --behind;
-  by_deadline_.insert(behind, request);
-}
-
-void Dispatcher::wait_on(Outstanding& request, Micros deadline) {
-  by_deadline_.erase(by_deadline_.iterator_to(request));
-  request.deadline = std::max(request.deadline, deadline);
-  insert_by_deadline(request);
 }
 
 void Dispatcher::discard(SlotQueue& queue, Outstanding& request) {
   queue.remove(request);
-  by_deadline_.erase(by_deadline_.iterator_to(request));
-  request.bytes.clear();
-  free_.push_back(&request);
-  --outstanding_;
+  pool_.remove(request);
   misplaced_ -= request.misplaced ? 1 : 0;
 }
 
 void Dispatcher::submit(const Submission& submission, Micros now) {
-  SlotQueue& queue = queue_at(submission.place);
+  SlotQueue& queue = queues_[submission.place];
   Outstanding& request = keep(submission);
   request.came_at = now;
   queue.append(request);
@@ -102,13 +92,13 @@ void Dispatcher::send(SlotQueue& queue, Outstanding& request, Lane& lane) {
 void Dispatcher::queue_for_head(SlotQueue& queue, Outstanding& request, Micros now) {
   Lane* const lane = lanes_.lane(request.place);
   if (!queue.parked() && lane != nullptr && lane->open()) {
-    const bool waits =
-        queue.must_wait(request) || check_poison(request, now) != PoisonCheck::clear;  // [client-order, short-turns]
+    // It waits for a read of its client [client-order], or since it may have stopped members [short-turns].
+    const bool waits = queue.must_wait(request) || check_poison(lanes_, request, now) != PoisonCheck::clear;
     if (!waits) return send(queue, request, *lane);
-    drain(queue, now);
+    queues_.drain(queue, now);
   }
   parked_bytes_ += request.cost();
-  park(queue, now);
+  queues_.park(queue, now);
 }
 
 // The member to which a read goes, other than `but` (nullptr excludes none). nullptr when the read must wait in the
@@ -137,38 +127,19 @@ bool Dispatcher::try_replica_read(SlotQueue& queue, Outstanding& read) {
   return true;
 }
 
-void Dispatcher::park(SlotQueue& queue, Micros now) {
-  if (queue.parked()) return;
-  queue.park();
-  Parking& parking = parking_of(queue);
-  parking.retry.retry_now(now);
-  parked_.push_back(parking);
-}
-
-// Nothing more is sent until everything that is in flight has been answered.
-void Dispatcher::drain(SlotQueue& queue, Micros now) {
-  park(queue, now);
-  queue.drain();
-}
-
 // Sends the waiting requests, up to a write that has to wait for a read of its client.
 void Dispatcher::send_waiting(SlotQueue& queue, Lane& lane, Micros now) {
-  unpark(queue);
+  queues_.unpark(queue);
   for (Outstanding& request : queue.requests()) {
     if (!request.waits()) continue;
-    if (queue.must_wait(request)) return drain(queue, now);
+    if (queue.must_wait(request)) return queues_.drain(queue, now);
     parked_bytes_ -= request.cost();
     send(queue, request, lane);
   }
 }
 
-void Dispatcher::unpark(SlotQueue& queue) {
-  queue.unpark();
-  parked_.erase(parked_.iterator_to(parking_of(queue)));
-}
-
 void Dispatcher::on_reply(Outstanding& request, const protocol::Reply& reply, std::string_view body, Micros now) {
-  SlotQueue& queue = queue_at(request.place);
+  SlotQueue& queue = queues_[request.place];
   if (request.replica_read) return on_replica_reply(queue, request, reply, body, now);
   switch (reply.status) {
     case protocol::ReplyStatus::done:
@@ -183,28 +154,26 @@ void Dispatcher::on_reply(Outstanding& request, const protocol::Reply& reply, st
       return advance_parked(queue, now);
     case protocol::ReplyStatus::spans:
       queue.bounced(request);
-      if (queue.out() > 1) park(queue, now);  // what is in flight behind it will be bounced
+      if (queue.out() > 1) queues_.park(queue, now);  // what is in flight behind it will be bounced
       return hand_over(queue, request, [&](Submission& anew) { receiver_.span(anew); }, now);
     case protocol::ReplyStatus::misplaced:
       request.may_have_run = false;
-      if (const auto slot = parse_uint(body); slot && *slot >= first_ && *slot < kSlotCount) {
-        return hand_over(
-            queue, request,
-            [&](Submission& anew) {
-              anew.place = static_cast<Place>(*slot);
-              submit(anew, now);
-            },
-            now);
+      if (const auto slot = parse_uint(body); slot && queues_.has_slot(*slot)) {
+        const auto move = [&](Submission& anew) {
+          anew.place = static_cast<Place>(*slot);
+          submit(anew, now);
+        };
+        return hand_over(queue, request, move, now);
       }
       [[fallthrough]];
     case protocol::ReplyStatus::bounced:
     case protocol::ReplyStatus::not_leader:
       take_back(queue, request);
       parked_bytes_ += request.cost();
-      park(queue, now);
+      queues_.park(queue, now);
       retry_held_reads(queue, request, now);
       if (queue.bounced(request)) {
-        RetryTimer& retry = parking_of(queue).retry;
+        RetryTimer& retry = queues_.retry_of(queue);
         if (is_slot(request.place)) queue.learn(reply.epoch);  // the table may come late
         const bool other_leader = !is_slot(request.place) && reply.epoch != 0 && reply.epoch != queue.epoch();
         if (other_leader) queue.restart_epochs(reply.epoch);  // it refuses writes that do not name its term
@@ -308,7 +277,7 @@ void Dispatcher::on_silent(Lane& lane, Micros now) {
   for (InFlight* const item : lane.in_flight()) {
     if (item->kind != InFlight::Kind::request || item->lane != &lane) continue;
     auto& read = static_cast<Outstanding&>(*item);
-    SlotQueue& queue = queue_at(read.place);
+    SlotQueue& queue = queues_[read.place];
     const std::pair whose(read.place, read.to.ticket.client);
     const bool follows = moved.contains(whose);
     if (read.is_write() || (read.was_lost() && !follows)) continue;
@@ -335,7 +304,7 @@ void Dispatcher::on_silent(Lane& lane, Micros now) {
 }
 
 void Dispatcher::on_lost(Outstanding& request, const Lane& lane, Micros now) {
-  SlotQueue& queue = queue_at(request.place);
+  SlotQueue& queue = queues_[request.place];
   const bool was_replica_read = request.replica_read;
   const bool may_be_replica_read = !request.was_lost() && lanes_.lane(request.place) == &lane;
   take_back(queue, request);
@@ -354,7 +323,7 @@ void Dispatcher::on_lost(Outstanding& request, const Lane& lane, Micros now) {
 // member is the tail than the router thought. The head is asked again, by the numbers of the writes [head-owes].
 void Dispatcher::ask_heads_again(const Lane* broken, Micros now) {
   std::vector<Outstanding*> writes;
-  for (Outstanding& request : by_deadline_) {
+  for (Outstanding& request : pool_) {
     if (!request.out() || !request.is_write() || !is_slot(request.place)) continue;
     const auto another_answers = [&] {
       return request.tail != lanes_.chain(request.place).back()->member() && request.tail != request.lane->member();
@@ -363,26 +332,10 @@ void Dispatcher::ask_heads_again(const Lane* broken, Micros now) {
   }
   for (Outstanding* const write : writes) {
     if (!write->out()) continue;  // it was given up with another one
-    SlotQueue& queue = queue_at(write->place);
+    SlotQueue& queue = queues_[write->place];
     take_back(queue, *write);
     run_again(queue, *write, now);
   }
-}
-
-// A request under which two members lapsed may be what stopped them, and is not tried again [short-turns]. A member may
-// be silent while others serve the place without it. Then it is about to lapse, or will turn out to be alive; the
-// router waits for that.
-Dispatcher::PoisonCheck Dispatcher::check_poison(const Outstanding& request, Micros now) const {
-  PoisonCheck poison = PoisonCheck::confirmed;
-  for (const MemberId member : request.lost_at) {
-    if (member == kNoMember) return PoisonCheck::clear;
-    if (lanes_.has_lapsed(member)) continue;
-    const Lane* const head = lanes_.lane(request.place);
-    const bool replaced = head == nullptr || head->member() != member;
-    if (!replaced || !lanes_.may_be_about_to_lapse(member, now)) return PoisonCheck::clear;
-    poison = PoisonCheck::suspected;
-  }
-  return poison;
 }
 
 // For a request that was in flight in the order of the place and has been taken back.
@@ -391,9 +344,9 @@ void Dispatcher::run_again(SlotQueue& queue, Outstanding& request, Micros now) {
   request.may_have_run = true;
   if (queue.parked()) {
     queue.park();  // a place that was only draining may not be served any more
-    if (queue.out() == 0) parking_of(queue).retry.schedule(now);
+    if (queue.out() == 0) queues_.retry_of(queue).schedule(now);
   } else {
-    park(queue, now);
+    queues_.park(queue, now);
   }
   retry_held_reads(queue, request, now);
   advance_parked(queue, now);
@@ -405,17 +358,17 @@ void Dispatcher::advance_parked(SlotQueue& queue, Micros now) {
   if (misplaced_ > 0) return_misplaced(queue);
   if (receiver_.has_scripts_again()) postpone_behind_scripts(queue);
   Outstanding* const first = queue.first_waiting();
-  if (first == nullptr) return unpark(queue);
-  Lane* const lane = lanes_.lane(place_of(queue));
+  if (first == nullptr) return queues_.unpark(queue);
+  Lane* const lane = lanes_.lane(queues_.place_of(queue));
   if (lane == nullptr || !lane->open() || queue.must_wait(*first)) return;
   for (Outstanding& request : queue.requests()) {
-    const PoisonCheck poison = request.waits() ? check_poison(request, now) : PoisonCheck::clear;
+    const PoisonCheck poison = request.waits() ? check_poison(lanes_, request, now) : PoisonCheck::clear;
     if (poison == PoisonCheck::confirmed) return give_up(request, now);  // which calls this function again
     if (poison == PoisonCheck::suspected) return schedule_recheck(queue, now);
   }
   if (queue.serving()) {
     send_waiting(queue, *lane, now);
-  } else if (const Micros due = parking_of(queue).retry.due(); now >= due) {
+  } else if (const Micros due = queues_.retry_of(queue).due(); now >= due) {
     parked_bytes_ -= first->cost();
     send(queue, *first, *lane);
   } else {
@@ -424,13 +377,13 @@ void Dispatcher::advance_parked(SlotQueue& queue, Micros now) {
 }
 
 void Dispatcher::schedule_recheck(SlotQueue& queue, Micros now) {
-  RetryTimer& retry = parking_of(queue).retry;
+  RetryTimer& retry = queues_.retry_of(queue);
   if (now >= retry.due() || retry.due() == kNever) retry.schedule(now);
   next_retry_ = std::min(next_retry_, retry.due());
 }
 
 bool Dispatcher::waits_for(const Lane& lane) const {
-  return std::any_of(by_deadline_.begin(), by_deadline_.end(),
+  return std::any_of(pool_.begin(), pool_.end(),
                      [&](const Outstanding& one) { return one.lane == &lane || lanes_.lane(one.place) == &lane; });
 }
 
@@ -462,7 +415,7 @@ void Dispatcher::postpone_behind_scripts(SlotQueue& queue) {
 template <class Take>
 void Dispatcher::give_back(SlotQueue& queue, Outstanding& request, Take&& take) {
   const SharedBytes bytes = std::exchange(request.bytes, {});
-  Submission anew = submission_of(request, bytes);
+  Submission anew{request.place, request.db, request.flags, bytes, request.to, request.deadline, false, request.client};
   Outstanding* const freed = queue.freed_by(request);
   discard(queue, request);
   take(anew);
@@ -506,46 +459,35 @@ void Dispatcher::answer_held(SlotQueue& queue, Outstanding* freed) {
   }
 }
 
-void Dispatcher::retry_all(Micros now) {
-  for (auto place = parked_.begin(); place != parked_.end();) {
-    Parking& parking = *place++;  // advance_parked() may remove it from the list
-    parking.retry.retry_now(now);
-    advance_parked(queue_of(parking), now);
-  }
+void Dispatcher::on_open(Micros now) {
+  queues_.for_each_parked([&](SlotQueue& queue) {
+    queues_.retry_of(queue).retry_now(now);
+    advance_parked(queue, now);
+  });
 }
-
-void Dispatcher::on_open(Micros now) { retry_all(now); }
 
 // This delays all requests, and runs for each of some dozen tables while slots move. So it touches only the queues that
 // the table concerns: all queues together are far larger than a cache.
 void Dispatcher::on_table(const protocol::TableMessage& table, bool anew, Micros now) {
-  if (anew || table_epochs_.empty()) table_epochs_.assign(kSlotCount, 0);
-  if (anew) {
-    for (SlotQueue& queue : queues_) queue.restart_epochs(0);
-  }
-  for (const protocol::TableRange& range : table.ranges) {
-    for (uint32_t slot = range.first; slot <= range.last; ++slot) {
-      if (std::exchange(table_epochs_[slot], range.epoch) != range.epoch) queue_at(slot).learn(range.epoch);
-    }
-  }
+  queues_.learn_epochs(table, anew);
   std::vector<Place> out;
-  for (const Outstanding& request : by_deadline_) {
+  for (const Outstanding& request : pool_) {
     if (request.out() && is_slot(request.place)) out.push_back(request.place);
   }
   std::sort(out.begin(), out.end());
   out.erase(std::unique(out.begin(), out.end()), out.end());
   for (const Place place : out) {
-    SlotQueue& queue = queue_at(place);
+    SlotQueue& queue = queues_[place];
     if (queue.out() + queue.replica_reads() > 0) follow_chain(queue, now);
   }
   ask_heads_again(nullptr, now);
-  retry_all(now);
+  on_open(now);
 }
 
 // Takes back requests that are in flight at members that do not serve the place any more. Such a member can only bounce
 // what it has not executed, or not answer at all.
 void Dispatcher::follow_chain(SlotQueue& queue, Micros now) {
-  const std::span<Lane* const> chain = lanes_.chain(place_of(queue));
+  const std::span<Lane* const> chain = lanes_.chain(queues_.place_of(queue));
   Lane* const head = chain.empty() ? nullptr : chain.front();
   for (Outstanding& request : queue.requests()) {
     if (!request.out()) continue;
@@ -558,14 +500,14 @@ void Dispatcher::follow_chain(SlotQueue& queue, Micros now) {
     if (request.was_lost() || !try_replica_read(queue, request)) {
       request.may_have_run = true;
       parked_bytes_ += request.cost();
-      park(queue, now);
+      queues_.park(queue, now);
     }
     retry_held_reads(queue, request, now);
   }
 }
 
 void Dispatcher::give_up(Outstanding& request, Micros now) {
-  SlotQueue& queue = queue_at(request.place);
+  SlotQueue& queue = queues_[request.place];
   ASSERT(!request.held, "what an answer is held for is given up before it");
   if (request.out()) {
     request.lane->forget(request, !request.is_write());
@@ -582,20 +524,10 @@ void Dispatcher::give_up(Outstanding& request, Micros now) {
 }
 
 void Dispatcher::tick(Micros now) {
-  while (!by_deadline_.empty() && by_deadline_.front().deadline <= now) give_up(by_deadline_.front(), now);
-  if (next_retry_ <= now) retry_due(now);
-}
-
-void Dispatcher::retry_due(Micros now) {
+  while (pool_.next_deadline() <= now) give_up(*pool_.begin(), now);
+  if (next_retry_ > now) return;
   next_retry_ = kNever;
-  for (auto place = parked_.begin(); place != parked_.end();) {
-    Parking& parking = *place++;  // advance_parked() may remove it from the list
-    advance_parked(queue_of(parking), now);
-  }
-}
-
-Micros Dispatcher::next_tick() const {
-  return by_deadline_.empty() ? next_retry_ : std::min(next_retry_, by_deadline_.front().deadline);
+  queues_.for_each_parked([&](SlotQueue& queue) { advance_parked(queue, now); });
 }
 
 }  // namespace chainring::session

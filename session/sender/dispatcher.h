@@ -1,5 +1,5 @@
-// Sends requests that concern a single place ([client-order, run-once, read-fallback]; docs/conversations.md,
-// "Requests"). A router sends to all places by it, a node to those of the coordinators' leader. Writes are numbered, so
+// Sends requests that concern a single place [client-order, run-once, read-fallback]; see docs/design/chains.md.
+// A router sends to all places by it, a node to those of the coordinators' leader. Writes are numbered, so
 // that they run once however often they are sent. Requests leave in the order in which they came and are kept until
 // they are answered. While a place is not served, its requests are parked. At its deadline a request is given up. Reads
 // that any member may answer go to any member of the chain. They have no order with requests of other clients. When
@@ -8,14 +8,11 @@
 // Thread-safety: none. Lanes, the Receiver and the random source are not owned and outlive it.
 #pragma once
 
-#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
-
-#include <boost/intrusive/list.hpp>
 
 #include "base/random.h"
 #include "base/time.h"
@@ -23,7 +20,6 @@
 #include "session/sender/lanes.h"
 #include "session/sender/outstanding.h"
 #include "session/sender/reader.h"
-#include "session/sender/retry_timer.h"
 #include "session/sender/slot_queue.h"
 
 namespace chainring::session {
@@ -85,9 +81,7 @@ class Dispatcher {
     return any_member && chain.size() > 1 ? choose_reader(chain, read_locality_, nullptr, random_) : lanes_.lane(place);
   }
   // When the write of that number came; nullopt once it is answered.
-  [[nodiscard]] std::optional<Micros> came_at(Place place, uint64_t number) const {
-    return queues_[place - first_].came_at(number);
-  }
+  [[nodiscard]] std::optional<Micros> came_at(Place place, uint64_t number) { return queues_[place].came_at(number); }
   // The member on whose lane too many bytes wait to leave, if submit() has met one since the last call. kNoMember
   // stands for the coordinators' leader.
   [[nodiscard]] std::optional<MemberId> take_congested_member() {
@@ -96,7 +90,7 @@ class Dispatcher {
 
   void on_reply(Outstanding& request, const protocol::Reply& reply, std::string_view body, Micros now);
   // The head of its place has said that the request is under way: it is given up at `deadline`, and not earlier.
-  void wait_on(Outstanding& request, Micros deadline);
+  void wait_on(Outstanding& request, Micros deadline) { pool_.extend(request, deadline); }
   // The link of `lane` broke: `request` was in flight on it and will not be answered.
   void on_lost(Outstanding& request, const Lane& lane, Micros now);
   // The link of `lane` broke, and on_lost() was called for what was in flight on it.
@@ -115,7 +109,7 @@ class Dispatcher {
   template <class IsElsewhere>
   void find_misplaced(IsElsewhere&& is_elsewhere) {
     misplaced_ = 0;
-    for (Outstanding& request : by_deadline_) {
+    for (Outstanding& request : pool_) {
       request.misplaced = is_elsewhere(std::as_const(request));
       misplaced_ += request.misplaced ? 1 : 0;
     }
@@ -124,10 +118,10 @@ class Dispatcher {
 
   // Gives up requests whose deadline has passed, and probes the parked places whose wait is over.
   void tick(Micros now);
-  [[nodiscard]] Micros next_tick() const;
+  [[nodiscard]] Micros next_tick() const { return std::min(next_retry_, pool_.next_deadline()); }
 
   [[nodiscard]] size_t parked_bytes() const { return parked_bytes_; }
-  [[nodiscard]] size_t parked_places() const { return parked_.size(); }  // takes time in proportion to them
+  [[nodiscard]] size_t parked_places() const { return queues_.parked(); }
   // Since the start: requests that were taken back to be sent again, and requests that were given up at their deadline.
   [[nodiscard]] uint64_t retries() const { return retries_; }
   [[nodiscard]] uint64_t timeouts() const { return timeouts_; }
@@ -137,33 +131,12 @@ class Dispatcher {
     uint64_t referred = 0;   // came back, because only the head may answer
   };
   [[nodiscard]] const ReadCounts& reads() const { return reads_; }
-  [[nodiscard]] size_t outstanding() const { return outstanding_; }
+  [[nodiscard]] size_t outstanding() const { return pool_.size(); }
   // Whether any request waits for the process at the other end of this lane. Looks at all that are outstanding.
   [[nodiscard]] bool waits_for(const Lane& lane) const;
 
  private:
-  using ByDeadline =
-      boost::intrusive::list<Outstanding,
-                             boost::intrusive::member_hook<Outstanding, ListHook, &Outstanding::deadline_hook>,
-                             boost::intrusive::constant_time_size<false>>;
-  // When a parked place is probed next.
-  struct Parking {
-    ListHook hook;
-    RetryTimer retry;
-  };
-  using Parked = boost::intrusive::list<Parking, boost::intrusive::member_hook<Parking, ListHook, &Parking::hook>,
-                                        boost::intrusive::constant_time_size<false>>;
-
-  [[nodiscard]] Place place_of(const SlotQueue& queue) const {
-    return static_cast<Place>(&queue - queues_.data() + first_);
-  }
-  [[nodiscard]] SlotQueue& queue_at(Place place) { return queues_[place - first_]; }
-  [[nodiscard]] Parking& parking_of(const SlotQueue& queue) { return parking_[place_of(queue) - first_]; }
-  [[nodiscard]] SlotQueue& queue_of(const Parking& parking) {
-    return queues_[static_cast<size_t>(&parking - parking_.data())];
-  }
   Outstanding& keep(const Submission& submission);
-  void insert_by_deadline(Outstanding& request);
   void discard(SlotQueue& queue, Outstanding& request);
   void send(SlotQueue& queue, Outstanding& request, Lane& lane);
   void queue_for_head(SlotQueue& queue, Outstanding& request, Micros now);
@@ -177,19 +150,12 @@ class Dispatcher {
   [[nodiscard]] bool take_answer(SlotQueue& queue, Outstanding& request, Epoch epoch, std::string_view reply);
   [[nodiscard]] bool has_earlier_pending(SlotQueue& queue, Outstanding& read) const;
   [[nodiscard]] SharedBytes release_held(SlotQueue& queue, Outstanding& read);
-  enum class PoisonCheck : uint8_t { clear, suspected, confirmed };
-  [[nodiscard]] PoisonCheck check_poison(const Outstanding& request, Micros now) const;
   void schedule_recheck(SlotQueue& queue, Micros now);
   void run_again(SlotQueue& queue, Outstanding& request, Micros now);
-  void park(SlotQueue& queue, Micros now);
-  void unpark(SlotQueue& queue);
-  void drain(SlotQueue& queue, Micros now);
   void send_waiting(SlotQueue& queue, Lane& lane, Micros now);
   void advance_parked(SlotQueue& queue, Micros now);
   void follow_chain(SlotQueue& queue, Micros now);
   void ask_heads_again(const Lane* broken, Micros now);
-  void retry_all(Micros now);
-  void retry_due(Micros now);
   void return_misplaced(SlotQueue& queue);
   void postpone_behind_scripts(SlotQueue& queue);
   template <class Take>
@@ -205,23 +171,16 @@ class Dispatcher {
   Lanes& lanes_;
   Receiver& receiver_;
   Random& random_;
-  const size_t first_;
   size_t read_locality_ = 0;
   Micros slow_after_ = kNever;
-  uint16_t more_flags_ = 0;        // of each request
-  Micros now_ = 0;                 // of this turn
-  std::vector<SlotQueue> queues_;  // one for each place; neither this nor parking_ is ever resized
-  std::vector<Parking> parking_;
-  std::vector<Epoch> table_epochs_;  // of each slot, from the last table
-  Parked parked_;
+  uint16_t more_flags_ = 0;  // of each request
+  Micros now_ = 0;           // of this turn
+  SlotQueues queues_;
   Micros next_retry_ = kNever;  // no later than the first retry that is due among the places that can be probed
-  ByDeadline by_deadline_;
-  std::deque<Outstanding> slab_;
-  std::vector<Outstanding*> free_;
+  RequestPool pool_;
   std::optional<MemberId> congested_member_;
   size_t parked_bytes_ = 0;
   size_t held_bytes_ = 0;
-  size_t outstanding_ = 0;
   size_t misplaced_ = 0;
   uint64_t retries_ = 0;
   uint64_t timeouts_ = 0;

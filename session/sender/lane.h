@@ -91,6 +91,7 @@ class Lane {
 
   [[nodiscard]] AnswerTimes& times() { return times_; }
   [[nodiscard]] const AnswerTimes& times() const { return times_; }
+  [[nodiscard]] protocol::MemoryState& memory() { return memory_; }  // as the node has reported it on this link
 
   // Whether the frame of the last send() waits among more than kLaneBacklogMax bytes. Those that it passes do not
   // count.
@@ -121,14 +122,14 @@ class Lane {
   size_t backlog_ = 0;  // counts what has left, too, until that would make it congested
   PieceSender pieces_;
   AnswerTimes times_;
+  protocol::MemoryState memory_;
   // By id, from first_id_ on: nullptr for an item that was answered out of order, &forgotten_ for one that was
   // forgotten and is still owed.
   Fifo<InFlight*> window_;
   InFlight forgotten_{InFlight::Kind::request};
   uint64_t first_id_ = 1;
   size_t unanswered_ = 0;
-  Micros inactive_since_ =
-      0;  // the turn in which its last answer came, or in which it got a request after owing nothing
+  Micros inactive_since_ = 0;        // the turn of its last answer, or of a request after it owed nothing
   bool active_since_check_ = false;  // one of these two has happened since the last check_silence()
   bool silent_ = false;
 };

@@ -5,8 +5,9 @@
 
 #include <array>
 #include <cstdint>
+#include <deque>
 
-#include <boost/intrusive/list_hook.hpp>
+#include <boost/intrusive/list.hpp>
 
 #include "base/ids.h"
 #include "base/shared_bytes.h"
@@ -90,6 +91,48 @@ struct Outstanding : InFlight {
   [[nodiscard]] bool may_be_replica_read() const { return (flags & protocol::kRequestAnyMember) != 0; }
   // What it adds to the limit on parked bytes.
   [[nodiscard]] size_t cost() const { return bytes.size() + sizeof(Outstanding); }
+};
+
+// Owns the outstanding requests, and iterates over them by deadline. Their addresses stay, and are used again.
+class RequestPool {
+ public:
+  // The other fields are as the last user has left them.
+  Outstanding& add(Micros deadline) {
+    if (free_.empty()) free_.push_back(&slab_.emplace_back());
+    Outstanding& request = *free_.back();
+    free_.pop_back();
+    insert(request, deadline);
+    return request;
+  }
+  void extend(Outstanding& request, Micros deadline) {
+    by_deadline_.erase(by_deadline_.iterator_to(request));
+    insert(request, std::max(request.deadline, deadline));
+  }
+  void remove(Outstanding& request) {
+    by_deadline_.erase(by_deadline_.iterator_to(request));
+    request.bytes.clear();
+    free_.push_back(&request);
+  }
+  [[nodiscard]] size_t size() const { return by_deadline_.size(); }
+  [[nodiscard]] Micros next_deadline() const { return by_deadline_.empty() ? kNever : by_deadline_.front().deadline; }
+  [[nodiscard]] auto begin() { return by_deadline_.begin(); }
+  [[nodiscard]] auto end() { return by_deadline_.end(); }
+  [[nodiscard]] auto begin() const { return by_deadline_.begin(); }
+  [[nodiscard]] auto end() const { return by_deadline_.end(); }
+
+ private:
+  // Looks from the end: only requests of operations, and those that are routed again, began earlier.
+  void insert(Outstanding& request, Micros deadline) {
+    request.deadline = deadline;
+    auto behind = by_deadline_.end();
+    while (behind != by_deadline_.begin() && std::prev(behind)->deadline > request.deadline) --behind;
+    by_deadline_.insert(behind, request);
+  }
+
+  std::deque<Outstanding> slab_;
+  std::vector<Outstanding*> free_;
+  boost::intrusive::list<Outstanding, boost::intrusive::member_hook<Outstanding, ListHook, &Outstanding::deadline_hook>>
+      by_deadline_;
 };
 
 }  // namespace chainring::session

@@ -160,4 +160,34 @@ void SlotQueue::answered(const Outstanding& request, Epoch epoch) {
   if (request.attempt == attempt_) serving_ = true;
 }
 
+void SlotQueues::learn_epochs(const protocol::TableMessage& table, bool anew) {
+  if (anew || table_epochs_.empty()) table_epochs_.assign(kSlotCount, 0);
+  if (anew) {
+    for (SlotQueue& queue : queues_) queue.restart_epochs(0);
+  }
+  for (const protocol::TableRange& range : table.ranges) {
+    for (uint32_t slot = range.first; slot <= range.last; ++slot) {
+      if (std::exchange(table_epochs_[slot], range.epoch) != range.epoch) queues_[slot].learn(range.epoch);
+    }
+  }
+}
+
+void SlotQueues::park(SlotQueue& queue, Micros now) {
+  if (queue.parked()) return;
+  queue.park();
+  Parking& parking = parking_[index_of(queue)];
+  parking.retry.retry_now(now);
+  parked_.push_back(parking);
+}
+
+void SlotQueues::drain(SlotQueue& queue, Micros now) {
+  park(queue, now);
+  queue.drain();
+}
+
+void SlotQueues::unpark(SlotQueue& queue) {
+  queue.unpark();
+  parked_.erase(parked_.iterator_to(parking_[index_of(queue)]));
+}
+
 }  // namespace chainring::session

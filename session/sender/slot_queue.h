@@ -13,7 +13,7 @@
 // back and is sent again, the read is sent again too. Otherwise the client would see the read's older state after the
 // earlier request's newer state.
 //
-// Pure state: it decides nothing about time and sends nothing. It fits one cache line, because the requests of a
+// Pure state: it sends nothing. A SlotQueue fits one cache line, because the requests of a
 // pipeline go to slots all over the table.
 // Thread-safety: none. Ownership: the requests are the caller's and must stay until they are removed.
 #pragma once
@@ -25,6 +25,7 @@
 #include <boost/intrusive/list.hpp>
 
 #include "session/sender/outstanding.h"
+#include "session/sender/retry_timer.h"
 
 namespace chainring::session {
 
@@ -150,5 +151,41 @@ class alignas(64) SlotQueue {
   bool all_answered_ : 1 = true;
 };
 static_assert(sizeof(SlotQueue) == 64);
+
+// The queues of all places from `first` on: which of them are parked, and when those are probed next.
+class SlotQueues {
+ public:
+  explicit SlotQueues(Place first) : first_(first), queues_(kPlaceCount - first), parking_(queues_.size()) {}
+
+  [[nodiscard]] bool has_slot(uint64_t slot) const { return slot >= first_ && slot < kSlotCount; }
+  [[nodiscard]] SlotQueue& operator[](Place place) { return queues_[place - first_]; }
+  [[nodiscard]] Place place_of(const SlotQueue& queue) const { return static_cast<Place>(index_of(queue) + first_); }
+  // `anew`: see Dispatcher::on_table(). REQUIRES: `first` is 0.
+  void learn_epochs(const protocol::TableMessage& table, bool anew);
+
+  void park(SlotQueue& queue, Micros now);
+  // Nothing more is sent until everything that is in flight has been answered.
+  void drain(SlotQueue& queue, Micros now);
+  void unpark(SlotQueue& queue);
+  [[nodiscard]] RetryTimer& retry_of(const SlotQueue& queue) { return parking_[index_of(queue)].retry; }
+  [[nodiscard]] size_t parked() const { return parked_.size(); }
+  // visit(queue) may unpark that queue.
+  template <class Visit>
+  void for_each_parked(Visit&& visit) {
+    for (auto at = parked_.begin(); at != parked_.end();) visit(queues_[static_cast<size_t>(&*at++ - parking_.data())]);
+  }
+
+ private:
+  struct Parking : boost::intrusive::list_base_hook<boost::intrusive::link_mode<boost::intrusive::normal_link>> {
+    RetryTimer retry;
+  };
+  [[nodiscard]] size_t index_of(const SlotQueue& queue) const { return static_cast<size_t>(&queue - queues_.data()); }
+
+  const size_t first_;
+  std::vector<SlotQueue> queues_;  // one for each place; neither this nor parking_ is ever resized
+  std::vector<Parking> parking_;
+  std::vector<Epoch> table_epochs_;  // of each slot, from the last table
+  boost::intrusive::list<Parking> parked_;
+};
 
 }  // namespace chainring::session
