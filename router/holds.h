@@ -1,14 +1,12 @@
-// Clients that are held until a condition of the router is over, which is checked again and again [memory-backpressure,
-// read-fallback].
+// Backpressure: clients that are held while too many bytes are parked, a link is congested, or requests are still to be
+// routed by new rules [memory-backpressure, read-fallback].
 //
-// Thread-safety: none. Clients is not owned and outlives it.
+// Thread-safety: none. What the constructor gets is not owned and outlives it.
 #pragma once
 
 #include <map>
-#include <vector>
 
-#include "base/ids.h"
-#include "session/clients.h"
+#include "router/operation/operation.h"
 
 namespace chainring::router {
 
@@ -20,26 +18,55 @@ struct HoldCause {
 
 class Holds {
  public:
-  explicit Holds(session::Clients& clients) : clients_(clients) {}
+  Holds(Services& services, const Settings& settings) : services_(services), settings_(settings) {}
 
   void hold(session::ClientId client, HoldCause cause) {
     by_cause_[cause].push_back(client);
-    clients_.hold(client, cause.reason);
+    services_.clients.hold(client, cause.reason);
   }
-  [[nodiscard]] bool any() const { return !by_cause_.empty(); }
-
-  // Releases all clients whose cause is gone by `is_gone(cause)`.
-  template <class IsGone>
-  void release_if(IsGone&& is_gone) {
+  // Calls submit(), and holds the client when that has added to what is too much.
+  template <class Submit>
+  void throttle(session::ClientId client, Submit&& submit) {
+    Dispatcher& dispatcher = services_.dispatcher;
+    static_cast<void>(dispatcher.take_congested_member());  // operations of others have congested that one
+    const size_t parked_before = dispatcher.parked_bytes();
+    submit();
+    const std::optional<MemberId> congested = dispatcher.take_congested_member();
+    if (dispatcher.parked_bytes() > parked_before && dispatcher.parked_bytes() > parked_bytes_max()) {
+      hold(client, {session::HoldReason::parked});
+    } else if (congested) {
+      hold(client, {session::HoldReason::link, *congested});
+    }
+  }
+  // Releases all clients whose cause is gone.
+  void tick() {
+    // The client's next request may use keys of a request that is still to be routed again [client-order].
+    if (services_.dispatcher.misplaced() > 0) return;
     std::erase_if(by_cause_, [&](const auto& entry) {
       if (!is_gone(entry.first)) return false;
-      for (const session::ClientId client : entry.second) clients_.release(client, entry.first.reason);
+      for (const session::ClientId client : entry.second) services_.clients.release(client, entry.first.reason);
       return true;
     });
   }
+  [[nodiscard]] Micros next_tick(Micros now) const { return by_cause_.empty() ? kNever : now + kRecheck; }
 
  private:
-  session::Clients& clients_;
+  static constexpr Micros kRecheck = kMicrosPerMilli;
+
+  [[nodiscard]] size_t parked_bytes_max() const {
+    return static_cast<size_t>(settings_.number(Setting::parked_bytes_max));
+  }
+  [[nodiscard]] bool is_gone(const HoldCause& cause) const {
+    using session::HoldReason;
+    if (cause.reason == HoldReason::placement) return true;
+    if (cause.reason == HoldReason::parked) return services_.dispatcher.parked_bytes() <= parked_bytes_max() / 4 * 3;
+    const Lane* lane =
+        cause.member == kNoMember ? &services_.links.leader() : services_.links.member_lane(cause.member);
+    return lane == nullptr || lane->unsent() <= session::kLaneBacklogMax / 2;
+  }
+
+  Services& services_;
+  const Settings& settings_;
   std::map<HoldCause, std::vector<session::ClientId>> by_cause_;
 };
 

@@ -8,7 +8,7 @@
 
 #include "base/text.h"
 #include "protocol/reply.h"
-#include "router/flush.h"
+#include "router/operation/flush.h"
 #include "tests/router/rig.h"
 
 #include <catch2/catch.hpp>

@@ -1,0 +1,151 @@
+#include "router/diagnostics.h"
+
+#include "base/text.h"
+#include "ring/explain.h"
+#include "session/peer/coordinator_list.h"
+
+namespace chainring::router {
+namespace {
+
+// The number of slots whose head is known and linked.
+uint64_t served_slots(const Links& links) {
+  uint64_t served = 0;
+  for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
+    const Lane* lane = links.lane(static_cast<Place>(slot));
+    if (lane != nullptr && lane->open()) ++served;
+  }
+  return served;
+}
+
+}  // namespace
+
+void Diagnostics::metrics(const Operations& operations, MetricsWriter& out) const {
+  out.value(Metric::table_version, services_.table.version());
+  out.value(Metric::router_outstanding, services_.dispatcher.outstanding());
+  out.value(Metric::router_parked, services_.dispatcher.parked_places());
+  out.value(Metric::router_parked_bytes, services_.dispatcher.parked_bytes());
+  out.value(Metric::router_reads, services_.dispatcher.reads().at_heads, {"head"});
+  out.value(Metric::router_reads, services_.dispatcher.reads().at_others, {"other"});
+  out.value(Metric::router_reads_referred, services_.dispatcher.reads().referred);
+  out.value(Metric::router_retries, services_.dispatcher.retries());
+  out.value(Metric::router_timeouts, services_.dispatcher.timeouts());
+  out.value(Metric::router_wide, operations.wide_count());
+  out.value(Metric::router_slots_served, served_slots(services_.links));
+  out.value(Metric::router_leader_link, services_.links.leader().open() ? 1 : 0);
+  // A chain that stands still may name an earlier incarnation, too. The later one is the node.
+  std::map<std::string_view, const Lane*> nodes;
+  services_.links.for_each_node([&](const Lane& lane) { nodes[services_.table.member(lane.member())->name] = &lane; });
+  for (const auto& [name, lane] : nodes) out.value(Metric::router_node_link, lane->open() ? 1 : 0, {name});
+  for (const auto& [name, lane] : nodes) out.value(Metric::router_node_backlog, lane->unsent(), {name});
+  for (const auto& [name, lane] : nodes) {
+    out.histogram(Metric::router_node_duration, lane->times().all(false), {name, "read"});
+    out.histogram(Metric::router_node_duration, lane->times().all(true), {name, "write"});
+  }
+}
+
+Status Diagnostics::health(Now now) const {
+  const auto unhealthy = [](std::string why) { return Status(ErrorCode::unavailable, std::move(why)); };
+  if (!services_.table.has_ranges())
+    return unhealthy("this router knows no table yet: no coordinator leads, or nodes are missing");
+  if (!services_.links.leader().open()) return unhealthy("this router has no link to a leading coordinator");
+  const uint64_t served = served_slots(services_.links);
+  if (served < kSlotCount) return unhealthy(concat(kSlotCount - served, " of ", kSlotCount, " slots are not served"));
+  return services_.clients.health(now);
+}
+
+void Diagnostics::note_slow(const Outstanding& request, Micros duration) {
+  // A command with keys in many slots is one command to its client.
+  const std::pair whose(request.to.ticket.client, request.to.ticket.position);
+  if (request.to.operation != nullptr && std::exchange(last_slow_, whose) == whose) return;
+  const Lane* const head = services_.links.lane(request.place);
+  const protocol::TableMember* const node = head == nullptr ? nullptr : services_.table.member(head->member());
+  const std::string_view server = node == nullptr ? std::string_view("the coordinators") : std::string_view(node->name);
+  if ((request.flags & protocol::kRequestTransaction) != 0) {
+    constexpr std::string_view kExec[] = {"EXEC"};
+    return services_.clients.note_slow(request.to.ticket, kExec, duration, server);
+  }
+  protocol::RequestParser parser;
+  if (parser.parse(request.bytes) != protocol::RequestParser::State::ready) return;
+  services_.clients.note_slow(request.to.ticket, parser.args(), duration, server);
+}
+
+void Diagnostics::explain(const session::ClientRequest& request, Place place, bool any_member) {
+  std::string text;
+  protocol::ReplyWriter reply(text, request.resp);
+  if (services_.table.has_ranges()) {
+    const std::string_view reads = any_member ? "any member of the chain, by its load" : "the node";
+    const Lane* const reader = is_slot(place) ? services_.dispatcher.next_reader(place, any_member) : nullptr;
+    ring::explain_key(services_.table, request.args[1], reads, reader == nullptr ? kNoMember : reader->member(), reply);
+  } else {
+    reply.error(protocol::errors::kClusterDown);
+  }
+  services_.clients.complete(request.ticket, text);
+}
+
+std::unique_ptr<Operation> Diagnostics::node_info(const session::ClientRequest& request, Micros deadline) {
+  std::vector<std::string> args(request.args.begin(), request.args.end());
+  const bool of_slots = request.command->id == protocol::CommandId::cluster_slot_stats;
+  std::vector<std::string> sections = {"memory", "keyspace"};
+  if (of_slots) sections = {std::string(kSlotStats)};
+  if (request.command->id == protocol::CommandId::info) sections.assign(args.begin() + 1, args.end());
+  auto render = [this, of_slots, resp = request.resp, args = std::move(args)](const NodeFigures& figures) {
+    const std::vector<std::string_view> views(args.begin(), args.end());
+    std::string text;
+    if (of_slots) {
+      protocol::ReplyWriter reply(text, resp);
+      protocol::answer_slot_stats(views, figures.slots(), reply);
+    } else {
+      figures_ = figures;
+      text = services_.clients.run(0, views, resp);
+      figures_ = {};
+    }
+    return text;
+  };
+  return std::make_unique<NodeInfo>(services_, request, deadline, std::move(sections), std::move(render));
+}
+
+void Diagnostics::info(std::string_view section, session::InfoWriter& out) const {
+  if (section == "keyspace") {
+    for (const auto& [db, sum] : figures_.keyspace()) {
+      const auto average_ttl =
+          sum.expires == 0 ? 0 : static_cast<int64_t>(sum.ttl_sum / static_cast<double>(sum.expires));
+      out.field(concat("db", db), concat("keys=", sum.keys, ",expires=", sum.expires, ",avg_ttl=", average_ttl));
+    }
+  } else if (section == "chainring") {
+    out.field("chainring_table_version", static_cast<int64_t>(services_.table.version()));
+    out.field(session::kCoordinatorsField,
+              session::coordinator_list(services_.table.message().coordinators, settings_));
+    out.field("chainring_leader_linked", services_.links.leader().open() ? 1 : 0);
+    out.field("chainring_nodes", static_cast<int64_t>(services_.links.node_count()));
+    out.field("chainring_nodes_linked", static_cast<int64_t>(services_.links.open_node_lanes().size()));
+    out.field("chainring_outstanding", static_cast<int64_t>(services_.dispatcher.outstanding()));
+    out.field("chainring_parked_bytes", static_cast<int64_t>(services_.dispatcher.parked_bytes()));
+    out.field("chainring_reads_from_heads", static_cast<int64_t>(services_.dispatcher.reads().at_heads));
+    out.field("chainring_reads_from_others", static_cast<int64_t>(services_.dispatcher.reads().at_others));
+    for (const Lane* const lane : services_.links.open_node_lanes()) {
+      const protocol::AnswerTimes reads = lane->times().recent(false);
+      const protocol::AnswerTimes writes = lane->times().recent(true);
+      const auto mean = [](const protocol::AnswerTimes& times) {
+        return times.sum_us / std::max<uint64_t>(times.count, 1);
+      };
+      out.field(concat("chainring_node_", services_.table.member(lane->member())->name),
+                concat("reads=", reads.count, ",usec_per_read=", mean(reads), ",p99_usec_read=", reads.p99_us,
+                       ",writes=", writes.count, ",usec_per_write=", mean(writes), ",p99_usec_write=", writes.p99_us));
+    }
+  } else if (const auto* fields = figures_.section(section)) {
+    for (const auto& [name, value] : *fields) {
+      if (name == "maxmemory") continue;  // was written already, see memory_limit()
+      const bool is_size = section == "memory" && !name.starts_with("number_of_");
+      is_size ? out.bytes(name, value) : out.field(name, value);
+    }
+  }
+}
+
+int64_t Diagnostics::memory_limit() const {
+  const auto* const memory = figures_.section("memory");
+  if (memory == nullptr) return 0;
+  const auto limit = memory->find("maxmemory");
+  return limit == memory->end() ? 0 : limit->second;
+}
+
+}  // namespace chainring::router

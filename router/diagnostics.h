@@ -1,0 +1,31 @@
+// What operators see of a router: metrics, INFO with the nodes' figures, slow requests for SLOWLOG, and EXPLAIN.
+//
+// Thread-safety: none. What the constructor gets is not owned and outlives it.
+#pragma once
+
+#include "router/operation/node_info.h"
+
+namespace chainring::router {
+
+class Diagnostics {
+ public:
+  Diagnostics(Services& services, const Settings& settings) : services_(services), settings_(settings) {}
+
+  void metrics(const Operations& operations, MetricsWriter& out) const;
+  [[nodiscard]] Status health(Now now) const;
+  void note_slow(const Outstanding& request, Micros duration);
+  // Answers EXPLAIN of a key at that place. `any_member`: reads may go to any member of its chain.
+  void explain(const session::ClientRequest& request, Place place, bool any_member);
+  // The operation that answers a command with kAllNodes. The session writes the reply, and asks the next two for it.
+  [[nodiscard]] std::unique_ptr<Operation> node_info(const session::ClientRequest& request, Micros deadline);
+  void info(std::string_view section, session::InfoWriter& out) const;
+  [[nodiscard]] int64_t memory_limit() const;
+
+ private:
+  Services& services_;
+  const Settings& settings_;
+  NodeFigures figures_;                               // in use only while INFO is written
+  std::pair<session::ClientId, uint64_t> last_slow_;  // client and position of the operation that was logged last
+};
+
+}  // namespace chainring::router

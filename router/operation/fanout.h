@@ -1,0 +1,46 @@
+// A read of the whole keyspace: DBSIZE, KEYS, RANDOMKEY. Each head answers for its slots. Slots that were not answered
+// for are asked again, at their present heads, until all have been answered for or the deadline has passed
+// [slot-coverage].
+//
+// The lock keyspace is part of the answer.
+// Thread-safety: none.
+#pragma once
+
+#include <bitset>
+
+#include "router/operation/merge.h"
+#include "router/operation/operation.h"
+
+namespace chainring::router {
+
+class Fanout final : public Operation {
+ public:
+  // REQUIRES: request.command has Routing::all_slots and writes nothing.
+  Fanout(Services& services, const session::ClientRequest& request, Micros deadline);
+
+  void start(Micros now) override;
+
+ private:
+  using SlotSet = std::bitset<kSlotCount>;
+
+  void leg_ended(uint32_t leg, Ending ending, std::string_view reply, Micros now) override;
+  void call_answered(SlotsCall& call, const protocol::SlotsReply& reply, std::string_view body, Micros now) override;
+  void call_lost(SlotsCall& call, Micros now) override;
+  void try_again(Micros now) override;
+  void time_passed(Micros now) override;
+  [[nodiscard]] Micros next_attempt() const override { return std::min(deadline_, retry_.due()); }
+  void ask(Micros now);
+  void abandon_moved_calls();
+  void put_back(const SlotsCall& call);
+  uint32_t settle(const SlotsCall& call, const protocol::SlotsReply& reply);
+  void take(std::string_view reply, uint32_t weight);
+
+  const std::string bytes_;
+  WideMerge merge_;
+  SlotSet open_;            // slots that have not been answered for
+  SlotSet asked_;           // the open slots for which a call is in flight
+  bool locks_open_ = true;  // the lock keyspace has not answered
+  RetryTimer retry_;
+};
+
+}  // namespace chainring::router

@@ -1,0 +1,124 @@
+// Combines several replies into one: for split commands, for cluster-wide commands, and for INFO.
+//
+// Thread-safety: none; plain state of one operation.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/random.h"
+#include "protocol/reply.h"
+#include "protocol/slot_figures.h"
+#include "router/route/route.h"
+#include "session/sender/outstanding.h"
+
+namespace chainring::router {
+
+using session::Ending;
+
+// A command split by place: sum (DEL), values in the keys' order (MGET), OK (MSET), or the list of marks (WATCH).
+class SplitMerge {
+ public:
+  enum class Kind : uint8_t { sum, values, ok, marks };
+
+  // `keys_of_leg[i]`: which of the request's keys leg i carries, in the leg's order. When the values are longer than
+  // `reply_bytes_max`, they are dropped and the whole reply is an error.
+  SplitMerge(Kind kind, bool write, std::vector<std::vector<uint32_t>> keys_of_leg,
+             size_t reply_bytes_max = protocol::kReplyBytesMax);
+
+  // REQUIRES: called once for each leg.
+  void add(uint32_t leg, Ending ending, std::string_view reply);
+  [[nodiscard]] bool complete() const { return missing_ == 0; }
+  // The reply. If any leg failed, it is the first error that came. When a leg of a write was given up and another leg
+  // was executed, or may have been, the error says "outcome unknown" instead of "not executed". REQUIRES: complete().
+  [[nodiscard]] std::string take();
+
+ private:
+  void fail(std::string_view error);
+  void keep(uint32_t leg, std::string_view values);
+
+  const Kind kind_;
+  const bool write_;
+  const std::vector<std::vector<uint32_t>> keys_of_leg_;
+  const size_t reply_bytes_max_;
+  std::vector<std::string> replies_;
+  size_t reply_bytes_ = 0;
+  size_t missing_;
+  bool executed_ = false;  // some leg was
+  bool given_up_ = false;  // a leg was given up without having been executed
+  bool unknown_ = false;   // it is not known whether some leg was executed
+  int64_t sum_ = 0;
+  std::string error_;
+};
+
+// A command that all heads answered, each for its slots.
+class WideMerge {
+ public:
+  enum class Kind : uint8_t {
+    sum,     // DBSIZE
+    concat,  // KEYS
+    any,     // SCRIPT KILL: OK when one of the numbers is not 0
+    choice,  // RANDOMKEY: one of the answers that are not null, weighted by the slots behind them
+  };
+  WideMerge(Kind kind, protocol::RespVersion version, size_t reply_bytes_max = protocol::kReplyBytesMax)
+      : kind_(kind), version_(version), reply_bytes_max_(reply_bytes_max) {}
+
+  // Adds the answer of a head for `slots` slots; the lock keyspace counts as one slot. Returns false when the answer is
+  // an error, does not fit the command, or makes the reply longer than a reply may be. take() then returns an error
+  // that says so, and nothing more may be added.
+  bool add(std::string_view reply, uint32_t slots, Random& random);
+  [[nodiscard]] std::string take();
+
+ private:
+  bool fail(std::string_view error);
+
+  const Kind kind_;
+  const protocol::RespVersion version_;
+  const size_t reply_bytes_max_;
+  uint64_t sum_ = 0;     // of integers, or of elements
+  uint64_t weight_ = 0;  // slots behind the answers that were candidates
+  std::string body_;     // elements, or the choice so far
+  bool failed_ = false;
+};
+
+// Stands for the nodes' answers to CLUSTER SLOT-STATS among the sections of INFO.
+inline constexpr std::string_view kSlotStats = "cluster slot-stats";
+
+// The nodes' figures for INFO, added up. Sections: keyspace, memory, stats, and kSlotStats.
+class NodeFigures {
+ public:
+  struct Keyspace {
+    int64_t keys = 0;
+    int64_t expires = 0;
+    double ttl_sum = 0;  // avg_ttl of each node, weighted by its expires
+  };
+
+  // `text`: lines "name:value" of one node at that host. Lines of a keyspace are "db0:keys=1,expires=0,avg_ttl=0".
+  // Values that are not numbers cannot be added up and are left out. The memory of a host counts once, and scripts,
+  // which all nodes share, as often as the node says that knows the most.
+  void add(std::string_view section, std::string_view text, std::string_view host);
+
+  [[nodiscard]] const std::map<std::string, int64_t, std::less<>>* section(std::string_view name) const;
+  [[nodiscard]] const std::map<uint32_t, Keyspace>& keyspace() const { return keyspace_; }
+  // Of each slot that a node has told of, ascending.
+  [[nodiscard]] std::vector<protocol::SlotFigures> slots() const;
+
+ private:
+  void add_database(std::string_view name, std::string_view fields);
+  void add_slots(std::string_view encoded);
+
+  std::map<std::string, std::map<std::string, int64_t, std::less<>>, std::less<>> sections_;
+  std::map<uint32_t, Keyspace> keyspace_;
+  std::vector<protocol::SlotFigures> slots_;  // by slot; kNoSlot where no node has told of it
+  std::set<std::string, std::less<>> hosts_;  // whose memory is counted
+};
+
+// The text of a bulk string reply; nullopt for any other reply.
+[[nodiscard]] std::optional<std::string> text_of_reply(std::string_view reply);
+
+}  // namespace chainring::router

@@ -1,0 +1,55 @@
+#include "router/operation/node_info.h"
+
+#include <array>
+#include <utility>
+
+#include "base/text.h"
+
+namespace chainring::router {
+namespace {
+
+// The sections for which nodes have figures, and how they are asked for.
+struct NodeSection {
+  std::string_view name;
+  std::array<std::string_view, 2> request;
+};
+constexpr std::array<NodeSection, 4> kNodeSections = {{{"keyspace", {"INFO", "keyspace"}},
+                                                       {"memory", {"INFO", "memory"}},
+                                                       {"stats", {"INFO", "stats"}},
+                                                       {kSlotStats, {"CLUSTER", "SLOT-STATS"}}}};
+constexpr std::array<std::string_view, 3> kAllSections = {"default", "all", "everything"};
+
+}  // namespace
+
+bool NodeInfo::wants(std::string_view section) const {
+  if (section == kSlotStats) return sections_.size() == 1 && sections_.front() == kSlotStats;
+  if (sections_.empty()) return true;
+  return std::any_of(sections_.begin(), sections_.end(), [section](const std::string& asked) {
+    if (equals_ignoring_case(asked, section)) return true;
+    return std::any_of(kAllSections.begin(), kAllSections.end(),
+                       [&asked](std::string_view all) { return equals_ignoring_case(asked, all); });
+  });
+}
+
+void NodeInfo::start(Micros now) {
+  give_up_at_ = std::min(deadline_, now + kInfoWaitMax);
+  for (Lane* const lane : services_.links.open_node_lanes()) {
+    const protocol::TableMember* const node = services_.table.member(lane->member());
+    for (const NodeSection& section : kNodeSections) {
+      if (!wants(section.name)) continue;
+      const auto tag = static_cast<uint32_t>(asked_.size());
+      asked_.push_back({section.name, node == nullptr ? std::string() : node->host});
+      send_call(*lane, tag, services_.table.headed_by(lane->member()), request_bytes(section.request));
+      ++missing_;
+    }
+  }
+  if (missing_ == 0) finish();
+}
+
+void NodeInfo::call_answered(SlotsCall& call, const protocol::SlotsReply&, std::string_view body, Micros) {
+  const Asked& asked = asked_.at(call.tag);
+  if (const std::optional<std::string> text = text_of_reply(body)) figures_.add(asked.section, *text, asked.host);
+  end_call();
+}
+
+}  // namespace chainring::router

@@ -1,0 +1,123 @@
+#include "router/operation/operation.h"
+
+#include <iterator>
+#include <utility>
+
+#include "base/check.h"
+#include "protocol/resp.h"
+
+namespace chainring::router {
+
+void Operation::forget_calls() {
+  for (SlotsCall& call : calls_) {
+    if (call.lane != nullptr) call.lane->forget(call, true);
+  }
+}
+
+void Operation::end_leg(uint32_t leg, Ending ending, std::string_view reply, Micros now) {
+  ASSERT(open_legs_ > 0, "each leg ends once");
+  --open_legs_;
+  if (!answered_) leg_ended(leg, ending, reply, now);
+}
+
+void Operation::answer(std::string_view reply) {
+  ASSERT(!answered_, "an operation is answered once");
+  answered_ = true;
+  forget_calls();
+  services_.clients.complete(ticket_, reply);
+  if (wide) services_.clients.release(ticket_.client, session::HoldReason::execution);
+}
+
+uint16_t Operation::flags(bool write) const {
+  return protocol::request_flags(resp_, write) | (tracks_ ? protocol::kRequestTracks : 0);
+}
+
+void Operation::submit_leg(uint32_t leg, Place place, Leg kind, std::string_view bytes, Micros now) {
+  uint16_t leg_flags = flags(kind == Leg::write);
+  if (kind == Leg::read_anywhere) leg_flags |= protocol::kRequestAnyMember;
+  submit_leg(leg, place, leg_flags, bytes, now);
+}
+
+void Operation::submit_leg(uint32_t leg, Place place, uint16_t leg_flags, std::string_view bytes, Micros now,
+                           uint64_t client) {
+  ++open_legs_;
+  services_.dispatcher.submit({place, db_, leg_flags, bytes, Recipient{ticket_, this, leg}, deadline_, alone_,
+                               client == 0 ? own_client_ : client},
+                              now);
+}
+
+void Operation::send_call(Lane& lane, uint32_t tag, std::vector<protocol::SlotRange> slots, std::string_view bytes) {
+  auto call = std::find_if(calls_.begin(), calls_.end(), [](const SlotsCall& one) { return one.lane == nullptr; });
+  if (call == calls_.end()) {
+    calls_.emplace_back();
+    call = std::prev(calls_.end());
+  }
+  call->owner = this;
+  call->tag = tag;
+  call->slots = std::move(slots);
+  protocol::SlotsRequest header;
+  header.db = db_;
+  header.flags = flags(false);
+  header.slots = call->slots;
+  lane.send(*call, protocol::FrameType::slots_request, header, bytes);
+}
+
+void Operations::begin(std::unique_ptr<Operation> operation, bool held) {
+  if (operation->reaches_cluster) ++cluster_wide_;
+  List& list = operation->wide ? wide_ : splits_;
+  operation->index = list.size();
+  Operation& begun = *list.emplace_back(std::move(operation));
+  begun.start(now_.mono);
+  const session::ClientId client = begun.ticket().client;
+  if (begun.wide && !held && !begun.answered()) clients_.hold(client, session::HoldReason::execution);
+  retire_if_finished(begun);
+}
+
+void Operations::begin_alone(std::unique_ptr<Operation> operation) {
+  if (operation->alone() && waiting_.empty() && has_room(*operation)) return begin(std::move(operation));
+  clients_.hold(operation->ticket().client, session::HoldReason::execution);
+  waiting_.push_back(std::move(operation));
+}
+
+void Operations::start_waiting() {
+  for (std::unique_ptr<Operation>& operation : std::exchange(waiting_, {})) {
+    if (!clients_.has(operation->ticket().client)) continue;
+    if (operation->deadline() <= now_.mono) {
+      operation->give_up();
+    } else if (has_room(*operation) && clients_.is_next(operation->ticket())) {
+      begin(std::move(operation), true);
+    } else {
+      waiting_.push_back(std::move(operation));
+    }
+  }
+}
+
+void Operations::extend_waiting(session::ClientId client, Micros deadline) {
+  for (const auto& operation : waiting_) {
+    if (operation->ticket().client == client) operation->wait_until(deadline);
+  }
+}
+
+void Operations::retire_if_finished(Operation& operation) {
+  if (!operation.finished()) return;
+  if (operation.reaches_cluster) --cluster_wide_;
+  List& list = operation.wide ? wide_ : splits_;
+  list.back()->index = operation.index;
+  std::swap(list[operation.index], list.back());
+  list.pop_back();
+}
+
+Micros Operations::next_tick() const {
+  Micros next = kNever;
+  for (const auto& operation : wide_) next = std::min(next, operation->next_tick());
+  for (const auto& operation : waiting_) next = std::min(next, operation->deadline());
+  return next;
+}
+
+std::string request_bytes(std::span<const std::string_view> args) {
+  std::string bytes;
+  protocol::append_request(bytes, args);
+  return bytes;
+}
+
+}  // namespace chainring::router

@@ -1,0 +1,189 @@
+// A client's request that takes several requests to the cluster. Split commands, cluster-wide commands, SCAN and INFO
+// derive from it. Operations owns them, and decides when each begins.
+//
+// Thread-safety: none. Ownership: owns its SlotsCalls; Services outlive it.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <deque>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/random.h"
+#include "base/time.h"
+#include "protocol/reply.h"
+#include "ring/table.h"
+#include "router/route/links.h"
+#include "session/clients.h"
+#include "session/sender/dispatcher.h"
+#include "session/sender/retry_timer.h"
+
+namespace chainring::router {
+
+using session::Dispatcher, session::Ending, session::Outstanding, session::Recipient, session::RetryTimer;
+
+// The means to send requests and to answer clients. The Router owns them.
+struct Services {
+  Links& links;
+  Dispatcher& dispatcher;
+  const ring::Table& table;
+  Random& random;
+  session::Clients& clients;
+};
+
+class Operation;
+
+// A command for many slots at one head [slot-coverage]. Owned by its operation, at an address that does not change.
+struct SlotsCall : InFlight {
+  SlotsCall() : InFlight(Kind::slots_call) {}
+
+  Operation* owner = nullptr;
+  uint32_t tag = 0;  // for the owner's use
+  std::vector<protocol::SlotRange> slots;
+};
+
+class Operation : public session::LegOwner {
+ public:
+  // `alone`: some places, and none of its client's other requests is under way with it.
+  enum class Reach : uint8_t { some_places, alone, cluster };
+  Operation(Services& services, const session::ClientRequest& request, Micros deadline, Reach reach = Reach::cluster)
+      : wide(reach != Reach::some_places),
+        reaches_cluster(reach == Reach::cluster),
+        services_(services),
+        ticket_(request.ticket),
+        db_(request.db),
+        resp_(request.resp),
+        deadline_(deadline),
+        alone_(request.alone),
+        tracks_(request.tracks),
+        own_client_(request.names_client ? request.ticket.client : 0) {}
+  virtual ~Operation() { forget_calls(); }
+  Operation(const Operation&) = delete;
+  Operation& operator=(const Operation&) = delete;
+
+  virtual void start(Micros now) = 0;
+  // Instead of start(): it has not begun until its deadline, and is answered by the error that says so.
+  void give_up() { answer_error(protocol::errors::kClusterDown); }
+  // A leg has ended. Called once for each leg that was submitted.
+  void end_leg(uint32_t leg, Ending ending, std::string_view reply, Micros now);
+  // A call was answered, for the slots that the reply names; or the call's link broke.
+  void answer_call(SlotsCall& call, const protocol::SlotsReply& reply, std::string_view body, Micros now) {
+    if (!answered_) call_answered(call, reply, body, now);
+  }
+  void lose_call(SlotsCall& call, Micros now) {
+    if (!answered_) call_lost(call, now);
+  }
+  // The table has changed or a lane has opened.
+  void retry(Micros now) {
+    if (!answered_) try_again(now);
+  }
+  void tick(Micros now) {
+    if (next_tick() <= now) time_passed(now);
+  }
+  [[nodiscard]] Micros next_tick() const { return answered_ ? kNever : next_attempt(); }
+
+  [[nodiscard]] bool answered() const { return answered_; }
+  // It has been answered, and no leg is in flight that would still be reported to it.
+  [[nodiscard]] bool finished() const { return answered_ && open_legs_ == 0; }
+
+  [[nodiscard]] const session::Ticket& ticket() const { return ticket_; }
+  [[nodiscard]] bool alone() const { return alone_; }
+  [[nodiscard]] Micros deadline() const { return deadline_; }
+  void wait_until(Micros deadline) { deadline_ = std::max(deadline_, deadline); }
+  // Its position in the owner's list.
+  size_t index = 0;
+  // Whether it concerns several slots at once. Then none of its client's other requests is under way with it: each
+  // could see it done in part, or be seen by a part of it.
+  const bool wide;
+  const bool reaches_cluster;
+
+ protected:
+  // Hooks for derived classes. None is called once the client has been answered.
+  virtual void leg_ended(uint32_t, Ending, std::string_view, Micros) {}
+  virtual void call_answered(SlotsCall&, const protocol::SlotsReply&, std::string_view, Micros) {}
+  virtual void call_lost(SlotsCall&, Micros) {}
+  virtual void try_again(Micros) {}    // after a change of the table or the links
+  virtual void time_passed(Micros) {}  // next_attempt() has come
+  [[nodiscard]] virtual Micros next_attempt() const { return kNever; }
+
+  [[nodiscard]] uint16_t flags(bool write) const;  // of protocol::RequestFlag
+
+  // Answers the client and forgets the calls. REQUIRES: !answered().
+  void answer(std::string_view reply);
+  void answer_error(std::string_view text) { answer(protocol::error_reply(text)); }
+
+  // Sends a request to one place, under the operation's deadline.
+  enum class Leg : uint8_t { write, read, read_anywhere };  // read_anywhere: any member may answer, see Dispatcher
+  void submit_leg(uint32_t leg, Place place, Leg kind, std::string_view bytes, Micros now);
+  void submit_leg(uint32_t leg, Place place, uint16_t flags, std::string_view bytes, Micros now, uint64_t client = 0);
+  // Calls one head for many slots, with a command that writes nothing. REQUIRES: lane.open().
+  void send_call(Lane& lane, uint32_t tag, std::vector<protocol::SlotRange> slots, std::string_view bytes);
+  [[nodiscard]] std::deque<SlotsCall>& calls() { return calls_; }  // those that are not in flight any more included
+  void forget_calls();
+
+  Services& services_;
+  const session::Ticket ticket_;
+  const uint8_t db_;
+  const protocol::RespVersion resp_;
+  Micros deadline_;
+  const bool alone_;           // all earlier requests of its client were answered before it began
+  const bool tracks_;          // see session::ClientRequest
+  const uint64_t own_client_;  // 0, or its client, which tracks keys
+
+ private:
+  std::deque<SlotsCall> calls_;  // their addresses stay
+  uint32_t open_legs_ = 0;
+  bool answered_ = false;
+};
+
+// The operations that are under way, and those that wait to begin. What the constructor gets outlives it.
+class Operations {
+ public:
+  // Cluster-wide commands under way at once; others wait until one of them is done.
+  static constexpr size_t kClusterWideMax = 256;
+
+  Operations(session::Clients& clients, const Now& now) : clients_(clients), now_(now) {}
+
+  // `held`: its client is held for it already.
+  void begin(std::unique_ptr<Operation> operation, bool held = false);
+  // Begins it when all earlier requests of its client have been answered, and holds the client until it has been
+  // answered itself [client-order].
+  void begin_alone(std::unique_ptr<Operation> operation);
+  void start_waiting();  // at the end of each turn
+  void extend_waiting(session::ClientId client, Micros deadline);
+  // Call it after each event of the operation. It may be destroyed.
+  void retire_if_finished(Operation& operation);
+  // Calls visit(operation) for each wide one, and retires those that are finished then.
+  template <class Visit>
+  void for_each_wide(Visit&& visit) {
+    for (size_t i = wide_.size(); i-- > 0;) {
+      Operation& operation = *wide_[i];
+      visit(operation);
+      retire_if_finished(operation);
+    }
+  }
+  [[nodiscard]] size_t wide_count() const { return wide_.size(); }
+  [[nodiscard]] Micros next_tick() const;
+
+ private:
+  using List = std::vector<std::unique_ptr<Operation>>;
+  [[nodiscard]] bool has_room(const Operation& one) const {
+    return !one.reaches_cluster || cluster_wide_ < kClusterWideMax;
+  }
+
+  session::Clients& clients_;
+  const Now& now_;
+  List splits_;  // their legs have deadlines, so they need no timer themselves
+  List wide_;
+  size_t cluster_wide_ = 0;  // of wide_, those that reach the whole cluster
+  List waiting_;             // that have not begun, in order of arrival
+};
+
+// `args` as the bytes of a request.
+[[nodiscard]] std::string request_bytes(std::span<const std::string_view> args);
+
+}  // namespace chainring::router

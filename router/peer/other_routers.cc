@@ -1,0 +1,125 @@
+#include "router/peer/other_routers.h"
+
+#include "protocol/resp.h"
+#include "protocol/wire/frame.h"
+
+namespace chainring::router {
+
+using protocol::BetweenRouters;
+using Kind = protocol::BetweenRouters::Kind;
+
+namespace {
+
+// Of one router to a command of another: the lines of CLIENT LIST for 200,000 clients.
+constexpr size_t kAnswerBytesMax = size_t{64} << 20;
+constexpr std::string_view kTold = ":1\r\n";  // the answer of the router that has told the client
+
+}  // namespace
+
+void OtherRouters::send(Lane* node, Kind kind, Incarnation to, uint64_t call, std::string_view tail) {
+  std::string* const out = node == nullptr ? nullptr : node->output();
+  const BetweenRouters header{kind, self_, to, call};
+  if (out != nullptr) protocol::append_frame(*out, protocol::FrameType::between_routers, header, tail);
+}
+
+// Another one each time: a frozen node that owes nothing does not count as silent.
+Lane* OtherRouters::any_node() {
+  const std::vector<Lane*> nodes = links_.open_node_lanes();
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    Lane* const node = nodes[next_node_++ % nodes.size()];
+    if (!node->silent()) return node;
+  }
+  return nodes.empty() ? nullptr : nodes.front();
+}
+
+uint64_t OtherRouters::ask(std::span<const std::string_view> args, Caller& caller) {
+  Lane* const node = any_node();
+  if (node == nullptr) return 0;
+  calls_.emplace(++last_call_, &caller);
+  send(node, Kind::call, 0, last_call_, request_bytes(args));
+  return last_call_;
+}
+
+std::string OtherRouters::execute(std::string_view request) {
+  protocol::RequestParser parser;
+  const bool whole = parser.parse(request) == protocol::RequestParser::State::ready && !parser.args().empty();
+  const protocol::CommandSpec* const command = whole ? protocol::find_command(parser.args()) : nullptr;
+  const bool fits =
+      command != nullptr && protocol::arity_fits(*command, parser.args().size()) && command->has(protocol::kAllRouters);
+  if (!fits) return protocol::error_reply("ERR another version of the router has sent this");
+  std::string reply = clients_.run(0, parser.args(), protocol::RespVersion::resp2);
+  return reply.size() <= kAnswerBytesMax ? reply : protocol::error_reply("ERR the answer is too long");
+}
+
+OtherRouters::Caller* OtherRouters::on_frame(Lane& lane, std::string_view payload, Micros now) {
+  BetweenRouters header;
+  std::string_view tail;
+  if (!protocol::split_payload(payload, header, tail)) return nullptr;
+  switch (header.kind) {
+    case Kind::call:
+      send(&lane, Kind::answer, header.from, header.call, execute(tail));
+      return nullptr;
+    case Kind::redirected: {
+      const auto redirected = decode<protocol::Redirected>(tail);
+      send(&lane, Kind::answer, header.from, header.call,
+           redirected && clients_.tell_redirected(*redirected) ? kTold : ":0\r\n");
+      return nullptr;
+    }
+    case Kind::passed:
+    case Kind::answer: {
+      const auto at = calls_.find(header.call);
+      if (at == calls_.end()) {
+        header.kind == Kind::passed ? messages_.passed(header.call, header.routers)
+                                    : messages_.answered(header.call, header.from, tail == kTold);
+        return nullptr;
+      }
+      Caller* const caller = at->second;  // it may forget the call
+      header.kind == Kind::passed ? caller->asked(header.routers) : caller->replied(tail);
+      return caller;
+    }
+    case Kind::monitors:
+      monitoring_[header.from] = now + kMonitorsFor;
+      clients_.keep_monitored(true);
+      return nullptr;
+    case Kind::monitored:
+      clients_.show_monitored(tail);
+      return nullptr;
+  }
+  return nullptr;
+}
+
+void OtherRouters::send_redirected(Micros now) {
+  for (protocol::Redirected& redirected : clients_.take_redirected()) {
+    if (!messages_.add(redirected, now)) clients_.redirect_is_broken(redirected);
+  }
+  for (RedirectedMessages::Message& message : messages_.take_due(now)) {
+    if (RedirectedMessages::is_lost(message, now)) {
+      clients_.redirect_is_broken(message.redirected);
+      continue;
+    }
+    send(any_node(), Kind::redirected, messages_.router_of(message), ++last_call_, encode(message.redirected));
+    messages_.sent(last_call_, std::move(message), now);
+  }
+}
+
+void OtherRouters::tick(Micros now) {
+  send_redirected(now);
+  if (!monitoring_.empty()) {
+    const std::string lines = clients_.take_monitored();
+    std::erase_if(monitoring_, [now](const auto& router) { return router.second <= now; });
+    if (monitoring_.empty()) clients_.keep_monitored(false);
+    Lane* const node = lines.empty() ? nullptr : any_node();
+    for (const auto& [router, until] : monitoring_) {
+      if (node == nullptr || node->unsent() >= session::Clients::kMonitoredBytesMax) break;
+      send(node, Kind::monitored, router, 0, lines);
+    }
+  }
+  if (!clients_.any_monitors()) {
+    monitors_told_at_ = 0;
+  } else if (monitors_told_at_ == 0 || now >= monitors_told_at_ + kTellEvery) {
+    monitors_told_at_ = now;
+    send(any_node(), Kind::monitors, 0, 0, {});
+  }
+}
+
+}  // namespace chainring::router

@@ -1,0 +1,328 @@
+#include "router/requests.h"
+
+#include "router/operation/fanout.h"
+#include "router/operation/flush.h"
+#include "router/operation/scan.h"
+#include "router/operation/settings_command.h"
+#include "router/operation/split.h"
+#include "router/peer/every_router.h"
+#include "router/script/scripts_command.h"
+
+namespace chainring::router {
+namespace {
+
+uint16_t flags_of(const session::ClientRequest& request) {
+  const uint16_t flags = protocol::request_flags(request.resp, protocol::may_write(*request.command));
+  return request.tracks ? flags | protocol::kRequestTracks : flags;
+}
+
+// Where the request writes to.
+void note_places(const Plan& plan, session::WrittenPlaces& written) {
+  if (plan.kind == Plan::Kind::all_slots) written.add_all();
+  if (plan.kind == Plan::Kind::one_place) written.add(plan.place);
+  if (plan.kind != Plan::Kind::split) return;
+  for (const Plan::Key& key : plan.keys) written.add(key.place);
+}
+
+// Whether heads tell of changes of all that the request reads.
+bool can_track(const Plan& plan) {
+  if (plan.kind == Plan::Kind::one_place) return is_slot(plan.place);
+  const auto in_slot = [](const Plan::Key& key) { return is_slot(key.place); };
+  return plan.kind == Plan::Kind::split && std::all_of(plan.keys.begin(), plan.keys.end(), in_slot);
+}
+
+// For a blocking command. Keys of locks and of slots can be waited for together, since they are
+// asked one after the other, but nothing moves between them.
+bool can_wait(const Plan& plan, const protocol::CommandSpec& command) {
+  if (plan.keys.empty()) return false;
+  if (plan.kind != Plan::Kind::refused) return true;
+  const bool moves = command.id == protocol::CommandId::blmove || command.id == protocol::CommandId::brpoplpush;
+  return plan.refusal == protocol::errors::kCrossSlot && !moves;
+}
+
+}  // namespace
+
+Requests::Requests(Services& services, const Settings& settings, const Now& now, Operations& operations, Holds& holds,
+                   EvalTexts& eval_texts, WaitingKeys& waiting_keys, Channels& channels, OtherRouters& other_routers,
+                   Diagnostics& diagnostics)
+    : services_(services),
+      settings_(settings),
+      now_(now),
+      operations_(operations),
+      holds_(holds),
+      eval_texts_(eval_texts),
+      waiting_keys_(waiting_keys),
+      channels_(channels),
+      other_routers_(other_routers),
+      diagnostics_(diagnostics),
+      lock_prefixes_(protocol::parse_lock_prefixes(settings.text(Setting::lock_prefixes))) {}
+
+void Requests::begin_turn() {
+  replica_reads_allowed_ = settings_.text(Setting::read_from) == "any";
+  services_.dispatcher.set_read_locality(static_cast<size_t>(settings_.number(Setting::read_locality)));
+  const int64_t slow_after = settings_.number(Setting::slowlog_log_slower_than);
+  services_.dispatcher.set_slow_after(slow_after < 0 ? kNever : slow_after);
+  services_.dispatcher.begin_turn(now_.mono);
+  services_.dispatcher.set_monitored(services_.clients.shows_commands());
+}
+
+void Requests::end_turn() {
+  std::erase_if(scripts_again_, [this](const auto& script) {
+    return !services_.clients.is_held(script.first, session::HoldReason::execution);
+  });
+  operations_.start_waiting();
+}
+
+Micros Requests::deadline() const {
+  return now_.mono + settings_.number(Setting::request_timeout_ms) * kMicrosPerMilli;
+}
+
+void Requests::request(const session::ClientRequest& request) {
+  holds_.throttle(request.ticket.client, [&] { start(request, deadline()); });
+}
+
+void Requests::start(const session::ClientRequest& request, Micros deadline) {
+  const protocol::CommandSpec& command = *request.command;
+  if (command.id == protocol::CommandId::explain) {
+    return diagnostics_.explain(request, placing().place_of(request.args[1]), replica_reads_allowed_);
+  }
+  if (command.has(protocol::kAllRouters)) {
+    return operations_.begin(std::make_unique<EveryRouter>(services_, request, deadline, other_routers_));
+  }
+  if (command.has(protocol::kSetsForAll)) {
+    auto setting = std::make_unique<SettingsCommand>(services_, request, deadline);
+    return setting->stays_here() ? operations_.begin(std::move(setting)) : operations_.begin_alone(std::move(setting));
+  }
+  route(command, request.args, placing(), plan_);
+  if (request.written != nullptr && protocol::may_write(command)) note_places(plan_, *request.written);
+  if (request.tracks && !can_track(plan_)) services_.clients.distrust(request.ticket);
+  if (request.blocks && can_wait(plan_, command)) return begin_alone<Blocking>(request, deadline, plan_, waiting_keys_);
+  switch (plan_.kind) {
+    case Plan::Kind::one_place:
+      return start_at_one_place(request, deadline);
+    case Plan::Kind::split:
+      return operations_.begin(
+          std::make_unique<Split>(services_, request, plan_, deadline, replica_reads_allowed_ && !request.tracks));
+    case Plan::Kind::spans:
+      return start_spanning(request, deadline);
+    case Plan::Kind::all_slots:
+      if (protocol::may_write(command)) return begin_alone<Flush>(request, deadline);
+      return begin_alone<Fanout>(request, deadline);
+    case Plan::Kind::scan:
+      return begin_alone<Scan>(request, deadline);
+    case Plan::Kind::info:
+      return operations_.begin_alone(diagnostics_.node_info(request, deadline));
+    case Plan::Kind::refused:
+      return services_.clients.complete(request.ticket, protocol::error_reply(plan_.refusal));
+  }
+}
+
+void Requests::start_at_one_place(const session::ClientRequest& request, Micros deadline) {
+  const protocol::CommandSpec& command = *request.command;
+  if (protocol::publishes(command) && channels_.publish_here(request, now_.mono)) return;
+  if (command.has(protocol::kManagesScripts) && command.routing == protocol::Routing::coordinator) {
+    return begin_alone<ScriptsCommand>(request, deadline, eval_texts_);
+  }
+  const Place place = plan_.keys.empty() && is_slot(plan_.place) ? served_slot() : plan_.place;
+  uint16_t flags = flags_of(request);
+  std::string_view bytes = request.bytes;
+  if (protocol::runs_script(command)) {
+    if (!plan_.keys.empty() && spanning_scripts_.spans(request.args[1])) return start_spanning(request, deadline);
+    bytes = eval_texts_.with_text(request, place);
+    // One that has not run yet may turn out to use keys of other slots, and one without keys may use others each time.
+    if (plan_.keys.empty() || !spanning_scripts_.stays(request.args[1])) {
+      return begin_alone<FirstRun>(request, deadline, place, flags, bytes, spanning_scripts_);
+    }
+  }
+  const bool anywhere = replica_reads_allowed_ && !request.tracks;  // only heads tell of changes
+  if (anywhere && any_member_answers(command)) flags |= protocol::kRequestAnyMember;
+  const Recipient to{request.ticket};
+  const uint64_t client = request.names_client ? request.ticket.client : 0;
+  services_.dispatcher.submit({place, request.db, flags, bytes, to, deadline, request.alone, client}, now_.mono);
+}
+
+void Requests::answered(const Recipient& to, Ending ending, std::string_view reply) {
+  if (to.operation == nullptr) return services_.clients.complete(to.ticket, reply);
+  auto& operation = static_cast<Operation&>(*to.operation);
+  operation.end_leg(to.leg, ending, reply, now_.mono);
+  operations_.retire_if_finished(operation);
+}
+
+void Requests::extend_deadline(Outstanding& request) {
+  services_.dispatcher.wait_on(request, deadline());
+  operations_.extend_waiting(request.to.ticket.client, deadline());
+}
+
+// For commands without keys: the first slot whose head is linked.
+Place Requests::served_slot() const {
+  for (const protocol::TableRange& range : services_.table.message().ranges) {
+    const Lane* const lane = services_.links.lane(range.first);
+    if (lane != nullptr && lane->open()) return range.first;
+  }
+  return 0;
+}
+
+// ---- transactions: to one place as one request, or led by the head of their first key's slot
+
+void Requests::transaction(const session::ClientTransaction& transaction) {
+  const session::ClientId client = transaction.ticket.client;
+  uint16_t flags = protocol::request_flags(transaction.resp, transaction.writes) | protocol::kRequestTransaction;
+  if (transaction.tracks) flags |= protocol::kRequestTracks;
+  if (transaction.spans && !transaction.runs_scripts) flags |= protocol::kRequestNoScripts;
+  // No head tells of what is read over several slots, nor of what the transaction itself changes behind a read.
+  const bool in_one_slot = !transaction.spans && is_slot(transaction.place);
+  if (transaction.tracks && (!in_one_slot || transaction.writes)) services_.clients.distrust(transaction.ticket);
+  if (transaction.spans) flags = spanning_flags(flags);
+  Dispatcher::Submission request{transaction.place,   transaction.db,       flags,
+                                 transaction.payload, {transaction.ticket}, deadline()};
+  if (transaction.names_client) request.client = client;
+  if (transaction.runs_scripts) {
+    const std::optional<Place> place = transaction.spans ? std::nullopt : std::optional(transaction.place);
+    request.bytes = eval_texts_.with_texts(request.bytes, request.db, place);
+  }
+  const bool may_span = transaction.spans || transaction.runs_scripts;  // scripts may use keys of other slots
+  request.alone = may_span && transaction.alone;
+  holds_.throttle(client, [&] { may_span ? submit_alone(request) : services_.dispatcher.submit(request, now_.mono); });
+}
+
+// It is sent when all earlier requests of its client have been answered.
+void Requests::submit_alone(const Dispatcher::Submission& request) {
+  const protocol::RespVersion resp = protocol::resp_of(request.flags);
+  const session::ClientRequest origin{request.to.ticket, nullptr, {}, {}, request.db, resp, now_.mono, request.alone};
+  begin_alone<LoneRequest>(origin, request.deadline, request.place, request.flags, request.bytes, request.client);
+}
+
+void Requests::start_spanning(const session::ClientRequest& request, Micros deadline) {
+  if (request.tracks) services_.clients.distrust(request.ticket);  // no head tells of what it reads
+  const uint16_t flags = spanning_flags(flags_of(request) | protocol::kRequestSingle);
+  const std::string payload = single_transaction(request.bytes);
+  begin_alone<LoneRequest>(request, deadline, home_for(plan_.place), flags,
+                           eval_texts_.with_texts(payload, request.db, std::nullopt));
+}
+
+// The lock keyspace leads no transaction. A slot of the request that was routed last does, if it has one.
+Place Requests::home_for(Place place) const {
+  if (is_slot(place)) return place;
+  const auto key =
+      std::find_if(plan_.keys.begin(), plan_.keys.end(), [](const Plan::Key& one) { return is_slot(one.place); });
+  return key == plan_.keys.end() ? served_slot() : key->place;
+}
+
+// ---- requests that begin again
+
+// The script's earlier attempt has left nothing behind. It begins again when all before it have been answered.
+void Requests::span(const Dispatcher::Submission& request) {
+  if ((request.flags & protocol::kRequestTracks) != 0) services_.clients.distrust(request.to.ticket);
+  const bool transaction = (request.flags & protocol::kRequestTransaction) != 0;
+  const uint16_t flags = spanning_flags(request.flags | (transaction ? 0 : uint16_t{protocol::kRequestSingle}));
+  const std::string payload = transaction ? std::string(request.bytes) : single_transaction(request.bytes);
+  plan_.keys.clear();
+  if (!transaction) {
+    const protocol::CommandSpec& command = route_again(request.bytes);
+    if (protocol::runs_script(command)) spanning_scripts_.spanned(command, parser_.args()[1]);
+  }
+  const std::string whole(eval_texts_.with_texts(payload, request.db, std::nullopt));
+  Dispatcher::Submission anew = request;
+  anew.place = home_for(request.place);
+  anew.flags = flags;
+  anew.bytes = whole;
+  if (request.to.operation != nullptr) return services_.dispatcher.submit(anew, now_.mono);  // it runs alone already
+  scripts_again_.try_emplace(request.to.ticket.client, request.to.ticket.position);
+  submit_alone(anew);
+}
+
+bool Requests::is_behind_script(const Recipient& to) const {
+  const auto script = scripts_again_.find(to.ticket.client);
+  return to.operation == nullptr && script != scripts_again_.end() && script->second < to.ticket.position;
+}
+
+// Fills plan_ by the rules in force. REQUIRES: `bytes` are those of a request that was routed before.
+const protocol::CommandSpec& Requests::route_again(std::string_view bytes) {
+  parser_.next();
+  const bool whole = parser_.parse(bytes) == protocol::RequestParser::State::ready && !parser_.args().empty();
+  const protocol::CommandSpec* const command = whole ? protocol::find_command(parser_.args()) : nullptr;
+  ASSERT(command != nullptr, "what was placed before is a request");
+  route(*command, parser_.args(), placing(), plan_);
+  return *command;
+}
+
+// A transaction stays where it is: its place was settled command by command, as they were queued.
+bool Requests::is_misplaced(const Outstanding& request) {
+  if (!is_slot(request.place) || (request.flags & protocol::kRequestTransaction) != 0) return false;
+  route_again(request.bytes);
+  if (plan_.kind == Plan::Kind::one_place) return !plan_.keys.empty() && plan_.place != request.place;
+  return plan_.kind == Plan::Kind::split || plan_.kind == Plan::Kind::refused;  // its keys are in different places now
+}
+
+void Requests::find_misplaced() {
+  services_.dispatcher.find_misplaced([this](const Outstanding& request) {
+    const bool misplaced = is_misplaced(request);
+    if (misplaced) holds_.hold(request.to.ticket.client, {session::HoldReason::placement});
+    return misplaced;
+  });
+}
+
+void Requests::reroute(const Dispatcher::Submission& request) {
+  const protocol::CommandSpec& command = route_again(request.bytes);
+  if (request.to.operation == nullptr) {
+    return start({request.to.ticket, &command, parser_.args(), request.bytes, request.db,
+                  protocol::resp_of(request.flags), now_.mono},
+                 request.deadline);
+  }
+  if (plan_.kind != Plan::Kind::one_place) {  // a leg gets one reply, so it cannot be split
+    return answered(request.to, Ending::not_run, protocol::error_reply(protocol::errors::kClusterDown));
+  }
+  Dispatcher::Submission anew = request;
+  anew.place = plan_.place;
+  services_.dispatcher.submit(anew, now_.mono);
+}
+
+// ---- what the session asks
+
+session::CommandPlacement Requests::placement(const protocol::CommandSpec& command,
+                                              std::span<const std::string_view> args) const {
+  Plan plan;
+  route(command, args, placing(), plan);
+  // LOCK and RING are more than commands on keys.
+  const bool of_keys = protocol::takes_keys(command) && command.routing != protocol::Routing::coordinator;
+  if (protocol::publishes(command)) return {plan.place, {}, true};
+  if (protocol::covers_keyspace(command)) return {served_slot(), {}, false, true};
+  if (plan.kind == Plan::Kind::one_place && of_keys) return {plan.place, {}, plan.keys.empty()};
+  if (plan.kind == Plan::Kind::split || plan.kind == Plan::Kind::spans) {
+    const auto is_lock = [](const Plan::Key& key) { return !is_slot(key.place); };
+    // The first one leads, but for locks.
+    const auto first = std::min_element(plan.keys.begin(), plan.keys.end(), [&](const auto& one, const auto& other) {
+      return std::pair(is_lock(one), one.order) < std::pair(is_lock(other), other.order);
+    });
+    return {first->place, {}, false, true};
+  }
+  // Redis queues an MSET whose last key has no value, and refuses it when it runs.
+  if (command.routing == protocol::Routing::split_ok && args.size() % 2 == 0) return {served_slot(), {}, false, true};
+  if (plan.kind == Plan::Kind::refused) return {{}, plan.refusal};
+  return {{}, session::not_in_transaction(command)};
+}
+
+// The leader tells nobody of elements of lock keys.
+bool Requests::must_poll(const protocol::CommandSpec& command, std::span<const std::string_view> args) const {
+  Plan plan;
+  route(command, args, placing(), plan);
+  return std::any_of(plan.keys.begin(), plan.keys.end(), [](const Plan::Key& key) { return !is_slot(key.place); });
+}
+
+// As the head decides it.
+bool Requests::is_out_of_memory(session::Place place) const {
+  const std::span<Lane* const> chain = services_.links.chain(place);
+  const auto refuses = [&](Lane* lane) { return lane == chain[0] ? lane->memory().full : lane->memory().near_limit; };
+  return is_slot(place) && std::any_of(chain.begin(), chain.end(), refuses);
+}
+
+int64_t Requests::replicas(std::span<const session::Place> written) const {
+  return static_cast<int64_t>(written.empty() ? services_.table.replicas_of_all()
+                                              : services_.table.replicas_of(written));
+}
+
+bool Requests::gathers(protocol::CommandId command) const {
+  return protocol::command(command).has(protocol::kAllNodes | protocol::kAllRouters | protocol::kSetsForAll);
+}
+
+}  // namespace chainring::router

@@ -1,0 +1,103 @@
+// The requests and transactions of clients. Finds the place of each (route/route.h), gives it to the Dispatcher or
+// makes an Operation of it, and returns the reply. What turns out to belong elsewhere, or to span slots, begins again.
+//
+// Thread-safety: none. What the constructor gets is not owned and outlives it; the constructor reads only the settings.
+#pragma once
+
+#include <unordered_map>
+
+#include "router/diagnostics.h"
+#include "router/holds.h"
+#include "router/peer/other_routers.h"
+#include "router/script/eval_texts.h"
+#include "router/script/spanning_scripts.h"
+#include "router/waiting/blocking.h"
+#include "router/waiting/channels.h"
+
+namespace chainring::router {
+
+class Requests final : public session::Backend, public Dispatcher::Receiver {
+ public:
+  Requests(Services& services, const Settings& settings, const Now& now, Operations& operations, Holds& holds,
+           EvalTexts& eval_texts, WaitingKeys& waiting_keys, Channels& channels, OtherRouters& other_routers,
+           Diagnostics& diagnostics);
+
+  void begin_turn();
+  void end_turn();
+  [[nodiscard]] Placing placing() const { return {lock_prefixes_, services_.table.placement()}; }
+  void set_lock_prefixes(const std::vector<std::string>& prefixes) { lock_prefixes_ = prefixes; }
+  // The placement rules have changed. Holds the clients whose requests have to be routed again.
+  void find_misplaced();
+  // Its node says that it is under way. What its client has sent behind it waits as long.
+  void extend_deadline(Outstanding& request);
+
+ private:
+  // ---- session::Backend
+  void request(const session::ClientRequest& request) override;
+  [[nodiscard]] session::CommandPlacement placement(const protocol::CommandSpec& command,
+                                                    std::span<const std::string_view> args) const override;
+  [[nodiscard]] bool joins(session::Place one, session::Place other) const override {
+    return one == other || (one <= kLockPlace && other <= kLockPlace);
+  }
+  void transaction(const session::ClientTransaction& transaction) override;
+  void client_gone(session::ClientId client) override { waiting_keys_.remove(client); }
+  [[nodiscard]] bool must_poll(const protocol::CommandSpec& command,
+                               std::span<const std::string_view> args) const override;
+  void stop_waiting(session::ClientId client) override { waiting_keys_.remove(client); }
+  [[nodiscard]] bool carries_channels() const override { return true; }
+  [[nodiscard]] bool sets_for_all(protocol::CommandId command) const override {
+    return protocol::command(command).has(protocol::kSetsForAll);
+  }
+  [[nodiscard]] const std::string* script_text(std::string_view sha1) override { return eval_texts_.text_of(sha1); }
+  [[nodiscard]] bool is_out_of_memory(session::Place place) const override;
+  void info(std::string_view section, session::InfoWriter& out) override { diagnostics_.info(section, out); }
+  [[nodiscard]] bool gathers(protocol::CommandId command) const override;
+  [[nodiscard]] bool notes_all_requests() const override { return true; }
+  [[nodiscard]] int64_t memory_limit() const override { return diagnostics_.memory_limit(); }
+  [[nodiscard]] int64_t replicas(std::span<const session::Place> written) const override;
+
+  // ---- Dispatcher::Receiver
+  void answered(const Recipient& to, Ending ending, std::string_view reply) override;
+  void reroute(const Dispatcher::Submission& request) override;
+  void span(const Dispatcher::Submission& request) override;
+  [[nodiscard]] bool has_scripts_again() const override { return !scripts_again_.empty(); }
+  [[nodiscard]] bool is_behind_script(const Recipient& to) const override;
+  void postpone(const Dispatcher::Submission& request) override { submit_alone(request); }
+  void took_long(const Outstanding& request, Micros duration) override { diagnostics_.note_slow(request, duration); }
+  [[nodiscard]] bool is_next(const Recipient& to) const override { return services_.clients.is_next(to.ticket); }
+
+  [[nodiscard]] Micros deadline() const;
+  void start(const session::ClientRequest& request, Micros deadline);
+  // These three REQUIRE that the request is in plan_.
+  void start_at_one_place(const session::ClientRequest& request, Micros deadline);
+  void start_spanning(const session::ClientRequest& request, Micros deadline);
+  [[nodiscard]] Place home_for(Place place) const;
+  void submit_alone(const Dispatcher::Submission& request);
+  template <class Kind, class... Args>
+  void begin_alone(Args&&... args) {
+    operations_.begin_alone(std::make_unique<Kind>(services_, std::forward<Args>(args)...));
+  }
+  [[nodiscard]] Place served_slot() const;
+  const protocol::CommandSpec& route_again(std::string_view bytes);
+  [[nodiscard]] bool is_misplaced(const Outstanding& request);
+
+  Services& services_;
+  const Settings& settings_;
+  const Now& now_;
+  Operations& operations_;
+  Holds& holds_;
+  EvalTexts& eval_texts_;
+  WaitingKeys& waiting_keys_;
+  Channels& channels_;
+  OtherRouters& other_routers_;
+  Diagnostics& diagnostics_;
+  bool replica_reads_allowed_ = true;  // whether the setting read-from is "any", as of this turn
+  std::vector<std::string> lock_prefixes_;
+  Plan plan_;
+  protocol::RequestParser parser_;  // for requests that are routed again
+  SpanningScripts spanning_scripts_;
+  // By client: the position of the first script that has to begin again. Until its client is not held any more.
+  std::unordered_map<session::ClientId, uint64_t> scripts_again_;
+};
+
+}  // namespace chainring::router

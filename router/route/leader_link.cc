@@ -1,0 +1,71 @@
+#include "router/route/leader_link.h"
+
+#include "base/text.h"
+#include "session/peer/peer_secrets.h"
+
+namespace chainring::router {
+
+void LeaderLink::start(Incarnation incarnation, uint16_t port, Micros now) {
+  incarnation_ = incarnation;
+  port_ = port;
+  heard_at_ = now;
+}
+
+void LeaderLink::tick(Micros now) {
+  log_outage(now);
+  if (!links_.leader().open()) return heard(now);
+  if (now >= subscribe_at_) subscribe(now);
+  if (now - heard_at_ <= kSilentHeartbeatsMax * heartbeat()) return;
+  log_.info("the leading coordinator is silent; another one is asked");
+  heard_at_ = now;
+  links_.suspect_leader(now);
+}
+
+// Without a leader, leases end, and then no node serves anything.
+void LeaderLink::log_outage(Micros now) {
+  const Micros granted_at = links_.granted_at();
+  const bool grants = granted_at > 0 && now - granted_at <= kSilentHeartbeatsMax * heartbeat();
+  switch (outage_.update(grants, now)) {
+    case Outage::Change::none:
+      return;
+    case Outage::Change::ended:
+      return log_.info(concat("a coordinator leads again, after ", outage_.length(), ": requests go on"));
+    case Outage::Change::began:
+      break;
+  }
+  const Address& asked = links_.leader_address();
+  log_.warning(concat("no leading coordinator has answered for ", outage_.length(),
+                      ": until one does, locks wait, and with the nodes' leases all reads and writes. Asked last: ",
+                      asked.host, ":", asked.port, "; `chainring status` shows which coordinators run"));
+}
+
+void LeaderLink::subscribe(Micros now) {
+  subscribe_at_ = now + heartbeat();
+  protocol::Subscribe message;
+  message.name = settings_.text(Setting::name);
+  message.incarnation = incarnation_;
+  message.host = settings_.announced_host();
+  message.port = port_;
+  message.version = table_.version();
+  message.secrets = session::secret_marks(settings_);
+  message.shared_revision = shared_revision_;
+  for (const Lane* lane : links_.silent_node_lanes(now)) {
+    if (dispatcher_.waits_for(*lane)) message.silent_members.push_back(lane->member());
+  }
+  if (now >= report_times_at_) report_times(message, now);
+  links_.tell_leader(protocol::FrameType::subscribe, message);
+}
+
+void LeaderLink::report_times(protocol::Subscribe& message, Micros now) {
+  report_times_at_ = now + kMicrosPerSecond;
+  const bool begins = now >= times_period_ends_;
+  if (begins) times_period_ends_ = now + session::AnswerTimes::kPeriod;
+  message.tells_times = true;
+  for (Lane* const lane : links_.open_node_lanes()) {
+    if (begins) lane->times().begin_period();
+    const protocol::NodeTimes times{lane->member(), lane->times().recent(false), lane->times().recent(true)};
+    if (times.reads.count + times.writes.count > 0) message.times.push_back(times);
+  }
+}
+
+}  // namespace chainring::router

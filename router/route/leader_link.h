@@ -1,0 +1,52 @@
+// The router's subscription at the leading coordinator: what it reports with each heartbeat, and what it does when no
+// leader answers. The connection is one of the Links.
+//
+// Thread-safety: none. What the constructor gets is not owned and outlives it.
+#pragma once
+
+#include "base/outage.h"
+#include "router/route/links.h"
+#include "session/sender/dispatcher.h"
+
+namespace chainring::router {
+
+class LeaderLink {
+ public:
+  LeaderLink(Links& links, const session::Dispatcher& dispatcher, const ring::Table& table, const Settings& settings,
+             Log& log)
+      : links_(links), dispatcher_(dispatcher), table_(table), settings_(settings), log_(log) {}
+
+  void start(Incarnation incarnation, uint16_t port, Micros now);
+  void subscribe(Micros now);
+  void heard(Micros now) { heard_at_ = now; }
+  // The router has this revision of what all processes share. The leader waits to hear that [shared-settings].
+  void confirm_shared(uint64_t revision, Micros now) {
+    if (std::exchange(shared_revision_, revision) != revision) subscribe_at_ = now;
+  }
+  void tick(Micros now);
+  [[nodiscard]] Micros next_tick() const { return links_.leader().open() ? subscribe_at_ : kNever; }
+
+ private:
+  // After so many heartbeats without any answer from the leader, the next coordinator is tried.
+  static constexpr int64_t kSilentHeartbeatsMax = 5;
+
+  [[nodiscard]] Micros heartbeat() const { return settings_.number(Setting::heartbeat_ms) * kMicrosPerMilli; }
+  void log_outage(Micros now);
+  void report_times(protocol::Subscribe& message, Micros now);
+
+  Links& links_;
+  const session::Dispatcher& dispatcher_;
+  const ring::Table& table_;
+  const Settings& settings_;
+  Log& log_;
+  Incarnation incarnation_ = 0;
+  uint16_t port_ = 0;
+  uint64_t shared_revision_ = 0;
+  Micros subscribe_at_ = 0;
+  Micros report_times_at_ = 0;
+  Micros times_period_ends_ = 0;
+  Micros heard_at_ = 0;  // when the leader was last heard, or when the wait for it began
+  Outage outage_{kMicrosPerSecond, 5 * kMicrosPerSecond};
+};
+
+}  // namespace chainring::router

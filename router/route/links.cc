@@ -1,0 +1,247 @@
+#include "router/route/links.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+
+namespace chainring::router {
+namespace {
+
+std::set<MemberId> members_in_chains(const ring::Table& table) {
+  std::set<MemberId> members;
+  for (const protocol::TableRange& range : table.message().ranges) {
+    members.insert(range.chain.begin(), range.chain.end());
+    members.insert(range.next_chain.begin(), range.next_chain.end());
+  }
+  return members;
+}
+
+}  // namespace
+
+Links::NodeLink::NodeLink(Transport& transport, Random& random, const protocol::TableMember& member)
+    : incarnation(member.incarnation),
+      link(transport, random, session::PeerTarget{session::PeerRole::node}, Address{member.host, member.port}),
+      lane(transport, member.id) {}
+
+Links::Links(Transport& transport, Random& random, Log& log, const Settings& settings, Handler& handler)
+    : Lanes(transport),
+      transport_(transport),
+      random_(random),
+      log_(log),
+      handler_(handler),
+      coordinators_(transport, random, log, settings),
+      on_leader_frame_([this](const protocol::Frame& frame) { handler_.on_frame(leader_, frame); }) {}
+
+void Links::index_chains(const ring::Table& table) {
+  forget_chains();
+  std::map<std::vector<MemberId>, uint16_t> known;
+  for (const protocol::TableRange& range : table.message().ranges) {
+    auto found = known.find(range.chain);
+    if (found == known.end()) {
+      found = known.emplace(range.chain, static_cast<uint16_t>(chains_.size())).first;
+      chains_.push_back({static_cast<uint32_t>(lanes_.size()), static_cast<uint32_t>(range.chain.size())});
+      for (const MemberId member : range.chain) lanes_.push_back(member_lane(member));
+    }
+    std::fill(chain_of_place_.begin() + range.first, chain_of_place_.begin() + range.last + 1, found->second);
+  }
+}
+
+Lane* Links::member_lane(MemberId member) const {
+  const auto found = nodes_.find(member);
+  return found == nodes_.end() ? nullptr : &found->second->lane;
+}
+
+std::vector<Lane*> Links::open_node_lanes() const {
+  std::vector<Lane*> lanes;
+  for (const auto& [id, node] : nodes_) {
+    if (node->lane.open()) lanes.push_back(&node->lane);
+  }
+  return lanes;
+}
+
+bool Links::may_be_about_to_lapse(MemberId member, Micros now) const {
+  const auto at = nodes_.find(member);
+  if (lease_ == 0 || at == nodes_.end()) return false;
+  const session::PeerLink& link = at->second->link;
+  return link.silent(now, lease_ / 2) && !link.silent(now, 2 * lease_);
+}
+
+std::vector<const Lane*> Links::silent_node_lanes(Micros now) const {
+  std::vector<const Lane*> lanes;
+  if (leader_reachable_since_ == kNever || now - leader_reachable_since_ < 2 * lease_) return lanes;
+  for (const auto& [id, node] : nodes_) {
+    if (lease_ > 0 && !node->gone && node->link.silent(now, 2 * lease_)) lanes.push_back(&node->lane);
+  }
+  return lanes;
+}
+
+Links::NodeLink& Links::add_node(const protocol::TableMember& member) {
+  auto& node = nodes_[member.id];
+  node = std::make_unique<NodeLink>(transport_, random_, member);
+  node->on_frame = [this, lane = &node->lane](const protocol::Frame& frame) {
+    if (frame.type == protocol::FrameType::piece) return lane->note_piece();
+    handler_.on_frame(*lane, frame);
+  };
+  return *node;
+}
+
+void Links::apply_table(const ring::Table& table, Micros now) {
+  coordinators_.set_generation(table.message().generation);
+  coordinators_.follow(table.message().coordinators, now);
+  update_leader_lane();
+  const std::set<MemberId> wanted = members_in_chains(table);
+  for (const MemberId id : wanted) {
+    const protocol::TableMember& member = *table.member(id);
+    const auto found = nodes_.find(id);
+    NodeLink& node = found == nodes_.end() ? add_node(member) : *found->second;
+    node.link.set_address({member.host, member.port}, now);
+    update_connection(node, now);
+    node.gone = member.state == protocol::MemberState::gone;
+    if (node.gone && node.link.conn() != kNoConn) {
+      node.link.drop(now);
+      update_connection(node, now);
+    }
+  }
+  index_chains(table);
+  live_.clear();
+  for (const protocol::TableMember& member : table.message().members) {
+    const bool lapsed = member.state == protocol::MemberState::absent || member.state == protocol::MemberState::gone;
+    if (!lapsed) live_.insert(member.id);
+  }
+  std::erase_if(nodes_, [&](const auto& entry) {
+    if (wanted.contains(entry.first)) return false;
+    NodeLink& node = *entry.second;
+    by_conn_.erase(node.indexed);
+    if (node.lane.open()) handler_.on_broken(node.lane, node.lane.close());
+    return true;
+  });
+}
+
+bool Links::on_event(const NetEvent& event, Micros now, const session::PeerIdentity& ours) {
+  if (coordinators_.owns(event.conn)) {
+    coordinators_.on_event(event, now, ours);
+    update_leader_lane();
+    if (leader_.open()) coordinators_.frames(now, on_leader_frame_);
+    update_leader_lane();
+    return true;
+  }
+  const auto found = by_conn_.find(event.conn);
+  if (found == by_conn_.end()) return false;
+  NodeLink& node = *found->second;
+  node.link.on_event(event, now, ours);
+  update_connection(node, now);
+  if (node.lane.open() && !node.link.frames(now, node.on_frame)) update_connection(node, now);
+  return true;
+}
+
+void Links::tick(Micros now, const session::PeerIdentity& ours) {
+  const std::optional<LeaderHint> hint = std::exchange(leader_hint_, std::nullopt);
+  if (hint && hint->by == leader_.conn()) coordinators_.redirect(hint->leader, now);
+  coordinators_.tick(now, ours);
+  update_leader_lane();
+  check_reachability(now);
+  for (const auto& [id, node] : nodes_) {
+    if (node->gone) continue;
+    node->link.set_keepalive(lease_);
+    node->link.tick(now, ours);
+    update_connection(*node, now);
+    node->lane.send_pieces();
+    if (node->lane.check_silence(now)) handler_.on_silent(node->lane);
+  }
+}
+
+// A router that has heard nobody for a while, or not the leader, was cut off itself. The other processes are not to
+// blame for their silence, so it dials them at once.
+void Links::check_reachability(Micros now) {
+  if (lease_ == 0) return;
+  Micros heard_at = coordinators_.link().heard_at();
+  for (const auto& [id, node] : nodes_) heard_at = std::max(heard_at, node->link.heard_at());
+  const auto became_reachable = [&](Micros at, Micros& since) {
+    if (now - at >= lease_) {
+      since = kNever;
+    } else if (since == kNever) {
+      since = now;
+      return true;
+    }
+    return false;
+  };
+  const bool somebody = became_reachable(heard_at, reachable_since_);
+  const bool the_leader = became_reachable(granted_at_, leader_reachable_since_);
+  if (!somebody && !the_leader) return;
+  for (const auto& [id, node] : nodes_) {
+    if (node->gone || node->link.up()) continue;
+    by_conn_.erase(node->indexed);
+    node->indexed = kNoConn;
+    node->relays_tried = 0;
+    node->link.dial_anew(now);
+  }
+}
+
+Micros Links::next_tick() const {
+  Micros next = coordinators_.next_tick();
+  for (const auto& [id, node] : nodes_) {
+    if (node->lane.has_pieces_due()) return 0;
+    if (!node->gone) next = std::min({next, node->link.next_tick(), node->lane.next_silence_check()});
+  }
+  return next;
+}
+
+void Links::suspect_leader(Micros now) {
+  coordinators_.suspect(now);
+  update_leader_lane();
+}
+
+// Updates index and lane after a change of the connection.
+void Links::update_connection(NodeLink& node, Micros now) {
+  if (node.indexed != node.link.conn()) {
+    by_conn_.erase(node.indexed);
+    node.indexed = node.link.conn();
+    if (node.indexed != kNoConn) by_conn_.emplace(node.indexed, &node);
+    if (node.indexed == kNoConn) choose_relay(node);
+  }
+  const ConnId live = node.link.up() ? node.link.conn() : kNoConn;
+  if (node.lane.conn() == live) return;
+  if (node.lane.open()) {
+    log_.info(concat("link to member ", node.lane.member(), " lost: ", node.link.trouble()));
+    handler_.on_broken(node.lane, node.lane.close());
+  }
+  if (live == kNoConn) return;
+  if (node.link.theirs().incarnation != node.incarnation) {
+    // The node was started again at this address. It is another member, which the table will name [new-incarnation].
+    node.link.drop(now);
+    return update_connection(node, now);
+  }
+  node.relays_tried = 0;
+  node.lane.open_on(live);
+  handler_.on_open(node.lane);
+}
+
+// A silent member may still be reachable for others. Those relay the link, so that one cut link takes no member out of
+// chains. After kRelaysMax relays have failed, the member is dialled directly again.
+void Links::choose_relay(NodeLink& node) {
+  constexpr unsigned kRelaysMax = 2;
+  const bool in_vain = node.link.timed_out() || node.relays_tried > 0;
+  if (!in_vain || node.relays_tried == kRelaysMax) {
+    node.relays_tried = 0;
+    return;
+  }
+  std::vector<const NodeLink*> relays;
+  for (const auto& [id, other] : nodes_) {
+    if (other.get() != &node && other->lane.open() && !other->link.is_relayed()) relays.push_back(other.get());
+  }
+  if (relays.empty()) return;
+  if (node.relays_tried == 0) node.first_relay = random_.below(relays.size());
+  const NodeLink* relay = relays[(node.first_relay + node.relays_tried++) % relays.size()];
+  node.link.dial_via(relay->link.address());
+}
+
+void Links::update_leader_lane() {
+  const ConnId live = coordinators_.up() ? coordinators_.link().conn() : kNoConn;
+  if (leader_.conn() == live) return;
+  if (leader_.open()) handler_.on_broken(leader_, leader_.close());
+  if (live == kNoConn) return;
+  leader_.open_on(live);
+  handler_.on_open(leader_);
+}
+
+}  // namespace chainring::router

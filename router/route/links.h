@@ -1,0 +1,133 @@
+// The router's links: one to each member that serves slots or may soon serve them, and one to the coordinators' leader.
+//
+// Thread-safety: none. Transport, Random, Log and the Handler are not owned and outlive it.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <span>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "base/random.h"
+#include "base/world/process.h"
+#include "base/world/transport.h"
+#include "ring/table.h"
+#include "router/route/route.h"
+#include "session/peer/coordinator_link.h"
+#include "session/peer/peer.h"
+#include "session/sender/lanes.h"
+
+namespace chainring::router {
+
+using session::InFlight, session::Lane;
+
+class Links final : public session::Lanes {
+ public:
+  // Events of the links for their owner. Called from on_event(), tick() and apply_table().
+  class Handler {
+   public:
+    virtual ~Handler() = default;
+    virtual void on_frame(Lane& lane, const protocol::Frame& frame) = 0;
+    virtual void on_open(Lane& lane) = 0;
+    // The link broke. `items` were in flight on it, in that order. The lane may be destroyed after the call.
+    virtual void on_broken(Lane& lane, const std::vector<InFlight*>& items) = 0;
+    // A node owes answers and gives none. Called again while that lasts.
+    virtual void on_silent(Lane& lane) = 0;
+  };
+
+  // REQUIRES: the setting `coordinators` names one.
+  Links(Transport& transport, Random& random, Log& log, const Settings& settings, Handler& handler);
+
+  // Dials members that are new in the chains, and closes links to members that are in no chain. Members of intended
+  // chains count too: they may become heads in a moment.
+  // A member that is gone for good is disconnected as well, even when a chain that stands still names it. A later
+  // incarnation at its address takes each link for the only one from this router, and would close the earlier one.
+  void apply_table(const ring::Table& table, Micros now);
+
+  // Returns whether the event was one of these links'.
+  bool on_event(const NetEvent& event, Micros now, const session::PeerIdentity& ours);
+  void tick(Micros now, const session::PeerIdentity& ours);
+  [[nodiscard]] Micros next_tick() const;
+
+  [[nodiscard]] bool has_lapsed(MemberId member) const override { return !live_.contains(member); }
+  [[nodiscard]] bool may_be_about_to_lapse(MemberId member, Micros now) const override;
+  [[nodiscard]] Lane* member_lane(MemberId member) const;  // nullptr for a member without a link
+  [[nodiscard]] std::vector<Lane*> open_node_lanes() const;
+  // The leader has sent a grant. From now on a node that sends nothing for the length of a lease, not even when asked,
+  // is dialled anew.
+  void on_grant(Micros lease, Micros now) {
+    lease_ = lease;
+    granted_at_ = now;
+  }
+  [[nodiscard]] Micros granted_at() const { return granted_at_; }  // when the last grant came; 0: none has
+  // The coordinator that leads, or that is asked for the leader.
+  [[nodiscard]] const Address& leader_address() { return coordinators_.link().address(); }
+  // Lanes of nodes that were not heard for twice that time, directly or through another member. Empty while this router
+  // itself has not heard the leader without a pause for as long: then the router was cut off, perhaps together with
+  // some nodes.
+  [[nodiscard]] std::vector<const Lane*> silent_node_lanes(Micros now) const;
+  // Calls visit(lane) for each node in the table's chains, linked or not.
+  template <class Visit>
+  void for_each_node(Visit&& visit) const {
+    for (const auto& [id, node] : nodes_) visit(std::as_const(node->lane));
+  }
+  // Sends the leader a message that has no reply.
+  template <class Message>
+  void tell_leader(protocol::FrameType type, const Message& message) {
+    coordinators_.link().send(type, message);
+  }
+  [[nodiscard]] size_t node_count() const { return nodes_.size(); }
+
+  // The supposed leader has named another coordinator as the leader. The next tick() acts on it, so this may be called
+  // from inside on_frame().
+  void set_leader_hint(Address leader) { leader_hint_ = LeaderHint{leader_.conn(), std::move(leader)}; }
+  // The supposed leader is silent: try the next coordinator.
+  void suspect_leader(Micros now);
+
+ private:
+  struct NodeLink {
+    NodeLink(Transport& transport, Random& random, const protocol::TableMember& member);
+    const Incarnation incarnation;
+    session::PeerLink link;
+    Lane lane;
+    ConnId indexed = kNoConn;   // its key in by_conn_
+    unsigned relays_tried = 0;  // members that were tried as relays since it was last dialled directly
+    size_t first_relay = 0;     // drawn
+    bool gone = false;          // for good: at its address listens nobody, or another incarnation
+    std::function<void(const protocol::Frame&)> on_frame;
+  };
+
+  NodeLink& add_node(const protocol::TableMember& member);
+  void index_chains(const ring::Table& table);
+  void update_connection(NodeLink& node, Micros now);
+  void choose_relay(NodeLink& node);
+  void update_leader_lane();
+  void check_reachability(Micros now);
+
+  Transport& transport_;
+  Random& random_;
+  Log& log_;
+  Handler& handler_;
+  session::CoordinatorLink coordinators_;
+  std::function<void(const protocol::Frame&)> on_leader_frame_;
+  struct LeaderHint {
+    ConnId by;
+    Address leader;
+  };
+  std::optional<LeaderHint> leader_hint_;
+  std::map<MemberId, std::unique_ptr<NodeLink>> nodes_;
+  std::set<MemberId> live_;  // of the table
+  std::unordered_map<ConnId, NodeLink*> by_conn_;
+  Micros lease_ = 0;  // 0: nothing is expected
+  Micros granted_at_ = 0;
+  // Since when this router has heard them without a pause as long as lease_; kNever while it does not hear them.
+  Micros reachable_since_ = 0;         // any peer
+  Micros leader_reachable_since_ = 0;  // the leading coordinator
+};
+
+}  // namespace chainring::router

@@ -1,0 +1,134 @@
+#include "router/route/route.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/text.h"
+#include "protocol/reply.h"
+#include "protocol/slot.h"
+
+namespace chainring::router {
+namespace {
+
+using protocol::CommandSpec;
+using protocol::Routing;
+using Args = std::span<const std::string_view>;
+
+// A command without keys that still runs at a node: any slot would do, so it is always the same one.
+constexpr Place kKeylessPlace = 0;
+
+void send_to(Place place, Plan& plan) {
+  plan.kind = Plan::Kind::one_place;
+  plan.place = place;
+}
+
+void refuse(std::string why, Plan& plan) {
+  plan.kind = Plan::Kind::refused;
+  plan.refusal = std::move(why);
+}
+
+// Fills plan.keys in the request's order. Returns whether all keys are in one place.
+bool place_keys(const CommandSpec& command, Args args, const Placing& placing, Plan& plan) {
+  plan.positions.clear();
+  plan.keys.clear();
+  protocol::key_positions(command, args, plan.positions);
+  bool together = true;
+  for (const size_t position : plan.positions) {
+    const Place place = placing.place_of(args[position]);
+    together = together && (plan.keys.empty() || plan.keys.front().place == place);
+    plan.keys.push_back({place, static_cast<uint32_t>(plan.keys.size()), static_cast<uint32_t>(position)});
+  }
+  return together;
+}
+
+// The leader would refuse them as well, but then other legs of the command may already have been executed.
+bool too_many_locks(const Plan& plan) {
+  if (plan.keys.size() <= protocol::kLockKeysMax) return false;
+  const auto locks =
+      std::count_if(plan.keys.begin(), plan.keys.end(), [](const Plan::Key& key) { return key.place == kLockPlace; });
+  return static_cast<size_t>(locks) > protocol::kLockKeysMax;
+}
+
+// Whether the pattern of a SORT may lead to keys of other slots: not when its tag stands before the star, where the
+// elements' text comes.
+bool leads_elsewhere(std::string_view pattern, const Placing& placing, Place place) {
+  const size_t open = pattern.find('{');
+  const size_t close = open == std::string_view::npos ? open : pattern.find('}', open);
+  const bool tagged = close != std::string_view::npos && close > open + 1 && close < pattern.find('*');
+  return !tagged || placing.place_of(pattern) != place;
+}
+
+void route_by_keys(const CommandSpec& command, Args args, const Placing& placing, Plan& plan) {
+  const bool together = place_keys(command, args, placing, plan);
+  if (too_many_locks(plan)) return refuse(protocol::too_many_lock_keys(), plan);
+  const auto is_lock = [](const Plan::Key& key) { return key.place == kLockPlace; };
+  if (!together && protocol::runs_script(command) && std::any_of(plan.keys.begin(), plan.keys.end(), is_lock)) {
+    return send_to(kLockPlace, plan);
+  }
+  if (together) {
+    send_to(plan.keys.empty() ? kKeylessPlace : plan.keys.front().place, plan);
+    const std::vector<std::string_view> patterns = protocol::key_patterns(command, args);
+    const bool spans = is_slot(plan.place) && std::any_of(patterns.begin(), patterns.end(), [&](auto pattern) {
+                         return leads_elsewhere(pattern, placing, plan.place);
+                       });
+    if (spans) plan.kind = Plan::Kind::spans;
+    return;
+  }
+  if (command.routing == Routing::slot && command.id != protocol::CommandId::watch) {
+    plan.kind = Plan::Kind::spans;
+    plan.place = std::find_if_not(plan.keys.begin(), plan.keys.end(), is_lock)->place;
+    return;
+  }
+  const size_t rest = args.size() - static_cast<size_t>(command.first_key);
+  if (rest % static_cast<size_t>(command.step) != 0) {  // MSET with a key that has no value
+    return refuse(protocol::errors::wrong_arity(command.name), plan);
+  }
+  std::sort(plan.keys.begin(), plan.keys.end(), [](const Plan::Key& a, const Plan::Key& b) {
+    return std::pair(a.place, a.order) < std::pair(b.place, b.order);
+  });
+  plan.kind = Plan::Kind::split;
+}
+
+// A message goes to the head of the slot that its channel's name has, so that those of one channel keep their order.
+void route_to_channel(const CommandSpec& command, Args args, Plan& plan) {
+  plan.keys.clear();
+  if (!protocol::publishes(command)) return send_to(kKeylessPlace, plan);
+  const Place place = protocol::slot_of(args[1]);
+  plan.keys.push_back({place, 0, 1});
+  send_to(place, plan);
+}
+
+}  // namespace
+
+void route(const CommandSpec& command, Args args, const Placing& placing, Plan& plan) {
+  switch (command.routing) {
+    case Routing::slot:
+    case Routing::split_sum:
+    case Routing::split_values:
+    case Routing::split_ok:
+      return route_by_keys(command, args, placing, plan);
+    case Routing::all_slots:
+      plan.kind = Plan::Kind::all_slots;
+      return;
+    case Routing::scan:
+      plan.kind = Plan::Kind::scan;
+      return;
+    case Routing::channel:
+      return route_to_channel(command, args, plan);
+    case Routing::coordinator:
+      return send_to(command.group == protocol::Group::lock ? kLockPlace : kRingPlace, plan);
+    case Routing::session:
+      break;
+  }
+  if (command.has(protocol::kAllNodes)) {
+    plan.kind = Plan::Kind::info;
+    return;
+  }
+  refuse(protocol::errors::unknown_command(args[0], args.data() + 1, args.size() - 1), plan);
+}
+
+bool any_member_answers(const CommandSpec& command) {
+  return !command.has(protocol::kHeadOnly) && protocol::reads_named_keys(command);
+}
+
+}  // namespace chainring::router

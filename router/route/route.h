@@ -1,0 +1,75 @@
+// Decides where a request goes, from the command table, its keys, the lock prefixes and the placement rules alone.
+//
+// Thread-safety: pure functions over the caller's values.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.h"
+#include "protocol/command/command.h"
+#include "protocol/lock_keys.h"
+#include "protocol/placement_rules.h"
+#include "session/client/place.h"
+
+namespace chainring::router {
+
+using session::is_slot, session::kLockPlace, session::kPlaceCount, session::kRingPlace, session::Place;
+
+// What decides the place of a key: the lock prefixes first, then the placement rules. Neither is owned.
+struct Placing {
+  const std::vector<std::string>& lock_prefixes;
+  const protocol::Placement& placement;
+
+  [[nodiscard]] Place place_of(std::string_view key) const {
+    return protocol::is_lock_key(key, lock_prefixes) ? kLockPlace : placement.slot_of(key);
+  }
+};
+
+// The result of route(). It is reused from request to request, so that routing does not allocate.
+struct Plan {
+  enum class Kind : uint8_t {
+    one_place,  // the request's bytes go unchanged to `place`
+    split,      // `keys` says which argument belongs to which place
+    spans,      // a transaction over several slots, led by the head of `place`, which has the first key but for locks
+    all_slots,  // goes to all heads, and the answers are merged
+    scan,
+    info,
+    refused,  // `refusal` is the error to answer
+  };
+  struct Key {
+    Place place = 0;
+    uint32_t order = 0;     // its index among the request's keys, and so that of its value in the reply
+    uint32_t argument = 0;  // its index in the request
+  };
+
+  Kind kind = Kind::refused;
+  Place place = 0;
+  std::vector<Key> keys;  // of a split: sorted by place, and within a place in the request's order
+  std::string refusal;
+  std::vector<size_t> positions;  // scratch
+};
+
+// Calls `visit` with each run of plan.keys that are in the same place.
+template <class Visit>
+void for_each_place(const Plan& plan, Visit&& visit) {
+  for (size_t begin = 0; begin < plan.keys.size();) {
+    size_t end = begin + 1;
+    while (end < plan.keys.size() && plan.keys[end].place == plan.keys[begin].place) ++end;
+    visit(std::span(plan.keys).subspan(begin, end - begin));
+    begin = end;
+  }
+}
+
+// REQUIRES: arity_fits(command, args.size()).
+void route(const protocol::CommandSpec& command, std::span<const std::string_view> args, const Placing& placing,
+           Plan& plan);
+
+// Whether any member of a chain answers the command as the head would. Not so for commands that tell how one member
+// keeps a value (its memory, when it was last used), or that change this.
+[[nodiscard]] bool any_member_answers(const protocol::CommandSpec& command);
+
+}  // namespace chainring::router

@@ -1,0 +1,92 @@
+// Clients in blocking commands: where they wait, and one try of their command.
+//
+// Thread-safety: none. What the constructors get by reference outlives them, but for the request and the plan.
+#pragma once
+
+#include <unordered_map>
+
+#include "protocol/command/blocking.h"
+#include "router/operation/operation.h"
+
+namespace chainring::router {
+
+// Where the clients of this router wait for elements: at the heads of their keys' slots, each of which tells when there
+// may be something [waiters-queue, waiter-turn].
+class WaitingKeys {
+ public:
+  // A command's keys are asked for in so many parts at most: its waiters' ids are its client's, and a part's number.
+  static constexpr unsigned kPartBits = 12;
+  static constexpr size_t kPartsMax = size_t{1} << kPartBits;
+  [[nodiscard]] static constexpr uint64_t waiter_id(session::ClientId client, size_t part) {
+    return client << kPartBits | part;
+  }
+  [[nodiscard]] static constexpr session::ClientId client_of(uint64_t waiter) { return waiter >> kPartBits; }
+
+  WaitingKeys(Links& links, const ring::Table& table, session::Clients& clients)
+      : links_(links), table_(table), clients_(clients) {}
+
+  // The head of the place has found nothing for this waiter, and will tell when there is something. Or it has only
+  // looked, and the head keeps its turn.
+  void add(uint64_t waiter, Place place);
+  // The client waits no more, or begins to ask again: the heads forget it, but for the waiter `served`, which has got
+  // something from its head.
+  static constexpr uint64_t kNone = 0;
+  void remove(session::ClientId client, uint64_t served = kNone);
+  // The head at this lane may have something for these waiters.
+  void on_turns(Lane& lane, const protocol::TryAgain& message);
+  // Clients that wait at a head that is not in charge any more, or whose link broke: they have to ask again.
+  void retry_outdated();
+
+ private:
+  struct Waiter {
+    uint64_t id = 0;
+    Place place = 0;
+    ConnId link = kNoConn;  // to the head
+    Epoch epoch = 0;        // of the slot
+  };
+  [[nodiscard]] ConnId link_to(Place place) const;
+
+  Links& links_;
+  const ring::Table& table_;
+  session::Clients& clients_;
+  std::unordered_map<session::ClientId, std::vector<Waiter>> waiters_;
+};
+
+// One try of a blocking command: it takes elements, or finds nothing, and then its client waits at the heads that were
+// asked (WaitingKeys). Keys in several slots are asked one after the other, in their order, so that the first key named
+// is served first.
+//
+// When the client has gone meanwhile, what was taken is given back [waiter-retries].
+class Blocking final : public Operation {
+ public:
+  struct Part {
+    Place place = 0;
+    uint16_t flags = 0;  // of protocol::RequestFlag
+    std::string bytes;
+    uint64_t waiter = WaitingKeys::kNone;  // only with kRequestWaits
+    bool looks = false;                    // it only looks whether there is something: then the part before it is tried
+  };
+
+  // `plan`: as route() has it. REQUIRES: request.blocks.
+  Blocking(Services& services, const session::ClientRequest& request, Micros deadline, const Plan& plan,
+           WaitingKeys& waiting);
+
+  void start(Micros now) override;
+
+ private:
+  void leg_ended(uint32_t leg, Ending ending, std::string_view reply, Micros now) override;
+  void add_part(Place place, std::string bytes);
+  void plan_move(const session::ClientRequest& request, const Plan& plan);
+  void ask(uint32_t part, Micros now);
+  void finish(std::string_view reply, uint64_t served);
+  [[nodiscard]] std::string give_back(std::string_view reply) const;
+
+  WaitingKeys& waiting_;
+  const protocol::CommandSpec& command_;
+  protocol::BlockingCall call_;
+  bool from_left_ = false;  // of lists: what is given back goes there
+  std::vector<Part> parts_;
+  std::vector<std::string> found_;  // by XREAD, in several parts
+};
+
+}  // namespace chainring::router

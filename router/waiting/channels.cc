@@ -1,0 +1,89 @@
+#include "router/waiting/channels.h"
+
+#include "base/text.h"
+#include "router/waiting/blocking.h"
+
+namespace chainring::router {
+
+void Channels::on_frame(Lane& lane, const protocol::Frame& frame, Micros now) {
+  if (frame.type == protocol::FrameType::listeners_known) {
+    if (const auto known = decode<protocol::ListenersKnown>(frame.payload)) {
+      listener_links_.known(lane.conn(), known->version);
+    }
+  } else if (frame.type == protocol::FrameType::invalidated) {
+    auto invalidated = decode<protocol::Invalidated>(frame.payload);
+    if (!invalidated) return;
+    for (protocol::Invalidated::Key& changed : invalidated->keys) {
+      // Blocking commands name their waiter. No id of a client here is that of a waiter.
+      if (!services_.clients.has(changed.by)) changed.by = WaitingKeys::client_of(changed.by);
+    }
+    services_.clients.invalidate(*invalidated);
+  } else if (frame.type == protocol::FrameType::script_ran) {
+    const auto ran = decode<protocol::ScriptRan>(frame.payload);
+    if (!ran) return;
+    // When the reply has overtaken it, there are only commands to show.
+    const InFlight* const item = lane.find(ran->request);
+    const bool waits = item != nullptr && item->kind == InFlight::Kind::request;
+    services_.clients.script_ran(waits ? static_cast<const Outstanding*>(item)->to.ticket : session::Ticket(), *ran);
+  } else if (const auto published = decode<protocol::Published>(frame.payload)) {
+    if (published->leased && published->sender == self_) take_lease(*published, now);
+    services_.clients.deliver(*published);
+  }
+}
+
+// The lease counts from when the PUBLISH came here: the head has given it later.
+void Channels::take_lease(const protocol::Published& message, Micros now) {
+  const auto kind = static_cast<size_t>(message.kind);
+  if (message.slot >= kSlotCount || kind >= protocol::kChannelKinds) return;
+  const std::optional<Micros> came_at = services_.dispatcher.came_at(message.slot, message.number);
+  if (!came_at) return;
+  if (now >= expire_leases_at_) {
+    expire_leases_at_ = now + kMicrosPerSecond;
+    for (Leases& leases : leases_) std::erase_if(leases, [now](const auto& one) { return one.second <= now; });
+  }
+  leases_[kind][std::string(message.channel)] = *came_at + protocol::kChannelLease;
+}
+
+// Not behind an unanswered request of the client: that may be a message on its way through the head [client-order].
+bool Channels::publish_here(const session::ClientRequest& request, Micros now) {
+  protocol::Published message;
+  if (request.command->id == protocol::CommandId::spublish) message.kind = protocol::ChannelKind::shard;
+  message.channel = request.args[1];
+  message.message = request.args[2];
+  const Leases& leases = leases_[static_cast<size_t>(message.kind)];
+  const auto lease = leases.find(message.channel);
+  if (!request.alone || lease == leases.end() || now >= lease->second) return false;
+  services_.clients.complete(request.ticket, concat(":", services_.clients.deliver(message), "\r\n"));
+  return true;
+}
+
+// A head that is lost, or does not head a slot any more, tells nobody of its changes [invalidate-once]. When this
+// router has missed an epoch, another head may have served the slot meanwhile.
+void Channels::forget_keys_of_lost_heads(const Placing& placing) {
+  std::vector<SlotHead> heads(kSlotCount);
+  for (Place slot = 0; slot < kSlotCount; ++slot) {
+    const Lane* const lane = services_.links.lane(slot);
+    heads[slot].link = lane == nullptr ? kNoConn : lane->conn();
+    if (services_.table.has_ranges()) heads[slot].epoch = services_.table.range(static_cast<Slot>(slot)).epoch;
+  }
+  if (services_.clients.tracked_keys() > 0) {
+    services_.clients.forget_keys([&](std::string_view key) {
+      const Place place = placing.place_of(key);
+      return is_slot(place) &&
+             (heads[place].link != heads_[place].link || heads[place].epoch > heads_[place].epoch + 1);
+    });
+  }
+  heads_ = std::move(heads);
+}
+
+void Channels::announce_listeners(Micros now) {
+  if (const std::optional<protocol::Listeners> changes = services_.clients.take_listener_changes()) {
+    listener_links_.change(*changes, now);
+  }
+  if (!listener_links_.in_use()) return;
+  std::vector<ConnId> open;
+  for (const Lane* const lane : services_.links.open_node_lanes()) open.push_back(lane->conn());
+  listener_links_.update(open, services_.links.node_count(), now);
+}
+
+}  // namespace chainring::router

@@ -1,0 +1,45 @@
+// What nodes send unasked for this router's clients: messages of the channels that they listen to, and changes of the
+// keys that they cache. Where its own clients alone listen and publish, the router gets a lease on the channel and
+// carries the messages by itself [channel-order].
+//
+// Thread-safety: none. What the constructor gets is not owned and outlives it. Memory: see ChannelLeases.
+#pragma once
+
+#include <array>
+#include <map>
+
+#include "router/operation/operation.h"
+#include "session/shared/listener_links.h"
+
+namespace chainring::router {
+
+class Channels {
+ public:
+  Channels(Services& services, Transport& transport, Incarnation self)
+      : services_(services), self_(self), listener_links_(services.clients, transport) {}
+
+  // REQUIRES: its type is listeners_known, invalidated, script_ran or published.
+  void on_frame(Lane& lane, const protocol::Frame& frame, Micros now);
+  // Answers a PUBLISH under a lease. Returns false when the channel's head has to.
+  [[nodiscard]] bool publish_here(const session::ClientRequest& request, Micros now);
+  void forget_keys_of_lost_heads(const Placing& placing);  // after each change of the table or the links
+  void announce_listeners(Micros now);                     // at the end of each turn
+  [[nodiscard]] Micros next_tick() const { return listener_links_.next_tick(); }
+
+ private:
+  using Leases = std::map<std::string, Micros, std::less<>>;  // by channel: when each ends
+  struct SlotHead {
+    ConnId link = kNoConn;
+    Epoch epoch = 0;
+  };
+  void take_lease(const protocol::Published& message, Micros now);
+
+  Services& services_;
+  const Incarnation self_;
+  session::ListenerLinks listener_links_;
+  std::array<Leases, protocol::kChannelKinds> leases_;
+  Micros expire_leases_at_ = 0;
+  std::vector<SlotHead> heads_ = std::vector<SlotHead>(kSlotCount);  // as of the last change
+};
+
+}  // namespace chainring::router
