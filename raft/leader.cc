@@ -1,71 +1,62 @@
-// A leader's inputs: proposals, acknowledgements, reads, transfers, changes of the group.
+#include "raft/leader.h"
+
 #include <algorithm>
 #include <utility>
 
 #include "base/bytes.h"
 #include "base/text.h"
-#include "raft/configuration.h"
-#include "raft/quorum.h"
-#include "raft/raft.h"
 
 namespace chainring::raft {
-namespace {
 
-Status not_leading() { return {ErrorCode::unavailable, "this server does not lead the group"}; }
-
-}  // namespace
-
-void Core::become_leader() {
-  role_ = Role::leader;
-  leader_ = options_.id;
-  lead_ = Leadership{};
-  lead_->heartbeat_due = now_ + options_.heartbeat_us;
-  lead_->uncommitted_bytes = log_.bytes_after(committed_);
+Leader::Leader(const CoreOptions& options, Term term, EntryLog& log, Index stable, Index& committed,
+               std::vector<Message>& messages, Reads& reads, Micros now)
+    : options_(options),
+      term_(term),
+      log_(log),
+      stable_(stable),
+      committed_(committed),
+      messages_(messages),
+      reads_(reads),
+      now_(now) {
   refresh_peers();
   // 6.4 and 3.6.2: once an entry of its own term is committed, the leader knows that all earlier entries are too.
-  lead_->first_index = append_own(EntryKind::no_op, {});
+  first_index_ = append_own(EntryKind::no_op, {});
 }
 
-Index Core::append_own(EntryKind kind, std::string data) {
-  Entry entry{term(), log_.last_index() + 1, kind, std::move(data)};
-  lead_->uncommitted_bytes += EntryLog::weight(entry);
+Index Leader::append_own(EntryKind kind, std::string data) {
+  Entry entry{term_, log_.last_index() + 1, kind, std::move(data)};
+  uncommitted_bytes_ += EntryLog::weight(entry);
   log_.append(std::move(entry));
   return log_.last_index();
 }
 
 // A removed server still gets entries until its removal is committed, so that it learns about the removal.
-void Core::refresh_peers() {
+void Leader::refresh_peers() {
   const auto add = [&](ServerId server) {
-    if (server == options_.id || lead_->peers.contains(server)) return;
+    if (server == options_.id || peers_.contains(server)) return;
     Progress peer;
     peer.next = log_.last_index() + 1;
     peer.last_contact = now_;
-    lead_->peers.emplace(server, std::move(peer));
+    peers_.emplace(server, std::move(peer));
   };
   for (const ServerId server : configuration().voters) add(server);
   for (const ServerId server : configuration().learners) add(server);
 }
 
-bool Core::is_settled() const { return lead_ && committed_ >= lead_->first_index; }
-
-bool Core::leading() const { return lead_ && applied_ >= lead_->first_index; }
-
-Result<Index> Core::propose(std::string data) {
-  if (!is_settled()) return not_leading();
+Result<Index> Leader::propose(std::string data) {
   if (handing_over()) return Status(ErrorCode::unavailable, "leadership is being handed over");
   if (data.size() > options_.limits.proposal_bytes_max) {
     return Status(ErrorCode::invalid_argument,
                   concat("a proposal has at most ", options_.limits.proposal_bytes_max, " bytes"));
   }
-  if (lead_->uncommitted_bytes >= options_.limits.uncommitted_bytes_max ||
+  if (uncommitted_bytes_ >= options_.limits.uncommitted_bytes_max ||
       log_.last_index() - committed_ >= options_.limits.uncommitted_entries_max) {
     return Status(ErrorCode::resource_exhausted, "too many proposals are waiting to be committed");
   }
   return append_own(EntryKind::data, std::move(data));
 }
 
-Result<Index> Core::propose_configuration(const Configuration& to) {
-  if (!is_settled()) return not_leading();
+Result<Index> Leader::propose_configuration(const Configuration& to) {
   if (handing_over()) return Status(ErrorCode::unavailable, "leadership is being handed over");
   if (log_.configuration_index() > committed_) {
     return Status(ErrorCode::unavailable, "the last change of the group is not committed yet");
@@ -79,7 +70,7 @@ Result<Index> Core::propose_configuration(const Configuration& to) {
 
 // A change must not make the group depend on servers that lack the log. So a new voter must have caught up (4.2.1), and
 // so must a majority of the new configuration.
-Status Core::check_voters(const Configuration& to) const {
+Status Leader::check_voters(const Configuration& to) const {
   size_t ready = 0;
   for (const ServerId voter : to.voters) {
     const bool caught_up = voter == options_.id || has_caught_up(voter);
@@ -92,16 +83,17 @@ Status Core::check_voters(const Configuration& to) const {
   return {ErrorCode::unavailable, "most of the voters that would remain do not answer or lack much of the log"};
 }
 
-bool Core::has_caught_up(ServerId server) const {
+bool Leader::has_caught_up(ServerId server) const {
   const Progress* peer = progress(server);
   if (peer == nullptr || peer->snapshot_allowed) return false;
-  const bool answers = now_ < peer->last_contact + options_.election_us;
-  return answers && peer->match > 0 && peer->match + options_.limits.lag_entries_max >= log_.last_index();
+  return answers(*peer) && peer->match > 0 && peer->match + options_.limits.lag_entries_max >= log_.last_index();
 }
 
-bool Core::can_stand_in(ServerId server) const { return has_caught_up(server) && progress(server)->snapshot_due == 0; }
+bool Leader::can_stand_in(ServerId server) const {
+  return has_caught_up(server) && progress(server)->snapshot_due == 0;
+}
 
-bool Core::can_spare(ServerId server) const {
+bool Leader::can_spare(ServerId server) const {
   const std::vector<ServerId>& voters = configuration().voters;
   const auto others = voters.size() - (is_voter(configuration(), server) ? 1 : 0);
   const auto ready = std::count_if(voters.begin(), voters.end(), [&](ServerId voter) {
@@ -112,66 +104,65 @@ bool Core::can_spare(ServerId server) const {
   return static_cast<size_t>(ready) >= std::min(majority_of(voters.size()), others);
 }
 
-Status Core::read(uint64_t context) {
-  if (!is_settled()) return not_leading();
-  if (lead_->reads.size() >= options_.limits.reads_pending_max) {
+Status Leader::read(uint64_t context) {
+  if (pending_.size() >= options_.limits.reads_pending_max) {
     return {ErrorCode::resource_exhausted, "too many reads are waiting"};
   }
   // The round that confirms this read begins with the next take_ready(), so after this call.
-  lead_->reads.push_back(PendingRead{context, lead_->round + 1});
+  pending_.push_back(PendingRead{context, round_ + 1});
   return {};
 }
 
-Status Core::transfer_leadership(ServerId to) {
-  if (!is_settled()) return not_leading();
+Status Leader::transfer_leadership(ServerId to) {
   if (to == options_.id) return {ErrorCode::already_exists, "this server leads already"};
   if (!is_voter(configuration(), to)) return {ErrorCode::invalid_argument, "only a voter can lead"};
   if (handing_over()) return {ErrorCode::unavailable, "leadership is being handed over already"};
-  lead_->transfer = Transfer{to, now_ + options_.election_us};
+  transfer_ = Transfer{to, now_ + options_.election_us};
   continue_transfer();
   return {};
 }
 
-void Core::continue_transfer() {
+void Leader::continue_transfer() {
   if (!handing_over()) return;
-  const Progress* peer = progress(lead_->transfer.to);
-  if (peer != nullptr && peer->match == log_.last_index()) send(message(MessageType::timeout_now, lead_->transfer.to));
+  const Progress* peer = progress(transfer_.to);
+  if (peer != nullptr && peer->match == log_.last_index()) send(MessageType::timeout_now, transfer_.to);
 }
 
-void Core::tick_leader() {
+bool Leader::tick(Micros now) {
+  now_ = now;
   // A stall of the leader itself must not count as silence of its peers.
-  const Micros stall = std::max<Micros>(0, now_ - lead_->heartbeat_due);
-  for (auto& [id, peer] : lead_->peers) peer.last_contact += stall;
-  if (!has_quorum_contact()) return become_follower(term(), kNobody);
-  if (handing_over() && now_ >= lead_->transfer.deadline) lead_->transfer = {};
-  if (now_ < lead_->heartbeat_due) return;
-  lead_->heartbeat_due = now_ + options_.heartbeat_us;
-  lead_->heartbeat_now = true;
+  const Micros stall = std::max<Micros>(0, now_ - heartbeat_due_);
+  for (auto& [id, peer] : peers_) peer.last_contact += stall;
+  // 6.2: a leader that cannot reach a majority must not hold its clients for ever.
+  if (now_ >= quorum_of(&Progress::last_contact, now_) + options_.election_us) return false;
+  if (handing_over() && now_ >= transfer_.deadline) transfer_ = {};
+  if (now_ < heartbeat_due_) return true;
+  heartbeat_due_ = now_ + options_.heartbeat_us;
+  heartbeat_now_ = true;
+  return true;
 }
 
-// 6.2: a leader that cannot reach a majority must not hold its clients for ever.
-bool Core::has_quorum_contact() const {
-  const Micros heard = quorum_value(configuration().voters, [&](ServerId server) -> Micros {
-    if (server == options_.id) return now_;
-    return progress(server)->last_contact;
-  });
-  return now_ < heard + options_.election_us;
+const Progress* Leader::progress(ServerId peer) const {
+  const auto found = peers_.find(peer);
+  return found == peers_.end() ? nullptr : &found->second;
 }
 
-const Progress* Core::progress(ServerId peer) const {
-  if (!lead_) return nullptr;
-  const auto found = lead_->peers.find(peer);
-  return found == lead_->peers.end() ? nullptr : &found->second;
-}
-
-void Core::on_append_reply(const Message& m) {
-  if (!lead_) return;
-  const auto found = lead_->peers.find(m.from);
-  if (found == lead_->peers.end()) return;
+void Leader::on_reply(const Message& m) {
+  const auto found = peers_.find(m.from);
+  if (found == peers_.end()) return;
   Progress& peer = found->second;
   peer.last_contact = now_;
-  if (m.note_term == term()) peer.note = std::max(peer.note, m.note);
-  peer.round = std::max(peer.round, std::min(m.round, lead_->round));
+  if (m.note_term == term_) peer.note = std::max(peer.note, m.note);
+  if (m.type == MessageType::append_reply) return on_append_reply(m, peer);
+  if (peer.state != Progress::State::snapshot || m.index != peer.snapshot_index) return;
+  // A smaller offset is an old reply, or the peer has begun again. It gets the missing chunk when it answers a later
+  // round.
+  if (m.offset > peer.snapshot_offset) peer.chunk_sent = false;
+  peer.snapshot_offset = m.offset;
+}
+
+void Leader::on_append_reply(const Message& m, Progress& peer) {
+  peer.round = std::max(peer.round, std::min(m.round, round_));
   // A chunk is sent again only after a later round was answered. On a slow link copies would pile up otherwise.
   if (peer.round > peer.chunk_round) peer.chunk_sent = false;
   confirm_reads();
@@ -191,7 +182,7 @@ void Core::on_append_reply(const Message& m) {
   continue_transfer();
 }
 
-void Core::on_refused_append(const Message& m, Progress& peer) {
+void Leader::on_refused_append(const Message& m, Progress& peer) {
   if (peer.state == Progress::State::snapshot) return;
   if (m.index <= peer.match) return;  // an old refusal: the peer has matched since
   const bool probing = peer.state == Progress::State::probe;
@@ -200,53 +191,128 @@ void Core::on_refused_append(const Message& m, Progress& peer) {
   peer.become_probe(std::max(peer.match + 1, std::min(m.index, agreement + 1)));
 }
 
-void Core::on_snapshot_reply(const Message& m) {
-  if (!lead_) return;
-  const auto found = lead_->peers.find(m.from);
-  if (found == lead_->peers.end()) return;
-  Progress& peer = found->second;
-  peer.last_contact = now_;
-  if (m.note_term == term()) peer.note = std::max(peer.note, m.note);
-  if (peer.state != Progress::State::snapshot || m.index != peer.snapshot_index) return;
-  // A smaller offset is an old reply, or the peer has begun again. It gets the missing chunk when it answers a later
-  // round.
-  if (m.offset > peer.snapshot_offset) peer.chunk_sent = false;
-  peer.snapshot_offset = m.offset;
+void Leader::persisted(Index stable) {
+  stable_ = stable;
+  advance_commit();
 }
 
 // 3.6.2: a leader commits only entries of its own term by counting replicas. The entries before them are committed with
 // them.
-void Core::advance_commit() {
-  const Index reached = quorum_value(configuration().voters, [&](ServerId server) -> Index {
-    return server == options_.id ? stable_ : progress(server)->match;
-  });
-  if (reached <= committed_ || log_.term_at(reached) != term()) return;
-  for (Index i = committed_ + 1; i <= reached; ++i) lead_->uncommitted_bytes -= EntryLog::weight(log_.at(i));
-  commit_to(reached);
-  lead_->commit_advanced = true;
+void Leader::advance_commit() {
+  const Index reached = quorum_of(&Progress::match, stable_);
+  if (reached <= committed_ || log_.term_at(reached) != term_) return;
+  for (Index i = committed_ + 1; i <= reached; ++i) uncommitted_bytes_ -= EntryLog::weight(log_.at(i));
+  committed_ = reached;
+  commit_advanced_ = true;
 }
 
-void Core::confirm_reads() {
-  if (lead_->reads.empty()) return;
-  const uint64_t confirmed = quorum_value(configuration().voters, [&](ServerId server) -> uint64_t {
-    return server == options_.id ? lead_->round : progress(server)->round;
-  });
-  while (!lead_->reads.empty() && lead_->reads.front().round <= confirmed) {
-    reads_.confirmed.push_back(lead_->reads.front().context);
-    lead_->reads.pop_front();
+void Leader::confirm_reads() {
+  if (pending_.empty()) return;
+  const uint64_t confirmed = quorum_of(&Progress::round, round_);
+  while (!pending_.empty() && pending_.front().round <= confirmed) {
+    reads_.confirmed.push_back(pending_.front().context);
+    pending_.pop_front();
   }
 }
 
-void Core::fail_reads() {
-  for (const PendingRead& read : lead_->reads) reads_.failed.push_back(read.context);
+void Leader::fail_reads() {
+  for (const PendingRead& read : pending_) reads_.failed.push_back(read.context);
 }
 
-int64_t Core::quorum_note() const {
-  if (!lead_) return 0;
-  return quorum_value(configuration().voters, [&](ServerId server) -> int64_t {
-    if (server != options_.id) return progress(server)->note;
-    return note_.term == term() ? note_.value : 0;
+// This runs once a turn, so that all proposals and reads of a turn share messages.
+bool Leader::send_to_peers() {
+  const bool heartbeat = std::exchange(heartbeat_now_, false);
+  // A peer that answers a round sent after a chunk has received the chunk, or will never receive it.
+  const bool new_round = reads_need_round() || (heartbeat && sending_snapshot());
+  if (new_round) ++round_;
+  const bool commit_advanced = std::exchange(commit_advanced_, false);
+  for (auto& [id, peer] : peers_) {
+    if (heartbeat) peer.probe_sent = false;
+    const bool owes_commit =
+        commit_advanced && peer.state == Progress::State::replicate && peer.commit_sent < committed_;
+    send_next(id, peer, heartbeat || new_round || owes_commit);
+  }
+  if (new_round) confirm_reads();
+  if (heartbeat) continue_transfer();
+  return finish_removals();
+}
+
+// With `announce` the peer gets a message even when there is no entry to send.
+void Leader::send_next(ServerId id, Progress& peer, bool announce) {
+  bool sent = false;
+  if (peer.state != Progress::State::snapshot && peer.next <= log_.base()) {
+    ASSERT(log_.snapshot().index >= log_.base(), "what is gone from the log is in a snapshot");
+    peer.become_snapshot(log_.snapshot().index);
+  }
+  if (peer.state == Progress::State::probe && !peer.probe_sent) {
+    send_entries(id, peer);
+    peer.probe_sent = sent = true;
+  }
+  while (peer.state == Progress::State::replicate && peer.next <= log_.last_index() &&
+         peer.in_flight.size() < options_.limits.appends_in_flight_max) {
+    send_entries(id, peer);
+    sent = true;
+  }
+  if (peer.state == Progress::State::snapshot && !peer.chunk_sent && answers(peer)) send_chunk(id, peer);
+  if (announce && !sent) send_append(id, peer);
+}
+
+// The message names the last entry sent before it. A peer that lost that entry refuses the message, and the leader
+// learns about the loss. For a peer that is being sent a snapshot no such entry is named.
+Message& Leader::send_append(ServerId id, Progress& peer) {
+  const bool placed = peer.state != Progress::State::snapshot;
+  Message& m = send(MessageType::append, id);
+  m.index = placed ? peer.next - 1 : 0;
+  m.log_term = placed ? *log_.term_at(m.index) : 0;
+  m.commit = committed_;
+  m.round = round_;
+  m.snapshot_due = peer.snapshot_allowed ? peer.snapshot_due : 0;
+  if (placed) peer.commit_sent = committed_;
+  return m;
+}
+
+void Leader::send_entries(ServerId id, Progress& peer) {
+  Message& m = send_append(id, peer);
+  m.entries = log_.slice(peer.next, options_.limits.append_bytes_max);
+  if (peer.state == Progress::State::replicate) peer.sent_append(m.index + m.entries.size());
+}
+
+void Leader::send_chunk(ServerId id, Progress& peer) {
+  const SnapshotMark& snapshot = log_.snapshot();
+  ASSERT(peer.snapshot_index == snapshot.index, "the newest snapshot is the one that is sent");
+  Message& m = send(MessageType::snapshot, id);
+  m.index = snapshot.index;
+  m.log_term = snapshot.term;
+  m.configuration = snapshot.configuration;
+  m.offset = peer.snapshot_offset;
+  peer.chunk_sent = true;
+  peer.chunk_round = round_;
+}
+
+void Leader::restart_snapshots() {
+  for (auto& [id, peer] : peers_) {
+    if (peer.state == Progress::State::snapshot) peer.become_snapshot(log_.snapshot().index);
+  }
+}
+
+bool Leader::sending_snapshot() const {
+  return std::any_of(peers_.begin(), peers_.end(), [&](const auto& peer) {
+    return peer.second.state == Progress::State::snapshot && answers(peer.second);
   });
+}
+
+// Once a removal is committed and announced, the removed server is forgotten. A leader that was removed hands over to a
+// voter that has all entries, and follows (4.2.2).
+bool Leader::finish_removals() {
+  if (log_.configuration_index() > committed_) return true;
+  std::erase_if(peers_, [&](const auto& item) { return !is_member(configuration(), item.first); });
+  if (is_voter(configuration(), options_.id)) return true;
+  for (const ServerId voter : configuration().voters) {
+    if (progress(voter)->match != log_.last_index()) continue;
+    send(MessageType::timeout_now, voter);
+    break;
+  }
+  return false;
 }
 
 }  // namespace chainring::raft

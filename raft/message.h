@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "raft/types.h"
@@ -64,5 +65,12 @@ struct Message {
   }
   friend bool operator==(const Message&, const Message&) = default;
 };
+
+// Returns it, for the fields that depend on its type. Lifetime: until the next one is added.
+inline Message& add_message(std::vector<Message>& messages, MessageType type, ServerId from, ServerId to, Term term) {
+  Message& m = messages.emplace_back();
+  std::tie(m.type, m.from, m.to, m.term) = std::tie(type, from, to, term);
+  return m;
+}
 
 }  // namespace chainring::raft

@@ -1,13 +1,30 @@
 #include "raft/raft.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
-#include "base/check.h"
 #include "base/text.h"
-#include "raft/configuration.h"
 
 namespace chainring::raft {
+namespace {
+
+Status not_leading() { return {ErrorCode::unavailable, "this server does not lead the group"}; }
+
+bool is_well_formed(const Message& m) {
+  if (m.type < MessageType::append || m.type > MessageType::timeout_now || m.term == 0) return false;
+  Term term = m.log_term;
+  Index index = m.index;
+  for (const Entry& entry : m.entries) {
+    if (entry.index != ++index || entry.term < term || entry.term > m.term || entry.term == 0) return false;
+    if (entry.kind > EntryKind::no_op) return false;
+    if (entry.kind == EntryKind::configuration && !configuration_of(entry)) return false;
+    term = entry.term;
+  }
+  return m.type != MessageType::snapshot || (m.index > 0 && is_valid(m.configuration));
+}
+
+}  // namespace
 
 Core::Core(const CoreOptions& options, Random& random, const HardState& hard_state, EntryLog log, Micros now)
     : options_(options),
@@ -30,7 +47,10 @@ Core::Core(const CoreOptions& options, Random& random, const HardState& hard_sta
 
 void Core::tick(Micros now) {
   now_ = std::max(now_, now);
-  if (role_ == Role::leader) return tick_leader();
+  if (lead_) {
+    if (!lead_->tick(now_)) become_follower(term(), kNobody);
+    return;
+  }
   if (now_ < election_deadline_) return;
   // A tick that comes much too late means that this server itself has stalled (a slow sync, a frozen process). The
   // leader's heartbeats may still be unread, so the election waits one more heartbeat interval.
@@ -45,7 +65,7 @@ void Core::tick(Micros now) {
 
 Micros Core::next_tick() const {
   if (has_work()) return now_;
-  if (role_ == Role::leader) return lead_->heartbeat_due;
+  if (role_ == Role::leader) return lead_->next_tick();
   return may_campaign() || leader_ != kNobody ? election_deadline_ : kNever;
 }
 
@@ -58,15 +78,9 @@ void Core::step(const Message& m) {
   // The terms of a pre-vote and of its grant are hypothetical (9.6).
   const bool hypothetical = m.type == MessageType::pre_vote || (m.type == MessageType::pre_vote_reply && !m.refused);
   if (m.term > term() && !hypothetical) become_follower(m.term, kNobody);
-  dispatch(m);
-}
-
-void Core::dispatch(const Message& m) {
   switch (m.type) {
     case MessageType::append:
       return on_append(m);
-    case MessageType::append_reply:
-      return on_append_reply(m);
     case MessageType::vote:
     case MessageType::pre_vote:
       return on_vote_request(m);
@@ -76,7 +90,9 @@ void Core::dispatch(const Message& m) {
     case MessageType::snapshot:
       return on_snapshot_chunk(m);
     case MessageType::snapshot_reply:
-      return on_snapshot_reply(m);
+    case MessageType::append_reply:
+      if (lead_) lead_->on_reply(m);
+      return;
     case MessageType::timeout_now:
       if (role_ == Role::follower && may_campaign()) begin_election(true);
       return;
@@ -86,59 +102,21 @@ void Core::dispatch(const Message& m) {
 // A server that was cut off can have a greater term than the working leader. It has to tell the leader, or it could
 // never follow again. The leader then steps down, and the next leader has a term that both accept.
 void Core::answer_older_term(const Message& m) {
-  switch (m.type) {
-    case MessageType::append:
-    case MessageType::snapshot: {
-      Message reply = message(MessageType::append_reply, m.from);
-      reply.refused = true;
-      return send(std::move(reply));
-    }
-    case MessageType::vote:
-    case MessageType::pre_vote: {
-      const bool real = m.type == MessageType::vote;
-      Message reply = message(real ? MessageType::vote_reply : MessageType::pre_vote_reply, m.from);
-      reply.refused = true;
-      return send(std::move(reply));
-    }
-    default:
-      return;
-  }
-}
-
-bool Core::is_well_formed(const Message& m) const {
-  if (m.type < MessageType::append || m.type > MessageType::timeout_now || m.term == 0) return false;
-  Term term = m.log_term;
-  Index index = m.index;
-  for (const Entry& entry : m.entries) {
-    if (entry.index != ++index || entry.term < term || entry.term > m.term || entry.term == 0) return false;
-    if (entry.kind > EntryKind::no_op) return false;
-    if (entry.kind == EntryKind::configuration && !configuration_of(entry)) return false;
-    term = entry.term;
-  }
-  return m.type != MessageType::snapshot || (m.index > 0 && is_valid(m.configuration));
-}
-
-Message Core::message(MessageType type, ServerId to) const {
-  Message m;
-  m.type = type;
-  m.from = options_.id;
-  m.to = to;
-  m.term = term();
-  m.note = note_.value;
-  m.note_term = note_.term;
-  return m;
+  const bool from_leader = m.type == MessageType::append || m.type == MessageType::snapshot;
+  if (from_leader) send(MessageType::append_reply, m.from).refused = true;
+  if (m.type == MessageType::vote) send(MessageType::vote_reply, m.from).refused = true;
+  if (m.type == MessageType::pre_vote) send(MessageType::pre_vote_reply, m.from).refused = true;
 }
 
 bool Core::has_work() const {
   if (!messages_.empty() || installed_ || hard_state_ != saved_hard_state_) return true;
   if (offered_ < log_.last_index() || applied_ < committed_) return true;
   if (!reads_.confirmed.empty() || !reads_.failed.empty() || !fault_.ok()) return true;
-  if (!lead_) return false;
-  return lead_->commit_advanced || (!lead_->reads.empty() && lead_->reads.back().round > lead_->round);
+  return lead_ && lead_->has_work();
 }
 
 Ready Core::take_ready() {
-  if (lead_) send_to_peers();
+  if (lead_ && !lead_->send_to_peers()) become_follower(term(), kNobody);
   Ready ready;
   ready.snapshot = std::exchange(installed_, std::nullopt);
   if (hard_state_ != saved_hard_state_) ready.hard_state = saved_hard_state_ = hard_state_;
@@ -156,7 +134,7 @@ Ready Core::take_ready() {
 
 void Core::persisted() {
   stable_ = offered_;
-  if (lead_) advance_commit();
+  if (lead_) lead_->persisted(stable_);
 }
 
 const Entry* Core::next_to_apply() const {
@@ -175,10 +153,7 @@ Reads Core::take_reads() { return std::exchange(reads_, {}); }
 void Core::compact(SnapshotMark snapshot, Index base) {
   ASSERT(snapshot.index <= applied_, "a snapshot holds what was applied");
   log_.compact(std::move(snapshot), base);
-  if (!lead_) return;
-  for (auto& [id, peer] : lead_->peers) {
-    if (peer.state == Progress::State::snapshot) peer.become_snapshot(log_.snapshot().index);
-  }
+  if (lead_) lead_->restart_snapshots();
 }
 
 void Core::commit_to(Index index) {
@@ -194,6 +169,219 @@ void Core::set_fault(std::string_view what) {
   if (fault_.ok()) {
     fault_ = Status(ErrorCode::corrupt, concat("raft: ", what, "; some server's disk has lost what it had promised"));
   }
+}
+
+Result<Index> Core::propose(std::string data) {
+  return is_settled() ? lead_->propose(std::move(data)) : Result<Index>(not_leading());
+}
+
+Result<Index> Core::propose_configuration(const Configuration& to) {
+  return is_settled() ? lead_->propose_configuration(to) : Result<Index>(not_leading());
+}
+
+Status Core::read(uint64_t context) { return is_settled() ? lead_->read(context) : not_leading(); }
+
+Status Core::transfer_leadership(ServerId to) { return is_settled() ? lead_->transfer_leadership(to) : not_leading(); }
+
+int64_t Core::quorum_note() const { return lead_ ? lead_->quorum_note(note_.term == term() ? note_.value : 0) : 0; }
+
+// ---- elections: pre-vote, vote, and which requests a server ignores (3.4, 4.2.3, 9.6)
+
+// A server still campaigns while the entry that removes it is not committed: it may be the only electable server that
+// has this entry (4.2.2). Once it knows that the removal is committed, it does not campaign.
+bool Core::may_campaign() const {
+  if (is_voter(configuration(), options_.id)) return true;
+  const Index changed = log_.configuration_index();
+  return changed > committed_ && is_voter(log_.configuration_at(changed - 1), options_.id);
+}
+
+// 4.2.3 and check-quorum: while a leader is in contact, an election could only disturb it.
+bool Core::has_leader_contact() const {
+  if (role_ == Role::leader) return true;
+  return leader_ != kNobody && now_ < last_contact_ + options_.election_us;
+}
+
+bool Core::ignores_election(const Message& m) const { return is_blank() || (!m.transfer && has_leader_contact()); }
+
+void Core::reset_election_timer() {
+  const auto spread = static_cast<uint64_t>(options_.election_us);
+  election_deadline_ = now_ + options_.election_us + static_cast<Micros>(random_.below(spread));
+}
+
+void Core::become_follower(Term term, ServerId leader) {
+  if (lead_) lead_->fail_reads();
+  if (term > hard_state_.term) incoming_.reset();
+  if (term > hard_state_.term) hard_state_ = HardState{term, kNobody};
+  lead_.reset();
+  if (role_ != Role::follower) reset_election_timer();
+  role_ = Role::follower;
+  leader_ = leader;
+}
+
+void Core::begin_pre_vote() {
+  role_ = Role::pre_candidate;
+  leader_ = kNobody;
+  reset_election_timer();
+  ask_for_votes(MessageType::pre_vote, term() + 1, false);
+}
+
+void Core::begin_election(bool transfer) {
+  role_ = Role::candidate;
+  leader_ = kNobody;
+  incoming_.reset();
+  hard_state_ = HardState{term() + 1, options_.id};
+  reset_election_timer();
+  ask_for_votes(MessageType::vote, term(), transfer);
+}
+
+void Core::ask_for_votes(MessageType type, Term term, bool transfer) {
+  granted_ = {options_.id};
+  refused_.clear();
+  for (const ServerId voter : configuration().voters) {
+    if (voter == options_.id) continue;
+    Message& m = send(type, voter);
+    m.term = term;
+    m.index = log_.last_index();
+    m.log_term = log_.last_term();
+    m.transfer = transfer;
+  }
+  count_ballot();
+}
+
+void Core::on_vote_request(const Message& m) {
+  const bool real = m.type == MessageType::vote;
+  const bool free = real ? hard_state_.vote == kNobody && leader_ == kNobody : m.term > term();
+  // 3.6.1: a server that lacks an entry that may be committed must not lead.
+  const bool up_to_date = std::tie(m.log_term, m.index) >= std::make_tuple(log_.last_term(), log_.last_index());
+  const bool again = real && hard_state_.vote == m.from;
+  Message& reply = send(real ? MessageType::vote_reply : MessageType::pre_vote_reply, m.from);
+  reply.refused = !(up_to_date && (free || again));
+  if (!reply.refused && real) {
+    hard_state_.vote = m.from;
+    reset_election_timer();
+  }
+  if (!reply.refused && !real) reply.term = m.term;
+}
+
+void Core::on_vote_reply(const Message& m) {
+  const bool real = m.type == MessageType::vote_reply;
+  if (role_ != (real ? Role::candidate : Role::pre_candidate)) return;
+  if (!real && !m.refused && m.term != term() + 1) return;  // the answer to an older pre-vote
+  auto& answers = m.refused ? refused_ : granted_;
+  const auto known = [&](const std::vector<ServerId>& ids) {
+    return std::find(ids.begin(), ids.end(), m.from) != ids.end();
+  };
+  if (known(granted_) || known(refused_)) return;
+  answers.push_back(m.from);
+  count_ballot();
+}
+
+void Core::count_ballot() {
+  switch (count_votes(configuration().voters, granted_, refused_)) {
+    case Ballot::pending:
+      return;
+    case Ballot::lost:
+      return become_follower(term(), kNobody);
+    case Ballot::won:
+      if (role_ != Role::candidate) return begin_election(false);
+      role_ = Role::leader;
+      leader_ = options_.id;
+      lead_.emplace(options_, term(), log_, stable_, committed_, messages_, reads_, now_);
+  }
+}
+
+// ---- a follower: its leader's appends and snapshots (3.5, chapter 5)
+
+void Core::follow(const Message& m) {
+  if (role_ == Role::leader) return set_fault("two servers lead one term");
+  if (role_ != Role::follower || leader_ != m.from) become_follower(term(), m.from);
+  last_contact_ = now_;
+  reset_election_timer();
+}
+
+void Core::on_append(const Message& m) {
+  follow(m);
+  if (!fault_.ok()) return;
+  snapshot_allowed_ = m.snapshot_due;
+  // Entries that are committed here are in every later leader's log (3.6.3), so they match without a comparison.
+  if (m.index < committed_) return acknowledge(m, committed_);
+  if (!log_.matches(m.index, m.log_term)) return refuse_append(m);
+  if (!store_entries(m)) return;
+  const Index last = m.index + m.entries.size();
+  commit_to(std::min(m.commit, last));
+  acknowledge(m, last);
+}
+
+// Keeps entries that agree with the message, so that a late append removes nothing.
+bool Core::store_entries(const Message& m) {
+  for (const Entry& entry : m.entries) {
+    if (log_.matches(entry.index, entry.term)) continue;
+    if (entry.index <= log_.last_index()) {
+      if (entry.index <= committed_) {
+        set_fault("the leader contradicts a committed entry");
+        return false;
+      }
+      log_.truncate(entry.index);
+      stable_ = std::min(stable_, entry.index - 1);
+      offered_ = std::min(offered_, entry.index - 1);
+    }
+    log_.append(entry);
+  }
+  return true;
+}
+
+void Core::refuse_append(const Message& m) {
+  Message& reply = send(MessageType::append_reply, m.from);
+  reply.refused = true;
+  reply.index = m.index;
+  reply.round = m.round;
+  reply.hint = log_.last_agreement(m.index, m.log_term);
+  reply.log_term = log_.term_at(reply.hint).value_or(0);
+}
+
+void Core::acknowledge(const Message& m, Index match) {
+  Message& reply = send(MessageType::append_reply, m.from);
+  reply.index = match;
+  reply.round = m.round;
+}
+
+bool Core::ask_for_snapshot() {
+  const Index due = log_.snapshot().index + 1;
+  const bool allowed = role_ == Role::follower && snapshot_allowed_ == due;
+  snapshot_due_ = allowed ? 0 : due;
+  return allowed;
+}
+
+void Core::on_snapshot_chunk(const Message& m) {
+  follow(m);
+  if (!fault_.ok()) return;
+  if (m.index <= committed_) return acknowledge(m, committed_);
+  if (log_.matches(m.index, m.log_term)) {  // the entries are here already, and are now known to be committed
+    commit_to(m.index);
+    return acknowledge(m, m.index);
+  }
+  const bool continues =
+      incoming_ && incoming_->from == m.from && incoming_->term == m.term && incoming_->snapshot.index == m.index;
+  if (!continues) incoming_ = IncomingSnapshot{m.from, m.term, Snapshot{m.index, m.log_term, m.configuration, {}}};
+  std::string& data = incoming_->snapshot.data;
+  const bool fits = m.offset == data.size() && m.chunk.size() <= options_.limits.snapshot_bytes_max - data.size();
+  if (fits) data += m.chunk;
+  if (fits && m.last_chunk) {
+    install(std::move(incoming_->snapshot));
+    return acknowledge(m, log_.snapshot().index);
+  }
+  Message& reply = send(MessageType::snapshot_reply, m.from);
+  reply.index = m.index;
+  reply.offset = data.size();
+  reply.round = m.round;
+}
+
+void Core::install(Snapshot snapshot) {
+  ASSERT(snapshot.index > committed_, "a snapshot never takes the state back");
+  incoming_.reset();
+  log_ = EntryLog(SnapshotMark{snapshot.index, snapshot.term, snapshot.configuration});
+  stable_ = offered_ = committed_ = applied_ = snapshot.index;
+  installed_ = std::move(snapshot);
 }
 
 }  // namespace chainring::raft

@@ -45,6 +45,7 @@ struct Replica::State {
   [[nodiscard]] uint64_t unsaved_entries() const;
   [[nodiscard]] bool log_reaches(uint64_t bytes) const;
   [[nodiscard]] bool snapshot_is_due() const;
+  [[nodiscard]] bool sending_snapshot() const { return core->leadership() && core->leadership()->sending_snapshot(); }
   [[nodiscard]] bool snapshot_is_overdue() const;
   [[nodiscard]] bool must_defer_snapshot();
   void report_leadership();
@@ -191,7 +192,7 @@ Status Replica::State::fill_chunks(std::vector<Message>& batch) {
     m.chunk = outgoing->data.substr(offset, options.limits.snapshot_chunk_bytes);
     m.last_chunk = offset + m.chunk.size() == outgoing->data.size();
   }
-  if (!core->sending_snapshot()) outgoing.reset();
+  if (!sending_snapshot()) outgoing.reset();
   return {};
 }
 
@@ -234,7 +235,7 @@ bool Replica::State::must_defer_snapshot() {
   const Micros settles_for = leads ? std::max(options.election_us, options.leads_at_least_us) : options.election_us;
   if (leads != reported.leading || (leadership_changed_at && now < *leadership_changed_at + settles_for)) return true;
   if (!leads) return !core->ask_for_snapshot();
-  if (core->handing_over() || !core->can_spare(options.id)) return true;
+  if (core->leadership()->handing_over() || !core->leadership()->can_spare(options.id)) return true;
   const ServerId next = choose_stand_in(*core, options.id, tried_successors);
   if (next == kNobody) return false;
   if (core->transfer_leadership(next).ok()) tried_successors.push_back(next);
@@ -244,7 +245,7 @@ bool Replica::State::must_defer_snapshot() {
 // Half as many entries as a snapshot covers stay in memory, so that a peer that is slightly behind needs no snapshot.
 Status Replica::State::compact() {
   if (!snapshot_is_due()) return {};
-  if (!snapshot_is_overdue() && (core->sending_snapshot() || must_defer_snapshot())) return {};
+  if (!snapshot_is_overdue() && (sending_snapshot() || must_defer_snapshot())) return {};
   const Index index = core->applied();
   const EntryLog& entries = core->log();
   const bool by_bytes = log_reaches(log_bytes_due(snapshot_turn_of(core->configuration(), options.id)));

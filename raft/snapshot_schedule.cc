@@ -37,9 +37,10 @@ ServerId choose_stand_in(const Core& core, ServerId leader, std::span<const Serv
   const auto below = std::find_if(others.begin(), others.end(), [&](ServerId voter) { return voter <= leader; });
   std::rotate(others.begin(), below, others.end());
   std::erase(others, leader);
+  const Leader* const lead = core.leadership();
   const auto found = std::find_if(others.begin(), others.end(), [&](ServerId voter) {
     const bool in_vain = std::find(tried.begin(), tried.end(), voter) != tried.end();
-    return !in_vain && core.can_stand_in(voter) && core.progress(voter)->match >= core.committed();
+    return !in_vain && lead != nullptr && lead->can_stand_in(voter) && lead->progress(voter)->match >= core.committed();
   });
   return found == others.end() ? kNobody : *found;
 }

@@ -11,7 +11,7 @@ add_library(raft_core_group STATIC core_group.cc)
 target_link_libraries(raft_core_group PUBLIC chainring_raft)
 
 chainring_test(raft_test LINK raft_core_group sim_disk ${RAPIDCHECK}
-  SOURCES core_test.cc storage/write_ahead_log_test.cc storage/log_twin_test.cc paper_test.cc quorum_test.cc replica_snapshot_test.cc
-          replica_test.cc transcript.cc transcript_test.cc)
+  SOURCES core_test.cc paper_test.cc quorum_test.cc replica_snapshot_test.cc replica_test.cc transcript.cc
+          transcript_test.cc storage/log_twin_test.cc storage/write_ahead_log_test.cc)
 set_source_files_properties(transcript_test.cc PROPERTIES COMPILE_DEFINITIONS
   "CHAINRING_RAFT_TESTDATA=\"${CMAKE_CURRENT_SOURCE_DIR}/testdata\"")

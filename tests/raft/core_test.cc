@@ -365,8 +365,8 @@ TEST_CASE("Core.ask_for_snapshot: of two followers that ask at once, the second 
   pass_turns();
   CHECK(writing == 2);
   CHECK_FALSE(group[1].has_caught_up(2));
-  CHECK_FALSE(group[1].can_spare(1));
-  CHECK_FALSE(group[1].can_spare(3));
+  CHECK_FALSE(group[1].leadership()->can_spare(1));
+  CHECK_FALSE(group[1].leadership()->can_spare(3));
   group.compact(2, 0);
   writing = kNobody;
   pass_turns();

@@ -222,7 +222,7 @@ TEST_CASE("choose_stand_in: not one that writes a long snapshot") {
     group.deliver(5);
     group.deliver(1);
   }
-  CHECK(group[1].can_spare(1));
+  CHECK(group[1].leadership()->can_spare(1));
   CHECK(choose_stand_in(group[1], 1, {}) == 4);
 }
 

@@ -118,7 +118,7 @@ std::string Simulation::describe() const {
     for (const ServerId learner : core->configuration().learners) append_text(out, ' ', learner);
     append_text(out, " since ", core->log().configuration_index(), '\n');
     for (const auto& peer : servers_) {
-      const Progress* progress = core->progress(peer->id);
+      const Progress* progress = core->leadership() ? core->leadership()->progress(peer->id) : nullptr;
       if (progress == nullptr) continue;
       constexpr std::array<std::string_view, 3> kStates = {"probe", "replicate", "snapshot"};
       append_text(out, "    feeds ", peer->id, ": ", kStates[static_cast<size_t>(progress->state)], " match ",

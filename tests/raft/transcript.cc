@@ -234,7 +234,7 @@ class Interpreter {
     append_text(out_, id, ": ", show(core.role()), " term ", core.term(), " log ", core.log().base() + 1, "..",
                 core.log().last_index(), " committed ", core.committed(), " ", show(core.configuration()));
     for (const auto& [peer, role] : roles_) {
-      const Progress* progress = core.progress(peer);
+      const Progress* progress = core.leadership() ? core.leadership()->progress(peer) : nullptr;
       if (progress == nullptr) continue;
       constexpr std::array<std::string_view, 3> kStates = {"probe", "replicate", "snapshot"};
       append_text(out_, "; ", peer, " ", kStates[static_cast<size_t>(progress->state)], " ", progress->match);
