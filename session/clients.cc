@@ -1,95 +1,513 @@
 #include "session/clients.h"
 
-#include <utility>
-
+#include "protocol/command/differences.h"
+#include "protocol/wire/frame.h"
+#include "session/client/limits.h"
 #include "session/commands/commands.h"
-#include "session/session.h"
-#include "session/session_metrics.h"
+#include "session/commands/debug_commands.h"
+#include "session/commands/transactions.h"
+#include "session/peer/handshake.h"
+#include "session/version.h"
 
 namespace chainring::session {
+namespace {
 
-struct Clients::State {
-  Session session;
-};
+using protocol::CommandId;
+using protocol::CommandSpec;
+using protocol::RequestParser;
+
+constexpr size_t kKeptScratchBytesMax = 1024 * 1024;
+
+// Whether this is a request that a web page can make a browser send to a port that does not speak HTTP.
+bool is_http(std::string_view name) {
+  return equals_ignoring_case(name, "post") || equals_ignoring_case(name, "host:");
+}
+
+// Whether the command runs at once, even after MULTI.
+bool acts_at_once(CommandId id) {
+  return id == CommandId::exec || id == CommandId::discard || id == CommandId::multi || id == CommandId::watch ||
+         id == CommandId::quit || id == CommandId::reset;
+}
+
+// In RESP2 a client that listens cannot tell replies from messages, so it may send little else.
+bool may_run_while_listening(CommandId id) {
+  return changes_subscriptions(protocol::command(id)) || id == CommandId::ping || id == CommandId::quit ||
+         id == CommandId::reset;
+}
+
+// The error that the request gets instead of being executed; empty for none.
+std::string refusal(const Environment& env, const Client& client, const CommandSpec* command,
+                    std::span<const std::string_view> args) {
+  if (command == nullptr) return protocol::unknown_command(args);
+  const bool cluster_disabled = !env.speaks_cluster && command->has(protocol::kClusterOnly) && args.size() > 1;
+  const bool is_container = command->has(protocol::kContainer);
+  if (is_container && args.size() > 1 && !cluster_disabled) return protocol::unknown_command(args);
+  if (!cluster_disabled && !protocol::arity_fits(*command, args.size())) {
+    return protocol::errors::wrong_arity(command->name);
+  }
+  const bool needs_auth = !command->has(protocol::kNoAuth);
+  if (needs_auth && !client.login.authenticated && env.password_needed()) return std::string(protocol::errors::kNoAuth);
+  if (!env.speaks_cluster && command->has(protocol::kClusterOnly)) {
+    return "ERR This instance has cluster support disabled";
+  }
+  if (client.listens && client.options.resp == protocol::RespVersion::resp2 && !may_run_while_listening(command->id)) {
+    return concat("ERR Can't execute '", command->name,
+                  "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
+  }
+  if (command->id == CommandId::peer) return "ERR PEER must be the first request of a connection";
+  return {};
+}
+
+HandlerTable make_table() {
+  HandlerTable table{};
+  add_acl_commands(table);
+  add_debug_commands(table);
+  add_observing_commands(table);
+  add_connection_commands(table);
+  add_client_commands(table);
+  add_tracking_commands(table);
+  add_server_commands(table);
+  add_transaction_commands(table);
+  return table;
+}
+
+}  // namespace
+
+Handler find_handler(protocol::CommandId id) {
+  static const HandlerTable table = make_table();
+  return table[static_cast<size_t>(id)];
+}
 
 Clients::Clients(Settings& settings, Transport& transport, Random& random, Log& log, Backend& backend, RoleFacts facts)
-    : state_(new State{Session(settings, transport, random, log, backend, std::move(facts))}) {}
+    : env_{settings, transport, log, backend, now_, facts.mode == "cluster"},
+      random_(random),
+      facts_(std::move(facts)),
+      port_(static_cast<uint16_t>(settings.number(Setting::port))),
+      latency_events_(std::make_unique<LatencyEvents>(env_)),
+      connections_(std::make_unique<Connections>(env_, *latency_events_, facts_.client_ids_from)),
+      limits_(std::make_unique<Limits>(env_, *connections_)),
+      logins_(std::make_unique<Logins>(env_, *connections_)),
+      monitors_(std::make_unique<Monitors>(env_, *connections_)),
+      slow_log_(std::make_unique<SlowLog>(env_, *connections_, facts_.client_ids_from)),
+      subscriptions_(std::make_unique<Subscriptions>(env_, *connections_)),
+      tracking_(std::make_unique<Tracking>(*connections_, *subscriptions_)),
+      blocked_(std::make_unique<BlockedClients>(env_, *connections_)),
+      pauses_(std::make_unique<Pauses>(env_, *connections_)),
+      overrides_(std::make_unique<SettingOverrides>()),
+      sleepers_(std::make_unique<Sleepers>(env_, *connections_)),
+      transactions_(std::make_unique<Transactions>(
+          env_, *connections_, *tracking_,
+          [this](const Client& client, auto args) { return run(client.id, args, client.options.resp); })) {}
 
 Clients::~Clients() = default;
 
-void Clients::accepted(ConnId conn, Now now) { state_->session.accepted(conn, now); }
-bool Clients::owns(ConnId conn) const { return state_->session.owns(conn); }
-Clients::Outcome Clients::on_event(const NetEvent& event, Now now) { return state_->session.on_event(event, now); }
-std::span<const std::string> Clients::peer_args() const { return state_->session.peer_args(); }
-std::string* Clients::reply_output(Ticket ticket) { return state_->session.reply_output(ticket); }
-void Clients::complete_in_output(Ticket ticket, std::string& out, size_t begin) {
-  state_->session.complete_in_output(ticket, out, begin);
-}
-void Clients::complete(Ticket ticket, std::string_view reply) { state_->session.complete(ticket, reply); }
+// ---- connections ------------------------------------------------------------------------------------------------
 
-void Clients::push(ClientId client, std::string_view bytes) { state_->session.push(client, bytes); }
-bool Clients::has(ClientId client) const { return state_->session.has(client); }
-bool Clients::try_again(ClientId client) { return state_->session.try_again(client); }
-std::optional<protocol::Listeners> Clients::take_listener_changes() { return state_->session.take_listener_changes(); }
-protocol::Listeners Clients::listeners() const { return state_->session.subscriptions().all(); }
-void Clients::listeners_known(uint64_t version) { state_->session.listeners_known(version); }
-int64_t Clients::deliver(const protocol::Published& published) { return state_->session.deliver(published); }
-void Clients::note_slow(Ticket ticket, std::span<const std::string_view> args, Micros duration,
-                        std::string_view server) {
-  state_->session.note_slow(ticket, args, duration, server);
+bool Clients::owns(ConnId conn) const { return connections_->on(conn) != nullptr; }
+bool Clients::has(ClientId client) const { return connections_->find(client) != nullptr; }
+size_t Clients::count() const { return connections_->by_id().size(); }
+
+void Clients::accepted(ConnId conn, Now now) {
+  now_ = now;
+  if (Client* const client = limits_->accept(conn)) logins_->set_authenticated(*client, !env_.password_needed());
 }
-void Clients::note_event(std::string_view event, std::string_view of, Micros duration) {
-  state_->session.note_event(event, of, duration);
+
+Clients::Outcome Clients::on_event(const NetEvent& event, Now now) {
+  now_ = now;
+  Client* const found = connections_->on(event.conn);
+  if (found == nullptr) return Outcome::handled;
+  Client& client = *found;
+  client.active_at = now.mono;
+  auto outcome = Outcome::handled;
+  switch (event.kind) {
+    case NetEvent::Kind::input:
+      if (client.state.watched_for_end) blocked_->watch_for_end(client);
+      if (!client.state.stalled) outcome = serve(client);
+      break;
+    case NetEvent::Kind::ended:
+      client.state.ended = true;
+      if (client.state.watched_for_end) connections_->kill(client);
+      if (!client.state.stalled) outcome = serve(client);
+      break;
+    case NetEvent::Kind::drained:
+      connections_->on_drained(client);
+      break;
+    case NetEvent::Kind::closed:
+      forget(client);
+      break;
+    case NetEvent::Kind::accepted:
+    case NetEvent::Kind::connected:
+      break;
+  }
+  while (Client* const dead = connections_->close_next_dead()) forget(*dead);
+  return outcome;
 }
-void Clients::invalidate(const protocol::Invalidated& invalidated) { state_->session.invalidate(invalidated); }
-void Clients::script_ran(Ticket ticket, const protocol::ScriptRan& ran) { state_->session.script_ran(ticket, ran); }
-void Clients::distrust(Ticket ticket) { state_->session.tracking().distrust(ticket.client, ticket.position); }
-void Clients::forget_keys(const std::function<bool(std::string_view key)>& gone) { state_->session.forget_keys(gone); }
-size_t Clients::tracked_keys() const { return state_->session.tracking().keys(); }
-bool Clients::is_next(Ticket ticket) const { return state_->session.is_next(ticket); }
-void Clients::flush(Now now) { state_->session.flush(now); }
-Micros Clients::next_tick() const { return state_->session.next_tick(); }
-void Clients::hold(ClientId client, HoldReason reason) {
-  if (Client* const found = state_->session.find(client)) state_->session.hold(*found, reason);
+
+// Answers the first request of a peer by a nonce. The peer's second request has to prove that it knows the secret.
+// Until then it is a client beyond maxclients, which has a second to finish.
+Clients::Verdict Clients::shake_hands(Client& client, std::span<const std::string_view> args) {
+  const bool is_second = client.peer_words != nullptr;
+  peer_args_ = is_second ? std::move(*client.peer_words) : std::vector<std::string>();
+  if (is_second || !parse_peer_request(args).ok()) {
+    peer_args_.insert(peer_args_.end(), args.begin() + (is_second ? 1 : 0), args.end());
+    --connections_->counters().connections;
+    return Verdict::peer;
+  }
+  const std::string nonce = draw_nonce(PeerSecrets(env_.settings), random_);
+  client.peer_words = std::make_unique<std::vector<std::string>>(args.begin(), args.end());
+  client.peer_words->push_back(nonce);
+  limits_->withdraw(client);
+  connections_->answer(client, peer_challenge(nonce));
+  return Verdict::executed;
 }
-void Clients::release(ClientId client, HoldReason reason) {
-  if (Client* const found = state_->session.find(client)) state_->session.release(*found, reason);
+
+void Clients::forget(Client& client) {
+  const ClientId id = client.id;
+  limits_->withdraw(client);
+  monitors_->remove(id);
+  blocked_->forget(id);
+  tracking_->stop(client);
+  subscriptions_->forget(client);
+  connections_->erase(client);
+  env_.backend.client_gone(id);
 }
-bool Clients::is_held(ClientId client, HoldReason reason) const {
-  const Client* const found = state_->session.find(client);
-  return found != nullptr && found->holds.has(reason);
+
+void Clients::close_all() {
+  for (Client* client : connections_->oldest_first()) {
+    env_.transport.close_after_flush(client->conn);
+    forget(*client);
+  }
 }
-void Clients::close_all() { state_->session.close_all(); }
-void Clients::end_by(Micros latest) { state_->session.end_by(latest); }
-size_t Clients::count() const { return state_->session.client_count(); }
-Status Clients::health(Now now) const { return state_->session.health(now); }
-const ProcessFigures* Clients::figures() const { return state_->session.facts().figures; }
-void Clients::begin_turn(Now now) { state_->session.begin_turn(now); }
-void Clients::metrics(Now now, MetricsWriter& out) const { write_metrics(state_->session, now, out); }
-void Clients::set_port(uint16_t port) { state_->session.set_port(port); }
+
+// What has come is executed and answered, as if every client had closed its sending side behind it.
+void Clients::wind_up() {
+  if (now_.mono >= end_by_) {
+    end_by_ = kNever;
+    return close_all();
+  }
+  if (std::exchange(winding_up_, true)) return;
+  for (Client* client : connections_->oldest_first()) {
+    env_.transport.set_reading(client->conn, false);
+    if (client->holds.has(HoldReason::pause)) {  // what CLIENT PAUSE holds back has not begun
+      connections_->close_after_replies(*client);
+      connections_->remove_if_done(*client);
+    } else if (!client->state.stalled) {
+      static_cast<void>(serve(*client));
+    }
+  }
+}
+
+// ---- requests ---------------------------------------------------------------------------------------------------
+
+// Returns the requests at the front of `input`: a batch, or else one, or none.
+std::span<const ParsedRequest> Clients::parse(Client& client, std::string_view input) {
+  batch_.clear();
+  for (std::string_view rest = input; client.login.authenticated;) {  // others have lower limits
+    if (!batch_.add(rest, client.options.db)) break;
+  }
+  if (!batch_.requests().empty()) {
+    env_.backend.look_ahead(batch_.requests());
+    return batch_.requests();
+  }
+  const RequestParser::State state = client.parser.parse(input);
+  if (state == RequestParser::State::ready) {
+    const auto args = client.parser.args();
+    unbatched_ = {input.substr(0, client.parser.size()), args, args.empty() ? nullptr : protocol::find_command(args)};
+    return {&unbatched_, 1};
+  }
+  if (state == RequestParser::State::need_more) {
+    if (client.state.ended || winding_up_) connections_->close_after_replies(client);
+  } else if (client.parser.too_big()) {
+    limits_->close_for_its_query(client);
+  } else {
+    connections_->close_after_replies(client);
+    connections_->answer_error(client, concat("ERR ", client.parser.error()));
+  }
+  return {};
+}
+
+Clients::Outcome Clients::serve(Client& client) {
+  const std::string_view input = env_.transport.input(client.conn);
+  connections_->recent().input_buffer.see(input.size(), now_.mono);
+  client.memory.output_bytes = env_.transport.unsent(client.conn);
+  client.share.begin(turn_);
+  auto verdict = Verdict::executed;
+  size_t taken = 0;
+  std::span<const ParsedRequest> parsed;  // the next requests; those of a held client are parsed again
+  while (verdict == Verdict::executed) {
+    if (!client.state.stalled) connections_->hold_for_backlog(client);
+    if (client.state.dead || client.state.closing || client.state.stalled) break;
+    if (parsed.empty() || !client.login.authenticated) parsed = parse(client, input.substr(taken));
+    if (parsed.empty()) break;
+    if (client.share.used_up()) {
+      client.parser.next();
+      connections_->hold(client, HoldReason::turn);
+      waiting_for_turn_.push_back(client.id);
+      break;
+    }
+    const ParsedRequest& request = parsed.front();
+    parsed = parsed.subspan(1);
+    const size_t size = request.bytes.size();
+    client.share.add_request(size);
+    if (!request.args.empty()) verdict = execute(client, request);
+    client.parser.next();
+    if (verdict != Verdict::postponed) taken += size;
+  }
+  connections_->counters().net_input_bytes += taken;
+  if (taken > 0) env_.transport.consume(client.conn, taken);
+  connections_->account(client);
+  connections_->remove_if_done(client);
+  if (verdict != Verdict::peer) return Outcome::handled;
+  env_.transport.allow_half_close(client.conn, false);
+  forget(client);
+  return Outcome::became_peer;
+}
+
+Clients::Verdict Clients::execute(Client& client, const ParsedRequest& request) {
+  const CommandSpec* const command = request.command;
+  const auto args = request.args;
+  if (client.peer_words != nullptr) return shake_hands(client, args);
+  if (!client.state.asked) {
+    client.state.asked = true;
+    if (command != nullptr && command->id == CommandId::peer) return shake_hands(client, args);
+    if (!limits_->admit(client)) return Verdict::executed;
+  }
+  if (command == nullptr && is_http(args[0])) {
+    env_.log.stranger_warning(concat("closed ", env_.transport.peer_name(client.conn),
+                                     ": it speaks HTTP, as a browser does that a page has sent here"));
+    connections_->kill(client);
+    return Verdict::executed;
+  }
+  const std::string error = refusal(env_, client, command, args);
+  if (error.empty() && pauses_->holds(client, *command, args)) {
+    connections_->hold(client, HoldReason::pause);
+    return Verdict::postponed;
+  }
+  if (error.empty() && command->id == CommandId::wait && !client.transaction.open() && client.replies.pending() > 0) {
+    connections_->hold(client, HoldReason::order);  // it counts the members that the earlier writes have reached
+    return Verdict::postponed;
+  }
+  client.options.skip_this = std::exchange(client.options.skip_next, false);
+  if (error.empty()) {
+    connections_->set_running(command->id);
+    dispatch(client, request);
+    connections_->set_running(CommandId::count_);
+  } else {
+    if (command != nullptr) ++connections_->counters().rejected[static_cast<size_t>(command->id)];
+    connections_->answer_error(client, Transactions::fail(client, command, error));
+  }
+  return Verdict::executed;
+}
+
+void Clients::dispatch(Client& client, const ParsedRequest& request) {
+  const CommandSpec& command = *request.command;
+  const auto args = request.args;
+  client.last_command = &command;
+  ++connections_->counters().commands;
+  ++connections_->counters().calls[static_cast<size_t>(command.id)];
+  if (monitors_->active()) monitors_->show(command, args, client.options.db, env_.transport.peer_name(client.conn));
+  if (command.id == CommandId::exec) return transactions_->exec(client);
+  if (client.transaction.open() && !acts_at_once(command.id)) return transactions_->queue(client, command, args);
+  if (changes_subscriptions(command) && find_handler(command.id) == nullptr) {  // its confirmation waits
+    return subscriptions_->subscribe(client, command, args);
+  }
+  if (command.id == CommandId::client_tracking) return client_tracking(*this, client, args);
+  if (command.id == CommandId::debug && args.size() == 3) {
+    if (equals_ignoring_case(args[1], "sleep")) return sleepers_->add(client, args[2]);
+    if (equals_ignoring_case(args[1], "object")) {
+      return ask_backend(client, {{}, describe_value(args[2]), &protocol::command(CommandId::eval_ro)});
+    }
+  }
+  const bool gathered = env_.backend.gathers(command.id);
+  const Handler handler = gathered ? nullptr : find_handler(command.id);
+  if (handler == nullptr) {
+    ask_backend(client, request);
+    // What takes long is noted by the Backend, which holds the client meanwhile.
+    const bool backend_notes = env_.backend.notes_all_requests() && !gathered;
+    if (backend_notes || (!gathered && client.holds.any() && !client.awaited)) return;
+    return slow_log_->note_answered_at_once(client.id, args);
+  }
+  scratch_.clear();
+  protocol::ReplyWriter reply(scratch_, client.options.resp);
+  CommandContext call{*this, client, args, reply};
+  handler(call);
+  connections_->answer(client, scratch_);
+  if (scratch_.capacity() > kKeptScratchBytesMax) scratch_ = {};
+  slow_log_->note_answered_at_once(client.id, args);
+}
+
+void Clients::ask_backend(Client& client, const ParsedRequest& request) {
+  const CommandSpec& command = *request.command;
+  const auto args = request.args;
+  std::string_view bytes = request.bytes;
+  if (!bytes.starts_with('*')) {
+    scratch_.clear();
+    protocol::append_request(scratch_, args);
+    bytes = scratch_;
+  }
+  if (command.id == CommandId::watch) return transactions_->watch(client, command, args, bytes);
+  if (command.has(protocol::kBlocking)) {
+    if (const auto call = protocol::parse_blocking(command, args)) return blocked_->block(client, command, args, *call);
+  }
+  ClientRequest asked = connections_->request_of(client, connections_->open_position(client), command, args, bytes);
+  asked.names_client = tracking_->tracks(client.id);
+  asked.tracks = asked.names_client && tracking_->track_request(asked.ticket, command, args);
+  asked.key_hash = request.key_hash;
+  asked.slot = request.slot;
+  connections_->ask(client, asked);
+}
+
+std::string* Clients::reply_output(Ticket ticket) {
+  const Client* const client = connections_->find(ticket.client);
+  const bool leaves = client != nullptr && !client->state.dead && !client->awaited &&
+                      client->replies.is_first(ticket.position) && client->replies.waiting_count() == 0;
+  return leaves ? env_.transport.output(client->conn) : nullptr;
+}
+
+void Clients::complete_in_output(Ticket ticket, std::string& out, size_t begin) {
+  Client& client = *connections_->find(ticket.client);
+  const std::string_view reply = std::string_view(out).substr(begin);
+  if (tracking_->clients() > 0) return tracking_->complete(client, ticket.position, reply, &out);
+  connections_->complete(client, ticket.position, reply, &out);
+}
+
+void Clients::complete(Ticket ticket, std::string_view reply) {
+  Client* const client = connections_->find_alive(ticket.client);
+  if (client == nullptr) return;
+  if (client->awaited && client->awaited->position == ticket.position) {
+    if (client->awaited->what == Awaited::For::blocking) return blocked_->on_reply(*client, reply);
+    if (client->awaited->what == Awaited::For::redirect) return tracking_->on_found(*client, reply);
+    return transactions_->on_reply(*client, reply);
+  }
+  if (tracking_->clients() > 0) return tracking_->complete(*client, ticket.position, reply);
+  connections_->complete(*client, ticket.position, reply);
+}
+
+void Clients::push(ClientId client, std::string_view bytes) { connections_->push(client, bytes); }
+
+bool Clients::is_next(Ticket ticket) const {
+  const Client* const client = connections_->find(ticket.client);
+  return client == nullptr || client->replies.is_first(ticket.position);
+}
+
+void Clients::script_ran(Ticket ticket, const protocol::ScriptRan& ran) {
+  monitors_->show_script(ran);
+  tracking_->script_read(ticket, ran);
+}
 
 std::string Clients::run(ClientId caller, std::span<const std::string_view> args, protocol::RespVersion resp) {
-  return state_->session.run_for(caller, args, resp);
+  const CommandSpec* const command = protocol::find_command(args);
+  const Handler handler = command == nullptr ? nullptr : find_handler(command->id);
+  ASSERT(handler != nullptr, "it is one of the session's own commands");
+  std::string text;
+  protocol::ReplyWriter reply(text, resp);
+  Client elsewhere(0, kNoConn, now_.mono);
+  Client* const here = connections_->find(caller);
+  CommandContext call{*this, here == nullptr ? elsewhere : *here, args, reply};
+  handler(call);
+  return text;
 }
 
-void Clients::keep_monitored(bool keep) { state_->session.keep_monitored(keep); }
-SettingForAll Clients::set_for_all(std::span<const std::string_view> args) {
-  return split_setting(state_->session, args);
+// ---- holds and turns ------------------------------------------------------------------------------------------------
+
+void Clients::hold(ClientId client, HoldReason reason) {
+  if (Client* const found = connections_->find(client)) connections_->hold(*found, reason);
 }
-void Clients::follow(const protocol::Shared& said) { state_->session.follow(said); }
-bool Clients::pause_holds(const protocol::CommandSpec& command, std::span<const std::string_view> args) const {
-  return state_->session.pause_holds(command, args);
+
+void Clients::release(ClientId client, HoldReason reason) {
+  if (Client* const found = connections_->find(client)) connections_->release(*found, reason);
 }
-std::vector<protocol::Redirected> Clients::take_redirected() { return state_->session.take_redirected(); }
-bool Clients::tell_redirected(const protocol::Redirected& redirected) {
-  return state_->session.tell_redirected(redirected);
+
+bool Clients::is_held(ClientId client, HoldReason reason) const {
+  const Client* const found = connections_->find(client);
+  return found != nullptr && found->holds.has(reason);
 }
-void Clients::redirect_is_broken(const protocol::Redirected& redirected) {
-  state_->session.redirect_is_broken(redirected.reader, redirected.told);
+
+// Clients that have used up their share of the last turn go on at the end of this one, after the others.
+void Clients::begin_turn(Now now) {
+  now_ = now;
+  connections_->counters().longest_turn = std::max(connections_->counters().longest_turn, now.worked);
+  if (now.worked >= kMicrosPerMilli) latency_events_->note("execution", {}, now.worked);
+  ++turn_;
+  for (const ClientId id : std::exchange(waiting_for_turn_, {})) {
+    if (Client* const client = connections_->find(id)) connections_->release(*client, HoldReason::turn);
+  }
 }
-std::string Clients::take_monitored() { return state_->session.take_monitored(); }
-void Clients::show_monitored(std::string_view lines) { state_->session.show_monitored(lines); }
-bool Clients::any_monitors() const { return state_->session.any_monitors(); }
-bool Clients::shows_commands() const { return state_->session.shows_commands(); }
+
+void Clients::resume_all() {
+  for (const ClientId id : connections_->take_resuming()) {
+    Client* client = connections_->find(id);
+    if (client == nullptr) continue;
+    while (!client->state.dead && client->awaited && client->awaited->reply) transactions_->continue_exec(*client);
+    client->state.resuming = false;
+    if (client->state.dead || client->state.closing || client->holds.any()) continue;
+    client->state.stalled = false;
+    const Outcome outcome = serve(*client);
+    ASSERT(outcome == Outcome::handled, "nobody is held back before its first request");
+    if (!client->state.stalled && !client->state.dead && !client->state.closing)
+      env_.transport.set_reading(client->conn, true);
+  }
+}
+
+void Clients::flush(Now now) {
+  now_ = now;
+  connections_->recent().sample(connections_->counters(), now.mono);
+  pauses_->tick();
+  logins_->tick();
+  if (end_by_ != kNever) wind_up();
+  if (winding_up_) {  // for all that wait the time is up
+    for (const Client* client : connections_->oldest_first()) blocked_->unblock(client->id, false);
+  }
+  blocked_->tick();
+  sleepers_->tick(*slow_log_);
+  resume_all();
+  limits_->check_timeouts();
+  limits_->evict_clients();
+  while (Client* const dead = connections_->close_next_dead()) forget(*dead);
+}
+
+Micros Clients::next_tick() const {
+  if (!waiting_for_turn_.empty() || (end_by_ != kNever && !winding_up_)) return 0;
+  return std::min({connections_->next_tick(), limits_->next_tick(subscriptions_->clients() > 0), pauses_->next_tick(),
+                   logins_->next_tick(), blocked_->next_tick(), sleepers_->next_tick(), end_by_});
+}
+
+// ---- settings and figures ---------------------------------------------------------------------------------------
+
+void Clients::follow(const protocol::Shared& shared) {
+  if (overrides_->apply(shared.settings, env_.settings, env_.log)) settings_changed();
+  if (std::exchange(resets_, shared.resets) != shared.resets) reset_statistics();
+  pauses_->apply(shared);
+}
+
+void Clients::settings_changed() {
+  for (const auto& [id, client] : connections_->by_id())
+    logins_->set_authenticated(*client, client->login.authenticated);
+  env_.backend.settings_changed();
+  if (facts_.settings_changed) facts_.settings_changed(env_.settings);
+}
+
+void Clients::reset_statistics() {
+  connections_->counters() = {};
+  env_.backend.reset_stats();
+}
+
+void Clients::metrics(Now now, MetricsWriter& out) const {
+  out.value(Metric::build_info, 1, {kChainringVersion, facts_.role_name, env_.settings.text(Setting::name)});
+  out.value(Metric::wire_version, protocol::kWireVersion);
+  out.seconds(Metric::uptime, now.mono - facts_.started_at);
+  out.seconds(Metric::longest_turn, connections_->counters().longest_turn);
+  if (facts_.figures != nullptr) {
+    out.seconds(Metric::process_cpu, facts_.figures->cpu_user, {"user"});
+    out.seconds(Metric::process_cpu, facts_.figures->cpu_system, {"system"});
+    out.value(Metric::process_memory, static_cast<uint64_t>(facts_.figures->rss_bytes));
+    out.value(Metric::open_files, facts_.figures->open_files);
+    out.value(Metric::open_files_max, facts_.figures->open_files_max);
+  }
+  out.value(Metric::clients, count());
+  out.value(Metric::clients_max, static_cast<uint64_t>(env_.settings.number(Setting::maxclients)));
+  out.value(Metric::client_memory, connections_->client_memory());
+  connections_->counters().write_metrics(out);
+}
 
 }  // namespace chainring::session

@@ -1,24 +1,17 @@
-// One client's connection, as the session keeps it.
-// Thread-safety: none; owned by the Session.
+// One client's connection.
+// Thread-safety: none; owned by the Connections.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
 #include <memory>
-#include <optional>
-#include <string>
 #include <vector>
 
-#include "base/time.h"
-#include "base/world/transport.h"
-#include "protocol/command/command.h"
 #include "protocol/resp.h"
 #include "session/client/arrivals.h"
+#include "session/client/backend.h"
+#include "session/client/holds.h"
 #include "session/client/reply_queue.h"
-#include "session/client/tracking.h"
 #include "session/client/transaction.h"
 #include "session/client/turn_share.h"
-#include "session/clients.h"
 
 namespace chainring::session {
 
@@ -26,11 +19,10 @@ namespace chainring::session {
 struct Awaited {
   uint64_t position = 0;  // the reply's position in the client's order
   enum class For : uint8_t { watch, exec, wide, blocking, redirect } what = For::exec;  // wide: see next_wide()
-  Place keys_place = 0;              // for watch: where the watched keys are
-  size_t keys = 0;                   // for watch: how many keys
-  bool spans = false;                // for watch: they are at several places
-  std::optional<std::string> reply;  // for exec and wide: the reply, once it has come
-  Tracking::Mode mode;               // for redirect: how it will track, when the client that is told instead is found
+  Place keys_place = 0;                   // for watch: where the watched keys are
+  size_t keys = 0;                        // for watch: how many keys
+  bool spans = false;                     // for watch: they are at several places
+  std::optional<std::string> reply = {};  // for exec and wide: the reply, once it has come
 
   [[nodiscard]] HoldReason reason() const {
     return what == For::blocking ? HoldReason::blocked : HoldReason::execution;
@@ -49,45 +41,54 @@ struct Client {
   uint64_t forgot_all_at = UINT64_MAX;  // of these, when it was last told to forget all that it has cached
   Arrivals arrivals;
 
-  // Set by the client; RESET takes most of it back.
-  protocol::RespVersion resp = protocol::RespVersion::resp2;
-  uint8_t db = 0;
-  bool authenticated = false;
-  bool no_evict = false;
-  bool no_touch = false;
-  bool readonly = false;     // READONLY
-  bool monitors = false;     // MONITOR
-  bool replies_off = false;  // CLIENT REPLY OFF
-  bool skip_this = false;    // CLIENT REPLY SKIP came before this request,
-  bool skip_next = false;    // or is this request
-  std::string name;
-  std::string library;
-  std::string library_version;
-
-  // Of a peer that is in its handshake: the words of its first request, and the nonce that it was sent.
-  std::unique_ptr<std::vector<std::string>> peer_words;
-
   Holds holds;
   TurnShare share;
   Transaction transaction;
   std::optional<Awaited> awaited;
   WrittenPlaces written;
+  bool listens = false;  // to a channel or pattern; kept by the Subscriptions
 
-  // The state of the connection.
-  bool admitted = false;            // counts against maxclients; false for a client that came while the table was full
-  bool asked = false;               // its first request has come
-  bool ended = false;               // has closed its sending side
-  bool closing = false;             // takes no more requests and closes when its replies have left
-  bool dead = false;                // will be removed as soon as no caller works with it
-  bool watched_for_end = false;     // it waits in a blocking command, and is read only to see whether it closes
-  bool stalled = false;             // nothing is read or executed: from its first hold until it is resumed
-  bool resuming = false;            // is in the list of clients that will be resumed
-  size_t output_bytes = 0;          // unsent, as last seen
-  size_t counted_bytes = 0;         // its part of the memory counted for all clients
-  Micros over_soft_since = kNever;  // when its unread replies rose above the soft limit
-  const Micros created_at;          // monotonic
-  Micros login_by = kNever;         // closed then, unless it has logged in
-  uint32_t failed_logins = 0;       // since it last logged in
+  struct Options {  // set by the client, and taken back by RESET
+    protocol::RespVersion resp = protocol::RespVersion::resp2;
+    uint8_t db = 0;
+    bool no_evict = false;
+    bool no_touch = false;
+    bool readonly = false;     // READONLY
+    bool replies_off = false;  // CLIENT REPLY OFF
+    bool skip_this = false;    // CLIENT REPLY SKIP came before this request,
+    bool skip_next = false;    // or is this request
+    std::string name;
+  } options;
+
+  struct {
+    bool admitted = false;         // counts against maxclients; false for a client that came while the table was full
+    bool asked = false;            // its first request has come
+    bool ended = false;            // has closed its sending side
+    bool closing = false;          // takes no more requests and closes when its replies have left
+    bool dead = false;             // will be removed as soon as no caller works with it
+    bool watched_for_end = false;  // it waits in a blocking command, and is read only to see whether it closes
+    bool stalled = false;          // nothing is read or executed: from its first hold until it is resumed
+    bool resuming = false;         // is in the list of clients that will be resumed
+  } state;
+
+  struct {
+    size_t output_bytes = 0;          // unsent, as last seen
+    size_t counted_bytes = 0;         // its part of the memory counted for all clients
+    Micros over_soft_since = kNever;  // when its unread replies rose above the soft limit
+  } memory;
+
+  struct {
+    bool authenticated = false;
+    Micros deadline = kNever;  // closed then, unless it has logged in
+    uint32_t failures = 0;     // since it last logged in
+  } login;
+  // Of a peer that is in its handshake: the words of its first request, and the nonce that it was sent.
+  std::unique_ptr<std::vector<std::string>> peer_words;
+
+  // For CLIENT LIST and timeouts. Times are monotonic.
+  std::string library;
+  std::string library_version;
+  const Micros created_at;
   Micros active_at;
   const protocol::CommandSpec* last_command = nullptr;
 };

@@ -1,19 +1,38 @@
-// Limits that several files of the Session share.
+// The limits on clients, as Redis has them: their number, their memory together, long requests, idle time.
+//
+// Thread-safety: none. What the constructor gets is not owned and outlives it.
 #pragma once
 
-#include <cstddef>
-
-#include "base/time.h"
+#include "session/client/backend.h"
 
 namespace chainring::session {
 
-// While a client leaves so many bytes of replies unread, none of its requests are executed, whatever
-// client-output-buffer-limit allows.
-inline constexpr size_t kOutputBytesSoftMax = size_t{32} * 1024 * 1024;
+class Limits {
+ public:
+  Limits(const Environment& env, Connections& connections) : env_(env), connections_(connections) {}
 
-// While a password is needed, a client that has not logged in is closed when it leaves so many bytes of replies unread,
-// and after this time. kUnauthenticatedLimits bounds its requests.
-inline constexpr size_t kOutputBeforeLoginMax = size_t{16} * 1024;
-inline constexpr Micros kLoginTimeout = 60 * kMicrosPerSecond;
+  // Makes a client of a new connection, or refuses it and returns nullptr.
+  [[nodiscard]] Client* accept(ConnId conn);
+  // At the client's first request: whether it may stay. If not, it has been answered.
+  [[nodiscard]] bool admit(Client& client);
+  void withdraw(Client& client);  // it counts against maxclients no more
+  // An error while clients are refused because there are too many.
+  [[nodiscard]] Status health(Now now) const;
+  void close_for_its_query(Client& client);
+  // Call both once in a turn.
+  void check_timeouts();
+  void evict_clients();
+  [[nodiscard]] Micros next_tick(bool any_subscribers) const;
+
+ private:
+  [[nodiscard]] std::string_view turn_away();  // counts a refusal, and returns its error
+  [[nodiscard]] size_t clients_max() const { return static_cast<size_t>(env_.settings.number(Setting::maxclients)); }
+
+  const Environment env_;
+  Connections& connections_;
+  size_t admitted_ = 0;
+  Micros full_until_ = 0;
+  Micros check_at_ = 0;  // next check of idle times and of soft limits
+};
 
 }  // namespace chainring::session

@@ -7,7 +7,6 @@
 #include "base/shared_bytes.h"
 #include "base/text.h"
 #include "protocol/resp.h"
-#include "session/shared/pause.h"
 
 namespace chainring::session {
 namespace {
@@ -56,7 +55,6 @@ void Transaction::queue(const protocol::CommandSpec& command, std::span<const st
   if (own) ++own_;
   if (place) add_place(*place, spans);
   writes_ = writes_ || protocol::may_write(command);
-  waits_for_pause_ = waits_for_pause_ || session::waits_for_pause(command);
   runs_scripts_ = runs_scripts_ || protocol::runs_script(command);
 }
 
@@ -103,15 +101,14 @@ std::string Transaction::take_payload(uint8_t db, int64_t databases) {
 
 std::string Transaction::merge(std::string_view reply, const Run& run) const {
   std::optional<std::string_view> theirs = elements_of(reply, commands_.size() - own_);
-  if (!theirs) return std::string(reply);
-  if (own_ == 0) return std::string(reply);
+  if (!theirs || own_ == 0) return std::string(reply);
   std::string merged = concat('*', commands_.size(), "\r\n");
   std::string_view rest = std::string_view(bytes_).substr(head_bytes_);
   protocol::RequestParser parser;
   for (const Command& command : commands_) {
     if (command.own) {
       ASSERT(parser.parse(rest) == protocol::RequestParser::State::ready, "only whole requests are queued");
-      run(*command.spec, parser.args(), merged);
+      merged += run(*command.spec, parser.args());
       parser.next();
     } else {
       const std::optional<std::string_view> one = protocol::take_reply(*theirs);

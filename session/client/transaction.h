@@ -8,8 +8,7 @@
 // Thread-safety: none; owned by its Client. Limits: protocol/wire/transaction.h.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
+#include <algorithm>
 #include <functional>
 #include <optional>
 #include <span>
@@ -19,7 +18,7 @@
 
 #include "protocol/command/command.h"
 #include "protocol/wire/transaction.h"
-#include "session/clients.h"
+#include "session/client/place.h"
 
 namespace chainring::session {
 
@@ -59,7 +58,9 @@ class Transaction {
   [[nodiscard]] size_t count() const { return commands_.size(); }
   [[nodiscard]] size_t bytes() const { return bytes_.size() - head_bytes_; }
   [[nodiscard]] bool writes() const { return writes_; }
-  [[nodiscard]] bool waits_for_pause() const { return waits_for_pause_; }  // see session/shared/pause.h
+  [[nodiscard]] bool any_command(bool (*fits)(const protocol::CommandSpec&)) const {
+    return std::ranges::any_of(commands_, [fits](const Command& command) { return fits(*command.spec); });
+  }
   [[nodiscard]] bool runs_scripts() const { return runs_scripts_; }
   // Whether the session answers some of the commands, and whether a request to the cluster is needed at all.
   [[nodiscard]] bool has_own() const { return own_ > 0; }
@@ -74,9 +75,8 @@ class Transaction {
   [[nodiscard]] std::string take_payload(uint8_t db, int64_t databases);
 
   // Combines the reply. The place's reply is an array of the replies to the commands that are not own. For each own
-  // command `run` appends its reply to `out`. When `reply` is no such array, it is the answer to the whole transaction.
-  using Run = std::function<void(const protocol::CommandSpec& command, std::span<const std::string_view> args,
-                                 std::string& out)>;
+  // command `run` returns its reply. When `reply` is no such array, it is the answer to the whole transaction.
+  using Run = std::function<std::string(const protocol::CommandSpec& command, std::span<const std::string_view> args)>;
   [[nodiscard]] std::string merge(std::string_view reply, const Run& run) const;
 
   // ---- WATCH
@@ -98,7 +98,6 @@ class Transaction {
   bool open_ = false;
   bool failed_ = false;
   bool writes_ = false;
-  bool waits_for_pause_ = false;
   bool watch_lost_ = false;
   bool spans_ = false;
   std::optional<Place> place_;

@@ -2,21 +2,14 @@
 
 #include <openssl/evp.h>
 
-#include <array>
-#include <string>
-
 #include "base/check.h"
-#include "base/text.h"
 #include "protocol/command/command_docs.h"
 #include "session/commands/commands.h"
-#include "session/session.h"
 
 namespace chainring::session {
 namespace {
 
 using protocol::CommandId;
-
-constexpr std::string_view kUser = "default";
 
 std::string sha256_of(std::string_view text) {
   constexpr std::string_view kHex = "0123456789abcdef";
@@ -29,23 +22,23 @@ std::string sha256_of(std::string_view text) {
   return hex;
 }
 
-void whoami(CommandContext& call) { call.reply.bulk(kUser); }
+void whoami(CommandContext& call) { call.reply.bulk(kDefaultUser); }
 
 void name_users(CommandContext& call) {
   call.reply.array(1);
-  call.reply.bulk(kUser);
+  call.reply.bulk(kDefaultUser);
 }
 
 void list_users(CommandContext& call) {
-  const std::string_view password = call.session.settings().text(Setting::requirepass);
+  const std::string_view password = call.clients.env().settings.text(Setting::requirepass);
   call.reply.array(1);
-  call.reply.bulk(
-      concat("user ", kUser, " on ", password.empty() ? "nopass" : concat('#', sha256_of(password)), " ~* &* +@all"));
+  call.reply.bulk(concat("user ", kDefaultUser, " on ", password.empty() ? "nopass" : concat('#', sha256_of(password)),
+                         " ~* &* +@all"));
 }
 
 void getuser(CommandContext& call) {
-  if (call.args[2] != kUser) return call.reply.null();
-  const std::string_view password = call.session.settings().text(Setting::requirepass);
+  if (call.args[2] != kDefaultUser) return call.reply.null();
+  const std::string_view password = call.clients.env().settings.text(Setting::requirepass);
   call.reply.map(6);
   call.reply.bulk("flags");
   call.reply.set(password.empty() ? 2 : 1);

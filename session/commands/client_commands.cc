@@ -1,18 +1,16 @@
 // CLIENT and its subcommands.
 #include <algorithm>
-#include <optional>
-#include <string>
 
-#include "base/text.h"
 #include "session/commands/commands.h"
-#include "session/commands/names.h"
-#include "session/shared/pause.h"
 
 namespace chainring::session {
 namespace {
 
 using protocol::CommandId;
 using protocol::errors::kSyntax;
+
+// Names are kept for as long as the client is connected.
+constexpr size_t kClientNameBytesMax = 1024;
 
 // Redis knows further types, but no client here has them.
 enum class ClientType { normal, pubsub, other };
@@ -26,9 +24,7 @@ std::optional<ClientType> parse_type(std::string_view text) {
   return std::nullopt;
 }
 
-ClientType type_of(Session& session, const Client& client) {
-  return session.subscriptions().any(client.id) ? ClientType::pubsub : ClientType::normal;
-}
+ClientType type_of(const Client& client) { return client.listens ? ClientType::pubsub : ClientType::normal; }
 
 std::string unknown_type(std::string_view text) { return concat("ERR Unknown client type '", text, "'"); }
 
@@ -38,28 +34,30 @@ std::optional<bool> parse_switch(std::string_view text, std::string_view on, std
   return std::nullopt;
 }
 
-std::string local_name(Session& session) { return concat(session.settings().text(Setting::bind), ':', session.port()); }
+std::string local_name(Clients& clients) {
+  return concat(clients.env().settings.text(Setting::bind), ':', clients.port());
+}
 
-std::string flags_of(Session& session, const Client& client) {
+std::string flags_of(Clients& clients, const Client& client) {
   std::string flags;
-  if (session.subscriptions().any(client.id)) flags.push_back('P');
-  if (client.monitors) flags.push_back('O');
-  if (session.is_blocked(client)) flags.push_back('b');
+  if (client.listens) flags.push_back('P');
+  if (clients.monitors().has(client.id)) flags.push_back('O');
+  if (client.holds.has(HoldReason::pause) || clients.blocked().has(client.id)) flags.push_back('b');
   if (client.transaction.open()) flags.push_back('x');
-  if (client.closing) flags.push_back('c');
-  if (const Tracking::Mode* const mode = session.tracking().mode(client.id)) {
+  if (client.state.closing) flags.push_back('c');
+  if (const Tracking::Mode* const mode = clients.tracking().mode(client.id)) {
     flags.push_back('t');
-    if (session.is_broken(*mode)) flags.push_back('R');
+    if (clients.tracking().is_broken(*mode)) flags.push_back('R');
     if (mode->broadcasts) flags.push_back('B');
   }
-  if (client.readonly) flags.push_back('r');
-  if (client.no_evict) flags.push_back('e');
-  if (client.no_touch) flags.push_back('T');
+  if (client.options.readonly) flags.push_back('r');
+  if (client.options.no_evict) flags.push_back('e');
+  if (client.options.no_touch) flags.push_back('T');
   return flags.empty() ? "N" : flags;
 }
 
-int64_t redirect_of(Session& session, const Client& client) {
-  const Tracking::Mode* const mode = session.tracking().mode(client.id);
+int64_t redirect_of(Clients& clients, const Client& client) {
+  const Tracking::Mode* const mode = clients.tracking().mode(client.id);
   return mode == nullptr ? -1 : static_cast<int64_t>(mode->redirect);
 }
 
@@ -69,25 +67,25 @@ std::string_view last_command_name(const Client& client) {
 
 // A line of CLIENT LIST. The session sees connections and no file descriptors, so fd is -1, as Redis has it for clients
 // without a socket.
-void append_description(Session& session, const Client& client, std::string& out) {
+void append_description(Clients& clients, const Client& client, std::string& out) {
   using Kind = protocol::ChannelKind;
-  const auto listens = [&](Kind kind) { return session.subscriptions().count(client.id, kind); };
-  Transport& transport = session.transport();
-  const Micros now = session.now().mono;
+  const auto listens = [&](Kind kind) { return clients.subscriptions().count(client.id, kind); };
+  Transport& transport = clients.env().transport;
+  const Micros now = clients.env().now.mono;
   const size_t input_bytes = transport.input(client.conn).size();
   const size_t unsent_bytes = transport.unsent(client.conn);
   const size_t waiting_bytes = client.replies.waiting_bytes();
   const int64_t queued = client.transaction.open() ? static_cast<int64_t>(client.transaction.count()) : -1;
-  append_text(out, "id=", client.id, " addr=", transport.peer_name(client.conn), " laddr=", local_name(session),
-              " fd=-1 name=", client.name, " age=", (now - client.created_at) / kMicrosPerSecond,
-              " idle=", (now - client.active_at) / kMicrosPerSecond, " flags=", flags_of(session, client),
-              " db=", client.db, " sub=", listens(Kind::channel), " psub=", listens(Kind::pattern),
+  append_text(out, "id=", client.id, " addr=", transport.peer_name(client.conn), " laddr=", local_name(clients),
+              " fd=-1 name=", client.options.name, " age=", (now - client.created_at) / kMicrosPerSecond,
+              " idle=", (now - client.active_at) / kMicrosPerSecond, " flags=", flags_of(clients, client),
+              " db=", client.options.db, " sub=", listens(Kind::channel), " psub=", listens(Kind::pattern),
               " ssub=", listens(Kind::shard), " multi=", queued, " watch=", client.transaction.watched(),
               " qbuf=", input_bytes, " qbuf-free=0 argv-mem=0 multi-mem=", client.transaction.bytes(),
               " rbs=0 rbp=0 obl=", unsent_bytes, " oll=", client.replies.waiting_count(), " omem=", waiting_bytes,
-              " tot-mem=", session.memory_of(client), " events=", client.stalled ? "" : "r",
+              " tot-mem=", clients.connections().memory_of(client), " events=", client.state.stalled ? "" : "r",
               unsent_bytes > 0 ? "w" : "", " cmd=", last_command_name(client),
-              " user=default redir=", redirect_of(session, client), " resp=", static_cast<int>(client.resp),
+              " user=default redir=", redirect_of(clients, client), " resp=", static_cast<int>(client.options.resp),
               " lib-name=", client.library, " lib-ver=", client.library_version);
   // Only then, so never in CLIENT INFO: some libraries refuse a field there that they do not know.
   if (client.holds.any()) append_text(out, " held=", client.holds.names());
@@ -97,14 +95,14 @@ void append_description(Session& session, const Client& client, std::string& out
 void id(CommandContext& call) { call.reply.id(call.client.id); }
 
 void getname(CommandContext& call) {
-  if (call.client.name.empty()) return call.reply.null();
-  call.reply.bulk(call.client.name);
+  if (call.client.options.name.empty()) return call.reply.null();
+  call.reply.bulk(call.client.options.name);
 }
 
 void setname(CommandContext& call) {
   const std::string error = client_name_error("Client names", call.args[2]);
   if (!error.empty()) return call.reply.error(error);
-  call.client.name.assign(call.args[2]);
+  call.client.options.name.assign(call.args[2]);
   call.reply.ok();
 }
 
@@ -121,14 +119,14 @@ void setinfo(CommandContext& call) {
 
 void client_info(CommandContext& call) {
   std::string text;
-  append_description(call.session, call.client, text);
+  append_description(call.clients, call.client, text);
   call.reply.verbatim(text);
 }
 
 void list_all(CommandContext& call, std::optional<ClientType> type = std::nullopt) {
   std::string text;
-  for (const Client* client : call.session.clients()) {
-    if (!type || *type == type_of(call.session, *client)) append_description(call.session, *client, text);
+  for (const Client* client : call.clients.connections().oldest_first()) {
+    if (!type || *type == type_of(*client)) append_description(call.clients, *client, text);
   }
   call.reply.verbatim(text);
 }
@@ -138,8 +136,8 @@ void list_by_id(CommandContext& call) {
   for (const std::string_view arg : call.args.subspan(3)) {
     const auto wanted = parse_int(arg);
     if (!wanted) return call.reply.error("ERR Invalid client ID");
-    const Client* client = call.session.find(static_cast<ClientId>(*wanted));
-    if (client != nullptr) append_description(call.session, *client, text);
+    const Client* client = call.clients.connections().find(static_cast<ClientId>(*wanted));
+    if (client != nullptr) append_description(call.clients, *client, text);
   }
   call.reply.verbatim(text);
 }
@@ -177,7 +175,7 @@ std::string add_to_filter(KillFilter& filter, std::string_view option, std::stri
   } else if (equals_ignoring_case(option, "laddr")) {
     filter.local_address = value;
   } else if (equals_ignoring_case(option, "user")) {
-    if (value != "default") return concat("ERR No such user '", value, "'");  // every client is the default user
+    if (value != kDefaultUser) return concat("ERR No such user '", value, "'");  // every client is the default user
   } else if (equals_ignoring_case(option, "skipme")) {
     const auto skip = parse_switch(value, "yes", "no");
     if (!skip) return std::string(kSyntax);
@@ -189,23 +187,23 @@ std::string add_to_filter(KillFilter& filter, std::string_view option, std::stri
 }
 
 bool fits(CommandContext& call, const KillFilter& filter, const Client& client) {
-  if (client.closing || client.dead) return false;
+  if (client.state.closing || client.state.dead) return false;
   if (filter.skip_me && &client == &call.client) return false;
   if (filter.id && *filter.id != client.id) return false;
-  if (filter.type && *filter.type != type_of(call.session, client)) return false;
-  if (filter.address && *filter.address != call.session.transport().peer_name(client.conn)) return false;
-  return !filter.local_address || *filter.local_address == local_name(call.session);
+  if (filter.type && *filter.type != type_of(client)) return false;
+  if (filter.address && *filter.address != call.clients.env().transport.peer_name(client.conn)) return false;
+  return !filter.local_address || *filter.local_address == local_name(call.clients);
 }
 
 int64_t kill_fitting(CommandContext& call, const KillFilter& filter) {
   int64_t killed = 0;
-  for (Client* client : call.session.clients()) {
+  for (Client* client : call.clients.connections().oldest_first()) {
     if (!fits(call, filter, *client)) continue;
     ++killed;
     if (client == &call.client) {
-      call.session.close_after_replies(*client);
+      call.clients.connections().close_after_replies(*client);
     } else {
-      call.session.kill(*client);
+      call.clients.connections().kill(*client);
     }
   }
   return killed;
@@ -227,29 +225,23 @@ void kill(CommandContext& call) {
   call.reply.integer(kill_fitting(call, filter));
 }
 
-void no_evict(CommandContext& call) {
+template <bool Client::Options::* kOption>
+void set_switch(CommandContext& call) {
   const auto on = parse_switch(call.args[2], "on", "off");
   if (!on) return call.reply.error(kSyntax);
-  call.client.no_evict = *on;
-  call.reply.ok();
-}
-
-void no_touch(CommandContext& call) {
-  const auto on = parse_switch(call.args[2], "on", "off");
-  if (!on) return call.reply.error(kSyntax);
-  call.client.no_touch = *on;
+  call.client.options.*kOption = *on;
   call.reply.ok();
 }
 
 void reply_mode(CommandContext& call) {
   Client& client = call.client;
   if (equals_ignoring_case(call.args[2], "on")) {
-    client.replies_off = client.skip_this = false;
+    client.options.replies_off = client.options.skip_this = false;
     call.reply.ok();
   } else if (equals_ignoring_case(call.args[2], "off")) {
-    client.replies_off = true;
+    client.options.replies_off = true;
   } else if (equals_ignoring_case(call.args[2], "skip")) {
-    client.skip_next = !client.replies_off;
+    client.options.skip_next = !client.options.replies_off;
   } else {
     call.reply.error(kSyntax);
   }
@@ -258,12 +250,12 @@ void reply_mode(CommandContext& call) {
 void pause(CommandContext& call) {
   const Result<PauseRequest> asked = parse_pause(call.args);
   if (!asked.ok()) return call.reply.error(asked.status().message());
-  call.session.pause(call.session.now().mono + asked->length * kMicrosPerMilli, asked->all);
+  call.clients.pauses().pause(*asked);
   call.reply.ok();
 }
 
 void unpause(CommandContext& call) {
-  call.session.unpause();
+  call.clients.pauses().unpause();
   call.reply.ok();
 }
 
@@ -276,10 +268,16 @@ void unblock(CommandContext& call) {
   if (!by_error) return call.reply.error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
   const auto id = parse_int(call.args[2]);
   if (!id) return call.reply.error(protocol::errors::kNotInteger);
-  call.reply.integer(call.session.unblock(static_cast<ClientId>(*id), *by_error) ? 1 : 0);
+  call.reply.integer(call.clients.blocked().unblock(static_cast<ClientId>(*id), *by_error) ? 1 : 0);
 }
 
 }  // namespace
+
+std::string client_name_error(std::string_view what, std::string_view name) {
+  if (name.size() > kClientNameBytesMax) return concat("ERR ", what, " cannot be longer than 1024 bytes.");
+  if (std::all_of(name.begin(), name.end(), [](char c) { return c >= '!' && c <= '~'; })) return {};
+  return concat("ERR ", what, " cannot contain spaces, newlines or special characters.");
+}
 
 void add_client_commands(HandlerTable& table) {
   set_handler(table, CommandId::client_id, id);
@@ -289,8 +287,8 @@ void add_client_commands(HandlerTable& table) {
   set_handler(table, CommandId::client_info, client_info);
   set_handler(table, CommandId::client_list, list);
   set_handler(table, CommandId::client_kill, kill);
-  set_handler(table, CommandId::client_no_evict, no_evict);
-  set_handler(table, CommandId::client_no_touch, no_touch);
+  set_handler(table, CommandId::client_no_evict, set_switch<&Client::Options::no_evict>);
+  set_handler(table, CommandId::client_no_touch, set_switch<&Client::Options::no_touch>);
   set_handler(table, CommandId::client_reply, reply_mode);
   set_handler(table, CommandId::client_pause, pause);
   set_handler(table, CommandId::client_unpause, unpause);

@@ -2,20 +2,22 @@
 // explicitly.
 #pragma once
 
-#include <array>
-#include <span>
-#include <string>
-#include <string_view>
-
-#include "protocol/command/command.h"
-#include "protocol/reply.h"
-#include "session/session.h"
+#include "base/text.h"
+#include "session/client/connections.h"
+#include "session/clients.h"
+#include "session/features/blocked_clients.h"
+#include "session/features/logins.h"
+#include "session/features/monitors.h"
+#include "session/features/slow_log.h"
+#include "session/features/tracking.h"
+#include "session/shared/pause.h"
+#include "session/shared/setting_overrides.h"
 
 namespace chainring::session {
 
 // One execution of a command. The arity has been checked. A handler writes one reply, or nothing (CLIENT REPLY).
 struct CommandContext {
-  Session& session;
+  Clients& clients;
   Client& client;
   std::span<const std::string_view> args;
   protocol::ReplyWriter& reply;
@@ -28,11 +30,9 @@ using Handler = void (*)(CommandContext&);
 using HandlerTable = std::array<Handler, protocol::kCommandCount>;
 void add_acl_commands(HandlerTable& table);          // ACL WHOAMI LIST ...
 void add_debug_commands(HandlerTable& table);        // DEBUG
-void add_observing_commands(HandlerTable& table);    // MONITOR SLOWLOG
-void add_latency_commands(HandlerTable& table);      // LATENCY ...
+void add_observing_commands(HandlerTable& table);    // MONITOR SLOWLOG LATENCY
 void add_connection_commands(HandlerTable& table);   // HELLO AUTH PING SELECT ...
 void add_client_commands(HandlerTable& table);       // CLIENT ...
-void add_pubsub_commands(HandlerTable& table);       // UNSUBSCRIBE PUNSUBSCRIBE SUNSUBSCRIBE
 void add_tracking_commands(HandlerTable& table);     // CLIENT CACHING GETREDIR TRACKINGINFO
 void add_server_commands(HandlerTable& table);       // CONFIG INFO TIME ROLE WAIT COMMAND ...
 void add_transaction_commands(HandlerTable& table);  // MULTI DISCARD UNWATCH
@@ -41,13 +41,16 @@ inline void set_handler(HandlerTable& table, protocol::CommandId id, Handler han
   table[static_cast<size_t>(id)] = handler;
 }
 
-// See Clients::set_for_all().
-[[nodiscard]] SettingForAll split_setting(Session& session, std::span<const std::string_view> args);
+// CLIENT TRACKING. It has no Handler, since its reply may come later.
+void client_tracking(Clients& clients, Client& client, std::span<const std::string_view> args);
+// The error to answer for a name, or empty when the name is allowed. Names stand between spaces in CLIENT LIST, so they
+// are printable ASCII without the space. An empty name means none. `what` begins the error: "Client names", "LIB-NAME".
+[[nodiscard]] std::string client_name_error(std::string_view what, std::string_view name);
 // The text of INFO. An empty list of sections gives Redis' default sections.
-[[nodiscard]] std::string info_text(Session& session, std::span<const std::string_view> sections);
+[[nodiscard]] std::string info_text(Clients& clients, std::span<const std::string_view> sections);
 // The reply to MEMORY STATS: the fields of Redis for which there are figures here.
-void write_memory_stats(Session& session, protocol::ReplyWriter& reply);
+void write_memory_stats(Clients& clients, protocol::ReplyWriter& reply);
 // The text of MEMORY DOCTOR.
-[[nodiscard]] std::string memory_advice(Session& session);
+[[nodiscard]] std::string memory_advice(Clients& clients);
 
 }  // namespace chainring::session

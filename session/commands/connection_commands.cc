@@ -1,12 +1,6 @@
-// HELLO, AUTH, PING, ECHO, SELECT, READONLY, READWRITE, ASKING, RESET, QUIT.
-#include <optional>
-#include <string>
-#include <utility>
+// HELLO, AUTH, PING, ECHO, SELECT, READONLY, READWRITE, ASKING, UNSUBSCRIBE, RESET, QUIT.
 
-#include "base/text.h"
 #include "session/commands/commands.h"
-#include "session/commands/names.h"
-#include "session/peer/secret.h"
 #include "session/version.h"
 
 namespace chainring::session {
@@ -17,30 +11,16 @@ using protocol::ReplyWriter;
 using protocol::RespVersion;
 
 constexpr std::string_view kWrongPassword = "WRONGPASS invalid username-password pair or user is disabled.";
-constexpr std::string_view kDefaultUser = "default";
-
-// There is one user. While no password is set, every password is accepted.
-bool password_fits(Session& session, std::string_view user, std::string_view password) {
-  if (user != kDefaultUser) return false;
-  if (!session.password_needed()) return true;
-  const std::string_view previous = session.settings().text(Setting::requirepass_previous);
-  const bool is_previous = secrets_equal(previous, password) && !previous.empty();
-  return secrets_equal(session.settings().text(Setting::requirepass), password) || is_previous;
-}
 
 void auth(CommandContext& call) {
   if (call.args.size() > 3) return call.reply.error(protocol::errors::kSyntax);
-  if (call.args.size() == 2 && !call.session.password_needed()) {
+  if (call.args.size() == 2 && !call.clients.env().password_needed()) {
     return call.reply.error(
         "ERR AUTH <password> called without any password configured for the default user. Are you sure your "
         "configuration is correct?");
   }
   const std::string_view user = call.args.size() == 3 ? call.args[1] : kDefaultUser;
-  if (!password_fits(call.session, user, call.args.back())) {
-    call.session.note_failed_login(call.client);
-    return call.reply.error(kWrongPassword);
-  }
-  call.session.set_authenticated(call.client, true);
+  if (!call.clients.logins().log_in(call.client, user, call.args.back())) return call.reply.error(kWrongPassword);
   call.reply.ok();
 }
 
@@ -81,18 +61,18 @@ Result<HelloRequest> parse_hello(std::span<const std::string_view> args) {
 }
 
 void describe_server(CommandContext& call) {
-  ReplyWriter reply(call.reply.out(), call.client.resp);  // in the RESP version that was just chosen
+  ReplyWriter reply(call.reply.out(), call.client.options.resp);  // in the RESP version that was just chosen
   reply.map(7);
   reply.bulk("server");
   reply.bulk("redis");
   reply.bulk("version");
   reply.bulk(kRedisVersion);
   reply.bulk("proto");
-  reply.integer(static_cast<int64_t>(call.client.resp));
+  reply.integer(static_cast<int64_t>(call.client.options.resp));
   reply.bulk("id");
   reply.id(call.client.id);
   reply.bulk("mode");
-  reply.bulk(call.session.speaks_cluster() ? "cluster" : "standalone");
+  reply.bulk(call.clients.env().speaks_cluster ? "cluster" : "standalone");
   reply.bulk("role");
   reply.bulk("master");
   reply.bulk("modules");
@@ -102,26 +82,22 @@ void describe_server(CommandContext& call) {
 void hello(CommandContext& call) {
   const Result<HelloRequest> hello = parse_hello(call.args);
   if (!hello.ok()) return call.reply.error(hello.status().message());
-  if (hello->login) {
-    if (!password_fits(call.session, hello->login->user, hello->login->password)) {
-      call.session.note_failed_login(call.client);
-      return call.reply.error(kWrongPassword);
-    }
-    call.session.set_authenticated(call.client, true);
+  if (hello->login && !call.clients.logins().log_in(call.client, hello->login->user, hello->login->password)) {
+    return call.reply.error(kWrongPassword);
   }
-  if (!call.client.authenticated && call.session.password_needed()) {
+  if (call.clients.connections().must_log_in(call.client)) {
     return call.reply.error(
         "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> "
         "<pass> option can be used to authenticate the client and select the RESP protocol version at the same time");
   }
-  if (hello->name) call.client.name.assign(*hello->name);
-  if (hello->version) call.client.resp = *hello->version;
+  if (hello->name) call.client.options.name.assign(*hello->name);
+  if (hello->version) call.client.options.resp = *hello->version;
   describe_server(call);
 }
 
 void ping(CommandContext& call) {
   if (call.args.size() > 2) return call.reply.error(protocol::errors::wrong_arity("ping"));
-  if (call.client.resp == RespVersion::resp2 && call.session.subscriptions().any(call.client.id)) {
+  if (call.client.options.resp == RespVersion::resp2 && call.client.listens) {
     call.reply.array(2);
     call.reply.bulk("pong");
     return call.reply.bulk(call.args.size() == 2 ? call.args[1] : std::string_view());
@@ -138,20 +114,20 @@ void select(CommandContext& call) {
   if (*index < INT32_MIN || *index > INT32_MAX) {
     return call.reply.error("ERR value is out of range, value must between -2147483648 and 2147483647");
   }
-  if (*index < 0 || *index >= call.session.settings().number(Setting::databases)) {
+  if (*index < 0 || *index >= call.clients.env().settings.number(Setting::databases)) {
     return call.reply.error(protocol::errors::kDbIndex);
   }
-  call.client.db = static_cast<uint8_t>(*index);
+  call.client.options.db = static_cast<uint8_t>(*index);
   call.reply.ok();
 }
 
 void readonly(CommandContext& call) {
-  call.client.readonly = true;
+  call.client.options.readonly = true;
   call.reply.ok();
 }
 
 void readwrite(CommandContext& call) {
-  call.client.readonly = false;
+  call.client.options.readonly = false;
   call.reply.ok();
 }
 
@@ -159,25 +135,21 @@ void readwrite(CommandContext& call) {
 // the right node.
 void asking(CommandContext& call) { call.reply.ok(); }
 
+void unsubscribe(CommandContext& call) { call.clients.subscriptions().unsubscribe(call.client, call.args, call.reply); }
+
 void reset(CommandContext& call) {
   Client& client = call.client;
-  client.resp = RespVersion::resp2;
-  client.db = 0;
-  client.no_touch = false;
-  client.no_evict = false;
-  client.readonly = false;
-  client.monitors = false;
-  client.replies_off = client.skip_this = client.skip_next = false;
-  client.name.clear();
+  client.options = {};
   client.transaction = {};
-  call.session.stop_tracking(client.id);
-  call.session.subscriptions().forget(client.id);
-  call.session.set_authenticated(client, !call.session.password_needed());
+  call.clients.monitors().remove(client.id);
+  call.clients.tracking().stop(client);
+  call.clients.subscriptions().forget(client);
+  call.clients.logins().set_authenticated(client, !call.clients.env().password_needed());
   call.reply.simple("RESET");
 }
 
 void quit(CommandContext& call) {
-  call.session.close_after_replies(call.client);
+  call.clients.connections().close_after_replies(call.client);
   call.reply.ok();
 }
 
@@ -194,6 +166,9 @@ void add_connection_commands(HandlerTable& table) {
   set_handler(table, CommandId::asking, asking);
   set_handler(table, CommandId::reset, reset);
   set_handler(table, CommandId::quit, quit);
+  for (const CommandId id : {CommandId::unsubscribe, CommandId::punsubscribe, CommandId::sunsubscribe}) {
+    set_handler(table, id, unsubscribe);
+  }
 }
 
 }  // namespace chainring::session

@@ -1,15 +1,7 @@
-// The part of DEBUG that the test suites of clients use, and that harms nobody.
+#include "session/commands/debug_commands.h"
 
-#include <array>
-#include <optional>
-#include <string>
-#include <utility>
-
-#include "base/text.h"
 #include "protocol/command/blocking.h"
-#include "protocol/resp.h"
 #include "session/commands/commands.h"
-#include "session/session.h"
 
 namespace chainring::session {
 namespace {
@@ -103,38 +95,27 @@ void debug(CommandContext& call) {
 
 void add_debug_commands(HandlerTable& table) { set_handler(table, CommandId::debug, debug); }
 
-bool Session::describe_value(Client& client, std::span<const std::string_view> args) {
-  if (args.size() != 3 || !equals_ignoring_case(args[1], "object")) return false;
-  const std::array<std::string_view, 4> script = {"EVAL_RO", kDescribeValue, "1", args[2]};
-  std::string bytes;
-  protocol::append_request(bytes, script);
-  ask_backend(client, {bytes, script, protocol::find_command(script)});
-  return true;
-}
+std::array<std::string_view, 4> describe_value(std::string_view key) { return {"EVAL_RO", kDescribeValue, "1", key}; }
 
-// DEBUG SLEEP: only this client waits.
-bool Session::delay_reply(Client& client, std::span<const std::string_view> args) {
+void Sleepers::add(Client& client, std::string_view seconds) {
   constexpr Micros kSleepMax = 3600 * kMicrosPerSecond;
-  if (args.size() != 3 || !equals_ignoring_case(args[1], "sleep")) return false;
-  const std::optional<Micros> length = protocol::parse_timeout(args[2]);
-  if (!length || (*length != kNever && *length > kSleepMax)) {
-    answer_error(client, protocol::errors::kNotFloat);
-  } else {
-    const Micros sleeps = *length == kNever ? 0 : *length;
-    sleeping_.emplace(now_.mono + sleeps, Sleeping{{client.id, open_position(client)}, sleeps, std::string(args[2])});
-  }
-  return true;
+  std::optional<Micros> length = protocol::parse_timeout(seconds);
+  if (length == kNever) length = 0;
+  if (!length || *length > kSleepMax) return connections_.answer_error(client, protocol::errors::kNotFloat);
+  const Ticket ticket{client.id, connections_.open_position(client)};
+  sleeping_.emplace(env_.now.mono + *length, Sleeping{ticket, *length, std::string(seconds)});
 }
 
-void Session::wake_sleeping() {
-  while (!sleeping_.empty() && sleeping_.begin()->first <= now_.mono) {
+void Sleepers::tick(SlowLog& slow_log) {
+  while (!sleeping_.empty() && sleeping_.begin()->first <= env_.now.mono) {
     const Sleeping woken = sleeping_.begin()->second;
     sleeping_.erase(sleeping_.begin());
-    const int64_t slow_after = settings_.number(Setting::slowlog_log_slower_than);
+    const int64_t slow_after = env_.settings.number(Setting::slowlog_log_slower_than);
     if (slow_after >= 0 && woken.length >= slow_after) {
-      note_slow(woken.ticket, std::vector<std::string_view>{"DEBUG", "SLEEP", woken.seconds}, woken.length, {});
+      slow_log.note(woken.ticket, std::vector<std::string_view>{"DEBUG", "SLEEP", woken.seconds}, woken.length, {});
     }
-    complete(woken.ticket, "+OK\r\n");
+    Client* const client = connections_.find_alive(woken.ticket.client);
+    if (client != nullptr) connections_.complete(*client, woken.ticket.position, "+OK\r\n");
   }
 }
 

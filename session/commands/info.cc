@@ -1,10 +1,7 @@
 // INFO: the fields that every role has. The Backend adds its own fields to each section.
 #include <algorithm>
-#include <array>
 #include <cstdio>
-#include <string>
 
-#include "base/text.h"
 #include "session/commands/commands.h"
 #include "session/version.h"
 
@@ -46,25 +43,25 @@ std::string seconds(Micros duration) {
   return text.data();
 }
 
-void server(Session& session, InfoWriter& out) {
+void server(Clients& clients, InfoWriter& out) {
   constexpr int64_t kSecondsPerDay = 86400;
-  const RoleFacts& facts = session.facts();
-  const Now now = session.now();
+  const RoleFacts& facts = clients.facts();
+  const Now now = clients.env().now;
   const int64_t uptime = std::max<Micros>(now.mono - facts.started_at, 0) / kMicrosPerSecond;
   out.field("redis_version", kRedisVersion);
-  out.field("redis_mode", session.speaks_cluster() ? "cluster" : "standalone");
+  out.field("redis_mode", clients.env().speaks_cluster ? "cluster" : "standalone");
   out.field("os", facts.os);
   out.field("arch_bits", 64);
   out.field("multiplexing_api", facts.multiplexing_api);
   out.field("process_id", facts.pid);
   out.field("process_supervised", "no");
   out.field("run_id", facts.run_id);
-  out.field("tcp_port", session.port());
+  out.field("tcp_port", clients.port());
   out.field("server_time_usec", now.wall * kMicrosPerMilli);
   out.field("uptime_in_seconds", uptime);
   out.field("uptime_in_days", uptime / kSecondsPerDay);
-  out.field("hz", session.settings().number(Setting::hz));
-  out.field("configured_hz", session.settings().number(Setting::hz));
+  out.field("hz", clients.env().settings.number(Setting::hz));
+  out.field("configured_hz", clients.env().settings.number(Setting::hz));
   out.field("executable", facts.executable);
   out.field("config_file", facts.config_file);
   out.field("io_threads_active", 0);
@@ -73,22 +70,26 @@ void server(Session& session, InfoWriter& out) {
   if (!facts.from_environment.empty()) out.field("chainring_from_environment", facts.from_environment);
 }
 
-void clients(Session& session, InfoWriter& out) {
-  out.field("connected_clients", static_cast<int64_t>(session.client_count()));
+void client_stats(Clients& clients, InfoWriter& out) {
+  const RecentLoad& recent = clients.connections().recent();
+  const Micros now = clients.env().now.mono;
+  size_t blocked = clients.blocked().count();
+  for (const auto& [id, client] : clients.connections().by_id()) blocked += client->holds.has(HoldReason::pause);
+  out.field("connected_clients", static_cast<int64_t>(clients.count()));
   out.field("cluster_connections", 0);
-  out.field("maxclients", session.settings().number(Setting::maxclients));
-  out.field("client_recent_max_input_buffer", static_cast<int64_t>(session.input_peak()));
-  out.field("client_recent_max_output_buffer", static_cast<int64_t>(session.output_peak()));
-  out.field("blocked_clients", static_cast<int64_t>(session.blocked_count()));
-  out.field("tracking_clients", static_cast<int64_t>(session.tracking().clients()));
+  out.field("maxclients", clients.env().settings.number(Setting::maxclients));
+  out.field("client_recent_max_input_buffer", static_cast<int64_t>(recent.input_buffer.peak(now)));
+  out.field("client_recent_max_output_buffer", static_cast<int64_t>(recent.output_buffer.peak(now)));
+  out.field("blocked_clients", static_cast<int64_t>(blocked));
+  out.field("tracking_clients", static_cast<int64_t>(clients.tracking().clients()));
   out.field("clients_in_timeout_table", 0);
 }
 
-void memory(Session& session, InfoWriter& out) {
-  const int64_t limit = session.backend().memory_limit();  // a router's is that of all nodes, as is used_memory
-  out.bytes("maxmemory", limit != 0 ? limit : session.settings().number(Setting::maxmemory));
-  out.field("maxmemory_policy", session.settings().text(Setting::maxmemory_policy));
-  out.field("mem_clients_normal", static_cast<int64_t>(session.client_memory()));
+void memory(Clients& clients, InfoWriter& out) {
+  const int64_t limit = clients.env().backend.memory_limit();  // a router's is that of all nodes, as is used_memory
+  out.bytes("maxmemory", limit != 0 ? limit : clients.env().settings.number(Setting::maxmemory));
+  out.field("maxmemory_policy", clients.env().settings.text(Setting::maxmemory_policy));
+  out.field("mem_clients_normal", static_cast<int64_t>(clients.connections().client_memory()));
   zeros(out, {"mem_clients_slaves", "mem_cluster_links", "mem_aof_buffer", "mem_replication_backlog",
               "mem_total_replication_buffers", "mem_not_counted_for_evict", "active_defrag_running",
               "lazyfree_pending_objects", "lazyfreed_objects"});
@@ -96,14 +97,14 @@ void memory(Session& session, InfoWriter& out) {
 
 // Data is not persisted, but clients and frameworks wait for loading:0. As in Redis, the last save counts from the
 // start.
-void persistence(Session& session, InfoWriter& out) {
-  const Now now = session.now();
+void persistence(Clients& clients, InfoWriter& out) {
+  const Now now = clients.env().now;
   zeros(out, {"loading", "async_loading", "current_cow_peak", "current_cow_size", "current_cow_size_age"});
   out.field("current_fork_perc", "0.00");
   zeros(out, {"current_save_keys_processed", "current_save_keys_total", "rdb_changes_since_last_save",
               "rdb_bgsave_in_progress"});
   out.field("rdb_last_save_time",
-            now.wall / kMillisPerSecond - (now.mono - session.facts().started_at) / kMicrosPerSecond);
+            now.wall / kMillisPerSecond - (now.mono - clients.facts().started_at) / kMicrosPerSecond);
   out.field("rdb_last_bgsave_status", "ok");
   out.field("rdb_last_bgsave_time_sec", -1);
   out.field("rdb_current_bgsave_time_sec", -1);
@@ -117,70 +118,55 @@ void persistence(Session& session, InfoWriter& out) {
   zeros(out, {"aof_last_cow_size", "module_fork_in_progress", "module_fork_last_cow_size"});
 }
 
-void stats(Session& session, InfoWriter& out) {
-  const Counters& counters = session.counters();
+void stats(Clients& clients, InfoWriter& out) {
+  const Counters& counters = clients.connections().counters();
+  RecentLoad& recent = clients.connections().recent();
+  recent.sample(counters, clients.env().now.mono);
   const auto count = [&](std::string_view name, uint64_t value) { out.field(name, static_cast<int64_t>(value)); };
   count("total_connections_received", counters.connections);
   count("total_commands_processed", counters.commands);
-  out.field("instantaneous_ops_per_sec", session.commands_per_second());
+  out.field("instantaneous_ops_per_sec", recent.commands.per_second());
   count("total_net_input_bytes", counters.net_input_bytes);
   count("total_net_output_bytes", counters.net_output_bytes);
   constexpr double kKilo = 1024;
-  out.field("instantaneous_input_kbps", two_decimals(static_cast<double>(session.input_per_second()) / kKilo));
-  out.field("instantaneous_output_kbps", two_decimals(static_cast<double>(session.output_per_second()) / kKilo));
+  out.field("instantaneous_input_kbps", two_decimals(static_cast<double>(recent.input.per_second()) / kKilo));
+  out.field("instantaneous_output_kbps", two_decimals(static_cast<double>(recent.output.per_second()) / kKilo));
   count("rejected_connections", counters.rejected_connections);
   count("evicted_clients", counters.evicted_clients);
   count("client_query_buffer_limit_disconnections", counters.query_limit_closed);
   count("client_output_buffer_limit_disconnections", counters.output_limit_closed);
   count("total_error_replies", counters.error_replies);
   count("acl_access_denied_auth", counters.failed_logins);
-  count("pubsub_channels", session.subscriptions().names(protocol::ChannelKind::channel));
-  count("pubsub_patterns", session.subscriptions().names(protocol::ChannelKind::pattern));
-  count("pubsubshard_channels", session.subscriptions().names(protocol::ChannelKind::shard));
-  count("tracking_total_keys", session.tracking().keys());
-  count("tracking_total_items", session.tracking().items());
-  count("tracking_total_prefixes", session.tracking().prefixes());
+  count("pubsub_channels", clients.subscriptions().names(protocol::ChannelKind::channel));
+  count("pubsub_patterns", clients.subscriptions().names(protocol::ChannelKind::pattern));
+  count("pubsubshard_channels", clients.subscriptions().names(protocol::ChannelKind::shard));
+  count("tracking_total_keys", clients.tracking().keys());
+  count("tracking_total_items", clients.tracking().items());
+  count("tracking_total_prefixes", clients.tracking().prefixes());
   out.field("expired_stale_perc", "0.00");  // keys that have expired are found by their deadlines
-  zeros(out, {"acl_access_denied_cmd",
-              "acl_access_denied_key",
-              "acl_access_denied_channel",
-              "total_net_repl_input_bytes",
-              "total_net_repl_output_bytes",
-              "sync_full",
-              "sync_partial_ok",
-              "sync_partial_err",
-              "latest_fork_usec",
-              "total_forks",
-              "migrate_cached_sockets",
-              "slave_expires_tracked_keys",
-              "active_defrag_hits",
-              "active_defrag_misses",
-              "active_defrag_key_hits",
-              "active_defrag_key_misses",
-              "total_active_defrag_time",
-              "current_active_defrag_time",
-              "total_eviction_exceeded_time",
-              "current_eviction_exceeded_time",
-              "expired_time_cap_reached_count",
-              "unexpected_error_replies",
-              "dump_payload_sanitizations",
-              "io_threaded_reads_processed",
-              "io_threaded_writes_processed"});
+  zeros(out, {"acl_access_denied_cmd", "acl_access_denied_key", "acl_access_denied_channel"});
+  zeros(out, {"total_net_repl_input_bytes", "total_net_repl_output_bytes", "sync_full", "sync_partial_ok",
+              "sync_partial_err", "latest_fork_usec", "total_forks", "migrate_cached_sockets",
+              "slave_expires_tracked_keys"});
+  zeros(out, {"active_defrag_hits", "active_defrag_misses", "active_defrag_key_hits", "active_defrag_key_misses",
+              "total_active_defrag_time", "current_active_defrag_time", "total_eviction_exceeded_time",
+              "current_eviction_exceeded_time", "expired_time_cap_reached_count", "unexpected_error_replies",
+              "dump_payload_sanitizations", "io_threaded_reads_processed", "io_threaded_writes_processed"});
 }
 
-void replication(Session& session, InfoWriter& out) {
+void replication(Clients& clients, InfoWriter& out) {
   out.field("role", "master");
-  out.field("connected_slaves", session.backend().replicas({}));
+  out.field("connected_slaves", clients.env().backend.replicas({}));
   out.field("master_failover_state", "no-failover");
-  out.field("master_replid", session.facts().run_id);
+  out.field("master_replid", clients.facts().run_id);
   out.field("master_replid2", std::string(40, '0'));
   out.field("master_repl_offset", 0);
   out.field("second_repl_offset", -1);
   zeros(out, {"repl_backlog_active", "repl_backlog_size", "repl_backlog_first_byte_offset", "repl_backlog_histlen"});
 }
 
-void cpu(Session& session, InfoWriter& out) {
-  const ProcessFigures* figures = session.facts().figures;
+void cpu(Clients& clients, InfoWriter& out) {
+  const ProcessFigures* figures = clients.facts().figures;
   if (figures == nullptr) return;
   out.field("used_cpu_sys", seconds(figures->cpu_system));
   out.field("used_cpu_user", seconds(figures->cpu_user));
@@ -190,8 +176,8 @@ void cpu(Session& session, InfoWriter& out) {
   out.field("used_cpu_user_main_thread", seconds(figures->cpu_user));
 }
 
-void command_stats(Session& session, InfoWriter& out) {
-  const Counters& counters = session.counters();
+void command_stats(Clients& clients, InfoWriter& out) {
+  const Counters& counters = clients.connections().counters();
   for (const protocol::CommandSpec& command : protocol::command_table()) {
     const auto id = static_cast<size_t>(command.id);
     const uint64_t calls = counters.calls[id];
@@ -203,15 +189,15 @@ void command_stats(Session& session, InfoWriter& out) {
   }
 }
 
-void error_stats(Session& session, InfoWriter& out) {
-  for (const auto& [code, count] : session.counters().errors()) {
+void error_stats(Clients& clients, InfoWriter& out) {
+  for (const auto& [code, count] : clients.connections().counters().errors()) {
     out.field(concat("errorstat_", code), concat("count=", count));
   }
 }
 
-void latency_stats(Session& session, InfoWriter& out) {
+void latency_stats(Clients& clients, InfoWriter& out) {
   for (const protocol::CommandSpec& command : protocol::command_table()) {
-    const LatencyHistogram* const durations = session.counters().durations_of(command.id);
+    const LatencyHistogram* const durations = clients.connections().counters().durations_of(command.id);
     if (durations == nullptr) continue;
     const auto below = [durations](double part) { return three_decimals(durations->quantile(part)); };
     out.field(concat("latency_percentiles_usec_", command.name),
@@ -219,20 +205,20 @@ void latency_stats(Session& session, InfoWriter& out) {
   }
 }
 
-void cluster(Session& session, InfoWriter& out) { out.field("cluster_enabled", session.speaks_cluster() ? 1 : 0); }
+void cluster(Clients& clients, InfoWriter& out) { out.field("cluster_enabled", clients.env().speaks_cluster ? 1 : 0); }
 
-void nothing(Session&, InfoWriter&) {}
+void nothing(Clients&, InfoWriter&) {}
 
 // The process's own memory, unless the role has written it, as a router does for its nodes.
-void add_process_memory(const Session& session, InfoWriter& out) {
-  const ProcessFigures* const figures = session.facts().figures;
+void add_process_memory(const Clients& clients, InfoWriter& out) {
+  const ProcessFigures* const figures = clients.facts().figures;
   if (figures != nullptr && !out.number("used_memory_rss")) out.process_memory(*figures);
 }
 
 // What follows from the role's figures. A router has those of its nodes: their memory, not its own. Written after the
 // role's used_memory: redis-cli --stat reads the first field whose name begins with that.
-void derived_memory(const Session& session, InfoWriter& out) {
-  add_process_memory(session, out);
+void derived_memory(const Clients& clients, InfoWriter& out) {
+  add_process_memory(clients, out);
   for (const std::string_view name : {"number_of_cached_scripts", "number_of_functions", "number_of_libraries"}) {
     if (!out.number(name)) out.field(name, 0);
   }
@@ -265,12 +251,12 @@ int64_t count_keys(std::string_view keyspace) {
 struct Section {
   std::string_view name;  // as clients and the Backend name it
   std::string_view title;
-  void (*write)(Session&, InfoWriter&);
+  void (*write)(Clients&, InfoWriter&);
   bool by_default;
 };
 constexpr Section kSections[] = {
     {"server", "Server", server, true},
-    {"clients", "Clients", clients, true},
+    {"clients", "Clients", client_stats, true},
     {"memory", "Memory", memory, true},
     {"persistence", "Persistence", persistence, true},
     {"stats", "Stats", stats, true},
@@ -320,13 +306,13 @@ void InfoWriter::process_memory(const ProcessFigures& figures) {
   bytes("total_system_memory", figures.system_memory_bytes);
 }
 
-void write_memory_stats(Session& session, protocol::ReplyWriter& reply) {
+void write_memory_stats(Clients& clients, protocol::ReplyWriter& reply) {
   InfoWriter figures, keyspace;
-  session.backend().info("memory", figures);
-  session.backend().info("keyspace", keyspace);
+  clients.env().backend.info("memory", figures);
+  clients.env().backend.info("keyspace", keyspace);
   const int64_t used = figures.number("used_memory").value_or(0);
   const int64_t peak = figures.number("used_memory_peak").value_or(used);
-  add_process_memory(session, figures);
+  add_process_memory(clients, figures);
   const int64_t rss = figures.number("used_memory_rss").value_or(0);
   const int64_t startup = figures.number("used_memory_startup").value_or(0);
   const int64_t dataset = figures.number("used_memory_dataset").value_or(used);
@@ -337,7 +323,7 @@ void write_memory_stats(Session& session, protocol::ReplyWriter& reply) {
       {"startup.allocated", startup},
       {"replication.backlog", 0},
       {"clients.slaves", 0},
-      {"clients.normal", static_cast<int64_t>(session.client_memory())},
+      {"clients.normal", static_cast<int64_t>(clients.connections().client_memory())},
       {"cluster.links", 0},
       {"aof.buffer", 0},
       {"lua.caches", figures.number("used_memory_lua").value_or(0)},
@@ -361,18 +347,18 @@ void write_memory_stats(Session& session, protocol::ReplyWriter& reply) {
   }
 }
 
-std::string memory_advice(Session& session) {
+std::string memory_advice(Clients& clients) {
   constexpr int64_t kLittle = int64_t{5} << 20;
   InfoWriter figures;
-  session.backend().info("memory", figures);
+  clients.env().backend.info("memory", figures);
   if (!figures.number("used_memory")) return "There are no figures: no node has answered.\n";
   const int64_t used = *figures.number("used_memory");
   const int64_t peak = figures.number("used_memory_peak").value_or(used);
-  const int64_t most = session.backend().memory_limit();
-  const auto clients = static_cast<int64_t>(session.client_memory());
+  const int64_t most = clients.env().backend.memory_limit();
+  const auto buffers = static_cast<int64_t>(clients.connections().client_memory());
   std::string advice;
   const auto advise = [&advice](std::string_view what) { append_text(advice, " * ", what, '\n'); };
-  if (most > 0 && used > most / 10 * 9 && session.settings().text(Setting::maxmemory_policy) == "noeviction") {
+  if (most > 0 && used > most / 10 * 9 && clients.env().settings.text(Setting::maxmemory_policy) == "noeviction") {
     advise(concat("Nearly full: ", human_bytes(used), " of ", human_bytes(most),
                   " are used, and with maxmemory-policy noeviction writes will soon be refused. Raise maxmemory, add "
                   "nodes, or let keys go by another policy."));
@@ -381,8 +367,8 @@ std::string memory_advice(Session& session) {
     advise(concat("High peak: ", human_bytes(peak), " were used once, and now ", human_bytes(used),
                   " are. The process may keep some of the difference."));
   }
-  if (clients > kLittle && clients > used / 2) {
-    advise(concat("Big clients: their buffers take ", human_bytes(clients),
+  if (buffers > kLittle && buffers > used / 2) {
+    advise(concat("Big clients: their buffers take ", human_bytes(buffers),
                   ". CLIENT LIST shows whose (tot-mem); maxmemory-clients limits them."));
   }
   if (!advice.empty()) return concat("There is something to look at:\n\n", advice);
@@ -390,14 +376,14 @@ std::string memory_advice(Session& session) {
   return concat("Nothing is wrong with the memory: ", human_bytes(used), " are used.\n");
 }
 
-std::string info_text(Session& session, std::span<const std::string_view> sections) {
+std::string info_text(Clients& clients, std::span<const std::string_view> sections) {
   InfoWriter out;
   for (const Section& section : kSections) {
     if (!is_wanted(section, sections)) continue;
     append_text(out.out(), out.out().empty() ? "" : "\r\n", "# ", section.title, "\r\n");
-    section.write(session, out);
-    session.backend().info(section.name, out);
-    if (section.write == memory) derived_memory(session, out);
+    section.write(clients, out);
+    clients.env().backend.info(section.name, out);
+    if (section.write == memory) derived_memory(clients, out);
   }
   return std::move(out.out());
 }

@@ -1,10 +1,6 @@
 // COMMAND, CONFIG, INFO, TIME, ROLE, WAIT, LOLWUT, MEMORY DOCTOR and every HELP.
 #include <algorithm>
-#include <optional>
-#include <string>
-#include <vector>
 
-#include "base/text.h"
 #include "protocol/command/command_docs.h"
 #include "protocol/glob.h"
 #include "session/commands/commands.h"
@@ -33,7 +29,7 @@ const SettingSpec* find_own_setting(std::string_view name, const Settings& setti
 }
 
 void config_get(CommandContext& call) {
-  const Settings& settings = call.session.settings();
+  const Settings& settings = call.clients.env().settings;
   std::vector<std::pair<std::string_view, std::string_view>> found;
   const auto add_if_wanted = [&](std::string_view name, const SettingSpec& spec) {
     const auto patterns = call.args.subspan(2);
@@ -104,32 +100,32 @@ std::string refuse_change(const Settings& settings, std::span<const std::string_
 }
 
 void config_set(CommandContext& call) {
-  Settings& settings = call.session.settings();
+  Settings& settings = call.clients.env().settings;
   Settings changed = settings;
   const std::string error = refuse_change(settings, call.args, changed);
   if (!error.empty()) return call.reply.error(error);
   if (!may_change_peer_secret(settings, call.args.subspan(2))) {
-    call.session.note_failed_login(call.client);
+    call.clients.logins().note_failure(call.client);
     return call.reply.error(
         "ERR CONFIG SET failed - give the present peer-secret, too: CONFIG SET peer-secret NEW peer-secret-previous "
         "PRESENT");
   }
   settings = std::move(changed);
-  call.session.overrides().note_own(call.args.subspan(2), settings);
-  call.session.settings_changed();
+  call.clients.overrides().note_own(call.args.subspan(2), settings);
+  call.clients.settings_changed();
   call.reply.ok();
 }
 
 void config_resetstat(CommandContext& call) {
-  call.session.reset_statistics();
+  call.clients.reset_statistics();
   call.reply.ok();
 }
 
 void config_rewrite(CommandContext& call) {
-  const auto& rewrite = call.session.facts().rewrite_config;
+  const auto& rewrite = call.clients.facts().rewrite_config;
   if (!rewrite) return call.reply.error("ERR The server is running without a config file");
   // The coordinators keep what is set for all. In the file it could not be taken back.
-  const Status written = rewrite(call.session.overrides().own(call.session.settings()));
+  const Status written = rewrite(call.clients.overrides().own(call.clients.env().settings));
   if (!written.ok()) return call.reply.error(concat("ERR Rewriting config file: ", written.message()));
   call.reply.ok();
 }
@@ -147,10 +143,10 @@ void help(CommandContext& call) {
   protocol::answer_help(*container, call.reply);
 }
 
-void info(CommandContext& call) { call.reply.verbatim(info_text(call.session, call.args.subspan(1))); }
+void info(CommandContext& call) { call.reply.verbatim(info_text(call.clients, call.args.subspan(1))); }
 
 void time(CommandContext& call) {
-  const Millis now = call.session.now().wall;
+  const Millis now = call.clients.env().now.wall;
   call.reply.array(2);
   call.reply.bulk_integer(now / 1000);
   call.reply.bulk_integer(now % 1000 * kMicrosPerMilli);
@@ -172,7 +168,7 @@ void wait(CommandContext& call) {
   const auto timeout = parse_int(call.args[2]);
   if (!timeout) return call.reply.error("ERR timeout is not an integer or out of range");
   if (*timeout < 0) return call.reply.error("ERR timeout is negative");
-  call.reply.integer(call.session.backend().replicas(call.client.written.places()));
+  call.reply.integer(call.clients.env().backend.replicas(call.client.written.places()));
   call.client.written.waited();
 }
 
@@ -188,18 +184,18 @@ void lolwut(CommandContext& call) {
 
 void module_list(CommandContext& call) { call.reply.array(0); }
 
-void memory_stats(CommandContext& call) { write_memory_stats(call.session, call.reply); }
+void memory_stats(CommandContext& call) { write_memory_stats(call.clients, call.reply); }
 
-void memory_doctor(CommandContext& call) { call.reply.verbatim(memory_advice(call.session)); }
+void memory_doctor(CommandContext& call) { call.reply.verbatim(memory_advice(call.clients)); }
 
 }  // namespace
 
-SettingForAll split_setting(Session& session, std::span<const std::string_view> args) {
+SettingForAll split_setting(Clients& clients, std::span<const std::string_view> args) {
   const std::vector<std::string> whole(args.begin(), args.end());
   const CommandId command = protocol::find_command(args)->id;
   if (command == CommandId::client_unpause) return {whole, whole};  // a transaction may have paused clients here alone
   if (command != CommandId::config_set) return {whole, {}};
-  Settings& settings = session.settings();
+  Settings& settings = clients.env().settings;
   Settings changed = settings;
   const bool refused =
       !refuse_change(settings, args, changed).empty() || !may_change_peer_secret(settings, args.subspan(2));
@@ -211,8 +207,8 @@ SettingForAll split_setting(Session& session, std::span<const std::string_view> 
     part.insert(part.end(), {std::string(spec.name), std::string(args[i + 1])});
     // Who looks for what is wrong with the coordinators needs the log of this process.
     if (spec.id != Setting::loglevel) continue;
-    session.overrides().set_early(spec.id, args[i + 1], settings);
-    session.settings_changed();
+    clients.overrides().set_early(spec.id, args[i + 1], settings);
+    clients.settings_changed();
   }
   if (split.told.size() == 2) split.told.clear();
   if (split.own.size() == 2) split.own.clear();

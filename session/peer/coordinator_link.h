@@ -29,7 +29,7 @@ class CoordinatorLink {
   // An empty list is ignored.
   void follow(const std::vector<protocol::CoordinatorAddress>& coordinators, Micros now);
 
-  // The owner has obeyed a table of this generation. A leader that grants for an earlier generation was replaced: its
+  // The owner has applied a table of this generation. A leader that grants for an earlier generation was replaced: its
   // link is closed, and its frames are not handed on [next-generation].
   void set_generation(uint64_t generation) { generation_ = generation; }
 

@@ -1,5 +1,5 @@
 // Relays links round a connection that is cut. A process that both ends can reach carries the bytes of their link, when
-// the dialler asks for it in its PEER request (docs/conversations.md, "Ways round a link that is cut").
+// the dialler asks for it in its PEER request (docs/design/ring-changes.md).
 //
 // The relay accepts the dialler like any other peer, and dials the other end. From then on it passes on all bytes as
 // they are. So the dialler has a second handshake, with the other end, and to that end the link is like any other. The

@@ -24,7 +24,7 @@ void ListenerLinks::update(std::span<const ConnId> open, size_t nodes, Micros no
   std::erase_if(known_by_,
                 [open](const auto& link) { return std::find(open.begin(), open.end(), link.first) == open.end(); });
   for (const ConnId link : open) {
-    if (known_by_.try_emplace(link, 0).second) tell(link, clients_.listeners());
+    if (known_by_.try_emplace(link, 0).second) tell(link, subscriptions_.all());
   }
   settle(nodes, now);
 }
@@ -51,7 +51,7 @@ void ListenerLinks::settle(size_t nodes, Micros now) {
   for (const auto& [link, version] : known_by_) known = std::min(known, version);
   if (known <= settled_) return;
   settled_ = known;
-  clients_.listeners_known(known);
+  subscriptions_.known(known);
 }
 
 }  // namespace chainring::session

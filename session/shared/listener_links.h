@@ -2,19 +2,10 @@
 //
 // A node whose link is down does not hold up a subscription for longer than kPatience: it may be gone for good.
 //
-// Thread-safety: none; one owner. The Clients and the Transport are not owned and outlive it.
+// Thread-safety: none; one owner. The Subscriptions and the Transport are not owned and outlive it.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
-#include <deque>
-#include <map>
-#include <span>
-#include <utility>
-
-#include "base/time.h"
-#include "base/world/transport.h"
-#include "session/clients.h"
+#include "session/features/subscriptions.h"
 
 namespace chainring::session {
 
@@ -22,9 +13,10 @@ class ListenerLinks {
  public:
   static constexpr Micros kPatience = 500 * kMicrosPerMilli;
 
-  ListenerLinks(Clients& clients, Transport& transport) : clients_(clients), transport_(transport) {}
+  ListenerLinks(Subscriptions& subscriptions, Transport& transport)
+      : subscriptions_(subscriptions), transport_(transport) {}
 
-  // Tells what Clients::take_listener_changes() has returned. The changes are in force at `known_here` at the earliest.
+  // Tells what Subscriptions::take_changes() has returned. The changes are in force at `known_here` at the earliest.
   void change(const protocol::Listeners& changes, Micros now, Micros known_here = 0);
   // Whether there was any change. Before that, update() has nothing to do.
   [[nodiscard]] bool in_use() const { return version_ != 0; }
@@ -38,7 +30,7 @@ class ListenerLinks {
   void tell(ConnId link, const protocol::Listeners& told);
   void settle(size_t nodes, Micros now);
 
-  Clients& clients_;
+  Subscriptions& subscriptions_;
   Transport& transport_;
   std::map<ConnId, uint64_t> known_by_;  // links that were told all, and up to which version their nodes know it
   uint64_t version_ = 0;

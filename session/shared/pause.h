@@ -1,16 +1,12 @@
-// CLIENT PAUSE: its arguments, and which commands it holds back.
+// CLIENT PAUSE, of this process and of all [shared-settings]: which requests wait, and until when.
 //
-// Thread-safety: pure functions.
+// Thread-safety: none. What the constructor gets is not owned and outlives it.
 #pragma once
 
-#include <limits>
-#include <span>
-#include <string_view>
+#include <algorithm>
 
-#include "base/result.h"
-#include "base/text.h"
-#include "base/time.h"
-#include "protocol/command/command.h"
+#include "protocol/wire/messages.h"
+#include "session/client/backend.h"
 
 namespace chainring::session {
 
@@ -20,27 +16,40 @@ struct PauseRequest {
 };
 
 // `args`: of CLIENT PAUSE. An error is the text for the client.
-[[nodiscard]] inline Result<PauseRequest> parse_pause(std::span<const std::string_view> args) {
-  const auto refused = [](std::string_view why) { return Status(ErrorCode::invalid_argument, std::string(why)); };
-  PauseRequest asked;
-  if (args.size() > 3) asked.all = equals_ignoring_case(args[3], "all");
-  if (args.size() > 4 || (args.size() == 4 && !asked.all && !equals_ignoring_case(args[3], "write"))) {
-    return refused("ERR CLIENT PAUSE mode must be WRITE or ALL");
-  }
-  constexpr int64_t kLengthMaxMs = std::numeric_limits<Micros>::max() / kMicrosPerMilli / 4;
-  const auto length = parse_int(args[2]);
-  if (!length || *length > kLengthMaxMs) return refused("ERR timeout is not an integer or out of range");
-  if (*length < 0) return refused("ERR timeout is negative");
-  asked.length = *length;
-  return asked;
-}
+[[nodiscard]] Result<PauseRequest> parse_pause(std::span<const std::string_view> args);
 
-// Whether the command waits during CLIENT PAUSE WRITE, unless it is a script that has declared that it only reads.
-// PFCOUNT may store its result in the key. SCRIPT LOAD and SCRIPT FLUSH change no key.
-[[nodiscard]] inline bool waits_for_pause(const protocol::CommandSpec& command) {
-  const bool on_keys = command.routing != protocol::Routing::coordinator;
-  return command.has(protocol::kWrite) || (protocol::may_write(command) && on_keys) ||
-         command.id == protocol::CommandId::pfcount;
-}
+class Pauses {
+ public:
+  Pauses(const Environment& env, Connections& connections) : env_(env), connections_(connections) {}
+
+  void pause(const PauseRequest& asked);
+  void unpause();
+  void apply(const protocol::Shared& shared);
+  // Whether the request has to wait now.
+  [[nodiscard]] bool holds(const Client& client, const protocol::CommandSpec& command,
+                           std::span<const std::string_view> args) const {
+    return (own_.until | shared_.until) != 0 && holds_during_pause(client, command, args);
+  }
+  // Whether CLIENT PAUSE WRITE would hold the command back.
+  [[nodiscard]] bool counts_as_write(const protocol::CommandSpec& command,
+                                     std::span<const std::string_view> args) const;
+  void tick();
+  [[nodiscard]] Micros next_tick() const;
+
+ private:
+  struct Pause {
+    Micros until = 0;  // monotonic; 0: there is none
+    bool all = false;  // false: only writes wait
+  };
+
+  [[nodiscard]] bool holds_during_pause(const Client& client, const protocol::CommandSpec& command,
+                                        std::span<const std::string_view> args) const;
+  void resume_postponed();
+
+  const Environment env_;
+  Connections& connections_;
+  Pause own_, shared_;
+  std::vector<std::string> readers_;  // see protocol::Shared
+};
 
 }  // namespace chainring::session

@@ -6,7 +6,7 @@
 
 namespace chainring::session {
 
-bool SettingOverrides::follow(const std::vector<protocol::SharedSetting>& told, Settings& settings, Log& log) {
+bool SettingOverrides::apply(const std::vector<protocol::SharedSetting>& told, Settings& settings, Log& log) {
   bool changed = false;
   for (const protocol::SharedSetting& one : told) {
     const SettingSpec* const spec = find_setting(one.name);

@@ -21,7 +21,7 @@ class SettingOverrides {
  public:
   // `told`: all that are set for all processes. Returns whether `settings` has changed. The log says what overrides the
   // value of this process.
-  bool follow(const std::vector<protocol::SharedSetting>& told, Settings& settings, Log& log);
+  bool apply(const std::vector<protocol::SharedSetting>& told, Settings& settings, Log& log);
   // Sets one before the coordinators have agreed. REQUIRES: the value is allowed.
   void set_early(Setting id, std::string_view value, Settings& settings);
   // A client of this process has set these here alone.

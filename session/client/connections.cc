@@ -1,0 +1,217 @@
+#include "session/client/connections.h"
+
+namespace chainring::session {
+namespace {
+
+using protocol::CommandId;
+
+// The memory of a client beside its buffers, its entries in tables included.
+constexpr size_t kClientBytes = 1024;
+static_assert(sizeof(Client) <= kClientBytes);
+// A client that has to log in is closed when it leaves so many bytes of replies unread.
+constexpr size_t kOutputBeforeLoginMax = size_t{16} * 1024;
+
+}  // namespace
+
+Client& Connections::add(ConnId conn) {
+  Client& client = *by_conn_.emplace(conn, std::make_unique<Client>(++last_id_, conn, env_.now.mono)).first->second;
+  by_id_.emplace(client.id, &client);
+  ++counters_.connections;
+  account(client);
+  env_.transport.allow_half_close(conn, true);
+  return client;
+}
+
+void Connections::erase(Client& client) {
+  discount(client);
+  by_id_.erase(client.id);
+  by_conn_.erase(by_conn_.find(client.conn));
+}
+
+std::vector<Client*> Connections::oldest_first() const {
+  std::vector<Client*> all;
+  all.reserve(by_id_.size());
+  for (const auto& [id, client] : by_id_) all.push_back(client);
+  std::sort(all.begin(), all.end(), [](const Client* a, const Client* b) { return a->id < b->id; });
+  return all;
+}
+
+uint64_t Connections::open_position(Client& client) const {
+  const bool muted = (client.options.replies_off || client.options.skip_this) &&
+                     (running_ == CommandId::count_ || !changes_subscriptions(protocol::command(running_)));
+  const uint64_t position = client.replies.open(muted);
+  client.arrivals.came(position, running_, env_.now.mono);
+  return position;
+}
+
+void Connections::wait_for_reply(Client& client, Awaited awaited) {
+  hold(client, awaited.reason());
+  client.awaited = std::move(awaited);
+}
+
+Awaited Connections::take_awaited(Client& client) {
+  release(client, client.awaited->reason());
+  return *std::exchange(client.awaited, std::nullopt);
+}
+
+void Connections::complete(Client& client, uint64_t position, std::string_view reply, std::string* written,
+                           const std::function<void()>* behind) {
+  if (reply.starts_with('-')) {
+    counters_.count_error(reply);
+    counters_.count_failed(client.arrivals.command_at(position));
+  }
+  ++client.completed;
+  client.share.add_reply(reply.size());
+  if (!client.replies.is_first(position)) {
+    client.replies.keep(position, reply);
+    add_memory(client, reply.size());
+  } else if (std::string* out = written != nullptr ? written : env_.transport.output(client.conn)) {
+    ReplyOutput output{env_.transport, client.conn, out, written != nullptr};
+    client.replies.send(position, reply, output);
+    const size_t added = output.added;
+    client.arrivals.left(
+        client.replies.head(), env_.now.mono, [this](CommandId command, Micros duration, uint64_t times) {
+          counters_.count_answered(command, duration, times);
+          if (duration < kMicrosPerMilli || command == CommandId::count_) return;
+          latency_.note(protocol::command(command).has(protocol::kFast) ? "fast-command" : "command", {}, duration);
+        });
+    client.memory.output_bytes += added;
+    add_memory(client, added);
+    counters_.net_output_bytes += added;
+  } else {
+    return;  // the connection is gone, and its `closed` event is about to come
+  }
+  if (behind != nullptr) (*behind)();
+  check_output(client);
+  if (client.state.closing) remove_if_done(client);
+  if (client.state.stalled) release_for_backlog(client);
+}
+
+void Connections::push(ClientId id, std::string_view bytes) {
+  Client* const client = find_alive(id);
+  if (client == nullptr) return;
+  std::string* const out = env_.transport.output(client->conn);
+  if (out == nullptr) return;  // the connection is gone, and its `closed` event is about to come
+  const size_t before = out->size();
+  client->replies.push(bytes, *out);
+  client->memory.output_bytes += out->size() - before;
+  counters_.net_output_bytes += out->size() - before;
+  add_memory(*client, bytes.size());
+  check_output(*client);
+}
+
+void Connections::on_drained(Client& client) {
+  client.memory.output_bytes = env_.transport.unsent(client.conn);
+  check_output(client);
+  account(client);
+  remove_if_done(client);
+  release_for_backlog(client);
+}
+
+// The figure that is known without asking the Transport is never too small, so most calls do not ask.
+void Connections::check_output(Client& client) {
+  const OutputLimit& limit = env_.settings.output_limit(client.listens ? ClientClass::pubsub : ClientClass::normal);
+  const auto waiting = [&client] { return client.memory.output_bytes + client.replies.waiting_bytes(); };
+  const auto reaches = [&](uint64_t bound) { return bound > 0 && waiting() >= bound; };
+  recent_.output_buffer.see(waiting(), env_.now.mono);
+  if (must_log_in(client) && reaches(kOutputBeforeLoginMax)) {
+    client.memory.output_bytes = env_.transport.unsent(client.conn);
+    if (reaches(kOutputBeforeLoginMax) && !client.state.dead)
+      return close_before_login(client, "does not read its replies");
+  }
+  if (reaches(limit.hard_bytes) || reaches(limit.soft_bytes) || reaches(kOutputBytesSoftMax)) {
+    client.memory.output_bytes = env_.transport.unsent(client.conn);
+  }
+  const bool over_soft = reaches(limit.soft_bytes);
+  if (!over_soft) {
+    client.memory.over_soft_since = kNever;
+  } else if (client.memory.over_soft_since == kNever) {
+    client.memory.over_soft_since = env_.now.mono;
+  }
+  const bool too_long =
+      over_soft && env_.now.mono - client.memory.over_soft_since > limit.soft_seconds * kMicrosPerSecond;
+  if (client.state.dead || !(too_long || reaches(limit.hard_bytes))) return;
+  env_.log.stranger_warning(concat("closed client ", client.id, " at ", env_.transport.peer_name(client.conn),
+                                   ": it left ", waiting(),
+                                   " bytes of replies unread, beyond client-output-buffer-limit"));
+  ++counters_.output_limit_closed;
+  kill(client);
+}
+
+void Connections::hold(Client& client, HoldReason reason) {
+  client.holds.add(reason);
+  if (!std::exchange(client.state.stalled, true)) env_.transport.set_reading(client.conn, false);
+}
+
+void Connections::release(Client& client, HoldReason reason) {
+  if (client.holds.remove(reason) && !client.holds.any()) resume_later(client);
+}
+
+void Connections::release_for_backlog(Client& client) {
+  if (client.replies.pending() == 0) release(client, HoldReason::order);
+  if (client.replies.pending() <= kPendingRepliesMax / 2) release(client, HoldReason::pipeline);
+  if (client.memory.output_bytes + client.replies.waiting_bytes() <= kOutputBytesSoftMax)
+    release(client, HoldReason::output);
+}
+
+void Connections::kill(Client& client) {
+  if (client.state.dead) return;
+  client.state.dead = true;
+  dead_.push_back({client.id, false});
+}
+
+void Connections::close_after_replies(Client& client) {
+  client.state.closing = true;
+  env_.transport.set_reading(client.conn, false);
+}
+
+void Connections::close_before_login(Client& client, std::string_view why) {
+  env_.log.stranger_warning(concat("closed client ", client.id, " at ", env_.transport.peer_name(client.conn),
+                                   ": it has not logged in, and ", why));
+  ++counters_.login_closed;
+  kill(client);
+}
+
+// While much output waits the client stays, and with it the limits on its output. Its `drained` event calls this again.
+void Connections::remove_if_done(Client& client) {
+  if (!client.state.closing || client.state.dead || client.replies.pending() > 0) return;
+  if (env_.transport.unsent(client.conn) > kOutputLowWater) return;
+  client.state.dead = true;
+  dead_.push_back({client.id, true});
+}
+
+Client* Connections::close_next_dead() {
+  while (!dead_.empty()) {
+    const Dead dead = dead_.back();
+    dead_.pop_back();
+    Client* client = find(dead.id);
+    if (client == nullptr) continue;
+    dead.flushes ? env_.transport.close_after_flush(client->conn) : env_.transport.close(client->conn);
+    return client;
+  }
+  return nullptr;
+}
+
+size_t Connections::memory_of(const Client& client) const {
+  return kClientBytes + env_.transport.input(client.conn).size() + env_.transport.unsent(client.conn) +
+         client.replies.waiting_bytes() + client.transaction.bytes();
+}
+
+size_t Connections::client_memory() const {
+  size_t bytes = 0;
+  for (const auto& [id, client] : by_id_) bytes += memory_of(*client);
+  return bytes;
+}
+
+void Connections::account(Client& client) {
+  const size_t bytes = memory_of(client);
+  client_bytes_ += bytes - client.memory.counted_bytes;
+  client.memory.counted_bytes = bytes;
+}
+
+void Connections::add_memory(Client& client, size_t bytes) {
+  client.memory.counted_bytes += bytes;
+  client_bytes_ += bytes;
+}
+
+}  // namespace chainring::session

@@ -1,0 +1,140 @@
+// The table of clients and the flow of their bytes: who is read or held, replies in the client's order [client-order],
+// and the memory of their buffers. Every other part of Clients reaches clients through it.
+//
+// Thread-safety: none. What the constructor gets is not owned and outlives it.
+// Re-entrancy: only ask() calls the Backend, so all else is safe in the midst of the Backend's work.
+#pragma once
+
+#include <boost/unordered/unordered_flat_map.hpp>
+#include <utility>
+
+#include "session/client/client.h"
+#include "session/client/latency_events.h"
+#include "session/client/statistics.h"
+
+namespace chainring::session {
+
+// SUBSCRIBE, UNSUBSCRIBE and their kin. What answers them belongs to the messages, so CLIENT REPLY does not silence it.
+[[nodiscard]] inline bool changes_subscriptions(const protocol::CommandSpec& command) {
+  return command.has(protocol::kPubSub) && command.routing == protocol::Routing::session;
+}
+
+class Connections {
+ public:
+  // Ids of clients are greater than `ids_from`.
+  Connections(const Environment& env, LatencyEvents& latency, ClientId ids_from)
+      : env_(env), latency_(latency), last_id_(ids_from) {}
+
+  // ---- The table. A Client lives until erase(); look-ups return nullptr when it is gone.
+  Client& add(ConnId conn);
+  void erase(Client& client);
+  [[nodiscard]] Client* find(ClientId id) const {
+    if (current_ != nullptr && current_->id == id) return current_;
+    const auto found = by_id_.find(id);
+    return found == by_id_.end() ? nullptr : found->second;
+  }
+  [[nodiscard]] Client* find_alive(ClientId id) const {
+    Client* const client = find(id);
+    return client == nullptr || client->state.dead ? nullptr : client;
+  }
+  [[nodiscard]] Client* on(ConnId conn) const {
+    const auto found = by_conn_.find(conn);
+    return found == by_conn_.end() ? nullptr : found->second.get();
+  }
+  [[nodiscard]] const auto& by_id() const { return by_id_; }
+  [[nodiscard]] std::vector<Client*> oldest_first() const;
+  [[nodiscard]] bool must_log_in(const Client& client) const {
+    return !client.login.authenticated && env_.password_needed();
+  }
+
+  // ---- Requests
+  // The command for which positions are opened now; count_ for none.
+  void set_running(protocol::CommandId command) { running_ = command; }
+  [[nodiscard]] uint64_t open_position(Client& client) const;
+  [[nodiscard]] ClientRequest request_of(Client& client, uint64_t position, const protocol::CommandSpec& command,
+                                         std::span<const std::string_view> args, std::string_view bytes) const {
+    const bool alone = client.replies.is_first(position);
+    const Client::Options& set = client.options;
+    return {{client.id, position}, &command, args, bytes, set.db, set.resp, env_.now.mono, alone, &client.written};
+  }
+  void ask(Client& client, const ClientRequest& request) {
+    current_ = &client;
+    env_.backend.request(request);
+    current_ = nullptr;
+  }
+  void wait_for_reply(Client& client, Awaited awaited);  // holds the client until take_awaited()
+  Awaited take_awaited(Client& client);
+
+  // ---- Replies
+  void answer(Client& client, std::string_view reply) { complete(client, open_position(client), reply); }
+  void answer_error(Client& client, std::string_view text) { answer(client, protocol::error_reply(text)); }
+  // `written`: the client's output, when that has the reply already. `behind` pushes what has to follow the reply.
+  void complete(Client& client, uint64_t position, std::string_view reply, std::string* written = nullptr,
+                const std::function<void()>* behind = nullptr);
+  void push(ClientId id, std::string_view bytes);  // see Clients::push()
+  void on_drained(Client& client);
+  void check_output(Client& client);  // closes a client that leaves too much unread
+
+  // ---- Holds
+  void hold(Client& client, HoldReason reason);
+  void release(Client& client, HoldReason reason);  // does nothing without such a hold
+  void hold_for_backlog(Client& client) {
+    if (client.replies.pending() >= kPendingRepliesMax) hold(client, HoldReason::pipeline);
+    if (client.memory.output_bytes + client.replies.waiting_bytes() > kOutputBytesSoftMax)
+      hold(client, HoldReason::output);
+  }
+  void resume_later(Client& client) {
+    if (!std::exchange(client.state.resuming, true)) resuming_.push_back(client.id);
+  }
+  [[nodiscard]] std::vector<ClientId> take_resuming() { return std::exchange(resuming_, {}); }
+  [[nodiscard]] Micros next_tick() const { return resuming_.empty() && dead_.empty() ? kNever : 0; }
+
+  // ---- Closing
+  // Closes without waiting for replies or output, as soon as no caller works with the client.
+  void kill(Client& client);
+  // Takes no more requests of the client, and closes when the replies to the earlier ones have left.
+  void close_after_replies(Client& client);
+  void close_before_login(Client& client, std::string_view why);
+  void remove_if_done(Client& client);
+  // Closes the connection of one dead client, which the caller has to erase(); nullptr when none is left.
+  [[nodiscard]] Client* close_next_dead();
+
+  // ---- Figures; memory is in bytes.
+  [[nodiscard]] size_t memory_of(const Client& client) const;
+  [[nodiscard]] size_t client_memory() const;                            // of all of them
+  [[nodiscard]] size_t counted_memory() const { return client_bytes_; }  // the same, cheap, and never too small
+  void account(Client& client);                                          // updates the memory that is counted for it
+  void discount(Client& client) { client_bytes_ -= std::exchange(client.memory.counted_bytes, 0); }
+  [[nodiscard]] Counters& counters() { return counters_; }
+  [[nodiscard]] RecentLoad& recent() { return recent_; }
+
+ private:
+  // With so many requests under way a client is not read any more, until half of them have been answered.
+  static constexpr size_t kPendingRepliesMax = 1024;
+  // While a client leaves so many bytes of replies unread, none of its requests are executed, whatever
+  // client-output-buffer-limit allows.
+  static constexpr size_t kOutputBytesSoftMax = size_t{32} * 1024 * 1024;
+
+  struct Dead {
+    ClientId id;
+    bool flushes;  // closes only after its output has left
+  };
+
+  void release_for_backlog(Client& client);
+  void add_memory(Client& client, size_t bytes);
+
+  const Environment env_;
+  LatencyEvents& latency_;
+  boost::unordered_flat_map<ConnId, std::unique_ptr<Client>> by_conn_;
+  boost::unordered_flat_map<ClientId, Client*> by_id_;
+  Client* current_ = nullptr;  // whose request is with the Backend; saves look-ups
+  protocol::CommandId running_ = protocol::CommandId::count_;
+  ClientId last_id_;
+  std::vector<Dead> dead_;
+  std::vector<ClientId> resuming_;
+  size_t client_bytes_ = 0;
+  Counters counters_;
+  RecentLoad recent_;
+};
+
+}  // namespace chainring::session

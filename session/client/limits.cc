@@ -1,0 +1,123 @@
+#include "session/client/limits.h"
+
+#include "session/client/connections.h"
+
+namespace chainring::session {
+namespace {
+
+// Connections that may stay beyond maxclients until their first request shows whether they are peers. So a full table
+// of clients does not cut the cluster's own links.
+constexpr size_t kUnadmittedMax = 128;
+constexpr Micros kUnadmittedTimeout = kMicrosPerSecond;
+constexpr Micros kFullFor = kMicrosPerSecond;  // a process that has refused a client counts as full for so long
+constexpr Micros kCheckInterval = kMicrosPerSecond;
+// A smaller maxmemory-clients would close every client, even the one that connects to raise it. Redis has the same
+// lower bound.
+constexpr size_t kClientMemoryLimitMin = size_t{128} * 1024;
+
+}  // namespace
+
+Client* Limits::accept(ConnId conn) {
+  if (connections_.by_id().size() >= clients_max() + kUnadmittedMax || env_.transport.is_surplus(conn)) {
+    const std::string_view error = turn_away();
+    if (std::string* out = env_.transport.output(conn)) append_text(*out, '-', error, "\r\n");
+    env_.transport.close_after_flush(conn);
+    return nullptr;
+  }
+  Client& client = connections_.add(conn);
+  client.state.admitted = admitted_ < clients_max();
+  if (client.state.admitted) ++admitted_;
+  return &client;
+}
+
+bool Limits::admit(Client& client) {
+  if (client.state.admitted) return true;
+  if (admitted_ < clients_max()) {
+    client.state.admitted = true;
+    ++admitted_;
+    return true;
+  }
+  connections_.close_after_replies(client);
+  connections_.answer_error(client, turn_away());
+  return false;
+}
+
+void Limits::withdraw(Client& client) {
+  if (std::exchange(client.state.admitted, false)) --admitted_;
+}
+
+std::string_view Limits::turn_away() {
+  ++connections_.counters().rejected_connections;
+  full_until_ = env_.now.mono + kFullFor;
+  return env_.speaks_cluster ? "ERR max number of clients + cluster connections reached"
+                             : "ERR max number of clients reached";
+}
+
+Status Limits::health(Now now) const {
+  if (admitted_ < clients_max() && now.mono >= full_until_) return {};
+  return {ErrorCode::resource_exhausted,
+          concat(admitted_, " clients are connected, and maxclients is ", clients_max(), ": further ones are refused")};
+}
+
+void Limits::close_for_its_query(Client& client) {
+  if (connections_.must_log_in(client)) return connections_.close_before_login(client, "its request is too long");
+  env_.log.stranger_warning(concat("closed client ", client.id, " at ", env_.transport.peer_name(client.conn),
+                                   ": its request is longer than client-query-buffer-limit"));
+  ++connections_.counters().query_limit_closed;
+  connections_.kill(client);
+}
+
+// Closes the biggest clients first, until the others fit. The count is never too small: it still contains output that
+// has left since the last check. So the exact figures are needed only when the count is over the limit.
+void Limits::evict_clients() {
+  const int64_t set = env_.settings.number(Setting::maxmemory_clients);
+  const int64_t bytes = set < 0 ? env_.settings.number(Setting::maxmemory) / 100 * -set : set;
+  const size_t limit = std::max(static_cast<size_t>(bytes), kClientMemoryLimitMin);
+  if (bytes == 0 || connections_.counted_memory() <= limit) return;
+  std::vector<Client*> evictable;
+  for (const auto& [id, client] : connections_.by_id()) {
+    connections_.account(*client);
+    if (client->state.dead) connections_.discount(*client);
+    if (!client->options.no_evict && !client->state.dead) evictable.push_back(client);
+  }
+  std::sort(evictable.begin(), evictable.end(), [](const Client* a, const Client* b) {
+    return std::pair(a->memory.counted_bytes, a->id) > std::pair(b->memory.counted_bytes, b->id);
+  });
+  for (Client* client : evictable) {
+    if (connections_.counted_memory() <= limit) return;
+    env_.log.stranger_warning(concat("closed client ", client->id, " at ", env_.transport.peer_name(client->conn),
+                                     ": it used ", client->memory.counted_bytes,
+                                     " bytes, and all clients together more than maxmemory-clients"));
+    ++connections_.counters().evicted_clients;
+    connections_.discount(*client);
+    connections_.kill(*client);
+  }
+}
+
+Micros Limits::next_tick(bool any_subscribers) const {
+  if (connections_.by_id().empty()) return kNever;
+  const bool checks = connections_.by_id().size() > admitted_ || env_.password_needed() ||
+                      env_.settings.number(Setting::timeout) > 0 ||
+                      env_.settings.output_limit(ClientClass::normal).soft_bytes > 0 || any_subscribers;
+  return checks ? check_at_ : kNever;
+}
+
+void Limits::check_timeouts() {
+  if (env_.now.mono < check_at_) return;
+  check_at_ = env_.now.mono + kCheckInterval;
+  const Micros timeout = env_.settings.number(Setting::timeout) * kMicrosPerSecond;
+  for (const auto& [id, client] : connections_.by_id()) {
+    if (client->memory.over_soft_since != kNever) connections_.check_output(*client);
+    const bool unadmitted = !client->state.admitted && (!client->state.asked || client->peer_words != nullptr);
+    if (connections_.must_log_in(*client) && env_.now.mono >= client->login.deadline) {
+      connections_.close_before_login(*client, "its time for that is over");
+      continue;
+    }
+    const bool waits = client->replies.pending() > 0 || client->holds.has(HoldReason::pause) || client->listens;
+    const bool idle = timeout > 0 && !waits && env_.now.mono - client->active_at > timeout;
+    if (idle) ++connections_.counters().idle_closed;
+    if (idle || (unadmitted && env_.now.mono - client->created_at >= kUnadmittedTimeout)) connections_.kill(*client);
+  }
+}
+
+}  // namespace chainring::session

@@ -1,0 +1,68 @@
+// Clients that wait in a blocking command (protocol/command/blocking.h). The Backend never waits: it answers null when
+// there is nothing. Such a client is held, and its command is sent again when the Backend says that there may be
+// something, until there is, its time is up, or CLIENT UNBLOCK ends it. What is under way then still counts
+// [waiter-retries].
+//
+// XREAD's "$" stands for the last id at the beginning, so each is looked up before the first try.
+//
+// Thread-safety: none; owned by the Clients. Limits: one command for each client.
+#pragma once
+
+#include <set>
+#include <unordered_map>
+#include <vector>
+
+#include "protocol/command/blocking.h"
+#include "session/client/backend.h"
+
+namespace chainring::session {
+
+class BlockedClients {
+ public:
+  BlockedClients(const Environment& env, Connections& connections) : env_(env), connections_(connections) {}
+
+  void block(Client& client, const protocol::CommandSpec& command, std::span<const std::string_view> args,
+             const protocol::BlockingCall& call);
+  void on_reply(Client& client, std::string_view reply);  // to a try
+  // There may be something for the client. Returns false when it does not wait. It never calls the Backend.
+  bool try_again(ClientId client);
+  // Its time is up, or CLIENT UNBLOCK came. Returns whether the client waited.
+  bool unblock(ClientId id, bool with_error);
+  void watch_for_end(Client& client);
+  void forget(ClientId client);
+  [[nodiscard]] bool has(ClientId client) const { return clients_.contains(client); }
+  [[nodiscard]] size_t count() const { return clients_.size(); }
+  void tick();  // ends and repeats commands
+  [[nodiscard]] Micros next_tick() const {
+    if (!trying_.empty() || !gave_up_.empty()) return 0;
+    return timers_.empty() ? kNever : timers_.begin()->first;
+  }
+
+ private:
+  struct Blocked {
+    const protocol::CommandSpec* command;
+    std::vector<std::string> args;
+    protocol::BlockingCall call;
+    std::vector<size_t> unknown_ids;  // arguments that are still "$"
+    Micros until = kNever;
+    Micros poll_after = 0;  // 0: it does not poll
+    Micros timer = kNever;  // its entry in timers_
+    bool under_way = false;
+    bool woken = false;  // since the last try was sent
+    std::string answer;  // of unblock(), unless what is under way finds something
+  };
+
+  void send_try(Client& client, Blocked& blocked);
+  void finish(Client& client, std::string_view reply);
+  void set_timer(ClientId client, Blocked& blocked, Micros at);
+  [[nodiscard]] static bool learn_id(Blocked& blocked, std::string_view reply);
+
+  const Environment env_;
+  Connections& connections_;
+  std::unordered_map<ClientId, Blocked> clients_;
+  std::set<std::pair<Micros, ClientId>> timers_;
+  std::vector<ClientId> trying_;   // their commands are sent again at the end of the turn
+  std::vector<ClientId> gave_up_;  // the Backend is still to be told
+};
+
+}  // namespace chainring::session

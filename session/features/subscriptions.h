@@ -1,0 +1,85 @@
+// Which clients listen to which channels and patterns, and the messages that they get.
+//
+// A subscription is in force when all nodes know of it: a message that is published after its confirmation arrives. So
+// changes are numbered, and the role says up to which number they are known.
+//
+// Thread-safety: none; owned by the Clients. Limits: kNamesMax for each client.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <set>
+#include <unordered_map>
+
+#include "protocol/glob.h"
+#include "protocol/wire/channel_messages.h"
+#include "session/client/backend.h"
+
+namespace chainring::session {
+
+class Subscriptions {
+ public:
+  using Kind = protocol::ChannelKind;
+  static constexpr size_t kNamesMax = 100'000;
+
+  Subscriptions(const Environment& env, Connections& connections) : env_(env), connections_(connections) {}
+
+  // SUBSCRIBE and UNSUBSCRIBE, and their kin.
+  void subscribe(Client& client, const protocol::CommandSpec& command, std::span<const std::string_view> args);
+  void unsubscribe(Client& client, std::span<const std::string_view> args, protocol::ReplyWriter& reply);
+  bool add(Client& client, Kind kind, std::string_view name);  // false: the client has too many
+  void remove_all(Client& client, Kind kind);
+  void forget(Client& client);
+  // Answers when all nodes know of the changes so far.
+  void confirm_later(Ticket ticket, std::string reply) {
+    unconfirmed_.push_back({version_ + 1, ticket, std::move(reply)});
+  }
+
+  [[nodiscard]] size_t count(ClientId client, Kind kind) const { return names(client, kind).size(); }
+  [[nodiscard]] size_t clients() const { return clients_.size(); }
+  [[nodiscard]] size_t names(Kind kind) const { return listeners_[static_cast<size_t>(kind)].size(); }
+
+  // What has changed since the last call; nullopt for nothing.
+  [[nodiscard]] std::optional<protocol::Listeners> take_changes();
+  [[nodiscard]] protocol::Listeners all() const;
+  // All nodes know of the changes up to that version. Confirms the subscriptions [subscribe-confirmed].
+  void known(uint64_t version);
+  // Gives the message to the clients that listen. Returns how many subscriptions it has reached.
+  int64_t deliver(const protocol::Published& published);
+
+ private:
+  struct Listened {
+    std::map<ClientId, uint64_t> clients;  // and from which version on
+    std::optional<protocol::Glob> glob;    // of a pattern
+  };
+  // Answers to SUBSCRIBE that wait until the nodes know of this version.
+  struct Unconfirmed {
+    uint64_t version;
+    Ticket ticket;
+    std::string reply;
+  };
+  using Names = std::set<std::string, std::less<>>;
+
+  [[nodiscard]] const Names& names(ClientId client, Kind kind) const;
+  void remove(Client& client, Kind kind, std::string_view name);
+  void confirm(const Client& client, const protocol::CommandSpec& command, std::optional<std::string_view> name,
+               protocol::ReplyWriter& reply) const;
+  int64_t send(const Listened& listened, std::initializer_list<std::string_view> parts);
+  void push_behind_confirmation(ClientId client, std::string_view text);
+
+  const Environment env_;
+  Connections& connections_;
+  std::array<std::map<std::string, Listened, std::less<>>, protocol::kChannelKinds> listeners_;
+  std::unordered_map<ClientId, std::array<Names, protocol::kChannelKinds>> clients_;
+  std::set<std::pair<Kind, std::string>> changed_;
+  std::string events_text_;  // notify-keyspace-events, as last seen
+  uint32_t events_ = 0;      // the same, of KeyspaceEvent
+  uint64_t version_ = 0;
+  uint64_t known_ = 0;
+  std::deque<Unconfirmed> unconfirmed_;
+  // The last number that was delivered, by sender and slot, so that no message comes twice.
+  static constexpr size_t kPublishersMax = 65'536;
+  std::map<std::pair<Incarnation, Slot>, uint64_t> last_published_;
+};
+
+}  // namespace chainring::session
