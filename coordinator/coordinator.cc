@@ -1,18 +1,20 @@
 #include "coordinator/coordinator.h"
 
 #include <algorithm>
-#include <utility>
+#include <cstdlib>
 
 #include "base/text.h"
-#include "raft/configuration.h"
-#include "raft/limits.h"
 
 namespace chainring::coordinator {
 namespace {
 
-// The longest time until a node of a recovered cluster reaches a coordinator: half a second between two attempts, and
-// the handshake.
-constexpr Micros kFoundAgain = kMicrosPerSecond;
+using protocol::CommandId;
+
+// A peer with more than this waiting to be sent to it is disconnected; it dials again and asks again.
+constexpr size_t kPeerUnsentBytesMax = size_t{256} << 20;
+constexpr size_t kFreedLocksPerTurnMax = 1000;  // of those that LOCK FLUSH dropped
+// Locks and answers, whose size clients decide, leave room for the ring in a snapshot.
+static_assert(kLockBytesMax + DeduplicationTable::kAllAnswerBytesMax <= raft::Limits().snapshot_bytes_max / 4 * 3);
 
 session::RoleFacts coordinator_facts(session::RoleFacts facts) {
   facts.mode = "coordinator";
@@ -20,281 +22,258 @@ session::RoleFacts coordinator_facts(session::RoleFacts facts) {
   return facts;
 }
 
-constexpr size_t kFreedLocksPerTurnMax = 1000;  // of those that LOCK FLUSH dropped
-// Timers of leases, suspects and orderly stops begin anew with each leadership, and must be able to expire within one.
-constexpr Micros kLeadsAtLeast = 10 * kMicrosPerSecond;
-// Locks and answers, whose size clients decide, leave room for the ring in a snapshot.
-static_assert(kLockBytesMax + Answers::kAllAnswerBytesMax <= raft::Limits().snapshot_bytes_max / 4 * 3);
-
-Micros micros(const Settings& settings, Setting id) { return settings.number(id) * kMicrosPerMilli; }
-
-// The configured coordinators without this one.
-std::vector<Settings::NamedAddress> others(const Settings& settings) {
-  std::vector<Settings::NamedAddress> addresses = settings.addresses(Setting::coordinators);
-  std::erase_if(addresses, [&](const auto& address) { return address.name == settings.text(Setting::name); });
-  return addresses;
-}
-
-PlannerOptions planner_options(const Settings& settings) {
-  PlannerOptions options;
-  options.initial_nodes = static_cast<size_t>(settings.number(Setting::initial_nodes));
-  options.empty_on_loss = settings.text(Setting::on_loss) == "empty";
-  options.settle_us = micros(settings, Setting::lease_ms);
-  options.repair_after_us = micros(settings, Setting::repair_after_ms);
-  return options;
-}
-
 }  // namespace
 
 Coordinator::Coordinator(Settings settings, Transport& transport, Disk& disk, Random& random, chainring::Log& log,
                          session::RoleFacts facts)
-    : settings_(std::move(settings)),
-      transport_(transport),
-      disk_(disk),
-      random_(random),
-      log_(log),
-      self_(session::own_identity(session::PeerRole::coordinator, settings_, random)),
-      configured_(settings_.addresses(Setting::coordinators)),
-      links_(transport, random, others(settings_), micros(settings_, Setting::raft_heartbeat_ms),
-             kPatienceLeases * micros(settings_, Setting::lease_ms)),
-      clients_(settings_, transport, random, log, *this, coordinator_facts(std::move(facts))),
-      leases_(micros(settings_, Setting::lease_ms), micros(settings_, Setting::drift_margin_ms)),
-      barrier_(micros(settings_, Setting::heartbeat_ms)),
-      planner_(planner_options(settings_)),
-      suspects_(micros(settings_, Setting::lease_ms)),
-      name_claims_(micros(settings_, Setting::lease_ms)),
-      lock_service_(state_, *this, *this, random),
-      lock_participant_(state_, lock_service_, *this, *this),
-      group_change_service_(links_, *this),
-      relays_(transport) {}
-
-Coordinator::~Coordinator() = default;
+    : env_{std::move(settings), transport, disk, random, log},
+      clients_(env_.settings, transport, random, log, *this, coordinator_facts(std::move(facts))) {}
 
 Status Coordinator::start(Now now) {
-  now_ = now;
-  secrets_ = session::secret_marks(settings_);
-  Result<Identity> identity = load_identity(disk_, random_, self_.id);
-  if (!identity.ok()) return identity.status();
-  identity_ = *std::move(identity);
-  self_.cluster_id = identity_.cluster_id;
-  if (identity_.roster.version != 0) links_.follow(identity_.roster, identity_.disk_id, now.mono);
-  const Result<uint16_t> port = transport_.listen(
-      {std::string(settings_.text(Setting::bind)), static_cast<uint16_t>(settings_.number(Setting::port))});
-  if (!port.ok()) return port.status();
-  port_ = *port;
-  clients_.set_port(port_);
-  if (Status opened = open_replica(); !opened.ok()) return opened;
-  links_.tick(now.mono, self_, probe());
-  return Status();
-}
-
-Status Coordinator::open_replica() {
-  raft::ReplicaOptions options;
-  options.id = identity_.disk_id;
-  options.heartbeat_us = micros(settings_, Setting::raft_heartbeat_ms);
-  options.election_us = micros(settings_, Setting::election_ms);
-  options.leads_at_least_us = kLeadsAtLeast;
-  options.snapshot_entries = static_cast<uint64_t>(settings_.number(Setting::snapshot_entries));
-  Result<std::unique_ptr<raft::Replica>> replica = raft::Replica::open(options, disk_, random_, *this, now_.mono);
-  if (!replica.ok()) return replica.status();
-  replica_ = *std::move(replica);
-  if (replica_->founded()) return Status();
-  if (!identity_.founders.empty()) return found(identity_.founders);
-  std::vector<std::string> names;
-  for (const Settings::NamedAddress& address : configured_) names.push_back(address.name);
-  founding_.emplace(self_.id, identity_.disk_id, std::move(names));
-  try_to_found();
-  return outcome_;
-}
-
-protocol::Probe Coordinator::probe() const {
-  const bool founded = replica_ != nullptr && replica_->founded() && identity_.cluster_id != 0;
-  const Address own = own_address();
-  return {self_.id, identity_.disk_id, founded,   founded ? identity_.cluster_id : 0,   own.host,
-          own.port, identity_.roster,  now_.wall, clock_.known() ? clock_.at(now_) : 0, secrets_};
-}
-
-void Coordinator::on_probe(const protocol::Probe& probe) {
-  links_.note_contact(probe, now_.mono);
-  if (founding_) {
-    founding_->add_probe(probe);
-    try_to_found();
-  }
-  const bool of_this_cluster = probe.founded && probe.cluster_id == identity_.cluster_id;
-  if (of_this_cluster && find_disk(identity_.roster, probe.disk_id) != nullptr) {
-    clock_.on_reading(probe.disk_id, probe.wall_ms, now_.mono);
-    const bool counts = !clock_.known() || (!leading_ && probe.disk_id == following_);
-    if (counts && probe.time_ms != 0) clock_.follow(probe.time_ms, now_.mono);
-  }
-  if (!of_this_cluster || probe.list.version <= identity_.roster.version || !well_formed(probe.list)) return;
-  if (Status learned = adopt_roster(probe.list); !learned.ok()) end(std::move(learned));
-}
-
-void Coordinator::try_to_found() {
-  Status done;
-  switch (founding_->decide()) {
-    case Founding::Decision::wait: {
-      const std::string missing = awaited_founders();
-      if (missing != logged_missing_) {
-        log_.info(
-            concat(founding_->listed() ? "not founded yet" : "looking for the group that this coordinator shall join",
-                   ", waiting for coordinators: ", missing));
-      }
-      logged_missing_ = missing;
-      return;
-    }
-    case Founding::Decision::found:
-      // Saved first, so that after a crash in between the same group is founded without asking the others again.
-      identity_.founders = founding_->founders();
-      identity_.cluster_id = cluster_id_of(identity_.founders);
-      identity_.roster = founding_roster(identity_.founders, configured_);
-      done = save_identity(disk_, identity_);
-      if (done.ok()) done = found(identity_.founders);
-      break;
-    case Founding::Decision::join_blank:
-      identity_.cluster_id = founding_->cluster_heard();
-      done = save_identity(disk_, identity_);
-      if (done.ok()) done = replica_->join_blank(now_.mono);
-      break;
-  }
-  founding_.reset();
-  self_.cluster_id = identity_.cluster_id;
-  if (!done.ok()) end(std::move(done));
-}
-
-Status Coordinator::found(const Founders& founders) {
-  raft::Configuration configuration;
-  for (const Founder& founder : founders) configuration.voters.push_back(founder.disk_id);
-  std::sort(configuration.voters.begin(), configuration.voters.end());
-  log_.info(concat("founding a group of ", founders.size(), " coordinators"));
-  links_.follow(identity_.roster, identity_.disk_id, now_.mono);
-  return replica_->found(configuration, now_.mono);
+  env_.now = now;
+  Status started = group_.start(*this);
+  clients_.set_port(group_.port());
+  return started;
 }
 
 void Coordinator::turn(Now now, std::span<const NetEvent> events) {
-  now_ = now;
+  env_.now = now;
   clients_.begin_turn(now);
-  again_ = false;
-  update_table_feeds();
-  if (replica_->founded()) replica_->tick(now.mono);
-  if (leading_) {
-    lock_service_.tick(cluster_now());
+  peers_.update_table_feeds();
+  group_.begin_turn();
+  if (group_.leading()) {
+    locks_.tick(cluster_now());
     lock_participant_.tick(now.mono);
   }
   for (const NetEvent& event : events) on_event(event);
-  check_own_name();
-  links_.tick(now.mono, self_, probe());
-  relays_.tick(now.mono);
+  group_.tick_links();
+  peers_.relays().tick(now.mono);
   clients_.flush(now);
-  if (leading_) run_as_leader();
-  flush();
-  sync_roster();
+  if (group_.leading()) run_as_leader();
+  group_.flush();
+  group_.sync_roster();
   if (std::exchange(followed_shared_revision_, state_.shared_revision()) != state_.shared_revision()) {
-    clients_.follow(shared());
+    clients_.follow(shared_.shared());
   }
-  log_outages();
-  if (ready()) push_tables();
-  memory_peak_ = std::max(memory_peak_, state_.snapshot_bytes());
+  if (!group_.replica().founded()) peers_.log_strangers();
+  if (!stopping()) outages_.tick();
+  if (group_.ready()) peers_.push_tables();
+  reporter_.end_turn();
   static_cast<void>(state_.locks().free_some(kFreedLocksPerTurnMax));
-  if (stopping_) advance_stop();
+  if (stopping() && (!group_.leading() || now.mono >= stop_at_)) group_.end(Status());
 }
 
-// Raft's rule is to persist first and then to send. This is the only place that does either.
-void Coordinator::flush() {
-  if (finished_ || !replica_->founded()) return;
-  if (Status flushed = replica_->flush(); !flushed.ok()) return end(std::move(flushed));
-  if (!broken_.ok()) return end(std::move(broken_));
-  for (const raft::Message& message : replica_->take_messages()) links_.send(message, transport_);
+void Coordinator::run_as_leader() {
+  group_.replica().set_heartbeat_note(locks_.time());
+  if (const Millis ahead = group_.clock().steer(env_.now); std::abs(ahead) >= ClusterClock::kOddFrom) {
+    env_.log.warning(concat("the time of keys was ", clock_text(-ahead),
+                            " the coordinators' clocks for a minute, and follows them"));
+  }
+  founder_.tick();
+  if (!group_.ready()) return;
+  group_changes_.tick();
+  leader_.check_orderly_stop();
+  grants_.begin_round();
+  leader_.advance(locks_.time());
+  ring_requests_.tick();
+  shared_.tick();
+  const DigestMark& mark = state_.digest_mark();
+  if (mark.index != proposed_digest_ && group_.propose(DigestEntry{mark.index, mark.digest})) {
+    proposed_digest_ = mark.index;
+  }
 }
 
 Micros Coordinator::next_wake() const {
-  if (finished_) return kNever;
-  Micros next = std::min({links_.next_tick(), clients_.next_tick(), relays_.next_tick(), stop_at_});
-  if (replica_->founded()) next = std::min(next, replica_->next_tick());
-  if (state_.locks().has_dropped()) return now_.mono;
-  if (!leading_) return next;
-  if (again_) return now_.mono;
-  if (recovery_) next = std::min(next, recovery_->due);
-  if (plan_index_ <= replica_->applied()) next = std::min({next, planner_.next_check(), mover_.next_check()});
-  return std::min({next, lock_service_.next_tick(), lock_participant_.next_tick(), barrier_.next_repeat(), group_at_,
-                   group_change_service_.next_tick(), orderly_stop_.next_check(), next_rules_tick(),
-                   next_shared_tick()});
-}
-
-void Coordinator::on_event(const NetEvent& event) {
-  if (event.kind == NetEvent::Kind::accepted) return clients_.accepted(event.conn, now_);
-  if (links_.owns(event.conn)) {
-    return links_.on_event(event, now_.mono, self_, probe(), [this](const auto& answer) { on_probe(answer); });
-  }
-  if (peers_.contains(event.conn)) return on_peer_event(event);
-  if (relays_.owns(event.conn)) return relays_.on_event(event, now_.mono);
-  if (clients_.owns(event.conn) && clients_.on_event(event, now_) == session::Clients::Outcome::became_peer) {
-    on_peer_handshake(event.conn);
-  }
+  if (finished()) return kNever;
+  if (state_.locks().has_dropped() || (group_.leading() && group_.wants_turn())) return env_.now.mono;
+  const Micros next = std::min({group_.next_tick(), clients_.next_tick(), peers_.next_tick(), stop_at_});
+  if (!group_.leading()) return next;
+  return std::min({next, founder_.next_tick(), leader_.next_tick(), locks_.next_tick(), lock_participant_.next_tick(),
+                   group_changes_.next_tick(), ring_requests_.next_tick(), shared_.next_tick()});
 }
 
 void Coordinator::request_stop(Now now) {
-  now_ = now;
-  if (std::exchange(stopping_, true)) return;
-  log_.info("stopping: clients are closed");
+  env_.now = now;
+  if (stopping()) return;
+  env_.log.info("stopping: clients are closed");
   clients_.close_all();
-  stop_at_ = now.mono + micros(settings_, Setting::election_ms);
-  if (!leading_) return;
-  // Another coordinator takes over at once, without an election timeout.
-  const GroupLinks::Other* best = nullptr;
-  for (const auto& other : links_.others()) {
-    const bool votes = raft::is_voter(replica_->configuration(), other->server);
-    if (votes && other->link->up() && (best == nullptr || other->matched > best->matched)) best = other.get();
+  stop_at_ = now.mono + env_.micros(Setting::election_ms);
+  if (group_.leading() && !group_.hand_over()) stop_at_ = now.mono;
+}
+
+void Coordinator::metrics(Now now, MetricsWriter& out) const {
+  clients_.metrics(now, out);
+  reporter_.metrics(now, locks_.time(), out);
+}
+
+Status Coordinator::health(Now now) const {
+  if (stopping()) return Status(ErrorCode::unavailable, "this coordinator is stopping");
+  if (!group_.replica().founded()) return Status(ErrorCode::unavailable, "the group is not founded yet");
+  if (group_.leading() || !group_.leader_address().host.empty()) return clients_.health(now);
+  return Status(ErrorCode::unavailable, "this coordinator knows no leader");
+}
+
+void Coordinator::on_event(const NetEvent& event) {
+  if (event.kind == NetEvent::Kind::accepted) return clients_.accepted(event.conn, env_.now);
+  if (group_.links().owns(event.conn)) {
+    return group_.links().on_event(event, env_.now.mono, group_.self(), group_.probe(),
+                                   [this](const auto& answer) { group_.on_probe(answer); });
   }
-  if (best == nullptr || !replica_->transfer_leadership(best->server).ok()) stop_at_ = now.mono;
+  if (Peer* peer = peers_.find(event.conn)) return on_peer_event(event, *peer);
+  if (peers_.relays().owns(event.conn)) return peers_.relays().on_event(event, env_.now.mono);
+  if (clients_.owns(event.conn) && clients_.on_event(event, env_.now) == session::Clients::Outcome::became_peer &&
+      peers_.on_handshake(event.conn, clients_.peer_args())) {
+    on_peer_event({NetEvent::Kind::input, event.conn}, *peers_.find(event.conn));
+  }
 }
 
-void Coordinator::advance_stop() {
-  if (!leading_ || now_.mono >= stop_at_) finished_ = true;
+void Coordinator::drop_peer(ConnId conn) {
+  lock_participant_.link_closed(conn);
+  peers_.drop(conn);
 }
 
-void Coordinator::end(Status why) {
-  if (finished_) return;
-  log_.error(why.message());
-  outcome_ = std::move(why);
-  finished_ = true;
+void Coordinator::on_peer_event(const NetEvent& event, Peer& peer) {
+  if (event.kind == NetEvent::Kind::closed) return drop_peer(event.conn);
+  if (event.kind != NetEvent::Kind::input) return;
+  peer.heard_at = env_.now.mono;
+  const bool intact = session::consume_frames(
+      env_.transport, event.conn, [&](const protocol::Frame& frame) { on_peer_frame(event.conn, peer, frame); });
+  if (intact && env_.transport.unsent(event.conn) <= kPeerUnsentBytesMax) return;
+  env_.log.warning(concat("link of ", session::role_name(peer.who.role), " ", peer.who.id,
+                          " closed: ", intact ? "it does not read what it is sent" : "it sent malformed bytes"));
+  drop_peer(event.conn);
 }
 
-Address Coordinator::leader_address() const {
-  // Between its election and the start of its leadership, this coordinator names no leader.
-  const raft::ServerId leader = replica_->founded() ? replica_->leader() : raft::kNobody;
-  if (leader == raft::kNobody || leader == identity_.disk_id) return {};
-  const ListedCoordinator* listed = find_disk(identity_.roster, leader);
-  return listed == nullptr ? Address() : Address{listed->host, listed->port};
+void Coordinator::on_peer_frame(ConnId conn, Peer& peer, const protocol::Frame& frame) {
+  if (peer.who.role == PeerRole::coordinator) return peers_.on_coordinator_frame(conn, peer, frame);
+  if (peer.who.role == PeerRole::node && LockParticipant::handles(frame.type)) {
+    return lock_participant_.on_frame(conn, frame, group_.ready());
+  }
+  if (frame.type == FrameType::request) return on_request(conn, peer, frame.payload);
+  if (frame.type == FrameType::heartbeat) return grants_.on_heartbeat(conn, peer, frame.payload);
+  if (frame.type == FrameType::subscribe) return grants_.on_subscribe(conn, peer, frame.payload);
+  leader_.on_statement(peer, frame);
 }
 
-// ---- raft::StateMachine, called from within flush() ----------------------------------------------------------------
+void Coordinator::on_request(ConnId conn, Peer& peer, std::string_view payload) {
+  protocol::Request header;
+  ByteReader reader(payload);
+  reader(header);
+  if (reader.failed()) return env_.log.warning(concat("peer ", peer.who.id, " sent a malformed frame"));
+  const bool apart = (header.flags & protocol::kRequestRing) != 0;
+  Origin origin{conn, header.id, {}};
+  if (!apart) origin.attempt = header.attempt;
+  // Requests behind a bounced one must not overtake it [client-order].
+  if (origin.attempt && origin.attempt <= peer.bounced) return replies_.answer(origin, ReplyStatus::bounced, {});
+  if (!group_.ready()) return replies_.answer(origin, ReplyStatus::not_leader, {});
+  // It was sent to an earlier leader, which may have answered another copy without leaving an entry [run-once]. Its
+  // sender learns this term from the answer, and sends what it still waits for again.
+  const bool other_term = header.number != 0 && header.epoch != group_.term();
+  if (apart && other_term) peer.ring_bounced = std::max(peer.ring_bounced, std::optional(header.attempt));
+  if (other_term || (apart && header.attempt <= peer.ring_bounced)) {
+    return replies_.answer(origin, ReplyStatus::bounced, {});
+  }
+  const auto refuse = [&](std::string_view why) { replies_.error(origin, why); };
+  const auto of_peer = [&](LockRequest request) {
+    // Such requests have a sequence of numbers of their own.
+    const Incarnation sender = apart ? ~peer.who.incarnation : peer.who.incarnation;
+    request.tag = {sender, header.number, header.answered_below, protocol::sent_of(header.flags)};
+    request.may_span = peer.who.role == PeerRole::router;
+    request.db = header.db;
+    request.resp = protocol::resp_of(header.flags);
+    return request;
+  };
+  const std::string_view command = reader.rest();
+  if ((header.flags & protocol::kRequestTransaction) != 0) return locks_.submit(of_peer(LockRequest(origin, command)));
+  parser_.next();
+  if (parser_.parse(command) != protocol::RequestParser::State::ready || parser_.size() != command.size() ||
+      parser_.args().empty() || header.db >= engine::kDatabaseCount) {
+    return refuse("ERR a peer forwarded something that is not one request");
+  }
+  const std::span<const std::string_view> args = parser_.args();
+  const protocol::CommandSpec* spec = protocol::find_command(args);
+  if (spec == nullptr) return refuse(protocol::errors::unknown_command(args[0], args.data() + 1, args.size() - 1));
+  if (!protocol::arity_fits(*spec, args.size())) return refuse(protocol::errors::wrong_arity(spec->name));
+  run(of_peer(LockRequest(origin, *spec, args)));
+}
+
+void Coordinator::request(const session::ClientRequest& from) {
+  const Origin origin{kNoConn, 0, from.ticket};
+  const bool needs_cluster = from.command->id != CommandId::ring_help && from.command->id != CommandId::ring_recover;
+  if (needs_cluster && !group_.ready()) return replies_.answer(origin, ReplyStatus::not_leader, {});
+  LockRequest request(origin, *from.command, from.args);
+  request.db = from.db;
+  request.resp = from.resp;
+  run(std::move(request));
+}
+
+session::CommandPlacement Coordinator::placement(const protocol::CommandSpec& command,
+                                                 std::span<const std::string_view> args) const {
+  constexpr session::Place kLocks = 0;  // the only place that a coordinator has
+  const LockCommand wanted{&command, args};
+  const bool watches = command.id == CommandId::watch;
+  std::string refusal = watches ? refuse_lock_command(wanted, state_.ring().lock_prefixes())
+                                : refuse_in_transaction(wanted, state_.ring().lock_prefixes());
+  if (refusal.empty()) refusal = refuse_too_long(wanted);
+  if (!refusal.empty()) return {{}, std::move(refusal)};
+  return {kLocks, {}};
+}
+
+void Coordinator::transaction(const session::ClientTransaction& transaction) {
+  const Origin origin{kNoConn, 0, transaction.ticket};
+  if (!group_.ready()) return replies_.answer(origin, ReplyStatus::not_leader, {});
+  LockRequest request(origin, transaction.payload);
+  request.db = transaction.db;
+  request.resp = transaction.resp;
+  locks_.submit(std::move(request));
+}
+
+// A write to a lock is acknowledged when a majority has it.
+int64_t Coordinator::replicas(std::span<const session::Place>) const {
+  return static_cast<int64_t>(group_.replica().configuration().voters.size() / 2);
+}
+
+void Coordinator::run(LockRequest request) {
+  const protocol::CommandSpec& command = *request.spec;
+  if (command.has(protocol::kManagesScripts) || command.has(protocol::kSetsForAll)) {
+    return shared_.run(std::move(request));
+  }
+  if (command.id == CommandId::ring || command.id == CommandId::lock) {
+    const std::string_view unknown = request.command().args[1].substr(0, 128);
+    return replies_.error(request.origin, concat("ERR unknown subcommand '", unknown, "'. See COMMAND DOCS."));
+  }
+  if (command.id == CommandId::ring_recover) return founder_.recover(request);
+  if (command.id == CommandId::ring_coordinator) return group_changes_.run(request);
+  if (command.name.starts_with("ring|")) return ring_requests_.run(request, locks_.time());
+  locks_.submit(std::move(request));
+}
 
 void Coordinator::apply(const raft::Entry& entry) {
-  if (!broken_.ok()) return;
+  if (finished()) return;
   const bool founded_before = state_.ring().founded();
   const Result<Applied> applied = state_.apply(entry.index, entry.data);
-  if (!applied.ok()) {
-    broken_ = applied.status();
-    return;
-  }
-  // The members of a recovered cluster may hold leases that this leader does not know of.
-  if (leading_ && !founded_before) leases_.begin(state_.ring().members(), now_.mono, kFoundAgain);
+  if (!applied.ok()) return group_.end(applied.status());
+  if (group_.leading() && !founded_before) leader_.on_founded();
   if (applied->table_changed) table_changed();
-  if (leading_) {
-    lock_service_.applied(entry.index, *applied);
+  if (group_.leading()) {
+    locks_.applied(entry.index, *applied);
     lock_participant_.applied(entry.index, *applied);
   }
-  on_ring_request_applied(entry.index, applied->ring_request);
-  if (applied->shared) on_shared_applied(entry.index, *applied->shared);
-  rules_settled(applied->rules_outcome);
+  ring_requests_.applied(entry.index, applied->ring_request);
+  if (applied->shared) shared_.applied(entry.index, *applied->shared);
+  if (applied->rules_outcome) ring_requests_.on_rules_outcome(*applied->rules_outcome);
+}
+
+void Coordinator::table_changed() {
+  leader_.table_changed();
+  grants_.table_changed();
 }
 
 std::string Coordinator::snapshot() const {
   std::string snapshot = state_.snapshot();
   if (snapshot.size() > raft::Limits().snapshot_bytes_max) {
-    log_.error(concat("the snapshot of the coordinators' state has ", snapshot.size(), " bytes: no coordinator that ",
-                      "has lost its own or lags behind takes so many"));
+    env_.log.error(concat("the snapshot of the coordinators' state has ", snapshot.size(),
+                          " bytes: no coordinator that ", "has lost its own or lags behind takes so many"));
   }
   return snapshot;
 }
@@ -305,32 +284,27 @@ Status Coordinator::restore(std::string_view snapshot) {
   return restored;
 }
 
-void Coordinator::read_ready(uint64_t context) {
-  const auto at = rounds_.find(context);
-  if (at == rounds_.end()) return;
-  Round round = std::move(at->second);
-  rounds_.erase(at);
-  if (!leading_) return lock_service_.lost(round.requests);
-  for (const PendingGrant& pending : round.grants) grant(pending);
-  lock_service_.confirmed(round.requests);
-}
-
-void Coordinator::read_failed(uint64_t context) {
-  const auto at = rounds_.find(context);
-  if (at == rounds_.end()) return;
-  Round round = std::move(at->second);
-  rounds_.erase(at);
-  lock_service_.lost(round.requests);
-}
-
 void Coordinator::leadership(bool leading, raft::Term term, raft::ServerId leader) {
-  if (leading_ && !(leading && term == term_)) stop_leading();
-  const bool followed = !leading && leader != raft::kNobody && (term != term_ || leader != following_);
-  term_ = term;
-  following_ = leader;
-  if (leading && !leading_) start_leading();
-  if (!followed || leader == identity_.disk_id) return;
-  log_.info(concat("term ", term, ": following ", name_of(leader)));
+  if (group_.leading() && !(leading && term == group_.term())) {
+    group_.resign();
+    grants_.resign();
+    locks_.resign();
+    lock_participant_.resign();
+    ring_requests_.resign();
+    shared_.resign();
+    group_changes_.resign();
+    founder_.resign();
+    leader_.resign();
+    peers_.resign();
+  }
+  const bool begins = leading && !group_.leading();
+  group_.set_leader(leading, term, leader);
+  if (!begins) return;
+  leader_.begin();
+  outages_.begin();
+  locks_.begin(group_.replica().heartbeat_note(), cluster_now());
+  founder_.begin();
+  proposed_digest_ = state_.digest_mark().index;
 }
 
 }  // namespace chainring::coordinator

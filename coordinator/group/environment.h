@@ -1,0 +1,33 @@
+// The world as the parts of a coordinator see it. Only the Coordinator changes it.
+//
+// Thread-safety: none. The references are not owned and outlive it.
+#pragma once
+
+#include "base/log.h"
+#include "base/random.h"
+#include "base/settings/settings.h"
+#include "base/world/disk.h"
+#include "base/world/transport.h"
+#include "protocol/wire/frame.h"
+
+namespace chainring::coordinator {
+
+using protocol::FrameType;
+
+struct Environment {
+  Settings settings;
+  Transport& transport;
+  Disk& disk;
+  Random& random;
+  Log& log;
+  Now now = {};  // the turn's reading
+
+  // REQUIRES: the setting is in milliseconds.
+  [[nodiscard]] Micros micros(Setting id) const { return settings.number(id) * kMicrosPerMilli; }
+  // A message on a closed link is lost.
+  void send(ConnId link, FrameType type, const auto& message) const {
+    if (std::string* out = transport.output(link)) protocol::append_frame(*out, type, message, {});
+  }
+};
+
+}  // namespace chainring::coordinator

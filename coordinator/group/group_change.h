@@ -1,0 +1,60 @@
+// Derives the steps by which Raft's configuration follows the roster ([cluster-identity]; docs/design/coordinators.md).
+//
+// An operator's command changes the roster, which is replicated and names the coordinators that join and leave. Every
+// leader derives the next step from the roster and Raft's configuration alone, so a new leader continues where the last
+// one stopped. A joining coordinator first follows as a learner. When it has caught up, the coordinator that it
+// replaces is removed, and only then it gets a vote. So the group never depends on an empty disk, and a dead disk is
+// not counted beside its successor.
+//
+// Pure. Thread-safety: functions over the caller's values.
+#pragma once
+
+#include <functional>
+#include <string_view>
+
+#include "base/result.h"
+#include "coordinator/state/roster.h"
+#include "raft/types.h"
+
+namespace chainring::coordinator {
+
+// The group as its leader sees it.
+struct GroupView {
+  const Roster& roster;
+  const raft::Configuration& configuration;
+  bool settled = false;                           // the configuration is committed
+  raft::ServerId leader = raft::kNobody;          // this coordinator
+  std::function<bool(raft::ServerId)> caught_up;  // whether another coordinator answers and has nearly all of the log
+};
+
+struct GroupStep {
+  enum class Kind {
+    none,       // the configuration matches the roster, or the next step has to wait
+    hand_over,  // leadership, to `server`
+    configure,  // Raft: `configuration`
+    record,     // the replicated list: `roster`
+  };
+  Kind kind = Kind::none;
+  raft::ServerId server = raft::kNobody;  // the server that the step concerns
+  raft::Configuration configuration = {};
+  Roster roster = {};
+};
+
+[[nodiscard]] GroupStep next_step(const GroupView& view);
+
+// Whether the configuration matches the roster.
+[[nodiscard]] bool at_rest(const GroupView& view);
+
+// Whether a coordinator with this name could be added now, without regard to its disk.
+[[nodiscard]] Status check_add(const GroupView& view, std::string_view name);
+
+// The roster with `wanted` as a joining coordinator. When the name is known with another disk, the old disk is removed,
+// since it is lost. Returns the same roster when the coordinator is in it already. The error tells the operator why it
+// cannot be added.
+[[nodiscard]] Result<Roster> add_to(const GroupView& view, const ListedCoordinator& wanted);
+
+// The roster with the coordinators of that name marked as leaving. Refused when the others would not have a live
+// majority.
+[[nodiscard]] Result<Roster> remove_from(const GroupView& view, std::string_view name);
+
+}  // namespace chainring::coordinator

@@ -1,0 +1,174 @@
+#include "coordinator/group/peers.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+
+namespace chainring::coordinator {
+
+constexpr size_t kPeersMax = 16384;
+
+bool Peers::on_handshake(ConnId conn, std::span<const std::string> said) {
+  const Result<session::PeerIdentity> dialler =
+      session::parse_peer_request(std::vector<std::string_view>(said.begin(), said.end()));
+  // Coordinators belong to one Raft group. Nodes and routers belong to the cluster, which may have outlived several
+  // groups [next-generation].
+  session::PeerIdentity ours = group_.self();
+  const bool in_group = !dialler.ok() || dialler->role == PeerRole::coordinator;
+  if (!in_group) ours.cluster_id = ring_.cluster_id();
+  if (const std::optional<Address> to = session::relay_target(said)) {
+    const std::vector<ListedCoordinator>& listed = group_.identity().roster.coordinators;
+    const bool known =
+        std::any_of(listed.begin(), listed.end(), [&](const auto& one) { return Address{one.host, one.port} == *to; });
+    relays_.answer(env_.log, logged_refusals_, conn, said, ours, known, env_.now.mono);
+    return false;
+  }
+  const auto theirs =
+      session::answer_peer(env_.transport, env_.log, logged_refusals_, conn, said, ours, peers_.size(), kPeersMax);
+  if (!theirs) return false;
+  peers_[conn].who = *theirs;
+  return true;
+}
+
+void Peers::drop(ConnId conn) {
+  if (peers_.erase(conn) != 0) env_.transport.close(conn);
+}
+
+Peer* Peers::find(ConnId conn) {
+  const auto at = peers_.find(conn);
+  return at == peers_.end() ? nullptr : &at->second;
+}
+
+ConnId Peers::link_of(Incarnation incarnation) const {
+  ConnId latest = kNoConn;  // it may have dialled again; connection ids grow
+  for (const auto& [conn, peer] : peers_) {
+    if (peer.who.role == PeerRole::node && peer.who.incarnation == incarnation) {
+      latest = std::max(latest, conn);
+    }
+  }
+  return latest;
+}
+
+void Peers::on_coordinator_frame(ConnId conn, Peer& peer, const protocol::Frame& frame) {
+  if (!holds_name(conn, peer)) return;
+  if (frame.type == FrameType::probe) {
+    const auto theirs = decode<protocol::Probe>(frame.payload);
+    if (!theirs || theirs->name != peer.who.id) return;
+    peer.host = theirs->host;
+    peer.port = theirs->port;
+    peer.disk_id = theirs->disk_id;
+    peer.secrets = theirs->secrets;
+    group_.on_probe(*theirs);
+    env_.send(conn, FrameType::probe, group_.probe());
+    const bool foreign =
+        group_.leading() && theirs->founded && find_disk(ring_.coordinators(), theirs->disk_id) == nullptr;
+    if (!foreign || std::exchange(peer.logged_as_foreign, true)) return;
+    return env_.log.info(concat("coordinator ", theirs->name, " is not of the group: RING COORDINATOR ADD ",
+                                theirs->name, " ", theirs->host, ":", theirs->port, " would make it a member"));
+  }
+  if (frame.type == FrameType::ping) return session::send_pong(env_.transport, conn);
+  if (frame.type != FrameType::raft || !group_.replica().founded()) return;
+  const auto message = decode<raft::Message>(frame.payload);
+  if (!message) return env_.log.warning(concat("coordinator ", peer.who.id, " sent a malformed message"));
+  group_.links().note_contact(*message, env_.now.mono);
+  group_.replica().step(*message);
+}
+
+void Peers::send_not_leader(ConnId conn) {
+  const Address leader = group_.leader_address();
+  env_.send(conn, FrameType::not_leader, protocol::NotLeader{leader.host, leader.port, group_.has_heard_leader()});
+}
+
+// Nodes and routers that were served here have to find the next leader.
+void Peers::resign() {
+  for (auto& [conn, peer] : peers_) {
+    if (peer.tables.wanted()) send_not_leader(conn);
+    peer.tables.leadership_ended();
+  }
+}
+
+// A router that has a table has held its name before. It keeps it when it comes to a new leader second.
+bool Peers::may_subscribe(ConnId conn, const Peer& newcomer, TableVersion version) {
+  if (version != 0 || newcomer.tables.wanted()) return true;
+  for (const auto& [other_conn, holder] : peers_) {
+    const bool holds = holder.who.role == PeerRole::router && holder.who.id == newcomer.who.id &&
+                       holder.who.incarnation != newcomer.who.incarnation && holder.tables.wanted() &&
+                       env_.now.mono - holder.heard_at <= env_.micros(Setting::lease_ms);
+    if (!holds) continue;
+    claim_name(conn, {holder.host, holder.port}, holder.heard_at);
+    return false;
+  }
+  return true;
+}
+
+// Each coordinator hears only one process of a name. So a second one, perhaps with a copy of the first one's directory,
+// neither votes nor changes the roster.
+bool Peers::holds_name(ConnId conn, Peer& newcomer) {
+  if (newcomer.holds_name) return true;
+  std::vector<ConnId> silent;
+  for (const auto& [other_conn, holder] : peers_) {
+    const bool same_name = holder.who.role == PeerRole::coordinator && holder.who.id == newcomer.who.id;
+    if (!same_name || !holder.holds_name || holder.who.incarnation == newcomer.who.incarnation) continue;
+    if (env_.now.mono - holder.heard_at > kPatienceLeases * env_.micros(Setting::lease_ms)) {
+      silent.push_back(other_conn);
+      continue;
+    }
+    const ListedCoordinator* const listed = find_name(group_.identity().roster, newcomer.who.id);
+    const Address address = listed == nullptr ? session::parse_address(env_.transport.peer_name(other_conn))
+                                              : Address{listed->host, listed->port};
+    claim_name(conn, address, holder.heard_at);
+    return false;
+  }
+  for (const ConnId old : silent) drop(old);
+  newcomer.holds_name = true;
+  return true;
+}
+
+void Peers::claim_name(ConnId conn, const Address& holder, Micros renewed_at) {
+  const session::PeerIdentity& who = peers_.at(conn).who;
+  if (!name_claims_.refuses(who.incarnation, renewed_at, env_.now.mono)) return;
+  const std::string why = concat("the name belongs to the one at ", holder.host, ":", holder.port);
+  const std::string name = concat(session::role_name(who.role), " ", who.id);
+  if (logged_refusals_.is_new(name, why)) {
+    env_.log.info(
+        concat("another ", name, " at ", env_.transport.peer_name(conn), " is refused: ", why, " (told once)"));
+  }
+  env_.send(conn, FrameType::name_taken, protocol::NameTaken{holder.host, holder.port});
+}
+
+void Peers::push_tables() {
+  const TableVersion version = ring_.version();
+  for (auto& [conn, peer] : peers_) {
+    if (!peer.tables.is_due(version)) continue;
+    if (table_frame_version_ != version) {
+      table_frame_ = encode(ring_.table());
+      table_frame_version_ = version;
+    }
+    std::string* out = env_.transport.output(conn);
+    if (out == nullptr) continue;
+    protocol::append_frame(*out, FrameType::table, [&](std::string& body) { body.append(table_frame_); });
+    peer.tables.sent(version, env_.now.mono);
+    tables_in_transit_.push_back(conn);
+  }
+}
+
+// REQUIRES: nothing was written to any link in this turn.
+void Peers::update_table_feeds() {
+  std::erase_if(tables_in_transit_, [&](ConnId conn) {
+    const auto peer = peers_.find(conn);
+    if (peer == peers_.end()) return true;
+    peer->second.tables.on_turn_begin(env_.transport.unsent(conn), env_.transport.backlog_sent(conn), env_.now.mono);
+    return !peer->second.tables.is_leaving();
+  });
+}
+
+// The group waits for all of them before it is founded.
+void Peers::log_strangers() {
+  for (const auto& other : group_.links().others()) {
+    const std::string_view trouble = other->link->trouble();
+    if (!trouble.starts_with(session::kStrangerTrouble) || !logged_refusals_.is_new(other->name, trouble)) continue;
+    env_.log.warning(session::no_coordinator(other->link->address(), trouble));
+  }
+}
+
+}  // namespace chainring::coordinator

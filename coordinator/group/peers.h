@@ -1,0 +1,75 @@
+// The incoming links of nodes, routers and other coordinators, and the tables that are sent on them. Each name belongs
+// to one process: a newcomer with the same name waits or is refused [new-incarnation].
+//
+// Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
+#pragma once
+
+#include <unordered_map>
+
+#include "coordinator/group/name_claims.h"
+#include "coordinator/group/raft_group.h"
+#include "coordinator/group/table_feed.h"
+#include "session/peer/relay.h"
+
+namespace chainring::coordinator {
+
+struct Peer {
+  session::PeerIdentity who;
+  Micros heard_at = 0;
+  std::string host;  // the address that it announces
+  uint16_t port = 0;
+  protocol::NodeLoad load;                 // of a node
+  std::vector<protocol::NodeTimes> times;  // of a router: how long nodes take to answer it
+  protocol::SecretMarks secrets;           // as it told last
+  uint64_t disk_id = 0;                    // of a coordinator; 0: not known yet
+  TableFeed tables;                        // active once the peer has sent a heartbeat or subscribed on this link
+  std::optional<uint32_t> bounced;         // the last attempt of which a request was bounced [client-order]
+  std::optional<uint32_t> ring_bounced;    // the same for RING commands
+  uint64_t shared_revision = 0;            // that a node or router knows [shared-scripts, shared-settings]
+  std::vector<protocol::RunningFunction> functions;  // of a node, as its last heartbeat said
+  bool holds_name = false;         // of a coordinator: it is the one process of its name that is heard here
+  bool logged_as_foreign = false;  // it is a coordinator outside the group, and that was logged
+};
+
+class Peers {
+ public:
+  Peers(const Environment& env, const RingState& ring, RaftGroup& group) : env_(env), ring_(ring), group_(group) {}
+
+  // Answers a handshake. Returns whether the connection has become a Peer's.
+  [[nodiscard]] bool on_handshake(ConnId conn, std::span<const std::string> said);
+  void on_coordinator_frame(ConnId conn, Peer& peer, const protocol::Frame& frame);
+  void drop(ConnId conn);
+
+  [[nodiscard]] Peer* find(ConnId conn);  // nullptr: none. Valid until it is dropped.
+  [[nodiscard]] const std::unordered_map<ConnId, Peer>& all() const { return peers_; }
+  [[nodiscard]] ConnId link_of(Incarnation incarnation) const;  // of a node; kNoConn: none
+  [[nodiscard]] session::Relays& relays() { return relays_; }
+  [[nodiscard]] Micros next_tick() const { return relays_.next_tick(); }
+  [[nodiscard]] const NameClaims& name_claims() const { return name_claims_; }
+
+  [[nodiscard]] bool may_subscribe(ConnId conn, const Peer& newcomer, TableVersion version);
+  // The peer asks for a name that `holder` has renewed at that time. It is refused once the holder is certainly alive.
+  void claim_name(ConnId conn, const Address& holder, Micros renewed_at);
+
+  void update_table_feeds();
+  void push_tables();
+  void send_not_leader(ConnId conn);
+  void resign();
+  void log_strangers();
+
+ private:
+  [[nodiscard]] bool holds_name(ConnId conn, Peer& newcomer);
+
+  const Environment& env_;
+  const RingState& ring_;
+  RaftGroup& group_;
+  std::unordered_map<ConnId, Peer> peers_;
+  session::Relays relays_{env_.transport};
+  session::LoggedRefusals logged_refusals_;
+  NameClaims name_claims_{env_.micros(Setting::lease_ms)};
+  std::string table_frame_;  // the newest table as payload
+  TableVersion table_frame_version_ = 0;
+  std::vector<ConnId> tables_in_transit_;  // links whose table may still wait to leave
+};
+
+}  // namespace chainring::coordinator

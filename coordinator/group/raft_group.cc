@@ -1,0 +1,350 @@
+#include "coordinator/group/raft_group.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "raft/configuration.h"
+#include "raft/raft.h"
+#include "session/peer/name_taken.h"
+
+namespace chainring::coordinator {
+namespace {
+
+// Timers of leases, suspects and orderly stops begin anew with each leadership, and must be able to expire within one.
+constexpr Micros kLeadsAtLeast = 10 * kMicrosPerSecond;
+// A leader that was silent for so many of its heartbeats is not recommended to nodes and routers.
+constexpr Micros kHeartbeatsHeard = 3;
+
+// The configured coordinators without this one.
+std::vector<Settings::NamedAddress> others(const Settings& settings) {
+  std::vector<Settings::NamedAddress> addresses = settings.addresses(Setting::coordinators);
+  std::erase_if(addresses, [&](const auto& address) { return address.name == settings.text(Setting::name); });
+  return addresses;
+}
+
+}  // namespace
+
+std::string host_and_port(const Address& address) {
+  return address.host.empty() ? std::string() : concat(address.host, ":", address.port);
+}
+
+RaftGroup::RaftGroup(const Environment& env, const RingState& ring)
+    : env_(env),
+      ring_(ring),
+      self_(session::own_identity(PeerRole::coordinator, env.settings, env.random)),
+      configured_(env.settings.addresses(Setting::coordinators)),
+      links_(env.transport, env.random, others(env.settings), env.micros(Setting::raft_heartbeat_ms),
+             kPatienceLeases * env.micros(Setting::lease_ms)) {}
+
+Status RaftGroup::start(raft::StateMachine& machine) {
+  settings_changed();
+  Result<Identity> identity = load_identity(env_.disk, env_.random, self_.id);
+  if (!identity.ok()) return identity.status();
+  identity_ = *std::move(identity);
+  self_.cluster_id = identity_.cluster_id;
+  if (identity_.roster.version != 0) links_.follow(identity_.roster, identity_.disk_id, env_.now.mono);
+  const Result<uint16_t> port = env_.transport.listen(
+      {std::string(env_.settings.text(Setting::bind)), static_cast<uint16_t>(env_.settings.number(Setting::port))});
+  if (!port.ok()) return port.status();
+  port_ = *port;
+  if (Status opened = open_replica(machine); !opened.ok()) return opened;
+  links_.tick(env_.now.mono, self_, probe());
+  return Status();
+}
+
+Status RaftGroup::open_replica(raft::StateMachine& machine) {
+  raft::ReplicaOptions options;
+  options.id = identity_.disk_id;
+  options.heartbeat_us = env_.micros(Setting::raft_heartbeat_ms);
+  options.election_us = env_.micros(Setting::election_ms);
+  options.leads_at_least_us = kLeadsAtLeast;
+  options.snapshot_entries = static_cast<uint64_t>(env_.settings.number(Setting::snapshot_entries));
+  Result<std::unique_ptr<raft::Replica>> replica =
+      raft::Replica::open(options, env_.disk, env_.random, machine, env_.now.mono);
+  if (!replica.ok()) return replica.status();
+  replica_ = *std::move(replica);
+  if (replica_->founded()) return Status();
+  if (!identity_.founders.empty()) return found(identity_.founders);
+  std::vector<std::string> names;
+  for (const Settings::NamedAddress& address : configured_) names.push_back(address.name);
+  founding_.emplace(self_.id, identity_.disk_id, std::move(names));
+  try_to_found();
+  return ended_.value_or(Status());
+}
+
+protocol::Probe RaftGroup::probe() const {
+  const bool founded = replica_ != nullptr && replica_->founded() && identity_.cluster_id != 0;
+  const Address own = own_address();
+  return {self_.id, identity_.disk_id, founded,       founded ? identity_.cluster_id : 0,       own.host,
+          own.port, identity_.roster,  env_.now.wall, clock_.known() ? clock_.at(env_.now) : 0, secrets_};
+}
+
+void RaftGroup::on_probe(const protocol::Probe& probe) {
+  links_.note_contact(probe, env_.now.mono);
+  if (founding_) {
+    founding_->add_probe(probe);
+    try_to_found();
+  }
+  const bool of_this_cluster = probe.founded && probe.cluster_id == identity_.cluster_id;
+  if (of_this_cluster && find_disk(identity_.roster, probe.disk_id) != nullptr) {
+    clock_.on_reading(probe.disk_id, probe.wall_ms, env_.now.mono);
+    const bool counts = !clock_.known() || (!leading_ && probe.disk_id == following_);
+    if (counts && probe.time_ms != 0) clock_.follow(probe.time_ms, env_.now.mono);
+  }
+  if (!of_this_cluster || probe.list.version <= identity_.roster.version || !well_formed(probe.list)) return;
+  if (Status learned = adopt_roster(probe.list); !learned.ok()) end(std::move(learned));
+}
+
+void RaftGroup::try_to_found() {
+  Status done;
+  switch (founding_->decide()) {
+    case Founding::Decision::wait: {
+      const std::string missing = awaited_founders();
+      if (missing != logged_missing_) {
+        env_.log.info(
+            concat(founding_->listed() ? "not founded yet" : "looking for the group that this coordinator shall join",
+                   ", waiting for coordinators: ", missing));
+      }
+      logged_missing_ = missing;
+      return;
+    }
+    case Founding::Decision::found:
+      // Saved first, so that after a crash in between the same group is founded without asking the others again.
+      identity_.founders = founding_->founders();
+      identity_.cluster_id = cluster_id_of(identity_.founders);
+      identity_.roster = founding_roster(identity_.founders, configured_);
+      done = save_identity(env_.disk, identity_);
+      if (done.ok()) done = found(identity_.founders);
+      break;
+    case Founding::Decision::join_blank:
+      identity_.cluster_id = founding_->cluster_heard();
+      done = save_identity(env_.disk, identity_);
+      if (done.ok()) done = replica_->join_blank(env_.now.mono);
+      break;
+  }
+  founding_.reset();
+  self_.cluster_id = identity_.cluster_id;
+  if (!done.ok()) end(std::move(done));
+}
+
+Status RaftGroup::found(const Founders& founders) {
+  raft::Configuration configuration;
+  for (const Founder& founder : founders) configuration.voters.push_back(founder.disk_id);
+  std::sort(configuration.voters.begin(), configuration.voters.end());
+  env_.log.info(concat("founding a group of ", founders.size(), " coordinators"));
+  links_.follow(identity_.roster, identity_.disk_id, env_.now.mono);
+  return replica_->found(configuration, env_.now.mono);
+}
+
+void RaftGroup::begin_turn() {
+  again_ = false;
+  if (replica_->founded()) replica_->tick(env_.now.mono);
+}
+
+void RaftGroup::tick_links() {
+  // A coordinator that takes part in its group is certainly the holder of its name.
+  const std::optional<Address> holder = links_.take_name_holder();
+  if (holder && !leading_ && !has_heard_leader()) end(session::name_taken(self_, *holder));
+  links_.tick(env_.now.mono, self_, probe());
+}
+
+Micros RaftGroup::next_tick() const {
+  return std::min(links_.next_tick(), replica_->founded() ? replica_->next_tick() : kNever);
+}
+
+// Raft's rule is to persist first and then to send. This is the only place that does either.
+void RaftGroup::flush() {
+  if (ended_ || !replica_->founded()) return;
+  if (Status flushed = replica_->flush(); !flushed.ok()) return end(std::move(flushed));
+  if (ended_) return;  // an entry could not be applied
+  for (const raft::Message& message : replica_->take_messages()) links_.send(message, env_.transport);
+}
+
+void RaftGroup::set_leader(bool leading, raft::Term term, raft::ServerId leader) {
+  const bool followed = !leading && leader != raft::kNobody && (term != term_ || leader != following_);
+  term_ = term;
+  following_ = leader;
+  if (leading && !std::exchange(leading_, true)) {
+    env_.log.info(concat("term ", term, ": leading"));
+    clock_.begin_leading();
+  }
+  if (followed && leader != identity_.disk_id) env_.log.info(concat("term ", term, ": following ", name_of(leader)));
+}
+
+void RaftGroup::resign() {
+  leading_ = false;
+  env_.log.info(concat("term ", term_, ": leading no more"));
+}
+
+// Another coordinator takes over at once, without an election timeout.
+bool RaftGroup::hand_over() {
+  const GroupLinks::Other* best = nullptr;
+  for (const auto& other : links_.others()) {
+    const bool votes = raft::is_voter(replica_->configuration(), other->server);
+    if (votes && other->link->up() && (best == nullptr || other->matched > best->matched)) best = other.get();
+  }
+  return best != nullptr && replica_->transfer_leadership(best->server).ok();
+}
+
+void RaftGroup::end(Status why) {
+  if (ended_) return;
+  if (!why.ok()) env_.log.error(why.message());
+  ended_ = std::move(why);
+}
+
+Address RaftGroup::leader_address() const {
+  // Between its election and the start of its leadership, this coordinator names no leader.
+  const raft::ServerId leader = replica_->founded() ? replica_->leader() : raft::kNobody;
+  if (leader == raft::kNobody || leader == identity_.disk_id) return {};
+  const ListedCoordinator* listed = find_disk(identity_.roster, leader);
+  return listed == nullptr ? Address() : Address{listed->host, listed->port};
+}
+
+bool RaftGroup::has_heard_leader() const {
+  if (!replica_->founded()) return false;
+  const GroupLinks::Other* leader = links_.find(replica_->leader());
+  const Micros patience = kHeartbeatsHeard * env_.micros(Setting::raft_heartbeat_ms);
+  return leader != nullptr && leader->heard_at >= 0 && env_.now.mono - leader->heard_at <= patience;
+}
+
+// Whether another coordinator has been heard so lately that it takes part in the group.
+bool RaftGroup::is_heard(const ListedCoordinator& listed) const {
+  const GroupLinks::Other* const other = links_.find(listed.disk_id);
+  const Micros quiet = 2 * env_.micros(Setting::election_ms);
+  return other != nullptr && other->heard_at >= 0 && env_.now.mono - other->heard_at <= quiet;
+}
+
+std::optional<Millis> RaftGroup::clock_ahead(raft::ServerId server) const {
+  return server == identity_.disk_id ? clock_.own_ahead(env_.now) : clock_.ahead(server, env_.now.mono);
+}
+
+// Other processes reach this coordinator at the configured address of its name, unless it announces another host.
+Address RaftGroup::own_address() const {
+  const std::string_view announced = env_.settings.text(Setting::announce_host);
+  for (const Settings::NamedAddress& address : configured_) {
+    if (address.name == self_.id && (announced.empty() || announced == address.host)) {
+      return {address.host, address.port};
+    }
+  }
+  return {std::string(env_.settings.announced_host()), port_};
+}
+
+std::string RaftGroup::name_of(raft::ServerId server) const {
+  const ListedCoordinator* listed = find_disk(identity_.roster, server);
+  return listed == nullptr ? "a coordinator that is not listed" : listed->name;
+}
+
+GroupRole RaftGroup::role() const {
+  const raft::Configuration& configuration = replica_->configuration();
+  if (configuration.voters.empty()) return GroupRole::waiting;
+  if (raft::is_learner(configuration, identity_.disk_id)) return GroupRole::learner;
+  // A coordinator that was down when it was removed learns of its removal from the others' roster.
+  const bool listed = identity_.roster.version == 0 || find_disk(identity_.roster, identity_.disk_id) != nullptr;
+  return listed && raft::is_voter(configuration, identity_.disk_id) ? GroupRole::voter : GroupRole::removed;
+}
+
+std::string_view RaftGroup::state_text() const {
+  if (!replica_->founded()) return "not founded";
+  switch (role()) {
+    case GroupRole::waiting:
+      return "waiting";
+    case GroupRole::learner:
+      return "learner";
+    case GroupRole::removed:
+      return "removed";
+    case GroupRole::voter:
+      break;
+  }
+  return leading_ ? "leader" : "follower";
+}
+
+GroupView RaftGroup::view() const {
+  const raft::Core& core = *replica_->core();
+  return {ring_.coordinators(), core.configuration(), core.log().configuration_index() <= core.committed(),
+          identity_.disk_id, [&core](raft::ServerId server) { return core.has_caught_up(server); }};
+}
+
+// Saved before it is used, so that a restart with an old configuration still finds the group.
+Status RaftGroup::adopt_roster(const Roster& roster) {
+  identity_.roster = roster;
+  if (Status saved = save_identity(env_.disk, identity_); !saved.ok()) return saved;
+  links_.follow(roster, identity_.disk_id, env_.now.mono);
+  return {};
+}
+
+// Called after Raft has applied entries. A log that is replayed after a start contains old rosters, which are ignored.
+void RaftGroup::sync_roster() {
+  if (ended_ || !replica_->founded()) return;
+  const Roster& agreed = ring_.coordinators();
+  const bool newer = agreed.version > identity_.roster.version;
+  const bool other = agreed.version == identity_.roster.version && agreed != identity_.roster;
+  if (newer || other) {
+    if (Status learned = adopt_roster(agreed); !learned.ok()) return end(std::move(learned));
+    if (leading_ && newer && agreed.coordinators.size() % 2 == 0 && at_rest(view())) {
+      env_.log.warning(concat("there are ", agreed.coordinators.size(),
+                              " coordinators: an even number survives the loss of ",
+                              "no more of them than one less would"));
+    }
+    again_ = again_ || leading_;
+  }
+  log_group_role();
+  check_configured_list();
+}
+
+// After the loss of all disks the settings are all that is left to find the group by, and a coordinator that does not
+// run any more would be waited for.
+void RaftGroup::check_configured_list() {
+  const Roster& roster = identity_.roster;
+  const bool changes = std::any_of(roster.coordinators.begin(), roster.coordinators.end(),
+                                   [](const auto& one) { return one.standing != Standing::member; });
+  if (changes || role() != GroupRole::voter || std::exchange(compared_roster_, roster.version) == roster.version) {
+    return;
+  }
+  std::string differences;
+  const auto add = [&](std::string_view what, const std::string& name) {
+    append_text(differences, differences.empty() ? "" : ", ", what, name);
+  };
+  for (const Settings::NamedAddress& one : configured_) {
+    if (find_name(roster, one.name) == nullptr) add("it names ", concat(one.name, ", which is no member"));
+  }
+  for (const ListedCoordinator& one : roster.coordinators) {
+    const auto same = std::ranges::find(configured_, one.name, &Settings::NamedAddress::name);
+    const std::string where = concat(one.name, " at ", one.host, ":", one.port);
+    if (same == configured_.end()) add("it lacks ", where);
+    if (same != configured_.end() && same->port != one.port) add("it has another port for ", where);
+  }
+  if (differences.empty()) return;
+  env_.log.warning(concat("the setting `coordinators` is not the list of the group: ", differences,
+                          ". Correct it at every process: new coordinators would wait for whom it names"));
+}
+
+// The configured coordinators that an unfounded group waits for: "c3 at 10.0.0.3:7301, ..."; else empty.
+std::string RaftGroup::awaited_founders() const {
+  std::string awaited;
+  if (!founding_) return awaited;
+  for (const std::string& name : founding_->missing()) {
+    const auto at = std::ranges::find(configured_, name, &Settings::NamedAddress::name);
+    append_text(awaited, awaited.empty() ? "" : ", ", name);
+    if (at != configured_.end()) append_text(awaited, " at ", at->host, ":", at->port);
+  }
+  return awaited;
+}
+
+void RaftGroup::log_group_role() {
+  const GroupRole now = role();
+  if (logged_role_ == now) return;
+  const std::optional<GroupRole> before = std::exchange(logged_role_, now);
+  if (now == GroupRole::waiting) {
+    env_.log.warning(
+        concat("this directory is empty and the group was founded without it: it waits for RING COORDINATOR ADD ",
+               self_.id, " ", own_address().host, ":", own_address().port));
+  } else if (now == GroupRole::removed) {
+    env_.log.warning("this coordinator was taken out of the group and takes no part any more: stop it");
+  } else if (now == GroupRole::learner) {
+    env_.log.info("this coordinator follows the group as a learner: it gets a vote when it has caught up");
+  } else if (now == GroupRole::voter && before) {
+    env_.log.info("this coordinator has a vote in the group");
+  }
+}
+
+}  // namespace chainring::coordinator

@@ -1,0 +1,114 @@
+// This coordinator as a member of its Raft group [cluster-identity]: its identity, the founding, the roster that it
+// knows, its replica of the log, who leads, and the time of keys (docs/design/coordinators.md).
+//
+// Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "coordinator/group/cluster_clock.h"
+#include "coordinator/group/environment.h"
+#include "coordinator/group/group_change.h"
+#include "coordinator/group/group_links.h"
+#include "coordinator/group/identity.h"
+#include "coordinator/state/ring_state.h"
+#include "raft/replica.h"
+
+namespace chainring::coordinator {
+
+using session::PeerRole;
+
+// A link from another coordinator counts as broken after so many leases of silence, and the link to it is dialled
+// anew. A coordinator that writes a long snapshot is silent meanwhile.
+inline constexpr Micros kPatienceLeases = 2;
+
+// Where this coordinator stands in its group, as far as it knows.
+enum class GroupRole { waiting, learner, voter, removed };
+
+[[nodiscard]] std::string host_and_port(const Address& address);  // empty without a host
+
+class RaftGroup {
+ public:
+  RaftGroup(const Environment& env, const RingState& ring);
+
+  // Reads the disk and listens. It comes before all other calls. `machine` outlives this.
+  [[nodiscard]] Status start(raft::StateMachine& machine);
+  void begin_turn();
+  void on_probe(const protocol::Probe& probe);
+  void tick_links();
+  [[nodiscard]] Micros next_tick() const;
+  void flush();  // persists, and calls the state machine
+  void sync_roster();
+  void settings_changed() { secrets_ = session::secret_marks(env_.settings); }
+  // As raft::StateMachine::leadership(). REQUIRES: resign() has ended an earlier leadership.
+  void set_leader(bool leading, raft::Term term, raft::ServerId leader);
+  void resign();
+  [[nodiscard]] bool hand_over();  // false: nobody can take over the leadership
+  // The process has to end; with an error unless it was asked to.
+  void end(Status why);
+  // The leader has work for another turn at once.
+  void ask_for_turn() { again_ = true; }
+
+  // nullopt: Raft does not take the entry now.
+  [[nodiscard]] std::optional<raft::Index> propose(const auto& entry) {
+    const Result<raft::Index> index = replica_->propose(encode_entry(entry));
+    return index.ok() ? std::optional(*index) : std::nullopt;
+  }
+  [[nodiscard]] bool is_pending(raft::Index proposed) const { return proposed > replica_->applied(); }
+
+  [[nodiscard]] raft::Replica& replica() const { return *replica_; }
+  [[nodiscard]] GroupLinks& links() { return links_; }
+  [[nodiscard]] ClusterClock& clock() { return clock_; }
+  [[nodiscard]] const session::PeerIdentity& self() const { return self_; }
+  [[nodiscard]] const Identity& identity() const { return identity_; }
+  [[nodiscard]] const protocol::SecretMarks& secrets() const { return secrets_; }
+  [[nodiscard]] uint16_t port() const { return port_; }
+  [[nodiscard]] raft::Term term() const { return term_; }
+  [[nodiscard]] bool leading() const { return leading_; }
+  [[nodiscard]] bool ready() const { return leading_ && ring_.founded(); }
+  [[nodiscard]] bool wants_turn() const { return again_; }
+  [[nodiscard]] const std::optional<Status>& ended() const { return ended_; }
+
+  [[nodiscard]] protocol::Probe probe() const;
+  [[nodiscard]] GroupRole role() const;
+  [[nodiscard]] GroupView view() const;
+  [[nodiscard]] std::string_view state_text() const;
+  [[nodiscard]] std::string awaited_founders() const;
+  [[nodiscard]] Address own_address() const;
+  [[nodiscard]] Address leader_address() const;  // without a host: no other one is known to lead
+  [[nodiscard]] std::string name_of(raft::ServerId server) const;
+  [[nodiscard]] bool has_heard_leader() const;
+  [[nodiscard]] bool is_heard(const ListedCoordinator& listed) const;
+  [[nodiscard]] std::optional<Millis> clock_ahead(raft::ServerId server) const;  // as ClusterClock::ahead()
+
+ private:
+  [[nodiscard]] Status open_replica(raft::StateMachine& machine);
+  void try_to_found();
+  [[nodiscard]] Status found(const Founders& founders);
+  [[nodiscard]] Status adopt_roster(const Roster& roster);
+  void check_configured_list();
+  void log_group_role();
+
+  const Environment& env_;
+  const RingState& ring_;
+  session::PeerIdentity self_;
+  const std::vector<Settings::NamedAddress> configured_;  // coordinators, to find the group by
+  protocol::SecretMarks secrets_;                         // of the settings
+  uint16_t port_ = 0;
+  Identity identity_;
+  std::optional<Founding> founding_;  // until the group is founded
+  std::unique_ptr<raft::Replica> replica_;
+  GroupLinks links_;
+  ClusterClock clock_;
+  bool leading_ = false;
+  bool again_ = false;
+  raft::Term term_ = 0;
+  raft::ServerId following_ = raft::kNobody;
+  std::string logged_missing_;  // the coordinators that the log has named as missing
+  std::optional<GroupRole> logged_role_;
+  uint64_t compared_roster_ = 0;  // the version that the setting `coordinators` was last compared with
+  std::optional<Status> ended_;
+};
+
+}  // namespace chainring::coordinator

@@ -1,0 +1,129 @@
+// Locks in transactions over several slots. What a pinned lock holds is kept aside, where no time passes.
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "coordinator/locks/state_locks.h"
+#include "engine/change/ops.h"
+#include "engine/keyspace/entry.h"
+#include "protocol/slot.h"
+
+namespace chainring::coordinator {
+namespace {
+
+void move_value(engine::Database& from, engine::Database& to, const LockKey& key) {
+  const auto& [db, name] = key;
+  const Slot slot = protocol::slot_of(name);
+  engine::TextScratch scratch;
+  if (!from.view(slot, name, db, scratch)) return;
+  std::string contents, removal;
+  from.copy_key(slot, name, db, contents);
+  engine::append_op(removal, {engine::OpCode::drop, db, name, {}});
+  const bool moved = to.apply(slot, contents).ok() && from.apply(slot, removal).ok();
+  ASSERT(moved, "a value can be made anew from its own ops");
+}
+
+}  // namespace
+
+std::vector<LockKey> locks_of(const LockChanges& changes) {
+  std::vector<LockKey> locks;
+  for (const std::string& mark : changes.marks) {
+    const std::vector<LockKey> marked = marked_locks(mark);
+    locks.insert(locks.end(), marked.begin(), marked.end());
+  }
+  std::sort(locks.begin(), locks.end());
+  locks.erase(std::unique(locks.begin(), locks.end()), locks.end());
+  return locks;
+}
+
+bool LockSpace::keep_part(const TransactionId& id, const LockChanges& changes, uint64_t lock_count_max) {
+  Part part;
+  part.locks = locks_of(changes);
+  if (pins_any(part.locks) || parts_.contains(id)) return false;
+  for (const std::string& mark : changes.marks) {
+    if (!unchanged(mark)) return false;
+  }
+  if (!refuse_more(changes.added, changes.added_bytes, lock_count_max).empty()) return false;
+  part.changes = changes;
+  pin(id, std::move(part));
+  return true;
+}
+
+void LockSpace::pin(const TransactionId& id, Part part) {
+  part.number = ++last_part_;
+  part.bytes = encode(part.changes).size();
+  part_bytes_ += part.bytes;
+  for (const Key& key : part.locks) {
+    pinned_.insert(key);
+    pinned_hashes_.insert(protocol::key_hash(key.second));
+    move_value(*database_, *pinned_values_, key);
+  }
+  parts_.emplace(id, std::move(part));
+}
+
+Status LockSpace::end_part(const TransactionId& id, bool committed) {
+  const auto at = parts_.find(id);
+  if (at == parts_.end()) return {};
+  const Part part = std::move(at->second);
+  parts_.erase(at);
+  part_bytes_ -= part.bytes;
+  for (const Key& key : part.locks) {
+    pinned_.erase(key);
+    pinned_hashes_.erase(pinned_hashes_.find(protocol::key_hash(key.second)));
+    move_value(*pinned_values_, *database_, key);
+  }
+  return committed ? apply_changes(part.changes) : Status();
+}
+
+std::vector<protocol::TransactionId> LockSpace::parts() const {
+  std::vector<TransactionId> ids;
+  for (const auto& [id, part] : parts_) ids.push_back(id);
+  return ids;
+}
+
+uint64_t LockSpace::oldest_part() const {
+  uint64_t oldest = 0;
+  for (const auto& [id, part] : parts_) oldest = oldest == 0 ? part.number : std::min(oldest, part.number);
+  return oldest;
+}
+
+bool LockSpace::uses_pinned(const LockCommand& command) const {
+  if (pinned_.empty()) return false;
+  if (command.spec->id == protocol::CommandId::lock_flush) return true;
+  const std::vector<LockCommand::PlacedKey> keys = command.placed_keys();
+  return std::any_of(keys.begin(), keys.end(), [this](const auto& key) { return is_pinned(key.db, key.key); });
+}
+
+bool LockSpace::pins_any(const std::vector<Key>& locks) const {
+  return std::any_of(locks.begin(), locks.end(), [this](const Key& key) { return is_pinned(key.first, key.second); });
+}
+
+void LockSpace::show_pinned(Millis now) {
+  for (const auto& [db, name] : pinned_) {
+    if (find(db, name) == nullptr) continue;
+    const Slot slot = protocol::slot_of(name);
+    std::string contents;
+    pinned_values_->copy_key(slot, name, db, contents);
+    if (deadline(db, name) <= now) engine::append_op(contents, {engine::OpCode::expire_at, db, name, encode(now + 1)});
+    const Status shown = database_->apply(slot, contents);
+    ASSERT(shown.ok(), "a value can be made anew from its own ops");
+  }
+}
+
+void LockSpace::write_parts(ByteWriter& out) const {
+  out.varint(parts_.size());
+  for (const auto& [id, part] : parts_) out(id, part.changes);
+}
+
+void LockSpace::read_parts(ByteReader& in) {
+  for (uint64_t left = in.varint(); left > 0 && !in.failed(); --left) {
+    TransactionId id;
+    Part part;
+    in(id, part.changes);
+    part.locks = locks_of(part.changes);
+    if (parts_.contains(id)) return in.fail();
+    pin(id, std::move(part));
+  }
+}
+
+}  // namespace chainring::coordinator

@@ -1,0 +1,100 @@
+#include "coordinator/requests/cluster_founder.h"
+
+#include "base/text.h"
+#include "coordinator/requests/recovery.h"
+#include "protocol/lock_keys.h"
+
+namespace chainring::coordinator {
+
+constexpr uint64_t kGeneration = 1;  // of a newly founded cluster
+
+void ClusterFounder::begin() {
+  settings_index_ = 0;
+  if (protocol::parse_lock_prefixes(env_.settings.text(Setting::lock_prefixes)) != ring_.lock_prefixes() &&
+      ring_.founded()) {
+    env_.log.warning("lock-prefixes differ from those that the cluster was founded with, which stay in force");
+  }
+}
+
+SettingsEntry ClusterFounder::own_settings() const {
+  return {static_cast<uint64_t>(env_.settings.number(Setting::lock_count_max))};
+}
+
+// The first leader founds the cluster with its own settings. Later leaders propose the settings that an operator may
+// change, when theirs differ.
+void ClusterFounder::tick() {
+  if (group_.is_pending(settings_index_)) return;
+  if (waits_for_recovery()) return check_recovery();
+  std::optional<raft::Index> index;
+  if (!ring_.founded()) {
+    index = group_.propose(founding_entry());
+  } else if (SettingsEntry own = own_settings(); own != ring_.settings()) {
+    index = group_.propose(own);
+  }
+  if (index) settings_index_ = *index;
+}
+
+FoundEntry ClusterFounder::founding_entry() const {
+  FoundEntry entry;
+  entry.cluster_id = group_.identity().cluster_id;
+  entry.generation = kGeneration;
+  entry.hash_seed = env_.random.next();  // clients must not be able to guess it, and the cluster id is no secret
+  entry.copies = static_cast<uint32_t>(env_.settings.number(Setting::copies));
+  entry.lock_prefixes = protocol::parse_lock_prefixes(env_.settings.text(Setting::lock_prefixes));
+  entry.settings = own_settings();
+  entry.coordinators = group_.identity().roster;
+  return entry;
+}
+
+bool ClusterFounder::waits_for_recovery() const {
+  return group_.leading() && !ring_.founded() && env_.settings.text(Setting::founding) == "recover";
+}
+
+void ClusterFounder::recover(const LockRequest& request) {
+  const auto refuse = [&](std::string_view why) { replies_.error(request.origin, concat("ERR ", why)); };
+  if (!group_.leading()) return replies_.answer(request.origin, ReplyStatus::not_leader, {});
+  if (!waits_for_recovery()) {
+    return refuse(
+        "these coordinators have a cluster. Recovering needs new ones: with empty directories, and started with "
+        "--founding recover");
+  }
+  if (recovery_) return refuse("the next generation is about to be founded already");
+  const std::span<const std::string_view> args = request.command().args.subspan(2);  // behind RING RECOVER
+  const Result<Recovery> recovery = evaluate_statements(args.subspan(1));
+  if (!recovery.ok()) return refuse(recovery.status().message());
+  const bool anyway = equals_ignoring_case(args[0], "found-anyway");
+  if (equals_ignoring_case(args[0], "plan")) {
+    std::string body;
+    protocol::ReplyWriter(body, request.resp).bulk(recovery_json(*recovery));
+    return replies_.done(request.origin, body);
+  }
+  if (!anyway && !equals_ignoring_case(args[0], "found")) {
+    return replies_.error(request.origin, protocol::errors::kSyntax);
+  }
+  if (const uint32_t uncovered = slot_count(recovery->uncovered); uncovered > 0 && !anyway) {
+    return refuse(concat("none of these nodes holds ", uncovered, " of the slots: ask their nodes, too, or say ",
+                         "FOUND-ANYWAY, which serves these slots only when one of their nodes comes"));
+  }
+  const Micros wait =
+      std::max(recovery->lease_us, env_.micros(Setting::lease_ms)) + env_.micros(Setting::drift_margin_ms);
+  recovery_ = PendingRecovery{request.origin, recover_entry(*recovery, founding_entry()), env_.now.mono + wait};
+  env_.log.warning(concat("an operator founds generation ", recovery->table.generation + 1,
+                          " of the cluster from table ", recovery->table.version,
+                          " of its nodes; all locks of the last one are lost"));
+}
+
+// By then every node that holds a lease of the lost coordinators has ceased to serve, including nodes that were not
+// asked for their table [next-generation].
+void ClusterFounder::check_recovery() {
+  if (!recovery_ || env_.now.mono < recovery_->due) return;
+  if (const auto index = requests_.propose(recovery_->origin, recovery_->entry)) settings_index_ = *index;
+  recovery_.reset();
+}
+
+void ClusterFounder::resign() {
+  if (!recovery_) return;
+  replies_.answer(recovery_->origin, ReplyStatus::not_leader, {});
+  recovery_.reset();
+}
+
+}  // namespace chainring::coordinator

@@ -1,0 +1,189 @@
+#include "coordinator/requests/grants.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "base/utf8.h"
+
+namespace chainring::coordinator {
+namespace {
+
+constexpr size_t kNameBytesMax = 128;  // of names, hosts and zones in a heartbeat
+
+// Whether operators can be shown this text.
+bool is_showable(std::string_view text) { return text.size() <= kNameBytesMax && !has_control_characters(text); }
+
+bool sensible(const protocol::Heartbeat& heartbeat) {
+  return !heartbeat.name.empty() && is_showable(heartbeat.name) && heartbeat.incarnation != 0 &&
+         !heartbeat.host.empty() && is_showable(heartbeat.host) && heartbeat.port != 0 &&
+         is_showable(heartbeat.failure_host) && is_showable(heartbeat.failure_zone) && heartbeat.weight >= 1 &&
+         heartbeat.weight <= kNodeWeightMax;
+}
+
+}  // namespace
+
+void Grants::on_heartbeat(ConnId conn, Peer& peer, std::string_view payload) {
+  if (peer.who.role != PeerRole::node) return;
+  if (!group_.ready()) return peers_.send_not_leader(conn);
+  auto heartbeat = decode<protocol::Heartbeat>(payload);
+  if (!heartbeat || !sensible(*heartbeat) || heartbeat->name != peer.who.id ||
+      heartbeat->incarnation != peer.who.incarnation) {
+    return env_.log.warning(concat("node ", peer.who.id, " sent a heartbeat that cannot be"));
+  }
+  check_generation(peer.who.id, heartbeat->obeyed);
+  if (group_.ended()) return;
+  peer.host = heartbeat->host;
+  peer.port = heartbeat->port;
+  peer.tables.on_version_reported(heartbeat->obeyed, env_.now.mono, env_.micros(Setting::heartbeat_ms));
+  // All coordinators were down, and the nodes went on.
+  if (!group_.clock().known() && heartbeat->time_ms != 0) group_.clock().follow(heartbeat->time_ms, env_.now.mono);
+  const Member* const member = ring_.members().find(heartbeat->incarnation);
+  if (member == nullptr) return register_member(conn, *heartbeat);
+  if (heartbeat->leaving) start_draining(*member);
+  leader_.accuse({false, member->listed.id}, heartbeat->silent_members);
+  leader_.on_room_report(member->listed.id, heartbeat->room);
+  peer.load = heartbeat->load;
+  peer.secrets = heartbeat->secrets;
+  peer.shared_revision = known_revision(heartbeat->shared_revision);
+  peer.functions = heartbeat->functions;
+  pending_grants_.push_back({conn, *std::move(heartbeat)});
+}
+
+void Grants::on_subscribe(ConnId conn, Peer& peer, std::string_view payload) {
+  if (peer.who.role != PeerRole::router) return;
+  if (!group_.ready()) return peers_.send_not_leader(conn);
+  const auto subscribe = decode<protocol::Subscribe>(payload);
+  if (!subscribe || !is_showable(subscribe->host))
+    return env_.log.warning(concat("router ", peer.who.id, " sent a malformed frame"));
+  check_generation(peer.who.id, subscribe->version);
+  if (group_.ended()) return;
+  peer.host = subscribe->host;
+  peer.port = subscribe->port;
+  peer.secrets = subscribe->secrets;
+  if (subscribe->tells_times) peer.times = subscribe->times;
+  if (peers_.may_subscribe(conn, peer, subscribe->version)) {
+    peer.tables.on_version_reported(subscribe->version, env_.now.mono, env_.micros(Setting::heartbeat_ms));
+  }
+  leader_.accuse({true, subscribe->incarnation}, subscribe->silent_members);
+  peer.shared_revision = known_revision(subscribe->shared_revision);
+  if (peer.shared_revision != state_.shared_revision()) shared_.send(conn);
+  // A router has no lease. This grant only tells it that a leader is there and responds.
+  send_grant(conn, kNoMember, 0);
+}
+
+// [next-generation]: the cluster was recovered without these coordinators and has gone on, so they must not grant
+// anything.
+void Grants::check_generation(std::string_view peer, TableVersion applied) {
+  if (applied >> kGenerationShift <= ring_.version() >> kGenerationShift) return;
+  group_.end(
+      Status(ErrorCode::invalid_argument,
+             concat(peer, " has a table of a later generation: the cluster was recovered without this coordinator, ",
+                    "whose directory is of no use any more")));
+}
+
+// One read round confirms the leadership for all heartbeats and requests that arrived before it began [lease-grant].
+void Grants::begin_round() {
+  Round round{std::exchange(pending_grants_, {}), locks_.take_round()};
+  if (round.grants.empty() && round.requests == 0) return;
+  const uint64_t context = ++last_round_;
+  if (group_.replica().read(context).ok()) {
+    rounds_.emplace(context, std::move(round));
+  } else {
+    locks_.lost(round.requests);
+  }
+}
+
+void Grants::end_round(uint64_t context, bool confirmed) {
+  const auto round = rounds_.extract(context);
+  if (round.empty()) return;
+  if (!confirmed) return locks_.lost(round.mapped().requests);
+  for (const PendingGrant& pending : round.mapped().grants) grant(pending.conn, pending.heartbeat);
+  locks_.confirmed(round.mapped().requests);
+}
+
+void Grants::grant(ConnId conn, const protocol::Heartbeat& heartbeat) {
+  const Member* member = ring_.members().find(heartbeat.incarnation);
+  if (member == nullptr || env_.transport.output(conn) == nullptr) return;
+  if (!leader_.grant_lease(*member, heartbeat.obeyed)) return;
+  // The round began after the heartbeat came, so nothing is missing that was set or loaded before.
+  if (!heartbeat.wanted_scripts.empty() || heartbeat.shared_revision != state_.shared_revision()) {
+    shared_.send(conn, heartbeat.sent_at, heartbeat.wanted_scripts);
+  }
+  send_grant(conn, member->listed.id, heartbeat.sent_at);
+}
+
+void Grants::send_grant(ConnId conn, MemberId member, Micros sent_at) {
+  const Millis time = group_.clock().at(env_.now);
+  env_.send(conn, FrameType::grant, protocol::Grant{member, sent_at, leases_.lease_us(), time, ring_.generation()});
+}
+
+void Grants::register_member(ConnId conn, const protocol::Heartbeat& heartbeat) {
+  // The node may have been a member that was gone for so long that it is forgotten; it must not take the place of its
+  // successor. From the newest table it learns that it is no member any more, and ends [new-incarnation]. A node that
+  // is really new reports the newest table with its next heartbeat.
+  if (heartbeat.obeyed != 0 && heartbeat.obeyed < ring_.version()) return;
+  if (ring_.members().full()) return env_.log.warning(concat("node ", heartbeat.name, " is refused: too many members"));
+  const auto proposed = registering_.find(heartbeat.incarnation);
+  if (proposed != registering_.end() && group_.is_pending(proposed->second.index)) return;
+  if (!may_register(conn, heartbeat)) return;
+  const RegisterEntry entry{heartbeat.name,         heartbeat.incarnation,  heartbeat.host,  heartbeat.port,
+                            heartbeat.failure_host, heartbeat.failure_zone, heartbeat.weight};
+  if (const auto index = group_.propose(entry)) {
+    registering_[heartbeat.incarnation] = {entry.name, *index,
+                                           env_.now.mono + leases_.lease_us() + leases_.margin_us()};
+    env_.log.info(concat("node ", heartbeat.name, " at ", heartbeat.host, ":", heartbeat.port, " registers"));
+  }
+}
+
+// The member that has the name of this newcomer. nullptr: the name is free. A member that has just registered and not
+// been granted its first lease holds its name, too.
+const Member* Grants::name_holder(const protocol::Heartbeat& newcomer) const {
+  const Member* const holder = ring_.members().newest(newcomer.name);
+  if (holder == nullptr || holder->listed.incarnation == newcomer.incarnation) return nullptr;
+  const auto registered = registering_.find(holder->listed.incarnation);
+  const bool is_expected = registered != registering_.end() && env_.now.mono < registered->second.holds_until;
+  return is_expected || !leases_.lapsed(holder->listed.id, env_.now.mono) ? holder : nullptr;
+}
+
+// Whether the registration of another process with this name is under way.
+bool Grants::is_registering(const protocol::Heartbeat& newcomer) const {
+  return std::any_of(registering_.begin(), registering_.end(), [&](const auto& entry) {
+    return entry.first != newcomer.incarnation && entry.second.name == newcomer.name &&
+           group_.is_pending(entry.second.index);
+  });
+}
+
+bool Grants::may_register(ConnId conn, const protocol::Heartbeat& newcomer) {
+  const Member* const holder = name_holder(newcomer);
+  if (holder == nullptr && !is_registering(newcomer)) return true;
+  session::send_pong(env_.transport, conn);  // the leader is here: the newcomer need not look for another one
+  if (holder == nullptr) return false;
+  // The last heartbeats of a dead process may arrive late. Its link ends behind them.
+  const bool is_linked = peers_.link_of(holder->listed.incarnation) != kNoConn;
+  const Micros renewed_at = is_linked ? leases_.renewed_at(holder->listed.id) : 0;
+  peers_.claim_name(conn, {holder->listed.host, holder->listed.port}, renewed_at);
+  return false;
+}
+
+// A node that was asked to end hands its slots to others first.
+void Grants::start_draining(const Member& member) {
+  if (member.draining || member.gone()) return;
+  raft::Index& proposed = draining_requests_[member.listed.incarnation];
+  if (group_.is_pending(proposed)) return;
+  const MemberStatesEntry entry{{{member.listed.id, protocol::MemberState::leaving}}};
+  if (const auto index = group_.propose(entry)) proposed = *index;
+  env_.log.info(concat("node ", member.listed.name, " was asked to end: the others take over its slots"));
+}
+
+void Grants::table_changed() {
+  std::erase_if(registering_, [&](const auto& entry) { return env_.now.mono >= entry.second.holds_until; });
+}
+
+void Grants::resign() {
+  rounds_.clear();  // the LockService returns the requests that waited for them
+  pending_grants_.clear();
+  registering_.clear();
+  draining_requests_.clear();
+}
+
+}  // namespace chainring::coordinator

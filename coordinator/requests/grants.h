@@ -1,0 +1,70 @@
+// Heartbeats of nodes and subscriptions of routers. A new node is registered [new-incarnation]. A member is granted its
+// lease when a read round has confirmed the leadership [lease-grant]; reads of locks wait for the same rounds.
+//
+// Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
+#pragma once
+
+#include <map>
+
+#include "coordinator/requests/shared_requests.h"
+#include "coordinator/ring/ring_leader.h"
+
+namespace chainring::coordinator {
+
+class Grants {
+ public:
+  Grants(const Environment& env, const State& state, RaftGroup& group, Peers& peers, RingLeader& leader,
+         SharedRequests& shared, LockService& locks)
+      : env_(env), state_(state), group_(group), peers_(peers), leader_(leader), shared_(shared), locks_(locks) {}
+
+  void on_heartbeat(ConnId conn, Peer& peer, std::string_view payload);
+  void on_subscribe(ConnId conn, Peer& peer, std::string_view payload);
+  void begin_round();
+  void end_round(uint64_t context, bool confirmed);
+  void table_changed();
+  void resign();
+
+ private:
+  struct PendingGrant {
+    ConnId conn = kNoConn;
+    protocol::Heartbeat heartbeat;
+  };
+  struct Round {
+    std::vector<PendingGrant> grants;
+    uint64_t requests = 0;  // the id that LockService::take_round() returned; 0: none
+  };
+  // A node whose registration was proposed.
+  struct Registration {
+    std::string name;
+    raft::Index index = 0;
+    Micros holds_until = 0;  // until then it holds its name, although it has not been granted a lease yet
+  };
+
+  void grant(ConnId conn, const protocol::Heartbeat& heartbeat);
+  void send_grant(ConnId conn, MemberId member, Micros sent_at);
+  void check_generation(std::string_view peer, TableVersion applied);
+  void register_member(ConnId conn, const protocol::Heartbeat& heartbeat);
+  void start_draining(const Member& member);
+  [[nodiscard]] const Member* name_holder(const protocol::Heartbeat& newcomer) const;
+  [[nodiscard]] bool is_registering(const protocol::Heartbeat& newcomer) const;
+  [[nodiscard]] bool may_register(ConnId conn, const protocol::Heartbeat& newcomer);
+  // Of a revision that a peer names: a greater one is of an earlier generation of the cluster.
+  [[nodiscard]] uint64_t known_revision(uint64_t said) const { return said > state_.shared_revision() ? 0 : said; }
+
+  const Environment& env_;
+  const State& state_;
+  RaftGroup& group_;
+  Peers& peers_;
+  RingLeader& leader_;
+  SharedRequests& shared_;
+  LockService& locks_;
+  const RingState& ring_ = state_.ring();
+  const LeaseBook& leases_ = leader_.leases();
+  std::vector<PendingGrant> pending_grants_;  // for the next round
+  std::map<uint64_t, Round> rounds_;          // by the context of Raft's read
+  uint64_t last_round_ = 0;
+  std::map<Incarnation, Registration> registering_;
+  std::map<Incarnation, raft::Index> draining_requests_;  // proposed for nodes that were asked to end
+};
+
+}  // namespace chainring::coordinator

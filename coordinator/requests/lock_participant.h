@@ -1,0 +1,146 @@
+// The lock keyspace as a part of transactions over several slots, at the coordinators' leader
+// (docs/design/transactions.md; [durable-vote, key-isolation, pinned-keys, no-deadlock]). The head of one of the slots
+// leads the transaction, and sends the same messages as to other parts.
+//
+// The leader runs each step once, on top of what the attempt's earlier steps changed, undoes it all, and keeps the ops
+// and a mark of the locks [leader-runs]. At Prepare it proposes these. Once that entry is applied, the part votes yes,
+// and its locks are pinned. The outcome is an entry too. So every later leader knows the parts that are under way, and
+// asks for outcomes that are overdue. tests/models/lock_steps.py plays these rules.
+//
+// Until the vote only the mark guards what steps have seen. Their locks are also *reserved*, so that a hot lock does
+// not starve the attempt. A reservation lapses, so that a slow home does not starve the lock's owner.
+//
+// Volatile: a new leader begins with what the state has. Pure. Thread-safety: none; one owner. What the constructor
+// takes is not owned and outlives it.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/ids.h"
+#include "base/time.h"
+#include "base/world/transport.h"
+#include "coordinator/requests/lock_service.h"
+#include "coordinator/state/state.h"
+#include "protocol/wire/frame.h"
+#include "protocol/wire/transaction_messages.h"
+
+namespace chainring::coordinator {
+
+class LockParticipant {
+ public:
+  class Links {
+   public:
+    virtual ~Links() = default;
+    // A message by a link that is closed is lost.
+    virtual void send(ConnId link, protocol::FrameType type, std::string_view payload) = 0;
+    // The link of the node that heads the slot; kNoConn when there is none.
+    [[nodiscard]] virtual ConnId link_of_head(Slot slot) const = 0;
+  };
+
+  // How long a part that has voted waits for the outcome before the leader asks.
+  static constexpr Micros kAskInterval = 50 * kMicrosPerMilli;
+  // A reservation lapses so long after the attempt's last step, and so long after its first one.
+  static constexpr Micros kSilenceMax = 500 * kMicrosPerMilli;
+  static constexpr Micros kReservedMax = 3 * kMicrosPerSecond;
+  // How long a walk waits for pinned locks. Their transaction may wait for a key that the walk's own one holds.
+  static constexpr Micros kWalkWaitMax = 500 * kMicrosPerMilli;
+  // Of all attempts, with their queued steps and kept changes. Beyond them the vote is `busy`.
+  static constexpr size_t kAttemptsMax = 4096;
+  static constexpr size_t kBytesMax = size_t{64} << 20;
+  // Of one attempt, which is refused beyond it. Marks and ops repeat the keys of the commands.
+  static constexpr size_t kAttemptBytesMax = 3 * kLockCommandBytesMax;
+
+  LockParticipant(State& state, LockService& requests, LockService::Proposer& log, Links& links)
+      : state_(state), requests_(requests), proposer_(log), links_(links) {}
+
+  [[nodiscard]] static bool handles(protocol::FrameType type);
+  // A frame of a node. `leads`: whether this coordinator leads; another one votes `moved`.
+  void on_frame(ConnId via, const protocol::Frame& frame, bool leads);
+  // An entry was applied. REQUIRES: the LockService was told.
+  void applied(uint64_t index, const Applied& applied);
+  void link_closed(ConnId link);
+  void resign();
+
+  // Begins a turn, behind LockService::tick(). Lets reservations lapse, and asks for the outcomes that are overdue.
+  void tick(Micros now);
+  [[nodiscard]] Micros next_tick() const;
+
+ private:
+  using TransactionId = protocol::TransactionId;
+  using Verdict = protocol::Vote::Verdict;
+  struct QueuedStep {
+    std::string bytes;
+    // When it came:
+    Micros came_at = 0;
+    Millis lock_time = 0;
+    uint64_t newest_part = 0;
+  };
+  enum class Awaits : uint8_t { home, locks, entries, turn };
+  struct Attempt {
+    TransactionId id;
+    ConnId via = kNoConn;
+    uint64_t arrival = 0;
+    uint64_t steps = 0;  // that have come
+    std::deque<QueuedStep> queue;
+    bool prepares = false;  // behind the queue
+    Awaits awaits = Awaits::home;
+    LockChanges changes;
+    size_t bytes = 0;           // of the queue and the changes
+    std::set<uint64_t> hashes;  // of its locks
+    bool reserved = false;      // all of them, or none
+    uint64_t behind = 0;        // the last entry that was proposed before they were
+    Micros lapses_at = kNever;
+    Micros lapses_at_latest = kNever;
+    Micros gives_up_at = kNever;  // while a walk waits
+  };
+  struct Ending {
+    ConnId via = kNoConn;
+    TransactionId id;
+    bool committed = false;
+  };
+
+  // The attempt that a message continues or begins; nullptr after a vote against it.
+  [[nodiscard]] Attempt* attempt_of(ConnId via, const TransactionId& id, uint64_t before, bool leads);
+  void on_steps(Attempt& attempt, ByteReader& steps);
+  void on_outcome(ConnId via, const protocol::Outcome& outcome);
+  void advance(Attempt& attempt);  // may end it
+  void prepare(Attempt& attempt);  // the same
+  // These return false when the attempt waits, or has ended.
+  [[nodiscard]] bool take_steps(Attempt& attempt, LockAttempt& wanted);
+  [[nodiscard]] bool may_walk(Attempt& attempt);
+  [[nodiscard]] bool run(Attempt& attempt, const LockAttempt& wanted);
+  [[nodiscard]] bool reserve(Attempt& attempt, std::vector<uint64_t> hashes, bool may_wait);
+  [[nodiscard]] bool resize(Attempt& attempt, size_t bytes);
+  static bool wait(Attempt& attempt, Awaits what);
+  bool end(Attempt& attempt, Verdict verdict, std::string_view error = {});
+
+  void forget(Attempt& attempt);
+  void release(Attempt& attempt);
+  [[nodiscard]] Micros lapse_time(const Attempt& attempt) const;
+  void wake(Awaits what);
+  void continue_waiting();
+  void ask_for_outcomes();
+  void vote(ConnId via, const protocol::Vote& vote);
+
+  State& state_;
+  LockService& requests_;
+  LockService::Proposer& proposer_;
+  Links& links_;
+  std::map<TransactionId, Attempt> attempts_;  // that are not proposed
+  size_t bytes_ = 0;                           // of them
+  uint64_t arrivals_ = 0;
+  bool freed_ = false;                    // some locks, and who waits for them has not gone on yet
+  std::map<uint64_t, Attempt> proposed_;  // by the index of the entry
+  std::map<uint64_t, Ending> endings_;    // the same
+  std::vector<TransactionId> present_;    // the parts at the last tick
+  Micros ask_at_ = 0;
+};
+
+}  // namespace chainring::coordinator

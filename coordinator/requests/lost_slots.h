@@ -1,0 +1,32 @@
+// Slots without any live member: which members held them, and under which conditions an operator may let them begin
+// again, empty [last-copy].
+//
+// A chain whose members have all lapsed stands still. A member that is *gone* never comes back, because a later process
+// has registered under its name. A member that is *absent* may be frozen or cut off; when it returns, it continues with
+// all its data. Only an operator can know that it will not return.
+//
+// Pure: time is an argument. Thread-safety: plain functions over the caller's values.
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+#include "base/time.h"
+#include "coordinator/ring/lease.h"
+#include "coordinator/state/entries.h"
+#include "coordinator/state/ring_state.h"
+
+namespace chainring::coordinator {
+
+// The reply to RING LOST: the chains that stand still and their members, as JSON (docs/status.md).
+[[nodiscard]] std::string lost_json(const RingState& ring, const LeaseBook& leases, Micros now);
+
+// The entry for `RING SERVE-EMPTY first-last ... [GONE node ...]`, from the arguments behind SERVE-EMPTY. The error
+// says why these slots are not lost, which node has to be declared gone, or that no node can serve them. Until the
+// entry is applied, no member in entry.gone may be granted a lease.
+[[nodiscard]] Result<ServeEmptyEntry> plan_serve_empty(const RingState& ring, const LeaseBook& leases, Micros now,
+                                                       std::span<const std::string_view> args);
+
+}  // namespace chainring::coordinator

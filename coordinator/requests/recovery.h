@@ -1,0 +1,45 @@
+// Computes the first table of the next generation after all coordinators were lost ([next-generation];
+// docs/design/coordinators.md). The input is the newest table that each node has applied.
+//
+// Pure. Thread-safety: plain functions over the caller's values.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+#include "base/time.h"
+#include "coordinator/state/entries.h"
+#include "protocol/wire/messages.h"
+
+namespace chainring::coordinator {
+
+inline constexpr uint64_t kGenerationMax = 8191;  // lock tokens stay below 2^53 [token-counter]
+
+struct Recovery {
+  struct Node {
+    std::string name;
+    TableVersion version = 0;  // of the table that it states; 0: it has none
+    uint32_t slots = 0;        // that it holds by the table to begin with
+  };
+  protocol::TableMessage table;                // the first table
+  std::vector<Node> stated;                    // nodes whose statements were given
+  std::vector<Node> silent;                    // nodes that hold slots by the table and gave no statement
+  std::vector<protocol::SlotRange> uncovered;  // slots that none of the stated nodes holds
+  Micros lease_us = 0;                         // the longest lease that any of them was granted
+};
+
+// `statements` are the nodes' replies to RING TABLE. The error names a statement that cannot be used, and why. A lease
+// that is still valid, for example, shows that a coordinator lives.
+[[nodiscard]] Result<Recovery> evaluate_statements(std::span<const std::string_view> statements);
+
+// The first entry of the next generation. `own` is the entry with which this coordinator would found a new cluster.
+[[nodiscard]] RecoverEntry recover_entry(const Recovery& recovery, FoundEntry own);
+
+// The reply to RING RECOVER PLAN (docs/status.md).
+[[nodiscard]] std::string recovery_json(const Recovery& recovery);
+
+}  // namespace chainring::coordinator

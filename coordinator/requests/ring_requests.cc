@@ -1,0 +1,259 @@
+#include "coordinator/requests/ring_requests.h"
+
+#include "base/text.h"
+#include "base/utf8.h"
+#include "coordinator/requests/lost_slots.h"
+#include "coordinator/status/reshard_plan.h"
+
+namespace chainring::coordinator {
+namespace {
+
+using protocol::CommandId;
+using protocol::ReplyWriter;
+
+// A request that waits for longer is answered with "ask again": a router does not wait forever for a silent leader.
+constexpr int64_t kAnswerHeartbeatsMax = 3;
+constexpr size_t kPendingRulesRepliesMax = 1024;
+constexpr std::string_view kStillLooking =
+    "TRYAGAIN the keys are still being looked through; send the command again to hear the outcome";
+
+constexpr std::string_view kRingHelp[] = {
+    "RING <subcommand>. Subcommands are:",
+    "STATUS [JSON]",
+    "    Members, leases, slots, routers and coordinators; for programs with JSON.",
+    "ADD <node>",
+    "    Give a node that has registered its share of the slots. They move while they are served.",
+    "REMOVE <node>",
+    "    Move all slots of a node to the others; when they are gone it is idle and can be stopped.",
+    "WEIGHT <node> <weight>",
+    "    Give a node slots in proportion to this weight; 100 is the usual one.",
+    "COPIES <count>",
+    "    Keep every slot on so many nodes.",
+    "PLAN [ADD <node> | REMOVE <node> | WEIGHT <node> <weight> | COPIES <count>]",
+    "    What such a change would move, or what is still to be moved, as JSON. Moves nothing.",
+    "RESHARD",
+    "    How far the change under way has come, as JSON.",
+    "PAUSE",
+    "    Begin no further moves.",
+    "RESUME",
+    "    Go on with the moves.",
+    "CANCEL",
+    "    Undo the change under way: slots go back to where they were.",
+    "COORDINATOR ADD <name> <host:port>",
+    "    Make a coordinator that was started there with an empty directory a member of the group; of a known name, it "
+    "takes the place of the one whose directory was lost.",
+    "COORDINATOR REMOVE <name>",
+    "    Take a coordinator out of the group.",
+    "RULES LIST | ADD <pattern> | REMOVE <pattern>",
+    "    The placement rules: which part of a key without a {tag} is its tag, as in bull:(*):**.",
+    "LOST",
+    "    The slots that nobody can serve, and who held them, as JSON.",
+    "SERVE-EMPTY <first>-<last> [...] [GONE <node> [...]]",
+    "    Serve slots whose every copy is lost again, empty, once. GONE declares that absent nodes never come back.",
+    "TABLE",
+    "    The table, as bytes for RING RECOVER. A node answers with the newest one that it has obeyed.",
+    "RECOVER PLAN | FOUND | FOUND-ANYWAY <statement> [...]",
+    "    At new, empty coordinators: found the next generation of a cluster that has lost its coordinators, from what "
+    "nodes answered to RING TABLE; see chainring recover.",
+    "SHUTDOWN",
+    "    Record that the whole cluster stops in order. The next start begins with empty data and the locks that are "
+    "held.",
+    "HELP",
+    "    Print this help.",
+};
+
+// The change request in `args`, the verb first. It is validated when it is applied.
+std::optional<ReshardEntry> parse_ring_request(std::span<const std::string_view> args) {
+  ReshardEntry entry;
+  const auto is = [&](std::string_view verb, size_t count) {
+    return equals_ignoring_case(args[0], verb) && args.size() == count;
+  };
+  std::string_view value;
+  if (is("add", 2) || is("remove", 2)) {
+    entry.verb = is("add", 2) ? ReshardVerb::add : ReshardVerb::remove;
+    entry.name = args[1];
+  } else if (is("weight", 3)) {
+    entry.verb = ReshardVerb::weight;
+    entry.name = args[1];
+    value = args[2];
+  } else if (is("copies", 2)) {
+    entry.verb = ReshardVerb::copies;
+    value = args[1];
+  } else if (is("pause", 1)) {
+    entry.verb = ReshardVerb::pause;
+  } else if (is("resume", 1)) {
+    entry.verb = ReshardVerb::resume;
+  } else if (is("cancel", 1)) {
+    entry.verb = ReshardVerb::cancel;
+  } else {
+    return std::nullopt;
+  }
+  if (!value.empty()) {
+    const auto number = parse_uint(value);
+    if (!number || *number > UINT32_MAX) return std::nullopt;
+    entry.value = static_cast<uint32_t>(*number);
+  }
+  return entry;
+}
+
+std::optional<RulesEntry> parse_rules_request(std::span<const std::string_view> args) {
+  if (args.size() != 2) return std::nullopt;
+  if (equals_ignoring_case(args[0], "add")) return RulesEntry{RulesVerb::add, std::string(args[1])};
+  if (equals_ignoring_case(args[0], "remove")) return RulesEntry{RulesVerb::remove, std::string(args[1])};
+  return std::nullopt;
+}
+
+std::string joined(std::span<const std::string_view> args) {
+  std::string text;
+  for (const std::string_view arg : args) append_text(text, " ", arg);
+  return text;
+}
+
+}  // namespace
+
+void RingRequests::run(const LockRequest& request, Millis lock_time) {
+  const std::span<const std::string_view> args = request.command().args.subspan(1);
+  std::string body;
+  ReplyWriter writer(body, request.resp);
+  switch (request.spec->id) {
+    case CommandId::ring_help:
+      writer.array(std::size(kRingHelp));
+      for (const std::string_view line : kRingHelp) writer.simple(line);
+      break;
+    case CommandId::ring_status:
+      if (args.size() == 1) {
+        writer.verbatim(status_text(ring_, reporter_.status_facts(lock_time)));
+      } else if (args.size() == 2 && equals_ignoring_case(args[1], "json")) {
+        writer.bulk(status_json(ring_, reporter_.status_facts(lock_time)));
+      } else {
+        writer.error(protocol::errors::kSyntax);
+      }
+      break;
+    case CommandId::ring_reshard:
+      writer.bulk(reshard_json(ring_, reporter_.status_facts(lock_time)));
+      break;
+    case CommandId::ring_plan: {
+      const std::optional<ReshardEntry> change =
+          args.size() == 1 ? ReshardEntry() : parse_ring_request(args.subspan(1));
+      if (!change) return replies_.error(request.origin, protocol::errors::kSyntax);
+      const Result<std::string> plan = plan_json(ring_, args.size() == 1 ? nullptr : &*change);
+      if (plan.ok()) writer.bulk(*plan);
+      if (!plan.ok()) writer.error(concat("ERR ", plan.status().message()));
+      break;
+    }
+    case CommandId::ring_table:  // the same statement as a node's
+      writer.bulk(encode(protocol::TableStatement{protocol::kWireVersion, group_.self().id, group_.self().incarnation,
+                                                  leader_.leases().lease_us(), 0, ring_.table()}));
+      break;
+    case CommandId::ring_lost:
+      writer.bulk(lost_json(ring_, leader_.leases(), env_.now.mono));
+      break;
+    case CommandId::ring_serve_empty:
+      return serve_empty(request, args.subspan(1));
+    case CommandId::ring_rules:
+      return run_rules(request, args.subspan(1));
+    case CommandId::ring_shutdown:
+      env_.log.info("an orderly stop of the whole cluster was asked for");
+      propose(request.origin, ShutdownEntry{});
+      return;
+    default: {
+      std::optional<ReshardEntry> change = parse_ring_request(args);
+      if (!change) return replies_.error(request.origin, protocol::errors::kSyntax);
+      env_.log.info(concat("an operator asks: RING", joined(args)));
+      change->tag = request.tag;
+      propose(request.origin, *change);
+      return;
+    }
+  }
+  replies_.done(request.origin, body);
+}
+
+// [last-copy]: the request declares members without a lease lost. They are granted none until the entry is applied or
+// void.
+void RingRequests::serve_empty(const LockRequest& request, std::span<const std::string_view> args) {
+  if (const auto before = state_.answered_before(request.tag)) {
+    const auto status = before->expired ? ReplyStatus::expired : ReplyStatus::done;
+    return replies_.answer(request.origin, status, before->reply.resp);
+  }
+  Result<ServeEmptyEntry> planned = plan_serve_empty(ring_, leader_.leases(), env_.now.mono, args);
+  if (!planned.ok()) return replies_.error(request.origin, concat("ERR ", planned.status().message()));
+  env_.log.warning(
+      concat("an operator declares what slots held as lost; they begin again empty: RING SERVE-EMPTY", joined(args)));
+  planned->tag = request.tag;
+  if (const auto index = propose(request.origin, *planned)) leader_.deny_leases(planned->gone, *index);
+}
+
+void RingRequests::run_rules(const LockRequest& request, std::span<const std::string_view> args) {
+  if (args.size() == 1 && equals_ignoring_case(args[0], "list")) {
+    std::string body;
+    ReplyWriter writer(body, request.resp);
+    writer.array(ring_.rules().size());
+    for (const std::string& rule : ring_.rules()) writer.bulk(rule);
+    return replies_.done(request.origin, body);
+  }
+  const std::optional<RulesEntry> entry = parse_rules_request(args);
+  if (!entry) return replies_.error(request.origin, protocol::errors::kSyntax);
+  // Checked here and not in the replicated state, where a rule that was accepted by an earlier release stays.
+  if (entry->verb == RulesVerb::add && has_control_characters(entry->pattern)) {
+    return replies_.error(request.origin,
+                          concat("ERR the rule '", printable(entry->pattern), "' holds control characters"));
+  }
+  if (Status refused = ring_.check(*entry); !refused.ok()) {
+    return replies_.error(request.origin, concat("ERR ", refused.message()));
+  }
+  propose(request.origin, *entry);
+}
+
+// An operator's change request was applied. It is answered now, or when the change of rules that it began has ended.
+void RingRequests::applied(raft::Index index, const std::optional<LockOutcome>& outcome) {
+  const auto waiting = proposed_.extract(index);
+  if (waiting.empty()) return;
+  const TableVersion change = ring_.rules_change().since;
+  if (outcome && !outcome->expired && outcome->reply.resp.empty() &&
+      pending_rules_replies_.size() < kPendingRulesRepliesMax) {
+    const Micros patience = kAnswerHeartbeatsMax * env_.micros(Setting::heartbeat_ms);
+    pending_rules_replies_.push_back({waiting.mapped(), change, env_.now.mono + patience});
+    return;
+  }
+  const bool expired = outcome && outcome->expired;
+  replies_.answer(waiting.mapped(), expired ? ReplyStatus::expired : ReplyStatus::done,
+                  outcome ? std::string_view(outcome->reply.resp) : "+OK\r\n");
+}
+
+// A change of the placement rules has ended.
+void RingRequests::on_rules_outcome(const RulesOutcomeEntry& outcome) {
+  if (ring_.rules_change().since == outcome.change) return;  // the change goes on
+  if (group_.leading()) {
+    env_.log.info(outcome.refusal.empty() ? std::string("new placement rules are in force")
+                                          : concat("the placement rules stay as they are: ", outcome.refusal));
+  }
+  std::erase_if(pending_rules_replies_, [&](const PendingRulesReply& pending) {
+    if (pending.change != outcome.change) return false;
+    replies_.done(pending.origin,
+                  outcome.refusal.empty() ? ":1\r\n" : protocol::error_reply(concat("ERR ", outcome.refusal)));
+    return true;
+  });
+}
+
+void RingRequests::tick() {
+  std::erase_if(pending_rules_replies_, [&](const PendingRulesReply& pending) {
+    if (env_.now.mono < pending.until) return false;
+    replies_.error(pending.origin, kStillLooking);
+    return true;
+  });
+}
+
+Micros RingRequests::next_tick() const {
+  Micros next = kNever;
+  for (const PendingRulesReply& pending : pending_rules_replies_) next = std::min(next, pending.until);
+  return next;
+}
+
+void RingRequests::resign() {
+  for (const auto& [index, origin] : std::exchange(proposed_, {})) replies_.outcome_unknown(origin);
+  for (const PendingRulesReply& pending : std::exchange(pending_rules_replies_, {})) {
+    replies_.answer(pending.origin, ReplyStatus::bounced, {});  // the client's router sends it again
+  }
+}
+
+}  // namespace chainring::coordinator

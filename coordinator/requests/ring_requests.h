@@ -1,0 +1,56 @@
+// RING: operators' questions, and their changes of the ring and of the placement rules [agreed-slot].
+//
+// Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
+#pragma once
+
+#include <map>
+
+#include "coordinator/requests/replies.h"
+#include "coordinator/status/reporter.h"
+
+namespace chainring::coordinator {
+
+class RingRequests {
+ public:
+  RingRequests(const Environment& env, const State& state, RaftGroup& group, RingLeader& leader,
+               const Reporter& reporter, Replies& replies)
+      : env_(env), state_(state), group_(group), leader_(leader), reporter_(reporter), replies_(replies) {}
+
+  // REQUIRES: a subcommand of RING other than RECOVER and COORDINATOR.
+  void run(const LockRequest& request, Millis lock_time);
+  // The operator is answered when the entry is applied, or at once when Raft does not take it.
+  std::optional<raft::Index> propose(const Origin& origin, const auto& entry) {
+    const auto index = group_.propose(entry);
+    if (index) proposed_.emplace(*index, origin);
+    if (!index) replies_.answer(origin, ReplyStatus::bounced, {});
+    return index;
+  }
+  void applied(raft::Index index, const std::optional<LockOutcome>& outcome);
+  void on_rules_outcome(const RulesOutcomeEntry& outcome);
+  void tick();
+  [[nodiscard]] Micros next_tick() const;
+  void resign();
+
+ private:
+  // A request of an operator that is answered when the change of the placement rules has ended.
+  struct PendingRulesReply {
+    Origin origin;
+    TableVersion change = 0;
+    Micros until = 0;
+  };
+
+  void serve_empty(const LockRequest& request, std::span<const std::string_view> args);
+  void run_rules(const LockRequest& request, std::span<const std::string_view> args);
+
+  const Environment& env_;
+  const State& state_;
+  RaftGroup& group_;
+  RingLeader& leader_;
+  const Reporter& reporter_;
+  Replies& replies_;
+  const RingState& ring_ = state_.ring();
+  std::map<raft::Index, Origin> proposed_;
+  std::vector<PendingRulesReply> pending_rules_replies_;
+};
+
+}  // namespace chainring::coordinator

@@ -1,0 +1,120 @@
+#include "coordinator/requests/shared_requests.h"
+
+#include <algorithm>
+
+namespace chainring::coordinator {
+
+// Of all nodes; nullptr when none has told one.
+const protocol::RunningFunction* SharedRequests::longest_function() const {
+  const protocol::RunningFunction* longest = nullptr;
+  for (const auto& [conn, peer] : peers_.all()) {
+    for (const protocol::RunningFunction& one : peer.functions) {
+      if (longest == nullptr || one.runs_for > longest->runs_for) longest = &one;
+    }
+  }
+  return longest;
+}
+
+void SharedRequests::run(LockRequest request) {
+  if (request.spec->id == protocol::CommandId::script_kill || request.spec->id == protocol::CommandId::function_kill) {
+    return replies_.done(request.origin, ":0\r\n");  // scripts on locks are short [leader-runs]
+  }
+  const auto propose = [&](auto entry) {
+    if (!entry.ok()) return replies_.error(request.origin, entry.status().message());
+    entry->tag = request.tag;
+    const auto index = group_.propose(*entry);
+    if (!index) return replies_.answer(request.origin, ReplyStatus::bounced, {});
+    proposed_.emplace(*index, std::move(request));
+  };
+  if (request.spec->has(protocol::kSetsForAll)) return propose(plan_settings(request.command(), locks_.time()));
+  propose(plan_scripts(request.command(), state_.scripts().catalogue()));
+}
+
+// A process may still go by what has changed. So the answer waits until all have said that they know.
+void SharedRequests::applied(raft::Index index, const LockOutcome& outcome) {
+  const uint64_t revision = state_.shared_revision();
+  if (std::exchange(sent_revision_, revision) != revision && group_.leading()) broadcast();
+  const auto waiting = proposed_.extract(index);
+  if (waiting.empty()) return;
+  const LockRequest& request = waiting.mapped();
+  if (outcome.expired) return replies_.answer(request.origin, ReplyStatus::expired, {});
+  std::string reply = outcome.reply.resp;
+  if (reply.empty()) reply = state_.scripts().read(request.command(), longest_function());
+  // Also when this entry changed nothing: an earlier one may have, which a leader before this one did not answer.
+  if (!takes_scripts_back(request.spec->id) && !request.spec->has(protocol::kSetsForAll)) {
+    return replies_.done(request.origin, reply);
+  }
+  const Micros until = env_.now.mono + leases_.lease_us() + leases_.margin_us();
+  answers_.push_back({request.origin, std::move(reply), revision, until});
+  tick();
+}
+
+// Nodes hear of a pause a little later than routers, with their next lease. So hardly any write comes to a head that
+// holds it back already, where all that its router sends behind it for the slot would have to wait.
+void SharedRequests::broadcast() {
+  const bool paused = state_.shared_settings().pause_left(locks_.time()) > 0;
+  for (const auto& [conn, peer] : peers_.all()) {
+    const bool is_router = peer.who.role == PeerRole::router;
+    if (is_router || (peer.who.role == PeerRole::node && !paused)) send(conn);
+  }
+}
+
+protocol::Shared SharedRequests::shared() const {
+  const SharedSettings& settings = state_.shared_settings();
+  protocol::Shared said;
+  said.revision = state_.shared_revision();
+  said.scripts.revision = state_.scripts().revision();
+  said.scripts.flushes = state_.scripts().flushes();
+  said.settings = settings.settings();
+  said.resets = settings.resets();
+  return said;
+}
+
+void SharedRequests::send(ConnId conn, Micros asked_at, const std::vector<std::string>& wanted_scripts) {
+  protocol::Shared said = shared();
+  said.scripts.asked_at = asked_at;
+  for (const std::string& name : wanted_scripts) said.scripts.known.push_back(state_.scripts().find(name));
+  said.pause_ms = state_.shared_settings().pause_left(locks_.time());
+  said.pauses_all = state_.shared_settings().pauses_all();
+  if (said.pause_ms > 0) said.readers = state_.scripts().readers();
+  env_.send(conn, FrameType::shared, said);
+}
+
+// When this process may be ignored that does not know of the revision: now, or when it has been silent for long enough.
+// A node without a lease serves nothing, and learns all before the next one. By `until` no lease is left that is older
+// than the change. A router that is not heard goes by heads that know.
+Micros SharedRequests::ignored_at(const Peer& peer, uint64_t revision) const {
+  if (peer.who.role != PeerRole::router || peer.shared_revision >= revision) return env_.now.mono;
+  return peer.heard_at + leases_.lease_us();
+}
+
+void SharedRequests::tick() {
+  const auto all_nodes_know = [this](uint64_t revision) {
+    return std::ranges::all_of(state_.ring().members(), [&](const Member& member) {
+      if (leases_.lapsed(member.listed.id, env_.now.mono)) return true;
+      const Peer* peer = peers_.find(peers_.link_of(member.listed.incarnation));
+      return peer != nullptr && peer->shared_revision >= revision;
+    });
+  };
+  std::erase_if(answers_, [&](SharedAnswer& one) {
+    const bool nodes_know = env_.now.mono >= one.until || all_nodes_know(one.revision);
+    one.look_at = nodes_know ? env_.now.mono : one.until;
+    for (const auto& [conn, peer] : peers_.all()) one.look_at = std::max(one.look_at, ignored_at(peer, one.revision));
+    if (one.look_at > env_.now.mono) return false;
+    replies_.done(one.origin, one.reply);
+    return true;
+  });
+}
+
+Micros SharedRequests::next_tick() const {
+  Micros next = kNever;
+  for (const SharedAnswer& one : answers_) next = std::min(next, one.look_at);
+  return next;
+}
+
+void SharedRequests::resign() {
+  for (const auto& [index, one] : std::exchange(proposed_, {})) replies_.answer(one.origin, ReplyStatus::unsettled, {});
+  for (const SharedAnswer& one : std::exchange(answers_, {})) replies_.answer(one.origin, ReplyStatus::unsettled, {});
+}
+
+}  // namespace chainring::coordinator

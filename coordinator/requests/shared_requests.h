@@ -1,0 +1,57 @@
+// What all processes share: scripts and functions [shared-scripts], and what clients set for all at a router
+// [shared-settings]. The leader proposes the commands, and sends the outcome to nodes and routers.
+//
+// Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
+#pragma once
+
+#include <map>
+
+#include "coordinator/requests/replies.h"
+#include "coordinator/ring/lease.h"
+
+namespace chainring::coordinator {
+
+class SharedRequests {
+ public:
+  SharedRequests(const Environment& env, const State& state, RaftGroup& group, Peers& peers, Replies& replies,
+                 const LeaseBook& leases, const LockService& locks)
+      : env_(env), state_(state), group_(group), peers_(peers), replies_(replies), leases_(leases), locks_(locks) {}
+
+  // REQUIRES: the command has kManagesScripts or kSetsForAll.
+  void run(LockRequest request);
+  void applied(raft::Index index, const LockOutcome& outcome);
+  void tick();  // answers the commands whose change all processes know
+  [[nodiscard]] Micros next_tick() const;
+  void resign();
+
+  [[nodiscard]] protocol::Shared shared() const;  // without a pause
+  // With the scripts that a node has asked for at that time of its own.
+  void send(ConnId conn, Micros asked_at = 0, const std::vector<std::string>& wanted_scripts = {});
+
+ private:
+  // The answer to a command that changed what all processes share.
+  struct SharedAnswer {
+    Origin origin;
+    std::string reply;
+    uint64_t revision = 0;  // that all have to know first
+    Micros until = 0;       // when no node that does not can have a lease any more
+    Micros look_at = 0;     // when there is something new to see, unless a process says that it knows
+  };
+
+  void broadcast();
+  [[nodiscard]] const protocol::RunningFunction* longest_function() const;
+  [[nodiscard]] Micros ignored_at(const Peer& peer, uint64_t revision) const;
+
+  const Environment& env_;
+  const State& state_;
+  RaftGroup& group_;
+  Peers& peers_;
+  Replies& replies_;
+  const LeaseBook& leases_;
+  const LockService& locks_;
+  std::map<raft::Index, LockRequest> proposed_;
+  std::vector<SharedAnswer> answers_;
+  uint64_t sent_revision_ = 1;
+};
+
+}  // namespace chainring::coordinator

@@ -1,0 +1,418 @@
+#include "coordinator/ring/mover.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/text.h"
+#include "coordinator/ring/planner.h"
+#include "ring/table.h"
+
+namespace chainring::coordinator {
+namespace {
+
+using Chain = std::vector<MemberId>;
+
+bool is_planned(const protocol::TableRange& range) { return range.next_epoch != 0 && range.goal == range.next_chain; }
+
+std::string describe_member(const RingState& ring, MemberId id) {
+  const Member* member = ring.member(id);
+  return member == nullptr ? concat("member ", id) : concat("node ", member->listed.name);
+}
+
+// The first runs, with at most `slots_max` slots in all.
+std::vector<IntendedRun> first_slots(const std::vector<IntendedRun>& runs, uint32_t slots_max) {
+  std::vector<IntendedRun> taken;
+  for (const IntendedRun& run : runs) {
+    if (slots_max == 0) break;
+    const uint32_t slots = std::min(slots_max, run.last - run.first + 1u);
+    taken.push_back(run);
+    taken.back().last = static_cast<Slot>(run.first + slots - 1);
+    slots_max -= slots;
+  }
+  return taken;
+}
+
+// Whether the slots would be lost with one more member, though they are to have more copies, or with those that end.
+bool is_last_copy(const RingState& ring, const protocol::TableRange& range) {
+  const auto stay = std::count_if(range.chain.begin(), range.chain.end(), [&](MemberId id) {
+    const Member* const member = ring.member(id);
+    return member != nullptr && !member->draining;
+  });
+  return stay == 0 || (stay == 1 && ring.copies() > 1);
+}
+
+// Whether all that hold the slots still run, and are about to end.
+bool needs_rescue(const RingState& ring, const protocol::TableRange& range) {
+  return !range.chain.empty() && std::all_of(range.chain.begin(), range.chain.end(), [&](MemberId id) {
+    const Member* const member = ring.member(id);
+    return member != nullptr && member->draining && member->listed.state == protocol::MemberState::leaving;
+  });
+}
+
+// Nodes that were started again get the slots that their earlier incarnations had by the last target. These fit into as
+// much memory, while any others might not.
+void add_those_who_are_back(const RingState& ring, std::vector<ring::Chain>& chains) {
+  std::map<MemberId, MemberId> again;
+  for (const Member& member : ring.members()) {
+    const Member* const newest = ring.members().newest(member.listed.name);
+    if (newest != nullptr && newest != &member && newest->in_target()) again[member.listed.id] = newest->listed.id;
+  }
+  if (again.empty()) return;
+  for (const IntendedRun& run : ring.target()) {
+    for (const MemberId id : run.chain) {
+      const auto back = again.find(id);
+      if (back == again.end()) continue;
+      for (uint32_t slot = run.first; slot <= run.last; ++slot) {
+        const bool lacks_a_copy = chains[slot].size() < ring.copies() && !ring::contains(chains[slot], back->second);
+        if (lacks_a_copy) chains[slot].push_back(back->second);
+      }
+    }
+  }
+}
+
+}  // namespace
+
+std::vector<ring::Candidate> placed_candidates(const RingState& ring) {
+  std::vector<ring::Candidate> found;
+  for (const Member& member : ring.members()) {
+    if (member.in_target()) found.push_back(candidate_of(member.listed));
+  }
+  return found;
+}
+
+std::vector<ring::Chain> chains_in_force(const RingState& ring) {
+  std::vector<ring::Chain> chains(kSlotCount);
+  for (const protocol::TableRange& range : ring.ranges()) {
+    for (uint32_t slot = range.first; slot <= range.last; ++slot) chains[slot] = basis(range);
+  }
+  return chains;
+}
+
+void Mover::begin(MemberId newest) {
+  learners_.clear();
+  newest_at_begin_ = newest;
+  short_of_room_.clear();
+  min_statement_version_ = 0;
+  forgetting_since_ = 0;  // an earlier leader may have taken goals back
+  open_since_.clear();
+  patience_ = kPatience;
+  retry_at_ = 0;
+  ready_since_ = kNever;
+  next_check_ = kNever;
+  progress_ = {};
+}
+
+void Mover::on_learned(const protocol::Learned& statement) {
+  if (statement.obeyed < min_statement_version_) return;
+  const auto [known, is_first] = learners_.try_emplace(statement.member);
+  Learner& learner = known->second;
+  if (is_first && statement.member <= newest_at_begin_) {
+    learner.keys_before = statement.keys;
+    learner.bytes_before = statement.bytes;
+  }
+  learner.applied = statement.obeyed;
+  learner.runs = statement.runs;
+  learner.keys = std::max(learner.keys, statement.keys);  // reports of an older link may arrive last
+  learner.bytes = std::max(learner.bytes, statement.bytes);
+}
+
+Mover::Copied Mover::copied() const {
+  Copied copied;
+  for (const auto& [id, learner] : learners_) {
+    copied.keys += learner.keys - learner.keys_before;
+    copied.bytes += learner.bytes - learner.bytes_before;
+    copied.earlier_learners += learner.keys_before != 0 ? 1 : 0;
+  }
+  return copied;
+}
+
+bool Mover::on_room_report(MemberId member, protocol::CopyRoom room) {
+  if (room == protocol::CopyRoom::any) return short_of_room_.erase(member) != 0;
+  const auto [known, is_new] = short_of_room_.try_emplace(member, room);
+  return std::exchange(known->second, room) != room || is_new;
+}
+
+// By now the proposed entry has been applied or lost. A lost entry took nothing back, so earlier statements of learners
+// still count; the table may not change for long.
+void Mover::check_withdrawn_goals(const RingState& ring) {
+  const std::optional<TableVersion> since = std::exchange(forgetting_since_, std::nullopt);
+  if (!since || ring.ranges_version() == *since) return;
+  min_statement_version_ = ring.ranges_version();
+  for (auto& [id, learner] : learners_) {
+    if (learner.applied < min_statement_version_) learner.runs.clear();
+  }
+}
+
+TargetEntry Mover::target_of(const RingState& ring) {
+  TargetEntry entry;
+  entry.placement_revision = ring.placement_revision();
+  const std::vector<ring::Candidate> members = placed_candidates(ring);
+  std::vector<ring::Chain> in_force = chains_in_force(ring);
+  add_those_who_are_back(ring, in_force);
+  const std::vector<ring::Chain> target =
+      members.empty() ? in_force : ring::target_table(members, ring.copies(), in_force);
+  for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
+    append_run(entry.runs, static_cast<Slot>(slot), static_cast<Slot>(slot), target[slot]);
+  }
+  return entry;
+}
+
+Mover::Plan Mover::plan(const RingState& ring, const LeaseBook& leases, Micros now) {
+  next_check_ = kNever;
+  check_withdrawn_goals(ring);
+  Plan plan;
+  if (ring.ranges().empty() || ring.stopped()) return plan;
+  if (ring.target_revision() != ring.placement_revision()) {
+    plan.target = target_of(ring);
+    return plan;
+  }
+  plan.intention = withdrawal(ring, leases, now);
+  plan.withdraws = plan.intention.has_value();
+  const Work work = collect_work(ring, leases, now);
+  update_progress(ring, work);
+  // The keys of slots that move could not be looked through for new placement rules.
+  if (plan.intention || ring.reshard().paused() || ring.rules_change().since != 0) return plan;
+
+  if (!work.to_forget.empty()) {
+    plan.goals = GoalsEntry{work.to_forget, ring.ranges_version()};
+    forgetting_since_ = ring.ranges_version();
+    return plan;
+  }
+  if (work.ready_slots == 0) {
+    ready_since_ = kNever;
+  } else if (ready_since_ == kNever) {
+    ready_since_ = now;
+  }
+  if (work.changing_slots == 0 && work.ready_slots > 0) {  // one barrier at a time
+    const bool worth_it = work.learning_slots == 0 || work.ready_slots >= kSlotsPerBarrier;
+    const Micros due = std::max(retry_at_, worth_it ? now : ready_since_ + kReadyWait);
+    if (now >= due) {
+      ready_since_ = kNever;
+      plan.intention.emplace();
+      plan.intention->runs = first_slots(work.ready, kSlotsPerBarrier);
+      plan.intention->planned_on = ring.ranges_version();
+      plan.intention->planned = true;
+      return plan;
+    }
+    check_at(due);
+  }
+  // The next slots are copied while a barrier is open.
+  const uint32_t busy = work.learning_slots + work.ready_slots;
+  if (!work.to_begin.empty() && busy + kSlotsPerBarrier <= kSlotsLearning) {
+    plan.goals = GoalsEntry{first_slots(work.to_begin, kSlotsLearning - busy), ring.ranges_version()};
+  }
+  return plan;
+}
+
+// While the barrier of a planned change is open, its slots are not served. When that takes too long, the change is
+// withdrawn and the old chain goes on [intention-first]. The next attempt gets more time, so that a slow machine
+// succeeds in the end.
+std::optional<IntentionEntry> Mover::withdrawal(const RingState& ring, const LeaseBook& leases, Micros now) {
+  std::map<Epoch, Micros> open;
+  IntentionEntry entry;
+  bool late = false;
+  for (const protocol::TableRange& range : ring.ranges()) {
+    if (!is_planned(range)) continue;
+    const auto before = open_since_.find(range.next_epoch);
+    const Micros since = before == open_since_.end() ? now : before->second;
+    open[range.next_epoch] = since;
+    if (now < since + patience_) {
+      check_at(since + patience_);
+      continue;
+    }
+    Chain live;
+    for (const MemberId id : range.chain) {
+      if (!leases.lapsed(id, now)) live.push_back(id);
+    }
+    if (live.empty()) continue;  // the chain stands still, which the Planner handles
+    late = true;
+    append_run(entry.runs, range.first, range.last, live);
+  }
+  const bool came_through = !open_since_.empty() && open.empty();
+  if (came_through && now >= retry_at_) patience_ = std::max(kPatience, patience_ - patience_ / 4);
+  open_since_ = std::move(open);
+  if (!late) return std::nullopt;
+  patience_ = std::min(2 * patience_, kPatienceMax);
+  retry_at_ = now + patience_;
+  entry.planned_on = ring.ranges_version();
+  return entry;
+}
+
+Mover::Work Mover::collect_work(const RingState& ring, const LeaseBook& leases, Micros now) const {
+  Work work;
+  work.rescues = std::any_of(ring.ranges().begin(), ring.ranges().end(),
+                             [&](const protocol::TableRange& range) { return needs_rescue(ring, range); });
+  for (const auto& [id, room] : short_of_room_) {
+    if (room != protocol::CopyRoom::own) continue;
+    const Member* const member = ring.member(id);
+    const uint32_t size = member == nullptr ? 0 : ring.place_sizes().of(member->listed.name);
+    uint32_t held = 0;
+    for (const protocol::TableRange& range : ring.ranges()) {
+      if (ring::contains(range.chain, id)) held += slot_count(range);
+    }
+    work.own_left[id] = size - std::min(size, held);
+  }
+  for_each_part(ring.ranges(), ring.target(),
+                [&](Slot first, Slot last, const protocol::TableRange& range, const IntendedRun& run) {
+                  if (range.next_epoch != 0) return classify(ring, leases, now, first, last, range, run.chain, work);
+                  for (uint32_t at = first; at <= last;) {
+                    Chain wanted;
+                    const auto from = static_cast<Slot>(at);
+                    const Slot through = chain_with_room(ring, range, run.chain, from, last, wanted, work);
+                    classify(ring, leases, now, from, through, range, wanted, work);
+                    at = through + 1u;
+                  }
+                });
+  // Slots with few copies first.
+  std::stable_sort(work.to_begin.begin(), work.to_begin.end(), [&](const IntendedRun& a, const IntendedRun& b) {
+    const auto copies = [&](const IntendedRun& run) { return ring.range_of(run.first).chain.size(); };
+    return copies(a) < copies(b);
+  });
+  work.to_begin = first_slots(work.to_begin, kSlotsLearning);
+  std::sort(work.to_begin.begin(), work.to_begin.end(),
+            [](const IntendedRun& a, const IntendedRun& b) { return a.first < b.first; });
+  // Another order of the same members gives no slot a copy, so it comes last.
+  if (work.to_begin.empty() && work.learning_slots == 0 && work.ready_slots == 0) {
+    work.ready = std::move(work.reorders);
+    work.ready_slots = slot_count(work.ready);
+  }
+  return work;
+}
+
+// Whether a member that is to join the range's chain has room for a copy of slot `first`. Lowers `last` to the last
+// slot for which the answer is the same.
+bool Mover::has_room(const RingState& ring, MemberId member, const protocol::TableRange& range, Slot first, Slot& last,
+                     const Work& work) const {
+  const auto room = short_of_room_.find(member);
+  if (room == short_of_room_.end()) return true;
+  // What it has copied already needs no more room. Without a message since goals were last taken back, it may have.
+  const auto learner = learners_.find(member);
+  if (ring::contains(range.goal, member) && learner != learners_.end()) {
+    if (learner->second.applied < min_statement_version_ || has_learned(member, range.epoch, first, last)) return true;
+  }
+  if (room->second == protocol::CopyRoom::none) return false;
+  if (work.rescues) return needs_rescue(ring, range);
+  if (is_last_copy(ring, range)) return true;
+  const uint32_t left = work.own_left.at(member);
+  if (left > 0) last = static_cast<Slot>(std::min<uint32_t>(last, first + left - 1));
+  return left > 0;
+}
+
+// Sets `found` to the target of slot `first` without new members that have no room, so that the other slots need not
+// wait for them, or to the chain in force when there would be fewer copies than now. Returns the last slot for which it
+// is the same.
+Slot Mover::chain_with_room(const RingState& ring, const protocol::TableRange& range, const Chain& target, Slot first,
+                            Slot last, Chain& found, Work& work) const {
+  Chain without_room;
+  for (const MemberId id : target) {
+    const bool stays = ring::contains(range.chain, id) || has_room(ring, id, range, first, last, work);
+    (stays ? found : without_room).push_back(id);
+  }
+  const uint32_t slots = last - first + 1u;
+  for (const MemberId id : without_room) {
+    work.awaited.insert(concat(describe_member(ring, id), " to have room"));
+    work.without_room[id] += slots;
+  }
+  if (found.size() < std::min(target.size(), range.chain.size())) found = range.chain;
+  for (const MemberId id : found) {
+    const auto left = work.own_left.find(id);
+    if (left != work.own_left.end() && !ring::contains(range.chain, id)) left->second -= std::min(left->second, slots);
+  }
+  return last;
+}
+
+void Mover::classify(const RingState& ring, const LeaseBook& leases, Micros now, Slot first, Slot last,
+                     const protocol::TableRange& range, const Chain& wanted, Work& work) const {
+  const uint32_t slots = last - first + 1u;
+  if (range.next_epoch != 0) {
+    // A chain may stand still for long. Other slots must get their missing copies meanwhile.
+    const bool goes_on =
+        std::any_of(basis(range).begin(), basis(range).end(), [&](MemberId id) { return !leases.lapsed(id, now); });
+    if (goes_on) work.changing_slots += slots;
+    for (const MemberId id : basis(range)) {
+      const Member* member = ring.member(id);
+      if (!goes_on && member != nullptr && !member->gone()) work.awaited.insert(describe_member(ring, id));
+    }
+    return;
+  }
+  if (range.chain == wanted) {
+    if (!range.goal.empty()) append_run(work.to_forget, first, last, {});
+    return;
+  }
+  if (range.chain.empty() || ring.lost(range)) return;
+  bool can_go = true;
+  for (const Chain* chain : {&range.chain, &wanted}) {
+    for (const MemberId id : *chain) {
+      const Member* member = ring.member(id);
+      const bool is_leaving = chain == &wanted && member != nullptr && member->draining;
+      if (!leases.lapsed(id, now) && !is_leaving && !leases.is_excluded(id, now)) continue;
+      can_go = false;
+      work.awaited.insert(describe_member(ring, id));
+    }
+  }
+  if (!can_go || (!range.goal.empty() && range.goal != wanted)) {
+    if (!range.goal.empty()) append_run(work.to_forget, first, last, {});
+    return;
+  }
+  const bool has_learners =
+      std::any_of(wanted.begin(), wanted.end(), [&](MemberId id) { return !ring::contains(range.chain, id); });
+  if (has_learners && range.goal.empty()) return append_run(work.to_begin, first, last, wanted);
+  if (!has_learners && wanted.size() == range.chain.size()) return append_run(work.reorders, first, last, wanted);
+  for (uint32_t at = first; at <= last;) {
+    bool learned = true;
+    const Slot through = learned_through(range, wanted, static_cast<Slot>(at), last, learned);
+    if (learned) {
+      append_run(work.ready, static_cast<Slot>(at), through, wanted);
+      work.ready_slots += through - at + 1u;
+    } else {
+      work.learning_slots += through - at + 1u;
+    }
+    at = through + 1u;
+  }
+}
+
+// Whether the member has copied slot `first` under the epoch. Lowers `last` to the last slot for which the answer is
+// the same.
+bool Mover::has_learned(MemberId member, Epoch epoch, Slot first, Slot& last) const {
+  const auto learner = learners_.find(member);
+  if (learner == learners_.end()) return false;
+  const std::vector<protocol::LearnedRun>& runs = learner->second.runs;
+  const auto next =
+      std::find_if(runs.begin(), runs.end(), [&](const auto& run) { return run.last >= first && run.epoch == epoch; });
+  if (next == runs.end() || next->first > last) return false;
+  const bool learned = next->first <= first;
+  last = learned ? std::min(last, next->last) : static_cast<Slot>(next->first - 1);
+  return learned;
+}
+
+// Sets `learned` to whether all new members have copied slot `first`. Returns the last slot for which the answer is the
+// same.
+Slot Mover::learned_through(const protocol::TableRange& range, const std::vector<MemberId>& wanted, Slot first,
+                            Slot last, bool& learned) const {
+  learned = true;
+  Slot learned_last = last;  // all have copied the slots up to here
+  Slot missing_last = last;  // the first one that lacks `first` lacks the slots up to here
+  for (const MemberId id : wanted) {
+    if (ring::contains(range.chain, id)) continue;
+    Slot through = last;
+    const bool has = has_learned(id, range.epoch, first, through);
+    Slot& bound = has ? learned_last : missing_last;
+    bound = std::min(bound, through);
+    learned = learned && has;
+  }
+  return learned ? learned_last : missing_last;
+}
+
+void Mover::update_progress(const RingState& ring, const Work& work) {
+  progress_ = {};
+  progress_.learning = work.learning_slots + work.ready_slots;
+  progress_.without_room = work.without_room;
+  const bool moving = progress_.learning + work.changing_slots + slot_count(work.to_begin) > 0;
+  if (ring.slots_left() == 0 || moving) return;
+  for (const std::string& who : work.awaited) {
+    append_text(progress_.trouble, progress_.trouble.empty() ? "waiting for " : ", ", who);
+  }
+  if (progress_.trouble.empty()) progress_.trouble = "every copy of the slots that are left is lost";
+}
+
+}  // namespace chainring::coordinator

@@ -1,0 +1,128 @@
+// Moves slots from the table in force to the target [intention-first, one-barrier, copy-stream]. Slots get goals, a
+// batch at a time. When the new members have copied them, one barrier changes the chain to its goal.
+//
+// Volatile: which slots members have copied, which members have no room, and how long a barrier has been open. A new
+// leader continues from the goals in the replicated state and receives the rest within a heartbeat. Pure: time is an
+// argument. Thread-safety: none; one owner.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "coordinator/ring/lease.h"
+#include "coordinator/state/entries.h"
+#include "coordinator/state/ring_state.h"
+#include "ring/placement.h"
+
+namespace chainring::coordinator {
+
+// The members that get slots after all requests so far: the input of ring::target_table.
+[[nodiscard]] std::vector<ring::Candidate> placed_candidates(const RingState& ring);
+// By slot: the members that hold it, or that will begin it.
+[[nodiscard]] std::vector<ring::Chain> chains_in_force(const RingState& ring);
+
+class Mover {
+ public:
+  static constexpr uint32_t kSlotsPerBarrier = 512;                 // paused by one barrier
+  static constexpr uint32_t kSlotsLearning = 2 * kSlotsPerBarrier;  // copied at the same time
+  // For a planned change; doubled after each one that took too long.
+  static constexpr Micros kPatience = 100 * kMicrosPerMilli;
+  static constexpr Micros kPatienceMax = 2 * kMicrosPerSecond;
+  // How long slots that are ready wait for others that are being copied.
+  static constexpr Micros kReadyWait = 250 * kMicrosPerMilli;
+
+  struct Plan {
+    std::optional<TargetEntry> target;
+    std::optional<GoalsEntry> goals;
+    std::optional<IntentionEntry> intention;
+    bool withdraws = false;  // the intention takes back a change that took too long
+  };
+
+  // The state of the moves, for operators.
+  struct Progress {
+    uint32_t learning = 0;                      // slots with goals
+    std::string trouble;                        // why nothing moves; empty: slots move, or need not
+    std::map<MemberId, uint32_t> without_room;  // how many slots wait for room at each member
+  };
+  // What learners have copied since this leader's first report from them. Only grows.
+  struct Copied {
+    uint64_t keys = 0;
+    uint64_t bytes = 0;
+    uint32_t earlier_learners = 0;  // learners that had copied something before that, for an unknown change
+  };
+
+  // Leadership began; `newest` is the newest member at that time.
+  void begin(MemberId newest);
+  // A learner's statement of what it has copied. Ignored when the learner did not know yet that goals were taken back:
+  // it forgets what it copied for them, although the same goals may be set again.
+  void on_learned(const protocol::Learned& statement);
+  // A member's heartbeat says for which copies of further slots it has room. Returns whether that has changed.
+  bool on_room_report(MemberId member, protocol::CopyRoom room);
+  // The next proposal: at most one of the three. REQUIRES: everything proposed from earlier plans has been applied or
+  // lost.
+  [[nodiscard]] Plan plan(const RingState& ring, const LeaseBook& leases, Micros now);
+  // When plan() may return something else although no input has changed; kNever: not by time alone.
+  [[nodiscard]] Micros next_check() const { return next_check_; }
+  [[nodiscard]] const Progress& progress() const { return progress_; }
+  [[nodiscard]] Copied copied() const;
+
+ private:
+  // Slots by the next step that they need.
+  struct Work {
+    std::vector<IntendedRun> ready;      // copied by all new members
+    std::vector<IntendedRun> reorders;   // need only another order of the same members
+    std::vector<IntendedRun> to_begin;   // could get goals
+    std::vector<IntendedRun> to_forget;  // have goals that cannot be reached or are obsolete
+    uint32_t ready_slots = 0;
+    uint32_t learning_slots = 0;
+    uint32_t changing_slots = 0;
+    std::set<std::string> awaited;  // what the remaining slots wait for
+    std::map<MemberId, uint32_t> without_room;
+    std::map<MemberId, uint32_t> own_left;  // slots that a member may still get although it has room for its own alone
+    bool rescues = false;  // some slots are about to end with their holders: scarce room is for them alone
+  };
+  // The reports of one learner.
+  struct Learner {
+    TableVersion applied = 0;
+    std::vector<protocol::LearnedRun> runs;
+    uint64_t keys_before = 0, bytes_before = 0;  // before this leader's first report from it
+    uint64_t keys = 0, bytes = 0;
+  };
+
+  [[nodiscard]] static TargetEntry target_of(const RingState& ring);
+  [[nodiscard]] std::optional<IntentionEntry> withdrawal(const RingState& ring, const LeaseBook& leases, Micros now);
+  [[nodiscard]] Work collect_work(const RingState& ring, const LeaseBook& leases, Micros now) const;
+  void classify(const RingState& ring, const LeaseBook& leases, Micros now, Slot first, Slot last,
+                const protocol::TableRange& range, const std::vector<MemberId>& wanted, Work& work) const;
+  [[nodiscard]] Slot chain_with_room(const RingState& ring, const protocol::TableRange& range,
+                                     const std::vector<MemberId>& target, Slot first, Slot last,
+                                     std::vector<MemberId>& found, Work& work) const;
+  [[nodiscard]] bool has_room(const RingState& ring, MemberId member, const protocol::TableRange& range, Slot first,
+                              Slot& last, const Work& work) const;
+  [[nodiscard]] bool has_learned(MemberId member, Epoch epoch, Slot first, Slot& last) const;
+  [[nodiscard]] Slot learned_through(const protocol::TableRange& range, const std::vector<MemberId>& wanted, Slot first,
+                                     Slot last, bool& learned) const;
+  void check_withdrawn_goals(const RingState& ring);
+  void update_progress(const RingState& ring, const Work& work);
+  void check_at(Micros when) { next_check_ = std::min(next_check_, when); }
+
+  std::map<MemberId, Learner> learners_;
+  MemberId newest_at_begin_ = kNoMember;  // members up to this id may have copied slots under an earlier leader
+  std::map<MemberId, protocol::CopyRoom> short_of_room_;  // members that have not room for every copy
+  TableVersion min_statement_version_ = 0;                // statements made under older tables are ignored
+  // The ranges_version() at which the last plan proposed to take goals back; nullopt: it did not.
+  std::optional<TableVersion> forgetting_since_;
+  std::map<Epoch, Micros> open_since_;  // of planned changes: since when their barrier has been open
+  Micros patience_ = kPatience;
+  Micros retry_at_ = 0;  // after a withdrawal
+  Micros ready_since_ = kNever;
+  Micros next_check_ = kNever;
+  Progress progress_;
+};
+
+}  // namespace chainring::coordinator

@@ -1,0 +1,85 @@
+// Plans changes of membership and chains that are urgent: the first table, chains without members that lapsed or are
+// about to end, the start after an orderly stop [intention-first, last-copy, orderly-stop]. Moves towards the target,
+// which are not urgent, are planned by the Mover.
+//
+// Volatile: a new leader plans anew from the replicated state and its own record of leases. Pure: time is an argument.
+// Thread-safety: none; one owner.
+#pragma once
+
+#include <algorithm>
+#include <bitset>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "coordinator/ring/lease.h"
+#include "coordinator/state/entries.h"
+#include "coordinator/state/ring_state.h"
+#include "ring/placement.h"
+
+namespace chainring::coordinator {
+
+struct PlannerOptions {
+  size_t initial_nodes = 0;    // so many nodes must be up for the first table; 0: all that an operator has added
+  bool empty_on_loss = false;  // chains whose every member is gone begin again, empty, also when others are not lost
+  Micros settle_us = 0;        // how long the members of a chain that stood still may take to return together
+  Micros repair_after_us = 0;  // how long a member may be absent before it is struck from the target, or forgotten
+};
+
+struct Plan {
+  std::optional<MemberStatesEntry> states;
+  std::optional<IntentionEntry> intention;
+  // Members that the intention declares gone, whatever lease they have. None of them may be granted a lease until it is
+  // applied.
+  std::vector<MemberId> gone;
+};
+
+using Slots = std::bitset<kSlotCount>;
+
+[[nodiscard]] ring::Candidate candidate_of(const protocol::TableMember& listed);
+
+// New, empty chains for these slots, made of members that are in the ring and have leases. Returns none when there is
+// no such member.
+[[nodiscard]] std::vector<IntendedRun> chains_from_empty(const RingState& ring, const LeaseBook& leases, Micros now,
+                                                         const Slots& slots);
+
+class Planner {
+ public:
+  explicit Planner(PlannerOptions options) : options_(options) {}
+
+  // Leadership began.
+  void begin();
+  // The next proposals, at this lock time. REQUIRES: everything proposed from earlier plans has been applied or lost.
+  [[nodiscard]] Plan plan(const RingState& ring, const LeaseBook& leases, Micros now, Millis lock_time);
+  // When plan() may return something else although neither state nor leases have changed; kNever: not by time alone.
+  [[nodiscard]] Micros next_check() const { return next_check_; }
+
+ private:
+  using Chain = std::vector<MemberId>;
+  void plan_states(const RingState& ring, const LeaseBook& leases, Micros now, Millis lock_time, Plan& plan);
+  void plan_first_table(const RingState& ring, const LeaseBook& leases, Micros now, Plan& plan) const;
+  void plan_failover(const RingState& ring, const LeaseBook& leases, Micros now, Plan& plan);
+  void plan_refounding(const RingState& ring, const LeaseBook& leases, Micros now, Plan& plan);
+  [[nodiscard]] static Chain serving(const RingState& ring, const LeaseBook& leases, const Chain& chain, Micros now);
+  [[nodiscard]] bool is_expected(MemberId id, Micros now);
+  [[nodiscard]] bool may_drop_from_target(const RingState& ring, const LeaseBook& leases, Micros now);
+  [[nodiscard]] std::optional<Chain> chain_to_intend(const protocol::TableRange& range, const Chain& live,
+                                                     bool can_finish, Micros now);
+  [[nodiscard]] bool still_settling(const protocol::TableRange& range, bool complete, Micros now);
+  void settle_at(const protocol::TableRange& range, Micros when);
+  void check_at(Micros when) { next_check_ = std::min(next_check_, when); }
+
+  static constexpr Micros kSettled = 0;
+
+  PlannerOptions options_;
+  // By slot: kNever while its chain stands still. When a member is back: until when the chain waits for the others.
+  // Else kSettled. Each slot has its own time, because chains stand still at different times, and some for good.
+  std::vector<Micros> settled_at_ = std::vector<Micros>(kSlotCount, kSettled);
+  // When each member was first seen that has registered and was never granted a lease.
+  std::map<MemberId, Micros> expected_since_;
+  Micros next_check_ = kNever;
+};
+
+}  // namespace chainring::coordinator

@@ -1,0 +1,301 @@
+#include "coordinator/ring/ring_leader.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+
+namespace chainring::coordinator {
+
+// The longest time until a node of a recovered cluster reaches a coordinator: half a second between two attempts, and
+// the handshake.
+constexpr Micros kFoundAgain = kMicrosPerSecond;
+
+RingLeader::RingLeader(const Environment& env, const RingState& ring, RaftGroup& group, const Peers& peers)
+    : env_(env),
+      ring_(ring),
+      group_(group),
+      peers_(peers),
+      planner_({.initial_nodes = static_cast<size_t>(env.settings.number(Setting::initial_nodes)),
+                .empty_on_loss = env.settings.text(Setting::on_loss) == "empty",
+                .settle_us = leases_.lease_us(),
+                .repair_after_us = env.micros(Setting::repair_after_ms)}) {}
+
+void RingLeader::begin() {
+  ++leaderships_;
+  // A node that still asks the old leader looks for another one after half a lease.
+  leases_.begin(ring_.members(), env_.now.mono, leases_.lease_us() / 2);
+  planner_.begin();
+  mover_.begin(ring_.members().last_id());
+  change_meter_.begin();
+  suspects_.begin();
+  rules_check_.begin(env_.now.mono);
+  barrier_.begin(ring_.ranges());
+  proposed_ = {};
+  lost_slots_ = standing_slots_ = 0;
+  schedule_checks();
+}
+
+void RingLeader::resign() {
+  leases_denied_.clear();
+  barrier_.clear();
+  plan_due_ = barrier_due_ = rules_due_ = suspects_due_ = false;
+}
+
+// The members of a recovered cluster may hold leases that this leader does not know of.
+void RingLeader::on_founded() { leases_.begin(ring_.members(), env_.now.mono, kFoundAgain); }
+
+// Input of the planners or of the barrier has changed.
+void RingLeader::schedule_checks() {
+  plan_due_ = barrier_due_ = rules_due_ = true;
+  group_.ask_for_turn();
+}
+
+void RingLeader::table_changed() {
+  schedule_checks();
+  change_meter_.follow(ring_, mover_.copied(), env_.now.mono);
+  orderly_stop_.follow(ring_, env_.now.mono);
+  rules_check_.follow(ring_, env_.now.mono);
+  if (group_.leading()) barrier_.follow(ring_.ranges());
+}
+
+// A member's statement about itself. Returns nullopt while this coordinator cannot use it; the member repeats it. Also
+// returns nullopt for a statement about another member: an incarnation speaks for itself alone [new-incarnation].
+template <class Statement>
+std::optional<Statement> RingLeader::statement_of(const Peer& peer, std::string_view payload) const {
+  if (!group_.ready()) return std::nullopt;
+  auto statement = decode<Statement>(payload);
+  if (!statement) {
+    env_.log.warning(concat("node ", peer.who.id, " sent a malformed frame"));
+    return std::nullopt;
+  }
+  const Member* member = ring_.members().find(peer.who.incarnation);
+  if (member == nullptr || member->listed.id != statement->member) return std::nullopt;
+  return statement;
+}
+
+void RingLeader::on_statement(const Peer& peer, const protocol::Frame& frame) {
+  if (frame.type == FrameType::stopped) {
+    const auto stopped = statement_of<protocol::Stopped>(peer, frame.payload);
+    if (stopped) barrier_.on_stopped(*stopped);
+    barrier_due_ |= stopped.has_value();
+  } else if (frame.type == FrameType::learned) {
+    const auto learned = statement_of<protocol::Learned>(peer, frame.payload);
+    if (learned) mover_.on_learned(*learned);
+    plan_due_ |= learned.has_value();
+  } else if (frame.type == FrameType::rules_checked) {
+    const auto checked = statement_of<protocol::RulesChecked>(peer, frame.payload);
+    if (checked) rules_check_.on_statement(*checked);
+    rules_due_ |= checked.has_value();
+  }
+}
+
+void RingLeader::accuse(SuspectTracker::Accuser by, const std::vector<MemberId>& silent) {
+  suspects_due_ |= suspects_.accused(by, silent, env_.now.mono);
+}
+
+void RingLeader::advance(Millis lock_time) {
+  check_suspects();
+  if (plan_due_ || env_.now.mono >= std::min(planner_.next_check(), mover_.next_check())) propose_plan(lock_time);
+  if (barrier_due_ || env_.now.mono >= barrier_.next_repeat()) advance_barrier();
+  check_rules_change();
+}
+
+Micros RingLeader::next_tick() const {
+  const Micros plan = group_.is_pending(proposed_.plan) ? kNever : std::min(planner_.next_check(), mover_.next_check());
+  const Micros rules = group_.is_pending(proposed_.rules) ? kNever : rules_check_.next_check();
+  return std::min({plan, rules, barrier_.next_repeat(), orderly_stop_.next_check()});
+}
+
+void RingLeader::propose_plan(Millis lock_time) {
+  if (group_.is_pending(proposed_.plan)) return;  // checked again when it has been applied
+  plan_due_ = false;
+  const Plan plan = planner_.plan(ring_, leases_, env_.now.mono, lock_time);
+  std::optional<raft::Index> last;
+  const auto propose_part = [&](const auto& part) {
+    if (!part) return;
+    plan_due_ = true;  // an entry that was not accepted or changed nothing is planned again
+    if (const auto index = group_.propose(*part)) last = index;
+  };
+  propose_part(plan.states);
+  propose_part(plan.intention);
+  if (last) deny_leases(plan.gone, *last);
+  if (last) log_plan(plan);
+  if (!plan.states && !plan.intention) {  // moves are planned only when nothing is urgent
+    const Mover::Plan moves = mover_.plan(ring_, leases_, env_.now.mono);
+    propose_part(moves.target);
+    propose_part(moves.goals);
+    propose_part(moves.intention);
+    if (last) log_moves(moves);
+  }
+  if (!plan.states) log_lost_slots();  // absent members may be gone when the states are applied
+  if (last) proposed_.plan = *last;
+}
+
+void RingLeader::log_moves(const Mover::Plan& moves) {
+  if (moves.withdraws) {
+    env_.log.warning("a planned change of chains took too long and was taken back; it is tried again, with more time");
+  }
+  if (moves.target && !ring_.target().empty()) env_.log.info("where slots belong is reckoned anew");
+}
+
+void RingLeader::check_orderly_stop() {
+  if (group_.is_pending(proposed_.lapse) || !orderly_stop_.lapsed(leases_, env_.now.mono)) return;
+  if (const auto index = group_.propose(StopLapsedEntry{})) {
+    proposed_.lapse = *index;
+    env_.log.warning(
+        "the orderly stop that was asked for was not carried out: nodes go on and no more have ended, so lost nodes "
+        "are minded again");
+  }
+}
+
+void RingLeader::log_plan(const Plan& plan) {
+  if (plan.states) {
+    for (const MemberStateChange& change : plan.states->changes) {
+      const Member* member = ring_.member(change.member);
+      const std::string who = concat("node ", member->listed.name, " (member ", change.member, ")");
+      switch (change.state) {
+        case protocol::MemberState::absent:
+          env_.log.warning(concat(who, " lost its lease"));
+          break;
+        case protocol::MemberState::gone:
+          env_.log.info(concat(who, " is gone"));
+          break;
+        default:
+          env_.log.info(concat(who, " is back"));
+          break;
+      }
+    }
+    for (const MemberId id : plan.states->dropped_from_target) {
+      env_.log.warning(concat("node ", ring_.member(id)->listed.name, " (member ", id,
+                              ") is absent for longer than repair-after-ms: others get copies of what it had, but for ",
+                              "the slots that stand still"));
+    }
+  }
+  if (plan.intention) {
+    const uint32_t slots = slot_count(plan.intention->runs);
+    if (plan.intention->from_empty && slots == kSlotCount && !ring_.ranges().empty() && !ring_.stopped()) {
+      began_empty_at_ = env_.now.mono;
+      env_.log.warning(
+          "every process that held data has ended, and their names have new ones: the cluster begins again by itself, "
+          "EMPTY (locks are kept)");
+    }
+    env_.log.info(concat("changing the chains of ", slots, " slots", plan.intention->from_empty ? ", from empty" : ""));
+  }
+}
+
+void RingLeader::log_lost_slots() {
+  if (peers_.name_claims().any_waits(env_.now.mono)) {  // a node is about to come back, and what it held is lost then
+    plan_due_ = true;
+    return;
+  }
+  uint32_t lost = 0, standing = 0;
+  for (const protocol::TableRange& range : ring_.ranges()) {
+    const bool is_lost = ring_.lost(range);
+    if (is_lost) lost += slot_count(range);
+    if (!is_lost && stands_still(ring_, leases_, range, env_.now.mono)) standing += slot_count(range);
+  }
+  if (standing != std::exchange(standing_slots_, standing) && standing > 0) {
+    env_.log.error(concat("nobody is there for ", standing,
+                          " slots: they go on when one of their nodes comes back with ",
+                          "what it holds; chainring serve-empty lists these nodes"));
+  }
+  // When all are lost, the cluster begins again by itself.
+  if (lost != std::exchange(lost_slots_, lost) && lost > 0 && lost < kSlotCount) {
+    env_.log.error(concat("every copy of ", lost,
+                          " slots is lost: they are served again, empty, by an operator's word (chainring ",
+                          "serve-empty), or with on-loss = \"empty\""));
+  }
+}
+
+// A member that others cannot reach holds up all writes of its chains, although its lease is valid [gray-failure].
+void RingLeader::check_suspects() {
+  if (!std::exchange(suspects_due_, false)) return;
+  const auto exclusion = suspects_.decide(ring_, leases_, env_.now.mono);
+  if (!exclusion) return;
+  leases_.exclude(exclusion->member, exclusion->until);
+  schedule_checks();
+  const auto name_of_node = [&](uint64_t id) { return ring_.member(static_cast<MemberId>(id))->listed.name; };
+  const std::string who = name_of_node(exclusion->member);
+  const std::string other =
+      exclusion->other.is_router ? "a router" : concat("node ", name_of_node(exclusion->other.id));
+  env_.log.warning(concat("node ", who, " and ", other, " do not reach each other: chains do without ", who, " for ",
+                          (exclusion->until - env_.now.mono) / kMicrosPerSecond, " s"));
+}
+
+void RingLeader::advance_barrier() {
+  barrier_due_ = false;
+  if (!barrier_.open()) return;
+  const Barrier::Advice advice =
+      barrier_.advance(env_.now.mono, [&](MemberId id) { return leases_.lapsed(id, env_.now.mono); });
+  for (const auto& [member, level] : advice.levels) {
+    const Member* donor = ring_.member(member);
+    const ConnId conn = donor == nullptr ? kNoConn : peers_.link_of(donor->listed.incarnation);
+    if (conn != kNoConn) env_.send(conn, FrameType::level, level);
+  }
+  renew(advice.renew);
+  if (advice.activate.empty() || group_.is_pending(proposed_.activation)) return;
+  for (const Epoch epoch : advice.activate) {
+    if (const auto index = group_.propose(ActivationEntry{epoch})) {
+      proposed_.activation = *index;
+    } else {
+      barrier_due_ = true;  // Raft is too busy: the next turn tries again
+    }
+  }
+}
+
+// Intends the same chains again under the next epoch, which excludes everything that was sent under the open one.
+void RingLeader::renew(const std::vector<IntendedRun>& runs) {
+  if (runs.empty() || group_.is_pending(proposed_.plan)) return;  // judged again when the plan has been applied
+  const IntentionEntry entry{.runs = runs, .planned_on = ring_.ranges_version()};
+  if (const auto index = group_.propose(entry)) {
+    proposed_.plan = *index;
+  } else {
+    barrier_due_ = true;
+  }
+}
+
+void RingLeader::check_rules_change() {
+  if (group_.is_pending(proposed_.rules)) return;  // checked again when it has been applied
+  if (!std::exchange(rules_due_, false) && env_.now.mono < rules_check_.next_check()) return;
+  const std::optional<RulesOutcomeEntry> outcome = rules_check_.decide(ring_, leases_, env_.now.mono);
+  if (!outcome) return;
+  rules_due_ = true;  // an outcome that was not accepted or changed nothing is decided again
+  if (const auto index = group_.propose(*outcome)) proposed_.rules = *index;
+}
+
+// The proposed entry declares them gone, whatever lease they have when it is applied. So they are granted none until
+// then.
+void RingLeader::deny_leases(const std::vector<MemberId>& gone, raft::Index by) {
+  std::erase_if(leases_denied_, [&](const auto& entry) { return !group_.is_pending(entry.second); });
+  for (const MemberId id : gone) leases_denied_[id] = by;
+}
+
+// No coordinator has carried the time of keys on. A member that has not been heard yet may have done so, and there may
+// be keys that it has [head-expires]. Returns false while one is awaited.
+bool RingLeader::begin_time(MemberId for_whom) {
+  if (group_.clock().known()) return true;
+  const bool awaits = std::ranges::any_of(ring_.members(), [&](const Member& member) {
+    const MemberId id = member.listed.id;
+    return id != for_whom && !leases_.lapsed(id, env_.now.mono) && !leases_.was_granted(id);
+  });
+  if (!awaits) group_.clock().begin(env_.now);
+  return !awaits;
+}
+
+bool RingLeader::grant_lease(const Member& member, TableVersion applied) {
+  if (!may_be_granted(ring_, member, applied)) return false;
+  const MemberId id = member.listed.id;
+  // The entry that declares it gone has been proposed [last-copy, orderly-stop].
+  const auto given_up = leases_denied_.find(id);
+  if (given_up != leases_denied_.end() && group_.is_pending(given_up->second)) return false;
+  // The member may be asked for records that it alone holds, over the very link that is cut [gray-failure]. When its
+  // lease has lapsed, the barrier no longer waits for it, and the member does not consider its records saved.
+  if (leases_.is_excluded(id, env_.now.mono) && is_being_left(ring_, id)) return false;
+  if (!begin_time(id)) return false;
+  if (leases_.lapsed(id, env_.now.mono)) schedule_checks();
+  leases_.grant(id, env_.now.mono);
+  ++lease_grants_;
+  return true;
+}
+
+}  // namespace chainring::coordinator

@@ -1,0 +1,98 @@
+// The leader's work on the ring (docs/design/ring-changes.md). It gives members' statements to the pure deciders of
+// this folder, and proposes what they decide. What it knows begins anew with each leadership.
+//
+// Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
+#pragma once
+
+#include <map>
+
+#include "coordinator/group/peers.h"
+#include "coordinator/ring/barrier.h"
+#include "coordinator/ring/change_meter.h"
+#include "coordinator/ring/orderly_stop.h"
+#include "coordinator/ring/planner.h"
+#include "coordinator/ring/rules_check.h"
+#include "coordinator/ring/suspect_tracker.h"
+
+namespace chainring::coordinator {
+
+class RingLeader {
+ public:
+  RingLeader(const Environment& env, const RingState& ring, RaftGroup& group, const Peers& peers);
+
+  void begin();  // of a leadership
+  void resign();
+  void on_founded();
+  void table_changed();  // also while another coordinator leads
+  // A member's statement about itself. Frames of other types are ignored: a later version may say more.
+  void on_statement(const Peer& peer, const protocol::Frame& frame);
+  void on_room_report(MemberId member, protocol::CopyRoom room) { plan_due_ |= mover_.on_room_report(member, room); }
+  void accuse(SuspectTracker::Accuser by, const std::vector<MemberId>& silent);
+
+  // Each turn. REQUIRES: RaftGroup::ready().
+  void check_orderly_stop();
+  void advance(Millis lock_time);
+  [[nodiscard]] Micros next_tick() const;
+
+  // Records a lease for a member that has applied this table, unless it may have none. Returns whether it did.
+  // REQUIRES: the leadership was confirmed after its heartbeat came [lease-grant].
+  [[nodiscard]] bool grant_lease(const Member& member, TableVersion applied);
+  void deny_leases(const std::vector<MemberId>& gone, raft::Index by);
+
+  [[nodiscard]] const LeaseBook& leases() const { return leases_; }
+  [[nodiscard]] const Mover& mover() const { return mover_; }
+  [[nodiscard]] const ChangeMeter& change_meter() const { return change_meter_; }
+  // When this coordinator let the whole cluster begin again without an operator; kNever: it has not.
+  [[nodiscard]] Micros began_empty_at() const { return began_empty_at_; }
+  // Since the start of the process.
+  [[nodiscard]] uint64_t leaderships() const { return leaderships_; }
+  [[nodiscard]] uint64_t lease_grants() const { return lease_grants_; }
+
+ private:
+  // The last entry of each kind. The next one waits until it is applied.
+  struct Proposed {
+    raft::Index plan = 0;
+    raft::Index activation = 0;
+    raft::Index lapse = 0;  // takes an orderly stop back
+    raft::Index rules = 0;  // the outcome of a change of the rules
+  };
+
+  template <class Statement>
+  [[nodiscard]] std::optional<Statement> statement_of(const Peer& peer, std::string_view payload) const;
+  void schedule_checks();
+  void check_suspects();
+  void propose_plan(Millis lock_time);
+  void advance_barrier();
+  void renew(const std::vector<IntendedRun>& runs);
+  void check_rules_change();
+  [[nodiscard]] bool begin_time(MemberId for_whom);
+  void log_plan(const Plan& plan);
+  void log_moves(const Mover::Plan& moves);
+  void log_lost_slots();
+
+  const Environment& env_;
+  const RingState& ring_;
+  RaftGroup& group_;
+  const Peers& peers_;
+  LeaseBook leases_{env_.micros(Setting::lease_ms), env_.micros(Setting::drift_margin_ms)};
+  std::map<MemberId, raft::Index> leases_denied_;  // declared gone by an entry that is proposed: no lease meanwhile
+  Barrier barrier_{env_.micros(Setting::heartbeat_ms)};
+  Planner planner_;
+  Mover mover_;
+  ChangeMeter change_meter_;
+  SuspectTracker suspects_{leases_.lease_us()};
+  OrderlyStop orderly_stop_;
+  RulesCheck rules_check_;
+  Proposed proposed_;
+  bool plan_due_ = false;
+  bool suspects_due_ = false;
+  bool barrier_due_ = false;
+  bool rules_due_ = false;
+  uint32_t lost_slots_ = 0;  // as last logged, like the next one
+  uint32_t standing_slots_ = 0;
+  Micros began_empty_at_ = kNever;
+  uint64_t leaderships_ = 0;
+  uint64_t lease_grants_ = 0;
+};
+
+}  // namespace chainring::coordinator

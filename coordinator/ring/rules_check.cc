@@ -1,0 +1,86 @@
+#include "coordinator/ring/rules_check.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+
+namespace chainring::coordinator {
+namespace {
+
+// Makes a key printable as a part of a line.
+std::string shown(std::string_view key) {
+  std::string text(key);
+  for (char& byte : text) {
+    if (static_cast<unsigned char>(byte) < 0x20 || byte == 0x7f) byte = '?';
+  }
+  return text;
+}
+
+}  // namespace
+
+void RulesCheck::begin(Micros now) {
+  statements_.clear();
+  next_check_ = kNever;
+  since_ = std::max(since_, now + kHearsAllWithin - kPatience);
+}
+
+void RulesCheck::follow(const RingState& ring, Micros now) {
+  if (ring.rules_change().since == change_) return;
+  change_ = ring.rules_change().since;
+  since_ = now;
+}
+
+void RulesCheck::on_statement(const protocol::RulesChecked& statement) { statements_[statement.member] = statement; }
+
+// Whether the head of these slots has found no key that the change would move, and knows the same of all members of its
+// chain.
+bool RulesCheck::has_checked_keys(const protocol::TableRange& range, TableVersion change) const {
+  const auto head = statements_.find(range.chain.front());
+  if (head == statements_.end() || head->second.change != change) return false;
+  uint32_t next = range.first;
+  for (const protocol::LearnedRun& run : head->second.runs) {
+    if (run.epoch == range.epoch && run.first <= next && next <= run.last) next = run.last + 1u;
+  }
+  return next > range.last;
+}
+
+std::optional<RulesOutcomeEntry> RulesCheck::decide(const RingState& ring, const LeaseBook& leases, Micros now) {
+  next_check_ = kNever;
+  follow(ring, now);
+  if (change_ == 0) {
+    statements_.clear();
+    return std::nullopt;
+  }
+  RulesOutcomeEntry outcome;
+  outcome.change = change_;
+  outcome.planned_on = ring.ranges_version();
+  for (const auto& [member, statement] : statements_) {
+    if (statement.change != change_ || !statement.found) continue;
+    outcome.refusal = concat("there are keys that the rules would place elsewhere, as '", shown(statement.example),
+                             "': delete them, or give them a {tag}, and try again");
+    return outcome;
+  }
+  bool complete = true;
+  for (const protocol::TableRange& range : ring.ranges()) {
+    if (ring.lost(range)) {  // moves of slots must not wait for an operator's decision that may never come
+      outcome.refusal = "every copy of some slots is lost: chainring serve-empty lists them; decide, then try again";
+      return outcome;
+    }
+    complete = complete && range.next_epoch == 0 && !range.chain.empty() && has_checked_keys(range, change_);
+    // Every member that answers reads must know of the change too, or be without a lease.
+    complete =
+        complete && std::all_of(range.chain.begin(), range.chain.end(), [&](MemberId id) {
+          const auto statement = statements_.find(id);
+          return leases.lapsed(id, now) || (statement != statements_.end() && statement->second.change == change_);
+        });
+  }
+  if (complete) return outcome;
+  if (now < since_ + kPatience) {
+    next_check_ = since_ + kPatience;
+    return std::nullopt;
+  }
+  outcome.refusal = "some slots are not served, so their keys could not be looked through: RING STATUS shows which";
+  return outcome;
+}
+
+}  // namespace chainring::coordinator

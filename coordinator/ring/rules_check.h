@@ -1,0 +1,47 @@
+// Decides whether a change of the placement rules that is under way can be made, from the members' statements about
+// keys that it would move ([agreed-slot]; docs/design/ring-changes.md).
+//
+// Volatile: a new leader receives all statements again within a heartbeat. Every coordinator notes by its own clock
+// when the change began, whether it leads or not. Pure: time is an argument. Thread-safety: none; one owner.
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "coordinator/ring/lease.h"
+#include "coordinator/state/entries.h"
+#include "coordinator/state/ring_state.h"
+
+namespace chainring::coordinator {
+
+class RulesCheck {
+ public:
+  // A change that cannot be decided for so long, because slots are not served, is given up. When slots are lost, it is
+  // given up at once.
+  static constexpr Micros kPatience = 60 * kMicrosPerSecond;
+  // A new leader gives members at least so long to find it and to repeat their statements.
+  static constexpr Micros kHearsAllWithin = 5 * kMicrosPerSecond;
+
+  // Leadership began.
+  void begin(Micros now);
+  // The ring has changed.
+  void follow(const RingState& ring, Micros now);
+  // A member's statement. REQUIRES: the member is its sender [new-incarnation].
+  void on_statement(const protocol::RulesChecked& statement);
+  // The outcome of the change; nullopt while it is open, or when there is no change.
+  [[nodiscard]] std::optional<RulesOutcomeEntry> decide(const RingState& ring, const LeaseBook& leases, Micros now);
+  // When decide() may return something else although no input has changed; kNever: not by time alone.
+  [[nodiscard]] Micros next_check() const { return next_check_; }
+
+ private:
+  [[nodiscard]] bool has_checked_keys(const protocol::TableRange& range, TableVersion change) const;
+
+  std::map<MemberId, protocol::RulesChecked> statements_;  // about the change under way
+  TableVersion change_ = 0;
+  Micros since_ = 0;
+  Micros next_check_ = kNever;
+};
+
+}  // namespace chainring::coordinator

@@ -1,0 +1,350 @@
+// The entries of the coordinators' log. Each entry is one change of the replicated state.
+//
+// An entry is encoded as the version of the command set [deterministic-apply], its type, and the fields of one of the
+// structs below. The version is that of the wire, so that coordinators which talk to each other know the same entries.
+// Entries of earlier versions are read from disks: what a type means never changes, and something else takes another
+// type. A coordinator that does not know a version ends its process rather than guess. Thread-safety: plain values.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/ids.h"
+#include "base/time.h"
+#include "coordinator/locks/lock_changes.h"
+#include "protocol/wire/chain_messages.h"
+#include "protocol/wire/frame.h"
+#include "protocol/wire/messages.h"
+#include "protocol/wire/transaction_messages.h"
+
+namespace chainring::coordinator {
+
+inline constexpr uint8_t kCommandSetVersion{protocol::kWireVersion};
+inline constexpr uint8_t kOldestCommandSet = 5;
+[[nodiscard]] constexpr bool is_known_command_set(uint8_t version) {
+  return version >= kOldestCommandSet && version <= kCommandSetVersion;
+}
+
+enum class EntryType : uint8_t {
+  found = 1,
+  settings = 2,
+  register_member = 3,
+  member_states = 4,
+  intention = 5,
+  activation = 6,
+  shutdown = 7,
+  lock_command = 8,
+  lock_time = 9,
+  digest = 10,
+  reshard = 11,
+  target = 12,
+  goals = 13,
+  lock_transaction = 14,
+  serve_empty = 15,
+  recover = 16,
+  coordinators = 20,
+  stop_lapsed = 21,
+  rules = 22,
+  rules_outcome = 23,
+  scripts = 24,
+  lock_changes = 25,
+  lock_part = 26,
+  lock_outcome = 27,
+  shared = 32,
+};
+
+// By this a request is recognized when it is sent again [run-once].
+struct RequestTag {
+  Incarnation sender = 0;  // 0: the request cannot be sent again
+  uint64_t number = 0;
+  uint64_t answered_below = 0;
+  protocol::Sent sent = protocol::Sent::once;
+  void fields(auto& a) { a(sender, number, answered_below, sent); }
+  [[nodiscard]] bool numbered() const { return sender != 0 && number != 0; }
+};
+
+// Settings that an operator changes by restarting the coordinators with other values; the leader proposes its own.
+struct SettingsEntry {
+  static constexpr EntryType kType = EntryType::settings;
+  uint64_t lock_count_max = 0;
+  void fields(auto& a) { a(lock_count_max); }
+  friend bool operator==(const SettingsEntry&, const SettingsEntry&) = default;
+};
+
+// The first entry of a cluster's life; later ones change nothing.
+struct FoundEntry {
+  static constexpr EntryType kType = EntryType::found;
+  uint64_t cluster_id = 0;
+  uint64_t generation = 0;
+  uint64_t hash_seed = 0;
+  uint32_t copies = 0;
+  std::vector<std::string> lock_prefixes;
+  SettingsEntry settings;
+  protocol::CoordinatorList coordinators;
+  void fields(auto& a) { a(cluster_id, generation, hash_seed, copies, lock_prefixes, settings, coordinators); }
+};
+
+// The first entry of the next generation of a cluster that has lost all its coordinators [next-generation]. It replaces
+// FoundEntry.
+struct RecoverEntry {
+  static constexpr EntryType kType = EntryType::recover;
+  FoundEntry found;              // of the next generation; cluster, copies and so on are those of the table
+  protocol::TableMessage table;  // the newest table that nodes have applied
+  void fields(auto& a) { a(found, table); }
+};
+
+// The next list of coordinators [cluster-identity]. It changes nothing when its version is not the next one, or when it
+// is malformed.
+struct CoordinatorsEntry {
+  static constexpr EntryType kType = EntryType::coordinators;
+  protocol::CoordinatorList list;
+  void fields(auto& a) { a(list); }
+};
+
+// A new incarnation of a node [new-incarnation]; it gets the next member id.
+struct RegisterEntry {
+  static constexpr EntryType kType = EntryType::register_member;
+  std::string name;
+  Incarnation incarnation = 0;
+  std::string host;
+  uint16_t port = 0;
+  std::string failure_host;
+  std::string failure_zone;
+  uint32_t weight = 0;
+  void fields(auto& a) { a(name, incarnation, host, port, failure_host, failure_zone, weight); }
+};
+
+// What the leader concluded from leases: members that lapsed, came back, were superseded by a later incarnation, or are
+// absent for too long. Also members that were asked to end and are leaving.
+struct MemberStateChange {
+  MemberId member = kNoMember;
+  protocol::MemberState state = protocol::MemberState::joining;
+  void fields(auto& a) { a(member, state); }
+  friend bool operator==(const MemberStateChange&, const MemberStateChange&) = default;
+};
+struct MemberStatesEntry {
+  static constexpr EntryType kType = EntryType::member_states;
+  std::vector<MemberStateChange> changes;
+  std::vector<MemberId> dropped_from_target = {};  // absent members that get no place in the target
+  Millis time = 0;  // the leader's lock time, which continues under the next leader [lock-time]
+  void fields(auto& a) { a(changes, dropped_from_target, time); }
+};
+
+// The next chain of slots first..last [intention-first]. The epoch is assigned when the entry is applied.
+struct IntendedRun {
+  Slot first = 0;
+  Slot last = 0;
+  std::vector<MemberId> chain;
+  void fields(auto& a) { a(first, last, chain); }
+  friend bool operator==(const IntendedRun&, const IntendedRun&) = default;
+};
+struct IntentionEntry {
+  static constexpr EntryType kType = EntryType::intention;
+  std::vector<IntendedRun> runs;  // ascending, disjoint
+  // The slots begin again without data: for the first table, after an orderly stop [orderly-stop], or when an operator
+  // has declared their data lost [last-copy].
+  bool from_empty = false;
+  // The RingState::ranges_version() that it was planned for; with any other one it changes nothing.
+  TableVersion planned_on = 0;
+  // The change is a move that is not urgent, and is withdrawn when it takes long [intention-first]. Its chains are the
+  // slots' goals.
+  bool planned = false;
+  void fields(auto& a) { a(runs, from_empty, planned_on, planned); }
+};
+
+// Activates the epoch in all slots that still intend it [intention-first, stop-promise].
+struct ActivationEntry {
+  static constexpr EntryType kType = EntryType::activation;
+  Epoch epoch = 0;
+  void fields(auto& a) { a(epoch); }
+};
+
+// An operator's request to change the ring; RingState::check() says whether it is allowed.
+enum class ReshardVerb : uint8_t { add = 1, remove = 2, weight = 3, copies = 4, pause = 5, resume = 6, cancel = 7 };
+struct ReshardEntry {
+  static constexpr EntryType kType = EntryType::reshard;
+  ReshardVerb verb = ReshardVerb::add;
+  std::string name;    // of the node, for add, remove and weight
+  uint32_t value = 0;  // the weight, or the copies
+  RequestTag tag = {};
+  void fields(auto& a) { a(verb, name, value, tag); }
+};
+
+// The target: the chain that every slot should have after all requests so far. Computed once, by the leader
+// (ring::target_table).
+struct TargetEntry {
+  static constexpr EntryType kType = EntryType::target;
+  uint64_t placement_revision = 0;  // of the RingState; with any other one it changes nothing
+  std::vector<IntendedRun> runs;    // all slots
+  void fields(auto& a) { a(placement_revision, runs); }
+};
+
+// Sets goals of slots: their chains copy the data to the members of the goal that are new [one-barrier, copy-stream].
+// An empty chain removes the goal.
+struct GoalsEntry {
+  static constexpr EntryType kType = EntryType::goals;
+  std::vector<IntendedRun> runs;
+  TableVersion planned_on = 0;  // as an intention's
+  void fields(auto& a) { a(runs, planned_on); }
+};
+
+// An operator's declaration that the data of these slots is lost for good, so that they begin again, empty [last-copy].
+// It refers to the chains as they are: when one of them has changed or can be served again, the whole entry is void.
+struct ServeEmptyEntry {
+  static constexpr EntryType kType = EntryType::serve_empty;
+  std::vector<IntendedRun> runs;  // with the new chains
+  Epoch planned_at = 0;           // RingState::last_epoch(); a chain that has changed since then has a greater epoch
+  std::vector<MemberId> gone;     // absent members without a lease that are declared lost, and never serve again
+  RequestTag tag = {};
+  void fields(auto& a) { a(runs, planned_at, gone, tag); }
+};
+
+// An operator's request to change the placement rules [agreed-slot]; RingState::check() says whether it is allowed.
+enum class RulesVerb : uint8_t { add = 1, remove = 2 };
+struct RulesEntry {
+  static constexpr EntryType kType = EntryType::rules;
+  RulesVerb verb = RulesVerb::add;
+  std::string pattern;
+  void fields(auto& a) { a(verb, pattern); }
+};
+
+// The end of a change of the placement rules: the new rules come into force, or the change is refused.
+struct RulesOutcomeEntry {
+  static constexpr EntryType kType = EntryType::rules_outcome;
+  TableVersion change = 0;      // the table version at which the change began
+  TableVersion planned_on = 0;  // as in IntentionEntry; only for rules that come into force
+  std::string refusal;          // why the change is refused; empty: the rules come into force
+  void fields(auto& a) { a(change, planned_on, refusal); }
+};
+
+// An operator stops the whole cluster in order [orderly-stop].
+struct ShutdownEntry {
+  static constexpr EntryType kType = EntryType::shutdown;
+  void fields(auto&) {}
+};
+
+// The recorded orderly stop did not happen: nodes went on [orderly-stop].
+struct StopLapsedEntry {
+  static constexpr EntryType kType = EntryType::stop_lapsed;
+  void fields(auto&) {}
+};
+
+// One command on the lock keyspace, at the leader's lock time [lock-time].
+struct LockCommandEntry {
+  static constexpr EntryType kType = EntryType::lock_command;
+  Millis time = 0;
+  RequestTag tag = {};
+  // Answers that the leader gave this sender without a log entry [run-once, free-poll]. Lifetime of the views: the
+  // caller's.
+  std::vector<protocol::EarlierAnswer> earlier;
+  uint64_t forgotten_below = 0;  // such answers below this number may have been forgotten: retries below it are refused
+  uint8_t db = 0;
+  uint8_t resp = 2;
+  std::vector<std::string> args;
+  void fields(auto& a) { a(time, tag, earlier, forgotten_below, db, resp, args); }
+};
+
+// A transaction on the lock keyspace, at the leader's lock time. It runs as a whole, or not at all when a watched lock
+// has changed.
+struct LockTransactionEntry {
+  static constexpr EntryType kType = EntryType::lock_transaction;
+  Millis time = 0;
+  RequestTag tag = {};
+  std::vector<protocol::EarlierAnswer> earlier;
+  uint64_t forgotten_below = 0;
+  uint8_t db = 0;
+  uint8_t resp = 2;
+  std::string payload;  // protocol/wire/transaction.h
+  void fields(auto& a) { a(time, tag, earlier, forgotten_below, db, resp, payload); }
+};
+
+// What the leader found when it ran a command or a transaction, at its lock time [leader-runs].
+struct LockChangesEntry {
+  static constexpr EntryType kType = EntryType::lock_changes;
+  Millis time = 0;
+  RequestTag tag = {};
+  std::vector<protocol::EarlierAnswer> earlier;
+  uint64_t forgotten_below = 0;
+  LockChanges changes;
+  void fields(auto& a) { a(time, tag, earlier, forgotten_below, changes); }
+};
+
+// The part that locks have in a transaction over several slots, as the leader found it. From here on it can be carried
+// out, and its locks are pinned until the outcome comes [durable-vote].
+struct LockPartEntry {
+  static constexpr EntryType kType = EntryType::lock_part;
+  Millis time = 0;
+  protocol::TransactionId id;
+  LockChanges changes;
+  void fields(auto& a) { a(time, id, changes); }
+};
+
+// The outcome of such a transaction.
+struct LockOutcomeEntry {
+  static constexpr EntryType kType = EntryType::lock_outcome;
+  Millis time = 0;
+  protocol::TransactionId id;
+  bool committed = false;
+  void fields(auto& a) { a(time, id, committed); }
+};
+
+// Advances the lock time, so that locks that have expired by then are removed on every coordinator [lock-time].
+struct LockTimeEntry {
+  static constexpr EntryType kType = EntryType::lock_time;
+  Millis time = 0;
+  void fields(auto& a) { a(time); }
+};
+
+// The leader's digest of all outcomes up to an index. A coordinator with a different digest has a diverged state
+// [deterministic-apply].
+struct DigestEntry {
+  static constexpr EntryType kType = EntryType::digest;
+  uint64_t index = 0;
+  uint64_t digest = 0;
+  void fields(auto& a) { a(index, digest); }
+};
+
+// A SCRIPT or FUNCTION command [shared-scripts]. What the client sent was compiled before, by the leader.
+enum class ScriptsVerb : uint8_t {
+  read = 0,  // changes nothing: the answer is what is loaded at this place of the log
+  load_script = 1,
+  flush_scripts = 2,
+  load_library = 3,
+  delete_library = 4,
+  flush_libraries = 5,
+  restore_libraries = 6,
+};
+struct ScriptsEntry {
+  static constexpr EntryType kType = EntryType::scripts;
+  ScriptsVerb verb = ScriptsVerb::read;
+  std::string contents;  // a script's text, one or several engine::FunctionLibrary, or a library's name
+  bool replace = false;  // of load_library and restore_libraries
+  bool flush = false;    // of restore_libraries: all others are deleted
+  RequestTag tag = {};
+  void fields(auto& a) { a(verb, contents, replace, flush, tag); }
+};
+
+// What a client sets at a router for all processes [shared-settings].
+enum class SharedVerb : uint8_t { set = 1, pause = 2, unpause = 3, reset_statistics = 4 };
+struct SharedEntry {
+  static constexpr EntryType kType = EntryType::shared;
+  SharedVerb verb = SharedVerb::set;
+  Millis time = 0;                                // the leader's lock time
+  std::vector<protocol::SharedSetting> settings;  // of `set`; kOwnValue: each process has its own again
+  Millis pause_until = 0;                         // of `pause`, by the lock time
+  bool pauses_all = false;
+  RequestTag tag = {};
+  void fields(auto& a) { a(verb, time, settings, pause_until, pauses_all, tag); }
+};
+
+template <class E>
+[[nodiscard]] std::string encode_entry(const E& entry) {
+  std::string out;
+  ByteWriter writer(out);
+  writer(kCommandSetVersion, E::kType, entry);
+  return out;
+}
+
+}  // namespace chainring::coordinator

@@ -1,0 +1,47 @@
+// Operators' requests to change the ring: which are allowed, and how the unfinished change is undone.
+//
+// Replicated, pure and deterministic. Thread-safety: none; one owner.
+#pragma once
+
+#include "base/result.h"
+#include "coordinator/state/members.h"
+
+namespace chainring::coordinator {
+
+inline constexpr size_t kChangeTextBytesMax = 4096;  // of the description of a change; the oldest parts are dropped
+
+// The unfinished change of the ring that operators asked for.
+struct RingChange {
+  struct Undo {
+    std::string name;
+    bool placed = false;
+    bool weight_overridden = false;
+    uint32_t weight = 0;
+    void fields(auto& a) { a(name, placed, weight_overridden, weight); }
+  };
+  std::string text;          // "add n4, weight n1 200"; the latest parts when there are very many; empty: no change
+  std::vector<Undo> undo;    // the earlier state of the nodes that it names
+  uint32_t undo_copies = 0;  // the earlier copies; 0: the change itself undoes another one
+  void fields(auto& a) { a(text, undo, undo_copies); }
+};
+
+class Reshard {
+ public:
+  [[nodiscard]] Status check(const ReshardEntry& entry, const Members& members) const;
+  // Returns whether the target is affected. REQUIRES: check() allows it.
+  [[nodiscard]] bool apply(const ReshardEntry& entry, Members& members, uint32_t& copies);
+  void finish() { change_ = {}; }  // all slots are at their target
+
+  [[nodiscard]] bool paused() const { return paused_; }
+  [[nodiscard]] const RingChange& change() const { return change_; }
+  void fields(auto& a) { a(paused_, change_); }
+
+ private:
+  void begin_change(const ReshardEntry& entry, const Members& members, uint32_t copies);
+  void undo_change(Members& members, uint32_t& copies);
+
+  bool paused_ = false;
+  RingChange change_;
+};
+
+}  // namespace chainring::coordinator

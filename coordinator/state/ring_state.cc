@@ -1,0 +1,364 @@
+#include "coordinator/state/ring_state.h"
+
+#include <set>
+
+#include "base/text.h"
+#include "coordinator/state/refusal.h"
+#include "protocol/placement_rules.h"
+#include "ring/table.h"
+
+namespace chainring::coordinator {
+
+using protocol::MemberState;
+
+const protocol::TableRange& RingState::range_of(Slot slot) const {
+  const auto at = std::lower_bound(ranges_.begin(), ranges_.end(), slot,
+                                   [](const protocol::TableRange& range, Slot wanted) { return range.last < wanted; });
+  ASSERT(at != ranges_.end(), "ranges cover all slots");
+  return *at;
+}
+
+bool RingState::in_any_chain(MemberId id) const {
+  return std::any_of(ranges_.begin(), ranges_.end(), [&](const auto& range) { return ring::names(range, id); });
+}
+
+bool RingState::lost(const protocol::TableRange& range) const {
+  if (stopped_) return false;  // an orderly stop gives up all data
+  const std::vector<MemberId>& holders = basis(range);
+  return std::all_of(holders.begin(), holders.end(), [&](MemberId id) {
+    const Member* holder = member(id);
+    return holder == nullptr || holder->gone();
+  });
+}
+
+uint32_t RingState::slots_left() const {
+  uint32_t left = 0;
+  for_each_part(ranges_, target_,
+                [&](Slot first, Slot last, const protocol::TableRange& range, const IntendedRun& run) {
+                  if (range.chain != run.chain) left += last - first + 1u;
+                });
+  return left;
+}
+
+void RingState::refresh_states() {
+  SlotsByMember held;
+  for (const protocol::TableRange& range : ranges_) {
+    for (const MemberId id : range.chain) held[id] += slot_count(range);
+  }
+  members_.refresh_states(held);
+  place_sizes_.measure(members_, held, target_, target_revision_ == placement_revision_);
+}
+
+void RingState::apply(const FoundEntry& entry) {
+  if (founded() || entry.cluster_id == 0) return;
+  cluster_id_ = entry.cluster_id;
+  generation_ = entry.generation;
+  hash_seed_ = entry.hash_seed;
+  copies_ = entry.copies;
+  lock_prefixes_ = entry.lock_prefixes;
+  settings_ = entry.settings;
+  coordinators_ = entry.coordinators;
+  ++version_;
+}
+
+// Every slot passes a barrier from its chain to the same chain. Afterwards no message of the last generation is
+// applied, wherever it comes from, and no acknowledged write is lost. A member that does not return is left out after
+// one lease, as usual.
+void RingState::apply(const RecoverEntry& entry) {
+  if (founded() || entry.found.cluster_id == 0 || entry.table.ranges.empty()) return;
+  apply(entry.found);
+  rules_ = entry.table.rules;
+  // Above all versions and epochs of the last generation, including those that no stated node has seen.
+  version_ = epochs_ = generation_ << kGenerationShift;
+  members_.recover(entry.table);
+  next_member_ = std::max(next_member_, members_.last_id() + 1);
+  ranges_ = entry.table.ranges;
+  std::vector<IntendedRun> runs;
+  for (protocol::TableRange& range : ranges_) {
+    append_run(runs, range.first, range.last, basis(range));
+    range.goal.clear();
+  }
+  intend(runs, false, false);
+  ++placement_revision_;  // the target is computed anew
+}
+
+void RingState::apply(const SettingsEntry& entry) {
+  if (entry == settings_) return;
+  settings_ = entry;
+  ++version_;
+}
+
+void RingState::apply(const RegisterEntry& entry) {
+  if (members_.find(entry.incarnation) != nullptr || members_.full()) return;
+  Member member;
+  member.listed.id = next_member_++;
+  member.listed.name = entry.name;
+  member.listed.incarnation = entry.incarnation;
+  member.listed.host = entry.host;
+  member.listed.port = entry.port;
+  member.listed.failure_host = entry.failure_host;
+  member.listed.failure_zone = entry.failure_zone;
+  member.listed.weight = entry.weight;
+  placement_revision_ += members_.add(std::move(member));
+  ++version_;
+}
+
+void RingState::apply(const MemberStatesEntry& entry) {
+  bool changed = false;
+  for (const MemberStateChange& change : entry.changes) {
+    Member* member = members_.by_id(change.member);
+    // A member never returns from being gone, because its place may belong to another incarnation [new-incarnation].
+    if (member == nullptr || member->gone()) continue;
+    if (change.state == MemberState::leaving) {
+      if (std::exchange(member->draining, true)) continue;
+    } else {
+      const bool absent = change.state == MemberState::absent;
+      if (absent && member->absent_since) continue;
+      member->absent_since = absent ? std::optional(entry.time) : std::nullopt;
+      if (member->listed.state == change.state) continue;
+      member->listed.state = change.state;
+      const bool was_dropped = std::exchange(member->dropped_from_target, false);
+      if (member->placed && (was_dropped || member->gone())) ++placement_revision_;
+    }
+    changed = true;
+  }
+  for (const MemberId id : entry.dropped_from_target) {
+    Member* member = members_.by_id(id);
+    if (member == nullptr || member->listed.state != MemberState::absent) continue;
+    if (std::exchange(member->dropped_from_target, true)) continue;
+    ++placement_revision_;
+    changed = true;
+  }
+  if (!changed) return;
+  placement_revision_ += members_.evacuate_leaving(ranges_);
+  refresh_states();
+  members_.forget_gone(ranges_);
+  ++version_;
+}
+
+void RingState::apply(const IntentionEntry& entry) {
+  if (entry.planned_on != ranges_version_ || !members_.well_formed(entry.runs, false)) return;
+  if (ranges_.empty()) {
+    if (!entry.from_empty) return;
+    ranges_.push_back({0, kSlotCount - 1, 0, {}, 0, {}, {}});
+  }
+  if (entry.from_empty && stopped_) restart_after_stop();
+  intend(entry.runs, entry.from_empty, entry.planned);
+}
+
+void RingState::intend(const std::vector<IntendedRun>& runs, bool from_empty, bool planned) {
+  ++epochs_;
+  ranges_version_ = ++version_;
+  std::set<MemberId> named, begin;
+  change_runs(ranges_, runs, [&](protocol::TableRange& part, const IntendedRun& run) {
+    named.insert(part.chain.begin(), part.chain.end());
+    named.insert(part.next_chain.begin(), part.next_chain.end());
+    named.insert(run.chain.begin(), run.chain.end());
+    if (from_empty) {
+      begin.insert(run.chain.begin(), run.chain.end());
+      part.chain.clear();
+      part.goal.clear();
+    }
+    if (planned) part.goal = run.chain;
+    part.next_epoch = epochs_;
+    part.next_chain = run.chain;
+  });
+  for (const MemberId id : named) {
+    if (Member* member = members_.by_id(id)) member->must_apply = version_;
+  }
+  for (const MemberId id : begin) give_place(id);
+  refresh_states();
+  members_.forget_gone(ranges_);
+}
+
+// A member that begins slots gets a place. When its name has registered again meanwhile, the later incarnation gets it,
+// because each name has one place.
+void RingState::give_place(MemberId beginner) {
+  Member* const member = members_.newest(members_.by_id(beginner)->listed.name);
+  if (member != nullptr && !std::exchange(member->placed, true)) ++placement_revision_;
+}
+
+// The first table after an orderly stop: members from before the stop are gone [orderly-stop].
+void RingState::restart_after_stop() {
+  for (Member& member : members_) {
+    if (member.listed.id > stopped_before_) continue;
+    member.listed.state = MemberState::gone;
+    if (std::exchange(member.placed, false)) ++placement_revision_;
+  }
+  stopped_ = false;
+}
+
+void RingState::apply(const ActivationEntry& entry) {
+  if (entry.epoch == 0) return;
+  bool taken_up = false;
+  Ranges changed;
+  changed.reserve(ranges_.size());
+  for (protocol::TableRange& range : ranges_) {
+    if (range.next_epoch == entry.epoch) {
+      range.epoch = range.next_epoch;
+      range.chain = std::move(range.next_chain);
+      range.next_epoch = 0;
+      range.next_chain.clear();
+      if (range.goal == range.chain) range.goal.clear();
+      taken_up = true;
+    }
+    append_folded(changed, std::move(range));
+  }
+  ranges_ = std::move(changed);
+  if (!taken_up) return;
+  ranges_version_ = ++version_;
+  placement_revision_ += members_.evacuate_leaving(ranges_);
+  refresh_states();
+  members_.forget_gone(ranges_);
+  end_change_when_done();
+}
+
+void RingState::apply(const ShutdownEntry&) {
+  if (stopped_ || ranges_.empty()) return;
+  stopped_ = true;
+  stopped_before_ = next_member_ - 1;
+  for (Member& member : members_) {
+    member.missed_stop = member.gone() || member.listed.state == MemberState::absent;
+  }
+  ranges_version_ = ++version_;
+}
+
+void RingState::apply(const CoordinatorsEntry& entry) {
+  if (entry.list.version != coordinators_.version + 1 || !well_formed(entry.list)) return;
+  coordinators_ = entry.list;
+  ++version_;
+}
+
+void RingState::apply(const StopLapsedEntry&) {
+  if (!stopped_) return;
+  stopped_ = false;
+  ranges_version_ = ++version_;
+}
+
+void RingState::apply(const ReshardEntry& entry) {
+  if (!check(entry).ok()) return;
+  if (reshard_.apply(entry, members_, copies_)) ++placement_revision_;
+  refresh_states();
+  ++version_;
+}
+
+void RingState::end_change_when_done() {
+  if (target_revision_ != placement_revision_ || slots_left() != 0) return;
+  reshard_.finish();
+  slots_total_ = 0;
+}
+
+void RingState::apply(const TargetEntry& entry) {
+  if (entry.placement_revision != placement_revision_ || !members_.well_formed(entry.runs, false)) return;
+  target_ = entry.runs;
+  target_revision_ = entry.placement_revision;
+  slots_total_ = slots_left();
+  refresh_states();
+  end_change_when_done();
+}
+
+void RingState::apply(const GoalsEntry& entry) {
+  if (entry.planned_on != ranges_version_ || !members_.well_formed(entry.runs, true)) return;
+  change_runs(ranges_, entry.runs, [](protocol::TableRange& part, const IntendedRun& run) {
+    if (part.next_epoch == 0 && !part.chain.empty()) part.goal = run.chain;
+  });
+  ranges_version_ = ++version_;
+  members_.forget_gone(ranges_);
+}
+
+Status RingState::check(const ServeEmptyEntry& entry) const {
+  if (stopped_ || !members_.well_formed(entry.runs, false)) return refused("there are no such slots to serve");
+  RingState after = *this;
+  for (const MemberId id : entry.gone) {
+    Member* const given_up = after.members_.by_id(id);
+    if (given_up == nullptr) return refused("who was declared gone is not listed any more; look again with RING LOST");
+    given_up->listed.state = protocol::MemberState::gone;
+  }
+  Status refusal;
+  for_each_part(
+      ranges_, entry.runs, [&](Slot first, Slot last, const protocol::TableRange& range, const IntendedRun& run) {
+        const bool changed = std::max(range.epoch, range.next_epoch) > entry.planned_at;
+        const bool begun_by_lost =
+            std::all_of(run.chain.begin(), run.chain.end(), [&](MemberId id) { return after.member(id)->gone(); });
+        if (!changed && !begun_by_lost && after.lost(range)) return;
+        refusal = refused(concat("slots ", first, "-", last, " have changed meanwhile; nothing was done, ",
+                                 "look again with RING LOST"));
+      });
+  return refusal;
+}
+
+void RingState::apply(const ServeEmptyEntry& entry) {
+  if (!check(entry).ok()) return;
+  for (const MemberId id : entry.gone) {
+    Member* const given_up = members_.by_id(id);
+    if (given_up->gone()) continue;
+    given_up->listed.state = protocol::MemberState::gone;
+    if (given_up->placed) ++placement_revision_;
+  }
+  intend(entry.runs, true, false);
+}
+
+std::vector<std::string> RingState::rules_after(const RulesEntry& entry) const {
+  std::vector<std::string> after = rules_;
+  const auto at = std::find(after.begin(), after.end(), entry.pattern);
+  if (entry.verb == RulesVerb::add && at == after.end()) after.push_back(entry.pattern);
+  if (entry.verb == RulesVerb::remove && at != after.end()) after.erase(at);
+  return after;
+}
+
+Status RingState::check(const RulesEntry& entry) const {
+  const std::vector<std::string> after = rules_after(entry);
+  if (auto rules = protocol::PlacementRules::compile(after); !rules) return rules.status();
+  if (stopped_) return refused("the cluster has been stopped, and has not begun again");
+  if (rules_change_.since != 0 && rules_change_.next != after) {
+    return refused("another change of the rules is under way; try again");
+  }
+  return {};
+}
+
+void RingState::apply(const RulesEntry& entry) {
+  if (!check(entry).ok() || rules_change_.since != 0) return;
+  std::vector<std::string> after = rules_after(entry);
+  if (after == rules_) return;
+  ++version_;
+  if (ranges_.empty()) {  // there are no keys yet
+    rules_ = std::move(after);
+    return;
+  }
+  rules_change_ = {version_, std::move(after)};
+  for (Member& member : members_) {
+    if (in_any_chain(member.listed.id)) member.must_apply = version_;
+  }
+}
+
+void RingState::apply(const RulesOutcomeEntry& entry) {
+  if (entry.change == 0 || entry.change != rules_change_.since) return;
+  if (entry.refusal.empty()) {
+    if (entry.planned_on != ranges_version_) return;  // the leader decides again
+    rules_ = std::move(rules_change_.next);
+  }
+  rules_change_ = {};
+  ++version_;
+}
+
+protocol::TableMessage RingState::table() const {
+  protocol::TableMessage message;
+  message.cluster_id = cluster_id_;
+  message.generation = generation_;
+  message.version = version_;
+  message.hash_seed = hash_seed_;
+  message.copies = copies_;
+  message.stopped = stopped_;
+  message.lock_prefixes = lock_prefixes_;
+  message.coordinators = addresses_to_ask(coordinators_);
+  message.rules = rules_;
+  message.rules_change = rules_change_.since;
+  message.next_rules = rules_change_.next;
+  message.ranges = ranges_;
+  for (const Member& member : members_) {
+    if (!member.gone() || is_named(ranges_, member.listed.id)) message.members.push_back(member.listed);
+  }
+  return message;
+}
+
+}  // namespace chainring::coordinator

@@ -1,0 +1,146 @@
+// The replicated state of the ring: members, operators' requests, the target that follows from them, the table in
+// force, intended changes, epochs and versions [new-incarnation, intention-first, one-barrier, last-copy,
+// orderly-stop].
+//
+// Pure and deterministic: the same entries in the same order give the same state on every coordinator.
+// Thread-safety: none; one owner. Lifetime: references into it are valid until the next apply() or assignment.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "coordinator/state/reshard.h"
+#include "coordinator/state/roster.h"
+
+namespace chainring::coordinator {
+
+// Table versions and epochs of a recovered generation begin at generation << this, above all earlier generations. Those
+// of the first generation begin at 1 [next-generation].
+inline constexpr int kGenerationShift = 40;
+
+// The change of the placement rules that is under way.
+struct RulesChange {
+  TableVersion since = 0;  // the version at which it began; 0: there is none
+  std::vector<std::string> next;
+  void fields(auto& a) { a(since, next); }
+};
+
+class RingState {
+ public:
+  // Each call increases the version when it changes anything in the table.
+  void apply(const FoundEntry& entry);
+  void apply(const RecoverEntry& entry);
+  void apply(const SettingsEntry& entry);
+  void apply(const RegisterEntry& entry);
+  void apply(const MemberStatesEntry& entry);
+  void apply(const IntentionEntry& entry);
+  void apply(const ActivationEntry& entry);
+  void apply(const ShutdownEntry& entry);
+  void apply(const CoordinatorsEntry& entry);
+  void apply(const StopLapsedEntry& entry);
+  void apply(const ReshardEntry& entry);
+  void apply(const TargetEntry& entry);
+  void apply(const GoalsEntry& entry);
+  void apply(const ServeEmptyEntry& entry);
+  void apply(const RulesEntry& entry);
+  void apply(const RulesOutcomeEntry& entry);
+
+  // Whether the request is allowed; the error says why not, and what to do.
+  [[nodiscard]] Status check(const ReshardEntry& entry) const { return reshard_.check(entry, members_); }
+  [[nodiscard]] Status check(const ServeEmptyEntry& entry) const;
+  [[nodiscard]] Status check(const RulesEntry& entry) const;
+  // The rules after this request.
+  [[nodiscard]] std::vector<std::string> rules_after(const RulesEntry& entry) const;
+
+  [[nodiscard]] bool founded() const { return cluster_id_ != 0; }
+  [[nodiscard]] uint64_t cluster_id() const { return cluster_id_; }
+  [[nodiscard]] uint64_t generation() const { return generation_; }
+  [[nodiscard]] uint64_t hash_seed() const { return hash_seed_; }
+  [[nodiscard]] uint32_t copies() const { return copies_; }
+  [[nodiscard]] const std::vector<std::string>& lock_prefixes() const { return lock_prefixes_; }
+  [[nodiscard]] const SettingsEntry& settings() const { return settings_; }
+  [[nodiscard]] const Roster& coordinators() const { return coordinators_; }
+
+  [[nodiscard]] TableVersion version() const { return version_; }
+  // The version at which chains or intentions last changed, or at which the cluster was stopped: afterwards an entry
+  // that begins slots empty has another meaning.
+  [[nodiscard]] TableVersion ranges_version() const { return ranges_version_; }
+  [[nodiscard]] const Ranges& ranges() const { return ranges_; }
+  // REQUIRES: there are ranges.
+  [[nodiscard]] const protocol::TableRange& range_of(Slot slot) const;
+  [[nodiscard]] const Members& members() const { return members_; }
+  [[nodiscard]] const Member* member(MemberId id) const { return members_.by_id(id); }
+  [[nodiscard]] bool in_any_chain(MemberId id) const;  // in force or intended
+  // Whether every member that held the slots of a range is gone [last-copy].
+  [[nodiscard]] bool lost(const protocol::TableRange& range) const;
+  [[nodiscard]] Epoch last_epoch() const { return epochs_; }  // the greatest epoch so far
+
+  // Whether the cluster was stopped in order and has no new table yet [orderly-stop]. Members up to stopped_before()
+  // registered before the stop.
+  [[nodiscard]] bool stopped() const { return stopped_; }
+  [[nodiscard]] MemberId stopped_before() const { return stopped_before_; }
+
+  // Counts changes that affect the target: operators' requests, and members that joined or are gone for good.
+  [[nodiscard]] uint64_t placement_revision() const { return placement_revision_; }
+  // The placement_revision() that the target was computed for.
+  [[nodiscard]] uint64_t target_revision() const { return target_revision_; }
+  // The target chain of every slot; empty before the first one is computed.
+  [[nodiscard]] const std::vector<IntendedRun>& target() const { return target_; }
+  [[nodiscard]] const Reshard& reshard() const { return reshard_; }
+
+  // The placement rules in force, in the order in which they were added [agreed-slot].
+  [[nodiscard]] const std::vector<std::string>& rules() const { return rules_; }
+  [[nodiscard]] const RulesChange& rules_change() const { return rules_change_; }
+
+  // The number of slots whose chain differs from the target, now and when the target was computed.
+  [[nodiscard]] uint32_t slots_left() const;
+  [[nodiscard]] uint32_t slots_total() const { return slots_total_; }
+
+  // The table as it is sent to nodes and routers.
+  [[nodiscard]] protocol::TableMessage table() const;
+
+  void fields(auto& a) {
+    a(cluster_id_, generation_, hash_seed_, copies_, lock_prefixes_, settings_, coordinators_, version_,
+      ranges_version_, epochs_, next_member_, stopped_, stopped_before_, members_, ranges_, placement_revision_,
+      target_revision_, target_, slots_total_, reshard_, rules_, rules_change_);
+  }
+  // Beside fields(), for snapshots of earlier formats do not have them.
+  [[nodiscard]] PlaceSizes& place_sizes() { return place_sizes_; }
+  [[nodiscard]] const PlaceSizes& place_sizes() const { return place_sizes_; }
+
+ private:
+  void intend(const std::vector<IntendedRun>& runs, bool from_empty, bool planned);
+  void give_place(MemberId beginner);
+  void restart_after_stop();
+  void refresh_states();
+  void end_change_when_done();
+
+  uint64_t cluster_id_ = 0;
+  uint64_t generation_ = 0;
+  uint64_t hash_seed_ = 0;
+  uint32_t copies_ = 0;
+  std::vector<std::string> lock_prefixes_;
+  SettingsEntry settings_;
+  Roster coordinators_;
+
+  TableVersion version_ = 0;
+  TableVersion ranges_version_ = 0;
+  Epoch epochs_ = 0;  // the last one given
+  MemberId next_member_ = 1;
+  bool stopped_ = false;
+  MemberId stopped_before_ = kNoMember;
+  Members members_;
+  Ranges ranges_;
+
+  uint64_t placement_revision_ = 0;
+  uint64_t target_revision_ = 0;
+  std::vector<IntendedRun> target_;
+  uint32_t slots_total_ = 0;
+  Reshard reshard_;
+
+  std::vector<std::string> rules_;
+  RulesChange rules_change_;
+  PlaceSizes place_sizes_;
+};
+
+}  // namespace chainring::coordinator

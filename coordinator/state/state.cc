@@ -1,0 +1,260 @@
+#include "coordinator/state/state.h"
+
+#include "base/text.h"
+#include "protocol/slot.h"
+
+namespace chainring::coordinator {
+namespace {
+
+constexpr uint32_t kSnapshotFormat = 8;
+constexpr uint32_t kFormatWithoutShared = 7;   // each process had settings of its own, and nodes' places no sizes
+constexpr uint32_t kFormatWithoutParts = 6;    // transactions over several slots had no locks
+constexpr uint32_t kFormatOfStrings = 5;       // locks had no elements yet
+constexpr uint32_t kFormatWithoutScripts = 4;  // nor were there scripts
+
+Status corrupt(uint64_t index, std::string_view why) {
+  return {ErrorCode::corrupt, concat("log entry ", index, ": ", why)};
+}
+
+// The reply to a request that was applied.
+std::string success_reply(const ReshardEntry&) { return "+OK\r\n"; }
+std::string success_reply(const ServeEmptyEntry& entry) { return concat(":", slot_count(entry.runs), "\r\n"); }
+
+// Decodes the one of `Entries` that has this type, and returns what `run` says of it. False when it is malformed, or
+// none of them.
+template <class... Entries>
+bool run_entry(EntryType type, ByteReader& reader, const auto& run) {
+  const auto read_and_run = [&](auto entry) {
+    reader(entry);
+    return reader.complete() && run(entry);
+  };
+  return ((type == Entries::kType && read_and_run(Entries())) || ...);
+}
+
+}  // namespace
+
+template <class E>
+bool State::run(uint64_t index, const E& entry, Applied& applied) {
+  if constexpr (requires { entry.tag; }) {  // an operator's request
+    applied.ring_request = answer_once(index, entry.tag, [&] {
+      const Status allowed = ring_.check(entry);
+      ring_.apply(entry);
+      return allowed.ok() ? success_reply(entry) : protocol::error_reply(concat("ERR ", allowed.message()));
+    });
+  } else {
+    const bool was_founded = ring_.founded();
+    ring_.apply(entry);
+    if (!was_founded && ring_.founded()) locks_ = LockSpace(ring_.hash_seed(), ring_.generation());
+  }
+  return true;
+}
+
+Result<Applied> State::apply(uint64_t index, std::string_view entry) {
+  ByteReader reader(entry);
+  uint8_t version = 0;
+  EntryType type{};
+  reader(version, type);
+  if (!is_known_command_set(version)) {
+    return corrupt(index, concat("it is of command set ", version, ", this program runs ", kCommandSetVersion,
+                                 "; start a newer program"));
+  }
+  Applied applied;
+  const TableVersion table_before = ring_.version();
+  if (type == EntryType::digest) {
+    if (Status same = compare_digest(reader); !same.ok()) return same;
+  } else if (!run_entry<LockCommandEntry, LockTransactionEntry, LockChangesEntry, LockPartEntry, LockOutcomeEntry,
+                        LockTimeEntry, ScriptsEntry, SharedEntry, FoundEntry, RecoverEntry, SettingsEntry,
+                        RegisterEntry, MemberStatesEntry, IntentionEntry, ActivationEntry, ShutdownEntry, ReshardEntry,
+                        ServeEmptyEntry, TargetEntry, GoalsEntry, CoordinatorsEntry, StopLapsedEntry, RulesEntry,
+                        RulesOutcomeEntry>(type, reader,
+                                           [&](const auto& decoded) { return run(index, decoded, applied); })) {
+    return corrupt(index, "it is malformed, or of a type that this program does not know");
+  }
+  applied.table_changed = ring_.version() != table_before;
+  update_digest(index, applied);
+  return applied;
+}
+
+bool State::run(uint64_t index, const LockCommandEntry& entry, Applied& applied) {
+  const std::vector<std::string_view> args(entry.args.begin(), entry.args.end());
+  if (args.empty()) return false;
+  LockCommand command{protocol::find_command(args), args, entry.db, protocol::RespVersion{entry.resp}};
+  if (command.spec == nullptr || !protocol::arity_fits(*command.spec, args.size()) ||
+      entry.db >= engine::kDatabaseCount || !refuse_lock_command(command, ring_.lock_prefixes()).empty()) {
+    return false;
+  }
+  applied.lock = run_once(index, entry, [&] { return locks_.run(command, ring_.settings().lock_count_max); });
+  return true;
+}
+
+bool State::run(uint64_t index, const LockTransactionEntry& entry, Applied& applied) {
+  const Result<protocol::Transaction> transaction = protocol::parse_transaction(entry.payload, entry.db);
+  if (!transaction.ok() || !refuse_lock_transaction(*transaction, ring_.lock_prefixes()).empty()) return false;
+  applied.lock = run_once(index, entry, [&] {
+    return locks_.run(*transaction, protocol::RespVersion{entry.resp}, ring_.settings().lock_count_max);
+  });
+  return true;
+}
+
+bool State::run(uint64_t index, const LockChangesEntry& entry, Applied& applied) {
+  Status fault;
+  applied.lock =
+      run_once(index, entry, [&] { return locks_.carry_out(entry.changes, ring_.settings().lock_count_max, fault); });
+  return fault.ok();
+}
+
+bool State::run(uint64_t, const LockPartEntry& entry, Applied& applied) {
+  locks_.advance(entry.time);
+  applied.part_kept = locks_.keep_part(entry.id, entry.changes, ring_.settings().lock_count_max);
+  return true;
+}
+
+// A lock that was due while it was pinned expires now.
+bool State::run(uint64_t, const LockOutcomeEntry& entry, Applied&) {
+  locks_.advance(entry.time);
+  const bool fits = locks_.end_part(entry.id, entry.committed).ok();
+  locks_.advance(entry.time);
+  return fits;
+}
+
+bool State::run(uint64_t, const LockTimeEntry& entry, Applied&) {
+  locks_.advance(entry.time);
+  return true;
+}
+
+template <class E, class Run>
+LockOutcome State::run_once(uint64_t index, const E& entry, Run&& execute) {
+  const RequestTag& tag = entry.tag;
+  locks_.advance(entry.time);
+  answers_.advance(locks_.time());
+  for (const protocol::EarlierAnswer& earlier : entry.earlier) {
+    if (tag.sender == 0 || earlier.number == 0) continue;
+    if (answered_before({tag.sender, earlier.number})) continue;
+    answers_.record(tag.sender, earlier.number, tag.answered_below, index, {std::string(earlier.reply), 0, 0});
+  }
+  answers_.note_forgotten(tag.sender, entry.forgotten_below);
+  if (std::optional<LockOutcome> before = answered_before(tag)) return *std::move(before);
+  std::optional<LockReply> reply = execute();
+  if (!reply) return {false, {}, true};
+  LockOutcome outcome{false, *std::move(reply)};
+  if (tag.numbered()) answers_.record(tag.sender, tag.number, tag.answered_below, index, outcome.reply);
+  return outcome;
+}
+
+std::optional<LockOutcome> State::answered_before(const RequestTag& tag) const {
+  if (!tag.numbered()) return std::nullopt;
+  const DeduplicationTable::Found found = answers_.find(tag.sender, tag.number, tag.sent);
+  if (found.verdict == DeduplicationTable::Verdict::known) return LockOutcome{false, *found.answer};
+  if (found.verdict == DeduplicationTable::Verdict::expired) return LockOutcome{true, {}};
+  return std::nullopt;
+}
+
+// What only reads has no reply here, and none that could be given again.
+template <class Run>
+LockOutcome State::answer_once(uint64_t index, const RequestTag& tag, Run&& execute) {
+  if (std::optional<LockOutcome> before = answered_before(tag)) return *std::move(before);
+  LockReply reply{execute()};
+  if (!reply.resp.empty() && tag.numbered()) answers_.record(tag.sender, tag.number, tag.answered_below, index, reply);
+  return {false, std::move(reply)};
+}
+
+// Answers to these requests are not stored [run-once]: a request names the rule to add or remove, so it can be applied
+// twice. The answer is empty when the change has only begun.
+bool State::run(uint64_t, const RulesEntry& entry, Applied& applied) {
+  LockOutcome& outcome = applied.ring_request.emplace();
+  const Status refused = ring_.check(entry);
+  const bool is_so = ring_.rules_after(entry) == ring_.rules();
+  ring_.apply(entry);
+  if (!refused.ok()) {
+    protocol::ReplyWriter(outcome.reply.resp, protocol::RespVersion::resp2).error(concat("ERR ", refused.message()));
+  } else if (ring_.rules_change().since == 0) {
+    outcome.reply.resp = is_so ? ":0\r\n" : ":1\r\n";
+  }
+  return true;
+}
+
+bool State::run(uint64_t, const RulesOutcomeEntry& entry, Applied& applied) {
+  ring_.apply(applied.rules_outcome.emplace(entry));
+  return true;
+}
+
+bool State::run(uint64_t index, const ScriptsEntry& entry, Applied& applied) {
+  applied.shared = answer_once(index, entry.tag, [&] { return scripts_.apply(entry); });
+  if (!applied.shared->reply.resp.empty()) shared_settings_.note_changed_scripts(locks_.time());
+  return true;
+}
+
+bool State::run(uint64_t index, const SharedEntry& entry, Applied& applied) {
+  applied.shared = answer_once(index, entry.tag, [&] { return shared_settings_.apply(entry); });
+  return true;
+}
+
+Status State::compare_digest(ByteReader& reader) const {
+  DigestEntry entry;
+  reader(entry);
+  if (!reader.complete()) return {ErrorCode::corrupt, "a digest in the log is malformed"};
+  if (entry.index != mark_.index || entry.digest == mark_.digest) return {};
+  return {ErrorCode::corrupt, concat("the state at log entry ", mark_.index, " differs from the leader's: this ",
+                                     "coordinator's data is not to be trusted; replace it by an empty one")};
+}
+
+// The digest covers outcomes, which clients and nodes see. So a diverged state is detected without a walk over all
+// keys.
+void State::update_digest(uint64_t index, const Applied& applied) {
+  std::string folded;
+  ByteWriter writer(folded);
+  writer(digest_, index, ring_.version(), ring_.ranges_version(), locks_.time(), locks_.count(), locks_.last_token());
+  if (applied.lock) writer(applied.lock->expired, applied.lock->reply);
+  if (applied.ring_request) writer(applied.ring_request->expired, applied.ring_request->reply);
+  if (applied.shared) writer(applied.shared->expired, applied.shared->reply);
+  if (applied.part_kept) writer(*applied.part_kept);
+  digest_ = protocol::key_hash(folded);
+  if (index / kDigestEvery != mark_.index / kDigestEvery) mark_ = {index, digest_};
+}
+
+std::string State::snapshot() const {
+  std::string out;
+  ByteWriter writer(out);
+  writer(kSnapshotFormat, kCommandSetVersion, digest_, mark_, ring_);
+  out.reserve(out.size() + snapshot_bytes() + sizeof digest_);  // reallocations would take a third of the time
+  locks_.write(writer);
+  answers_.write(writer);
+  scripts_.write(writer);
+  locks_.write_parts(writer);
+  writer(shared_settings_);
+  writer(ring_.place_sizes());
+  writer(protocol::key_hash(out));
+  return out;
+}
+
+Status State::restore(std::string_view snapshot) {
+  const auto corrupt_snapshot = [](std::string_view why) {
+    return Status(ErrorCode::corrupt, concat("the snapshot of the coordinators' state ", why));
+  };
+  uint64_t checksum = 0;
+  if (snapshot.size() < sizeof checksum) return corrupt_snapshot("is cut short");
+  const std::string_view body = snapshot.substr(0, snapshot.size() - sizeof checksum);
+  ByteReader tail(snapshot.substr(body.size()));
+  tail(checksum);
+  if (checksum != protocol::key_hash(body)) return corrupt_snapshot("has a wrong checksum");
+  ByteReader reader(body);
+  uint32_t format = 0;
+  uint8_t version = 0;
+  reader(format, version);
+  if (format < kFormatWithoutScripts || format > kSnapshotFormat || !is_known_command_set(version)) {
+    return corrupt_snapshot(concat("is of format ", format, " and command set ", version, "; start a newer program"));
+  }
+  State restored;
+  reader(restored.digest_, restored.mark_, restored.ring_);
+  restored.locks_.read(reader, {.types = format > kFormatOfStrings, .parts = format > kFormatWithoutParts});
+  restored.answers_.read(reader);
+  const bool has_scripts = format != kFormatWithoutScripts;
+  if (has_scripts && !restored.scripts_.read(reader)) return corrupt_snapshot("is malformed");
+  if (format > kFormatWithoutParts) restored.locks_.read_parts(reader);
+  if (format > kFormatWithoutShared) reader(restored.shared_settings_, restored.ring_.place_sizes());
+  if (!reader.complete()) return corrupt_snapshot("is malformed");
+  *this = std::move(restored);
+  return {};
+}
+
+}  // namespace chainring::coordinator

@@ -1,0 +1,111 @@
+// The replicated state: the ring and the lock keyspace, changed by log entries alone [deterministic-apply].
+//
+// Pure and deterministic. Thread-safety: none; one owner.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+#include "coordinator/locks/deduplication_table.h"
+#include "coordinator/locks/state_locks.h"
+#include "coordinator/state/entries.h"
+#include "coordinator/state/ring_state.h"
+#include "coordinator/state/script_space.h"
+#include "coordinator/state/shared_settings.h"
+
+namespace chainring::coordinator {
+
+inline constexpr uint64_t kDigestEvery = 1024;  // entries between the digests that members compare
+
+// The outcome of a lock command or of an operator's request.
+struct LockOutcome {
+  bool expired = false;  // it did not run now: its sender acknowledged the answer before, or it may have run and been
+                         // forgotten [run-once]
+  LockReply reply;
+  bool again = false;  // nothing was done: the leader has to run it again [leader-runs]
+};
+
+struct Applied {
+  bool table_changed = false;
+  std::optional<LockOutcome> lock;
+  std::optional<LockOutcome> ring_request;
+  std::optional<LockOutcome> shared;  // what all processes share; without a reply when it only reads
+  std::optional<RulesOutcomeEntry> rules_outcome;
+  std::optional<bool> part_kept;  // of a LockPartEntry: false when the leader has to run it again
+};
+
+// The digest of all outcomes up to and including the entry at `index`.
+struct DigestMark {
+  uint64_t index = 0;
+  uint64_t digest = 0;
+  void fields(auto& a) { a(index, digest); }
+  friend bool operator==(const DigestMark&, const DigestMark&) = default;
+};
+
+class State {
+ public:
+  // Applies an entry. Each entry comes once, by ascending index. An error means that this program does not know the
+  // entry, or that the digest differs from the leader's. The state is then unreliable and the process must end.
+  [[nodiscard]] Result<Applied> apply(uint64_t index, std::string_view entry);
+
+  [[nodiscard]] const RingState& ring() const { return ring_; }
+  [[nodiscard]] const LockSpace& locks() const { return locks_; }
+  // For reads, which do not change it.
+  [[nodiscard]] LockSpace& locks() { return locks_; }
+  [[nodiscard]] const ScriptSpace& scripts() const { return scripts_; }
+  [[nodiscard]] const SharedSettings& shared_settings() const { return shared_settings_; }
+  // Grows when something changes that all processes have to know of: what was loaded is taken back, or they get other
+  // settings. Never 0.
+  [[nodiscard]] uint64_t shared_revision() const { return scripts_.revision() + shared_settings_.revision(); }
+  [[nodiscard]] const DeduplicationTable& answers() const { return answers_; }
+  // The answer that this write got the first time; nullopt when it has not run before [run-once].
+  [[nodiscard]] std::optional<LockOutcome> answered_before(const RequestTag& tag) const;
+
+  // The newest mark. A mark is made about every kDigestEvery entries.
+  [[nodiscard]] const DigestMark& digest_mark() const { return mark_; }
+  [[nodiscard]] uint64_t digest() const { return digest_; }
+
+  // Complete: a state restored from a snapshot answers every later entry like the state that made it.
+  [[nodiscard]] std::string snapshot() const;
+  // The greatest size that locks, answers and scripts can have in a snapshot. The ring is always short.
+  [[nodiscard]] uint64_t snapshot_bytes() const {
+    return locks_.snapshot_bytes() + answers_.snapshot_bytes() + scripts_.bytes();
+  }
+  [[nodiscard]] Status restore(std::string_view snapshot);
+
+ private:
+  // These return false when the entry cannot be. The first one takes the entries of the ring.
+  template <class E>
+  bool run(uint64_t index, const E& entry, Applied& applied);
+  bool run(uint64_t index, const LockCommandEntry& entry, Applied& applied);
+  bool run(uint64_t index, const LockTransactionEntry& entry, Applied& applied);
+  bool run(uint64_t index, const LockChangesEntry& entry, Applied& applied);
+  bool run(uint64_t index, const LockPartEntry& entry, Applied& applied);
+  bool run(uint64_t index, const LockOutcomeEntry& entry, Applied& applied);
+  bool run(uint64_t index, const LockTimeEntry& entry, Applied& applied);
+  bool run(uint64_t index, const RulesEntry& entry, Applied& applied);
+  bool run(uint64_t index, const RulesOutcomeEntry& entry, Applied& applied);
+  bool run(uint64_t index, const ScriptsEntry& entry, Applied& applied);
+  bool run(uint64_t index, const SharedEntry& entry, Applied& applied);
+  template <class Run>
+  [[nodiscard]] LockOutcome answer_once(uint64_t index, const RequestTag& tag, Run&& execute);
+  // Advances the lock time, stores the answers that the entry carries, and calls `execute` unless the request has run
+  // before [run-once]. `execute` returns no reply when the leader has to run it again.
+  template <class E, class Run>
+  [[nodiscard]] LockOutcome run_once(uint64_t index, const E& entry, Run&& execute);
+  [[nodiscard]] Status compare_digest(ByteReader& reader) const;
+  void update_digest(uint64_t index, const Applied& applied);
+
+  RingState ring_;
+  LockSpace locks_;
+  ScriptSpace scripts_;
+  SharedSettings shared_settings_;
+  DeduplicationTable answers_;
+  uint64_t digest_ = 0;
+  DigestMark mark_;
+};
+
+}  // namespace chainring::coordinator

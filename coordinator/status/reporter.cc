@@ -1,0 +1,151 @@
+#include "coordinator/status/reporter.h"
+
+#include <algorithm>
+#include <array>
+
+#include "base/text.h"
+#include "raft/configuration.h"
+#include "raft/raft.h"
+#include "session/peer/coordinator_list.h"
+
+namespace chainring::coordinator {
+namespace {
+
+void members_by_state(const RingState& ring, MetricsWriter& out) {
+  constexpr std::array<std::string_view, 5> kNames = {"joining", "up", "absent", "leaving", "gone"};
+  std::array<uint64_t, kNames.size()> counts{};
+  for (const Member& member : ring.members()) ++counts.at(static_cast<size_t>(member.listed.state));
+  for (size_t i = 0; i < kNames.size(); ++i) out.value(Metric::coordinator_members, counts.at(i), {kNames.at(i)});
+}
+
+void slots_by_state(const RingState& ring, const StatusFacts& facts, MetricsWriter& out) {
+  const SlotCounts counts = count_slots(ring, facts.lease_ms);
+  out.value(Metric::coordinator_slots, counts.served, {"served"});
+  out.value(Metric::coordinator_slots, counts.changing, {"changing"});
+  out.value(Metric::coordinator_slots, counts.short_of, {"short"});
+  out.value(Metric::coordinator_slots, counts.lost, {"lost"});
+  out.value(Metric::coordinator_slots, counts.standing, {"standing"});
+  out.value(Metric::coordinator_slots, kSlotCount - counts.assigned, {"unassigned"});
+}
+
+void reshard(const RingState& ring, const StatusFacts& facts, MetricsWriter& out) {
+  out.value(Metric::coordinator_reshard_slots, std::max(ring.slots_left(), ring.slots_total()), {"total"});
+  out.value(Metric::coordinator_reshard_slots, ring.slots_left(), {"left"});
+  out.value(Metric::coordinator_reshard_slots, facts.moves.learning, {"copying"});
+  out.value(Metric::coordinator_reshard_copied, facts.copied.bytes);
+}
+
+// The number of grants so far: the part of the last fencing token below the cluster's generation [token-counter].
+uint64_t grants_of(uint64_t token) { return token & ((uint64_t{1} << kTokenGenerationShift) - 1); }
+
+}  // namespace
+
+void Reporter::metrics(Now now, Millis lock_time, MetricsWriter& out) const {
+  out.value(Metric::table_version, ring_.version());
+  out.value(Metric::coordinator_leads, group_.leading() ? 1 : 0);
+  out.value(Metric::coordinator_term, group_.term());
+  if (group_.replica().founded()) {
+    out.value(Metric::coordinator_applied, group_.replica().applied());
+    out.value(Metric::coordinator_committed, group_.replica().committed());
+  }
+  out.value(Metric::coordinator_leaderships, leader_.leaderships());
+  members_by_state(ring_, out);
+  out.value(Metric::coordinator_copies, ring_.copies());
+  out.value(Metric::coordinator_stopped, ring_.stopped() ? 1 : 0);
+  if (group_.ready()) {  // only the leader knows the leases, the routers and what is copied
+    const StatusFacts facts = status_facts(lock_time);
+    slots_by_state(ring_, facts, out);
+    out.value(Metric::coordinator_routers, facts.routers.size());
+    reshard(ring_, facts, out);
+  }
+  out.value(Metric::coordinator_lease_grants, leader_.lease_grants());
+  out.value(Metric::coordinator_locks, state_.locks().count());
+  out.value(Metric::coordinator_lock_grants, grants_of(state_.locks().last_token()));
+  if (const auto ahead = group_.clock().own_ahead(now))
+    out.seconds(Metric::coordinator_clock_ahead, *ahead * kMicrosPerMilli);
+}
+
+void Reporter::info(std::string_view section, session::InfoWriter& out) const {
+  if (equals_ignoring_case(section, "memory")) {
+    out.bytes("used_memory", static_cast<int64_t>(state_.snapshot_bytes()));
+    out.bytes("used_memory_peak", static_cast<int64_t>(std::max(memory_peak_, state_.snapshot_bytes())));
+  }
+  if (!equals_ignoring_case(section, "chainring")) return;
+  out.field("chainring_coordinator", group_.self().id);
+  out.field("chainring_coordinator_state", group_.state_text());
+  out.field("chainring_awaited_coordinators", group_.awaited_founders());
+  out.field(session::kCoordinatorsField,
+            session::coordinator_list(addresses_to_ask(group_.identity().roster), env_.settings));
+  out.field("chainring_leader", host_and_port(group_.leading() ? group_.own_address() : group_.leader_address()));
+  out.field("chainring_term", static_cast<int64_t>(group_.term()));
+  out.field("chainring_applied", static_cast<int64_t>(group_.replica().founded() ? group_.replica().applied() : 0));
+  out.field("chainring_table_version", static_cast<int64_t>(ring_.version()));
+  out.field("chainring_locks", static_cast<int64_t>(state_.locks().count()));
+  out.field("chainring_peers", static_cast<int64_t>(peers_.all().size()));
+}
+
+CoordinatorStatus Reporter::status_of(const ListedCoordinator& listed) const {
+  CoordinatorStatus status{listed.name, listed.host, listed.port, "leader", group_.replica().applied()};
+  status.voter = raft::is_voter(group_.replica().configuration(), listed.disk_id);
+  if (listed.disk_id != group_.identity().disk_id) {
+    const GroupLinks::Other* other = group_.links().find(listed.disk_id);
+    const Micros heard_at = other == nullptr ? -1 : other->heard_at;
+    const bool caught_up = group_.replica().core()->has_caught_up(listed.disk_id);
+    status.state = !group_.is_heard(listed) ? "unreachable"
+                   : status.voter           ? "follower"
+                   : caught_up              ? "learner"
+                                            : "catching up";
+    status.applied = other == nullptr ? 0 : other->matched;
+    status.last_heard_ms = heard_at < 0 ? -1 : (env_.now.mono - heard_at) / kMicrosPerMilli;
+  }
+  status.clock_ahead_ms = group_.clock_ahead(listed.disk_id);
+  if (listed.standing == Standing::leaving && status.state != "unreachable") status.state = "leaving";
+  for (const auto& [conn, peer] : peers_.all()) {
+    const bool has_its_name = peer.who.role == PeerRole::coordinator && peer.who.id == listed.name;
+    if (has_its_name && peer.holds_name && peer.disk_id != 0 && peer.disk_id != listed.disk_id) {
+      status.empty_at = {peer.host, peer.port};
+    }
+  }
+  return status;
+}
+
+StatusFacts Reporter::status_facts(Millis lock_time) const {
+  StatusFacts facts;
+  facts.leader = group_.self().id;
+  facts.term = group_.replica().term();
+  const auto age_ms = [&](Micros at) { return at < 0 ? -1 : (env_.now.mono - at) / kMicrosPerMilli; };
+  for (const ListedCoordinator& listed : ring_.coordinators().coordinators) {
+    facts.coordinators.push_back(status_of(listed));
+  }
+  for (const Member& member : ring_.members()) {
+    facts.lease_ms.push_back(std::max<Micros>(0, leader_.leases().ends(member.listed.id) - env_.now.mono) /
+                             kMicrosPerMilli);
+    facts.renewed.push_back(leader_.leases().was_granted(member.listed.id));
+  }
+  for (const auto& [conn, peer] : peers_.all()) {
+    const Member* const member = peer.who.role == PeerRole::node ? ring_.members().find(peer.who.incarnation) : nullptr;
+    if (member != nullptr) facts.loads[member->listed.id] = peer.load;
+    if (peer.secrets != protocol::SecretMarks{}) {  // it has told
+      if (peer.secrets.peer_secret != group_.secrets().peer_secret) facts.other_peer_secret.insert(peer.who.id);
+      if (peer.secrets.password != group_.secrets().password) facts.other_password.insert(peer.who.id);
+    }
+    if (peer.who.role != PeerRole::router || !peer.tables.wanted()) continue;
+    for (const protocol::NodeTimes& times : peer.times) facts.times[times.member].add(times);
+    facts.routers.push_back({peer.who.id, peer.host, peer.port, peer.tables.has(), age_ms(peer.heard_at)});
+  }
+  std::ranges::sort(facts.routers, {}, &RouterStatus::name);
+  facts.lock_count = state_.locks().count();
+  facts.lock_token = state_.locks().last_token();
+  facts.settings = state_.shared_settings().settings();
+  facts.pause_ms = state_.shared_settings().pause_left(lock_time);
+  facts.moves = leader_.mover().progress();
+  facts.copied = leader_.change_meter().copied(leader_.mover().copied());
+  facts.change_ms = leader_.change_meter().running(env_.now.mono) / kMicrosPerMilli;
+  facts.moving_ms = leader_.change_meter().moving(env_.now.mono) / kMicrosPerMilli;
+  facts.last_change = leader_.change_meter().last();
+  if (const Micros at = leader_.began_empty_at(); at != kNever)
+    facts.began_empty_ms = (env_.now.mono - at) / kMicrosPerMilli;
+  return facts;
+}
+
+}  // namespace chainring::coordinator

@@ -1,0 +1,35 @@
+// Gathers what a coordinator says of itself and the cluster: RING STATUS, INFO and /metrics.
+//
+// Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
+#pragma once
+
+#include "coordinator/ring/ring_leader.h"
+#include "coordinator/state/state.h"
+#include "coordinator/status/status.h"
+#include "session/clients.h"
+
+namespace chainring::coordinator {
+
+class Reporter {
+ public:
+  Reporter(const Environment& env, const State& state, RaftGroup& group, const Peers& peers, const RingLeader& leader)
+      : env_(env), state_(state), group_(group), peers_(peers), leader_(leader) {}
+
+  void end_turn() { memory_peak_ = std::max(memory_peak_, state_.snapshot_bytes()); }
+  [[nodiscard]] StatusFacts status_facts(Millis lock_time) const;  // REQUIRES: RaftGroup::ready()
+  void info(std::string_view section, session::InfoWriter& out) const;
+  void metrics(Now now, Millis lock_time, MetricsWriter& out) const;
+
+ private:
+  [[nodiscard]] CoordinatorStatus status_of(const ListedCoordinator& listed) const;
+
+  const Environment& env_;
+  const State& state_;
+  RaftGroup& group_;
+  const Peers& peers_;
+  const RingLeader& leader_;
+  const RingState& ring_ = state_.ring();
+  uint64_t memory_peak_ = 0;  // the greatest size of the state so far, in bytes
+};
+
+}  // namespace chainring::coordinator

@@ -1,0 +1,168 @@
+#include "coordinator/status/status_problems.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <set>
+
+#include "base/text.h"
+#include "coordinator/group/cluster_clock.h"
+#include "raft/quorum.h"
+
+namespace chainring::coordinator {
+namespace {
+
+// Long enough for an operator to see it.
+constexpr int64_t kBeganEmptyToldForMs = int64_t{24} * 3600 * 1000;
+
+// The members whose return the slots wait for that nobody serves: they hold them, and no later process has their names.
+std::vector<std::string_view> find_awaited(const RingState& ring, const StatusFacts& facts) {
+  std::set<MemberId> there;
+  for (size_t i = 0; i < ring.members().size(); ++i) {
+    if (facts.lease_ms[i] > 0) there.insert(ring.members()[i].listed.id);
+  }
+  std::set<MemberId> holders;
+  for (const protocol::TableRange& range : ring.ranges()) {
+    const std::vector<MemberId>& chain = basis(range);
+    const bool stands = std::none_of(chain.begin(), chain.end(), [&](MemberId id) { return there.contains(id); });
+    if (stands) holders.insert(chain.begin(), chain.end());
+  }
+  std::vector<std::string_view> names;
+  for (const MemberId id : holders) {
+    const Member* const member = ring.member(id);
+    if (member != nullptr && !member->gone() && !ring.members().superseded(*member))
+      names.push_back(member->listed.name);
+  }
+  return names;
+}
+
+void find_unserved_slots(const RingState& ring, const StatusFacts& facts, std::vector<StatusProblem>& problems) {
+  const SlotCounts slots = count_slots(ring, facts.lease_ms);
+  if (slots.lost > 0) {
+    problems.push_back({"slots_lost", concat("every copy of ", slots.lost, " slots is gone, and they are not served"),
+                        "chainring serve-empty lists them and lets them begin again, empty"});
+  }
+  if (slots.standing > 0) {
+    std::string names, words;
+    for (const std::string_view name : find_awaited(ring, facts)) {
+      append_text(names, names.empty() ? "" : ", ", name);
+      append_text(words, " --gone ", name);
+    }
+    problems.push_back({"slots_standing",
+                        concat("no node that holds ", slots.standing, " slots has a lease",
+                               names.empty() ? "" : ": they wait for ", names),
+                        concat("start their nodes again; of those that will never run again say so: chainring ",
+                               "serve-empty", words)});
+  }
+  if (facts.began_empty_ms && *facts.began_empty_ms < kBeganEmptyToldForMs) {
+    problems.push_back({"began_empty",
+                        concat("every process that held data had ended, so the cluster began again, empty, ",
+                               *facts.began_empty_ms / 1000, " s ago"),
+                        "fill it again if need be; this line goes after a day"});
+  }
+}
+
+// A head refuses writes when any member of the slot's chain is near its limit [memory-backpressure].
+void find_refused_writes(const RingState& ring, const StatusFacts& facts, std::vector<StatusProblem>& problems) {
+  const auto refuses = [&](MemberId id) {
+    const auto load = facts.loads.find(id);
+    return load != facts.loads.end() && load->second.refuses_writes;
+  };
+  uint32_t slots = 0;
+  for (const protocol::TableRange& range : ring.ranges()) {
+    if (std::any_of(range.chain.begin(), range.chain.end(), refuses)) slots += slot_count(range);
+  }
+  if (slots == 0) return;
+  std::string names;
+  for (const Member& member : ring.members()) {
+    if (refuses(member.listed.id)) append_text(names, names.empty() ? "" : ", ", member.listed.name);
+  }
+  problems.push_back(
+      {"writes_refused",
+       concat("maxmemory is reached at ", names, ": writes that need memory are refused in ", slots, " of ", kSlotCount,
+              " slots"),
+       "raise maxmemory there (CONFIG SET maxmemory), delete keys, or add a node (chainring reshard add)"});
+}
+
+void find_missing_room(const RingState& ring, const StatusFacts& facts, std::vector<StatusProblem>& problems) {
+  for (const auto& [id, slots] : facts.moves.without_room) {
+    const Member* const member = ring.member(id);
+    if (member == nullptr) continue;
+    const auto load = facts.loads.find(id);
+    const std::string used = load == facts.loads.end() ? std::string()
+                                                       : concat(": it uses ", load->second.memory, " of ",
+                                                                load->second.memory_max, " bytes of its maxmemory");
+    problems.push_back({"copies_without_room",
+                        concat("node ", member->listed.name, " has no room for its copies of ", slots, " slots", used),
+                        concat("raise maxmemory at ", member->listed.name, " (CONFIG SET maxmemory), delete keys, or ",
+                               "add a node (chainring reshard add)")});
+  }
+}
+
+void find_missing_coordinators(const StatusFacts& facts, std::vector<StatusProblem>& problems) {
+  const auto is_missing = [](const CoordinatorStatus& one) { return one.voter && one.state == "unreachable"; };
+  const auto voters = std::count_if(facts.coordinators.begin(), facts.coordinators.end(),
+                                    [](const CoordinatorStatus& one) { return one.voter; });
+  const auto missing = std::count_if(facts.coordinators.begin(), facts.coordinators.end(), is_missing);
+  for (const CoordinatorStatus& one : facts.coordinators) {
+    if (!is_missing(one)) continue;
+    const std::string left = concat(voters - missing, " of ", voters, " take part, and ",
+                                    raft::majority_of(static_cast<size_t>(voters)), " are needed");
+    if (one.empty_at.host.empty()) {
+      problems.push_back({"coordinator_missing",
+                          concat("coordinator ", one.name, " at ", one.host, ":", one.port, " does not answer: ", left),
+                          "start it again; when its disk is lost, start it with an empty directory"});
+    } else {
+      const std::string where = concat(one.empty_at.host, ":", one.empty_at.port);
+      problems.push_back({"coordinator_empty",
+                          concat("coordinator ", one.name, " runs at ", where,
+                                 " with an empty directory, so it takes no part: ", left),
+                          concat("RING COORDINATOR ADD ", one.name, " ", where, " makes it a member again")});
+    }
+  }
+}
+
+void find_odd_clocks(const StatusFacts& facts, std::vector<StatusProblem>& problems) {
+  for (const CoordinatorStatus& one : facts.coordinators) {
+    if (!one.clock_ahead_ms || std::abs(*one.clock_ahead_ms) < ClusterClock::kOddFrom) continue;
+    problems.push_back({"clock_odd",
+                        concat("the clock of coordinator ", one.name, " at ", one.host, ":", one.port, " is ",
+                               clock_text(*one.clock_ahead_ms), " the time of keys"),
+                        "set the clock of its host right, and see that it is kept so (NTP)"});
+  }
+}
+
+// While the peers' secrets differ, the marks of the passwords say nothing (session/peer/peer_secrets.h).
+void find_other_secrets(const StatusFacts& facts, std::vector<StatusProblem>& problems) {
+  const bool passwords = facts.other_peer_secret.empty();
+  const std::set<std::string>& others = passwords ? facts.other_password : facts.other_peer_secret;
+  if (others.empty()) return;
+  std::string names;
+  for (const std::string& name : others) append_text(names, names.empty() ? "" : ", ", name);
+  if (passwords) {
+    problems.push_back({"passwords_differ",
+                        concat("the clients' password is not the same everywhere: ", names, " and the leader ",
+                               facts.leader, " accept different ones"),
+                        "chainring password gives all processes the same"});
+  } else {
+    problems.push_back(
+        {"peer_secrets_differ",
+         concat("the peers' secret is not the same everywhere: ", names, " and the leader ", facts.leader,
+                " accept different ones, and may refuse each other when they connect anew"),
+         "chainring secret gives all processes the same"});
+  }
+}
+
+}  // namespace
+
+std::vector<StatusProblem> find_problems(const RingState& ring, const StatusFacts& facts) {
+  std::vector<StatusProblem> problems;
+  find_unserved_slots(ring, facts, problems);
+  find_refused_writes(ring, facts, problems);
+  find_missing_room(ring, facts, problems);
+  find_missing_coordinators(facts, problems);
+  find_odd_clocks(facts, problems);
+  find_other_secrets(facts, problems);
+  return problems;
+}
+
+}  // namespace chainring::coordinator

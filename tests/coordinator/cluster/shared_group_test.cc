@@ -1,0 +1,77 @@
+// What all processes share, in a whole group: its commands are answered when everybody knows [shared-scripts,
+// shared-settings].
+#include <algorithm>
+
+#include "tests/coordinator/cluster/group.h"
+
+#include <catch2/catch.hpp>
+
+namespace chainring::coordinator {
+namespace {
+
+struct Sharing : Group {
+  Sharing() : Group({.settings = {{Setting::initial_nodes, "2"}}}) {
+    start_coordinators();
+    for (const char* name : {"n1", "n2"}) node(name);
+    const bool served = has_leader() && within(2 * kMicrosPerSecond, [&] { return all_served(); });
+    ASSERT(served, "nothing goes wrong");
+  }
+  [[nodiscard]] bool answered(size_t call) { return router().calls(call).reply.has_value(); }
+  std::vector<protocol::SharedSetting> told(const std::string& name) { return running(name).shared().settings; }
+};
+
+const std::vector<protocol::SharedSetting> kOneByte = {{"maxmemory", "1"}};
+
+}  // namespace
+
+TEST_CASE("Group: CONFIG SET is OK when all nodes with a lease and all routers that are heard know",
+          "[shared-settings]") {
+  Sharing group;
+  REQUIRE(group.ask("CONFIG SET maxmemory 1b") == "+OK\r\n");
+  group.router().patience = 5 * kMicrosPerSecond;  // it has learned who leads
+  CHECK(group.told("n1") == kOneByte);
+  CHECK(group.told("n2") == kOneByte);
+  SECTION("a node") {
+    group.running("n2").unaware = true;
+    const size_t call = group.router().call("CONFIG SET maxmemory default");
+    group.pass(300 * kMicrosPerMilli);
+    CHECK(group.told("n2").empty());
+    CHECK_FALSE(group.answered(call));
+    // By then it has no lease that is older than the change, and heard of that before each later one.
+    CHECK(group.within(300 * kMicrosPerMilli, [&] { return group.answered(call); }));
+  }
+  SECTION("a router") {
+    FakeRouter& other = group.second_router();
+    other.unaware = true;
+    group.pass(kMicrosPerSecond);
+    const size_t call = group.router().call("CONFIG SET maxmemory 2");
+    group.pass(2 * kMicrosPerSecond);
+    CHECK_FALSE(group.answered(call));
+    SECTION("that says so at last") { other.unaware = false; }
+    CHECK(group.within(kMicrosPerSecond, [&] { return group.answered(call); }));
+  }
+}
+
+TEST_CASE("Group: what was set for all outlives the leader and every node, and CLIENT PAUSE ends in time",
+          "[shared-settings]") {
+  Sharing group;
+  REQUIRE(group.ask("CONFIG SET maxmemory 1") == "+OK\r\n");
+  REQUIRE(group.ask("CLIENT PAUSE 5000 WRITE") == "+OK\r\n");
+  REQUIRE(group.ask("CLIENT PAUSE soon") == "-ERR timeout is not an integer or out of range\r\n");
+  CHECK(group.running("n1").shared().pause_ms > 4000);
+  group.kill(group.leader_index());
+  REQUIRE(group.has_leader());
+  group.kill_node("n2");
+  group.pass(kMicrosPerSecond);
+  const FakeNode& next = group.node("n2");
+  REQUIRE(group.within(2 * kMicrosPerSecond, [&] { return next.grants() > 0; }));
+  CHECK(next.shared().settings == kOneByte);
+  CHECK(next.shared().pause_ms > 0);
+  CHECK(next.shared().pause_ms < 4500);
+  group.pass(5 * kMicrosPerSecond);
+  REQUIRE(group.ask("CONFIG SET maxmemory default") == "+OK\r\n");
+  CHECK(next.shared().settings.empty());
+  CHECK(next.shared().pause_ms == 0);
+}
+
+}  // namespace chainring::coordinator

@@ -1,0 +1,97 @@
+// The bytes of the entries of the coordinators' log [deterministic-apply].
+#include "coordinator/state/entries.h"
+
+#include <cstdlib>
+#include <fstream>
+#include <iterator>
+#include <string>
+
+#include "base/text.h"
+#include "tests/protocol/wire/archives.h"
+#include "tests/protocol/wire/message_samples.h"
+
+#include <catch2/catch.hpp>
+
+namespace chainring::coordinator {
+namespace {
+
+template <class E>
+std::string numbered_entry() {
+  E entry;
+  protocol::testing::Numbering numbers;
+  entry.fields(numbers);
+  return encode_entry(entry).substr(1);  // without the version
+}
+
+// The compiler wants a line for each type. Empty for a number that is none.
+std::string sample(EntryType type) {
+  switch (type) {
+    case EntryType::found:
+      return numbered_entry<FoundEntry>();
+    case EntryType::settings:
+      return numbered_entry<SettingsEntry>();
+    case EntryType::register_member:
+      return numbered_entry<RegisterEntry>();
+    case EntryType::member_states:
+      return numbered_entry<MemberStatesEntry>();
+    case EntryType::intention:
+      return numbered_entry<IntentionEntry>();
+    case EntryType::activation:
+      return numbered_entry<ActivationEntry>();
+    case EntryType::shutdown:
+      return numbered_entry<ShutdownEntry>();
+    case EntryType::lock_command:
+      return numbered_entry<LockCommandEntry>();
+    case EntryType::lock_time:
+      return numbered_entry<LockTimeEntry>();
+    case EntryType::digest:
+      return numbered_entry<DigestEntry>();
+    case EntryType::reshard:
+      return numbered_entry<ReshardEntry>();
+    case EntryType::target:
+      return numbered_entry<TargetEntry>();
+    case EntryType::goals:
+      return numbered_entry<GoalsEntry>();
+    case EntryType::lock_transaction:
+      return numbered_entry<LockTransactionEntry>();
+    case EntryType::serve_empty:
+      return numbered_entry<ServeEmptyEntry>();
+    case EntryType::recover:
+      return numbered_entry<RecoverEntry>();
+    case EntryType::coordinators:
+      return numbered_entry<CoordinatorsEntry>();
+    case EntryType::stop_lapsed:
+      return numbered_entry<StopLapsedEntry>();
+    case EntryType::rules:
+      return numbered_entry<RulesEntry>();
+    case EntryType::rules_outcome:
+      return numbered_entry<RulesOutcomeEntry>();
+    case EntryType::scripts:
+      return numbered_entry<ScriptsEntry>();
+    case EntryType::lock_changes:
+      return numbered_entry<LockChangesEntry>();
+    case EntryType::lock_part:
+      return numbered_entry<LockPartEntry>();
+    case EntryType::lock_outcome:
+      return numbered_entry<LockOutcomeEntry>();
+    case EntryType::shared:
+      return numbered_entry<SharedEntry>();
+  }
+  return {};
+}
+
+}  // namespace
+
+TEST_CASE("entries: golden bytes, others need another kWireVersion, and another type than what disks may hold") {
+  std::string text = concat("kWireVersion ", protocol::kWireVersion, "\n");
+  for (int type = 0; type < 256; ++type) {
+    const std::string entry = sample(static_cast<EntryType>(type));
+    if (!entry.empty()) append_text(text, type, " ", protocol::testing::hex(entry), "\n");
+  }
+  const std::string path = CHAINRING_TESTDATA "/entries.txt";
+  if (std::getenv("CHAINRING_REWRITE") != nullptr) std::ofstream(path) << text;
+  std::ifstream file(path);
+  CHECK(text == std::string(std::istreambuf_iterator<char>(file), {}));
+}
+
+}  // namespace chainring::coordinator

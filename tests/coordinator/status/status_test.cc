@@ -1,0 +1,195 @@
+#include "coordinator/status/status.h"
+#include "base/text.h"
+#include "coordinator/status/json.h"
+#include "coordinator/status/reshard_plan.h"
+#include "coordinator/status/status_problems.h"
+#include "protocol/wire/frame.h"
+#include "tests/coordinator/ring/ring_fixture.h"
+
+#include <catch2/catch.hpp>
+
+namespace chainring::coordinator {
+namespace {
+
+// Three nodes; slots 0 to 99 are changing, member 3 has no lease.
+struct StatusFixture : RingFixture {
+  StatusFixture() : RingFixture(3) {
+    place({1, 2, 3});
+    intend({{0, 99, {1, 2}}});
+    facts.leader = "c1";
+    facts.term = 4;
+    facts.coordinators = {{"c1", "127.0.0.1", 7301, "leader", 12, 0}, {"c2", "127.0.0.1", 7302, "unreachable", 9, -1}};
+    facts.lease_ms = {430, 20, 0};
+    facts.renewed = {true, false, true};
+    facts.routers = {{"r1", "127.0.0.1", 7379, ring.version(), 40}};
+    facts.lock_count = 2;
+    facts.lock_token = 77;
+  }
+  StatusFacts facts;
+};
+
+bool mentions(std::string_view text, std::string_view part) { return text.find(part) != std::string_view::npos; }
+
+TEST_CASE("status_json: the documented object, word for word") {
+  StatusFixture f;
+  const std::string expected = concat(
+      R"({"cluster_id":"c1","generation":1,"version":7,"leader":"c1","term":4,"copies":3,"wire_version":)",
+      protocol::kWireVersion,
+      R"(,)"
+      R"("coordinators":[{"name":"c1","host":"127.0.0.1","port":7301,"state":"leader","applied":12,"last_heard_ms":0,)"
+      R"("voter":true},)"
+      R"({"name":"c2","host":"127.0.0.1","port":7302,"state":"unreachable","applied":9,"last_heard_ms":-1,)"
+      R"("voter":true}],)"
+      R"("members":[{"id":1,"name":"n1","incarnation":"65","host":"host-n1","port":7401,"state":"up",)"
+      R"("lease_ms":430,"renewed":true,"head_slots":16384,"slots":16384,"weight":100,"placed":true,)"
+      R"("failure_host":"host-n1","zone":""},)"
+      R"({"id":2,"name":"n2","incarnation":"66","host":"host-n2","port":7401,"state":"up","lease_ms":20,)"
+      R"("renewed":false,"head_slots":0,"slots":16384,"weight":100,"placed":true,"failure_host":"host-n2","zone":""},)"
+      R"({"id":3,"name":"n3","incarnation":"67","host":"host-n3","port":7401,"state":"up","lease_ms":0,)"
+      R"("renewed":true,"head_slots":0,"slots":16384,"weight":100,"placed":true,"failure_host":"host-n3","zone":""}],)"
+      R"("routers":[{"name":"r1","host":"127.0.0.1","port":7379,"version":7,"last_heard_ms":40}],)"
+      R"("slots":{"assigned":16384,"served":0,"changing":100,"lost":0,"standing":0,"short":0},"hot_slots":[],)"
+      R"("ranges":[{"first":0,"last":99,"epoch":1,"chain":["n1","n2","n3"],"next_epoch":2,"next_chain":["n1","n2"],)"
+      R"("goal":[]},)"
+      R"({"first":100,"last":16383,"epoch":1,"chain":["n1","n2","n3"],"next_epoch":0,"next_chain":[],)"
+      R"("goal":[]}],"reshard":{"state":"moving","change":"","slots_total":0,"slots_left":0,"copying":0,)"
+      R"("keys_copied":0,)"
+      R"("bytes_copied":0,"running_ms":0,"left_ms":0,"trouble":""},)"
+      R"("locks":{"count":2,"token":77},"settings":[],"pause_ms":0,"problems":[{"kind":"coordinator_missing",)"
+      R"("what":"coordinator c2 at 127.0.0.1:7302 does not answer: 1 of 2 take part, and 2 are needed",)"
+      R"("next":"start it again; when its disk is lost, start it with an empty directory"}]})");
+  REQUIRE(status_json(f.ring, f.facts) == expected);
+}
+
+TEST_CASE("find_problems: refused writes, and a coordinator with an empty directory, with the next step") {
+  StatusFixture f;
+  f.facts.lease_ms = {1, 1, 1};
+  f.facts.coordinators[1].empty_at = {"10.0.0.9", 7302};
+  f.facts.loads[1] = {5, 900, 1000, false, 0, 0, {}};
+  f.facts.loads[2] = {6, 990, 1000, true, 0, 0, {}};
+  const std::vector<StatusProblem> problems = find_problems(f.ring, f.facts);
+  REQUIRE(problems.size() == 2);
+  CHECK(problems[0].kind == "writes_refused");
+  CHECK(mentions(problems[0].what, "reached at n2: writes that need memory are refused in 16384 of 16384 slots"));
+  CHECK(problems[1].kind == "coordinator_empty");
+  CHECK(mentions(problems[1].next, "RING COORDINATOR ADD c2 10.0.0.9:7302"));
+  const std::string json = status_json(f.ring, f.facts);
+  CHECK(mentions(json, R"("zone":"","keys":6,"memory_bytes":990,"memory_max":1000,"refuses_writes":true,)"));
+}
+
+TEST_CASE("status_json: load and latency of nodes, and the hottest slots") {
+  StatusFixture f;
+  f.facts.loads[1] = {5, 900, 1000, false, 1200, 300'000, {{7, 90'000}, {8, 50'000}}};
+  f.facts.loads[2] = {6, 990, 1000, false, 800, 250'000, {{8, 60'000}}};
+  f.facts.times[2].add({2, {10, 1000, 128}, {}});
+  f.facts.times[2].add({2, {30, 9000, 4096}, {5, 5000, 2048}});
+  const std::string json = status_json(f.ring, f.facts);
+  CHECK(mentions(json, R"("requests_per_s":1200,"busy_us_per_s":300000})"));
+  CHECK(mentions(json, R"("busy_us_per_s":250000,"reads":{"count":40,"mean_us":250,"p99_us":4096},)"
+                       R"("writes":{"count":5,"mean_us":1000,"p99_us":2048}})"));
+  CHECK(mentions(json, R"("hot_slots":[{"slot":8,"busy_us_per_s":110000,"head":"n1"},)"
+                       R"({"slot":7,"busy_us_per_s":90000,"head":"n1"}])"));
+}
+
+TEST_CASE("find_problems: processes with other secrets than the leader") {
+  StatusFixture f;
+  f.facts.lease_ms = {1, 1, 1};
+  f.facts.coordinators.pop_back();
+  f.facts.other_password = {"n2", "r1"};
+  std::vector<StatusProblem> problems = find_problems(f.ring, f.facts);
+  REQUIRE(problems.size() == 1);
+  CHECK(problems[0].kind == "passwords_differ");
+  CHECK(mentions(problems[0].what, "n2, r1 and the leader c1"));
+  CHECK(mentions(problems[0].next, "chainring password"));
+  f.facts.other_peer_secret = {"n3"};  // then nobody can tell whether the passwords differ, too
+  problems = find_problems(f.ring, f.facts);
+  REQUIRE(problems.size() == 1);
+  CHECK(problems[0].kind == "peer_secrets_differ");
+  CHECK(mentions(problems[0].what, "n3 and the leader c1"));
+}
+
+TEST_CASE("find_problems: lost slots and those without a lease") {
+  StatusFixture f;
+  f.facts.coordinators.pop_back();
+  f.facts.lease_ms = {0, 0, 0};
+  REQUIRE(find_problems(f.ring, f.facts).size() == 1);
+  CHECK(find_problems(f.ring, f.facts)[0].kind == "slots_standing");
+}
+
+TEST_CASE("plan_json: how many copies there will really be") {
+  RingFixture f(3);
+  f.place({1, 2, 3});
+  ReshardEntry change;
+  change.verb = ReshardVerb::copies;
+  change.value = 5;
+  CHECK(mentions(*plan_json(f.ring, &change), R"("copies_after":5,"copies_held_before":3,"copies_held_after":3)"));
+  change = {};
+  change.verb = ReshardVerb::remove;
+  change.name = "n3";
+  CHECK(mentions(*plan_json(f.ring, &change), R"("copies_after":3,"copies_held_before":3,"copies_held_after":2)"));
+}
+
+TEST_CASE("reshard_json: what the last change came to, as far as it is known") {
+  StatusFixture f;
+  REQUIRE_FALSE(mentions(reshard_json(f.ring, f.facts), "last"));
+  f.facts.last_change = {"weight n1 300", 8000, 41'200'000, 812'000};
+  REQUIRE(mentions(reshard_json(f.ring, f.facts),
+                   R"("last":{"change":"weight n1 300","slots":8000,"bytes_copied":41200000,"took_ms":812}})"));
+  f.facts.last_change->bytes.reset();
+  REQUIRE(mentions(reshard_json(f.ring, f.facts), R"("slots":8000,"took_ms":812}})"));
+}
+
+TEST_CASE("count_slots: lost, short, and served only with all leases") {
+  StatusFixture f;
+  f.facts.lease_ms = {1, 1, 1};
+  REQUIRE(count_slots(f.ring, f.facts.lease_ms).served == kSlotCount - 100);
+  f.activate(f.ring.ranges()[0].next_epoch);
+  SlotCounts counts = count_slots(f.ring, f.facts.lease_ms);
+  REQUIRE(counts.changing == 0);
+  REQUIRE(counts.short_of == 100);
+  REQUIRE(counts.served == kSlotCount);
+  for (const MemberId member : {1u, 2u}) f.set_state(member, protocol::MemberState::gone);
+  counts = count_slots(f.ring, f.facts.lease_ms);
+  REQUIRE(counts.lost == 100);
+  REQUIRE(counts.standing == 0);
+  counts = count_slots(f.ring, {0, 0, 0});
+  REQUIRE(counts.lost == 100);
+  REQUIRE(counts.standing == kSlotCount - 100);
+  REQUIRE(count_slots(RingState(), {}).assigned == 0);
+}
+
+TEST_CASE("count_slots: chains are short of the copies that are wanted, also where there are no nodes for them") {
+  RingFixture f(2);
+  f.place({1, 2});
+  REQUIRE(f.ring.copies() == 3);
+  REQUIRE(count_slots(f.ring, {1, 1}).short_of == kSlotCount);
+}
+
+TEST_CASE("time_left_ms: at the pace so far, and unknown before anything is done") {
+  REQUIRE(time_left_ms(400, 100, 3000) == 1000);
+  REQUIRE(time_left_ms(400, 400, 3000) == -1);
+  REQUIRE(time_left_ms(400, 0, 3000) == 0);
+}
+
+TEST_CASE("status_text: a line for everybody, and for every change under way") {
+  StatusFixture f;
+  const std::string text = status_text(f.ring, f.facts);
+  for (const char* part :
+       {"cluster c1 generation 1, table version 7, copies 3", "100 changing", "leader c1, term 4",
+        "c2 127.0.0.1:7302 unreachable, log 9, never heard", "2 n2 host-n2:7401 up, lease 20 ms",
+        "r1 127.0.0.1:7379 table 7, heard 40 ms ago", "slots 0-99: n1 > n2 > n3 (epoch 1) to n1 > n2 (epoch 2)"}) {
+    CAPTURE(part, text);
+    REQUIRE(text.find(part) != std::string::npos);
+  }
+}
+
+TEST_CASE("JsonWriter: texts are escaped, values are separated") {
+  JsonWriter json;
+  json.begin_array().text("a\"b\\c\n\x01\xc3\xa9").number(-5).begin_object().end_object();
+  json.begin_object().key("k").begin_array().end_array().key("l").number(0).end_object().end_array();
+  const std::string text = std::move(json).take();
+  REQUIRE(text == "[\"a\\\"b\\\\c\\u000a\\u0001\xc3\xa9\",-5,{},{\"k\":[],\"l\":0}]");
+}
+
+}  // namespace
+}  // namespace chainring::coordinator
