@@ -335,9 +335,10 @@ std::string Cluster::misplaced() const {
   const coordinator::Coordinator* leading = hosts_.leader();
   if (leading == nullptr) return "nobody leads";
   const coordinator::RingState& ring = leading->state().ring();
-  std::string text = concat("wishes ", ring.placement_revision(), ", target for ", ring.target_revision(),
-                            ring.paused() ? ", paused" : "", ring.rules_change().since != 0 ? ", rules change" : "",
-                            ", ", ring.slots_left(), " slots left");
+  std::string text =
+      concat("wishes ", ring.placement_revision(), ", target for ", ring.target_revision(),
+             ring.reshard().paused() ? ", paused" : "", ring.rules_change().since != 0 ? ", rules change" : "", ", ",
+             ring.slots_left(), " slots left");
   for (const coordinator::IntendedRun& run : ring.target()) {
     const protocol::TableRange& range = ring.range_of(run.first);
     if (range.chain == run.chain) continue;

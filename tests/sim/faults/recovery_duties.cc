@@ -15,14 +15,14 @@ std::vector<std::string> RecoveryDuties::next() {
   update_losses();
   std::vector<std::string> words = add_coordinator();
   if (words.empty()) words = add_node();
-  if (words.empty() && ends_pauses_ && hosts_.leader()->state().ring().paused()) words = {"RING", "RESUME"};
+  if (words.empty() && ends_pauses_ && hosts_.leader()->state().ring().reshard().paused()) words = {"RING", "RESUME"};
   return words.empty() && !leaves_lost_slots_ ? serve_empty() : words;
 }
 
 // When no node is left that may stay, the leaving nodes cannot hand over their slots. So one of them is added again.
 std::vector<std::string> RecoveryDuties::add_node() const {
   const coordinator::RingState& ring = hosts_.leader()->state().ring();
-  if (ring.ranges().empty() || ring.placed_count() != 0) return {};
+  if (ring.ranges().empty() || ring.members().placed_count() != 0) return {};
   for (const HostId host : hosts_.nodes()) {
     if (hosts_.node(host) != nullptr) return {"RING", "ADD", hosts_.name(host)};
   }
