@@ -98,9 +98,9 @@ std::optional<BlockingCall> parse_blocking(const CommandSpec& command, Args args
   return call;
 }
 
-std::string for_some_keys(const BlockingCall& call, Args args, size_t from, size_t count) {
+std::vector<std::string_view> args_for_some_keys(const BlockingCall& call, Args args, size_t from, size_t count,
+                                                 std::string_view number) {
   std::vector<std::string_view> some(args.begin(), args.begin() + static_cast<ptrdiff_t>(call.first_key));
-  const std::string number = concat(count);
   const bool counted = call.takes == Takes::first && call.first_key > 1;
   if (counted) some.back() = number;
   const auto add = [&](size_t first, size_t how_many) {
@@ -114,8 +114,12 @@ std::string for_some_keys(const BlockingCall& call, Args args, size_t from, size
   } else {
     add(behind, args.size() - behind);
   }
+  return some;
+}
+
+std::string for_some_keys(const BlockingCall& call, Args args, size_t from, size_t count) {
   std::string bytes;
-  append_request(bytes, some);
+  append_request(bytes, args_for_some_keys(call, args, from, count, concat(count)));
   return bytes;
 }
 

@@ -9,6 +9,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/time.h"
 #include "protocol/command/command.h"
@@ -39,6 +40,10 @@ struct BlockingCall {
 // nothing.
 [[nodiscard]] std::string for_some_keys(const BlockingCall& call, std::span<const std::string_view> args, size_t from,
                                         size_t count);
+// The same as views of `args` and of `number`, which is `count` in digits.
+[[nodiscard]] std::vector<std::string_view> args_for_some_keys(const BlockingCall& call,
+                                                               std::span<const std::string_view> args, size_t from,
+                                                               size_t count, std::string_view number);
 
 // Whether the reply says that there was nothing.
 [[nodiscard]] constexpr bool is_null_reply(std::string_view reply) {
