@@ -17,17 +17,8 @@ constexpr size_t kUncommittedBytesMax = size_t{256} << 20;
 constexpr size_t kHeldBytesMax = size_t{64} << 20;
 constexpr size_t kExpiredKeysPerTurnMax = 1000;
 constexpr size_t kCheckedKeysPerTurnMax = 5000;  // for a change of the placement rules
-// Freeing a very large value has pauses, which leave processor time to other processes on the host.
-constexpr size_t kFreedKeysPerTurnMax = 400;
-constexpr Micros kFreeInterval = kMicrosPerMilli / 2;
 constexpr Micros kExpireInterval = 100 * kMicrosPerMilli;
 constexpr size_t kSlotsSweptAtOnce = 64;  // for silent senders; all slots take half a minute
-
-// How long a node that was asked to end waits for others who could take over its slots, such as one that is being
-// started again. When the whole cluster is stopped, nobody comes.
-constexpr Micros kWaitForOthers = 5 * kMicrosPerSecond;
-// A node goes on beyond drain-timeout-ms until it has copied nothing for so long.
-constexpr Micros kDrainGoesOn = 5 * kMicrosPerSecond;
 
 std::string text_or(std::string_view text, std::string_view otherwise) {
   return std::string(text.empty() ? otherwise : text);
@@ -67,8 +58,6 @@ Node::Node(Settings settings, Transport& transport, Random& random, Log& log, se
   requests_.use_leader(transactions_.leader());
 }
 
-Node::~Node() = default;
-
 Status Node::start(Now now) {
   state_.now = now;
   const Result<uint16_t> port = state_.transport.listen(
@@ -83,8 +72,8 @@ Status Node::start(Now now) {
     if (!second.ok()) return second.status();
   }
   direct_clients_.sessions().set_port(state_.port);
-  state_.store.use_audience(channels_);
-  state_.store.use_observer(channels_);
+  state_.store.committer.use_audience(channels_);
+  state_.store.committer.use_observer(channels_);
   coordinator_heard_ = now.mono;
   coordinator_.tick(now.mono, state_.identity);
   return Status();
@@ -93,7 +82,7 @@ Status Node::start(Now now) {
 void Node::turn(Now now, std::span<const NetEvent> events) {
   state_.now = now;
   state_.store.chains().note_time(now.mono);
-  state_.store.uses().begin_turn(now.worked);
+  state_.store.uses.begin_turn(now.worked);
   ++state_.turn;
   direct_clients_.sessions().begin_turn(now);
   const std::vector<ConnId> waiting_links = accepted_links_.take_waiting();
@@ -121,7 +110,7 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
   member_links_.send_chain_messages();
   update_backpressure();
   check_drain();
-  free_memory();
+  state_.store.memory.free_some(state_.memory_max(), now.mono);
   if (!state_.store.chains().broken().ok()) end(state_.store.chains().broken());
   if (stopping_ && direct_clients_.sessions().count() == 0) finished_ = true;
 }
@@ -129,67 +118,39 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
 Micros Node::next_wake() const {
   const Micros now = state_.now.mono;
   Micros next = std::min({heartbeat_at_, coordinator_.next_tick(), direct_clients_.next_tick(), requests_.next_tick(),
-                          expire_at_, drain_ends_at(), accepted_links_.next_tick(), member_links_.next_tick(),
+                          expire_at_, drain_.ends_at(), accepted_links_.next_tick(), member_links_.next_tick(),
                           transactions_.next_tick(), channels_.next_tick(), router_requests_.next_give_up(),
-                          state_.store.chains().next_message_at(), state_.store.waiters().next_call()});
+                          state_.store.chains().next_message_at(), state_.store.blocking.waiters().next_call()});
   if (state_.serving() && state_.table.has_ranges()) {  // else evict() does nothing
-    next = std::min(next, state_.store.own_room().goes_on() ? now : state_.room_requests.next_at());
+    next = std::min(next, state_.store.memory.next_eviction(now));
   }
   if (copying_goes_on_) next = std::min(next, std::max(copy_rate_.next(now), copy_pace_.next(now)));
-  if (freeing_goes_on_) next = std::min(next, std::max(now, free_at_));
-  const bool at_once = state_.store.any_ready() || accepted_links_.any_waiting() || moved_keys_check_.has_work();
+  next = std::min(next, state_.store.memory.next_freeing(now));
+  const bool at_once = state_.store.runs.any_ready() || accepted_links_.any_waiting() || moved_keys_check_.has_work();
   return at_once ? now : next;
 }
 
-// Hands over the slots first, and serves them until then.
 void Node::request_stop(Now now) {
   state_.now = now;
-  if (drained_by_ != kNever) return;
-  const Millis timeout = state_.settings.number(Setting::drain_timeout_ms);
-  drained_by_ = now.mono + timeout * kMicrosPerMilli;
-  drain_sent_ = state_.store.chains().copies().bytes_sent();
-  if (timeout != 0 && state_.store.chains().copies().any()) copying_until_ = now.mono + kDrainGoesOn;
-  state_.heartbeat_due = true;  // it carries the request to leave
-  if (is_in_a_chain()) state_.log.info("stopping: the slots are handed over to others first");
+  if (drain_.has_begun()) return;
+  drain_.begin();
   check_drain();
 }
 
-// Whether this node is in a chain that is in force or intended.
-bool Node::is_in_a_chain() const {
-  const std::vector<protocol::TableRange>& ranges = state_.table.message().ranges;
-  return state_.self != kNoMember && !state_.table.message().stopped &&
-         std::any_of(ranges.begin(), ranges.end(), [&](const auto& range) { return ring::names(range, state_.self); });
-}
-
-// Whether there is another node that is not about to end, and a leader who could give it the slots.
-bool Node::anyone_takes_over() const {
-  if (!state_.serving() && coordinator_.none_runs()) return false;
-  const std::vector<protocol::TableMember>& members = state_.table.message().members;
-  return std::any_of(members.begin(), members.end(), [this](const protocol::TableMember& member) {
-    const bool stays = member.state == protocol::MemberState::up || member.state == protocol::MemberState::joining;
-    return stays && member.id != state_.self;
-  });
-}
-
-// Others in its chains do without this node at once. What is left in the end are slots of which it has the only copy.
 void Node::check_drain() {
-  if (drained_by_ == kNever || stopping_) return;
-  const Micros now = state_.now.mono;
-  if (is_in_a_chain()) {
-    const uint64_t sent = state_.store.chains().copies().bytes_sent();
-    if (std::exchange(drain_sent_, sent) != sent) copying_until_ = now + kDrainGoesOn;
-    alone_until_ = anyone_takes_over() ? kNever : std::min(alone_until_, now + kWaitForOthers);
-    if (now < drain_ends_at()) return;
-    if (state_.settings.number(Setting::drain_timeout_ms) != 0) {
-      state_.log.warning(now < alone_until_
-                             ? "the slots could not be handed over in time; what only this node held is lost"
-                             : "nobody is there to take over the slots; what only this node held is lost");
-    }
-  }
+  if (!drain_.has_begun() || stopping_ || !drain_.update()) return;
   stopping_ = true;
   state_.log.info("stopping: clients are closed");
   state_.transport.stop_listening();
-  direct_clients_.sessions().end_by(drained_by_);
+  direct_clients_.sessions().end_by(drain_.deadline());
+}
+
+Status Node::health(Now now) const {
+  if (stopping_) return Status(ErrorCode::unavailable, "this node is stopping");
+  if (state_.table.version() == 0)
+    return Status(ErrorCode::unavailable, "this node knows no table yet: no coordinator leads");
+  if (!state_.lease.valid(now.mono)) return Status(ErrorCode::unavailable, "this node has no lease");
+  return direct_clients_.sessions().health(now);
 }
 
 void Node::end(Status why) {
@@ -232,7 +193,7 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
       }
       break;
     case protocol::FrameType::table:
-      if (const auto message = decode<protocol::TableMessage>(frame.payload)) adopt_table(*message);
+      if (const auto message = decode<protocol::TableMessage>(frame.payload)) apply_table(*message);
       break;
     case protocol::FrameType::shared:
       if (const auto said = decode<protocol::Shared>(frame.payload)) on_shared(*said);
@@ -243,7 +204,8 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
       }
       break;
     case protocol::FrameType::level:
-      if (const auto level = decode<protocol::Level>(frame.payload)) state_.store.chains().on_level(*level);
+      if (const auto level = decode<protocol::Level>(frame.payload))
+        state_.store.chains().membership().on_level(*level);
       break;
     case protocol::FrameType::reply:
       return direct_clients_.leader_requests().on_reply(frame.payload);
@@ -257,7 +219,7 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
   }
 }
 
-void Node::adopt_table(const protocol::TableMessage& message) {
+void Node::apply_table(const protocol::TableMessage& message) {
   if (state_.identity.cluster_id != 0 && message.cluster_id != state_.identity.cluster_id) {
     state_.log.warning(
         "a table of another cluster was ignored: is a coordinator of another cluster among --coordinators?");
@@ -272,7 +234,7 @@ void Node::adopt_table(const protocol::TableMessage& message) {
   state_.identity.cluster_id = message.cluster_id;
   state_.table = *std::move(table);
   const MemberId before = std::exchange(state_.self, state_.member_of(state_.identity.incarnation));
-  if (before != kNoMember && state_.self == kNoMember && drained_by_ == kNever) {
+  if (before != kNoMember && state_.self == kNoMember && !drain_.has_begun()) {
     // A member that is gone never comes back [new-incarnation]; another incarnation of the node may.
     return end(Status(ErrorCode::unavailable, why_gone()));
   }
@@ -280,7 +242,6 @@ void Node::adopt_table(const protocol::TableMessage& message) {
   if (Status applied = state_.store.apply_table(state_.table, state_.self, state_.lease.number(state_.now.mono));
       !applied.ok())
     return end(std::move(applied));
-  state_.store.forget_waiters_elsewhere();
   direct_clients_.forget_keys_elsewhere();
   moved_keys_check_.follow(state_.table);
   state_.heartbeat_due = true;  // it names the table that is applied, on which the next lease may depend [lease-grant]
@@ -317,21 +278,21 @@ void Node::talk_to_coordinator() {
   }
   if (!coordinator_.up()) return;
   if (std::exchange(state_.heartbeat_due, false) || regular) send_heartbeat();
-  if (state_.store.chains().take_stopped_due() || regular) {
-    for (protocol::Stopped& statement : state_.store.chains().stopped()) {
+  Chains& chains = state_.store.chains();
+  if (chains.membership().take_stopped_due() || regular) {
+    for (protocol::Stopped& statement : chains.membership().stopped()) {
       statement.member = state_.self;
       coordinator_.link().send(protocol::FrameType::stopped, statement);
     }
   }
-  if (regular) state_.store.chains().learner().ask();
-  if (state_.store.chains().learner().take_learned_due() || (regular && state_.store.chains().learner().learns())) {
-    protocol::Learned learned = state_.store.chains().learner().learned();
+  if (regular) chains.learner().ask();
+  if (chains.learner().take_learned_due() || (regular && chains.learner().learns())) {
+    protocol::Learned learned = chains.learner().learned();
     learned.member = state_.self;
     coordinator_.link().send(protocol::FrameType::learned, learned);
   }
   if (moved_keys_check_.take_due() || (regular && moved_keys_check_.under_way())) {
-    coordinator_.link().send(protocol::FrameType::rules_checked,
-                             moved_keys_check_.statement(state_.store.chains(), state_.self));
+    coordinator_.link().send(protocol::FrameType::rules_checked, moved_keys_check_.statement(chains, state_.self));
   }
 }
 
@@ -345,15 +306,15 @@ void Node::send_heartbeat() {
   heartbeat.failure_zone = std::string(state_.settings.text(Setting::failure_zone));
   heartbeat.weight = static_cast<uint32_t>(state_.settings.number(Setting::weight));
   heartbeat.sent_at = state_.now.mono;
-  heartbeat.obeyed = state_.store.chains().table_version();
-  heartbeat.leaving = drained_by_ != kNever;
-  heartbeat.room = state_.store.copy_room();
+  heartbeat.obeyed = state_.store.chains().membership().table_version();
+  heartbeat.leaving = drain_.has_begun();
+  heartbeat.room = state_.store.memory.copy_room();
   heartbeat.silent_members = member_links_.silent_members();
   heartbeat.load = load();
   heartbeat.time_ms = state_.lease.wall(state_.now.mono);
   heartbeat.shared_revision = state_.shared_revision;
   heartbeat.wanted_scripts = state_.scripts.wanted();
-  if (const ResumableExecution* run = state_.store.longest_function())
+  if (const ResumableExecution* run = state_.store.runs.longest_function())
     heartbeat.functions.push_back(description_of(*run, state_.now.mono));
   heartbeat.secrets = session::secret_marks(state_.settings);
   coordinator_.link().send(protocol::FrameType::heartbeat, heartbeat);
@@ -381,18 +342,13 @@ void Node::log_outage() {
 const protocol::NodeLoad& Node::load() {
   if (state_.now.mono < load_until_) return load_;
   load_until_ = state_.now.mono + kMicrosPerSecond;
-  SlotUses::Rates rates = state_.store.uses().sample(state_.now.mono);
-  load_ = {0,
-           state_.store.memory_bytes(),
-           state_.memory_max(),
-           state_.store.chains().acknowledgements().near_limit(),
-           rates.requests,
-           rates.busy_us,
-           std::move(rates.hottest)};
-  const engine::Database* const database = state_.store.database();
-  if (database == nullptr) return load_;
-  const std::vector<protocol::SlotRange> headed = state_.store.chains().headed(state_.table.headed_by(state_.self));
-  for (uint8_t db = 0; db < engine::kDatabaseCount; ++db) load_.keys += database->counts(headed, db).keys;
+  SlotUses::Rates rates = state_.store.uses.sample(state_.now.mono);
+  const Store& store = state_.store;
+  const bool near_limit = store.chains().acknowledgements().near_limit();
+  load_ = {0, store.memory.used_bytes(), state_.memory_max(), near_limit, rates.requests, rates.busy_us, {}};
+  load_.hot_slots = std::move(rates.hottest);
+  if (store.database() != nullptr)
+    load_.keys = store.count_keys(store.chains().headed(state_.table.headed_by(state_.self)));
   return load_;
 }
 
@@ -401,10 +357,10 @@ void Node::expire() {
   expire_at_ = state_.now.mono + kExpireInterval;
   state_.store.chains().senders().drop_silent(kSlotsSweptAtOnce);
   if (!state_.serving() || !state_.table.has_ranges()) return;
-  state_.store.note_time(state_.lease.wall(state_.now.mono));
+  state_.store.database()->note_time(state_.lease.wall(state_.now.mono));
   const std::vector<protocol::SlotRange> headed = state_.store.chains().headed(state_.table.headed_by(state_.self));
   if (headed.empty()) return;
-  if (state_.store.expire(state_.store.idle_slots(headed), state_.lease.wall(state_.now.mono),
+  if (state_.store.expire(state_.store.busy.idle_slots(headed), state_.lease.wall(state_.now.mono),
                           kExpiredKeysPerTurnMax) == kExpiredKeysPerTurnMax) {
     expire_at_ = state_.now.mono;  // more keys have expired: go on in the next turn
   }
@@ -413,20 +369,8 @@ void Node::expire() {
 void Node::evict() {
   if (!state_.serving() || !state_.table.has_ranges()) return;
   const Now now{state_.now.mono, state_.lease.wall(state_.now.mono)};
-  ask_heads_for_room(state_.store.make_own_room(state_.memory_max(), state_.now.mono));
-  RoomRequests& requests = state_.room_requests;
-  if (const MemberId member = requests.next(now.mono); member != kNoMember) {
-    requests.met(member, state_.store.give_up(slots_shared_with(member), requests.bytes(member), now), now.mono);
-  }
-  state_.store.evict(state_.memory_max(), now);
-}
-
-const std::vector<protocol::SlotRange>& Node::slots_shared_with(MemberId member) {
-  const TableVersion applied = state_.store.chains().table_version();
-  if (std::exchange(shared_as_of_, applied) != applied) shared_slots_.clear();
-  const auto [at, is_new] = shared_slots_.try_emplace(member);
-  if (is_new) at->second = state_.store.chains().headed(RoomRequests::slots(state_.table, state_.self, member));
-  return at->second;
+  ask_heads_for_room(state_.store.memory.make_own_room(state_.memory_max(), state_.now.mono));
+  state_.store.memory.evict(state_.memory_max(), now);
 }
 
 void Node::ask_heads_for_room(uint64_t bytes) {
@@ -437,7 +381,7 @@ void Node::ask_heads_for_room(uint64_t bytes) {
   for (const auto& [head, slots] : heads) {
     const protocol::RoomWanted wanted{bytes / all * slots + bytes % all * slots / all + 1};
     if (head == state_.self) {
-      state_.room_requests.ask(head, wanted.bytes);
+      state_.store.memory.requests().ask(head, wanted.bytes);
     } else if (const std::optional<ConnId> link = member_links_.link_to(head)) {
       std::string* const out = state_.transport.output(*link);
       if (out != nullptr) protocol::append_frame(*out, protocol::FrameType::room_wanted, wanted, {});
@@ -462,30 +406,23 @@ void Node::copy_to_learners() {
 }
 
 void Node::check_memory() {
-  const Chains& chains = state_.store.chains();
-  const protocol::CopyRoom before = state_.store.copy_room();
-  state_.store.check_memory(state_.memory_max(), state_.now.mono);
-  accepted_links_.tell_memory_state(state_.store.memory_state(state_.memory_max()));
-  memory_peak_ = std::max(memory_peak_, state_.store.memory_bytes());
-  const protocol::CopyRoom room = state_.store.copy_room();
+  MemoryLimit& memory = state_.store.memory;
+  const protocol::CopyRoom before = memory.copy_room();
+  memory.check(state_.memory_max(), state_.now.mono);
+  accepted_links_.tell_memory_state(memory.memory_state(state_.memory_max()));
+  metrics_.note_memory();
+  const protocol::CopyRoom room = memory.copy_room();
   if (room == before) return;
   state_.heartbeat_due = true;  // the coordinators give slots to members that have room
-  if (room == protocol::CopyRoom::none && chains.learner().learns()) {
-    state_.log.warning(concat("no room for more slots: ", state_.store.memory_bytes(), " bytes of a maxmemory of ",
+  if (room == protocol::CopyRoom::none && state_.store.chains().learner().learns()) {
+    state_.log.warning(concat("no room for more slots: ", memory.used_bytes(), " bytes of a maxmemory of ",
                               state_.memory_max(), " are used; what is being copied here is given up until there is"));
   }
 }
 
-void Node::free_memory() {
-  const bool in_haste = state_.store.is_full(state_.memory_max());
-  if (state_.now.mono < free_at_ && !in_haste) return;
-  freeing_goes_on_ = state_.store.free_some(kFreedKeysPerTurnMax);
-  free_at_ = state_.now.mono + (freeing_goes_on_ && !in_haste ? kFreeInterval : 0);
-}
-
 // A key that an execution has removed comes back when that is undone.
 void Node::check_rules() {
-  if (state_.store.any_busy()) return;
+  if (state_.store.busy.any()) return;
   moved_keys_check_.work(state_.store.database(), state_.store.chains(), state_.table.placement(),
                          kCheckedKeysPerTurnMax);
 }
@@ -493,7 +430,7 @@ void Node::check_rules() {
 void Node::update_backpressure() {
   const auto is_too_much = [this](size_t bytes, size_t max) { return bytes > (state_.backpressure ? max / 2 : max); };
   const bool close = is_too_much(state_.store.chains().uncommitted_bytes(), kUncommittedBytesMax) ||
-                     is_too_much(state_.store.held_bytes(), kHeldBytesMax);
+                     is_too_much(state_.store.committer.outbox().bytes(), kHeldBytesMax);
   if (close == state_.backpressure) return;
   state_.backpressure = close;
   accepted_links_.update_reading();
@@ -511,7 +448,7 @@ void Node::on_shared(const protocol::Shared& said) {
 
 // Tells clients that wait in blocking commands whose turn it is.
 void Node::call_waiters() {
-  std::vector<KeyWaiters::Turn> turns = state_.store.call_waiters(state_.now.mono);
+  std::vector<KeyWaiters::Turn> turns = state_.store.blocking.call(state_.now.mono);
   std::erase_if(turns, [this](const KeyWaiters::Turn& turn) {
     const bool is_own = turn.waiter.link == kNoConn;
     if (is_own) direct_clients_.sessions().try_again(turn.waiter.id);
@@ -523,8 +460,8 @@ void Node::call_waiters() {
 
 // Comes behind the events of the turn, since one of them may have renewed the lease.
 void Node::continue_runs() {
-  if (state_.store.any_busy() && !state_.serving()) state_.store.give_up_runs();
-  state_.store.continue_runs();
+  if (state_.store.busy.any() && !state_.serving()) state_.store.runs.abort_all();
+  state_.store.runs.resume();
   for (const ConnId link : member_links_.take_closed()) {
     transactions_.link_closed(link);
     channels_.link_closed(link);

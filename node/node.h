@@ -8,37 +8,25 @@
 // all calls come from one event loop. Transport, Random and Log are not owned and outlive it.
 #pragma once
 
-#include <algorithm>
-#include <cstdint>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 
 #include "base/outage.h"
-#include "base/random.h"
-#include "base/settings/settings.h"
-#include "base/world/process.h"
-#include "base/world/transport.h"
-#include "node/accepted_links.h"
-#include "node/chain/copy_pace.h"
-#include "node/chain/copy_rate.h"
 #include "node/channels/channels.h"
-#include "node/member_links.h"
-#include "node/node_state.h"
-#include "node/serve/direct_clients.h"
-#include "node/serve/moved_keys_check.h"
+#include "node/drain.h"
+#include "node/keys/moved_keys_check.h"
+#include "node/limits/copy_pace.h"
+#include "node/limits/copy_rate.h"
+#include "node/node_metrics.h"
 #include "node/serve/router_requests.h"
-#include "node/transaction/transactions.h"
-#include "session/clients.h"
-#include "session/peer/coordinator_link.h"
 
 namespace chainring::node {
 
 class Node final : public Process, private NodeState::Owner {
  public:
   Node(Settings settings, Transport& transport, Random& random, Log& log, session::RoleFacts facts = {});
-  ~Node() override;
 
   [[nodiscard]] Status start(Now now) override;
   void turn(Now now, std::span<const NetEvent> events) override;
@@ -46,11 +34,11 @@ class Node final : public Process, private NodeState::Owner {
   void request_stop(Now now) override;
   [[nodiscard]] bool finished() const override { return finished_; }
   [[nodiscard]] Status outcome() const override { return outcome_; }
-  void metrics(Now now, MetricsWriter& out) const override;
+  void metrics(Now now, MetricsWriter& out) const override { metrics_.write(now, out); }
   [[nodiscard]] Status health(Now now) const override;
 
   // For simulations, whose values are small: changes go in pieces of this size [short-records].
-  void set_piece_bytes(size_t bytes) { state_.store.set_piece_bytes(bytes); }
+  void set_piece_bytes(size_t bytes) { state_.store.parts.set_piece_bytes(bytes); }
 
   // For checkers.
   [[nodiscard]] const Store& store() const { return state_.store; }
@@ -64,15 +52,12 @@ class Node final : public Process, private NodeState::Owner {
   void on_event(const NetEvent& event);
   void continue_runs();
   void call_waiters();
-  [[nodiscard]] bool is_in_a_chain() const;
-  [[nodiscard]] bool anyone_takes_over() const;
-  [[nodiscard]] Micros drain_ends_at() const { return std::min(std::max(drained_by_, copying_until_), alone_until_); }
   void check_drain();
   void end(Status why);
 
   // ---- coordinators
   void on_coordinator_frame(const protocol::Frame& frame);
-  void adopt_table(const protocol::TableMessage& message);
+  void apply_table(const protocol::TableMessage& message);
   [[nodiscard]] std::string why_gone() const;
   void on_shared(const protocol::Shared& said);
   void talk_to_coordinator();
@@ -84,18 +69,15 @@ class Node final : public Process, private NodeState::Owner {
   void expire();
   void evict();
   void ask_heads_for_room(uint64_t bytes);
-  // Those that this node heads and the member has.
-  [[nodiscard]] const std::vector<protocol::SlotRange>& slots_shared_with(MemberId member);
   void copy_to_learners();
   void check_rules();
   void check_memory();
-  void free_memory();
 
   // ---- NodeState::Owner
   void update_backpressure() override;
-  void info(std::string_view section, session::InfoWriter& out) const override;
+  void info(std::string_view section, session::InfoWriter& out) const override { metrics_.info(section, out); }
   size_t kill_scripts(std::span<const protocol::SlotRange> slots, bool functions) override {
-    return state_.store.kill_scripts(slots, functions) + transactions_.leader().kill_scripts(slots, functions);
+    return state_.store.runs.kill_scripts(slots, functions) + transactions_.leader().kill_scripts(slots, functions);
   }
   [[nodiscard]] bool pause_holds(const protocol::CommandSpec& command,
                                  std::span<const std::string_view> args) const override;
@@ -127,6 +109,9 @@ class Node final : public Process, private NodeState::Owner {
   RouterRequests router_requests_;
   AcceptedLinks accepted_links_;
   MovedKeysCheck moved_keys_check_;
+  Drain drain_{state_, coordinator_};
+  NodeMetrics metrics_{state_,        requests_,     direct_clients_, router_requests_,
+                       transactions_, member_links_, accepted_links_};
 
   Micros heartbeat_at_ = 0;
   protocol::NodeLoad load_;  // as of a second before load_until_
@@ -134,19 +119,9 @@ class Node final : public Process, private NodeState::Owner {
   Micros coordinator_heard_ = 0;
   Outage lease_outage_{kMicrosPerSecond, 5 * kMicrosPerSecond};
   Micros expire_at_ = 0;
-  std::map<MemberId, std::vector<protocol::SlotRange>> shared_slots_;
-  TableVersion shared_as_of_ = 0;
   CopyRate copy_rate_;
   CopyPace copy_pace_;
-  uint64_t memory_peak_ = 0;  // the greatest Store::memory_bytes() at the end of a turn
-  bool freeing_goes_on_ = false;
-  Micros free_at_ = 0;            // at the earliest
   bool copying_goes_on_ = false;  // there is more to copy, and room for it on the links
-  // After a request to stop.
-  Micros drained_by_ = kNever;   // the latest time for handing over the slots
-  Micros copying_until_ = 0;     // the same while copies leave; 0: none did
-  Micros alone_until_ = kNever;  // how long it waits for somebody who could take them over; kNever: there is one
-  uint64_t drain_sent_ = 0;      // CopySource::bytes_sent()
   bool stopping_ = false;
   bool finished_ = false;
   Status outcome_;

@@ -1,9 +1,8 @@
-// A node's answers to INFO, and at /metrics and /healthz.
+#include "node/node_metrics.h"
 
 #include <algorithm>
 
 #include "base/text.h"
-#include "node/node.h"
 #include "session/peer/coordinator_list.h"
 
 namespace chainring::node {
@@ -21,11 +20,8 @@ void slots_and_keys(const Store& store, MetricsWriter& out) {
   out.value(Metric::node_slots, followed, {"follower"});
   const engine::Database* database = store.database();
   if (database == nullptr) return;
-  const std::vector<protocol::SlotRange> ranges = chains.headed(protocol::kAllSlots);
-  uint64_t keys = 0;
-  for (uint8_t db = 0; db < engine::kDatabaseCount; ++db) keys += database->counts(ranges, db).keys;
-  out.value(Metric::node_keys, keys);
-  out.value(Metric::node_data, store.memory_bytes());
+  out.value(Metric::node_keys, store.count_keys(chains.headed(protocol::kAllSlots)));
+  out.value(Metric::node_data, store.memory.used_bytes());
   out.value(Metric::node_hits, database->statistics().hits);
   out.value(Metric::node_misses, database->statistics().misses);
   out.value(Metric::node_expired, database->statistics().expired);
@@ -35,12 +31,12 @@ void slots_and_keys(const Store& store, MetricsWriter& out) {
 
 }  // namespace
 
-void Node::info(std::string_view section, session::InfoWriter& out) const {
+void NodeMetrics::info(std::string_view section, session::InfoWriter& out) const {
   const engine::Database* database = state_.store.database();
   const Chains& chains = state_.store.chains();
   if (equals_ignoring_case(section, "memory")) {
-    out.bytes("used_memory", static_cast<int64_t>(state_.store.memory_bytes()));
-    out.bytes("used_memory_peak", static_cast<int64_t>(std::max(memory_peak_, state_.store.memory_bytes())));
+    out.bytes("used_memory", static_cast<int64_t>(state_.store.memory.used_bytes()));
+    out.bytes("used_memory_peak", static_cast<int64_t>(std::max(memory_peak_, state_.store.memory.used_bytes())));
     if (direct_clients_.sessions().figures() != nullptr) out.process_memory(*direct_clients_.sessions().figures());
     const engine::Database::ScriptFigures run =
         database == nullptr ? engine::Database::ScriptFigures() : database->script_figures();
@@ -71,18 +67,18 @@ void Node::info(std::string_view section, session::InfoWriter& out) const {
     out.field("chainring_member", state_.self);
     out.field(session::kCoordinatorsField,
               session::coordinator_list(state_.table.message().coordinators, state_.settings));
-    out.field("chainring_table_version", static_cast<int64_t>(chains.table_version()));
+    out.field("chainring_table_version", static_cast<int64_t>(chains.membership().table_version()));
     out.field("chainring_lease_left_ms", state_.lease.left(state_.now.mono) / kMicrosPerMilli);
     out.field("chainring_uncommitted_bytes", static_cast<int64_t>(chains.uncommitted_bytes()));
     out.field("chainring_parked_requests", static_cast<int64_t>(requests_.count_parked()));
     out.field("chainring_forwarded_requests", static_cast<int64_t>(direct_clients_.leader_requests().count()));
-    out.field("chainring_held_replies", static_cast<int64_t>(state_.store.held()));
-    out.field("chainring_held_bytes", static_cast<int64_t>(state_.store.held_bytes()));
+    out.field("chainring_held_replies", static_cast<int64_t>(state_.store.committer.outbox().count()));
+    out.field("chainring_held_bytes", static_cast<int64_t>(state_.store.committer.outbox().bytes()));
     out.field("chainring_remembered_bytes", static_cast<int64_t>(chains.remembered_bytes()));
   }
 }
 
-void Node::metrics(Now now, MetricsWriter& out) const {
+void NodeMetrics::write(Now now, MetricsWriter& out) const {
   direct_clients_.sessions().metrics(now, out);
   out.value(Metric::table_version, state_.table.version());
   const RouterRequests::Counts& routed = router_requests_.counts();
@@ -92,7 +88,7 @@ void Node::metrics(Now now, MetricsWriter& out) const {
   }
   out.histogram(Metric::node_request_duration, routed.durations);
   for (const protocol::CommandSpec& command : protocol::command_table()) {
-    const uint64_t nanos = state_.store.uses().cpu_ns(command.id);
+    const uint64_t nanos = state_.store.uses.cpu_ns(command.id);
     if (nanos > 0) out.seconds(Metric::node_execution, static_cast<Micros>(nanos / 1000), {command.name});
   }
   out.value(Metric::node_requests_bounced, routed.bounced);
@@ -102,15 +98,15 @@ void Node::metrics(Now now, MetricsWriter& out) const {
   slots_and_keys(state_.store, out);
   out.value(Metric::node_data_max, state_.memory_max());
   out.value(Metric::node_evicts, state_.settings.text(Setting::maxmemory_policy) == "noeviction" ? 0 : 1);
-  out.value(Metric::node_writes_refused, state_.store.refused().memory, {"memory"});
-  out.value(Metric::node_writes_refused, state_.store.refused().chain_memory, {"chain_memory"});
-  out.value(Metric::node_writes_refused, state_.store.refused().size, {"size"});
+  out.value(Metric::node_writes_refused, state_.store.memory.refused().memory, {"memory"});
+  out.value(Metric::node_writes_refused, state_.store.memory.refused().chain_memory, {"chain_memory"});
+  out.value(Metric::node_writes_refused, state_.store.memory.refused().size, {"size"});
   const Chains& chains = state_.store.chains();
-  out.value(Metric::node_records_sent, chains.counts().records_sent);
-  out.value(Metric::node_records_applied, chains.counts().records_applied);
+  out.value(Metric::node_records_sent, chains.records_sent());
+  out.value(Metric::node_records_applied, chains.records_applied());
   out.value(Metric::node_uncommitted, chains.uncommitted_bytes());
-  out.value(Metric::node_held_replies, state_.store.held());
-  out.value(Metric::node_held_bytes, state_.store.held_bytes());
+  out.value(Metric::node_held_replies, state_.store.committer.outbox().count());
+  out.value(Metric::node_held_bytes, state_.store.committer.outbox().bytes());
   out.value(Metric::node_remembered, chains.remembered_bytes());
   out.value(Metric::node_backpressure, state_.backpressure ? 1 : 0);
   const TransactionLeader& leader = transactions_.leader();
@@ -125,14 +121,6 @@ void Node::metrics(Now now, MetricsWriter& out) const {
   out.value(Metric::node_links, accepted_links_.count() - routers, {"predecessor"});
   out.value(Metric::node_links, member_links_.count_up(), {"successor"});
   out.value(Metric::node_links, routers, {"router"});
-}
-
-Status Node::health(Now now) const {
-  if (stopping_) return Status(ErrorCode::unavailable, "this node is stopping");
-  if (state_.table.version() == 0)
-    return Status(ErrorCode::unavailable, "this node knows no table yet: no coordinator leads");
-  if (!state_.lease.valid(now.mono)) return Status(ErrorCode::unavailable, "this node has no lease");
-  return direct_clients_.sessions().health(now);
 }
 
 }  // namespace chainring::node

@@ -93,8 +93,7 @@ void Acknowledgements::send(Outgoing& out) {
   }
 }
 
-// ---- memory [memory-backpressure]
-// ---------------------------------------------------------------------------------------------------
+// ---- memory [memory-backpressure] -----------------------------------------------------------------------------------
 
 void Acknowledgements::set_near_limit(bool near_limit) {
   if (std::exchange(near_limit_, near_limit) == near_limit) return;
@@ -104,7 +103,7 @@ void Acknowledgements::set_near_limit(bool near_limit) {
   }
 }
 
-// A successor may activate an epoch before this member does, so words of later epochs are kept. A member that speaks
+// A successor may activate an epoch before this member does, so reports of later epochs are kept. A member that speaks
 // under the present epoch and is not the successor is a learner, or has left the chain.
 void Acknowledgements::on_pressure_report(MemberId from, const protocol::AckItem& item, uint64_t revision) {
   const SlotState& state = slots_[item.slot];
@@ -126,11 +125,11 @@ void Acknowledgements::note_revision(uint64_t revision) {
   }
 }
 
-void Acknowledgements::forget_words_of(MemberId member) {
+void Acknowledgements::forget_reports_of(MemberId member) {
   pressure_.forget(member, [&](Slot slot) { add_at_once(slot); });
 }
 
-void Acknowledgements::repeat_words_to(MemberId member) {
+void Acknowledgements::repeat_reports_to(MemberId member) {
   if (member == kNoMember || (!near_limit_ && pressure_.empty())) return;
   for (uint32_t number = 0; number < kSlotCount; ++number) {
     const auto slot = static_cast<Slot>(number);

@@ -9,17 +9,12 @@
 // Pure: times are of the turn. Thread-safety: none; one owner. The slots are not owned and outlive it.
 #pragma once
 
-#include <cstdint>
 #include <map>
 #include <span>
-#include <utility>
 #include <vector>
 
-#include "base/ids.h"
-#include "base/time.h"
 #include "node/chain/memory_pressure.h"
 #include "node/chain/outgoing.h"
-#include "node/chain/slot_state.h"
 
 namespace chainring::node {
 
@@ -75,8 +70,8 @@ class Acknowledgements {
   // The slot has a new epoch.
   void forget_before(Slot slot, Epoch epoch) { pressure_.forget_before(slot, epoch); }
   // The link to `member` is new. A report counts until it is taken back, so it has to be said again.
-  void forget_words_of(MemberId member);
-  void repeat_words_to(MemberId member);
+  void forget_reports_of(MemberId member);
+  void repeat_reports_to(MemberId member);
 
  private:
   struct Due {

@@ -1,7 +1,5 @@
 #include "node/chain/applier.h"
 
-#include <algorithm>
-
 #include "base/check.h"
 #include "base/text.h"
 
@@ -43,6 +41,15 @@ RecordQueue::Record& Applier::keep(SlotState& state, const protocol::RecordHead&
 void Applier::forget_first(SlotState& state) {
   pending_bytes_ -= state.pending.first()->bytes();
   state.pending.pop_front();
+}
+
+void Applier::answer_as_head(const RecordQueue::Record& record, bool committed) {
+  RecordBody body;
+  ByteReader reader(record.body());
+  const bool whole = read_body(reader, body);
+  ASSERT(whole, "what is kept was read when it came");
+  const protocol::RecordHead& head = record.head;
+  answers_->answer_as_head({head.slot, head.sender, head.number, head.request, body.reply}, committed);
 }
 
 }  // namespace chainring::node

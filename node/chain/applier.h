@@ -1,23 +1,20 @@
 // Applies the records of other members, and keeps those that are not acknowledged yet.
 //
-// Thread-safety: none; one owner. Observer, sender logs and the slots' state are not owned and outlive it.
+// Thread-safety: none; one owner. Observer, deduplication tables and the slots' state are not owned and outlive it.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
 #include <string_view>
 
-#include "base/result.h"
 #include "node/chain/chain_observer.h"
 #include "node/chain/record.h"
-#include "node/chain/sender_logs.h"
 #include "node/chain/slot_state.h"
+#include "node/deduplication/deduplication_tables.h"
 
 namespace chainring::node {
 
 class Applier {
  public:
-  Applier(ChainObserver& observer, SenderLogs& senders) : observer_(observer), senders_(senders) {}
+  Applier(ChainObserver& observer, DeduplicationTables& senders) : observer_(observer), senders_(senders) {}
 
   // Applies the slot's next record: its ops, the answers in it and its time. Returns false when the ops cannot be
   // applied [ops-never-fail]: then this member is broken(). REQUIRES: head.sequence == state.applied + 1.
@@ -31,6 +28,10 @@ class Applier {
   void forget_pending(SlotState& state) {
     while (!state.pending.empty()) forget_first(state);
   }
+  // Who sends the answers that records carry. Not owned.
+  void answer_by(AnswerSink& answers) { answers_ = &answers; }
+  [[nodiscard]] AnswerSink& answers() { return *answers_; }
+  void answer_as_head(const RecordQueue::Record& record, bool committed);  // see AnswerSink
 
   // Ok while every record could be applied.
   [[nodiscard]] const Status& broken() const { return broken_; }
@@ -39,7 +40,8 @@ class Applier {
 
  private:
   ChainObserver& observer_;
-  SenderLogs& senders_;
+  DeduplicationTables& senders_;
+  AnswerSink* answers_ = nullptr;
   Status broken_;
   size_t pending_bytes_ = 0;
   uint64_t applied_ = 0;

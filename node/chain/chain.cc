@@ -13,8 +13,9 @@ namespace {
 constexpr size_t kCopyBytesPerTurn = size_t{4} << 10;
 
 // What the longest record holds beside its ops: hashes of its keys, its reply, earlier replies, numbers.
-constexpr size_t kAroundOpsBytesMax =
-    protocol::kRequestArgsMax * sizeof(uint64_t) + 2 * SenderLog::kRepliesBytesMax + SenderLog::kAnswersMax * 16 + 1024;
+constexpr size_t kAroundOpsBytesMax = protocol::kRequestArgsMax * sizeof(uint64_t) +
+                                      2 * DeduplicationTable::kRepliesBytesMax + DeduplicationTable::kAnswersMax * 16 +
+                                      1024;
 static_assert(Outgoing::kBatchBytes + kOpsBytesMax + kAroundOpsBytesMax <= protocol::kFramePayloadMax);
 
 bool read_record(ByteReader& reader, protocol::RecordHead& head, RecordBody& body) {
@@ -24,15 +25,6 @@ bool read_record(ByteReader& reader, protocol::RecordHead& head, RecordBody& bod
 }
 
 }  // namespace
-
-Chains::Chains(ChainObserver& observer)
-    : observer_(observer),
-      slots_(kSlotCount),
-      applier_(observer, senders_),
-      acknowledgements_(slots_),
-      copies_(observer),
-      learner_(observer, slots_, senders_, applier_),
-      levelling_(slots_, copies_) {}
 
 // ---- at the head ----------------------------------------------------------------------------------------------------
 
@@ -76,9 +68,9 @@ Sequence Chains::append(const LocalRecord& record) {
   state.applied = head.sequence;
 
   RecordBody body;
-  body.reply = SenderLog::kept(record.reply);
+  body.reply = DeduplicationTable::kept(record.reply);
   body.ops = record.ops;
-  // These answers are views into the log, so the log changes only when they are written.
+  // These answers are views into the table, so the table changes only when they are written.
   if (head.sender != 0) {
     body.earlier = senders_.take_unrecorded(record.slot, record.sender, record.answered_below);
   }
@@ -200,7 +192,7 @@ void Chains::look_ahead_at_records(size_t count) const {
 void Chains::look_ahead(std::span<const engine::KeyPlace> keys) const {
   for (const engine::KeyPlace& key : keys) {
     load_ahead(slots_[key.slot]);
-    senders_.load_log(key.slot);
+    senders_.load_table(key.slot);
   }
   for (const engine::KeyPlace& key : keys) senders_.load_senders(key.slot);
   observer_.look_ahead(keys);
@@ -215,7 +207,7 @@ void Chains::on_record(MemberId from, const protocol::RecordHead& head, const Re
   }
   if (state.learning) return on_record_as_learner(from, head, body);
   if (!state.active() || head.epoch != state.epoch || from == kNoMember || from != state.predecessor) return;
-  if (head.sequence > state.applied + 1) return request_gap(head.slot, state);
+  if (head.sequence > state.applied + 1) return out_.request_gap(head.slot, state);
   if (head.sequence <= state.applied) {  // our acknowledgement was lost with a link
     return acknowledgements_.add_at_once(head.slot);
   }
@@ -234,7 +226,7 @@ void Chains::on_levelling(const protocol::RecordHead& head, const RecordBody& bo
   const bool whole = !state.learning || state.learning->copied;
   if (!promised || !whole || head.sequence != state.applied + 1 || !applier_.apply(state, head, body)) return;
   applier_.keep(state, head, body);
-  stopped_due_ = true;
+  membership_.note_levelled();
 }
 
 // Every record that the source sends is committed, since the source is the tail.
@@ -242,7 +234,7 @@ void Chains::on_record_as_learner(MemberId from, const protocol::RecordHead& hea
   SlotState& state = slots_[head.slot];
   const Learning& learning = *state.learning;
   if (!state.follows() || !learning.copied || from != learning.source || head.epoch != learning.epoch) return;
-  if (head.sequence > state.applied + 1) return request_gap(head.slot, state);
+  if (head.sequence > state.applied + 1) return out_.request_gap(head.slot, state);
   if (head.sequence == state.applied + 1) {
     if (!applier_.apply(state, head, body)) return;
     state.gap_requested = false;
@@ -262,17 +254,11 @@ void Chains::commit_as_tail(SlotState& state, const protocol::RecordHead& head, 
   if (state.predecessor != kNoMember) {
     acknowledgements_.add(head.slot, now_);
     if (head.request != 0 &&
-        !answers_->answer_for(state.head, {head.slot, head.sender, head.number, head.request, body.reply})) {
+        !applier_.answers().answer_for(state.head, {head.slot, head.sender, head.number, head.request, body.reply})) {
       acknowledgements_.add_unanswered(head.slot, head.sequence);
     }
   }
   observer_.committed(head.slot, state.committed);
-}
-
-void Chains::request_gap(Slot slot, SlotState& state) {
-  if (std::exchange(state.gap_requested, true)) return;
-  out_.add(state.predecessor, ChainMessage::Way::accepted, protocol::FrameType::gap,
-           protocol::Gap{slot, state.epoch, state.applied + 1});
 }
 
 Status Chains::on_gap(MemberId from, std::string_view payload) {
@@ -338,19 +324,10 @@ void Chains::commit_to(Slot slot, Sequence sequence, const protocol::AckItem& ac
 // The write's record is committed. `owed`: nobody can tell whether the tail has answered it [head-owes].
 void Chains::settle_write(Slot slot, const RecordQueue::Record& record, bool owed, Micros committed_at) {
   const bool head = slots_[slot].predecessor == kNoMember;
-  if (head) answers_->request_took(std::max<Micros>(committed_at - record.came_at, 0));
+  if (head) applier_.answers().request_took(std::max<Micros>(committed_at - record.came_at, 0));
   if (!owed) return;
   if (!head) return acknowledgements_.add_unanswered(slot, record.head.sequence);
-  answer_as_head(record, true);
-}
-
-void Chains::answer_as_head(const RecordQueue::Record& record, bool committed) {
-  RecordBody body;
-  ByteReader reader(record.body());
-  const bool whole = read_body(reader, body);
-  ASSERT(whole, "what is kept was read when it came");
-  const protocol::RecordHead& head = record.head;
-  answers_->answer_as_head({head.slot, head.sender, head.number, head.request, body.reply}, committed);
+  applier_.answer_as_head(record, true);
 }
 
 Status Chains::on_ack_wanted(MemberId from, std::string_view payload) {
@@ -372,11 +349,10 @@ Status Chains::on_ack_wanted(MemberId from, std::string_view payload) {
 // ---- links and copies -----------------------------------------------------------------------------------------------
 
 void Chains::link_up(MemberId member) {
-  acknowledgements_.forget_words_of(member);
+  acknowledgements_.forget_reports_of(member);
   copies_.link_up(member, [&](Slot slot) { return !slots_[slot].active(); });
-  for (const protocol::TableRange& range : ranges_) {
-    if (!ring::contains(range.chain, member))
-      continue;  // true of most slots, and all of them together exceed the processor's cache
+  for (const protocol::TableRange& range : membership_.ranges()) {
+    if (!ring::contains(range.chain, member)) continue;  // most slots, and all would not fit the processor's cache
     for (uint32_t slot = range.first; slot <= range.last; ++slot) {
       SlotState& state = slots_[slot];
       if (!state.active() || state.successor != member) continue;
@@ -385,7 +361,7 @@ void Chains::link_up(MemberId member) {
       send_again(member, state, 0);
     }
   }
-  levelling_.link_up(member, out_);
+  membership_.levelling().link_up(member, out_);
 }
 
 Status Chains::on_learn(MemberId from, std::string_view payload) {

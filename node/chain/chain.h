@@ -1,6 +1,5 @@
-// The chain protocol of one member: records down the chain, acknowledgements up, promises and activations
-// (docs/conversations.md; van Renesse and Schneider, OSDI 2004; [lease-check, reply-waits, one-record, intention-first,
-// stop-promise, chain-prefix]).
+// The chain protocol of one member: records down the chain, acknowledgements up (docs/design/chains.md; van Renesse and
+// Schneider, OSDI 2004) [lease-check, reply-waits, one-record, chain-prefix]. Its Membership applies tables.
 //
 // The tail answers the writes of routers [tail-answers]. The head keeps each record until its acknowledgement comes,
 // and answers itself where the tail may not have [head-owes].
@@ -14,30 +13,19 @@
 #pragma once
 
 #include <array>
-#include <cstdint>
 #include <functional>
 #include <span>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/time.h"
-#include "node/chain/acknowledgements.h"
-#include "node/chain/applier.h"
-#include "node/chain/chain_observer.h"
-#include "node/chain/copy_source.h"
-#include "node/chain/learner.h"
-#include "node/chain/levelling.h"
-#include "node/chain/outgoing.h"
-#include "node/chain/sender_logs.h"
-#include "node/chain/slot_state.h"
+#include "node/chain/membership.h"
 #include "protocol/wire/chain_messages.h"
 #include "protocol/wire/frame.h"
 #include "protocol/wire/messages.h"
-#include "ring/table.h"
 
 namespace chainring::node {
 
@@ -60,9 +48,9 @@ struct LocalRecord {
 
 class Chains {
  public:
-  explicit Chains(ChainObserver& observer);
+  explicit Chains(ChainObserver& observer) : observer_(observer), slots_(kSlotCount) {}
   // Not owned. Call it before the first record.
-  void answer_by(AnswerSink& answers) { answers_ = &answers; }
+  void answer_by(AnswerSink& answers) { applier_.answer_by(answers); }
 
   // Sets the monotonic time of the turn, which is the time of all calls until the next one. It never goes back.
   void note_time(Micros now) {
@@ -70,29 +58,6 @@ class Chains {
     senders_.note_time(now);
     acknowledgements_.note_time(now);
   }
-
-  // ---- the table (chain_table.cc) -----------------------------------------------------------------------------------
-
-  // Applies a table: makes every promise that the table asks for, and activates every epoch that it puts in force. A
-  // table that is not newer than the last one is ignored. `self` is the member id of this incarnation, kNoMember when
-  // the table does not list it. `lease_number` is NodeLease::number(): it changes when there was a gap between two
-  // leases, and is 0 without a lease. While it stays the same, the coordinators have waited for this member's
-  // statements [stop-promise]. Returns an error when the table contradicts a promise of this member, which must then
-  // end.
-  [[nodiscard]] Status apply_table(const ring::Table& table, MemberId self, uint64_t lease_number);
-  [[nodiscard]] TableVersion table_version() const { return table_version_; }
-
-  // The statements for the coordinators: one for each promised epoch that is not active yet [stop-promise].
-  [[nodiscard]] std::vector<protocol::Stopped> stopped() const;
-  // Whether a statement has changed since the last call. It should then be sent at once.
-  [[nodiscard]] bool take_stopped_due() { return std::exchange(stopped_due_, false); }
-  // From the coordinator.
-  void on_level(const protocol::Level& level);
-
-  // The members to dial: successors, learners and targets of levelling. Sorted.
-  [[nodiscard]] const std::vector<MemberId>& wanted_links() const { return wanted_links_; }
-  // Whether an acknowledgement, a levelling or a copy waits for `member`. Looks at all slots.
-  [[nodiscard]] bool waits_for(MemberId member) const;
 
   // ---- at the head --------------------------------------------------------------------------------------------------
 
@@ -102,6 +67,8 @@ class Chains {
   // The same for a request that a router has sent under `epoch`. It must not come from before this member became the
   // head: another head may have answered a copy of it without leaving a record [run-once].
   [[nodiscard]] bool takes_request(Slot slot, Epoch epoch) const;
+  // The same under that very epoch.
+  [[nodiscard]] bool heads_under(Slot slot, Epoch epoch) const { return heads(slot, 0) && slots_[slot].epoch == epoch; }
   [[nodiscard]] Epoch epoch(Slot slot) const { return slots_[slot].epoch; }
   // The slots among `wanted` of which this member is the active head.
   [[nodiscard]] std::vector<protocol::SlotRange> headed(std::span<const protocol::SlotRange> wanted) const;
@@ -133,8 +100,6 @@ class Chains {
   // The link that this member dials to `member` is up. Sends all records that `member` may have missed, and forgets
   // what it said on the link before.
   void link_up(MemberId member);
-  // `member` has dialled this member.
-  void dialled_by(MemberId member) { acknowledgements_.repeat_words_to(member); }
 
   // Copies slots to learners. `room(member)` is the number of bytes that the link to a learner can take. Call it once a
   // turn, before take_messages().
@@ -151,10 +116,12 @@ class Chains {
 
   // ---- the parts ----------------------------------------------------------------------------------------------------
 
+  [[nodiscard]] Membership& membership() { return membership_; }
+  [[nodiscard]] const Membership& membership() const { return membership_; }
   [[nodiscard]] Learner& learner() { return learner_; }
   [[nodiscard]] const Learner& learner() const { return learner_; }
-  [[nodiscard]] SenderLogs& senders() { return senders_; }
-  [[nodiscard]] const SenderLogs& senders() const { return senders_; }
+  [[nodiscard]] DeduplicationTables& senders() { return senders_; }
+  [[nodiscard]] const DeduplicationTables& senders() const { return senders_; }
   [[nodiscard]] Acknowledgements& acknowledgements() { return acknowledgements_; }
   [[nodiscard]] const Acknowledgements& acknowledgements() const { return acknowledgements_; }
   [[nodiscard]] const CopySource& copies() const { return copies_; }
@@ -163,15 +130,11 @@ class Chains {
   [[nodiscard]] const Status& broken() const { return applier_.broken(); }
   // Bytes of uncommitted records, for backpressure [memory-backpressure].
   [[nodiscard]] size_t uncommitted_bytes() const { return applier_.pending_bytes(); }
-  // Bytes of all slots' sender logs [run-once], and of the records that are kept for learners.
+  // Bytes of all slots' deduplication tables [run-once], and of the records that are kept for learners.
   [[nodiscard]] size_t remembered_bytes() const { return senders_.bytes() + copies_.kept_bytes(); }
 
-  // For metrics.
-  struct Counts {
-    uint64_t records_sent = 0;     // those sent again included
-    uint64_t records_applied = 0;  // of other members
-  };
-  [[nodiscard]] Counts counts() const { return {out_.records(), applier_.records_applied()}; }
+  [[nodiscard]] uint64_t records_sent() const { return out_.records(); }                 // those sent again included
+  [[nodiscard]] uint64_t records_applied() const { return applier_.records_applied(); }  // of other members
 
   // The state of a slot, for checkers and INFO.
   struct View {
@@ -184,15 +147,6 @@ class Chains {
   [[nodiscard]] View view(Slot slot) const;
 
  private:
-  [[nodiscard]] static Status check_promise(const SlotState& state, const protocol::TableRange& range);
-  void apply_to_slot(Slot slot, const protocol::TableRange& range, MemberId self);
-  void activate(Slot slot, const protocol::TableRange& range, MemberId self);
-  void drop(Slot slot, Epoch in_force);
-  void answer_pending(Slot slot, bool committed);
-  void add_statement(Slot slot, std::vector<protocol::Stopped>& statements) const;
-  void set_learners(Slot slot, const protocol::TableRange& range);
-  void refresh_wanted_links();
-
   [[nodiscard]] Status on_records(MemberId from, std::string_view payload);
   [[nodiscard]] Status on_ack(MemberId from, std::string_view payload);
   [[nodiscard]] Status on_ack_wanted(MemberId from, std::string_view payload);
@@ -202,29 +156,20 @@ class Chains {
   void on_record(MemberId from, const protocol::RecordHead& head, const RecordBody& body);
   void on_record_as_learner(MemberId from, const protocol::RecordHead& head, const RecordBody& body);
   void on_levelling(const protocol::RecordHead& head, const RecordBody& body);
-  void pass_on(SlotState& state, const protocol::RecordHead& head, const RecordBody& body);
   void commit_as_tail(SlotState& state, const protocol::RecordHead& head, const RecordBody& body);
   void commit_to(Slot slot, Sequence sequence, const protocol::AckItem& ack);
   void settle_write(Slot slot, const RecordQueue::Record& record, bool owed, Micros committed_at);
-  void answer_as_head(const RecordQueue::Record& record, bool committed);
   void send_again(MemberId to, const SlotState& state, Sequence from);
-  void request_gap(Slot slot, SlotState& state);
 
   ChainObserver& observer_;
-  AnswerSink* answers_ = nullptr;
-  TableVersion table_version_ = 0;
-  std::vector<protocol::TableRange> ranges_;  // of that table, as `self_` applied it
-  MemberId self_ = kNoMember;
-  uint64_t lease_number_ = 0;  // when the newest table came
   std::vector<SlotState> slots_;
-  SenderLogs senders_;
-  Applier applier_;
-  Acknowledgements acknowledgements_;
-  CopySource copies_;
-  Learner learner_;
-  Levelling levelling_;
+  DeduplicationTables senders_;
+  Applier applier_{observer_, senders_};
+  Acknowledgements acknowledgements_{slots_};
+  CopySource copies_{observer_};
+  Learner learner_{observer_, slots_, senders_, applier_};
   Outgoing out_;
-  std::vector<MemberId> wanted_links_;
+  Membership membership_{observer_, slots_, senders_, applier_, acknowledgements_, copies_, learner_, out_};
   struct ReadRecord {
     protocol::RecordHead head;
     RecordBody body;
@@ -232,7 +177,6 @@ class Chains {
   std::array<ReadRecord, engine::kLookedAheadMax> read_records_;  // scratch memory, as the next one
   std::string scratch_;
   Micros now_ = 0;
-  bool stopped_due_ = false;
 };
 
 }  // namespace chainring::node

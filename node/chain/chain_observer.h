@@ -3,13 +3,10 @@
 // Thread-safety: an interface; all calls come from the owner's thread.
 #pragma once
 
-#include <cstdint>
 #include <span>
 #include <string_view>
 
-#include "base/ids.h"
 #include "base/result.h"
-#include "base/time.h"
 #include "engine/table/key_place.h"
 #include "node/chain/copy_source.h"
 

@@ -3,14 +3,14 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "engine/change/copying.h"
-#include "node/chain/sender_log.h"
+#include "node/deduplication/deduplication_table.h"
 
 namespace chainring::node {
 
 // The end of a stream fits a frame: each answer is a number, a sequence and the length of its reply beside that.
-static_assert(SenderLog::kSendersMax * (SenderLog::kRepliesBytesMax + SenderLog::kAnswersMax * 32 + 64) <
+static_assert(DeduplicationTable::kSendersMax *
+                  (DeduplicationTable::kRepliesBytesMax + DeduplicationTable::kAnswersMax * 32 + 64) <
               protocol::kFramePayloadMax);
 
 void CopySource::begin(Stream& stream) {
@@ -173,7 +173,6 @@ void CopySource::send_parts(const Key& key, Stream& stream, std::string_view ops
     ByteWriter writer(message.payload);
     writer(part);
     writer.raw(ops.substr(0, size));
-    keys_sent_ += part.keys;
     bytes_sent_ += message.payload.size();
     ops.remove_prefix(size);
   } while (!ops.empty());

@@ -3,17 +3,15 @@
 // There is one ordered stream for each slot and learner. It begins when the learner asks for it, since a member that
 // does not know yet that it is a learner would drop the stream. The stream consists of parts and an end. Parts hold the
 // keys, in the order of a walk over the slot, and the ops of records that were made meanwhile on keys that the walk
-// has passed. The end holds the sender log, which settles retries [run-once]. From then on the learner *follows*: it is
-// sent every record, and the source keeps the records that the learner has not acknowledged. A stream begins again when
-// its link broke, or when the kept or waiting bytes would exceed the limits. The owner ends it when the epoch or the
-// tail changes.
+// has passed. The end holds the deduplication table, which settles retries [run-once]. From then on the learner
+// *follows*: it is sent every record, and the source keeps the records that the learner has not acknowledged. A stream
+// begins again when its link broke, or when the kept or waiting bytes would exceed the limits. The owner ends it when
+// the epoch or the tail changes.
 //
 // Pure: the keys are behind CopyContent, messages come out. Thread-safety: none; one owner. The content is not owned
 // and outlives it.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
 #include <functional>
 #include <map>
 #include <span>
@@ -27,8 +25,6 @@
 #include "engine/change/copying_cursor.h"
 #include "node/chain/outgoing.h"
 #include "node/chain/record.h"
-#include "protocol/wire/chain_messages.h"
-#include "protocol/wire/frame.h"
 
 namespace chainring::node {
 
@@ -98,7 +94,6 @@ class CopySource {
   [[nodiscard]] std::vector<ChainMessage> take_messages();
 
   [[nodiscard]] uint64_t bytes_sent() const { return bytes_sent_; }
-  [[nodiscard]] uint64_t keys_sent() const { return keys_sent_; }
   [[nodiscard]] size_t kept_bytes() const { return kept_bytes_; }
 
  private:
@@ -133,7 +128,6 @@ class CopySource {
   uint64_t last_stream_ = 0;
   size_t kept_bytes_ = 0;
   uint64_t bytes_sent_ = 0;
-  uint64_t keys_sent_ = 0;
 };
 
 }  // namespace chainring::node

@@ -4,19 +4,12 @@
 // Pure: messages come out. Thread-safety: none; one owner. All that the constructor takes outlives it.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include "base/ids.h"
-#include "base/result.h"
 #include "node/chain/applier.h"
-#include "node/chain/chain_observer.h"
 #include "node/chain/outgoing.h"
-#include "node/chain/sender_logs.h"
-#include "node/chain/slot_state.h"
 #include "protocol/wire/messages.h"
 #include "ring/table.h"
 
@@ -24,7 +17,7 @@ namespace chainring::node {
 
 class Learner {
  public:
-  Learner(ChainObserver& observer, std::vector<SlotState>& slots, SenderLogs& senders, Applier& applier)
+  Learner(ChainObserver& observer, std::vector<SlotState>& slots, DeduplicationTables& senders, Applier& applier)
       : observer_(observer), slots_(slots), senders_(senders), applier_(applier) {}
 
   // The slots of which this member has a complete copy as a learner, for the coordinators.
@@ -70,7 +63,7 @@ class Learner {
 
   ChainObserver& observer_;
   std::vector<SlotState>& slots_;
-  SenderLogs& senders_;
+  DeduplicationTables& senders_;
   Applier& applier_;
   std::vector<protocol::SlotRange> ranges_;  // that the newest table gives to this member as a learner
   TableVersion table_version_ = 0;

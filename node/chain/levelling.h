@@ -7,9 +7,7 @@
 #include <map>
 #include <vector>
 
-#include "base/ids.h"
 #include "node/chain/copy_source.h"
-#include "node/chain/outgoing.h"
 #include "node/chain/slot_state.h"
 #include "protocol/wire/messages.h"
 

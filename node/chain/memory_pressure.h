@@ -35,18 +35,18 @@ class MemoryPressure {
   }
   [[nodiscard]] bool empty() const { return reports_.empty(); }
 
-  // Forgets words about the slot from epochs before `epoch`.
+  // Forgets reports about the slot from epochs before `epoch`.
   void forget_before(Slot slot, Epoch epoch) {
     for (auto at = first_of(slot); at != reports_.end() && at->first.first == slot;) {
       at = at->second.epoch < epoch ? reports_.erase(at) : std::next(at);
     }
   }
-  // Forgets all words of the member, and calls lost(slot) for each slot that had one.
+  // Forgets all reports of the member, and calls lost(slot) for each slot that had one.
   template <class Lost>
   void forget(MemberId member, Lost&& lost) {
     forget_if([member](const auto& report) { return report.first.second == member; }, lost);
   }
-  // The same of all words that were said by settings of earlier revisions.
+  // The same of all reports that were said by settings of earlier revisions.
   template <class Lost>
   void forget_under(uint64_t revision, Lost&& lost) {
     forget_if([revision](const auto& report) { return report.second.revision < revision; }, lost);

@@ -4,8 +4,6 @@
 #pragma once
 
 #include <algorithm>
-#include <cstddef>
-#include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -13,7 +11,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "base/ids.h"
+#include "node/chain/slot_state.h"
 #include "protocol/wire/chain_messages.h"
 #include "protocol/wire/frame.h"
 
@@ -61,6 +59,12 @@ class Outgoing {
     messages_.push_back({to, way, type, encode(message)});
   }
   void add(ChainMessage message) { messages_.push_back(std::move(message)); }
+  // Asks the predecessor, once, for the records behind those that are applied.
+  void request_gap(Slot slot, SlotState& state) {
+    if (std::exchange(state.gap_requested, true)) return;
+    add(state.predecessor, ChainMessage::Way::accepted, protocol::FrameType::gap,
+        protocol::Gap{slot, state.epoch, state.applied + 1});
+  }
   // Ends the frames of records. What is added next comes behind them.
   void flush_records() {
     for (Batch& batch : batches_) flush(batch);

@@ -1,6 +1,5 @@
 #include "node/chain/record_queue.h"
 
-#include <algorithm>
 #include <cstring>
 #include <new>
 

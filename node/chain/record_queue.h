@@ -7,8 +7,6 @@
 // Thread-safety: none; one owner. Ownership: of its records. References are valid until the record is removed.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
 #include <memory>
 #include <string_view>
 #include <utility>

@@ -4,12 +4,9 @@
 #pragma once
 
 #include <algorithm>
-#include <cstdint>
 #include <memory>
 #include <vector>
 
-#include "base/ids.h"
-#include "base/time.h"
 #include "engine/table/hash_table.h"
 #include "node/chain/record_queue.h"
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <optional>
 #include <set>
-#include <vector>
 
 #include "base/text.h"
 #include "engine/change/told_changes.h"
@@ -46,7 +45,7 @@ int64_t Channels::listeners(std::string_view channel, bool sharded) {
 
 // A node that has just become the head of a slot does not know the leases that the head before it has given.
 Micros Channels::free_at(const protocol::Listeners& told, Incarnation from) {
-  const TableVersion applied = state_.store.chains().table_version();
+  const TableVersion applied = state_.store.chains().membership().table_version();
   if (std::exchange(table_version_, applied) != applied) table_applied_at_ = state_.now.mono;
   return std::max(leases_.held_until(told, from), table_applied_at_ + ChannelLeases::kHeldFor);
 }

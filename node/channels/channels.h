@@ -7,7 +7,6 @@
 // Thread-safety: none; one owner. What the constructor gets is not owned and outlives it.
 #pragma once
 
-#include <cstdint>
 #include <map>
 #include <span>
 #include <string>
@@ -15,18 +14,13 @@
 #include <utility>
 #include <vector>
 
-#include "base/ids.h"
-#include "base/time.h"
-#include "base/world/transport.h"
 #include "engine/audience.h"
 #include "node/channels/channel_leases.h"
 #include "node/channels/invalidations.h"
 #include "node/channels/listeners.h"
-#include "node/member_links.h"
-#include "node/node_state.h"
+#include "node/member/member_links.h"
 #include "protocol/command/command.h"
 #include "protocol/reply.h"
-#include "protocol/wire/channel_messages.h"
 #include "protocol/wire/frame.h"
 #include "session/clients.h"
 #include "session/shared/listener_links.h"
@@ -56,7 +50,7 @@ class Channels final : public engine::Audience, public KeyObserver {
   // Sends the message to all who listen. Returns the number of clients.
   int64_t publish(protocol::Published message);
   void tell_invalidations();
-  void publish(std::string_view encoded);  // the same; what Store::send_messages() has made
+  void publish(std::string_view encoded);  // the same; what Committer::send_messages() has made
   [[nodiscard]] int64_t listeners(std::string_view channel, bool sharded) override;
   // Nobody hears events while nobody listens to anything.
   [[nodiscard]] uint32_t events() const override { return listeners_.empty() ? 0 : listeners_.events(); }

@@ -1,7 +1,6 @@
 #include "node/channels/invalidations.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace chainring::node {
 

@@ -4,10 +4,7 @@
 // Pure. Thread-safety: none; one owner. Limits: kKeysMax keys. When there are more, everybody is told to forget all.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
 #include <map>
-#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -15,10 +12,9 @@
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
-#include "base/ids.h"
 #include "base/world/transport.h"
-#include "node/chain/slot_key.h"
-#include "node/serve/key_observer.h"
+#include "node/execution/execution.h"
+#include "node/keys/slot_key.h"
 
 namespace chainring::node {
 

@@ -3,10 +3,8 @@
 // Thread-safety: none; one owner. The state and the clients are not owned and outlive it.
 #pragma once
 
-#include "node/cluster_view.h"
-#include "node/node_state.h"
-#include "protocol/reply.h"
-#include "session/clients.h"
+#include "node/member/node_state.h"
+#include "node/serve/cluster_view.h"
 
 namespace chainring::node {
 

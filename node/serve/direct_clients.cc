@@ -42,7 +42,7 @@ DirectClients::DirectClients(NodeState& state, Requests& requests, session::Role
 
 Micros DirectClients::next_tick() const {
   if (!walks_due_.empty()) return state_.now.mono;
-  const Micros oldest = state_.store.oldest_held_client();
+  const Micros oldest = state_.store.committer.outbox().oldest_of_clients();
   return std::min(
       {clients_.next_tick(), leader_.next_tick(), oldest == kNever ? kNever : oldest + state_.request_timeout()});
 }
@@ -85,7 +85,7 @@ void DirectClients::request(const session::ClientRequest& asked) {
     const size_t killed = state_.owner.kill_scripts(protocol::kAllSlots, command.id == CommandId::function_kill);
     return killed > 0 ? complete(asked.ticket, "+OK\r\n") : refuse(request, protocol::errors::kNotBusy);
   }
-  if (!Store::runs(command.id)) {
+  if (!Store::executes(command.id)) {
     return refuse(request,
                   protocol::errors::unknown_command(asked.args[0], asked.args.data() + 1, asked.args.size() - 1));
   }
@@ -135,7 +135,7 @@ void DirectClients::forget_keys_elsewhere() {
 void DirectClients::stop_waiting(session::ClientId client) {
   const auto at = blocked_in_.find(client);
   if (at == blocked_in_.end()) return;
-  state_.store.stop_waiting({kNoConn, client}, at->second);
+  state_.store.blocking.waiters().remove({kNoConn, client}, at->second);
   blocked_in_.erase(at);
 }
 
@@ -175,7 +175,7 @@ session::CommandPlacement DirectClients::placement(const protocol::CommandSpec& 
                                                    std::span<const std::string_view> args) const {
   const bool of_keys = protocol::takes_keys(command) && command.routing != protocol::Routing::coordinator;
   if (protocol::publishes(command)) return {own_slot(), {}, true};
-  if (!of_keys || !Store::runs(command.id)) return {{}, session::not_in_transaction(command)};
+  if (!of_keys || !Store::executes(command.id)) return {{}, session::not_in_transaction(command)};
   session::CommandPlacement found = locate(command, args);
   if (!found.place || *found.place == kLocks) return found;
   found.refusal = redirection(static_cast<Slot>(*found.place));
@@ -243,7 +243,7 @@ Door::Admission DirectClients::admit(Request& request) {
 }
 
 std::optional<Wait> DirectClients::after_try(Request& request, bool taken) {
-  if (taken && state_.store.is_busy(request.slot)) return Wait{HoldReason::execution};
+  if (taken && state_.store.busy.contains(request.slot)) return Wait{HoldReason::execution};
   if (taken ? !undone_at_once_ : redirect(request)) return std::nullopt;
   if (!taken || !undone_at_once_->wanted) return Wait{HoldReason::slot, requests_.changes()};
   request.fix_slot(*undone_at_once_->wanted);
@@ -336,7 +336,9 @@ void DirectClients::send_back(const Request& request, protocol::ReplyStatus /*st
   refuse(request, kBetweenChains);
 }
 
-void DirectClients::give_up_replies() { state_.store.give_up_clients(state_.now.mono - state_.request_timeout()); }
+void DirectClients::give_up_replies() {
+  state_.store.committer.outbox().give_up_clients(state_.now.mono - state_.request_timeout(), state_.owner);
+}
 
 void DirectClients::release(const Destination& to, std::string_view reply) {
   if (to.pushed) return clients_.push(to.ticket.client, reply);

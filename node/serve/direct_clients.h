@@ -1,13 +1,11 @@
 // The door for clients that are connected to this node directly. Their requests go to Requests, are redirected, or are
-// forwarded to the coordinators' leader ([client-order]; docs/conversations.md, "Clients at a node").
+// forwarded to the coordinators' leader ([client-order]; docs/design/chains.md).
 //
 // Limits: a client whose request waits is held, so none has more than one that waits.
 //
 // Thread-safety: none; one owner. Ownership: owns the clients' sessions; the state and the requests outlive it.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
 #include <deque>
 #include <map>
 #include <optional>
@@ -16,16 +14,10 @@
 #include <string_view>
 #include <vector>
 
-#include "base/ids.h"
-#include "base/time.h"
-#include "node/node_state.h"
 #include "node/serve/cluster_commands.h"
 #include "node/serve/leader_requests.h"
-#include "node/serve/outbox.h"
 #include "node/serve/requests.h"
 #include "node/serve/slot_walk.h"
-#include "protocol/resp.h"
-#include "protocol/wire/messages.h"
 #include "session/clients.h"
 
 namespace chainring::node {
@@ -85,10 +77,12 @@ class DirectClients final : private session::Backend, private Door {
   [[nodiscard]] bool carries_channels() const override { return true; }
   [[nodiscard]] int64_t memory_limit() const override { return static_cast<int64_t>(state_.memory_max()); }
   [[nodiscard]] bool is_out_of_memory(session::Place place) const override {
-    return place < kSlotCount && state_.store.refuses_growth(static_cast<Slot>(place), state_.memory_max());
+    return place < kSlotCount && state_.store.memory.refuses_growth(static_cast<Slot>(place), state_.memory_max());
   }
   void settings_changed() override { state_.apply_settings(); }
-  void reset_stats() override { state_.store.reset_statistics(); }
+  void reset_stats() override {
+    if (engine::Database* database = state_.store.database()) database->reset_statistics();
+  }
   [[nodiscard]] const std::string* script_text(std::string_view sha1) override {
     return state_.scripts.catalogue().find_script(sha1).get();
   }

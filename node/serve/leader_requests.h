@@ -7,17 +7,13 @@
 // Thread-safety: none; one owner. The state and the clients are not owned and outlive it.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "base/time.h"
-#include "base/world/transport.h"
-#include "node/node_state.h"
-#include "session/clients.h"
+#include "node/member/node_state.h"
 #include "session/peer/coordinator_link.h"
 #include "session/sender/dispatcher.h"
 

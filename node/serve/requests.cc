@@ -68,25 +68,25 @@ std::optional<Wait> Requests::run(Request& request, const Wait* over) {
 
 // Over many slots a router gets an answer for those that are idle, and asks again for the others.
 bool Requests::is_busy(const Request& request) const {
-  if (request.slot != protocol::kNoSlot) return state_.store.is_busy(request.slot);
-  return request.is_direct() && state_.store.any_busy();
+  if (request.slot != protocol::kNoSlot) return state_.store.busy.contains(request.slot);
+  return request.is_direct() && state_.store.busy.any();
 }
 
 std::optional<Wait> Requests::wait_unless_running(const Request& request, HoldReason reason) {
   const bool running =
-      request.number != 0 && state_.store.answer_there(request.slot, request.sender, request.number, request.to);
+      request.number != 0 && state_.store.runs.answer_there(request.slot, request.sender, request.number, request.to);
   return running ? std::nullopt : std::optional(Wait{reason});
 }
 
 // Whether the numbered write has run before, or may have: then it is answered [run-once].
 bool Requests::has_run(const Request& request) {
   if (leader_->under_way() > 0 && leader_->answer_there(request)) return true;
-  const SenderLog::Verdict verdict = state_.store.answer_retry(request.slot, request.sender, request.number,
-                                                               protocol::sent_of(request.flags), request.to);
-  if (verdict == SenderLog::Verdict::fresh) return false;
-  if (verdict == SenderLog::Verdict::expired) request.door->send_back(request, ReplyStatus::expired);
+  const DeduplicationTable::Verdict verdict = state_.store.committer.answer_retry(
+      request.slot, request.sender, request.number, protocol::sent_of(request.flags), request.to);
+  if (verdict == DeduplicationTable::Verdict::fresh) return false;
+  if (verdict == DeduplicationTable::Verdict::expired) request.door->send_back(request, ReplyStatus::expired);
   // The answer to a blocking command may have been null. But its client began to wait at another head, or link, then.
-  if (request.waiter != 0 && request.command != nullptr) state_.store.wait_again(request);
+  if (request.waiter != 0 && request.command != nullptr) state_.store.blocking.wait_again(request);
   return true;
 }
 
@@ -133,7 +133,7 @@ std::optional<Wait> Requests::run_transaction(Request& request, bool in_turn) {
                                                    ? Result<protocol::Transaction>(protocol::Transaction())
                                                    : protocol::parse_transaction(request.payload, request.db);
   if (!parsed.ok()) {
-    state_.store.refuse(request, concat("ERR a peer forwarded no transaction: ", parsed.status().message()));
+    state_.store.committer.refuse(request, concat("ERR a peer forwarded no transaction: ", parsed.status().message()));
     return std::nullopt;
   }
   for (const protocol::QueuedCommand& queued : parsed->commands) {
@@ -162,7 +162,7 @@ void Requests::run_on_channels(const Request& request) {
   std::string reply;
   protocol::ReplyWriter writer(reply, request.resp);
   const Micros at = state_.owner.run_on_channels(*request.command, request.args, origin, writer);
-  if (at <= state_.now.mono) return state_.store.answer(request, 0, reply);
+  if (at <= state_.now.mono) return state_.store.committer.answer(request, 0, reply);
   state_.owner.answer_at(at, request.slot, request.to, std::move(reply));
 }
 
@@ -177,11 +177,11 @@ std::optional<Wait> Requests::read_slots(const Request& request, const Wait* ove
       if (protocol::contains(slots, slot)) wait.locks.emplace_back(slot, lock.id);
     });
     for (const protocol::SlotRange& range : slots) {
-      for (const auto& change : store.provisional().large(range)) wait.locks.push_back(change);
+      for (const auto& change : store.provisional->large(range)) wait.locks.push_back(change);
     }
     if (!wait.locks.empty()) return wait;
   }
-  store.execute_over(store.slice(store.idle_slots(std::move(slots)), request.command->id, request.db), request);
+  store.execute_over(store.slice(store.busy.idle_slots(std::move(slots)), request.command->id, request.db), request);
   return std::nullopt;
 }
 
@@ -340,7 +340,7 @@ void Requests::give_up(Request& request, std::string_view error) {
   request.now = state_.lease.wall(state_.now.mono);
   request.memory_max = state_.memory_max();
   if (request.number != 0 && (!wait_unless_running(request, HoldReason::busy) || has_run(request))) return;
-  state_.store.refuse(request, concat(request.command == nullptr ? protocol::errors::kExecAbort : "", error));
+  state_.store.committer.refuse(request, concat(request.command == nullptr ? protocol::errors::kExecAbort : "", error));
 }
 
 Micros Requests::next_tick() const {
@@ -376,7 +376,7 @@ bool Requests::execution_undone(const Destination& to, std::optional<Slot> slot)
 }
 
 std::vector<std::pair<Slot, Destination>> Requests::in_line() const {
-  std::vector<std::pair<Slot, Destination>> found = state_.store.suspended();
+  std::vector<std::pair<Slot, Destination>> found = state_.store.runs.suspended();
   for (const Parked& parked : parked_) {
     const bool for_script = parked.queue->second.front()->wait.reason == HoldReason::script;
     if (!for_script && parked.request.slot != protocol::kNoSlot)

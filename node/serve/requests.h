@@ -1,18 +1,14 @@
 // The one way by which requests reach the store, from routers (router_requests.h) and from direct clients
 // (direct_clients.h). A request runs at once, or is parked until what it waits for is over. Those of one sender and
-// slot run in the order in which they came ([client-order, long-command, key-queue]; docs/conversations.md,
-// "Requests").
+// slot run in the order in which they came ([client-order, long-command, key-queue]; docs/design/chains.md).
 //
 // Limits: kParkedBytesMax of parked requests, and kLargeBytesMax of those that are larger than that.
 //
 // Thread-safety: none; one owner. The state, the transaction leader and the doors are not owned.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
 #include <list>
 #include <map>
-#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -22,8 +18,8 @@
 #include <vector>
 
 #include "base/shared_bytes.h"
-#include "node/node_state.h"
-#include "node/serve/execution.h"
+#include "node/execution/execution.h"
+#include "node/member/node_state.h"
 #include "protocol/resp.h"
 #include "protocol/wire/messages.h"
 #include "protocol/wire/transaction_messages.h"
@@ -105,14 +101,14 @@ class Requests {
   // Call it before the first request.
   void use_leader(TransactionLeader& leader) { leader_ = &leader; }
 
-  // REQUIRES: the arity fits, and the command is one of Store::runs() or on channels.
+  // REQUIRES: the arity fits, and the command is one of Store::executes() or on channels.
   void submit(Request& request);
   // One try, without parking. `over`: what it has waited for last.
   [[nodiscard]] std::optional<Wait> run(Request& request, const Wait* over = nullptr);
   void run_on_channels(const Request& request);
 
   // Goes on with parked requests, up to a limit, and gives up those that are late. Call it once in a turn, behind
-  // Store::continue_runs().
+  // Runs::resume().
   void run_parked();
   [[nodiscard]] Micros next_tick() const;
   // Drops what is parked of a link, or with kNoConn of a client. REQUIRES: no request is being run.

@@ -1,8 +1,6 @@
 #include "node/serve/router_requests.h"
 
 #include <algorithm>
-#include <map>
-#include <utility>
 
 #include "base/text.h"
 #include "session/clients.h"
@@ -36,7 +34,7 @@ bool ascend(const std::vector<protocol::SlotRange>& slots) {
 // The error for a request that no router of this version sends.
 std::string malformed(const Request& request) {
   if (request.args.empty()) return "ERR a peer forwarded something that is not one request";
-  if (request.command != nullptr && Store::runs(request.command->id) && request.db < engine::kDatabaseCount) {
+  if (request.command != nullptr && Store::executes(request.command->id) && request.db < engine::kDatabaseCount) {
     return protocol::errors::wrong_arity(request.command->name);
   }
   return protocol::errors::unknown_command(request.args[0], request.args.data() + 1, request.args.size() - 1);
@@ -103,7 +101,7 @@ void RouterRequests::submit(const Sender& sender, const Parsed& parsed) {
   request.to = {sender.link, head.id, {}, state_.now.mono, false, is_replica_read(head), head.attempt};
   if (request.has(protocol::kRequestTransaction)) return requests_.submit(request);
   if (!parse(request, parsed.batched) ||
-      (!Store::runs(request.command->id) && request.command->routing != protocol::Routing::channel)) {
+      (!Store::executes(request.command->id) && request.command->routing != protocol::Routing::channel)) {
     return answer(sender.link, head.id, head.slot, ReplyStatus::done, protocol::error_reply(malformed(request)));
   }
   request.anywhere = true;
@@ -147,7 +145,7 @@ bool RouterRequests::may_read(const Request& request) const {
 std::optional<Wait> RouterRequests::after_try(Request& request, bool taken) {
   if (!taken) {
     send_back(request, ReplyStatus::misplaced);
-  } else if (request.waiter != 0 && state_.store.came_early()) {
+  } else if (request.waiter != 0 && state_.store.blocking.came_early()) {
     if (early_.empty()) give_up_early_at_ = state_.now.mono + kEarlyKeptFor;
     const KeyWaiters::Turn turn{request.slot, {request.to.link, request.waiter}};
     if (const auto earlier = early_.extract(turn)) early_bytes_ -= earlier.mapped().payload.size();
@@ -175,7 +173,7 @@ void RouterRequests::send_back(Slot slot, const Destination& to, ReplyStatus sta
 
 void RouterRequests::on_stop_waiting(ConnId link, std::string_view payload) {
   const auto said = decode<protocol::StopWaiting>(payload);
-  if (said && said->slot < kSlotCount) state_.store.stop_waiting({link, said->waiter}, said->slot);
+  if (said && said->slot < kSlotCount) state_.store.blocking.waiters().remove({link, said->waiter}, said->slot);
 }
 
 void RouterRequests::call(const std::vector<KeyWaiters::Turn>& turns) {
@@ -329,7 +327,7 @@ void RouterRequests::release_all(const Destination& to, std::span<const protocol
 // A router gives a request up after request-timeout-ms without a message. A long command is under way, and what came
 // behind it for the same slot is in line. So is what waits for locked keys.
 void RouterRequests::tell_who_waits() {
-  if (state_.now.mono < tell_at_ || (requests_.empty() && !state_.store.any_busy())) return;
+  if (state_.now.mono < tell_at_ || (requests_.empty() && !state_.store.busy.any())) return;
   const Micros interval = state_.request_timeout() / 3;
   tell_at_ = state_.now.mono + interval;
   for (const auto& [slot, to] : requests_.in_line()) {

@@ -1,12 +1,10 @@
 // The door for routers: their frames become requests for Requests, or are sent back; replies become frames
-// ([client-order, run-once]; docs/conversations.md, "Requests").
+// ([client-order, run-once]; docs/design/chains.md).
 //
 // Thread-safety: none; one owner. The state and the requests are not owned and outlive it.
 #pragma once
 
 #include <array>
-#include <cstddef>
-#include <cstdint>
 #include <map>
 #include <optional>
 #include <span>
@@ -14,16 +12,10 @@
 #include <string_view>
 #include <unordered_map>
 
-#include "base/ids.h"
 #include "base/metrics/latency.h"
 #include "base/time.h"
-#include "base/world/transport.h"
-#include "node/node_state.h"
-#include "node/serve/outbox.h"
 #include "node/serve/requests.h"
 #include "protocol/command/command.h"
-#include "protocol/resp.h"
-#include "protocol/wire/messages.h"
 #include "session/client/request_batch.h"
 
 namespace chainring::node {
@@ -59,7 +51,7 @@ class RouterRequests final : private Door, private AnswerSink {
   void remove_sender(ConnId link) {
     senders_.erase(link);
     requests_.forget(link);
-    state_.store.forget_waiters(link);
+    state_.store.blocking.waiters().forget_link(link);
   }
 
   // A `request` frame.

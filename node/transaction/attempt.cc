@@ -61,7 +61,7 @@ void Attempt::lock(Locking locking, const std::vector<std::string>& marks) {
   };
   // What is no mark of keys was made by the coordinators, who judge it.
   for (const std::string& mark : marks)
-    step_in(Store::slot_of_mark(mark).value_or(protocol::kLockPart)).args.push_back(mark);
+    step_in(Watches::slot_of_mark(mark).value_or(protocol::kLockPart)).args.push_back(mark);
   for (const auto& [slot, hashes] : known_.hashes) {
     static_cast<void>(reach(slot));  // nothing stays locked for a slot that is not served
     if (locking != Locking::marked) step_in(slot).hashes.assign(hashes.begin(), hashes.end());

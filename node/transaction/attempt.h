@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "node/node_state.h"
-#include "node/serve/paced_fiber.h"
+#include "node/execution/paced_fiber.h"
+#include "node/member/node_state.h"
 #include "node/transaction/messenger.h"
 #include "protocol/wire/transaction_messages.h"
 

@@ -7,7 +7,7 @@
 #include "base/bytes.h"
 #include "engine/keyspace/entry.h"
 #include "engine/script/host.h"
-#include "node/transaction/part_recorder.h"
+#include "node/store/parts.h"
 
 namespace chainring::node {
 namespace {
@@ -74,8 +74,6 @@ class PatternKeys final : public engine::ScriptHost {
   size_t bytes_ = 0;
 };
 
-uint64_t shown_name(uint64_t key_hash, uint8_t db) { return key_hash + db; }
-
 // Takes the ops on guests out, and names these.
 void separate_guests(std::string& ops, std::vector<std::string>& guests, engine::Pacer& pacer) {
   bool any = false;
@@ -121,7 +119,7 @@ bool Branch::fits(const ring::Table& table) const {
 void Branch::release(PacedFiber& fiber) {
   for (; !parts_.empty(); parts_.erase(parts_.begin())) {
     const Slot slot = parts_.begin()->first;
-    store_.provisional().end(slot, id_, fiber);
+    store_.provisional->end(slot, id_, fiber);
     store_.locks().release(slot, id_);
     fiber.pace(cost_of());
   }
@@ -202,7 +200,7 @@ protocol::StepResult Branch::run(const Step& step) {
   Part& part = parts_[step.slot];
   part.epoch = step.epoch;
   if (step.kind == Kind::walk) return walk(step, *parsed);
-  fiber_->wait_until([&] { return !store_.is_busy(step.slot); });
+  fiber_->wait_until([&] { return !store_.busy.contains(step.slot); });
   if (step.kind == Kind::lock || step.kind == Kind::lock_all) {
     lock_marked(step, part);
     return {};
@@ -226,7 +224,7 @@ void Branch::lock(const Step& step, std::span<const uint64_t> keys) {
     const AtExit leave([&] { locks.leave(step.slot, ticket); });
     uint64_t in_vain_at = locks.changes();  // hundreds may wait, and are asked often
     fiber_->wait_until([&] {
-      if (in_vain_at == locks.changes() || store_.is_busy(step.slot)) return false;
+      if (in_vain_at == locks.changes() || store_.busy.contains(step.slot)) return false;
       if (locks.may_go(step.slot, ticket)) return true;
       in_vain_at = locks.changes();
       return false;
@@ -242,12 +240,12 @@ void Branch::lock_marked(const Step& step, Part& part) {
   std::vector<uint64_t> keys = step.hashes;
   if (!marks.empty()) {
     part.used = true;
-    Store::add_watched_keys(marks, keys);
+    Watches::add_watched_keys(marks, keys);
   }
   if (step.kind == Kind::lock_all) keys.clear();
   lock(step, keys);
-  if (store_.unchanged(step.slot, marks, state_.lease.wall(state_.now.mono))) return;
-  PartRecorder recorder(store_, *fiber_, id_, results_.now);
+  if (store_.watches.unchanged(step.slot, marks, state_.lease.wall(state_.now.mono))) return;
+  PartRecorder recorder = store_.parts.recorder(*fiber_, id_, results_.now);
   recorder.rest_on(step.slot, keys);
   recorder.wait_for_commits();
   give_up(Verdict::changed);
@@ -260,19 +258,19 @@ void Branch::lock_named(const Step& step, const engine::ParsedStep& parsed, Part
   std::vector<std::string_view> own;
   for (const std::string_view key : parsed.keys) {
     hashes.push_back(store_.database()->hash_of(key));
-    if (step.db == engine::kGuestDatabase || store_.provisional().is_guest(step.slot, id_, key)) continue;
+    if (step.db == engine::kGuestDatabase || store_.provisional->is_guest(step.slot, id_, key)) continue;
     if (placement.would_move(key) || placement.slot_of(key) != step.slot) give_up(Verdict::moved);
     own.push_back(key);
   }
   if (!hashes.empty() || (parsed.command != nullptr && protocol::covers_keyspace(*parsed.command))) lock(step, hashes);
-  results_.now = no_earlier(store_.expired_by(step.slot), results_.now);
+  results_.now = no_earlier(store_.committer.expired_by(step.slot), results_.now);
   for (const std::string_view key : own) note_shown(step, key, part);
 }
 
 // [transaction-time]. Only the first sight of a key counts: later deadlines are the transaction's own.
 void Branch::note_shown(const Step& step, std::string_view key, Part& part) {
   const engine::Database& database = *store_.database();
-  if (!part.shown.insert(shown_name(database.hash_of(key), step.db)).second) return;
+  if (!part.shown.insert(hash_in_db(step.db, database.hash_of(key))).second) return;
   Millis deadline = database.deadline_of(step.slot, key, step.db);
   if (deadline <= results_.now) {
     engine::TextScratch scratch;
@@ -295,17 +293,21 @@ RequestContext Branch::request_in(Slot slot) const {
 bool Branch::has_room(const Step& step, const engine::ParsedStep& parsed, Part& part) {
   const bool grows = parsed.command == nullptr ? step.kind == Kind::write : parsed.command->has(protocol::kDenyOom);
   if (!grows || part.has_room || step.on_full == Step::OnFull::goes_on) return true;
-  part.has_room = store_.admits_growth(request_in(step.slot), step.args);
+  part.has_room = store_.memory.admits(request_in(step.slot), bytes_of(step.args));
   return part.has_room;
 }
 
 protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep& parsed, const Part& part) {
   const Slot slot = step.slot;
-  ProvisionalChanges& provisional = store_.provisional();
-  engine::Database& database = provisional.database();
+  ProvisionalChanges& provisional = *store_.provisional;
+  engine::Database& database = *store_.database();
   const uint64_t turn = state_.turn;
-  store_.begin_step(slot);
-  const AtExit free_slot([&] { store_.end_step(slot, state_.turn != turn); });
+  ASSERT(store_.chains().heads(slot, 0) && !store_.busy.contains(slot), "steps run at the head, one after the other");
+  store_.busy.set(slot, true);
+  const AtExit free_slot([&] {
+    store_.busy.set(slot, false);
+    if (state_.turn != turn) store_.locks().note_change();  // it was suspended, so others may wait
+  });
   ProvisionalChanges::Change& change = provisional.open(slot, id_, *fiber_);
   protocol::StepResult result;
   if (step.kind == Kind::dismiss) {
@@ -315,7 +317,7 @@ protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep&
   if (step.db == engine::kGuestDatabase) change.guests.emplace(step.args[0]);
 
   PatternKeys patterns(state_.scripts.catalogue(), [&](std::string_view key) {
-    return change.guests.contains(key) || part.shown.contains(shown_name(database.hash_of(key), step.db));
+    return change.guests.contains(key) || part.shown.contains(hash_in_db(step.db, database.hash_of(key)));
   });
   const protocol::SlotRange here[] = {{slot, slot}};
   std::string scratch;
@@ -341,8 +343,8 @@ protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep&
   const Status ran = engine::run_step(database, step, parsed, context, result.reply, ops);
   database.record(nullptr);
   if (!ran.ok()) give_up(Verdict::refused, ran.message());
-  if (parsed.command != nullptr) store_.uses().note(slot, parsed.command->id, 0, result.reply.size());
-  if (ops.noted(engine::Ops::kExpired)) store_.note_expiry(slot, context.now);
+  if (parsed.command != nullptr) store_.uses.note(slot, parsed.command->id, 0, result.reply.size());
+  if (ops.noted(engine::Ops::kExpired)) store_.committer.note_expiry(slot, context.now);
   result.lacking.assign(patterns.lacking.begin(), patterns.lacking.end());
   if (step.kind == Kind::rehearse) database.roll_back(undo);
   if (step.kind == Kind::rehearse || ops.empty()) return result;
@@ -364,20 +366,22 @@ protocol::StepResult Branch::walk(const Step& step, const engine::ParsedStep& pa
   std::vector<protocol::TransactionId> earlier;
   for (const TransactionLocks::Recorded& lock : locks.recorded(step.slot)) earlier.push_back(lock.id);
   fiber_->wait_until([&] {
-    return !store_.is_busy(step.slot) && std::none_of(earlier.begin(), earlier.end(),
-                                                      [&](const auto& id) { return locks.is_recorded(step.slot, id); });
+    return !store_.busy.contains(step.slot) && std::none_of(earlier.begin(), earlier.end(), [&](const auto& id) {
+      return locks.is_recorded(step.slot, id);
+    });
   });
   check_head(step.slot, step.epoch);
   const auto is_open = [&](Slot slot) {
-    return slot < kSlotCount && store_.chains().heads(slot, 0) && !store_.is_busy(slot) && locks.recorded(slot).empty();
+    return slot < kSlotCount && store_.chains().heads(slot, 0) && !store_.busy.contains(slot) &&
+           locks.recorded(slot).empty();
   };
   protocol::SlotRange slots{step.slot, step.slot};
   while (slots.last < step.last && is_open(slots.last + 1)) ++slots.last;
-  engine::Database& database = store_.provisional().database();
+  engine::Database& database = *store_.database();
   const bool names_all = parsed.command->id == protocol::CommandId::keys;
   if (names_all) slots = database.first_slots({&slots, 1}, step.db, kWalkedKeysMax).front();
 
-  store_.provisional().hide(slots, &id_);
+  store_.provisional->hide(slots, &id_);
   engine::ExecContext context;
   context.now = results_.now;
   context.random = &state_.random;
@@ -388,7 +392,7 @@ protocol::StepResult Branch::walk(const Step& step, const engine::ParsedStep& pa
   const Status ran = engine::run_step(database, step, parsed, context, result.reply, ops);
   ASSERT(ran.ok() && ops.empty(), "a walk only reads");
 
-  PartRecorder recorder(store_, *fiber_, id_, results_.now);
+  PartRecorder recorder = store_.parts.recorder(*fiber_, id_, results_.now);
   for (Slot slot = slots.first; slot <= slots.last; ++slot) recorder.rest_on(slot, {});
   fiber_->pace(slots.last - slots.first + (names_all ? database.counts(context.slots, step.db).keys : 0));
   recorder.wait_for_commits();
@@ -403,14 +407,14 @@ void Branch::prepare(std::string_view payload) {
   const auto prepare = decode<protocol::Prepare>(payload);
   if (!prepare || prepare->before != steps_) give_up(Verdict::moved);
   protocol::Vote vote{id_};
-  PartRecorder recorder(store_, *fiber_, id_, results_.now);
+  PartRecorder recorder = store_.parts.recorder(*fiber_, id_, results_.now);
   for (auto at = parts_.begin(); at != parts_.end();) {
     const auto& [slot, part] = *at;
     fiber_->pace(cost_of());
-    std::vector<std::string> ops = store_.provisional().end(slot, id_, *fiber_);
+    std::vector<std::string> ops = store_.provisional->end(slot, id_, *fiber_);
     check_head(slot, part.epoch);
     std::vector<uint64_t> keys = store_.locks().claimed(slot, id_);
-    const bool stays_claimed = prepare->records && slot == id_.home && !store_.needs_pieces(ops);
+    const bool stays_claimed = prepare->records && slot == id_.home && !store_.parts.needs_pieces(ops);
     if (part.used && prepare->records && !stays_claimed) {
       recorder.note(slot, std::move(keys), ops);
       vote.recorded.push_back(slot);

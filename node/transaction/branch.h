@@ -8,13 +8,11 @@
 #include <boost/unordered/unordered_flat_set.hpp>
 #include <deque>
 #include <map>
-#include <optional>
 #include <string>
-#include <vector>
 
 #include "engine/step.h"
-#include "node/node_state.h"
-#include "node/serve/paced_fiber.h"
+#include "node/execution/paced_fiber.h"
+#include "node/member/node_state.h"
 #include "node/transaction/messenger.h"
 #include "protocol/wire/transaction_messages.h"
 

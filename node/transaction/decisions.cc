@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "node/transaction/slot_notes.h"
+#include "node/keys/slot_notes.h"
 
 namespace chainring::node {
 namespace {
@@ -15,8 +15,8 @@ constexpr Micros kTellAgain = 50 * kMicrosPerMilli;
 }  // namespace
 
 bool Decisions::is_committed(const TransactionId& id) const {
-  const auto kept = state_.store.decisions().find(id.home);
-  return kept != state_.store.decisions().end() &&
+  const auto kept = state_.store.parts.decisions().find(id.home);
+  return kept != state_.store.parts.decisions().end() &&
          std::any_of(kept->second.begin(), kept->second.end(), [&](const Decision& one) { return one.id == id; });
 }
 
@@ -31,21 +31,21 @@ void Decisions::on_finished(const protocol::Finished& finished) {
   if (!state_.serving() || !state_.store.chains().heads(home, 0) || !is_committed(finished.id)) return;
   std::string ops;
   remove_note(ops, decision_note_name(finished.id));
-  state_.store.change(home, state_.lease.wall(state_.now.mono), ops);
+  state_.store.parts.change(home, state_.lease.wall(state_.now.mono), ops);
 }
 
 // [presumed-abort]: what home's head does not know was not committed, and never will be.
 void Decisions::on_ask(ConnId via, const protocol::AskOutcome& ask) {
   const Slot home = ask.id.home;
   if (home >= kSlotCount || !state_.serving() || !state_.store.chains().heads(home, ask.id.epoch)) return;
-  if (!state_.store.is_noting(ask.id)) send(via, {ask.id, ask.slots, is_committed(ask.id)});
+  if (!state_.store.runs.is_noting(ask.id)) send(via, {ask.id, ask.slots, is_committed(ask.id)});
 }
 
 // [decision-record]: nobody hears of a decision before it is committed.
 void Decisions::send(ConnId link, const protocol::Outcome& outcome) {
   const Slot home = outcome.id.home;
-  state_.store.send_when(home, state_.store.chains().rests_on(home, {}),
-                         Destination::of_message(link, protocol::FrameType::outcome), encode(outcome));
+  state_.store.committer.send_when(home, state_.store.chains().rests_on(home, {}),
+                                   Destination::of_message(link, protocol::FrameType::outcome), encode(outcome));
 }
 
 void Decisions::tell(const TransactionId& id, Told& told) {
@@ -58,8 +58,8 @@ void Decisions::tell(const TransactionId& id, Told& told) {
 }
 
 void Decisions::adopt(Slot home) {
-  const auto kept = state_.store.decisions().find(home);
-  if (kept == state_.store.decisions().end() || !state_.store.chains().heads(home, 0)) return;
+  const auto kept = state_.store.parts.decisions().find(home);
+  if (kept == state_.store.parts.decisions().end() || !state_.store.chains().heads(home, 0)) return;
   for (const Decision& decision : kept->second) {
     const auto [told, is_new] = told_.try_emplace(decision.id);
     if (!is_new) continue;
@@ -69,22 +69,22 @@ void Decisions::adopt(Slot home) {
 }
 
 void Decisions::work() {
-  for (const Slot home : state_.store.take_decided()) adopt(home);
+  for (const Slot home : state_.store.parts.take_decided()) adopt(home);
   if (state_.now.mono < check_at_) return;
   check_at_ = state_.now.mono + kTellAgain / 2;
   std::erase_if(told_, [this](const auto& told) {
     return !state_.store.chains().heads(told.first.home, 0) || !is_committed(told.first);
   });
   if (!state_.serving()) return;
-  for (const auto& [home, decisions] : state_.store.decisions()) adopt(home);
+  for (const auto& [home, decisions] : state_.store.parts.decisions()) adopt(home);
   for (auto& [id, told] : told_) {
     if (told.again_at <= state_.now.mono) tell(id, told);
   }
 }
 
 Micros Decisions::next_tick() const {
-  if (state_.store.any_decided()) return state_.now.mono;
-  return state_.store.decisions().empty() ? kNever : check_at_;
+  if (state_.store.parts.any_decided()) return state_.now.mono;
+  return state_.store.parts.decisions().empty() ? kNever : check_at_;
 }
 
 }  // namespace chainring::node

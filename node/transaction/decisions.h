@@ -7,7 +7,7 @@
 #include <map>
 #include <set>
 
-#include "node/node_state.h"
+#include "node/member/node_state.h"
 #include "node/transaction/messenger.h"
 #include "protocol/wire/transaction_messages.h"
 

@@ -3,9 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "base/text.h"
-#include "node/transaction/slot_notes.h"
+#include "engine/paced_copy.h"
 #include "protocol/reply.h"
 #include "protocol/wire/runs.h"
 
@@ -59,7 +58,7 @@ void TransactionLeader::start_attempt(Running& running) {
     running_.erase(running.number);
     return state_.owner.undone(home, to, std::nullopt);
   }
-  if (attempts_.size() >= kAttemptsMax || state_.store.is_crowded()) {
+  if (attempts_.size() >= kAttemptsMax || state_.store.runs.is_crowded()) {
     crowded_ = true;
     work_at_ = std::min(work_at_, state_.now.mono + kPause);
     return;
@@ -122,14 +121,11 @@ void TransactionLeader::execute(Running& running) {
     replies.push_back(start(running, command));
   running.attempt->vote();
   running.reply = running.single ? std::string() : concat('*', replies.size(), "\r\n");
-  running.reply.reserve(running.reply.size() +
-                        std::min<size_t>(running.attempt->result_bytes(), protocol::kReplyBytesMax));
+  const auto give_way = [&] { running.attempt->fiber().pace(cost_of(engine::kBytesPerPace)); };
+  const size_t bytes = std::min<size_t>(running.attempt->result_bytes(), protocol::kReplyBytesMax);
+  engine::reserve_in_parts(running.reply, bytes, give_way);
   for (const DeferredReply& reply : replies) {
-    const std::string one = reply();
-    for (size_t at = 0; at < one.size(); at += kStepPieceBytes) {
-      if (at > 0) running.attempt->fiber().pace(cost_of(kStepPieceBytes));
-      running.reply.append(one, at, kStepPieceBytes);
-    }
+    engine::append_in_parts(running.reply, reply(), give_way);
     if (running.reply.size() <= protocol::kReplyBytesMax) continue;
     running.attempt->give_up({Verdict::refused, std::string(protocol::errors::kReplyTooLong)});
   }
@@ -160,22 +156,22 @@ void TransactionLeader::conclude(Running& running) {
   const Attempt& attempt = *running.attempt;
   if (attempt.failure()) return fail(running, Attempt::Failure(*attempt.failure()));
   const TransactionId id = attempt.id();
-  const Chains& chains = state_.store.chains();
-  const bool leads = state_.serving() && chains.heads(id.home, 0) && chains.epoch(id.home) == id.epoch;
+  const bool leads = state_.serving() && state_.store.chains().heads_under(id.home, id.epoch);
   const std::string* const own = participant_.own_ops(id);
   if (!leads || (attempt.records() && attempt.uses(kNoConn) && own == nullptr)) return fail(running, {Verdict::moved});
   if (running.given_up) return refuse(running, protocol::errors::kOutcomeUnknown);
 
-  if (running.scripts != nullptr) state_.store.tell_calls(running.requested, *running.scripts);
+  if (running.scripts != nullptr)
+    state_.store.committer.tell_calls(running.requested, *running.scripts, state_.table.placement());
   const bool commits = attempt.records() && (!attempt.recorded().empty() || (own != nullptr && !own->empty()));
   if (commits) {
     running.requested.now = attempt.now();
-    state_.store.decide(running.requested, {id, attempt.recorded()}, own != nullptr ? *own : std::string_view(),
-                        std::move(running.reply));
+    state_.store.parts.decide(running.requested, {id, attempt.recorded()}, own != nullptr ? *own : std::string_view(),
+                              std::move(running.reply));
     participant_.end(id);
     ++counts_.committed;
   } else {
-    state_.store.answer(running.requested, 0, std::move(running.reply));
+    state_.store.committer.answer(running.requested, 0, std::move(running.reply));
   }
   end_attempt(running, commits);
   running_.erase(running.number);
@@ -198,7 +194,7 @@ void TransactionLeader::fail(Running& running, const Attempt::Failure& failure) 
   if (failure.verdict == Verdict::changed) {
     std::string null;
     protocol::ReplyWriter(null, running.requested.resp).null_array();
-    state_.store.answer(running.requested, 0, null);
+    state_.store.committer.answer(running.requested, 0, null);
     running_.erase(running.number);
     return;
   }
@@ -219,7 +215,7 @@ void TransactionLeader::refuse(Running& running, std::string_view error) {
     text = concat(protocol::errors::kExecAbort, error);
   }
   end_attempt(running);
-  state_.store.refuse(running.requested, text);
+  state_.store.committer.refuse(running.requested, text);
   running_.erase(running.number);
 }
 

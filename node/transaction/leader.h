@@ -1,6 +1,6 @@
-// Leads the transactions over several slots whose home this node heads (docs/conversations.md; [all-or-nothing]). Each
-// runs on a fiber. Its commands run as steps at the heads of their keys, and a two-phase commit ends it, whose decision
-// is a record of home.
+// Leads the transactions over several slots whose home this node heads (docs/design/transactions.md; [all-or-nothing]).
+// Each runs on a fiber. Its commands run as steps at the heads of their keys, and a two-phase commit ends it, whose
+// decision is a record of home.
 //
 // A transaction is attempted until it is decided or answered. When a key is locked, the next attempt locks all keys
 // that are known by then in order, and waits in line. When a slot has moved, or a link has closed, it begins again,
@@ -19,14 +19,10 @@
 #include <vector>
 
 #include "base/shared_bytes.h"
-#include "node/node_state.h"
-#include "node/serve/execution.h"
+#include "node/execution/execution.h"
 #include "node/transaction/attempt.h"
-#include "node/transaction/messenger.h"
 #include "node/transaction/participant.h"
 #include "node/transaction/spanning_script.h"
-#include "node/transaction/tasks.h"
-#include "protocol/wire/transaction.h"
 
 namespace chainring::node {
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "node/transaction/part_recorder.h"
+#include "node/store/parts.h"
 
 namespace chainring::node {
 
@@ -67,7 +67,7 @@ void Participant::on_outcome(ConnId via, const protocol::Outcome& outcome) {
 }
 
 void Participant::carry_out(PacedFiber& fiber, ConnId via, const protocol::Outcome& outcome) {
-  PartRecorder recorder(state_.store, fiber, outcome.id, state_.lease.wall(state_.now.mono));
+  PartRecorder recorder = state_.store.parts.recorder(fiber, outcome.id, state_.lease.wall(state_.now.mono));
   protocol::Finished finished{outcome.id, {}};
   for (const Slot slot : outcome.slots) {
     if (slot >= kSlotCount || !state_.serving() || !state_.store.chains().heads(slot, 0)) continue;
@@ -95,7 +95,7 @@ void Participant::link_closed(ConnId link) {
 void Participant::follow_table(bool all) {
   fail_if([&](const Branch& branch) { return all || !branch.fits(state_.table); });
   if (state_.store.database() == nullptr) return;
-  state_.store.provisional().discard_if(
+  state_.store.provisional->discard_if(
       [&](Slot slot) { return all || !is_settled(state_.table, slot, state_.store.chains().epoch(slot)); });
 }
 

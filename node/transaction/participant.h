@@ -1,4 +1,4 @@
-// This node as a participant of transactions over several slots (docs/conversations.md).
+// This node as a participant of transactions over several slots (docs/design/transactions.md).
 //
 // Before its vote an attempt is a Branch in memory, which ends with the link by which it came. Then its parts are
 // records, and only home's outcome ends them [durable-vote].
@@ -13,11 +13,8 @@
 #include <string_view>
 #include <vector>
 
-#include "node/node_state.h"
 #include "node/transaction/branch.h"
-#include "node/transaction/messenger.h"
 #include "node/transaction/tasks.h"
-#include "protocol/wire/transaction_messages.h"
 
 namespace chainring::node {
 

@@ -1,6 +1,5 @@
 #include "node/transaction/plans.h"
 
-#include <algorithm>
 #include <map>
 #include <utility>
 
@@ -69,23 +68,17 @@ DeferredReply set_if_all_absent(const PlannedCommand& command) {
 }
 
 // The same command for one of its keys alone.
-protocol::Step for_one_key(const PlannedCommand& command, Kind kind, const PlannedCommand::Key& key) {
-  const auto before = command.args.first(command.keys.front().position);
-  auto behind = command.args.subspan(command.keys.back().position + 1);
-  Args args(before.begin(), before.end());
-  if (command.spec.search.kind == protocol::KeySearch::Kind::count) args.back() = "1";
-  if (command.spec.search.kind == protocol::KeySearch::Kind::streams)
-    behind = behind.subspan(key.position - before.size(), 1);
-  args.push_back(key.name);
-  args.insert(args.end(), behind.begin(), behind.end());
-  return command.step(kind, key.slot, std::move(args));
+protocol::Step step_on_key(const PlannedCommand& command, Kind kind, const PlannedCommand::Key& key) {
+  protocol::BlockingCall call{.first_key = command.keys.front().position, .keys = command.keys.size()};
+  if (command.spec.search.kind == protocol::KeySearch::Kind::streams) call.takes = protocol::BlockingCall::Takes::all;
+  return command.step(kind, key.slot, args_for_some_keys(call, command.args, key.position - call.first_key, 1, "1"));
 }
 
 // XREAD and XREADGROUP: the first error, or one array or map of what the streams have.
 std::string read_streams(const PlannedCommand& command, Kind kind) {
   std::vector<Attempt::Ticket> tickets;
   for (const PlannedCommand::Key& key : command.keys)
-    tickets.push_back(command.attempt.send(for_one_key(command, kind, key)));
+    tickets.push_back(command.attempt.send(step_on_key(command, kind, key)));
   std::vector<std::string> found;
   std::string null, error;
   for (const Attempt::Ticket ticket : tickets) {
@@ -111,7 +104,7 @@ std::string run_at_first(const PlannedCommand& command) {
   if (command.keys.back().position + 1 == command.args.size()) return command.syntax_error();  // which end?
   std::string reply;
   for (const PlannedCommand::Key& key : command.keys) {
-    reply = command.attempt.call(for_one_key(command, Kind::run, key)).reply;
+    reply = command.attempt.call(step_on_key(command, Kind::run, key)).reply;
     if (!protocol::is_null_reply(reply)) break;
   }
   return reply;

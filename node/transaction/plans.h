@@ -11,7 +11,6 @@
 #include <string_view>
 #include <vector>
 
-#include "node/node_state.h"
 #include "node/transaction/attempt.h"
 #include "protocol/command/command.h"
 

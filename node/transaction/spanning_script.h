@@ -6,8 +6,7 @@
 #include <string>
 
 #include "base/random.h"
-#include "engine/script/host.h"
-#include "node/serve/script_calls.h"
+#include "node/execution/script_calls.h"
 #include "node/transaction/plans.h"
 #include "protocol/wire/transaction.h"
 
@@ -31,7 +30,7 @@ class SpanningScript final : public ScriptCalls, private engine::ScriptExecutor 
     reply.clear();
     protocol::ReplyWriter writer(reply, resp);
     engine::Ops ops;
-    state_.store.provisional().database().execute(*command.spec, command.args, context, writer, ops);
+    state_.store.database()->execute(*command.spec, command.args, context, writer, ops);
     ASSERT(ops.empty(), "all that the script changes, it changes by steps");
   }
 
@@ -41,7 +40,7 @@ class SpanningScript final : public ScriptCalls, private engine::ScriptExecutor 
   [[nodiscard]] const engine::Catalogue& catalogue() const override { return state_.scripts.catalogue(); }
   [[nodiscard]] Status admit(std::string_view /*key*/, uint8_t /*db*/) override { return {}; }
   [[nodiscard]] bool out_of_memory() const override {
-    return state_.store.refuses_growth(attempt_.id().home, state_.memory_max());
+    return state_.store.memory.refuses_growth(attempt_.id().home, state_.memory_max());
   }
   [[nodiscard]] engine::ScriptExecutor* executor() override { return this; }
 

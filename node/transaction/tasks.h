@@ -3,13 +3,12 @@
 // Pure. Thread-safety: none; one owner. Limits: those who start tasks bound their number.
 #pragma once
 
-#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
 #include <vector>
 
-#include "node/serve/paced_fiber.h"
+#include "node/execution/paced_fiber.h"
 
 namespace chainring::node {
 

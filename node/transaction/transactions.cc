@@ -81,7 +81,7 @@ void Transactions::follow_table() {
 
 void Transactions::work() {
   if (!state_.table.has_ranges()) return;
-  state_.store.set_leased(state_.serving());
+  state_.store.parts.set_leased(state_.serving());
   size_t budget = kTransactionElementsPerTurn;
   for (bool more = true; more && budget > 0;) {
     for (; !to_self_.empty(); to_self_.pop_front()) on_frame(kNoConn, to_self_.front().type, to_self_.front().payload);
@@ -98,16 +98,16 @@ void Transactions::work() {
 void Transactions::limit_memory() {
   const auto most = static_cast<uint64_t>(state_.settings.number(Setting::maxmemory_transactions));
   const uint64_t used = memory_bytes();
-  state_.store.set_crowded(used > most / 4 * 3);
+  state_.store.runs.set_crowded(used > most / 4 * 3);
   participant_.set_full(used > most);
-  if (used <= most || participant_.frees_memory() || state_.store.frees_memory()) return;
+  if (used <= most || participant_.frees_memory() || state_.store.runs.frees_memory()) return;
   std::vector<MemoryHolder> holders;
-  state_.store.list_holders(holders);
+  state_.store.runs.list_holders(holders);
   leader_.list_holders(holders);
   participant_.list_holders(holders);
   if (holders.empty()) return;
   if (holders.size() == 1) {
-    state_.store.count_too_large();
+    state_.store.memory.count_too_large();
     return holders.front().give_up(kNeedsTooMuch);
   }
   ++yielded_for_memory_;

@@ -10,16 +10,9 @@
 #include <string>
 #include <string_view>
 
-#include "base/ids.h"
-#include "base/time.h"
-#include "base/world/transport.h"
-#include "node/member_links.h"
-#include "node/node_state.h"
-#include "node/serve/execution.h"
+#include "node/member/member_links.h"
 #include "node/transaction/decisions.h"
 #include "node/transaction/leader.h"
-#include "node/transaction/messenger.h"
-#include "node/transaction/participant.h"
 #include "protocol/wire/frame.h"
 
 namespace chainring::node {

@@ -1,5 +1,4 @@
 // Plans for commands that need a value in another slot than its own. Values go in pieces, by way of home.
-#include <algorithm>
 #include <deque>
 #include <map>
 #include <optional>
@@ -76,7 +75,7 @@ void transfer(const PlannedCommand& command, const std::vector<Transfer>& transf
 }
 
 void tell_event(const PlannedCommand& command, std::string_view name, const Location& at) {
-  engine::Audience* const audience = command.state.store.audience();
+  engine::Audience* const audience = command.state.store.committer.audience();
   if (audience == nullptr || at.slot == protocol::kLockPart) return;
   engine::tell_event(audience->events(), {kGenericEvent, name, at.db, at.key}, [&](auto channel, auto message) {
     if (audience->listeners(channel, false) == 0) return;

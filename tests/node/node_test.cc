@@ -174,7 +174,7 @@ TEST_CASE("Node: a write that may have run is not run again when its sender was 
   const Increments increment{scene};
   ConnId router = scene.router();
   CHECK(increment(router, 1, true) == Said{"1 0 1 :1\r\n"});  // it had never come
-  for (size_t i = 0; i < node::SenderLog::kSendersMax; ++i) increment(scene.router(0x10 + i), 1, false);
+  for (size_t i = 0; i < node::DeduplicationTable::kSendersMax; ++i) increment(scene.router(0x10 + i), 1, false);
   router = scene.router();
   CHECK(increment(router, 1, true) == Said{"1 3 1 "});
   CHECK(increment(router, 2, false) == Said{"1 0 1 :66\r\n"});
@@ -185,12 +185,12 @@ TEST_CASE("Node: a write that may have run is not run again when its sender was 
 TEST_CASE("Node: senders of which nothing was heard for long stand in nobody's way, and take no room",
           "[memory-backpressure][run-once]") {
   Scene scene;
-  scene.serve({kSelf}, 2 * node::SenderLog::kSenderSilence);
+  scene.serve({kSelf}, 2 * node::DeduplicationTable::kSenderSilence);
   const Increments increment{scene};
-  for (size_t i = 0; i <= node::SenderLog::kSendersMax; ++i) increment(scene.router(0x10 + i), 1, false);
+  for (size_t i = 0; i <= node::DeduplicationTable::kSendersMax; ++i) increment(scene.router(0x10 + i), 1, false);
   CHECK(increment(scene.router(), 1, true) == Said{"1 3 1 "});  // it may be one that was forgotten
   const size_t full = scene.node.store().chains().remembered_bytes();
-  scene.advance(node::SenderLog::kSenderSilence);
+  scene.advance(node::DeduplicationTable::kSenderSilence);
   CHECK(increment(scene.router(), 1, true) == Said{"1 0 1 :66\r\n"});
   for (int i = 0; i < 300; ++i) scene.advance(kSecond / 10);
   CHECK(scene.node.store().chains().remembered_bytes() < full / 10);
@@ -457,10 +457,10 @@ TEST_CASE("Node: replies that wait are bounded, also those to one batch of reque
   scene.ask(router, 1, {"SETRANGE", "big", concat(kValueBytes - 1), "x"}, 1);  // one short record
   get_big(scene, router, 2, 22);
   CHECK_FALSE(scene.net.reading(router));
-  CHECK(scene.node.store().held() == 8);  // the one that passes the bound of 64 MiB is the last
-  CHECK(scene.node.store().memory_bytes() > 9 * kValueBytes);
+  CHECK(scene.node.store().committer.outbox().count() == 8);  // the one that passes the bound of 64 MiB is the last
+  CHECK(scene.node.store().memory.used_bytes() > 9 * kValueBytes);
   scene.acknowledge(successor, protocol::slot_of("big"), 1);
-  CHECK(scene.node.store().held_bytes() == 0);
+  CHECK(scene.node.store().committer.outbox().bytes() == 0);
   size_t answered = 0;
   for (int turns = 0; turns < 30 && answered < 21; ++turns) {
     answered += scene.replies(router).size();
@@ -474,11 +474,11 @@ TEST_CASE("Node: what retries need counts against maxmemory", "[memory-backpress
   const ConnId router = scene.router();
   scene.serve({kSelf});
   scene.ask(router, 1, {"SET", "a", std::string(10'000, 'x')}, 1);
-  const uint64_t before = scene.node.store().memory_bytes();
+  const uint64_t before = scene.node.store().memory.used_bytes();
   scene.ask(router, 2, {"GETEX", "a", "EX", "100"}, 2, 1, 2);
-  CHECK(scene.node.store().memory_bytes() > before + 10'000);
+  CHECK(scene.node.store().memory.used_bytes() > before + 10'000);
   const ConnId client = scene.client();
-  CHECK(scene.say(client, "INFO memory").find(concat("used_memory:", scene.node.store().memory_bytes())) !=
+  CHECK(scene.say(client, "INFO memory").find(concat("used_memory:", scene.node.store().memory.used_bytes())) !=
         std::string::npos);
   CHECK(scene.say(client, concat("CONFIG SET maxmemory ", before + 5'000)) == "+OK\r\n");
   CHECK(scene.say(client, "SET a 1").starts_with("-OOM "));
@@ -636,7 +636,7 @@ TEST_CASE("Node: a write whose reply was too long to be kept is not run again, a
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf});
-  const std::string value(node::SenderLog::kRepliesBytesMax + 1, 'v');
+  const std::string value(node::DeduplicationTable::kRepliesBytesMax + 1, 'v');
   scene.ask(router, 1, {"SET", "k", value}, 1);
   scene.ask(router, 2, {"SET", "k", "2", "GET"}, 2);
   CHECK(scene.replies(router).back().size() > value.size());

@@ -1,0 +1,139 @@
+// What a slot remembers of the writes that routers and other numbered senders have sent, so that a write that is sent
+// twice runs once [run-once].
+//
+// The table is part of the slot's replicated state. Every member of the chain records the writes that changed
+// something; the head also notes those that changed nothing. Each member forgets senders by its own clock, so two
+// members may remember different ones. A member that has forgotten a sender either refuses the sender's repeated
+// writes, or the sender has been silent for so long that it does not repeat a write any more. So nothing runs twice,
+// whichever member is the head. Times are of the member's monotonic clock and never go back from call to call.
+// Thread-safety: none; one owner. Ownership: owns the replies.
+#pragma once
+
+#include <string_view>
+#include <vector>
+
+#include "base/time.h"
+#include "engine/table/hash_table.h"
+#include "node/deduplication/answer_queue.h"
+#include "protocol/wire/chain_messages.h"
+#include "protocol/wire/messages.h"
+
+namespace chainring::node {
+
+class DeduplicationTable {
+ public:
+  // A sender that has written nothing to the slot for so long is dropped, as if it had never written: routers come and
+  // go, and nobody reports their end. By then its writes are answered or given up (request-timeout-ms), and a write
+  // that was on its way for so long is refused (AcceptedLinks::is_stale). So none of them comes again.
+  // docs/guarantees.md names the assumption.
+  static constexpr Micros kSenderSilence = 600 * kMicrosPerSecond;
+  // Senders of one slot. The sender that has been silent for the longest time is forgotten first. Each takes some 110
+  // bytes: 115 MB when so many write to every slot within kSenderSilence. With more senders, a write whose answer was
+  // lost may be answered by "outcome unknown" when it is sent again.
+  static constexpr size_t kSendersMax = 64;
+  // Answers to one sender in one slot. Older writes are refused when they are sent again, never run again.
+  static constexpr size_t kAnswersMax = 16384;
+  // Replies to one sender. A longer reply is not kept, and the oldest ones make room for later ones. The table still
+  // knows that their writes have run, and refuses them when they are sent again. With this limit the table of a slot
+  // fits one frame.
+  static constexpr size_t kRepliesBytesMax = size_t{1} << 20;
+
+  using Sent = protocol::Sent;
+  enum class Verdict {
+    fresh,    // not known: run it
+    known,    // it has run, and its answer is there
+    expired,  // its sender said that it was answered, or it may have run and the answer is not kept: refuse it
+  };
+  struct Found {
+    Verdict verdict;
+    const Answer* answer;  // for `known`; valid until the next change
+  };
+
+  [[nodiscard]] Found find(Incarnation sender, uint64_t number, Sent sent, Micros now) const;
+
+  // The part of a reply that is remembered: all of it, or nothing when it is too long.
+  [[nodiscard]] static std::string_view kept(std::string_view reply) {
+    return reply.size() <= kRepliesBytesMax ? reply : std::string_view();
+  }
+
+  // Remembers the answer to a write that is part of a record. Forgets the sender's answers below `answered_below`. With
+  // an empty reply the write is refused when it is sent again. REQUIRES: sender != 0, number != 0. When the sender is
+  // not known: no write with a greater number has run that may be sent again.
+  void record(Incarnation sender, uint64_t number, uint64_t answered_below, Sequence sequence, std::string_view reply,
+              Micros now);
+
+  // Remembers the answer to a write that ran here and changed nothing, so that it has no record of its own. The answer
+  // depends on the record `sequence`. It is sent with the sender's next record (take_unrecorded). Otherwise the next
+  // head could know a later write of a client, and run this earlier one after it. REQUIRES: as for record().
+  void note(Incarnation sender, uint64_t number, uint64_t answered_below, Sequence sequence, std::string_view reply,
+            Micros now);
+  // Returns the noted answers to the sender from `answered_below` on. From now on they count as recorded. Lifetime:
+  // until the next change.
+  [[nodiscard]] std::vector<protocol::EarlierAnswer> take_unrecorded(Incarnation sender, uint64_t answered_below,
+                                                                     Micros now);
+
+  // Whether the reply to this write is in memory, even if its sender is silent.
+  [[nodiscard]] bool keeps_reply(Incarnation sender, uint64_t number) const;
+  // Forgets the reply to this write. The write is refused from now on when it is sent again.
+  void forget_reply(Incarnation sender, uint64_t number);
+
+  // Frees the memory of senders that have been silent for kSenderSilence. The other calls ignore them already.
+  void drop_silent(Micros now);
+
+  // The recorded answers, to be sent with a copy of the slot, and the table made from them. Answers that were only
+  // noted are not copied. The clocks of two members have nothing in common, so times are sent as durations.
+  [[nodiscard]] std::vector<protocol::SenderRecord> records(Micros now) const;
+  void restore(const std::vector<protocol::SenderRecord>& records, Micros forgotten_for, Micros now);
+  // For how much longer a sender that is not known may still repeat a write. It is 0 unless the table had to forget a
+  // sender that had written within kSenderSilence.
+  [[nodiscard]] Micros forgotten_for(Micros now) const { return now < forgotten_until_ ? forgotten_until_ - now : 0; }
+
+  // For checkers: whether this table, at `now`, settles every write to which `other` has a recorded answer at
+  // `others_now` of its own clock. Senders that have been silent at `other` for half of kSenderSilence do not count:
+  // members read their clocks when they apply a record, so one member may drop such a sender before the other.
+  [[nodiscard]] bool covers(const DeduplicationTable& other, Micros now, Micros others_now) const;
+
+  // Loads the first sender, who is the only one as a rule.
+  void load_ahead() const {
+    if (senders_.empty()) return;
+    engine::load_ahead(senders_.data());
+    engine::load_ahead(reinterpret_cast<const char*>(senders_.data() + 1) - 1);
+  }
+
+  void clear() { *this = DeduplicationTable(); }
+  [[nodiscard]] size_t senders() const { return senders_.size(); }
+  // The memory that it has allocated; 0 when it is empty.
+  [[nodiscard]] size_t bytes() const { return bytes_; }
+
+ private:
+  struct Sender {
+    Incarnation id = 0;
+    uint64_t answered_below = 0;
+    Micros wrote_at = 0;     // last
+    Micros recorded_at = 0;  // when its last record was applied; at least kSenderSilence ago when there was none
+    AnswerQueue answers;
+    uint32_t unrecorded = 0;                               // answers
+    uint32_t reply_bytes = 0;                              // of all answers
+    uint64_t kept_from = 0;                                // answers below this number have no reply any more
+    [[nodiscard]] size_t place_of(uint64_t number) const;  // the index of the first answer whose number is not below
+    [[nodiscard]] size_t bytes() const { return sizeof(Sender) + answers.allocated_bytes() + reply_bytes; }
+    void insert(Answer answer);
+    void forget_oldest();
+    void drop_oldest_replies();
+    void drop_reply(size_t place);
+  };
+  [[nodiscard]] static bool is_silent(const Sender& sender, Micros now) {
+    return now - sender.wrote_at >= kSenderSilence;
+  }
+  void add(Incarnation sender, uint64_t answered_below, Answer answer, Micros now);
+  Sender& sender_for_writing(Incarnation sender, uint64_t number, Micros now);
+  void forget_oldest_sender(Micros now);
+  void drop(std::vector<Sender>::iterator sender);
+
+  std::vector<Sender> senders_;
+  size_t bytes_ = 0;
+  // kSenderSilence after the last write of any sender that was forgotten for lack of room.
+  Micros forgotten_until_ = -kNever;
+};
+
+}  // namespace chainring::node

@@ -1,0 +1,67 @@
+// The deduplication tables of all slots [run-once], and the limit on the memory of long replies in them.
+//
+// Times are of the turn. Thread-safety: none; one owner. Ownership: owns the tables.
+#pragma once
+
+#include <string_view>
+#include <vector>
+
+#include "node/deduplication/deduplication_table.h"
+#include "node/deduplication/long_replies.h"
+
+namespace chainring::node {
+
+class DeduplicationTables {
+ public:
+  DeduplicationTables() : tables_(kSlotCount) {}
+
+  // See Chains::note_time().
+  void note_time(Micros now) { now_ = now; }
+
+  [[nodiscard]] const DeduplicationTable& of(Slot slot) const { return tables_[slot]; }
+  [[nodiscard]] DeduplicationTable::Found find(Slot slot, Incarnation sender, uint64_t number,
+                                               DeduplicationTable::Sent sent) const {
+    return tables_[slot].find(sender, number, sent, now_);
+  }
+
+  // Load what the calls for a slot are going to read: its table, and a while later what that holds of senders.
+  void load_table(Slot slot) const { engine::load_ahead(&tables_[slot]); }
+  void load_senders(Slot slot) const { tables_[slot].load_ahead(); }
+
+  // Remembers the answer to a write that the record carries: its own, or an earlier one's.
+  void record(const protocol::RecordHead& head, uint64_t number, std::string_view reply);
+  // Remembers the reply of a numbered write that ran and changed nothing, in case the write is sent again. The reply
+  // may be sent when record `needs` is committed.
+  void note(Slot slot, Incarnation sender, uint64_t number, uint64_t answered_below, Sequence needs,
+            std::string_view reply);
+  // See DeduplicationTable::take_unrecorded().
+  [[nodiscard]] std::vector<protocol::EarlierAnswer> take_unrecorded(Slot slot, Incarnation sender,
+                                                                     uint64_t answered_below) {
+    return tables_[slot].take_unrecorded(sender, answered_below, now_);
+  }
+
+  // With a copy of the slot.
+  [[nodiscard]] std::vector<protocol::SenderRecord> records(Slot slot) const { return tables_[slot].records(now_); }
+  [[nodiscard]] Micros forgotten_for(Slot slot) const { return tables_[slot].forgotten_for(now_); }
+  void restore(Slot slot, const std::vector<protocol::SenderRecord>& records, Micros forgotten_for);
+  void clear(Slot slot);
+
+  // Forgets silent senders (DeduplicationTable::kSenderSilence) in the next `slots_max` slots. Later calls go on behind
+  // them.
+  void drop_silent(size_t slots_max);
+  [[nodiscard]] size_t bytes() const { return bytes_; }
+
+ private:
+  // Changes the slot's table, and keeps bytes_ up to date.
+  template <class Change>
+  void change(Slot slot, Change&& change);
+  void limit_long_replies(const LongReplies::Reply& added);
+
+  std::vector<DeduplicationTable> tables_;
+  size_t bytes_ = 0;
+  LongReplies long_replies_;
+  Slot next_swept_ = 0;  // where drop_silent() goes on
+  Micros now_ = 0;
+};
+
+}  // namespace chainring::node

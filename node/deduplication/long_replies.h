@@ -1,0 +1,49 @@
+// Limits the memory of long replies that slots remember for retries [run-once]. A slot remembers a sender's last answer
+// until the sender writes to it again. Long answers could take as much memory as the data itself, so all slots together
+// remember kBytesMax of them [memory-backpressure]. The oldest are forgotten first. When a write whose answer was
+// forgotten is sent again, its client is told that the outcome is unknown.
+//
+// Thread-safety: none; one owner.
+#pragma once
+
+#include "base/fifo.h"
+#include "base/ids.h"
+
+namespace chainring::node {
+
+class LongReplies {
+ public:
+  static constexpr size_t kLongFrom = 1024;  // bytes; for shorter replies DeduplicationTable's limits are enough
+  static constexpr size_t kBytesMax = size_t{128} << 20;  // the newest reply stays, however long it is
+
+  struct Reply {
+    Slot slot = 0;
+    Incarnation sender = 0;
+    uint64_t number = 0;
+    size_t bytes = 0;
+  };
+
+  // A slot remembers one more reply. `is_known(reply)` is whether the slot still remembers a reply; `forget(reply)`
+  // makes it forget one. A reply that the slot has forgotten by itself counts until all older ones are gone.
+  template <class IsKnown, class Forget>
+  void add(const Reply& reply, IsKnown&& is_known, Forget&& forget) {
+    if (reply.bytes < kLongFrom) return;
+    replies_.push_back(reply);
+    bytes_ += reply.bytes;
+    while (replies_.size() > 1) {
+      const Reply oldest = replies_.front();
+      if (is_known(oldest)) {
+        if (bytes_ <= kBytesMax) return;
+        forget(oldest);
+      }
+      bytes_ -= oldest.bytes;
+      replies_.pop_front();
+    }
+  }
+
+ private:
+  Fifo<Reply> replies_;
+  size_t bytes_ = 0;
+};
+
+}  // namespace chainring::node

@@ -1,0 +1,52 @@
+#include "node/execution/slot_uses.h"
+
+#include <utility>
+
+namespace chainring::node {
+namespace {
+
+constexpr size_t kKeptNotesMax = 65'536;  // room that is kept from turn to turn
+
+}  // namespace
+
+void SlotUses::begin_turn(Micros worked) {
+  constexpr unsigned kFraction = 20;  // bits of the price that are behind the point
+  const uint64_t length = worked > 0 ? static_cast<uint64_t>(worked) : 0;
+  busy_us_ += length;
+  const bool priced = !std::exchange(mixed_, false) && work_ > 0;
+  const uint64_t price = priced ? (std::min<uint64_t>(length, kMicrosPerSecond) * 1000 << kFraction) / work_ : 0;
+  for (const Noted& noted : noted_) {
+    const uint64_t nanos = noted.work * price >> kFraction;
+    Use& use = uses_[noted.slot];
+    use.cpu_ns += nanos;
+    use.bytes_in += noted.bytes_in;
+    use.bytes_out += noted.bytes_out;
+    by_command_[static_cast<size_t>(noted.command)] += nanos;
+  }
+  work_ = 0;
+  noted_.clear();
+  if (noted_.capacity() > kKeptNotesMax) noted_ = {};
+}
+
+SlotUses::Rates SlotUses::sample(Micros now) {
+  Rates rates;
+  const auto passed = static_cast<uint64_t>(std::max<Micros>(now - std::exchange(sampled_at_, now), 1));
+  const auto per_second = [passed](uint64_t count) { return count * kMicrosPerSecond / passed; };
+  rates.requests = per_second(requests_ - std::exchange(sampled_requests_, requests_));
+  rates.busy_us = per_second(busy_us_ - std::exchange(sampled_busy_us_, busy_us_));
+  for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
+    Sampled& before = sampled_[slot];
+    const uint64_t used = uses_[slot].cpu_ns - std::exchange(before.cpu_ns, uses_[slot].cpu_ns);
+    if (used == 0 && before.us_per_second == 0) continue;
+    // Half of it is from earlier, so that a moment's pause does not hide a slot.
+    before.us_per_second = static_cast<uint32_t>((before.us_per_second + per_second(used) / 1000) / 2);
+    if (before.us_per_second > 0) rates.hottest.push_back({static_cast<Slot>(slot), before.us_per_second});
+  }
+  const size_t shown = std::min(kHottestMax, rates.hottest.size());
+  std::partial_sort(rates.hottest.begin(), rates.hottest.begin() + static_cast<ptrdiff_t>(shown), rates.hottest.end(),
+                    [](const auto& a, const auto& b) { return a.busy_us > b.busy_us; });
+  rates.hottest.resize(shown);
+  return rates;
+}
+
+}  // namespace chainring::node

@@ -1,0 +1,98 @@
+// What executions cost this node, by slot and by command: processor time, and bytes of requests and replies.
+//
+// No clock is read for a command. The length of a turn, which the event loop measures in any case, is shared out among
+// what was executed in it: by requests, bytes, and the elements that commands say they look at. The shares are added in
+// the next turn, all at once, so that the waits for memory overlap.
+//
+// Thread-safety: none; one owner. Limits: 40 bytes for each slot, and 20 for each request of a turn.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "protocol/command/command.h"
+#include "protocol/wire/load_messages.h"
+
+namespace chainring::node {
+
+class SlotUses {
+ public:
+  struct Use {
+    uint64_t cpu_ns = 0;
+    uint64_t bytes_in = 0;
+    uint64_t bytes_out = 0;
+  };
+
+  // In this turn a request was executed.
+  void note(Slot slot, protocol::CommandId command, size_t bytes_in, size_t bytes_out) {
+    ++requests_;
+    add({slot, command, kRequestWork + work_of(bytes_in + bytes_out), capped(bytes_in), capped(bytes_out)});
+  }
+  // In this turn a command looked at so many elements. It may go on in the next one.
+  void note_elements(Slot slot, protocol::CommandId command, size_t elements) {
+    add({slot, command, capped(elements * kElementWork), 0, 0});
+  }
+  // In this turn something else took long, so its length says nothing about the requests.
+  void note_other_work() { mixed_ = true; }
+
+  // Call it at the beginning of each turn. `worked`: the length of the last one (Now::worked).
+  void begin_turn(Micros worked);
+
+  [[nodiscard]] const Use& of(Slot slot) const { return uses_[slot]; }
+  [[nodiscard]] uint64_t cpu_ns(protocol::CommandId command) const { return by_command_[static_cast<size_t>(command)]; }
+
+  // What was used in a second, as of late, and the slots that took most of it. Call it about once a second.
+  struct Rates {
+    uint64_t requests = 0;
+    uint64_t busy_us = 0;  // the whole node, with all that it does beside requests
+    std::vector<protocol::HotSlot> hottest;
+  };
+  static constexpr size_t kHottestMax = 10;
+  [[nodiscard]] Rates sample(Micros now);
+
+ private:
+  // In some nanoseconds, so roughly; only the proportions count.
+  static constexpr uint32_t kRequestWork = 512;
+  static constexpr uint32_t kElementWork = 32;
+  static constexpr size_t kBytesPerWork = 4;
+
+  struct Noted {
+    Slot slot;
+    protocol::CommandId command;
+    uint32_t work;
+    uint32_t bytes_in;
+    uint32_t bytes_out;
+  };
+
+  [[nodiscard]] static uint32_t capped(size_t value) {
+    return static_cast<uint32_t>(std::min<size_t>(value, UINT32_MAX / 2));
+  }
+  [[nodiscard]] static uint32_t work_of(size_t bytes) { return capped(bytes / kBytesPerWork); }
+  void add(const Noted& noted) {
+    noted_.push_back(noted);
+    work_ += noted.work;
+  }
+
+  std::vector<Use> uses_ = std::vector<Use>(kSlotCount);
+  std::array<uint64_t, protocol::kCommandCount> by_command_{};
+  std::vector<Noted> noted_;  // in this turn
+  uint64_t work_ = 0;         // of noted_
+  bool mixed_ = false;
+  uint64_t requests_ = 0;
+  uint64_t busy_us_ = 0;
+
+  // As of the last sample().
+  struct Sampled {
+    uint64_t cpu_ns = 0;
+    uint32_t us_per_second = 0;
+  };
+  std::vector<Sampled> sampled_ = std::vector<Sampled>(kSlotCount);
+  uint64_t sampled_requests_ = 0;
+  uint64_t sampled_busy_us_ = 0;
+  Micros sampled_at_ = 0;
+};
+
+}  // namespace chainring::node

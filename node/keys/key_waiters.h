@@ -1,0 +1,141 @@
+// Clients that wait for elements of keys, at the head of the keys' slot, in the order in which they came
+// [waiters-queue, waiter-turn].
+//
+// A waiter has no position among the slot's requests. When there is something for it, it is *called*, and its process
+// sends the blocking command again. As many waiters of a key are called as it has elements; those of a stream are all
+// called, since an entry is for all of them. Several may be on their way at a time, by different routers. One that
+// comes before its turn has to wait for those that were there earlier, so that they get the earlier elements. A waiter
+// that was called and does not come is passed over after kComesWithin, but keeps its position.
+//
+// Pure. Thread-safety: none; one owner. Limits: kWaitersMax.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "base/world/transport.h"
+#include "engine/value_type.h"
+
+namespace chainring::node {
+
+class KeyWaiters {
+ public:
+  static constexpr size_t kWaitersMax = 1'000'000;
+  static constexpr Micros kComesWithin = kMicrosPerSecond;
+
+  struct Waiter {
+    ConnId link = kNoConn;  // of its router; kNoConn: a client of this node
+    uint64_t id = 0;        // on that link, or the client's
+    friend auto operator<=>(const Waiter&, const Waiter&) = default;
+  };
+  // What it waits for: keys of one slot and database that have values of this type.
+  struct Wish {
+    Slot slot = 0;
+    uint8_t db = 0;
+    engine::ValueType type = engine::ValueType::list;
+    std::vector<std::string> keys;
+    bool needs_keys = false;  // it is called, too, when a key goes or gets another type: XREADGROUP
+    friend bool operator==(const Wish&, const Wish&) = default;
+  };
+  // The number of elements of a value of that type, 0 when there is none.
+  using Count = std::function<uint64_t(const Wish& wish, std::string_view key)>;
+
+  // It waits from now on. If it waits for the same already, it keeps its position and can be called again. Returns
+  // false when there are too many.
+  [[nodiscard]] bool add(const Waiter& waiter, Wish wish);
+  enum class Verdict : uint8_t {
+    takes,  // what is there, if anything
+    early,  // there is something for it, but others are on their way that were there before it: it will be called
+    waits,
+  };
+  // It was added, and tries to take elements.
+  [[nodiscard]] Verdict tries(const Waiter& waiter, Slot slot, const Count& count);
+  void tried_in_vain(const Waiter& waiter, Slot slot);
+  // It has seen that there is something, and will take it by other means: for kComesWithin it is as if it had been
+  // called.
+  void keeps_turn(const Waiter& waiter, Slot slot, Micros now);
+  void remove(const Waiter& waiter, Slot slot);
+  void forget_link(ConnId link);
+  void forget_slot(Slot slot);
+
+  [[nodiscard]] size_t size() const { return entries_.size(); }
+  [[nodiscard]] bool any(Slot slot) const { return !slots_.empty() && slots_.contains(slot); }
+  [[nodiscard]] std::vector<Slot> slots() const;
+
+  // These ops were executed in the slot.
+  void changed(Slot slot, std::string_view ops);
+  // The waiter may have missed something: it is called as soon as it could take any.
+  void check(const Waiter& waiter, Slot slot);
+
+  // The waiters whose turn has come since the last call, and forgotten ones that have to look elsewhere: clients of
+  // this node, and those that came early. Call it once in a turn.
+  struct Turn {
+    Slot slot = 0;
+    Waiter waiter;
+    friend auto operator<=>(const Turn&, const Turn&) = default;
+  };
+  [[nodiscard]] std::vector<Turn> call(Micros now, const Count& count);
+  // When call() has something to do; kNever while nothing has happened.
+  [[nodiscard]] Micros next_call() const;
+
+ private:
+  enum class State : uint8_t {
+    waits,
+    comes,  // it was called
+    early,  // it has come, and waits for those before it that come
+    late,   // it was called and did not come
+  };
+  struct Entry {
+    Wish wish;
+    uint64_t order = 0;  // of arrival
+    Micros called_at = kNever;
+    State state = State::waits;
+  };
+  using EntryKey = std::pair<Slot, Waiter>;
+  using Entries = std::map<EntryKey, Entry>;
+  using QueueName = std::tuple<engine::ValueType, uint8_t, std::string>;  // type, database and key
+  using Line = std::map<uint64_t, Entries::iterator>;                     // by order of arrival
+  // Those that wait for a key.
+  struct Queue {
+    Line waiting;
+    Line coming;  // and those that came early
+    Line late;
+    [[nodiscard]] Line& line(State state) {
+      if (state == State::late) return late;
+      return state == State::waits ? waiting : coming;
+    }
+    [[nodiscard]] bool empty() const { return waiting.empty() && coming.empty() && late.empty(); }
+  };
+  using Queues = std::map<QueueName, Queue>;
+
+  [[nodiscard]] static QueueName name_of(const Wish& wish, std::string_view key) {
+    return {wish.type, wish.db, std::string(key)};
+  }
+  void touch(Slot slot, uint8_t db, std::string_view key);
+  void touch_all(const Entry& entry);
+  void set_state(Entries::iterator at, State state);
+  void erase(Entries::iterator at);
+  void give_up_late(Micros now);
+  void note_called(Entries::iterator at, Micros now);
+  void call(Entries::iterator at, Micros now, std::vector<Turn>& turns);
+  void call_readers(Queue& queue, bool any_entry, Micros now, std::vector<Turn>& turns);
+  void call_early(Queue& queue, uint64_t elements, Micros now, std::vector<Turn>& turns);
+  [[nodiscard]] static bool shares(engine::ValueType type) { return type == engine::ValueType::stream; }
+
+  Entries entries_;
+  std::map<Slot, Queues> slots_;  // those that have waiters
+  uint64_t last_order_ = 0;
+  std::set<std::pair<Slot, QueueName>> touched_;
+  std::vector<Turn> forgotten_;
+  std::set<std::pair<Micros, EntryKey>> called_;  // that have not come yet, by the time of their call
+};
+
+}  // namespace chainring::node

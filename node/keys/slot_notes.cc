@@ -1,0 +1,93 @@
+#include "node/keys/slot_notes.h"
+
+#include <utility>
+
+#include <algorithm>
+
+#include "base/bytes.h"
+#include "base/check.h"
+#include "engine/change/ops.h"
+#include "engine/keyspace/entry.h"
+
+namespace chainring::node {
+namespace {
+
+constexpr char kLock = 'l';
+constexpr char kDecision = 'd';
+constexpr char kPiece = 'p';
+
+std::string name_of(char kind, const protocol::TransactionId& id) { return kind + encode(id); }
+
+}  // namespace
+
+std::string lock_note_name(const protocol::TransactionId& id) { return name_of(kLock, id); }
+std::string decision_note_name(const protocol::TransactionId& id) { return name_of(kDecision, id); }
+
+// The highest byte of the index comes first, so that names sort as pieces do.
+std::string piece_note_name(const protocol::TransactionId& id, uint64_t index) {
+  const std::string number = encode(index);
+  return name_of(kPiece, id).append(number.rbegin(), number.rend());
+}
+
+std::vector<std::string> piece_note_names(const engine::Database& database, Slot slot,
+                                          const protocol::TransactionId& id) {
+  const std::string prefix = name_of(kPiece, id);
+  std::vector<std::string> names;
+  for (const std::string_view name : database.keys_in(slot, engine::kNotesDatabase, SIZE_MAX)) {
+    if (name.starts_with(prefix)) names.emplace_back(name);
+  }
+  std::sort(names.begin(), names.end());
+  return names;
+}
+
+void add_note(std::string& ops, std::string_view name, std::string_view text) {
+  engine::append_op(ops, {engine::OpCode::set, engine::kNotesDatabase, name, text});
+}
+
+void remove_note(std::string& ops, std::string_view name) {
+  engine::append_op(ops, {engine::OpCode::drop, engine::kNotesDatabase, name, {}});
+}
+
+std::string read_note(const engine::Database& database, Slot slot, std::string_view name) {
+  engine::TextScratch scratch;
+  const auto note = database.view(slot, name, engine::kNotesDatabase, scratch);
+  return note ? std::string(note->text) : std::string();
+}
+
+void for_each_locked_key(const engine::Database& database, Slot slot,
+                         const std::function<void(std::string_view)>& visit) {
+  for (const std::string_view name : database.keys_in(slot, engine::kNotesDatabase, SIZE_MAX)) {
+    if (name.front() == kDecision) continue;
+    const std::string text = read_note(database, slot, name);
+    const auto lock = name.front() == kPiece ? LockNote{{}, text} : decode<LockNote>(text);
+    ASSERT(lock.has_value(), "a lock's note has its ops");
+    engine::for_each_op(lock->ops, [&](const engine::Op& op, std::string_view) {
+      if (engine::is_message(op.code) || engine::changes_whole_slot(op.code)) return;
+      engine::for_each_changed_key(op, [&](uint8_t, std::string_view key) { visit(key); });
+    });
+  }
+}
+
+// Members of a chain run the same program, so a note that cannot be read is our own fault.
+SlotNotes read_notes(const engine::Database& database, Slot slot) {
+  SlotNotes notes;
+  for (const std::string_view name : database.keys_in(slot, engine::kNotesDatabase, SIZE_MAX)) {
+    if (name.front() == kPiece) continue;
+    const auto id = decode<protocol::TransactionId>(name.substr(1));
+    ASSERT(id.has_value(), "a note's name is a transaction's");
+    engine::TextScratch scratch;
+    const std::string_view text = database.view(slot, name, engine::kNotesDatabase, scratch)->text;
+    if (name.front() == kLock) {
+      auto lock = decode<LockNote>(text);
+      ASSERT(lock.has_value(), "a lock's note has its keys");
+      notes.locks.push_back({*id, std::move(lock->keys)});
+    } else {
+      auto slots = decode<std::vector<Slot>>(text);
+      ASSERT(slots.has_value(), "a decision's note has its slots");
+      notes.decisions.push_back({*id, *std::move(slots)});
+    }
+  }
+  return notes;
+}
+
+}  // namespace chainring::node

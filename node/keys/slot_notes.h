@@ -1,0 +1,57 @@
+// What a slot keeps of transactions over several slots, as notes in its database (engine::kNotesDatabase). So every
+// member of its chain has them, and every later head.
+//
+// Thread-safety: pure functions. Lifetime of views: that of the decoded bytes.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/database.h"
+#include "node/keys/transaction_locks.h"
+
+namespace chainring::node {
+
+// Of a slot that has voted yes: what it will do when the transaction is committed [durable-vote].
+struct LockNote {
+  std::vector<uint64_t> keys;  // hashes, ascending; none: the whole slot
+  std::string_view ops;        // empty when they are in pieces, each in a note of its own [short-records]
+  template <class A>
+  void fields(A& a) {
+    a(keys, ops);
+  }
+};
+
+// Of home: the transaction is committed, and these slots have not all carried it out yet [decision-kept].
+struct Decision {
+  protocol::TransactionId id;
+  std::vector<Slot> slots;
+};
+
+// The name of the transaction's note.
+[[nodiscard]] std::string lock_note_name(const protocol::TransactionId& id);
+[[nodiscard]] std::string decision_note_name(const protocol::TransactionId& id);
+
+[[nodiscard]] std::string piece_note_name(const protocol::TransactionId& id, uint64_t index);
+// Of the pieces that the slot has now, in their order.
+[[nodiscard]] std::vector<std::string> piece_note_names(const engine::Database& database, Slot slot,
+                                                        const protocol::TransactionId& id);
+
+// Ops that make and remove notes. Appended to `ops`.
+void add_note(std::string& ops, std::string_view name, std::string_view text);
+void remove_note(std::string& ops, std::string_view name);
+
+struct SlotNotes {
+  std::vector<TransactionLocks::Recorded> locks;
+  std::vector<Decision> decisions;
+};
+[[nodiscard]] SlotNotes read_notes(const engine::Database& database, Slot slot);
+// Calls `visit` for each key that a transaction will change in the slot if it is committed.
+void for_each_locked_key(const engine::Database& database, Slot slot,
+                         const std::function<void(std::string_view)>& visit);
+// The text of a note; empty when there is none. A copy.
+[[nodiscard]] std::string read_note(const engine::Database& database, Slot slot, std::string_view name);
+
+}  // namespace chainring::node

@@ -1,0 +1,186 @@
+#include "node/keys/transaction_locks.h"
+
+#include "base/check.h"
+
+namespace chainring::node {
+namespace {
+
+constexpr uint64_t kBehindAll = UINT64_MAX;
+
+constexpr size_t kMetKeysMax = 16;
+
+template <class Locks>
+auto* find_lock(Locks&& locks, const protocol::TransactionId& id) {
+  const auto at = std::find_if(locks.begin(), locks.end(), [&](const auto& lock) { return lock.id == id; });
+  return at == locks.end() ? nullptr : &*at;
+}
+
+bool overlap(std::span<const uint64_t> ascending, std::span<const uint64_t> others) {
+  return ascending.empty() || others.empty() || std::any_of(others.begin(), others.end(), [&](uint64_t key) {
+           return std::binary_search(ascending.begin(), ascending.end(), key);
+         });
+}
+
+}  // namespace
+
+const TransactionLocks::State* TransactionLocks::find(Slot slot) const {
+  if (!known_[slot]) return nullptr;
+  return &slots_.at(slot);
+}
+
+bool TransactionLocks::is_locked(const State& state, std::span<const uint64_t> keys, Use use, const Claim* own) {
+  const auto records = [&](const Recorded& lock) { return overlap(lock.keys, keys); };
+  const auto claims = [&](const Claim& claim) {
+    if (&claim == own || (use == Use::read && !claim.hides)) return false;
+    return keys.empty() || std::any_of(keys.begin(), keys.end(), [&](uint64_t key) { return claim.has(key); });
+  };
+  return std::any_of(state.recorded.begin(), state.recorded.end(), records) ||
+         std::any_of(state.claims.begin(), state.claims.end(), claims);
+}
+
+// Reads pass those in line. Writes pass reads, but transactions do not: they would hide the keys again and again.
+bool TransactionLocks::is_free(const State& state, std::span<const uint64_t> keys, Use use, uint64_t ticket) {
+  if (is_locked(state, keys, use)) return false;
+  return use == Use::read || std::none_of(state.line.begin(), state.line.end(), [&](const Waiter& waiter) {
+           return waiter.ticket < ticket && (waiter.use != Use::read || use == Use::lock) && overlap(waiter.keys, keys);
+         });
+}
+
+bool TransactionLocks::is_free(Slot slot, std::span<const uint64_t> keys, Use use) const {
+  const State* state = find(slot);
+  return state == nullptr || is_free(*state, keys, use, kBehindAll);
+}
+
+uint64_t TransactionLocks::join(Slot slot, std::span<const uint64_t> keys, Use use) {
+  known_[slot] = true;
+  Hashes ascending(keys.begin(), keys.end());
+  std::sort(ascending.begin(), ascending.end());
+  slots_[slot].line.push_back({++last_ticket_, std::move(ascending), use});
+  return last_ticket_;
+}
+
+bool TransactionLocks::may_go(Slot slot, uint64_t ticket) const {
+  const State* state = find(slot);
+  if (state == nullptr) return true;
+  const auto waiter = std::partition_point(state->line.begin(), state->line.end(),
+                                           [ticket](const Waiter& one) { return one.ticket < ticket; });
+  return waiter == state->line.end() || waiter->ticket != ticket || is_free(*state, waiter->keys, waiter->use, ticket);
+}
+
+void TransactionLocks::leave(Slot slot, uint64_t ticket) {
+  if (!known_[slot]) return;
+  std::erase_if(slots_[slot].line, [ticket](const Waiter& one) { return one.ticket == ticket; });
+  changed(slot);
+}
+
+size_t TransactionLocks::waiting() const {
+  size_t count = 0;
+  for (const auto& [slot, state] : slots_) count += state.line.size();
+  return count;
+}
+
+bool TransactionLocks::admits_found(Slot slot, uint64_t key) {
+  if (!known_[slot] || !is_locked(slots_[slot], {&key, 1}, Use::write)) return true;
+  Hashes& met = slots_[slot].met;
+  if (met.size() == kMetKeysMax) met.erase(met.begin());
+  met.push_back(key);
+  return false;
+}
+
+std::span<const uint64_t> TransactionLocks::met(Slot slot) const {
+  const State* state = find(slot);
+  return state == nullptr ? std::span<const uint64_t>() : state->met;
+}
+
+bool TransactionLocks::may_claim(Slot slot, const TransactionId& id, std::span<const uint64_t> keys) const {
+  const State* state = find(slot);
+  const Claim* own = state == nullptr ? nullptr : find_lock(state->claims, id);
+  if (own == nullptr) return is_free(slot, keys, Use::lock);
+  const bool has_all =
+      !keys.empty() && std::all_of(keys.begin(), keys.end(), [&](uint64_t key) { return own->has(key); });
+  return has_all || !is_locked(*state, keys, Use::lock, own);
+}
+
+void TransactionLocks::claim(Slot slot, const TransactionId& id, std::span<const uint64_t> keys) {
+  known_[slot] = true;
+  std::vector<Claim>& claims = slots_[slot].claims;
+  Claim* own = find_lock(claims, id);
+  if (own == nullptr) own = &claims.emplace_back(Claim{id});
+  own->whole_slot = own->whole_slot || keys.empty();
+  own->keys.insert(keys.begin(), keys.end());
+}
+
+void TransactionLocks::hide(Slot slot, const TransactionId& id) {
+  Claim* const own = known_[slot] ? find_lock(slots_[slot].claims, id) : nullptr;
+  ASSERT(own != nullptr, "a step changes only what it has locked");
+  own->hides = true;
+}
+
+TransactionLocks::Hashes TransactionLocks::claimed(Slot slot, const TransactionId& id) const {
+  const State* state = find(slot);
+  const Claim* own = state == nullptr ? nullptr : find_lock(state->claims, id);
+  return own == nullptr || own->whole_slot ? Hashes() : Hashes(own->keys.begin(), own->keys.end());
+}
+
+void TransactionLocks::release(Slot slot, const TransactionId& id) {
+  if (!known_[slot]) return;
+  std::erase_if(slots_[slot].claims, [&](const Claim& lock) { return lock.id == id; });
+  changed(slot);
+}
+
+void TransactionLocks::set_recorded(Slot slot, std::vector<Recorded> locks) {
+  if (locks.empty() && !known_[slot]) return;
+  known_[slot] = true;
+  slots_[slot].recorded = std::move(locks);
+  changed(slot);
+}
+
+std::span<const TransactionLocks::Recorded> TransactionLocks::recorded(Slot slot) const {
+  const State* state = find(slot);
+  return state == nullptr ? std::span<const Recorded>() : state->recorded;
+}
+
+bool TransactionLocks::is_recorded(Slot slot, const TransactionId& id) const {
+  return find_lock(recorded(slot), id) != nullptr;
+}
+
+bool TransactionLocks::is_held(Slot slot, const TransactionId& id) const {
+  return is_recorded(slot, id) || (any(slot) && find_lock(find(slot)->claims, id) != nullptr);
+}
+
+bool TransactionLocks::hides(Slot slot, std::span<const uint64_t> keys) const {
+  const std::span<const Recorded> locks = recorded(slot);
+  return std::any_of(locks.begin(), locks.end(), [&](const Recorded& lock) { return overlap(lock.keys, keys); });
+}
+
+void TransactionLocks::forget(Slot slot) {
+  if (!known_[slot]) return;
+  slots_.erase(slot);
+  known_[slot] = false;
+  ++changes_;
+}
+
+void TransactionLocks::changed(Slot slot) {
+  ++changes_;
+  const State& state = slots_[slot];
+  if (!state.claims.empty() || !state.recorded.empty() || !state.line.empty()) return;
+  slots_.erase(slot);
+  known_[slot] = false;
+}
+
+std::vector<protocol::SlotRange> TransactionLocks::without_locks(std::vector<protocol::SlotRange> slots) const {
+  if (empty()) return slots;
+  std::vector<protocol::SlotRange> free;
+  for (const auto& [first, last] : slots) {
+    uint32_t from = first;
+    for (const auto& [locked, state] : slots_) {
+      if (locked < from || locked > last) continue;
+      if (locked > from) free.push_back({static_cast<Slot>(from), static_cast<Slot>(locked - 1)});
+      from = uint32_t{locked} + 1;
+    }
+    if (from <= last) free.push_back({static_cast<Slot>(from), last});
+  }
+  return free;
+}
+
+}  // namespace chainring::node

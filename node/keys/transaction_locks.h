@@ -1,0 +1,125 @@
+// Which keys transactions over several slots have locked, and who waits for them in line [key-isolation,
+// prepared-hidden, key-queue, no-deadlock].
+//
+// A *claim* is a lock in the memory of a slot's head. It keeps others from writing the key and from locking it,
+// and from reading it once a step has changed something. A *recorded* lock belongs to a slot that has voted yes: every
+// member of the chain knows it, and nobody else reads the key either, since its new value may be acknowledged already.
+//
+// Keys are named by their slot and hash; an empty list of hashes stands for all keys of the slot. Nearly all slots have
+// neither locks nor waiters, and any() says so from one bit.
+//
+// Pure. Thread-safety: none; one owner.
+#pragma once
+
+#include <bitset>
+#include <boost/unordered/unordered_flat_set.hpp>
+#include <map>
+#include <span>
+#include <vector>
+
+#include "base/ids.h"
+#include "protocol/wire/messages.h"
+#include "protocol/wire/transaction_messages.h"
+
+namespace chainring::node {
+
+class TransactionLocks {
+ public:
+  using TransactionId = protocol::TransactionId;
+  using Hashes = std::vector<uint64_t>;
+  enum class Use : uint8_t { read, write, lock };
+  struct Recorded {
+    TransactionId id;
+    Hashes keys;  // ascending
+  };
+
+  // Whether a key of the slot is locked, or somebody waits for one.
+  [[nodiscard]] bool any(Slot slot) const { return known_[slot]; }
+  [[nodiscard]] bool empty() const { return slots_.empty(); }
+  // The slots among `slots` for which any() is false.
+  [[nodiscard]] std::vector<protocol::SlotRange> without_locks(std::vector<protocol::SlotRange> slots) const;
+  // Whether these keys can be used now, without passing anybody in line.
+  [[nodiscard]] bool is_free(Slot slot, std::span<const uint64_t> keys, Use use) const;
+
+  // ---- the line -----------------------------------------------------------------------------------------------------
+
+  // Waits for these keys. Returns the ticket in line, which is never 0; tickets ascend in the order of arrival.
+  uint64_t join(Slot slot, std::span<const uint64_t> keys, Use use);
+  // Whether the one with this ticket can use its keys now. True when the slot has forgotten its line.
+  [[nodiscard]] bool may_go(Slot slot, uint64_t ticket) const;
+  void leave(Slot slot, uint64_t ticket);
+  // Grows when somebody may go who could not before.
+  [[nodiscard]] uint64_t changes() const { return changes_; }
+  void note_change() { ++changes_; }  // of something else that transactions kept them from
+  [[nodiscard]] size_t waiting() const;
+
+  // A script of one slot has come to a key that it did not name. Returns false when that is locked. Then it is among
+  // met(), for which scripts of the slot wait in line at their next try.
+  [[nodiscard]] bool admits_found(Slot slot, uint64_t key);
+  [[nodiscard]] std::span<const uint64_t> met(Slot slot) const;
+
+  // ---- locks --------------------------------------------------------------------------------------------------------
+
+  // Whether the transaction can claim these keys now. Who has a claim in the slot passes the line there [no-deadlock].
+  [[nodiscard]] bool may_claim(Slot slot, const TransactionId& id, std::span<const uint64_t> keys) const;
+  // Adds the keys to its claim.
+  void claim(Slot slot, const TransactionId& id, std::span<const uint64_t> keys);
+  // Readers wait for the claim's keys from now on. REQUIRES: there is one.
+  void hide(Slot slot, const TransactionId& id);
+  // The claim's keys; also none when there is no claim.
+  [[nodiscard]] Hashes claimed(Slot slot, const TransactionId& id) const;
+  void release(Slot slot, const TransactionId& id);
+
+  // All recorded locks of the slot, in place of those before.
+  void set_recorded(Slot slot, std::vector<Recorded> locks);
+  [[nodiscard]] std::span<const Recorded> recorded(Slot slot) const;
+  [[nodiscard]] bool is_recorded(Slot slot, const TransactionId& id) const;
+  [[nodiscard]] bool is_held(Slot slot, const TransactionId& id) const;  // recorded or claimed
+  // Whether one of these keys has a recorded lock.
+  [[nodiscard]] bool hides(Slot slot, std::span<const uint64_t> keys) const;
+
+  // The slot has left this member.
+  void forget(Slot slot);
+
+  // Calls visit(slot, lock) for each recorded lock.
+  template <class Visit>
+  void for_each_recorded(Visit&& visit) const {
+    for (const auto& [slot, state] : slots_) {
+      for (const Recorded& lock : state.recorded) visit(slot, lock);
+    }
+  }
+
+ private:
+  struct Waiter {
+    uint64_t ticket = 0;
+    Hashes keys;  // ascending
+    Use use = Use::write;
+  };
+  struct Claim {
+    TransactionId id;
+    boost::unordered_flat_set<uint64_t> keys = {};
+    bool whole_slot = false;
+    bool hides = false;
+
+    [[nodiscard]] bool has(uint64_t key) const { return whole_slot || keys.contains(key); }
+  };
+  struct State {
+    Hashes met;
+    std::vector<Claim> claims;
+    std::vector<Recorded> recorded;
+    std::vector<Waiter> line;  // by ticket
+  };
+
+  [[nodiscard]] static bool is_locked(const State& state, std::span<const uint64_t> keys, Use use,
+                                      const Claim* own = nullptr);
+  [[nodiscard]] static bool is_free(const State& state, std::span<const uint64_t> keys, Use use, uint64_t ticket);
+  [[nodiscard]] const State* find(Slot slot) const;
+  void changed(Slot slot);
+
+  std::map<Slot, State> slots_;
+  std::bitset<kSlotCount> known_;  // of slots_
+  uint64_t last_ticket_ = 0;
+  uint64_t changes_ = 0;
+};
+
+}  // namespace chainring::node

@@ -1,0 +1,41 @@
+// A node's answers to INFO and at /metrics.
+//
+// Thread-safety: none; one owner. It only reads the parts of the node, which outlive it.
+#pragma once
+
+#include "node/serve/accepted_links.h"
+#include "node/serve/direct_clients.h"
+#include "node/transaction/transactions.h"
+
+namespace chainring::node {
+
+class NodeMetrics {
+ public:
+  NodeMetrics(const NodeState& state, const Requests& requests, const DirectClients& direct_clients,
+              const RouterRequests& router_requests, const Transactions& transactions, const MemberLinks& member_links,
+              const AcceptedLinks& accepted_links)
+      : state_(state),
+        requests_(requests),
+        direct_clients_(direct_clients),
+        router_requests_(router_requests),
+        transactions_(transactions),
+        member_links_(member_links),
+        accepted_links_(accepted_links) {}
+
+  // Call it at the end of each turn.
+  void note_memory() { memory_peak_ = std::max(memory_peak_, state_.store.memory.used_bytes()); }
+  void info(std::string_view section, session::InfoWriter& out) const;
+  void write(Now now, MetricsWriter& out) const;
+
+ private:
+  const NodeState& state_;
+  const Requests& requests_;
+  const DirectClients& direct_clients_;
+  const RouterRequests& router_requests_;
+  const Transactions& transactions_;
+  const MemberLinks& member_links_;
+  const AcceptedLinks& accepted_links_;
+  uint64_t memory_peak_ = 0;  // bytes
+};
+
+}  // namespace chainring::node

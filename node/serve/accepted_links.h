@@ -1,0 +1,98 @@
+// The links of processes that have dialled this node: routers, members that precede it in some chain, and processes
+// that it relays. It answers their handshakes and takes their frames, which go to RouterRequests and MemberLinks.
+//
+// Limits: the open links; and what one router's link may have done in a turn (session/client/turn_share.h).
+//
+// Thread-safety: none; one owner. Ownership: owns the links; the arguments of the constructor are not owned and outlive
+// it.
+#pragma once
+
+#include <span>
+#include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "node/member/member_links.h"
+#include "node/serve/router_requests.h"
+#include "protocol/wire/frame.h"
+#include "session/client/turn_share.h"
+#include "session/peer/peer.h"
+#include "session/peer/relay.h"
+
+namespace chainring::node {
+
+class AcceptedLinks {
+ public:
+  AcceptedLinks(NodeState& state, MemberLinks& members, RouterRequests& requests)
+      : state_(state), members_(members), requests_(requests), relays_(state.transport) {}
+
+  // A peer has said its part of the handshake on the connection: `said`, as Clients::peer_args().
+  void on_handshake(ConnId conn, std::span<const std::string> said);
+  // Returns false when the event is of none of these links.
+  [[nodiscard]] bool on_event(const NetEvent& event);
+
+  // The links whose share of the last turn was used up. Take them at the beginning of a turn, and resume them behind
+  // its events, when all others have had their share.
+  [[nodiscard]] std::vector<ConnId> take_waiting() { return std::exchange(waiting_, {}); }
+  void resume(const std::vector<ConnId>& links);
+  [[nodiscard]] bool any_waiting() const { return !waiting_.empty(); }
+
+  void tick();
+  [[nodiscard]] Micros next_tick() const {
+    return state_.reply_frames.has_pieces_due() ? state_.now.mono : relays_.next_tick();
+  }
+
+  // Call it when NodeState::backpressure has changed.
+  void update_reading();
+  // Tells routers when this has changed.
+  void tell_memory_state(const protocol::MemoryState& memory_state);
+  // Tells routers that this node is alive while backpressure keeps it from reading their pings.
+  void confirm_alive();
+
+  // Of routers and members.
+  [[nodiscard]] size_t count() const { return peers_.size(); }
+  [[nodiscard]] size_t count_routers() const;
+
+ private:
+  struct Peer {
+    Peer(session::PeerIdentity identity, RouterRequests::Sender& as_sender)
+        : who(std::move(identity)), sender(as_sender) {}
+
+    session::PeerIdentity who;
+    RouterRequests::Sender& sender;
+    session::TurnShare share;
+    session::PieceReceiver pieces;
+    bool waits_for_turn = false;  // its share of the turn is used up
+    // Too many of its replies are unsent, so no more requests are read from it [memory-backpressure].
+    bool full = false;
+    Micros read_at = 0;  // all bytes that had arrived by this time have been handled
+    // A mark in the input: the bytes up to it had arrived by `marked_at`. Counted in bytes that are still to be
+    // handled; 0 when there is no mark.
+    size_t unread_to_mark = 0;
+    Micros marked_at = 0;
+  };
+
+  void on_peer_event(const NetEvent& event, Peer& peer);
+  [[nodiscard]] bool take_frames(ConnId conn, Peer& peer);  // false when they are malformed
+  // `owner` has the payload of a frame that came in pieces; else it is empty.
+  void on_frame(ConnId conn, Peer& peer, const protocol::Frame& frame);
+  void tell_memory_state(ConnId router);
+  void pass_on(ConnId conn, const Peer& peer, const protocol::Frame& frame);  // what a router says to others
+  void update_reading(ConnId conn, const Peer& peer);
+  [[nodiscard]] bool is_full(ConnId conn) const;
+  [[nodiscard]] bool is_stale(const Peer& peer) const;
+  void note_read(Peer& peer, size_t taken, size_t left);
+  void drop(ConnId conn);
+
+  NodeState& state_;
+  MemberLinks& members_;
+  RouterRequests& requests_;
+  std::unordered_map<ConnId, Peer> peers_;
+  std::vector<ConnId> waiting_;         // they go on in the next turn
+  protocol::MemoryState memory_state_;  // as told to routers
+  session::LoggedRefusals logged_refusals_;
+  session::Relays relays_;
+};
+
+}  // namespace chainring::node

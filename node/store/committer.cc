@@ -1,0 +1,202 @@
+#include "node/store/committer.h"
+
+#include "base/shared_bytes.h"
+#include "engine/keyspace/events.h"
+
+namespace chainring::node {
+
+// The tail answers a router's write with the record [tail-answers]. The record carries no reply that is too long to be
+// kept.
+void Committer::settle(const RequestContext& requested, Millis time, const engine::Ops& ops,
+                       std::span<const uint64_t> key_hashes, std::string& reply) {
+  if (requested.waiter != 0) blocking_.note_tried(requested, reply);
+  Sequence needs = 0;
+  if (!ops.empty()) {
+    if (ops.noted(engine::Ops::kExpired)) note_expiry(requested.slot, time);
+    ASSERT(ops.slots().size() == 1 && ops.slots()[0].slot == requested.slot,
+           "a command for one slot changes that slot");
+    LocalRecord record;
+    record.slot = requested.slot;
+    record.sender = requested.number != 0 ? requested.sender : 0;
+    record.number = requested.number;
+    record.answered_below = requested.answered_below;
+    // Messages leave from here, so the answer does, too, behind them [channel-order].
+    const bool publishes = ops.noted(engine::Ops::kMessage);
+    const bool by_tail = requested.tail_answers && !publishes && !DeduplicationTable::kept(reply).empty();
+    if (by_tail) record.request = requested.to.request;
+    record.came_at = requested.to.came_at;
+    record.time = time;
+    record.key_hashes = key_hashes;
+    record.reply = requested.number != 0 ? std::string_view(reply) : std::string_view();
+    record.ops = ops.slots()[0].bytes;
+    needs = append(record, {requested.to.link, requested.client});
+    if (publishes || ops.noted(engine::Ops::kEvent)) send_messages(requested.slot, needs, record.ops);
+    note_read(requested, key_hashes);
+    if (record.request != 0 && needs > chains_.committed(requested.slot)) return;
+  } else {
+    note_read(requested, key_hashes);
+    needs = rests_on(requested, key_hashes);
+    note_answer(requested, needs, reply);
+  }
+  reply_when(requested.slot, needs, requested.to, reply);
+}
+
+// Comes behind the command's own changes, which its client knows.
+void Committer::note_read(const RequestContext& requested, std::span<const uint64_t> key_hashes) {
+  if (!requested.tracks || observer_ == nullptr) return;
+  observer_->keys_read(requested.slot, key_hashes, {requested.to.link, requested.client});
+}
+
+Sequence Committer::append(const LocalRecord& record, Origin by) {
+  const Sequence sequence = chains_.append(record);
+  if (watches_.any()) watches_.note_changes(record.slot, record.ops, sequence);
+  if (blocking_.waiters().any(record.slot)) blocking_.waiters().changed(record.slot, record.ops);
+  if (observer_ != nullptr && observer_->observes()) observer_->keys_changed(record.slot, record.ops, by);
+  return sequence;
+}
+
+Sequence Committer::append(Slot slot, Millis now, std::string_view ops, std::span<const uint64_t> key_hashes) {
+  const Millis time = chains_.execution_time(slot, now);
+  return append({.slot = slot, .time = time, .key_hashes = key_hashes, .reply = {}, .ops = ops}, {});
+}
+
+void Committer::append_removals(const engine::Ops& ops, Millis now, KeyspaceEvent event) {
+  for (const engine::Ops::OfSlot& of : ops.slots()) {
+    tell_removals(of.slot, append(of.slot, now, of.bytes, keys_of(of.bytes)), of.bytes, event);
+  }
+}
+
+void Committer::tell_removals(Slot slot, Sequence record, std::string_view ops, KeyspaceEvent event) {
+  const uint32_t wanted = audience_ == nullptr ? 0 : audience_->events();
+  if ((wanted & event) == 0) return;
+  const std::string_view name = event == kExpiredEvent ? "expired" : "evicted";
+  engine::for_each_op(ops, [&](const engine::Op& op, std::string_view) {
+    if (op.code != engine::OpCode::drop) return;
+    engine::tell_event(wanted, {event, name, op.db, op.key}, [&](std::string_view channel, std::string_view message) {
+      send_message(slot, record, {.channel = channel, .message = message});
+    });
+  });
+}
+
+// None: the whole slot.
+std::vector<uint64_t> Committer::keys_of(std::string_view ops) const {
+  std::vector<uint64_t> keys;
+  bool whole_slot = false;
+  engine::for_each_op(ops, [&](const engine::Op& op, std::string_view) {
+    whole_slot = whole_slot || engine::changes_whole_slot(op.code);
+    if (whole_slot) return keys.clear();
+    engine::for_each_changed_key(op, [&](uint8_t, std::string_view key) { keys.push_back(database_->hash_of(key)); });
+  });
+  return keys;
+}
+
+// An earlier head of the slot may have let keys expire. It did nothing later than its last record.
+Millis Committer::expired_by(Slot slot) {
+  if (expiries_.empty()) expiries_.resize(kSlotCount);
+  auto& [epoch, by] = expiries_[slot];
+  if (std::exchange(epoch, chains_.epoch(slot)) != epoch) by = no_earlier(by, chains_.last_execution(slot));
+  return by;
+}
+
+void Committer::note_expiry(Slot slot, Millis now) {
+  if (expiries_.empty()) expiries_.resize(kSlotCount);
+  expiries_[slot].by = no_earlier(expiries_[slot].by, now);
+}
+
+// The answer to a write from a router depends on all uncommitted records of the slot. One of them may be an earlier
+// write of the same client. If it were lost, the router would send it again, and it would run after this one
+// [client-order].
+Sequence Committer::rests_on(const RequestContext& requested, std::span<const uint64_t> key_hashes) {
+  if (requested.number != 0) key_hashes = {};
+  const Sequence last = chains_.rests_on(requested.slot, key_hashes);
+  const bool more_is_known = last != 0 && requested.all_answered &&
+                             chains_.learn_answered(requested.slot, requested.sender, requested.answered_below);
+  return more_is_known ? chains_.rests_on(requested.slot, key_hashes) : last;
+}
+
+void Committer::note_answer(const RequestContext& requested, Sequence needs, std::string_view reply) {
+  if (requested.number == 0) return;
+  chains_.senders().note(requested.slot, requested.sender, requested.number, requested.answered_below, needs, reply);
+}
+
+void Committer::answer(const RequestContext& requested, Sequence needs, std::string reply) {
+  note_answer(requested, needs, reply);
+  reply_when(requested.slot, needs, requested.to, reply);
+}
+
+void Committer::refuse(const RequestContext& requested, std::string_view error) {
+  const std::string reply = protocol::error_reply(error);
+  note_answer(requested, 0, reply);
+  sink_.release(requested.slot, requested.to, reply);  // the slot may be kNoSlot, which has no chain
+}
+
+DeduplicationTable::Verdict Committer::answer_retry(Slot slot, Incarnation sender, uint64_t number,
+                                                    DeduplicationTable::Sent sent, const Destination& to) {
+  const DeduplicationTable::Found found = chains_.senders().find(slot, sender, number, sent);
+  if (found.verdict == DeduplicationTable::Verdict::known) {
+    std::string reply(found.answer->reply);
+    reply_when(slot, found.answer->sequence, to, reply);
+  }
+  return found.verdict;
+}
+
+void Committer::send_when(Slot slot, Sequence needs, const Destination& to, std::string_view message) {
+  if (needs <= chains_.committed(slot)) return sink_.release(slot, to, message);
+  outbox_.hold(slot, needs, to, message);
+  chains_.want_commit(slot, needs);
+}
+
+void Committer::reply_when(Slot slot, Sequence needs, const Destination& to, std::string& reply) {
+  if (reply.size() <= kCopiedBytesMax) return send_when(slot, needs, to, reply);
+  send_when(slot, needs, to, *offer(std::exchange(reply, {})));
+}
+
+void Committer::reply_over(std::vector<protocol::SlotRange> slots, protocol::SlotRange looked_at, const Destination& to,
+                           const std::string& reply) {
+  // The reply depends on all uncommitted records of the slots that were looked at: a key that was found may still be
+  // lost, and so may the removal of a key that was not found [reply-waits].
+  std::vector<std::pair<Slot, Sequence>> needs;
+  for (const protocol::SlotRange& range : slots) {
+    const uint32_t last = std::min(range.last, looked_at.last);
+    for (uint32_t slot = std::max(range.first, looked_at.first); slot <= last; ++slot) {
+      const Sequence newest = chains_.rests_on(static_cast<Slot>(slot), {});
+      if (newest != 0) needs.emplace_back(static_cast<Slot>(slot), newest);
+    }
+  }
+  if (needs.empty()) return sink_.release_all(to, slots, reply);
+  for (const auto& [slot, newest] : needs) chains_.want_commit(slot, newest);
+  outbox_.hold_all(needs, std::move(slots), to, reply);
+}
+
+void Committer::send_messages(Slot slot, Sequence record, std::string_view ops) {
+  engine::for_each_op(ops, [&](const engine::Op& op, std::string_view) {
+    if (!engine::is_message(op.code)) return;
+    protocol::Published message;
+    if (op.code == engine::OpCode::publish_sharded) message.kind = protocol::ChannelKind::shard;
+    message.channel = op.key;
+    message.message = op.payload;
+    send_message(slot, record, message);
+  });
+}
+
+void Committer::send_message(Slot slot, Sequence record, const protocol::Published& message) {
+  if (audience_->listeners(message.channel, message.kind == protocol::ChannelKind::shard) == 0) return;
+  send_when(slot, record, Destination::of_message(kNoConn, protocol::FrameType::published), encode(message));
+}
+
+// What the client has read has to be known there before the reply, so the head sends that as well.
+void Committer::tell_calls(RequestContext& requested, const ScriptCalls& script, const protocol::Placement& placement) {
+  protocol::ScriptRan ran;
+  if (observer_ == nullptr || !script.ran(ran)) return;
+  if (requested.tracks && chains_.heads(requested.slot, 0)) {
+    std::vector<uint64_t> read;
+    for (const std::string_view key : ran.read) {
+      if (placement.slot_of(key) == requested.slot) read.push_back(database_->hash_of(key));
+    }
+    observer_->keys_read(requested.slot, read, {requested.to.link, requested.client});
+  }
+  if (requested.tracks) requested.tail_answers = false;
+  observer_->script_ran(requested.to, std::move(ran));
+}
+
+}  // namespace chainring::node

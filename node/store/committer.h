@@ -1,0 +1,99 @@
+// What follows an execution: its ops become a record, those who watch, cache or wait for its keys hear of it, and its
+// reply and messages leave when the records that they rest on are committed [one-record, reply-waits].
+//
+// Pure. Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
+#pragma once
+
+#include "base/settings/keyspace_events.h"
+#include "engine/audience.h"
+#include "node/execution/script_calls.h"
+#include "node/keys/blocking_commands.h"
+#include "node/keys/watches.h"
+#include "node/store/outbox.h"
+
+namespace chainring::node {
+
+// Where a store sends its replies, and what else its owner hears.
+class StoreSink : public Outbox::Sink {
+ public:
+  // An execution that was suspended has ended. Its reply comes by release(), now or later, unless undone() comes.
+  virtual void resumed(Slot slot, const Destination& to) = 0;
+  // An execution has left nothing behind, and gets no reply: the request may be executed again. `wanted`: in this slot,
+  // whose keys it uses; kNoSlot: as a transaction over several slots.
+  virtual void undone(Slot slot, const Destination& to, std::optional<Slot> wanted) = 0;
+};
+
+class Committer {
+ public:
+  Committer(StoreSink& sink, DatabaseRef database, Chains& chains, Watches& watches, BlockingCommands& blocking)
+      : sink_(sink), database_(database), chains_(chains), watches_(watches), blocking_(blocking) {}
+  // Who hears what is published within transactions and scripts. Not owned.
+  void use_audience(engine::Audience& audience) { audience_ = &audience; }
+  [[nodiscard]] engine::Audience* audience() const { return audience_; }
+  // Who is told of keys that are read and changed. Not owned.
+  void use_observer(KeyObserver& observer) { observer_ = &observer; }
+
+  // ---- records. REQUIRES: this member heads the slots, and the database has applied the ops.
+
+  // Makes a record of a request's ops, if it has any, and answers it as reply_when() does.
+  void settle(const RequestContext& requested, Millis time, const engine::Ops& ops,
+              std::span<const uint64_t> key_hashes, std::string& reply);
+  // Makes a record that answers no request. No keys: the whole slot.
+  Sequence append(Slot slot, Millis now, std::string_view ops, std::span<const uint64_t> key_hashes);
+  // The same for ops that drop keys which have expired or are evicted. Listeners hear of the event.
+  void append_removals(const engine::Ops& ops, Millis now, KeyspaceEvent event);
+  [[nodiscard]] std::vector<uint64_t> keys_of(std::string_view ops) const;
+  // Up to this wall time keys of the slot may have expired, so nothing can be judged by an earlier one.
+  [[nodiscard]] Millis expired_by(Slot slot);
+  void note_expiry(Slot slot, Millis now);
+
+  // ---- replies and messages
+
+  // The record for which an answer without a record of its own waits. No keys: the whole slot.
+  [[nodiscard]] Sequence rests_on(const RequestContext& requested, std::span<const uint64_t> key_hashes);
+  // Answers a request that has changed nothing, when the record `needs` is committed.
+  void answer(const RequestContext& requested, Sequence needs, std::string reply);
+  // Answers by an error instead of executing; a retry gets the same answer.
+  void refuse(const RequestContext& requested, std::string_view error);
+  // Checks whether a numbered write has run before. The caller executes it only when the result is `fresh`. When the
+  // result is `known`, this call has answered it.
+  [[nodiscard]] DeduplicationTable::Verdict answer_retry(Slot slot, Incarnation sender, uint64_t number,
+                                                         DeduplicationTable::Sent sent, const Destination& to);
+  // Sends the message when the record `needs` is committed.
+  void send_when(Slot slot, Sequence needs, const Destination& to, std::string_view message);
+  // The same, but a long reply is taken away instead of copied.
+  void reply_when(Slot slot, Sequence needs, const Destination& to, std::string& reply);
+  // Sends a reply that covers `slots`, when the present records of those that were looked at are committed.
+  void reply_over(std::vector<protocol::SlotRange> slots, protocol::SlotRange looked_at, const Destination& to,
+                  const std::string& reply);
+  // Sends the messages among the ops when that record is committed.
+  void send_messages(Slot slot, Sequence record, std::string_view ops);
+  // Tells the sender what a script has read and called, as far as it wants to know. Call it before the answer.
+  void tell_calls(RequestContext& requested, const ScriptCalls& script, const protocol::Placement& placement);
+  [[nodiscard]] Outbox& outbox() { return outbox_; }
+  [[nodiscard]] const Outbox& outbox() const { return outbox_; }
+
+ private:
+  struct Expiry {
+    Epoch epoch = 0;  // under which `by` covers what other heads have done
+    Millis by = 0;    // when the last key expired here
+  };
+
+  Sequence append(const LocalRecord& record, Origin by);
+  void note_answer(const RequestContext& requested, Sequence needs, std::string_view reply);  // it changed nothing
+  void note_read(const RequestContext& requested, std::span<const uint64_t> key_hashes);
+  void send_message(Slot slot, Sequence record, const protocol::Published& message);
+  void tell_removals(Slot slot, Sequence record, std::string_view ops, KeyspaceEvent event);
+
+  StoreSink& sink_;
+  DatabaseRef database_;
+  Chains& chains_;
+  Watches& watches_;
+  BlockingCommands& blocking_;
+  engine::Audience* audience_ = nullptr;
+  KeyObserver* observer_ = nullptr;
+  Outbox outbox_;
+  std::vector<Expiry> expiries_;  // by slot
+};
+
+}  // namespace chainring::node

@@ -1,0 +1,143 @@
+#include "node/store/parts.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/check.h"
+#include "engine/change/pieces.h"
+
+namespace chainring::node {
+namespace {
+
+// Of uncommitted records: about two megabytes, or what takes a member some milliseconds.
+constexpr size_t kUncommittedElementsMax = 8192;
+// What a record with a note takes beside its ops, in a slot that is in no cache of the processor.
+constexpr size_t kElementsPerRecord = 32;
+// With more keys a lock covers its whole slot: every member reads them again with each note.
+constexpr size_t kNotedKeysMax = 1024;
+
+}  // namespace
+
+void Parts::refresh_notes(Slot slot) {
+  if (std::exchange(note_changes_, database_->note_changes()) == database_->note_changes()) return;
+  SlotNotes notes = read_notes(*database_, slot);
+  locks_.set_recorded(slot, std::move(notes.locks));
+  if (notes.decisions.empty()) {
+    decisions_.erase(slot);
+  } else {
+    decisions_[slot] = std::move(notes.decisions);
+  }
+}
+
+bool Parts::needs_pieces(std::span<const std::string> ops) const {
+  constexpr size_t kPiecesInOneRecord = 4;  // pieces are sent twice, so few do not pay
+  return ops.size() > 1 ||
+         (!ops.empty() && (ops[0].size() > kPiecesInOneRecord * piece_bytes_ || engine::is_long(ops[0])));
+}
+
+void Parts::apply_own(Slot slot, std::string_view ops) {
+  const Status applied = database_->apply(slot, ops);
+  ASSERT(applied.ok(), "ops fit the state that they were made for, since their keys were locked");
+  refresh_notes(slot);
+}
+
+Sequence Parts::change(Slot slot, Millis now, std::string_view ops) {
+  apply_own(slot, ops);
+  const Sequence sequence = committer_.append(slot, now, ops, committer_.keys_of(ops));
+  committer_.send_messages(slot, sequence, ops);
+  return sequence;
+}
+
+void Parts::decide(const RequestContext& requested, const Decision& decision, std::string_view ops, std::string reply) {
+  engine::Ops record;
+  std::string& all = record.bytes_of(requested.slot);
+  if (!decision.slots.empty()) {
+    add_note(all, decision_note_name(decision.id), encode(decision.slots));
+    decided_.push_back(requested.slot);
+  }
+  apply_own(requested.slot, all.append(ops));
+  engine::for_each_op(ops, [&](const engine::Op& op, std::string_view) {
+    if (engine::is_message(op.code)) record.note(engine::Ops::kMessage);
+  });
+  committer_.settle(requested, chains_.execution_time(requested.slot, requested.now), record, committer_.keys_of(all),
+                    reply);
+}
+
+PartRecorder Parts::recorder(PacedFiber& fiber, const protocol::TransactionId& id, Millis now) {
+  return {*this, database_, chains_, locks_, fiber, id, now};
+}
+
+void PartRecorder::note(Slot slot, std::vector<uint64_t> keys, std::span<const std::string> ops) {
+  const Epoch epoch = chains_.epoch(slot);
+  const auto add = [&](std::string_view name, std::string_view text) {
+    std::string note;
+    add_note(note, name, text);
+    record(slot, epoch, note, cost_of(note.size()));
+  };
+  if (keys.size() > kNotedKeysMax) keys.clear();
+  std::sort(keys.begin(), keys.end());
+  const bool in_pieces = parts_.needs_pieces(ops);
+  add(lock_note_name(id_), encode(LockNote{std::move(keys), in_pieces || ops.empty() ? std::string_view() : ops[0]}));
+  if (!in_pieces) return;
+  uint64_t index = 0;
+  std::string piece;
+  for (const std::string& chunk : ops) {
+    for (engine::PieceCutter pieces(chunk, parts_.piece_bytes()); !pieces.done(); piece.clear()) {
+      pieces.next(piece);
+      add(piece_note_name(id_, index++), piece);
+    }
+  }
+}
+
+// A slot without the lock has carried out what was committed. What it did may not be committed itself.
+void PartRecorder::end(Slot slot, bool committed) {
+  if (!locks_.is_recorded(slot, id_)) return rest_on(slot, {});
+  const Epoch epoch = chains_.epoch(slot);
+  const auto replace = [&](std::string_view name, std::string_view noted) {
+    std::string ops;
+    remove_note(ops, name);
+    if (committed) ops.append(noted);
+    record(slot, epoch, ops, cost_of_applying(ops));
+  };
+  for (const std::string& name : piece_note_names(*database_, slot, id_)) {
+    replace(name, read_note(*database_, slot, name));
+  }
+  if (!chains_.heads_under(slot, epoch)) fiber_.give_up();
+  const std::string name = lock_note_name(id_);
+  const std::string text = read_note(*database_, slot, name);
+  const auto lock = decode<LockNote>(text);
+  ASSERT(lock.has_value(), "a lock's note has its ops");
+  replace(name, lock->ops);
+}
+
+void PartRecorder::rest_on(Slot slot, std::span<const uint64_t> keys) { await(slot, chains_.rests_on(slot, keys), 1); }
+
+void PartRecorder::record(Slot slot, Epoch epoch, std::string_view ops, size_t cost) {
+  fiber_.wait_until([&] { return parts_.is_leased() || !chains_.heads_under(slot, epoch); });
+  if (!chains_.heads_under(slot, epoch)) fiber_.give_up();
+  cost += kElementsPerRecord;
+  await(slot, parts_.change(slot, now_, ops), cost);
+  fiber_.pace(cost);
+  wait_for_room(kUncommittedElementsMax);
+}
+
+void PartRecorder::await(Slot slot, Sequence sequence, size_t cost) {
+  if (sequence <= chains_.committed(slot)) return;
+  chains_.want_commit(slot, sequence);
+  uncommitted_.push_back({slot, chains_.epoch(slot), sequence, cost});
+  cost_ += cost;
+}
+
+void PartRecorder::wait_for_room(size_t cost_max) {
+  for (; cost_ > cost_max; uncommitted_.pop_front()) {
+    const Uncommitted& first = uncommitted_.front();
+    fiber_.wait_until([&] {
+      return !chains_.heads_under(first.slot, first.epoch) || chains_.committed(first.slot) >= first.sequence;
+    });
+    if (!chains_.heads_under(first.slot, first.epoch)) fiber_.give_up();
+    cost_ -= first.cost;
+  }
+}
+
+}  // namespace chainring::node

@@ -1,0 +1,106 @@
+// The parts that this member's slots have in transactions over several slots: the records by which they vote, decide
+// and carry out an outcome, and what their notes say. node/transaction decides, this carries out.
+//
+// Pure. Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
+#pragma once
+
+#include <deque>
+#include <map>
+
+#include "node/execution/paced_fiber.h"
+#include "node/keys/slot_notes.h"
+#include "node/store/committer.h"
+
+namespace chainring::node {
+
+class PartRecorder;
+
+class Parts {
+ public:
+  Parts(DatabaseRef database, Chains& chains, TransactionLocks& locks, Committer& committer)
+      : database_(database), chains_(chains), locks_(locks), committer_(committer) {}
+
+  // What the slots of this member have decided, and not all slots concerned have carried out yet.
+  [[nodiscard]] const std::map<Slot, std::vector<Decision>>& decisions() const { return decisions_; }
+  // Reads decisions and recorded locks anew, if ops have changed a note.
+  void refresh_notes(Slot slot);
+  void forget(Slot slot) { decisions_.erase(slot); }
+
+  // Whether these ops are too much for one record, and the bytes of a piece then [short-records].
+  [[nodiscard]] bool needs_pieces(std::span<const std::string> ops) const;
+  [[nodiscard]] size_t piece_bytes() const { return piece_bytes_; }
+  void set_piece_bytes(size_t bytes) { piece_bytes_ = bytes; }
+  // Whether the node has its lease: work that goes on over many turns makes no record without it.
+  [[nodiscard]] bool is_leased() const { return leased_; }
+  void set_leased(bool leased) { leased_ = leased; }
+
+  // `now`: the time of its records. REQUIRES for this and the next two: this member heads the slots.
+  [[nodiscard]] PartRecorder recorder(PacedFiber& fiber, const protocol::TransactionId& id, Millis now);
+  // Applies these ops and makes a record of them. REQUIRES: they fit the present state.
+  Sequence change(Slot slot, Millis now, std::string_view ops);
+  // Commits a transaction, by one record with the decision, home's own ops and the reply [decision-record, run-once].
+  void decide(const RequestContext& requested, const Decision& decision, std::string_view ops, std::string reply);
+  // The slots in which that has happened since the last call.
+  [[nodiscard]] std::vector<Slot> take_decided() { return std::exchange(decided_, {}); }
+  [[nodiscard]] bool any_decided() const { return !decided_.empty(); }
+
+ private:
+  void apply_own(Slot slot, std::string_view ops);
+
+  DatabaseRef database_;
+  Chains& chains_;
+  TransactionLocks& locks_;
+  Committer& committer_;
+  std::map<Slot, std::vector<Decision>> decisions_;
+  uint64_t note_changes_ = 0;  // Database::note_changes(), as of locks_ and decisions_
+  std::vector<Slot> decided_;
+  size_t piece_bytes_ = engine::kPieceBytes;
+  bool leased_ = true;
+};
+
+// Makes the records by which a slot votes and carries out an outcome [durable-vote]. A long change is noted in pieces,
+// each in a record of its own, and carried out in as many [short-records]. Its keys stay hidden until the last one.
+//
+// Few bytes are uncommitted at a time, so that the records of others do not wait behind them.
+//
+// Lifetime: within the fiber's work. Each function gives that work up when this member has stopped to head a slot;
+// the next head finds the notes, and goes on.
+class PartRecorder {
+ public:
+  PartRecorder(Parts& parts, DatabaseRef database, Chains& chains, const TransactionLocks& locks, PacedFiber& fiber,
+               const protocol::TransactionId& id, Millis now)
+      : parts_(parts), database_(database), chains_(chains), locks_(locks), fiber_(fiber), id_(id), now_(now) {}
+
+  // Records the lock on `keys` (hashes; none: the whole slot) with the ops, which the database does not have.
+  void note(Slot slot, std::vector<uint64_t> keys, std::span<const std::string> ops);
+  // Ends the slot's recorded lock, if it has one.
+  void end(Slot slot, bool committed);
+
+  // wait_for_commits() also waits for the present records of these keys (none: of the slot).
+  void rest_on(Slot slot, std::span<const uint64_t> keys);
+  void wait_for_commits() { wait_for_room(0); }
+
+ private:
+  struct Uncommitted {
+    Slot slot;
+    Epoch epoch;
+    Sequence sequence;
+    size_t cost;
+  };
+
+  void record(Slot slot, Epoch epoch, std::string_view ops, size_t cost);
+  void await(Slot slot, Sequence sequence, size_t cost);
+  void wait_for_room(size_t cost_max);
+
+  Parts& parts_;
+  DatabaseRef database_;
+  Chains& chains_;
+  const TransactionLocks& locks_;
+  PacedFiber& fiber_;
+  const protocol::TransactionId id_;
+  const Millis now_;
+  std::deque<Uncommitted> uncommitted_;
+  size_t cost_ = 0;  // of uncommitted_, in elements
+};
+
+}  // namespace chainring::node

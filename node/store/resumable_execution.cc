@@ -1,0 +1,145 @@
+#include "node/store/resumable_execution.h"
+
+#include <utility>
+
+#include "base/check.h"
+#include "node/chain/chain.h"
+
+namespace chainring::node {
+namespace {
+
+// A limit on the replies of one transaction. Beyond it, reads are not executed and writes are answered by an error. The
+// array of replies, with the one that exceeded the limit, has to fit one frame.
+constexpr size_t kRepliesBytesMax = size_t{256} << 20;
+static_assert(kRepliesBytesMax + protocol::kReplyBytesMax +
+                  protocol::kTransactionCommandsMax * (protocol::errors::kRepliesTooLong.size() + 8) + 1024 <=
+              protocol::kFramePayloadMax);
+
+// Room that is kept for the next execution.
+constexpr size_t kKeptBytesMax = size_t{1} << 20;
+
+}  // namespace
+
+void execute_all(engine::Database& database, std::span<const protocol::QueuedCommand> commands,
+                 engine::ExecContext context, protocol::RespVersion resp, std::string& reply, engine::Ops& ops) {
+  protocol::ReplyWriter writer(reply, resp);
+  writer.array(commands.size());
+  std::string beyond;  // replies that are dropped for lack of room
+  for (const protocol::QueuedCommand& command : commands) {
+    if (context.pacer != nullptr) context.pacer->pace(cost_of(command.args.back().size()));
+    context.db = command.db;
+    const bool room = reply.size() < kRepliesBytesMax;
+    if (room || protocol::may_write(*command.spec)) {
+      beyond.clear();
+      protocol::ReplyWriter dropped(beyond, resp);
+      database.execute(*command.spec, command.args, context, room ? writer : dropped, ops);
+    }
+    if (!room) writer.error(protocol::errors::kRepliesTooLong);
+  }
+}
+
+ResumableExecution::~ResumableExecution() { ASSERT(undo_.empty(), "what was begun is settled first"); }
+
+bool ResumableExecution::start(const Execution& execution, const engine::ExecContext& context, bool undoable,
+                               size_t budget) {
+  transaction_ = false;
+  undoable_ = undoable;
+  commands_.resize(1);
+  commands_[0].spec = execution.command;
+  commands_[0].args.assign(execution.args.begin(), execution.args.end());
+  return begin(execution, context, budget);
+}
+
+bool ResumableExecution::start(const protocol::Transaction& transaction, const RequestContext& request,
+                               const engine::ExecContext& context, size_t budget) {
+  transaction_ = undoable_ = true;
+  commands_ = transaction.commands;
+  return begin(request, context, budget);
+}
+
+void ResumableExecution::copy_arguments() {
+  size_t bytes = 0;
+  for (const protocol::QueuedCommand& command : commands_) {
+    for (const std::string_view arg : command.args) bytes += arg.size();
+  }
+  arguments_.clear();
+  arguments_.reserve(bytes);
+  for (protocol::QueuedCommand& command : commands_) {
+    for (std::string_view& arg : command.args) {
+      const size_t at = arguments_.size();
+      arg = std::string_view(arguments_.append(arg)).substr(at);
+    }
+  }
+}
+
+bool ResumableExecution::begin(const RequestContext& request, const engine::ExecContext& context, size_t budget) {
+  ASSERT(undo_.empty(), "the last run has ended");
+  if (request.bytes > kCopiedBytesMax && !commands_.empty()) shared_ = OfferedMemory::owner_of(commands_[0].args[0]);
+  if (shared_ == nullptr) copy_arguments();
+  requested = request;
+  context_ = context;
+  context_.pacer = this;
+  context_.scratch = &scratch_;
+  context_.scripts = finds_keys ? &script_keys : nullptr;
+  winds_up_ = false;
+  reply.clear();
+  ops.clear();
+  return recording([&] { return fiber_.start([this] { execute(); }, budget); });
+}
+
+bool ResumableExecution::resume(size_t budget) {
+  return recording([&] { return fiber_.resume(budget); });
+}
+
+void ResumableExecution::cancel() {
+  fiber_.cancel();
+  database_.record(nullptr);
+}
+
+template <class Enter>
+bool ResumableExecution::recording(Enter&& enter_fiber) {
+  if (undoable_ && !winds_up_) database_.record(&undo_);
+  const bool ended = enter_fiber();
+  if (undoable_) database_.record(nullptr);
+  return ended;
+}
+
+void ResumableExecution::execute() {
+  if (transaction_) return execute_all(database_, commands_, context_, requested.resp, reply, ops);
+  protocol::ReplyWriter writer(reply, requested.resp);
+  database_.execute(*commands_.front().spec, commands_.front().args, context_, writer, ops);
+}
+
+void ResumableExecution::pace(size_t elements) {
+  undoable_ || ops.empty() ? fiber_.pace(elements) : fiber_.count(elements);
+}
+
+void ResumableExecution::expect_large_change() {
+  if (undoable_ || !ops.empty()) return;
+  undoable_ = true;
+  database_.record(&undo_);
+}
+
+bool ResumableExecution::wind_up(std::function<void()> then, size_t budget) {
+  winds_up_ = true;
+  auto work = [this, then = std::move(then)] {
+    while (database_.roll_back_some(undo_, kUndoneAtOnce)) fiber_.pace(kUndoneAtOnce * cost_of());
+    if (then) then();
+  };
+  return fiber_.start(std::move(work), budget);
+}
+
+void ResumableExecution::settle() {
+  database_.forget(undo_);
+  shared_.reset();
+}
+
+bool ResumableExecution::is_reusable() const {
+  return !winds_up_ && arguments_.capacity() + scratch_.capacity() + reply.capacity() <= kKeptBytesMax;
+}
+
+uint64_t ResumableExecution::bytes() const {
+  return undo_.bytes() + (ops.empty() ? 0 : ops.slots().front().bytes.size());
+}
+
+}  // namespace chainring::node

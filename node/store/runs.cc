@@ -1,0 +1,266 @@
+#include "node/store/runs.h"
+
+namespace chainring::node {
+namespace {
+
+// Elements that all suspended executions together look at in one turn. It takes some tenths of a millisecond.
+constexpr size_t kElementsPerTurn = 4096;
+// What a new one gets at least: most end in the turn in which they came.
+constexpr size_t kElementsLeast = 2048;
+constexpr size_t kIdleRunsMax = 8;
+// For which room is made before a script begins, under a policy of eviction.
+constexpr uint64_t kScriptBytes = 4096;
+
+}  // namespace
+
+Runs::~Runs() {
+  for (const auto& run : suspended_) {
+    run->cancel();
+    run->undo();
+  }
+}
+
+// nullptr also when the slot is busy with a step.
+ResumableExecution* Runs::run_of(Slot slot) const {
+  if (!busy_.contains(slot)) return nullptr;
+  const auto at = std::find_if(suspended_.begin(), suspended_.end(),
+                               [slot](const auto& run) { return run->requested.slot == slot; });
+  return at == suspended_.end() ? nullptr : at->get();
+}
+
+bool Runs::any_ready() const {
+  return std::any_of(suspended_.begin(), suspended_.end(), [](const auto& run) { return run->fiber().is_ready(); });
+}
+
+bool Runs::is_noting(const protocol::TransactionId& id) const {
+  const ResumableExecution* const run = run_of(id.home);
+  return run != nullptr && run->ending.noted == id;
+}
+
+std::vector<std::pair<Slot, Destination>> Runs::suspended() const {
+  std::vector<std::pair<Slot, Destination>> found;
+  for (const auto& run : suspended_) found.emplace_back(run->requested.slot, run->requested.to);
+  return found;
+}
+
+std::string_view Runs::busy_error(Slot slot, Micros came_by) const {
+  for (const auto& run : suspended_) {
+    if (slot != protocol::kNoSlot && run->requested.slot != slot) continue;
+    if (run->script == nullptr || run->winds_up() || run->requested.to.came_at > came_by) continue;
+    return protocol::is_function(*run->script) ? protocol::errors::kBusyFunction : protocol::errors::kBusyScript;
+  }
+  return {};
+}
+
+const ResumableExecution* Runs::longest_function() const {
+  const ResumableExecution* longest = nullptr;
+  for (const auto& run : suspended_) {
+    if (run->script == nullptr || !protocol::is_function(*run->script)) continue;
+    if (longest == nullptr || run->requested.to.came_at < longest->requested.to.came_at) longest = run.get();
+  }
+  return longest;
+}
+
+std::unique_ptr<ResumableExecution> Runs::idle_run(std::vector<uint64_t>& key_hashes, bool member_read) {
+  if (idle_runs_.empty()) idle_runs_.push_back(std::make_unique<ResumableExecution>(*around_.database));
+  std::unique_ptr<ResumableExecution> run = std::move(idle_runs_.back());
+  idle_runs_.pop_back();
+  run->member_read = member_read;
+  run->rules_number = around_.rules.number;
+  run->key_hashes.swap(key_hashes);
+  return run;
+}
+
+// Removing an expired key is a change, too, and any command may do that.
+void Runs::start(const Execution& execution, const engine::ExecContext& context, std::vector<uint64_t>& key_hashes,
+                 bool member_read) {
+  if (crowded_ && protocol::runs_script(*execution.command))
+    return sink_.undone(execution.slot, execution.to, std::nullopt);
+  std::unique_ptr<ResumableExecution> run = idle_run(key_hashes, member_read);
+  run->script = protocol::runs_script(*execution.command) ? execution.command : nullptr;
+  run->finds_keys = run->script != nullptr || protocol::uses_key_patterns(*execution.command, execution.args);
+  if (run->finds_keys) begin_script(*run, execution);
+  const bool undoable = run->finds_keys || execution.bytes > kShortRequestBytesMax ||
+                        (!member_read && around_.database->earliest_deadline() <= context.now);
+  const bool ended = run->start(execution, context, undoable, budget_for_one());
+  after_slice(std::move(run), ended);
+}
+
+void Runs::start(const protocol::Transaction& transaction, const RequestContext& requested,
+                 const engine::ExecContext& context, std::vector<uint64_t>& key_hashes) {
+  if (crowded_) return sink_.undone(requested.slot, requested.to, std::nullopt);
+  std::unique_ptr<ResumableExecution> run = idle_run(key_hashes, false);
+  run->script = nullptr;
+  run->finds_keys = false;
+  for (const protocol::QueuedCommand& command : transaction.commands) {
+    if (protocol::runs_script(*command.spec)) run->script = command.spec;
+    run->finds_keys = run->finds_keys || protocol::runs_script(*command.spec) ||
+                      protocol::uses_key_patterns(*command.spec, command.args);
+  }
+  if (run->finds_keys) begin_script(*run, requested);
+  const bool ended = run->start(transaction, requested, context, budget_for_one());
+  after_slice(std::move(run), ended);
+}
+
+void Runs::begin_script(ResumableExecution& run, const RequestContext& requested) {
+  const bool anywhere = run.script != nullptr && requested.anywhere && run.key_hashes.empty();
+  run.script_keys.begin(around_, requested.slot, std::move(run.key_hashes), anywhere, requested.may_span,
+                        !memory_.has_room(requested, kScriptBytes));
+  if (run.script != nullptr) run.script_keys.note_calls(requested.tracks, requested.monitored);
+}
+
+size_t Runs::budget_for_one() const { return std::max(budget_, kElementsLeast); }
+
+// It has run for a while.
+void Runs::after_slice(std::unique_ptr<ResumableExecution> run, bool ended) {
+  uses_.note_elements(run->requested.slot, run->command(), run->fiber().used());
+  budget_ -= std::min(budget_, run->fiber().used());
+  if (ended && !run->winds_up()) ended = wind_up(*run);
+  if (!ended) {
+    busy_.set(run->requested.slot, true);
+    suspended_.push_back(std::move(run));
+    return;
+  }
+  end(*run);
+  run->ops.clear();  // they may be large
+  if (idle_runs_.size() < kIdleRunsMax && run->is_reusable()) idle_runs_.push_back(std::move(run));
+}
+
+// Takes back what cannot stay as it is. A change that is too long for one record becomes a transaction of this slot
+// alone: it is noted in pieces, decided, and carried out like any other [short-records]. Returns whether that has
+// ended.
+bool Runs::wind_up(ResumableExecution& run) {
+  ResumableExecution::Ending& ending = run.ending;
+  if (run.finds_keys && !ending.undone) {
+    run.key_hashes = std::move(run.script_keys.hashes());
+    ending.wanted = run.script_keys.wanted();
+    ending.undone = ending.wanted.has_value() || run.script_keys.unsettled();
+  }
+  if (ending.undone) return run.wind_up({}, budget_for_one());
+  if (!run.undoable() || run.ops.empty()) return true;
+  const std::span<const std::string> ops(&run.ops.slots().front().bytes, 1);
+  if (!parts_.needs_pieces(ops)) return true;
+  const Slot slot = run.requested.slot;
+  constexpr uint64_t kBeyondAttempts = uint64_t{1} << 63;
+  ending.noted = {slot, chains_.epoch(slot), kBeyondAttempts + chains_.applied(slot)};
+  if (run.ops.noted(engine::Ops::kExpired)) committer_.note_expiry(slot, run.context().now);
+  const auto note = [this, &run, slot, ops] {
+    parts_.recorder(run.fiber(), *run.ending.noted, run.context().now).note(slot, run.key_hashes, ops);
+  };
+  return run.wind_up(note, budget_for_one());
+}
+
+// Answers what has ended, or leaves the answer to a later execution.
+void Runs::end(ResumableExecution& run) {
+  const RequestContext& requested = run.requested;
+  const ResumableExecution::Ending& ending = run.ending;
+  run.settle();
+  if (std::exchange(run.was_suspended, false)) sink_.resumed(requested.slot, requested.to);
+  if (!ending.error.empty()) return committer_.refuse(requested, ending.error);
+  if (ending.undone || run.fiber().given_up()) return sink_.undone(requested.slot, requested.to, ending.wanted);
+  if (run.script != nullptr) committer_.tell_calls(run.requested, run.script_keys, around_.rules.placement);
+  uses_.note(requested.slot, run.command(), requested.bytes, run.reply.size());
+  if (ending.noted) return parts_.decide(requested, {*ending.noted, {requested.slot}}, {}, std::move(run.reply));
+  if (!run.member_read) return committer_.settle(requested, run.context().now, run.ops, run.key_hashes, run.reply);
+  ASSERT(run.ops.empty(), "a read of keys that have not expired changes nothing");
+  committer_.reply_when(requested.slot, chains_.rests_on(requested.slot, run.key_hashes), requested.to, run.reply);
+}
+
+std::unique_ptr<ResumableExecution> Runs::take_suspended(const ResumableExecution& run) {
+  const auto at =
+      std::find_if(suspended_.begin(), suspended_.end(), [&](const auto& one) { return one.get() == &run; });
+  ASSERT(at != suspended_.end(), "it is suspended");
+  std::unique_ptr<ResumableExecution> taken = std::move(*at);
+  suspended_.erase(at);
+  busy_.set(taken->requested.slot, false);
+  taken->was_suspended = true;
+  return taken;
+}
+
+void Runs::resume() {
+  budget_ = kElementsPerTurn;
+  for (size_t left = suspended_.size(); left > 0 && budget_ > 0; --left) {
+    std::unique_ptr<ResumableExecution> run = take_suspended(*suspended_.front());
+    const bool ended = run->resume(budget_);
+    after_slice(std::move(run), ended);
+  }
+}
+
+void Runs::abort(ResumableExecution& aborted) {
+  const std::unique_ptr<ResumableExecution> run = take_suspended(aborted);
+  run->cancel();
+  run->undo();
+  end(*run);
+}
+
+void Runs::stop(ResumableExecution& stopped, std::string_view error) {
+  std::unique_ptr<ResumableExecution> run = take_suspended(stopped);
+  run->cancel();
+  run->ending.undone = true;
+  run->ending.error = error == protocol::errors::kScriptKilled ? killed_error(run->reply) : error;
+  after_slice(std::move(run), true);
+}
+
+size_t Runs::kill_scripts(std::span<const protocol::SlotRange> slots, bool functions) {
+  std::vector<ResumableExecution*> scripts;
+  for (const auto& run : suspended_) {
+    const bool wanted = run->script != nullptr && !run->winds_up() && protocol::is_function(*run->script) == functions;
+    if (wanted && protocol::contains(slots, run->requested.slot)) scripts.push_back(run.get());
+  }
+  for (ResumableExecution* run : scripts) stop(*run, protocol::errors::kScriptKilled);
+  return scripts.size();
+}
+
+uint64_t Runs::bytes() const {
+  uint64_t bytes = 0;
+  for (const auto& run : suspended_) bytes += run->bytes();
+  return bytes;
+}
+
+bool Runs::frees_memory() const {
+  return std::any_of(suspended_.begin(), suspended_.end(), [](const auto& run) { return run->winds_up(); });
+}
+
+void Runs::list_holders(std::vector<MemoryHolder>& holders) {
+  for (const auto& run : suspended_) {
+    if (!run->undoable() || run->winds_up()) continue;
+    holders.push_back({run->requested.to.came_at, [this, &run = *run](std::string_view error) { stop(run, error); }});
+  }
+}
+
+void Runs::set_crowded(bool crowded) {
+  if (std::exchange(crowded_, crowded) && !crowded) around_.locks.note_change();
+}
+
+void Runs::abort_all() {
+  while (!suspended_.empty()) abort(*suspended_.front());
+}
+
+void Runs::abort_in(Slot slot) {
+  if (ResumableExecution* run = run_of(slot)) abort(*run);
+}
+
+// A table that says anything new of the slot, or of its keys' places, ends what is suspended there before this member
+// makes a promise.
+void Runs::abort_changed(const ring::Table& table, MemberId self) {
+  if (suspended_.empty() || table.version() <= chains_.membership().table_version()) return;
+  std::vector<ResumableExecution*> changed;
+  for (const auto& run : suspended_) {
+    const Slot slot = run->requested.slot;
+    const bool stays = is_settled(table, slot, chains_.epoch(slot)) && ring::contains(table.range(slot).chain, self) &&
+                       !around_.rules.placement.changing() && run->rules_number == around_.rules.number;
+    if (!stays) changed.push_back(run.get());
+  }
+  for (ResumableExecution* run : changed) abort(*run);
+}
+
+bool Runs::answer_there(Slot slot, Incarnation sender, uint64_t number, const Destination& to) {
+  ResumableExecution* run = run_of(slot);
+  if (run == nullptr || number == 0 || run->requested.number != number || run->requested.sender != sender) return false;
+  const Micros came_at = run->requested.to.came_at;
+  run->requested.to = to;
+  run->requested.to.came_at = came_at;
+  return true;
+}
+
+}  // namespace chainring::node

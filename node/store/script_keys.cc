@@ -1,0 +1,76 @@
+#include "node/store/script_keys.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/lock_keys.h"
+
+namespace chainring::node {
+namespace {
+
+constexpr size_t kSearchedMax = 16;  // so few are looked through
+constexpr size_t kKeysMax = 65'536;  // of more keys a record names none
+constexpr std::string_view kOtherSlot =
+    "ERR Script attempted to access keys that do not hash to the same slot; all that it did was undone";
+constexpr std::string_view kLockAmongOthers =
+    "ERR Script attempted to access a lock together with other keys; all that it did was undone";
+
+}  // namespace
+
+void ScriptKeys::begin(const Surroundings& surroundings, Slot slot, std::vector<uint64_t> declared, bool anywhere,
+                       bool may_span, bool out_of_memory) {
+  around_ = &surroundings;
+  slot_ = slot;
+  hashes_ = std::move(declared);
+  known_.clear();
+  wanted_.reset();
+  may_span_ = may_span;
+  anywhere_ = anywhere;
+  whole_slot_ = hashes_.empty() && !anywhere;
+  unsettled_ = false;
+  out_of_memory_ = out_of_memory;
+  note_calls(false, false);
+}
+
+Status ScriptKeys::admit(std::string_view key, uint8_t /*db*/) {
+  const bool is_lock = protocol::is_lock_key(key, around_->rules.lock_prefixes);
+  const Slot slot = around_->rules.placement.slot_of(key);
+  if (!is_lock && around_->rules.placement.would_move(key)) {
+    unsettled_ = true;
+  } else if (!is_lock && slot == slot_) {
+    const uint64_t hash = around_->database->hash_of(key);
+    if (!around_->locks.any(slot) || has(hash) || around_->locks.admits_found(slot, hash)) {
+      note(hash);
+      return {};
+    }
+    unsettled_ = true;
+  } else if (!is_lock && anywhere_ && hashes_.empty() && !whole_slot_) {
+    wanted_ = slot;
+  } else {
+    static_cast<void>(leaves_for_all_slots());
+  }
+  return {ErrorCode::invalid_argument, std::string(is_lock ? kLockAmongOthers : kOtherSlot)};
+}
+
+bool ScriptKeys::leaves_for_all_slots() {
+  if (may_span_) wanted_ = protocol::kNoSlot;
+  return may_span_;
+}
+
+bool ScriptKeys::has(uint64_t hash) const {
+  return known_.empty() ? std::find(hashes_.begin(), hashes_.end(), hash) != hashes_.end() : known_.contains(hash);
+}
+
+void ScriptKeys::note(uint64_t hash) {
+  if (whole_slot_) return;
+  if (hashes_.size() <= kSearchedMax) {
+    if (!has(hash)) hashes_.push_back(hash);
+    return;
+  }
+  if (known_.empty()) known_.insert(hashes_.begin(), hashes_.end());
+  if (known_.insert(hash).second) hashes_.push_back(hash);
+  whole_slot_ = hashes_.size() > kKeysMax;
+  if (whole_slot_) hashes_.clear();
+}
+
+}  // namespace chainring::node

@@ -1,0 +1,491 @@
+#include "node/store/store.h"
+
+#include <array>
+
+#include "base/text.h"
+
+namespace chainring::node {
+namespace {
+
+constexpr std::string_view kOtherRules =
+    "TRYAGAIN the keys are placed elsewhere by the rules in force; the command was not executed, try again";
+constexpr std::string_view kTooManyWait = "ERR too many clients wait for elements at this node";
+constexpr std::string_view kCommandTooLong = "ERR the command is too long to be executed as one; send less at once";
+// Bytes of an op beside one of its arguments: the name, the numbers and the lengths.
+constexpr size_t kAroundArgBytes = 64;
+// Expired keys of a slot that are removed before its watched keys are compared.
+constexpr size_t kExpiredBeforeExecMax = 1000;
+// Beyond so many commands even a transaction of short ones can be suspended.
+constexpr size_t kShortCommandsMax = 256;
+
+using Use = TransactionLocks::Use;
+
+Use use_of(bool writes) { return writes ? Use::write : Use::read; }
+
+enum Trait : uint8_t { kLong = 1, kLongWithOptions = 2, kLongWithString = 3 };
+
+// Redis' "fast" commands look at few elements whatever their keys hold. So do nearly all on strings, and those that
+// drop keys, whose memory is freed later.
+uint8_t traits_of(const protocol::CommandSpec& command) {
+  if (command.name.find("pop") != std::string_view::npos && command.arity == -2) return kLongWithOptions;
+  const bool on_strings = command.group == protocol::Group::string && command.id != protocol::CommandId::lcs;
+  if (on_strings && command.name.find("get") != std::string_view::npos) return kLongWithString;
+  if (command.id == protocol::CommandId::xautoclaim || command.id == protocol::CommandId::xgroup_delconsumer)
+    return kLong;
+  const bool one_slot = command.routing == protocol::Routing::slot;
+  if (command.has(protocol::kFast) || !one_slot || on_strings || command.complexity == "O(1)") return 0;
+  return kLong;
+}
+
+uint8_t traits(const protocol::CommandSpec& command) {
+  static const auto all = [] {
+    std::array<uint8_t, protocol::kCommandCount> found{};
+    for (const protocol::CommandSpec& row : protocol::command_table())
+      found[static_cast<size_t>(row.id)] = traits_of(row);
+    return found;
+  }();
+  return all[static_cast<size_t>(command.id)];
+}
+
+bool is_long(const protocol::CommandSpec& command, size_t args) {
+  const uint8_t trait = traits(command);
+  return trait == kLong || (trait == kLongWithOptions && args > 2);
+}
+
+bool is_long(const protocol::Transaction& transaction, size_t bytes) {
+  return transaction.commands.size() > kShortCommandsMax || bytes > kShortRequestBytesMax ||
+         std::any_of(
+             transaction.commands.begin(), transaction.commands.end(),
+             [](const protocol::QueuedCommand& command) { return is_long(*command.spec, command.args.size()); });
+}
+
+// Scripts tell which keys they use (ScriptKeys).
+bool touches_unknown_keys(const protocol::CommandSpec& command) {
+  return protocol::touches_other_keys(command) && !protocol::runs_script(command);
+}
+
+bool runs_in_transaction(const protocol::CommandSpec& command) {
+  using protocol::Routing;
+  const bool of_keys = command.routing == Routing::slot || command.routing == Routing::split_sum ||
+                       command.routing == Routing::split_values || command.routing == Routing::split_ok;
+  return (of_keys || protocol::publishes(command)) && engine::Database::runs(command.id);
+}
+
+}  // namespace
+
+uint64_t bytes_of(std::span<const std::string_view> args) {
+  uint64_t bytes = 0;
+  for (const std::string_view arg : args) bytes += arg.size() + kAroundArgBytes;
+  return bytes;
+}
+
+Store::Store(StoreSink& sink, Random& random, const engine::Catalogue& loaded)
+    : sink_(sink),
+      random_(random),
+      chains_(*this),
+      runs(sink, {database_, loaded, rules_, locks_}, chains_, busy, uses, committer, parts, memory) {}
+
+Status Store::apply_table(const ring::Table& table, MemberId self, uint64_t lease_number) {
+  if (!database_) {
+    database_ = std::make_unique<engine::Database>(engine::DatabaseOptions{.hash_seed = table.message().hash_seed});
+    database_->set_encoding_limits(encoding_limits_);
+    database_->set_eviction(memory.eviction());
+    provisional.emplace(*database_, blocking.waiters());
+  }
+  rules_.placement = table.placement();
+  rules_.lock_prefixes = table.message().lock_prefixes;
+  if (table.message().rules != rules_.texts) {
+    rules_.texts = table.message().rules;
+    ++rules_.number;
+  }
+  runs.abort_changed(table, self);
+  Status applied = chains_.membership().apply_table(table, self, lease_number);
+  for (const Slot slot : blocking.waiters().slots()) {
+    if (!chains_.heads(slot, 0)) blocking.waiters().forget_slot(slot);
+  }
+  return applied;
+}
+
+void Store::set_encoding_limits(const engine::EncodingLimits& limits) {
+  encoding_limits_ = limits;
+  if (database_) database_->set_encoding_limits(limits);
+}
+
+bool Store::executes(protocol::CommandId id) { return id == protocol::CommandId::watch || engine::Database::runs(id); }
+
+// ---- keys -----------------------------------------------------------------------------------------------------------
+
+// One request after the other would wait for memory several times; here the waits of all overlap.
+void Store::look_ahead_at(std::span<session::ParsedRequest> requests) const {
+  static_assert(session::RequestBatch::kRequestsMax <= engine::kLookedAheadMax);
+  if (!database_) return;
+  std::array<engine::KeyPlace, engine::kLookedAheadMax> keys;
+  size_t count = 0;
+  std::string_view before;
+  for (session::ParsedRequest& request : requests) {
+    if (request.command == nullptr || request.command->first_key != 1 || request.args.size() < 2) continue;
+    const std::string_view key = request.args[1];
+    if (count == 0 || key != before) {  // it is the same when a list is filled
+      keys[count++] = {database_->hash_of(key), rules_.placement.slot_of(key), request.db};
+    }
+    before = key;
+    request.slot = keys[count - 1].slot;
+    if (has_one_key(*request.command) && !rules_.placement.changing()) request.key_hash = keys[count - 1].hash;
+  }
+  if (count > 1) chains_.look_ahead({keys.data(), count});
+}
+
+Store::KeysAt Store::find_keys(const protocol::CommandSpec& command, std::span<const std::string_view> args,
+                               Slot slot) {
+  if (protocol::publishes(command)) return KeysAt::here;  // a channel is no key
+  key_positions_.clear();
+  protocol::key_positions(command, args, key_positions_);
+  Slot first = slot;
+  for (const size_t position : key_positions_) {
+    const std::string_view key = args[position];
+    if (rules_.placement.would_move(key)) return KeysAt::unsettled;
+    const Slot of_key = rules_.placement.slot_of(key);
+    if (position == key_positions_.front()) first = of_key;
+    if (of_key != first) return KeysAt::apart;
+    key_hashes_.push_back(database_->hash_of(key));
+  }
+  return first == slot ? KeysAt::here : KeysAt::elsewhere;
+}
+
+bool Store::find_keys(const Execution& execution) {
+  key_hashes_.clear();
+  if (!execution.key_hash) return find_keys(*execution.command, execution.args, execution.slot) == KeysAt::here;
+  key_hashes_.push_back(*execution.key_hash);
+  key_positions_.clear();
+  key_positions_.push_back(1);
+  return true;
+}
+
+Store::KeysAt Store::find_keys(const protocol::Transaction& transaction, Slot slot, std::string& error) {
+  key_hashes_.clear();
+  bool any_key = false;
+  for (const protocol::QueuedCommand& command : transaction.commands) {
+    if (!runs_in_transaction(*command.spec) || command.db >= engine::kDatabaseCount) {
+      error = concat("ERR '", command.spec->name, "' is not executed in a transaction");
+      return KeysAt::here;
+    }
+    const KeysAt keys = find_keys(*command.spec, command.args, slot);
+    if (keys == KeysAt::elsewhere && &command != &transaction.commands.front()) return KeysAt::apart;
+    if (keys != KeysAt::here) return keys;
+    any_key = any_key || touches_unknown_keys(*command.spec);
+  }
+  if (any_key) key_hashes_.clear();
+  return KeysAt::here;
+}
+
+bool Store::unsettled(const protocol::Transaction& transaction) {
+  if (!rules_.placement.changing()) return false;
+  for (const protocol::QueuedCommand& command : transaction.commands) {
+    key_positions_.clear();
+    protocol::key_positions(*command.spec, command.args, key_positions_);
+    for (const size_t position : key_positions_) {
+      if (rules_.placement.would_move(command.args[position])) return true;
+    }
+  }
+  return false;
+}
+
+// Scripts tell which keys they use, and ScriptKeys stops at those that are locked.
+std::optional<uint64_t> Store::line_up(const Execution& execution) {
+  if (!locks_.any(execution.slot)) return std::nullopt;
+  key_hashes_.clear();
+  if (find_keys(*execution.command, execution.args, execution.slot) != KeysAt::here) return std::nullopt;
+  if (touches_unknown_keys(*execution.command)) key_hashes_.clear();
+  if (protocol::runs_script(*execution.command)) {
+    const std::span<const uint64_t> met = locks_.met(execution.slot);
+    key_hashes_.insert(key_hashes_.end(), met.begin(), met.end());
+    if (key_hashes_.empty()) return std::nullopt;
+    if (!met.empty()) return line_up(execution.slot, Use::write);
+  }
+  return line_up(execution.slot, use_of(protocol::may_write(*execution.command)));
+}
+
+std::optional<uint64_t> Store::line_up(const protocol::Transaction& transaction, const RequestContext& requested) {
+  if (!locks_.any(requested.slot)) return std::nullopt;
+  std::string why;
+  if (find_keys(transaction, requested.slot, why) != KeysAt::here) return std::nullopt;
+  if (!key_hashes_.empty()) {
+    Watches::add_watched_keys(transaction.marks, key_hashes_);
+    const std::span<const uint64_t> met = locks_.met(requested.slot);
+    if ((transaction.flags() & protocol::kNoMandatoryKeys) != 0)
+      key_hashes_.insert(key_hashes_.end(), met.begin(), met.end());
+  }
+  return line_up(requested.slot, use_of((transaction.flags() & (protocol::kWrite | protocol::kMayWrite)) != 0));
+}
+
+std::optional<uint64_t> Store::line_up(Slot slot, Use use) {
+  if (locks_.is_free(slot, key_hashes_, use)) return std::nullopt;
+  return locks_.join(slot, key_hashes_, use);
+}
+
+// ---- commands -------------------------------------------------------------------------------------------------------
+
+// The bound follows from what the engine promises of ops (Database::execute).
+bool Store::fits_record(const Execution& execution, uint64_t bytes) const {
+  for (const size_t position : key_positions_) bytes += 2 * (execution.args[position].size() + kAroundArgBytes);
+  return bytes <= kOpsBytesMax;
+}
+
+bool Store::may_take_long(const Execution& execution) const {
+  if (traits(*execution.command) == kLongWithString &&
+      database_->is_long_string(execution.slot, execution.args[1], execution.db)) {
+    return true;
+  }
+  return is_long(*execution.command, execution.args.size()) || execution.bytes > kShortRequestBytesMax;
+}
+
+bool Store::execute(const Execution& execution) {
+  ASSERT(chains_.heads(execution.slot, 0) && !busy.contains(execution.slot),
+         "commands run at the head, one after the other");
+  if (!find_keys(execution)) return false;
+  if (touches_unknown_keys(*execution.command)) key_hashes_.clear();  // any key of the slot
+  const uint64_t bytes = bytes_of(execution.args);
+  if (execution.command->id == protocol::CommandId::watch) {
+    watch(execution);
+  } else if (execution.command->has(protocol::kDenyOom) && !memory.admits(execution, bytes)) {
+    committer.refuse(execution, protocol::errors::kOutOfMemory);
+  } else if (!fits_record(execution, bytes)) {
+    memory.count_too_large();
+    committer.refuse(execution, kCommandTooLong);
+  } else if (execution.waiter == 0 || has_turn(execution)) {
+    run(execution);
+  }
+  return true;
+}
+
+bool Store::has_turn(const Execution& execution) {
+  const BlockingCommands::Turn turn = blocking.line_up(execution);
+  if (turn == BlockingCommands::Turn::refused) committer.refuse(execution, kTooManyWait);
+  if (turn != BlockingCommands::Turn::later) return turn == BlockingCommands::Turn::now;
+  reply_.clear();
+  ops_.clear();
+  protocol::ReplyWriter(reply_, execution.resp).null_array();
+  RequestContext untried = execution;
+  untried.waiter = 0;
+  committer.settle(untried, execution.now, ops_, key_hashes_, reply_);
+  return false;
+}
+
+engine::ExecContext Store::context_for(const RequestContext& requested) const {
+  engine::ExecContext context;
+  context.now = chains_.execution_time(requested.slot, requested.now);
+  context.random = &random_;
+  context.db = requested.db;
+  context.slot = requested.slot;
+  context.audience = committer.audience();
+  context.events = context.audience == nullptr ? 0 : context.audience->events();
+  return context;
+}
+
+void Store::run(const Execution& execution) {
+  const std::array here = {protocol::SlotRange{execution.slot, execution.slot}};
+  engine::ExecContext context = context_for(execution);
+  if (may_take_long(execution)) return runs.start(execution, context, key_hashes_, false);
+  context.slots = here;  // for FLUSHALL
+  context.may_keep_results = true;
+  if (!run_and_reply(execution, context)) committer.settle(execution, context.now, ops_, key_hashes_, reply_);
+}
+
+// A read writes its reply into its connection's output, unless that may become too large to be copied out again.
+bool Store::run_and_reply(const Execution& execution, const engine::ExecContext& context) {
+  const bool at_once = execution.command->has(protocol::kReadonly) && execution.target != nullptr &&
+                       execution.number == 0 && execution.waiter == 0 && !execution.tracks &&
+                       database_->slot_bytes(execution.slot, execution.db) <= kCopiedBytesMax;
+  std::string* const out = at_once ? execution.target->begin_reply(execution) : nullptr;
+  reply_.clear();
+  ops_.clear();
+  protocol::ReplyWriter writer(out != nullptr ? *out : reply_, execution.resp);
+  const size_t begin = writer.out().size();
+  database_->execute(*execution.command, execution.args, context, writer, ops_);
+  const size_t bytes = writer.out().size() - begin;
+  uses.note(execution.slot, execution.command->id, execution.bytes, bytes);
+  if (out == nullptr) return false;
+  const bool leaves = ops_.empty() && bytes <= kCopiedBytesMax && chains_.rests_on(execution.slot, key_hashes_) == 0;
+  if (!leaves) reply_.assign(*out, begin);
+  execution.target->end_reply(execution, *out, begin, leaves);
+  return leaves;
+}
+
+bool Store::read(const Execution& execution, Millis margin) {
+  ASSERT(chains_.view(execution.slot).active, "a member of the chain reads");
+  ASSERT(execution.command->has(protocol::kReadonly), "only the head writes");
+  if (!find_keys(execution)) return false;
+  if (locks_.any(execution.slot) && locks_.hides(execution.slot, key_hashes_)) return false;
+  const engine::ExecContext context = context_for(execution);
+  const bool some_expire =
+      database_->earliest_deadline() - margin <= context.now;  // most times no key has to be looked at
+  for (const size_t position : key_positions_) {
+    if (!some_expire) break;
+    const Millis deadline = database_->deadline_of(execution.slot, execution.args[position], execution.db);
+    if (deadline - margin <= context.now) return false;
+  }
+  if (may_take_long(execution)) {
+    runs.start(execution, context, key_hashes_, true);
+    return true;
+  }
+  const bool replied = run_and_reply(execution, context);
+  ASSERT(ops_.empty(), "a read of keys that have not expired changes nothing");
+  ++member_reads_;
+  if (memory.evicts()) memory.note_member_read(execution.slot, key_hashes_);
+  if (!replied) committer.reply_when(execution.slot, committer.rests_on(execution, key_hashes_), execution.to, reply_);
+  return true;
+}
+
+// ---- WATCH and EXEC -------------------------------------------------------------------------------------------------
+
+// Expired keys are removed first, so that the removal does not count as a change of the key.
+void Store::watch(const Execution& execution) {
+  const Slot slot = execution.slot;
+  const Millis now = chains_.execution_time(slot, execution.now);
+  expire_slot(slot, now);
+  const Sequence needs = chains_.rests_on(slot, key_hashes_);
+  reply_.clear();
+  protocol::ReplyWriter(reply_, execution.resp).bulk(watches.watch(execution, key_hashes_, needs, now));
+  committer.reply_when(slot, needs, execution.to, reply_);
+}
+
+std::string Store::refusal(const protocol::Transaction& transaction, const RequestContext& requested) {
+  std::string error;
+  const KeysAt keys = find_keys(transaction, requested.slot, error);
+  if (!error.empty()) return error;
+  ASSERT(keys != KeysAt::unsettled, "that was asked before");
+  if (keys != KeysAt::here) return std::string(keys == KeysAt::apart ? protocol::errors::kCrossSlot : kOtherRules);
+  uint64_t bytes = 0;
+  for (const protocol::QueuedCommand& command : transaction.commands) bytes += bytes_of(command.args);
+  if ((transaction.flags() & protocol::kDenyOom) == 0 || memory.admits(requested, bytes)) return {};
+  return concat(protocol::errors::kExecAbort, protocol::errors::kOutOfMemory);
+}
+
+bool Store::execute(const protocol::Transaction& transaction, const RequestContext& requested) {
+  ASSERT(chains_.heads(requested.slot, 0) && !busy.contains(requested.slot),
+         "transactions run at the head, one by one");
+  if (unsettled(transaction)) return false;
+  if (const std::string why = refusal(transaction, requested); !why.empty()) {
+    committer.refuse(requested, why);
+    return true;
+  }
+  const Slot slot = requested.slot;
+  engine::ExecContext context = context_for(requested);
+  context.may_keep_results = true;
+  std::vector<uint64_t> watched;
+  Watches::add_watched_keys(transaction.marks, watched);
+  const bool may_run = transaction.marks.empty() ||
+                       (expire_slot(slot, context.now) && watches.unchanged(slot, transaction.marks, context.now));
+  reply_.clear();
+  ops_.clear();
+  if (!may_run) {
+    protocol::ReplyWriter(reply_, requested.resp).null_array();
+    // The answer is remembered: if it were run again, it could succeed after later writes of its client.
+    committer.answer(requested, committer.rests_on(requested, watched), reply_);
+  } else if (is_long(transaction, requested.bytes)) {
+    runs.start(transaction, requested, context, key_hashes_);
+  } else {
+    execute_all(*database_, transaction.commands, context, requested.resp, reply_, ops_);
+    uses.note(slot, protocol::CommandId::exec, requested.bytes, reply_.size());
+    committer.settle(requested, context.now, ops_, key_hashes_, reply_);
+  }
+  return true;
+}
+
+// ---- whole slots ----------------------------------------------------------------------------------------------------
+
+std::vector<protocol::SlotRange> Store::slice(std::vector<protocol::SlotRange> slots, protocol::CommandId command,
+                                              uint8_t db) const {
+  if (command != protocol::CommandId::keys) return slots;
+  return database_->first_slots(slots, db, kKeysPerSlice);
+}
+
+void Store::execute_over(std::vector<protocol::SlotRange> slots, const Execution& execution) {
+  uses.note_other_work();
+  for (const protocol::SlotRange& range : slots) provisional->hide(range);
+  reply_.clear();
+  ops_.clear();
+  protocol::ReplyWriter writer(reply_, execution.resp);
+  protocol::SlotRange looked_at{0, kSlotCount - 1};
+  engine::ExecContext context;
+  context.now = execution.now;
+  context.random = &random_;
+  context.db = execution.db;
+  context.slots = slots;
+  context.scan_ends = execution.scan_ends;
+  context.looked_at = &looked_at;
+  database_->execute(*execution.command, execution.args, context, writer, ops_);
+  for (const engine::Ops::OfSlot& of : ops_.slots()) committer.append(of.slot, execution.now, of.bytes, {});
+  committer.reply_over(std::move(slots), looked_at, execution.to, reply_);
+}
+
+size_t Store::expire(std::span<const protocol::SlotRange> headed, Millis now, size_t keys_max) {
+  if (!database_ || database_->earliest_deadline() > now) return 0;
+  ops_.clear();
+  const size_t removed = database_->expire(locks_.without_locks({headed.begin(), headed.end()}), now, keys_max, ops_);
+  committer.append_removals(ops_, now, kExpiredEvent);
+  for (const engine::Ops::OfSlot& of_slot : ops_.slots()) committer.note_expiry(of_slot.slot, now);
+  return removed;
+}
+
+bool Store::expire_slot(Slot slot, Millis now) {
+  const protocol::SlotRange only[] = {{slot, slot}};
+  for (size_t removed = 0; removed < kExpiredBeforeExecMax;) {
+    const size_t more = expire(only, now, kExpiredBeforeExecMax - removed);
+    if (more == 0) return true;
+    removed += more;
+  }
+  return false;
+}
+
+std::vector<protocol::SlotFigures> Store::slot_figures(Shown shown) const {
+  std::vector<protocol::SlotFigures> all;
+  for (uint32_t number = 0; number < kSlotCount && database_; ++number) {
+    const auto slot = static_cast<Slot>(number);
+    const bool heads = chains_.heads(slot, 0);
+    if (!heads && (shown == Shown::headed || !chains_.view(slot).active)) continue;
+    const SlotUses::Use& use = uses.of(slot);
+    const std::array here = {protocol::SlotRange{slot, slot}};
+    all.push_back({slot, heads ? count_keys(here) : 0, use.cpu_ns / 1000, use.bytes_in, use.bytes_out});
+  }
+  return all;
+}
+
+uint64_t Store::count_keys(std::span<const protocol::SlotRange> slots) const {
+  uint64_t keys = 0;
+  for (uint8_t db = 0; db < engine::kDatabaseCount && database_; ++db) keys += database_->counts(slots, db).keys;
+  return keys;
+}
+
+uint64_t Store::open_bytes() const {
+  return database_ ? database_->script_bytes_in_use() + provisional->bytes() + runs.bytes() : 0;
+}
+
+// ---- what the chains ask --------------------------------------------------------------------------------------------
+
+Status Store::apply(Slot slot, std::string_view ops) {
+  if (busy.contains(slot)) runs.abort_in(slot);  // the head will answer that read
+  Status applied = database_->apply(slot, ops);
+  parts.refresh_notes(slot);
+  return applied;
+}
+
+void Store::dropped(Slot slot, bool outlived) {
+  ASSERT(!busy.contains(slot), "what is suspended ends before a table is applied");
+  database_->clear_slot(slot);
+  locks_.forget(slot);
+  blocking.waiters().forget_slot(slot);
+  parts.forget(slot);
+  committer.outbox().dropped(slot, outlived, sink_);
+}
+
+uint32_t Store::copy_out(Slot slot, engine::CopyCursor& cursor, size_t bytes_max, std::string& ops) {
+  provisional->hide({slot, slot});
+  return database_->copy_out(slot, cursor, bytes_max, ops);
+}
+
+void Store::copy_ops(Slot slot, engine::CopyCursor& cursor, std::string_view record_ops, std::string& out) {
+  database_->copy_ops(slot, cursor, record_ops, out);
+}
+
+}  // namespace chainring::node

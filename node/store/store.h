@@ -1,0 +1,158 @@
+// The database of a node and its chains. The store finds the keys of a request, checks it and executes it at the head,
+// and applies records at the other members. All else is the subject of one of its parts.
+//
+// Pure. Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
+#pragma once
+
+#include "node/keys/provisional_changes.h"
+#include "node/store/runs.h"
+#include "protocol/slot_figures.h"
+#include "session/client/request_batch.h"
+
+namespace chainring::node {
+
+// About what a command's ops take.
+[[nodiscard]] uint64_t bytes_of(std::span<const std::string_view> args);
+
+class Store final : private ChainObserver {
+ public:
+  // `loaded`: the scripts of the cluster, which the owner keeps up to date.
+  Store(StoreSink& sink, Random& random, const engine::Catalogue& loaded);
+
+  // See Membership::apply_table(). The first table has the seed of the database's hashes [slot-coverage].
+  [[nodiscard]] Status apply_table(const ring::Table& table, MemberId self, uint64_t lease_number);
+  void set_encoding_limits(const engine::EncodingLimits& limits);  // also for a database that is made later
+
+  // Loads what the requests of one batch are going to touch, and sets their slots and hashes.
+  void look_ahead_at(std::span<session::ParsedRequest> requests) const;
+  // Whether execute() runs the command.
+  [[nodiscard]] static bool executes(protocol::CommandId id);
+  // Whether the request has to wait for locked keys: then it is in line, and this is its ticket (TransactionLocks). Ask
+  // before execute(), unless the request has waited and may go.
+  [[nodiscard]] std::optional<uint64_t> line_up(const Execution& execution);
+  [[nodiscard]] std::optional<uint64_t> line_up(const protocol::Transaction& transaction,
+                                                const RequestContext& requested);
+
+  // Runs the command. Its reply goes to the sink now, or when the records that it depends on are committed. Returns
+  // false, and does nothing, when the placement rules put one of its keys into another slot, or when a change of the
+  // rules that is under way would move one: such a key is not served by any node meanwhile. What takes long may be
+  // suspended: then the slot is busy. REQUIRES: chains().heads(slot, 0), it is not busy, the arity fits,
+  // executes(command).
+  [[nodiscard]] bool execute(const Execution& execution);
+
+  // Runs all commands of a transaction, with no other command in between and as one record [one-record]. When a watched
+  // key may have changed, it runs none of them and the reply is null. Returns false while a change of the placement
+  // rules would move a key. A key in another slot is answered by an error. It may be suspended as well. REQUIRES:
+  // chains().heads(slot, 0), it is not busy.
+  [[nodiscard]] bool execute(const protocol::Transaction& transaction, const RequestContext& requested);
+
+  // Answers a read at a member that is not the head, under its lease (CRAQ; Terrace and Freedman, 2009). When it reads
+  // an uncommitted value, the reply waits until the value is committed. Returns false, and does nothing, when a key has
+  // expired by this member's clock or will within `margin`: only the head decides about expiry [head-expires]. The same
+  // when a key is not served here, as for execute(). It may be suspended as well, and is undone when a record comes for
+  // the slot. REQUIRES: chains().view(slot).active, it is not busy, the arity fits, Database::runs(command), and the
+  // command only reads.
+  [[nodiscard]] bool read(const Execution& execution, Millis margin);
+  [[nodiscard]] uint64_t member_reads() const { return member_reads_; }  // the number of reads that read() has answered
+
+  // The number of keys that one cluster-wide command may walk over in a turn. It takes some milliseconds [short-turns].
+  static constexpr size_t kKeysPerSlice = 65536;
+  // The first of `slots` that the command may cover in one turn; all of them unless it walks over keys. REQUIRES: there
+  // is a database().
+  [[nodiscard]] std::vector<protocol::SlotRange> slice(std::vector<protocol::SlotRange> slots,
+                                                       protocol::CommandId command, uint8_t db) const;
+  // Runs a cluster-wide command over the given slots. Its reply goes to the sink when all present records of the slots
+  // that it has looked at are committed. REQUIRES: this node heads all of them.
+  void execute_over(std::vector<protocol::SlotRange> slots, const Execution& execution);
+  [[nodiscard]] engine::ExecContext context_for(const RequestContext& requested) const;
+
+  // Removes expired keys from slots that this node heads, by records [head-expires]. Returns their number.
+  size_t expire(std::span<const protocol::SlotRange> headed, Millis now, size_t keys_max);
+
+  // What each slot holds and costs: those that this node heads, or all that it serves.
+  enum class Shown : uint8_t { headed, served };
+  [[nodiscard]] std::vector<protocol::SlotFigures> slot_figures(Shown shown) const;
+  [[nodiscard]] uint64_t count_keys(std::span<const protocol::SlotRange> slots) const;  // of all databases
+  // The memory of scripts that run, and of changes that may still be undone.
+  [[nodiscard]] uint64_t open_bytes() const;
+
+  [[nodiscard]] engine::Database* database() { return database_.get(); }  // nullptr before the first table
+  [[nodiscard]] const engine::Database* database() const { return database_.get(); }
+  [[nodiscard]] Chains& chains() { return chains_; }
+  [[nodiscard]] const Chains& chains() const { return chains_; }
+  [[nodiscard]] TransactionLocks& locks() { return locks_; }
+  [[nodiscard]] const TransactionLocks& locks() const { return locks_; }
+
+ private:
+  Status apply(Slot slot, std::string_view ops) override;
+  void look_ahead(std::span<const engine::KeyPlace> keys) const override { database_->look_ahead(keys); }
+  void used_behind(Slot slot, std::span<const uint64_t> key_hashes) override { database_->note_uses(slot, key_hashes); }
+  void committed(Slot slot, Sequence sequence) override { committer.outbox().committed(slot, sequence, sink_); }
+  void dropped(Slot slot, bool outlived) override;
+  [[nodiscard]] bool may_copy(Slot slot) const override {
+    return !busy.contains(slot) && provisional->large({slot, slot}).empty();
+  }
+  uint32_t copy_out(Slot slot, engine::CopyCursor& cursor, size_t bytes_max, std::string& ops) override;
+  void copy_ops(Slot slot, engine::CopyCursor& cursor, std::string_view record_ops, std::string& out) override;
+
+  // The place of a command's keys by the placement rules [agreed-slot].
+  enum class KeysAt : uint8_t {
+    here,       // in the slot of the request
+    elsewhere,  // all in another slot: the sender knows other rules
+    apart,      // in several slots
+    unsettled,  // a change of the rules under way would move one of them
+  };
+  // Finds the keys of the command, and adds their hashes to key_hashes_ as long as they are `here`.
+  [[nodiscard]] KeysAt find_keys(const protocol::CommandSpec& command, std::span<const std::string_view> args,
+                                 Slot slot);
+  // Sets key_hashes_ and key_positions_. Returns whether all keys are `here`.
+  [[nodiscard]] bool find_keys(const Execution& execution);
+  // The same for all keys of a transaction. With an `error` it cannot be executed anywhere.
+  [[nodiscard]] KeysAt find_keys(const protocol::Transaction& transaction, Slot slot, std::string& error);
+  // Whether a change of the placement rules under way would move one of the transaction's keys.
+  [[nodiscard]] bool unsettled(const protocol::Transaction& transaction);
+  // The error when the transaction cannot be executed; else empty. Fills key_hashes_.
+  [[nodiscard]] std::string refusal(const protocol::Transaction& transaction, const RequestContext& requested);
+  [[nodiscard]] std::optional<uint64_t> line_up(Slot slot, TransactionLocks::Use use);  // for key_hashes_
+  // Whether the command's ops fit a record. REQUIRES: find_keys() has found its keys.
+  [[nodiscard]] bool fits_record(const Execution& execution, uint64_t bytes) const;
+  // Whether it may look at so many elements that it gets a stack of its own. That costs less than looking up how large
+  // its keys' values are.
+  [[nodiscard]] bool may_take_long(const Execution& execution) const;
+  // Whether a blocking command may take elements now. If not, it is answered, or has come early.
+  [[nodiscard]] bool has_turn(const Execution& execution);
+  void run(const Execution& execution);  // after all checks
+  // Returns whether the reply has left. Else it is in reply_, and the ops are in ops_.
+  [[nodiscard]] bool run_and_reply(const Execution& execution, const engine::ExecContext& context);
+  void watch(const Execution& execution);
+  // Removes expired keys of the slot. Returns false when there were too many to remove them all.
+  bool expire_slot(Slot slot, Millis now);
+
+  StoreSink& sink_;
+  Random& random_;
+  std::unique_ptr<engine::Database> database_;
+  engine::EncodingLimits encoding_limits_;
+  KeyRules rules_;
+  Chains chains_;
+  TransactionLocks locks_;
+  uint64_t member_reads_ = 0;
+  // Scratch memory.
+  std::string reply_;
+  engine::Ops ops_;
+  std::vector<uint64_t> key_hashes_;
+  std::vector<size_t> key_positions_;
+
+ public:
+  // The parts. Each uses only those before it.
+  BusySlots busy;
+  SlotUses uses;
+  Watches watches{database_, chains_, rules_};
+  BlockingCommands blocking{database_};
+  std::optional<ProvisionalChanges> provisional;  // once there is a database()
+  Committer committer{sink_, database_, chains_, watches, blocking};
+  Parts parts{database_, chains_, locks_, committer};
+  MemoryLimit memory{database_, chains_, locks_, busy, committer, random_};
+  Runs runs;
+};
+
+}  // namespace chainring::node

@@ -1,0 +1,225 @@
+#include "node/keys/key_waiters.h"
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "base/text.h"
+#include "engine/change/ops.h"
+#include "engine/stream/changes.h"
+
+#include <catch2/catch.hpp>
+
+namespace chainring::node {
+namespace {
+
+using engine::OpCode;
+using engine::ValueType;
+using Called = std::vector<uint64_t>;
+using Verdict = KeyWaiters::Verdict;
+
+constexpr Slot kPlace = 7;
+constexpr ConnId kLink = 3;
+
+struct World {
+  void wait(uint64_t id, std::vector<std::string> keys, ValueType type = ValueType::list, bool needs_keys = false) {
+    const bool added = waiters.add({kLink, id}, {kPlace, 0, type, std::move(keys), needs_keys});
+    REQUIRE(added);
+  }
+  // Elements come to the key, or go.
+  void set(const std::string& key, uint64_t count, OpCode code = engine::element_op(ValueType::list, 0)) {
+    elements[key] = count;
+    std::string ops;
+    engine::append_op(ops, {code, 0, key, {}});
+    waiters.changed(kPlace, ops);
+  }
+  [[nodiscard]] KeyWaiters::Count count() {
+    return [this](const KeyWaiters::Wish&, std::string_view key) { return elements[std::string(key)]; };
+  }
+  // A waiter that was called comes.
+  Verdict comes(uint64_t id, const std::vector<std::string>& keys = {"q"}) {
+    wait(id, keys);
+    return waiters.tries({kLink, id}, kPlace, count());
+  }
+  // It takes an element.
+  void takes(uint64_t id, const std::string& key = "q") {
+    REQUIRE(comes(id, {key}) == Verdict::takes);
+    --elements[key];
+    served(id);
+  }
+  Called call() {
+    Called ids;
+    for (const KeyWaiters::Turn& turn : waiters.call(now, count())) ids.push_back(turn.waiter.id);
+    return ids;
+  }
+  void served(uint64_t id) { waiters.remove({kLink, id}, kPlace); }
+
+  KeyWaiters waiters;
+  std::map<std::string, uint64_t> elements;
+  Micros now = kMicrosPerSecond;
+};
+
+}  // namespace
+
+TEST_CASE("KeyWaiters: as many are called as there are elements, in the order in which they came", "[waiters-queue]") {
+  World world;
+  for (const uint64_t id : {11, 12, 13, 14}) world.wait(id, {"q"});
+  CHECK(world.call().empty());
+  world.set("q", 2);
+  CHECK(world.call() == Called{11, 12});
+  CHECK(world.call().empty());
+  world.takes(11);
+  CHECK(world.call().empty());
+  world.set("q", 2);
+  CHECK(world.call() == Called{13});
+}
+
+TEST_CASE("KeyWaiters: those that come before their turn wait for the ones that were there earlier", "[waiter-turn]") {
+  World world;
+  for (const uint64_t id : {11, 12, 13, 14}) world.wait(id, {"q"});
+  world.set("q", 4);
+  CHECK(world.call() == Called{11, 12, 13, 14});
+  CHECK(world.comes(12) == Verdict::early);
+  CHECK(world.comes(14) == Verdict::early);
+  CHECK(world.call().empty());
+  world.takes(11);
+  CHECK(world.call() == Called{12});
+  world.takes(12);
+  CHECK(world.call().empty());  // 13 is on its way
+  world.takes(13);
+  CHECK(world.call() == Called{14});
+  world.takes(14);
+  CHECK(world.waiters.size() == 0);
+}
+
+TEST_CASE("KeyWaiters: who comes later does not take what others were called for", "[waiter-turn]") {
+  World world;
+  world.wait(11, {"q"});
+  world.set("q", 1);
+  CHECK(world.call() == Called{11});
+  CHECK(world.comes(12) == Verdict::waits);
+  world.set("q", 2);
+  CHECK(world.call() == Called{12});
+  CHECK(world.comes(13) == Verdict::waits);
+  CHECK(world.comes(12) == Verdict::early);
+  world.takes(11);
+  CHECK(world.call() == Called{12});
+}
+
+TEST_CASE("KeyWaiters: those that came early hear that nothing is left for them") {
+  World world;
+  for (const uint64_t id : {11, 12, 13}) world.wait(id, {"q"});
+  world.set("q", 3);
+  CHECK(world.call() == Called{11, 12, 13});
+  CHECK(world.comes(12) == Verdict::early);
+  CHECK(world.comes(13) == Verdict::early);
+  world.elements["q"] = 0;  // another client has taken them
+  CHECK(world.comes(11) == Verdict::takes);
+  world.waiters.tried_in_vain({kLink, 11}, kPlace);
+  CHECK(world.call() == Called{12, 13});
+  CHECK(world.comes(12) == Verdict::takes);
+  CHECK(world.comes(13) == Verdict::takes);
+  world.set("q", 1);
+  CHECK(world.call() == Called{11});
+}
+
+TEST_CASE("KeyWaiters: one that comes early for a key is called when another of its keys has something") {
+  World world;
+  world.wait(11, {"a"});
+  world.wait(12, {"a", "b"});
+  world.set("a", 1);
+  CHECK(world.call() == Called{11});
+  world.set("b", 1);
+  CHECK(world.call() == Called{12});
+  // It would take from the first key.
+  CHECK(world.comes(12, {"a", "b"}) == Verdict::early);
+  CHECK(world.call().empty());
+  world.takes(11, "a");
+  CHECK(world.call() == Called{12});
+  CHECK(world.comes(12, {"a", "b"}) == Verdict::takes);
+}
+
+TEST_CASE("KeyWaiters: one that does not come when it is called is passed over, but keeps its place", "[waiter-turn]") {
+  World world;
+  world.wait(11, {"q"});
+  world.wait(12, {"q"});
+  world.set("q", 1);
+  CHECK(world.call() == Called{11});
+  CHECK(world.waiters.next_call() == world.now + KeyWaiters::kComesWithin);
+  world.now += KeyWaiters::kComesWithin;
+  CHECK(world.call() == Called{12});
+  world.set("q", 2);
+  world.takes(11);
+  CHECK(world.comes(12) == Verdict::takes);
+}
+
+TEST_CASE("KeyWaiters: one that waits for several keys is called once") {
+  World world;
+  world.wait(11, {"a", "b", "a"});
+  world.wait(12, {"b"});
+  world.set("a", 1);
+  world.set("b", 1);
+  CHECK(world.call() == Called{11});
+  world.served(11);
+  CHECK(world.call() == Called{12});
+  world.served(12);
+  CHECK_FALSE(world.waiters.any(kPlace));
+  CHECK(world.waiters.size() == 0);
+}
+
+TEST_CASE("KeyWaiters: all who read a stream are called for an entry, and none for what a group does") {
+  World world;
+  world.wait(11, {"s"}, ValueType::stream);
+  world.wait(12, {"s"}, ValueType::stream);
+  world.set("s", 1, engine::stream_op(engine::StreamOp::acknowledge));
+  CHECK(world.call().empty());
+  world.set("s", 1, engine::stream_op(engine::StreamOp::append));
+  CHECK(world.call() == Called{11, 12});
+  // A try in vain is no reason for the next.
+  world.wait(11, {"s"}, ValueType::stream);
+  CHECK(world.call().empty());
+}
+
+TEST_CASE("KeyWaiters: when a stream goes, those are called who read in a group, and the others wait on") {
+  World world;
+  world.wait(11, {"s"}, ValueType::stream);
+  world.wait(12, {"s"}, ValueType::stream, true);
+  world.set("s", 0, OpCode::drop);
+  CHECK(world.call() == Called{12});
+  world.set("s", 1, engine::stream_op(engine::StreamOp::append));
+  CHECK(world.call() == Called{11});
+}
+
+TEST_CASE("KeyWaiters: keys that are renamed, copied or swapped in may end waiting") {
+  World world;
+  world.wait(11, {"q"});
+  world.elements["q"] = 1;
+  std::string ops;
+  engine::append_op(ops, {OpCode::rename, 0, "p", std::string(1, '\0') + "q"});
+  world.waiters.changed(kPlace, ops);
+  CHECK(world.call() == Called{11});
+  world.wait(11, {"q"});
+  static_cast<void>(world.call());
+  world.wait(11, {"q"});
+  ops.clear();
+  engine::append_op(ops, {OpCode::swap_databases, 0, {}, std::string(1, '\1')});
+  world.waiters.changed(kPlace, ops);
+  CHECK(world.call() == Called{11});
+}
+
+TEST_CASE("KeyWaiters: what a link or a slot leaves behind is forgotten, and own clients hear of it") {
+  World world;
+  world.wait(11, {"q"});
+  REQUIRE(world.waiters.add({kNoConn, 5}, {kPlace, 0, ValueType::list, {"q"}}));
+  world.waiters.forget_link(kLink);
+  CHECK(world.waiters.size() == 1);
+  static_cast<void>(world.call());
+  world.set("q", 2);
+  CHECK(world.comes(11) == Verdict::early);
+  CHECK(world.call() == Called{5});
+  world.waiters.forget_slot(kPlace);
+  CHECK(world.waiters.size() == 0);
+  CHECK(world.call() == Called{5, 11});  // it came early, so it waits for an answer
+}
+
+}  // namespace chainring::node
