@@ -97,7 +97,9 @@ class Memory {
     return written;
   }
   [[nodiscard]] size_t smallest() const { return nodes_ - 1; }
-  [[nodiscard]] uint64_t used(size_t node) const { return hosts_.node(hosts_.nodes()[node])->store().memory_bytes(); }
+  [[nodiscard]] uint64_t used(size_t node) const {
+    return hosts_.node(hosts_.nodes()[node])->store().memory.used_bytes();
+  }
   [[nodiscard]] uint64_t most_used() const { return most_used_; }  // by the smallest node
   [[nodiscard]] size_t answered_by(size_t node) const { return answered_by_.at(node); }
 
