@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include "base/text.h"
+#include "session/client/limits.h"
 
 namespace chainring::coordinator {
 namespace {
@@ -109,7 +110,7 @@ void Coordinator::metrics(Now now, MetricsWriter& out) const {
 Status Coordinator::health(Now now) const {
   if (stopping()) return Status(ErrorCode::unavailable, "this coordinator is stopping");
   if (!group_.replica().founded()) return Status(ErrorCode::unavailable, "the group is not founded yet");
-  if (group_.leading() || !group_.leader_address().host.empty()) return clients_.health(now);
+  if (group_.leading() || !group_.leader_address().host.empty()) return clients_.limits().health(now);
   return Status(ErrorCode::unavailable, "this coordinator knows no leader");
 }
 

@@ -2,12 +2,12 @@
 
 #include <charconv>
 
+#include <cmath>
 #include "base/check.h"
 #include "base/text.h"
 #include "engine/change/apply.h"
 #include "engine/change/copying.h"
 #include "engine/change/pieces.h"
-#include <cmath>
 #include "engine/string/float_text.h"
 
 namespace chainring::engine {

@@ -14,9 +14,9 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "engine/ops.h"
 #include "engine/database.h"
 #include "engine/keyspace/key_store.h"
+#include "engine/ops.h"
 #include "engine/paced_copy.h"
 #include "protocol/command/command.h"
 #include "protocol/reply.h"

@@ -74,10 +74,7 @@ struct Op {
   uint8_t db = 0;
   std::string_view key;
   std::string_view payload;
-  template <class A>
-  void fields(A& a) {
-    a(code, db, key, payload);
-  }
+  void fields(auto& a) { a(code, db, key, payload); }
 };
 
 inline void append_op(std::string& out, const Op& op) { ByteWriter{out}(op); }

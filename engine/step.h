@@ -22,10 +22,7 @@ struct KeyLook {
   ValueType type = ValueType::string;
   uint64_t bytes = 0;  // of memory
 
-  template <class A>
-  void fields(A& a) {
-    a(exists, type, bytes);
-  }
+  void fields(auto& a) { a(exists, type, bytes); }
 };
 
 // The reply to `read`.
@@ -33,10 +30,7 @@ struct ValuePiece {
   std::string_view next;  // the position of the next piece; empty behind the last one
   std::string_view ops;   // for `write`, with deadlines by the wall clock; empty when the key is absent
 
-  template <class A>
-  void fields(A& a) {
-    a(next, ops);
-  }
+  void fields(auto& a) { a(next, ops); }
 };
 
 // The reply to a walk by INFO is a vector of these, one for each database.
@@ -45,10 +39,7 @@ struct DatabaseFigures {
   uint64_t expires = 0;
   Millis mean_ttl = 0;
 
-  template <class A>
-  void fields(A& a) {
-    a(keys, expires, mean_ttl);
-  }
+  void fields(auto& a) { a(keys, expires, mean_ttl); }
 };
 
 // What a step names. Lifetime of the views: the step's.

@@ -4,9 +4,12 @@
 #include <utility>
 
 #include "base/text.h"
+#include "session/client/limits.h"
+#include "session/features/blocked_clients.h"
+#include "session/features/slow_log.h"
 #include "session/peer/name_taken.h"
 #include "session/peer/peer_secrets.h"
-#include "session/slow_log.h"
+#include "session/shared/pause.h"
 
 namespace chainring::node {
 namespace {
@@ -150,7 +153,7 @@ Status Node::health(Now now) const {
   if (state_.table.version() == 0)
     return Status(ErrorCode::unavailable, "this node knows no table yet: no coordinator leads");
   if (!state_.lease.valid(now.mono)) return Status(ErrorCode::unavailable, "this node has no lease");
-  return direct_clients_.sessions().health(now);
+  return direct_clients_.sessions().limits().health(now);
 }
 
 void Node::end(Status why) {
@@ -306,7 +309,7 @@ void Node::send_heartbeat() {
   heartbeat.failure_zone = std::string(state_.settings.text(Setting::failure_zone));
   heartbeat.weight = static_cast<uint32_t>(state_.settings.number(Setting::weight));
   heartbeat.sent_at = state_.now.mono;
-  heartbeat.obeyed = state_.store.chains().membership().table_version();
+  heartbeat.applied = state_.store.chains().membership().table_version();
   heartbeat.leaving = drain_.has_begun();
   heartbeat.room = state_.store.memory.copy_room();
   heartbeat.silent_members = member_links_.silent_members();
@@ -451,7 +454,7 @@ void Node::call_waiters() {
   std::vector<KeyWaiters::Turn> turns = state_.store.blocking.call(state_.now.mono);
   std::erase_if(turns, [this](const KeyWaiters::Turn& turn) {
     const bool is_own = turn.waiter.link == kNoConn;
-    if (is_own) direct_clients_.sessions().try_again(turn.waiter.id);
+    if (is_own) direct_clients_.sessions().blocked().try_again(turn.waiter.id);
     return is_own;
   });
   router_requests_.call(turns);
@@ -497,7 +500,7 @@ void Node::resumed(Slot /*slot*/, const Destination& to) {
 }
 
 bool Node::pause_holds(const protocol::CommandSpec& command, std::span<const std::string_view> args) const {
-  return direct_clients_.sessions().pause_holds(command, args);
+  return direct_clients_.sessions().pauses().counts_as_write(command, args);
 }
 
 bool Node::take_channel_frame(Incarnation from, ConnId via, const protocol::Frame& frame) {

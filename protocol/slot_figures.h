@@ -19,19 +19,13 @@ struct SlotFigures {
   uint64_t cpu_us = 0;
   uint64_t bytes_in = 0;   // of requests
   uint64_t bytes_out = 0;  // of replies
-  template <class A>
-  void fields(A& a) {
-    a(slot, keys, cpu_us, bytes_in, bytes_out);
-  }
+  void fields(auto& a) { a(slot, keys, cpu_us, bytes_in, bytes_out); }
 };
 
 // A node's answer to a router that asks for all slots it serves.
 struct SlotFiguresList {
   std::vector<SlotFigures> slots;  // ascending
-  template <class A>
-  void fields(A& a) {
-    a(slots);
-  }
+  void fields(auto& a) { a(slots); }
 };
 
 // `args`: CLUSTER SLOT-STATS SLOTSRANGE first last, or ORDERBY metric [LIMIT count] [ASC | DESC]. `slots`: those that

@@ -58,8 +58,7 @@ struct Message {
   Configuration configuration;
   std::string chunk;
 
-  template <class A>
-  void fields(A& a) {
+  void fields(auto& a) {
     a(type, from, to, term, index, log_term, commit, hint, refused, transfer, round, snapshot_due, note, note_term,
       entries, offset, last_chunk, configuration, chunk);
   }

@@ -26,10 +26,7 @@ struct Entry {
   Index index = 0;
   EntryKind kind = EntryKind::data;
   std::string data;
-  template <class A>
-  void fields(A& a) {
-    a(term, index, kind, data);
-  }
+  void fields(auto& a) { a(term, index, kind, data); }
   friend bool operator==(const Entry&, const Entry&) = default;
 };
 
@@ -37,10 +34,7 @@ struct Entry {
 struct Configuration {
   std::vector<ServerId> voters;    // sorted
   std::vector<ServerId> learners;  // sorted, disjoint from voters
-  template <class A>
-  void fields(A& a) {
-    a(voters, learners);
-  }
+  void fields(auto& a) { a(voters, learners); }
   friend bool operator==(const Configuration&, const Configuration&) = default;
 };
 
@@ -49,20 +43,14 @@ struct Snapshot {
   Term term = 0;
   Configuration configuration;
   std::string data;  // of the state machine
-  template <class A>
-  void fields(A& a) {
-    a(index, term, configuration, data);
-  }
+  void fields(auto& a) { a(index, term, configuration, data); }
 };
 
 // Term and vote. They must be on disk before any message that depends on them is sent (3.8).
 struct HardState {
   Term term = 0;
   ServerId vote = kNobody;
-  template <class A>
-  void fields(A& a) {
-    a(term, vote);
-  }
+  void fields(auto& a) { a(term, vote); }
   friend bool operator==(const HardState&, const HardState&) = default;
 };
 

@@ -2,6 +2,8 @@
 
 #include "base/text.h"
 #include "ring/explain.h"
+#include "session/client/limits.h"
+#include "session/features/slow_log.h"
 #include "session/peer/coordinator_list.h"
 
 namespace chainring::router {
@@ -50,7 +52,7 @@ Status Diagnostics::health(Now now) const {
   if (!services_.links.leader().open()) return unhealthy("this router has no link to a leading coordinator");
   const uint64_t served = served_slots(services_.links);
   if (served < kSlotCount) return unhealthy(concat(kSlotCount - served, " of ", kSlotCount, " slots are not served"));
-  return services_.clients.health(now);
+  return services_.clients.limits().health(now);
 }
 
 void Diagnostics::note_slow(const Outstanding& request, Micros duration) {
@@ -62,11 +64,11 @@ void Diagnostics::note_slow(const Outstanding& request, Micros duration) {
   const std::string_view server = node == nullptr ? std::string_view("the coordinators") : std::string_view(node->name);
   if ((request.flags & protocol::kRequestTransaction) != 0) {
     constexpr std::string_view kExec[] = {"EXEC"};
-    return services_.clients.note_slow(request.to.ticket, kExec, duration, server);
+    return services_.clients.slow_log().note(request.to.ticket, kExec, duration, server);
   }
   protocol::RequestParser parser;
   if (parser.parse(request.bytes) != protocol::RequestParser::State::ready) return;
-  services_.clients.note_slow(request.to.ticket, parser.args(), duration, server);
+  services_.clients.slow_log().note(request.to.ticket, parser.args(), duration, server);
 }
 
 void Diagnostics::explain(const session::ClientRequest& request, Place place, bool any_member) {

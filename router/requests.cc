@@ -7,6 +7,8 @@
 #include "router/operation/split.h"
 #include "router/peer/every_router.h"
 #include "router/script/scripts_command.h"
+#include "session/features/monitors.h"
+#include "session/features/tracking.h"
 
 namespace chainring::router {
 namespace {
@@ -63,7 +65,7 @@ void Requests::begin_turn() {
   const int64_t slow_after = settings_.number(Setting::slowlog_log_slower_than);
   services_.dispatcher.set_slow_after(slow_after < 0 ? kNever : slow_after);
   services_.dispatcher.begin_turn(now_.mono);
-  services_.dispatcher.set_monitored(services_.clients.shows_commands());
+  services_.dispatcher.set_monitored(services_.clients.monitors().active());
 }
 
 void Requests::end_turn() {
@@ -95,7 +97,7 @@ void Requests::start(const session::ClientRequest& request, Micros deadline) {
   }
   route(command, request.args, placing(), plan_);
   if (request.written != nullptr && protocol::may_write(command)) note_places(plan_, *request.written);
-  if (request.tracks && !can_track(plan_)) services_.clients.distrust(request.ticket);
+  if (request.tracks && !can_track(plan_)) services_.clients.tracking().distrust(request.ticket);
   if (request.blocks && can_wait(plan_, command)) return begin_alone<Blocking>(request, deadline, plan_, waiting_keys_);
   switch (plan_.kind) {
     case Plan::Kind::one_place:
@@ -171,7 +173,8 @@ void Requests::transaction(const session::ClientTransaction& transaction) {
   if (transaction.spans && !transaction.runs_scripts) flags |= protocol::kRequestNoScripts;
   // No head tells of what is read over several slots, nor of what the transaction itself changes behind a read.
   const bool in_one_slot = !transaction.spans && is_slot(transaction.place);
-  if (transaction.tracks && (!in_one_slot || transaction.writes)) services_.clients.distrust(transaction.ticket);
+  if (transaction.tracks && (!in_one_slot || transaction.writes))
+    services_.clients.tracking().distrust(transaction.ticket);
   if (transaction.spans) flags = spanning_flags(flags);
   Dispatcher::Submission request{transaction.place,   transaction.db,       flags,
                                  transaction.payload, {transaction.ticket}, deadline()};
@@ -193,7 +196,7 @@ void Requests::submit_alone(const Dispatcher::Submission& request) {
 }
 
 void Requests::start_spanning(const session::ClientRequest& request, Micros deadline) {
-  if (request.tracks) services_.clients.distrust(request.ticket);  // no head tells of what it reads
+  if (request.tracks) services_.clients.tracking().distrust(request.ticket);  // no head tells of what it reads
   const uint16_t flags = spanning_flags(flags_of(request) | protocol::kRequestSingle);
   const std::string payload = single_transaction(request.bytes);
   begin_alone<LoneRequest>(request, deadline, home_for(plan_.place), flags,
@@ -212,7 +215,7 @@ Place Requests::home_for(Place place) const {
 
 // The script's earlier attempt has left nothing behind. It begins again when all before it have been answered.
 void Requests::span(const Dispatcher::Submission& request) {
-  if ((request.flags & protocol::kRequestTracks) != 0) services_.clients.distrust(request.to.ticket);
+  if ((request.flags & protocol::kRequestTracks) != 0) services_.clients.tracking().distrust(request.to.ticket);
   const bool transaction = (request.flags & protocol::kRequestTransaction) != 0;
   const uint16_t flags = spanning_flags(request.flags | (transaction ? 0 : uint16_t{protocol::kRequestSingle}));
   const std::string payload = transaction ? std::string(request.bytes) : single_transaction(request.bytes);

@@ -1,6 +1,7 @@
 #include "router/router.h"
 
 #include "base/text.h"
+#include "session/client/latency_events.h"
 #include "session/peer/name_taken.h"
 
 namespace chainring::router {
@@ -175,9 +176,9 @@ void Router::note_answer(Lane& lane, const Outstanding& request) {
   lane.times().add(request.is_write(), took);
   const Micros waited = request.sent_at - request.came_at;
   if (std::max(took, waited) < kMicrosPerMilli) return;
-  clients_.note_event("wait-slot", {}, waited);
+  clients_.latency_events().note("wait-slot", {}, waited);
   const protocol::TableMember* const node = table_.member(lane.member());
-  if (node != nullptr) clients_.note_event("wait-node-", node->name, took);
+  if (node != nullptr) clients_.latency_events().note("wait-node-", node->name, took);
 }
 
 void Router::on_slots_reply(Lane& lane, std::string_view payload) {

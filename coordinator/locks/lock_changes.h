@@ -21,7 +21,7 @@ namespace chainring::coordinator {
 struct LockChanges {
   struct OfSlot {
     Slot slot = 0;
-    std::string ops;  // engine/change/ops.h
+    std::string ops;  // engine/ops.h
     void fields(auto& a) { a(slot, ops); }
   };
   // What a lock with elements counts for the limits. The leader says it, because encodings may differ between

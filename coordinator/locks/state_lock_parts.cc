@@ -4,8 +4,8 @@
 
 #include "base/check.h"
 #include "coordinator/locks/state_locks.h"
-#include "engine/change/ops.h"
 #include "engine/keyspace/entry.h"
+#include "engine/ops.h"
 #include "protocol/slot.h"
 
 namespace chainring::coordinator {

@@ -30,11 +30,11 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, std::string_view payload) {
       heartbeat->incarnation != peer.who.incarnation) {
     return env_.log.warning(concat("node ", peer.who.id, " sent a heartbeat that cannot be"));
   }
-  check_generation(peer.who.id, heartbeat->obeyed);
+  check_generation(peer.who.id, heartbeat->applied);
   if (group_.ended()) return;
   peer.host = heartbeat->host;
   peer.port = heartbeat->port;
-  peer.tables.on_version_reported(heartbeat->obeyed, env_.now.mono, env_.micros(Setting::heartbeat_ms));
+  peer.tables.on_version_reported(heartbeat->applied, env_.now.mono, env_.micros(Setting::heartbeat_ms));
   // All coordinators were down, and the nodes went on.
   if (!group_.clock().known() && heartbeat->time_ms != 0) group_.clock().follow(heartbeat->time_ms, env_.now.mono);
   const Member* const member = ring_.members().find(heartbeat->incarnation);
@@ -104,7 +104,7 @@ void Grants::end_round(uint64_t context, bool confirmed) {
 void Grants::grant(ConnId conn, const protocol::Heartbeat& heartbeat) {
   const Member* member = ring_.members().find(heartbeat.incarnation);
   if (member == nullptr || env_.transport.output(conn) == nullptr) return;
-  if (!leader_.grant_lease(*member, heartbeat.obeyed)) return;
+  if (!leader_.grant_lease(*member, heartbeat.applied)) return;
   // The round began after the heartbeat came, so nothing is missing that was set or loaded before.
   if (!heartbeat.wanted_scripts.empty() || heartbeat.shared_revision != state_.shared_revision()) {
     shared_.send(conn, heartbeat.sent_at, heartbeat.wanted_scripts);
@@ -121,7 +121,7 @@ void Grants::register_member(ConnId conn, const protocol::Heartbeat& heartbeat) 
   // The node may have been a member that was gone for so long that it is forgotten; it must not take the place of its
   // successor. From the newest table it learns that it is no member any more, and ends [new-incarnation]. A node that
   // is really new reports the newest table with its next heartbeat.
-  if (heartbeat.obeyed != 0 && heartbeat.obeyed < ring_.version()) return;
+  if (heartbeat.applied != 0 && heartbeat.applied < ring_.version()) return;
   if (ring_.members().full()) return env_.log.warning(concat("node ", heartbeat.name, " is refused: too many members"));
   const auto proposed = registering_.find(heartbeat.incarnation);
   if (proposed != registering_.end() && group_.is_pending(proposed->second.index)) return;

@@ -103,14 +103,14 @@ void Mover::begin(MemberId newest) {
 }
 
 void Mover::on_learned(const protocol::Learned& statement) {
-  if (statement.obeyed < min_statement_version_) return;
+  if (statement.applied < min_statement_version_) return;
   const auto [known, is_first] = learners_.try_emplace(statement.member);
   Learner& learner = known->second;
   if (is_first && statement.member <= newest_at_begin_) {
     learner.keys_before = statement.keys;
     learner.bytes_before = statement.bytes;
   }
-  learner.applied = statement.obeyed;
+  learner.applied = statement.applied;
   learner.runs = statement.runs;
   learner.keys = std::max(learner.keys, statement.keys);  // reports of an older link may arrive last
   learner.bytes = std::max(learner.bytes, statement.bytes);

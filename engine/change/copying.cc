@@ -5,8 +5,8 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "engine/ops.h"
 #include "engine/change/pieces.h"
+#include "engine/ops.h"
 
 namespace chainring::engine {
 namespace {

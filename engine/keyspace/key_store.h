@@ -17,12 +17,12 @@
 
 #include "base/ids.h"
 #include "base/result.h"
-#include "engine/ops.h"
 #include "engine/keyspace/compressor.h"
 #include "engine/keyspace/entry.h"
 #include "engine/keyspace/key_uses.h"
 #include "engine/keyspace/slot_minimum.h"
 #include "engine/keyspace/undo.h"
+#include "engine/ops.h"
 #include "engine/table/deadline_heap.h"
 #include "engine/table/hash_table.h"
 #include "engine/table/key_place.h"

@@ -33,20 +33,14 @@ struct LibraryFunction {
   std::string name;
   std::optional<std::string> description;
   uint8_t flags = 0;
-  template <class A>
-  void fields(A& a) {
-    a(name, description, flags);
-  }
+  void fields(auto& a) { a(name, description, flags); }
 };
 
 struct FunctionLibrary {
   std::string name;
   std::string code;                        // with its first line, "#!lua name=..."
   std::vector<LibraryFunction> functions;  // by name
-  template <class A>
-  void fields(A& a) {
-    a(name, code, functions);
-  }
+  void fields(auto& a) { a(name, code, functions); }
 };
 
 class Catalogue {

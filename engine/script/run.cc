@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/text.h"
-#include "engine/dispatch.h"
 #include "engine/change/events.h"
+#include "engine/dispatch.h"
 #include "engine/script/conversion.h"
 #include "engine/script/environment.h"
 #include "engine/script/library.h"

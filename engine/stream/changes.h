@@ -42,8 +42,7 @@ enum class StreamOp : uint8_t {
 struct StreamAppend {
   StreamId id;  // becomes the last id
   uint64_t entries_added = 0;
-  template <class A>
-  void fields(A& a) {
+  void fields(auto& a) {
     a(id);
     if constexpr (A::kReads) {
       entries_added = a.varint();
@@ -57,10 +56,7 @@ struct GroupChange {
   std::string_view group;
   StreamId last_id;
   int64_t entries_read = StreamGroup::kReadUnknown;
-  template <class A>
-  void fields(A& a) {
-    a(group, last_id, entries_read);
-  }
+  void fields(auto& a) { a(group, last_id, entries_read); }
 };
 
 struct ConsumerChange {
@@ -68,10 +64,7 @@ struct ConsumerChange {
   std::string_view consumer;
   Millis seen = 0;
   Millis active = -1;
-  template <class A>
-  void fields(A& a) {
-    a(group, consumer, seen, active);
-  }
+  void fields(auto& a) { a(group, consumer, seen, active); }
 };
 
 // What one consumer was given at one time.
@@ -79,8 +72,7 @@ struct Delivery {
   struct Entry {
     StreamId id;
     uint64_t deliveries = 0;
-    template <class A>
-    void fields(A& a) {
+    void fields(auto& a) {
       a(id);
       if constexpr (A::kReads) {
         deliveries = a.varint();
@@ -94,36 +86,24 @@ struct Delivery {
   std::string_view consumer;
   Millis delivered = 0;
   std::vector<Entry> entries;  // each id once
-  template <class A>
-  void fields(A& a) {
-    a(group, consumer, delivered, entries);
-  }
+  void fields(auto& a) { a(group, consumer, delivered, entries); }
 };
 
 struct NamedGroup {
   std::string_view group;
-  template <class A>
-  void fields(A& a) {
-    a(group);
-  }
+  void fields(auto& a) { a(group); }
 };
 
 struct NamedConsumer {
   std::string_view group;
   std::string_view consumer;
-  template <class A>
-  void fields(A& a) {
-    a(group, consumer);
-  }
+  void fields(auto& a) { a(group, consumer); }
 };
 
 struct Acknowledgement {
   std::string_view group;
   std::vector<StreamId> ids;
-  template <class A>
-  void fields(A& a) {
-    a(group, ids);
-  }
+  void fields(auto& a) { a(group, ids); }
 };
 
 // TypeOps::run. An error means that the payload is malformed, or names a group or consumer that is not there.

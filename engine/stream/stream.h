@@ -28,10 +28,7 @@ class Stream {
     StreamId max_deleted_id;  // the greatest id that XDEL took out
 
     bool operator==(const Counters&) const = default;
-    template <class A>
-    void fields(A& a) {
-      a(last_id, entries_added, max_deleted_id);
-    }
+    void fields(auto& a) { a(last_id, entries_added, max_deleted_id); }
   };
   // A StreamBlock: its data, with the id of its first entry.
   struct Block {

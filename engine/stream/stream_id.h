@@ -16,8 +16,7 @@ struct StreamId {
   uint64_t seq = 0;
 
   friend constexpr auto operator<=>(const StreamId&, const StreamId&) = default;
-  template <class A>
-  void fields(A& a) {
+  void fields(auto& a) {
     if constexpr (A::kReads) {
       ms = a.varint();
       seq = a.varint();

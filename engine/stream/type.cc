@@ -24,26 +24,17 @@ struct StreamDescription {
     std::string_view name;
     Millis seen = 0;
     Millis active = 0;
-    template <class A>
-    void fields(A& a) {
-      a(name, seen, active);
-    }
+    void fields(auto& a) { a(name, seen, active); }
   };
   struct Group {
     GroupChange group;
     std::vector<Consumer> consumers;
-    template <class A>
-    void fields(A& a) {
-      a(group, consumers);
-    }
+    void fields(auto& a) { a(group, consumers); }
   };
 
   Stream::Counters counters;
   std::vector<Group> groups;
-  template <class A>
-  void fields(A& a) {
-    a(counters, groups);
-  }
+  void fields(auto& a) { a(counters, groups); }
 };
 
 Status make_stream(const ValueContext&, std::string_view contents, Value& value) {

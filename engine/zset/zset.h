@@ -13,8 +13,8 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "engine/ops.h"
 #include "engine/keyspace/entry.h"
+#include "engine/ops.h"
 #include "engine/table/elements_ahead.h"
 #include "engine/value.h"
 #include "engine/zset/large_zset.h"

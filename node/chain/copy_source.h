@@ -22,7 +22,7 @@
 #include "base/fifo.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "engine/change/copying_cursor.h"
+#include "engine/copying_cursor.h"
 #include "node/chain/outgoing.h"
 #include "node/chain/record.h"
 

@@ -142,7 +142,7 @@ Status Learner::on_copy_end(MemberId from, std::string_view payload) {
 
 protocol::Learned Learner::learned() const {
   protocol::Learned learned;
-  learned.obeyed = table_version_;
+  learned.applied = table_version_;
   learned.keys = learned_keys_;
   learned.bytes = learned_bytes_;
   for_each_slot([&](Slot slot, const SlotState& state) {

@@ -7,6 +7,8 @@
 #include "base/text.h"
 #include "engine/change/told_changes.h"
 #include "protocol/glob.h"
+#include "session/features/subscriptions.h"
+#include "session/features/tracking.h"
 
 namespace chainring::node {
 
@@ -28,7 +30,7 @@ void Channels::on_frame(Incarnation from, ConnId via, const protocol::Frame& fra
   } else if (frame.type != FrameType::published) {
     return;
   } else if (const auto published = decode<protocol::Published>(frame.payload)) {
-    clients_.deliver(*published);
+    clients_.subscriptions().deliver(*published);
   }
 }
 
@@ -91,7 +93,7 @@ int64_t Channels::publish(protocol::Published message) {
   message.leased = leases_.published(message.kind, message.channel, process, alone, state_.now.mono);
   for (const ConnId link : audience.links) {
     if (link == kNoConn) {
-      clients_.deliver(message);
+      clients_.subscriptions().deliver(message);
     } else if (std::string* out = state_.transport.output(link)) {
       protocol::append_frame(*out, FrameType::published, message, {});
     }
@@ -176,7 +178,7 @@ void Channels::tell_invalidations() {
       if (!told.all && named.insert(key.key).second) message.keys.push_back({key.key, key.by});
     }
     if (link == kNoConn) {
-      clients_.invalidate(message);
+      clients_.tracking().invalidate(message);
     } else {
       state_.reply_frames.send_behind_replies(link, FrameType::invalidated, message);
     }
@@ -186,7 +188,7 @@ void Channels::tell_invalidations() {
 void Channels::update() {
   tell_invalidations();
   send_late_answers();
-  if (const std::optional<protocol::Listeners> own = clients_.take_listener_changes()) {
+  if (const std::optional<protocol::Listeners> own = clients_.subscriptions().take_changes()) {
     listeners_.update(kNoConn, *own);
     own_listeners_.change(*own, state_.now.mono, free_at(*own, 0));
   }

@@ -30,7 +30,7 @@ namespace chainring::node {
 class Channels final : public engine::Audience, public KeyObserver {
  public:
   Channels(NodeState& state, MemberLinks& members, session::Clients& clients)
-      : state_(state), members_(members), clients_(clients), own_listeners_(clients, state.transport) {}
+      : state_(state), members_(members), clients_(clients), own_listeners_(clients.subscriptions(), state.transport) {}
 
   [[nodiscard]] static bool handles(protocol::FrameType type) {
     return type >= protocol::FrameType::listeners && type <= protocol::FrameType::invalidated;

@@ -3,8 +3,7 @@
 #include <limits>
 
 #include "base/check.h"
-#include "engine/change/ops.h"
-#include "engine/keyspace/waiting.h"
+#include "engine/ops.h"
 
 namespace chainring::node {
 namespace {

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/change/copying_cursor.h"
+#include "engine/copying_cursor.h"
 #include "engine/database.h"
 #include "node/chain/chain.h"
 #include "ring/table.h"

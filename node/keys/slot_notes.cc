@@ -6,8 +6,8 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "engine/change/ops.h"
 #include "engine/keyspace/entry.h"
+#include "engine/ops.h"
 
 namespace chainring::node {
 namespace {

@@ -18,10 +18,7 @@ namespace chainring::node {
 struct LockNote {
   std::vector<uint64_t> keys;  // hashes, ascending; none: the whole slot
   std::string_view ops;        // empty when they are in pieces, each in a note of its own [short-records]
-  template <class A>
-  void fields(A& a) {
-    a(keys, ops);
-  }
+  void fields(auto& a) { a(keys, ops); }
 };
 
 // Of home: the transaction is committed, and these slots have not all carried it out yet [decision-kept].

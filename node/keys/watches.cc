@@ -18,10 +18,7 @@ struct WatchMark {
   uint8_t db = 0;
   Millis valid_until = engine::kNoDeadline;  // when the first key expires: in a locked slot no record tells of that
   std::vector<uint64_t> key_hashes;
-  template <class A>
-  void fields(A& a) {
-    a(kind, slot, epoch, as_of, rules_number, db, valid_until, key_hashes);
-  }
+  void fields(auto& a) { a(kind, slot, epoch, as_of, rules_number, db, valid_until, key_hashes); }
 };
 
 }  // namespace

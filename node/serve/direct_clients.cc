@@ -6,6 +6,9 @@
 #include "base/text.h"
 #include "protocol/command/command.h"
 #include "protocol/lock_keys.h"
+#include "session/features/monitors.h"
+#include "session/features/slow_log.h"
+#include "session/features/tracking.h"
 
 namespace chainring::node {
 namespace {
@@ -59,7 +62,7 @@ Request DirectClients::request_of(const Asked& asked) {
   request.db = asked.db;
   request.resp = asked.resp;
   request.tracks = asked.tracks;
-  request.monitored = clients_.shows_commands();
+  request.monitored = clients_.monitors().active();
   request.to.ticket = asked.ticket;
   request.to.came_at = asked.came_at;
   return request;
@@ -103,7 +106,7 @@ void DirectClients::request(const session::ClientRequest& asked) {
 }
 
 void DirectClients::transaction(const session::ClientTransaction& transaction) {
-  if (transaction.tracks) clients_.distrust(transaction.ticket);
+  if (transaction.tracks) clients_.tracking().distrust(transaction.ticket);
   if (transaction.place == kLocks) return leader_.forward(transaction);
   Request request = request_of(transaction);
   request.fix_slot(static_cast<Slot>(transaction.place));
@@ -122,10 +125,10 @@ void DirectClients::client_gone(session::ClientId client) {
 
 // When this node has missed an epoch, another head may have served the slot meanwhile.
 void DirectClients::forget_keys_elsewhere() {
-  if (clients_.tracked_keys() == 0) return;
+  if (clients_.tracking().keys() == 0) return;
   const Chains& chains = state_.store.chains();
   tracked_in_.resize(kSlotCount);
-  clients_.forget_keys([&](std::string_view key) {
+  clients_.tracking().forget_keys([&](std::string_view key) {
     const Slot slot = state_.table.placement().slot_of(key);
     return !chains.heads(slot, 0) || chains.epoch(slot) > tracked_in_[slot] + 1;
   });
@@ -214,7 +217,7 @@ bool DirectClients::find_slot(Request& request) {
     return false;
   }
   if (*found.place == kLocks) {
-    if (request.tracks) clients_.distrust(request.to.ticket);
+    if (request.tracks) clients_.tracking().distrust(request.to.ticket);
     leader_.forward(session::ClientRequest{request.to.ticket, request.command, request.args, request.payload,
                                            request.db, request.resp, request.to.came_at, false, written_});
     return false;
@@ -234,7 +237,7 @@ Door::Admission DirectClients::admit(Request& request) {
   const bool open = state_.serving() && !state_.backpressure;
   const bool heads = chains.heads(request.slot, 0);
   if (!heads && open && request.to.reads && request.command != nullptr && chains.view(request.slot).active) {
-    if (request.tracks) clients_.distrust(request.to.ticket);  // only heads tell of changes
+    if (request.tracks) clients_.tracking().distrust(request.to.ticket);  // only heads tell of changes
     return Admission::member;
   }
   if (!heads && redirect(request)) return Admission::answered;
@@ -355,9 +358,9 @@ void DirectClients::note_duration(const Request& resumed) {
   const int64_t slow_after = state_.settings.number(Setting::slowlog_log_slower_than);
   if (slow_after < 0 || duration < slow_after) return;
   constexpr std::string_view kExec[] = {"EXEC"};
-  clients_.note_slow(resumed.to.ticket,
-                     resumed.command != nullptr ? resumed.args : std::span<const std::string_view>(kExec), duration,
-                     {});
+  clients_.slow_log().note(resumed.to.ticket,
+                           resumed.command != nullptr ? resumed.args : std::span<const std::string_view>(kExec),
+                           duration, {});
 }
 
 void DirectClients::undone(const Destination& to, std::optional<Slot> wanted) {

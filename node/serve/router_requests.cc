@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "session/client/latency_events.h"
 #include "session/clients.h"
 
 namespace chainring::node {
@@ -266,7 +267,7 @@ void RouterRequests::answer(ConnId link, uint64_t request, Slot slot, ReplyStatu
 // What a request has taken beyond the turn in which it came, it has waited.
 void RouterRequests::request_took(Micros took) {
   counts_.durations.add(took);
-  if (took >= kMicrosPerMilli) sessions_.note_event("wait-chain", {}, took);
+  if (took >= kMicrosPerMilli) sessions_.latency_events().note("wait-chain", {}, took);
 }
 
 std::string* RouterRequests::begin_reply(const RequestContext& requested) {

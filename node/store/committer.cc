@@ -1,7 +1,7 @@
 #include "node/store/committer.h"
 
 #include "base/shared_bytes.h"
-#include "engine/keyspace/events.h"
+#include "engine/change/events.h"
 
 namespace chainring::node {
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "engine/keyspace/events.h"
+#include "engine/change/events.h"
 #include "engine/step.h"
 #include "node/transaction/plans.h"
 

@@ -31,19 +31,13 @@ struct RecordHead {
   // Request::id of the write at the head. The tail answers it, unless this is 0 [tail-answers].
   uint64_t request = 0;
   Millis time = 0;  // wall time of the execution; within a slot it never goes back [head-expires]
-  template <class A>
-  void fields(A& a) {
-    a(slot, kind, epoch, sequence, sender, number, answered_below, request, time);
-  }
+  void fields(auto& a) { a(slot, kind, epoch, sequence, sender, number, answered_below, request, time); }
 };
 // The answer to an earlier write of the same sender that changed nothing and so had no record of its own.
 struct EarlierAnswer {
   uint64_t number = 0;
   std::string_view reply;  // empty: not kept, because it was too long
-  template <class A>
-  void fields(A& a) {
-    a(number, reply);
-  }
+  void fields(auto& a) { a(number, reply); }
 };
 struct Record : RecordHead {
   // Hashes, with the seed of the table, of the keys that the command touched [reply-waits]. None: the whole slot
@@ -52,18 +46,14 @@ struct Record : RecordHead {
   std::vector<EarlierAnswer> earlier;  // answers to writes of the same sender before this one
   std::string_view reply;              // the client's reply, kept for a retry; empty: no client's write, or not kept
   std::string_view ops;                // engine/ops.h
-  template <class A>
-  void fields(A& a) {
+  void fields(auto& a) {
     RecordHead::fields(a);
     a(key_hashes, earlier, reply, ops);
   }
 };
 struct Records {
   std::vector<Record> records;
-  template <class A>
-  void fields(A& a) {
-    a(records);
-  }
+  void fields(auto& a) { a(records); }
 };
 
 struct AckItem {
@@ -76,19 +66,13 @@ struct AckItem {
   std::vector<Sequence> unanswered =
       {};                  // records whose writes the tail could not answer, so the head does [head-owes]
   uint32_t waited_us = 0;  // since the last of these records was committed
-  template <class A>
-  void fields(A& a) {
-    a(slot, epoch, committed, memory_pressure, used_keys, unanswered, waited_us);
-  }
+  void fields(auto& a) { a(slot, epoch, committed, memory_pressure, used_keys, unanswered, waited_us); }
 };
 struct Ack {
   std::vector<AckItem> items;
   uint64_t shared_revision =
       0;  // Shared::revision, as the sender knows it: by which maxmemory it speaks [shared-settings]
-  template <class A>
-  void fields(A& a) {
-    a(items, shared_revision);
-  }
+  void fields(auto& a) { a(items, shared_revision); }
 };
 
 // Asks the predecessor to send this slot's records again, from `expected` on.
@@ -96,10 +80,7 @@ struct Gap {
   Slot slot = 0;
   Epoch epoch = 0;
   Sequence expected = 0;
-  template <class A>
-  void fields(A& a) {
-    a(slot, epoch, expected);
-  }
+  void fields(auto& a) { a(slot, epoch, expected); }
 };
 
 // Somebody waits for these records to be committed: the receiver sends their acknowledgements at once [lazy-acks].
@@ -107,17 +88,11 @@ struct AckWantedItem {
   Slot slot = 0;
   Epoch epoch = 0;
   Sequence sequence = 0;
-  template <class A>
-  void fields(A& a) {
-    a(slot, epoch, sequence);
-  }
+  void fields(auto& a) { a(slot, epoch, sequence); }
 };
 struct AckWanted {
   std::vector<AckWantedItem> items;
-  template <class A>
-  void fields(A& a) {
-    a(items);
-  }
+  void fields(auto& a) { a(items); }
 };
 
 // A learner asks the slots' tail for copies. It sends this when it has applied the table that makes it a learner, and
@@ -128,17 +103,11 @@ struct LearnRun {
   Epoch epoch = 0;         // of the chain whose tail is asked
   TableVersion since = 0;  // version of the table that made it a learner; when it grows, the copy begins anew; 0: the
                            // learner has no room, has dropped its copy, and will ask again
-  template <class A>
-  void fields(A& a) {
-    a(first, last, epoch, since);
-  }
+  void fields(auto& a) { a(first, last, epoch, since); }
 };
 struct Learn {
   std::vector<LearnRun> runs;
-  template <class A>
-  void fields(A& a) {
-    a(runs);
-  }
+  void fields(auto& a) { a(runs); }
 };
 
 // The copy of a slot, from its tail to a learner [copy-stream]: parts 0, 1, 2 ... of a stream, then a CopyEnd. Each
@@ -150,30 +119,21 @@ struct CopyPart {
   uint64_t stream = 0;  // counts up at the sender
   uint64_t part = 0;
   uint32_t keys = 0;  // number of whole keys among the ops
-  template <class A>
-  void fields(A& a) {
-    a(slot, epoch, stream, part, keys);
-  }
+  void fields(auto& a) { a(slot, epoch, stream, part, keys); }
 };
 // One answer that a member keeps for a sender's write, with the write's record.
 struct SenderAnswer {
   uint64_t number = 0;
   Sequence sequence = 0;
   std::string reply;  // empty: not kept
-  template <class A>
-  void fields(A& a) {
-    a(number, sequence, reply);
-  }
+  void fields(auto& a) { a(number, sequence, reply); }
 };
 struct SenderRecord {  // what settles writes that come twice [run-once]
   Incarnation sender = 0;
   uint64_t answered_below = 0;
   Micros silent_us = 0;  // time since its last record
   std::vector<SenderAnswer> answers;
-  template <class A>
-  void fields(A& a) {
-    a(sender, answered_below, silent_us, answers);
-  }
+  void fields(auto& a) { a(sender, answered_below, silent_us, answers); }
 };
 // Ends a copy: the learner now holds the slot as of record `sequence`, and the records after it follow.
 struct CopyEnd {
@@ -185,10 +145,7 @@ struct CopyEnd {
   Millis time = 0;  // time of the slot's last execution [head-expires]
   std::vector<SenderRecord> senders;
   Micros forgotten_us = 0;  // for this long from now, a sender that is not in `senders` may still have written before
-  template <class A>
-  void fields(A& a) {
-    a(slot, epoch, stream, part, sequence, time, senders, forgotten_us);
-  }
+  void fields(auto& a) { a(slot, epoch, stream, part, sequence, time, senders, forgotten_us); }
 };
 
 }  // namespace chainring::protocol

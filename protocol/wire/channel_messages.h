@@ -28,28 +28,19 @@ struct Listeners {
     ChannelKind kind = ChannelKind::channel;
     std::string name;
     uint32_t clients = 0;  // 0: nobody listens any more
-    template <class A>
-    void fields(A& a) {
-      a(kind, name, clients);
-    }
+    void fields(auto& a) { a(kind, name, clients); }
   };
   uint64_t version = 0;
   bool whole = false;
   uint32_t events = 0;  // the keyspace events that the sender wants (base/settings/keyspace_events.h)
   std::vector<Name> names;
-  template <class A>
-  void fields(A& a) {
-    a(version, whole, events, names);
-  }
+  void fields(auto& a) { a(version, whole, events, names); }
 };
 
 // The node knows of the listeners up to that version.
 struct ListenersKnown {
   uint64_t version = 0;
-  template <class A>
-  void fields(A& a) {
-    a(version);
-  }
+  void fields(auto& a) { a(version); }
 };
 
 // For how long a process may carry the messages of a channel by itself, from when it sent the one that got the lease.
@@ -65,10 +56,7 @@ struct Published {
   Slot slot = 0;
   uint64_t number = 0;
   bool leased = false;  // the sender has got a lease on the channel [channel-order]
-  template <class A>
-  void fields(A& a) {
-    a(kind, channel, message, sender, slot, number, leased);
-  }
+  void fields(auto& a) { a(kind, channel, message, sender, slot, number, leased); }
 };
 
 // From the head of their slot, to a process whose clients cache keys: these have changed.
@@ -76,17 +64,11 @@ struct Invalidated {
   struct Key {
     std::string_view key;
     uint64_t by = 0;  // the receiver's client that has changed it, when its request named it; else 0
-    template <class A>
-    void fields(A& a) {
-      a(key, by);
-    }
+    void fields(auto& a) { a(key, by); }
   };
   bool all = false;  // any key may have changed; `keys` is empty then
   std::vector<Key> keys;
-  template <class A>
-  void fields(A& a) {
-    a(all, keys);
-  }
+  void fields(auto& a) { a(all, keys); }
 };
 
 // What a script has done, for clients that cache keys or MONITOR. From the node that runs it, to the process whose
@@ -95,19 +77,13 @@ struct ScriptRan {
   struct Call {
     uint8_t db = 0;
     std::string_view request;  // as RESP
-    template <class A>
-    void fields(A& a) {
-      a(db, request);
-    }
+    void fields(auto& a) { a(db, request); }
   };
   uint64_t request = 0;   // its id on the link
   bool read_all = false;  // more keys than can be named
   std::vector<std::string_view> read;
   std::vector<Call> calls;
-  template <class A>
-  void fields(A& a) {
-    a(request, read_all, read, calls);
-  }
+  void fields(auto& a) { a(request, read_all, read, calls); }
 };
 
 // A client caches keys, and has asked that another one, of another router, is told of their changes (CLIENT TRACKING
@@ -117,10 +93,7 @@ struct Redirected {
   uint64_t told = 0;
   bool all = false;  // any key may have changed; `keys` is empty then
   std::vector<std::string> keys;
-  template <class A>
-  void fields(A& a) {
-    a(reader, told, all, keys);
-  }
+  void fields(auto& a) { a(reader, told, all, keys); }
 };
 
 // What one router has to say to the others. Routers have no links with each other, so a node passes it on. Some kinds
@@ -139,10 +112,7 @@ struct BetweenRouters {
   Incarnation to = 0;  // 0: all others
   uint64_t call = 0;   // its number at its sender
   uint32_t routers = 0;
-  template <class A>
-  void fields(A& a) {
-    a(kind, from, to, call, routers);
-  }
+  void fields(auto& a) { a(kind, from, to, call, routers); }
 };
 
 }  // namespace chainring::protocol

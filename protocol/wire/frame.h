@@ -91,10 +91,7 @@ struct Piece {
   uint8_t stream = 0;  // the same in all pieces of a frame, and free again behind the last one
   FrameType type{};
   uint32_t size = 0;  // of the whole payload
-  template <class A>
-  void fields(A& a) {
-    a(stream, type, size);
-  }
+  void fields(auto& a) { a(stream, type, size); }
 };
 
 enum class FrameState { need_more, ready, error };

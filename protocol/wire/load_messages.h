@@ -14,10 +14,7 @@ namespace chainring::protocol {
 struct HotSlot {
   Slot slot = 0;
   uint32_t busy_us = 0;  // of a second
-  template <class A>
-  void fields(A& a) {
-    a(slot, busy_us);
-  }
+  void fields(auto& a) { a(slot, busy_us); }
 };
 
 // At most a second old.
@@ -30,10 +27,7 @@ struct NodeLoad {
   uint64_t requests = 0;  // in a second
   uint64_t busy_us = 0;   // of a second
   std::vector<HotSlot> hot_slots = {};
-  template <class A>
-  void fields(A& a) {
-    a(keys, memory, memory_max, refuses_writes, requests, busy_us, hot_slots);
-  }
+  void fields(auto& a) { a(keys, memory, memory_max, refuses_writes, requests, busy_us, hot_slots); }
 };
 
 // How long requests of one kind took of late, from when they were sent to a node until they were answered.
@@ -41,10 +35,7 @@ struct AnswerTimes {
   uint64_t count = 0;
   uint64_t sum_us = 0;
   uint64_t p99_us = 0;  // 99 % took less
-  template <class A>
-  void fields(A& a) {
-    a(count, sum_us, p99_us);
-  }
+  void fields(auto& a) { a(count, sum_us, p99_us); }
 };
 
 // What a router knows of one node.
@@ -52,10 +43,7 @@ struct NodeTimes {
   MemberId member = kNoMember;
   AnswerTimes reads;
   AnswerTimes writes;
-  template <class A>
-  void fields(A& a) {
-    a(member, reads, writes);
-  }
+  void fields(auto& a) { a(member, reads, writes); }
 };
 
 }  // namespace chainring::protocol

@@ -34,10 +34,7 @@ struct TableMember {
   std::string failure_zone;
   uint32_t weight = 100;
   MemberState state = MemberState::joining;
-  template <class A>
-  void fields(A& a) {
-    a(id, name, incarnation, host, port, failure_host, failure_zone, weight, state);
-  }
+  void fields(auto& a) { a(id, name, incarnation, host, port, failure_host, failure_zone, weight, state); }
   friend bool operator==(const TableMember&, const TableMember&) = default;
 };
 
@@ -53,10 +50,7 @@ struct TableRange {
   Epoch next_epoch = 0;
   std::vector<MemberId> next_chain;
   std::vector<MemberId> goal;  // empty: the chain stays as it is
-  template <class A>
-  void fields(A& a) {
-    a(first, last, epoch, chain, next_epoch, next_chain, goal);
-  }
+  void fields(auto& a) { a(first, last, epoch, chain, next_epoch, next_chain, goal); }
   friend bool operator==(const TableRange&, const TableRange&) = default;
 };
 
@@ -64,10 +58,7 @@ struct CoordinatorAddress {
   std::string name;
   std::string host;
   uint16_t port = 0;
-  template <class A>
-  void fields(A& a) {
-    a(name, host, port);
-  }
+  void fields(auto& a) { a(name, host, port); }
   friend bool operator==(const CoordinatorAddress&, const CoordinatorAddress&) = default;
 };
 
@@ -88,8 +79,7 @@ struct TableMessage {
   std::vector<CoordinatorAddress> coordinators;
   std::vector<TableMember> members;
   std::vector<TableRange> ranges;  // ascending, without gaps or overlaps; empty before the first table
-  template <class A>
-  void fields(A& a) {
+  void fields(auto& a) {
     a(cluster_id, generation, version, hash_seed, copies, stopped, lock_prefixes, rules, rules_change, next_rules,
       coordinators, members, ranges);
   }
@@ -107,10 +97,7 @@ struct RunningFunction {
   std::string name;
   std::vector<std::string> command;
   Micros runs_for = 0;
-  template <class A>
-  void fields(A& a) {
-    a(name, command, runs_for);
-  }
+  void fields(auto& a) { a(name, command, runs_for); }
 };
 
 // Numbers that are equal at processes with the same secrets, and tell nobody else anything
@@ -119,10 +106,7 @@ struct SecretMarks {
   uint64_t peer_secret = 0;
   uint64_t password = 0;
   friend bool operator==(const SecretMarks&, const SecretMarks&) = default;
-  template <class A>
-  void fields(A& a) {
-    a(peer_secret, password);
-  }
+  void fields(auto& a) { a(peer_secret, password); }
 };
 
 // The copies of further slots that a node has memory for [memory-backpressure].
@@ -140,9 +124,9 @@ struct Heartbeat {
   std::string failure_host;
   std::string failure_zone;
   uint32_t weight = 100;
-  Micros sent_at = 0;       // by the node's monotonic clock; the lease runs from here [lease-grant]
-  TableVersion obeyed = 0;  // version of the newest table that the node has applied
-  bool leaving = false;     // the node was asked to end and waits until other nodes serve its slots
+  Micros sent_at = 0;        // by the node's monotonic clock; the lease runs from here [lease-grant]
+  TableVersion applied = 0;  // version of the newest table that the node has applied
+  bool leaving = false;      // the node was asked to end and waits until other nodes serve its slots
   CopyRoom room = CopyRoom::any;
   // Members that owe the node an acknowledgement and have been silent for a lease [gray-failure].
   std::vector<MemberId> silent_members;
@@ -152,10 +136,9 @@ struct Heartbeat {
   std::vector<RunningFunction> functions;   // the one that has run for longest, if any
   Millis time_ms = 0;                       // the time of keys, as the node carries it on [head-expires]; 0: not known
   SecretMarks secrets = {};
-  template <class A>
-  void fields(A& a) {
-    a(name, incarnation, host, port, failure_host, failure_zone, weight, sent_at, obeyed, leaving, room, silent_members,
-      load, shared_revision, wanted_scripts, functions, time_ms, secrets);
+  void fields(auto& a) {
+    a(name, incarnation, host, port, failure_host, failure_zone, weight, sent_at, applied, leaving, room,
+      silent_members, load, shared_revision, wanted_scripts, functions, time_ms, secrets);
   }
 };
 
@@ -165,29 +148,20 @@ struct Scripts {
     std::string name;  // 's' and the SHA1 of a script, or 'f' and the name of a function, in lower case
     bool loaded = false;
     std::string contents;  // the script's text, or the function's library (engine::FunctionLibrary)
-    template <class A>
-    void fields(A& a) {
-      a(name, loaded, contents);
-    }
+    void fields(auto& a) { a(name, loaded, contents); }
   };
   uint64_t revision = 0;  // grows when something that was loaded is taken back or replaced
   uint64_t flushes = 0;   // how often all scripts were forgotten
   Micros asked_at = 0;    // copied from the heartbeat
   std::vector<Known> known;
-  template <class A>
-  void fields(A& a) {
-    a(revision, flushes, asked_at, known);
-  }
+  void fields(auto& a) { a(revision, flushes, asked_at, known); }
 };
 
 // A setting that a client has changed for the whole cluster, by CONFIG SET at a router.
 struct SharedSetting {
   std::string name;
   std::string value;
-  template <class A>
-  void fields(A& a) {
-    a(name, value);
-  }
+  void fields(auto& a) { a(name, value); }
   friend bool operator==(const SharedSetting&, const SharedSetting&) = default;
 };
 
@@ -200,10 +174,7 @@ struct Shared {
   Millis pause_ms = 0;                       // what is left of CLIENT PAUSE; 0: there is none
   bool pauses_all = false;                   // it holds all commands; else those that write
   std::vector<std::string> readers = {};     // during a pause: what is loaded and only reads, as Scripts::Known::name
-  template <class A>
-  void fields(A& a) {
-    a(revision, scripts, settings, resets, pause_ms, pauses_all, readers);
-  }
+  void fields(auto& a) { a(revision, scripts, settings, resets, pause_ms, pauses_all, readers); }
 };
 
 // A lease. It is valid while the node's monotonic clock is below sent_at + lease_us. A router gets a Grant without a
@@ -214,10 +185,7 @@ struct Grant {
   Micros lease_us = 0;
   Millis wall_ms = 0;       // the time of keys [head-expires]
   uint64_t generation = 0;  // generation of the cluster whose coordinators granted it [cluster-identity]
-  template <class A>
-  void fields(A& a) {
-    a(member, sent_at, lease_us, wall_ms, generation);
-  }
+  void fields(auto& a) { a(member, sent_at, lease_us, wall_ms, generation); }
 };
 
 // The newest table that a node has applied. Recovery founds the cluster's next generation from these statements
@@ -229,30 +197,21 @@ struct TableStatement {
   Micros lease_us = 0;       // full length of the node's newest lease
   Micros lease_left_us = 0;  // 0: the node holds no lease
   TableMessage table;
-  template <class A>
-  void fields(A& a) {
-    a(wire_version, name, incarnation, lease_us, lease_left_us, table);
-  }
+  void fields(auto& a) { a(wire_version, name, incarnation, lease_us, lease_left_us, table); }
 };
 
 struct NotLeader {
   std::string host;  // the leader's; empty when unknown
   uint16_t port = 0;
   bool has_contact = false;  // a process that cannot reach the leader may go through the sender
-  template <class A>
-  void fields(A& a) {
-    a(host, port, has_contact);
-  }
+  void fields(auto& a) { a(host, port, has_contact); }
 };
 
 // The name of the receiver belongs to another process, which is running [new-incarnation]: the receiver ends.
 struct NameTaken {
   std::string host;  // of the holder
   uint16_t port = 0;
-  template <class A>
-  void fields(A& a) {
-    a(host, port);
-  }
+  void fields(auto& a) { a(host, port); }
 };
 
 // A router asks for tables, every heartbeat interval, so that RING STATUS can list the routers.
@@ -268,8 +227,7 @@ struct Subscribe {
   bool tells_times = false;           // about once a second
   std::vector<NodeTimes> times = {};  // of nodes that were asked of late
   SecretMarks secrets = {};
-  template <class A>
-  void fields(A& a) {
+  void fields(auto& a) {
     a(name, incarnation, host, port, version, shared_revision, silent_members, tells_times, times, secrets);
   }
 };
@@ -280,19 +238,13 @@ struct Subscribe {
 struct StoppedRun {
   Slot first = 0;
   std::vector<Sequence> applied;  // the last applied record of slot first, first + 1 ...
-  template <class A>
-  void fields(A& a) {
-    a(first, applied);
-  }
+  void fields(auto& a) { a(first, applied); }
 };
 struct Stopped {
   MemberId member = kNoMember;
   Epoch epoch = 0;
   std::vector<StoppedRun> runs;
-  template <class A>
-  void fields(A& a) {
-    a(member, epoch, runs);
-  }
+  void fields(auto& a) { a(member, epoch, runs); }
 };
 
 // A learner has complete copies of these slots up to some record, and receives all later records [copy-stream]. Sent
@@ -301,21 +253,15 @@ struct LearnedRun {
   Slot first = 0;
   Slot last = 0;
   Epoch epoch = 0;  // of the chain that the learner copies from
-  template <class A>
-  void fields(A& a) {
-    a(first, last, epoch);
-  }
+  void fields(auto& a) { a(first, last, epoch); }
 };
 struct Learned {
   MemberId member = kNoMember;
-  TableVersion obeyed = 0;  // version of the newest table applied, which names the chains that it learns from
-  uint64_t keys = 0;        // keys copied to the learner since it started
+  TableVersion applied = 0;  // version of the newest table applied, which names the chains that it learns from
+  uint64_t keys = 0;         // keys copied to the learner since it started
   uint64_t bytes = 0;
   std::vector<LearnedRun> runs;
-  template <class A>
-  void fields(A& a) {
-    a(member, obeyed, keys, bytes, runs);
-  }
+  void fields(auto& a) { a(member, applied, keys, bytes, runs); }
 };
 
 // A member has applied a table with this change of the placement rules, and has looked for keys that the change would
@@ -327,10 +273,7 @@ struct RulesChecked {
   bool found = false;
   std::string example;           // a key that the change would move, when one was found
   std::vector<LearnedRun> runs;  // slots without such keys, with the epochs in which the member heads them
-  template <class A>
-  void fields(A& a) {
-    a(member, change, found, example, runs);
-  }
+  void fields(auto& a) { a(member, change, found, example, runs); }
 };
 
 // To the member that has applied the most: send `to` the records after `after` up to `through`, under the promised
@@ -340,18 +283,12 @@ struct LevelItem {
   MemberId to = kNoMember;
   Sequence after = 0;
   Sequence through = 0;
-  template <class A>
-  void fields(A& a) {
-    a(slot, to, after, through);
-  }
+  void fields(auto& a) { a(slot, to, after, through); }
 };
 struct Level {
   Epoch epoch = 0;
   std::vector<LevelItem> items;
-  template <class A>
-  void fields(A& a) {
-    a(epoch, items);
-  }
+  void fields(auto& a) { a(epoch, items); }
 };
 
 // ---- requests [run-once, read-fallback]
@@ -409,10 +346,7 @@ struct Request {
   uint64_t number = 0;          // numbers the sender's writes to this slot, from 1; 0 for a read
   uint64_t answered_below = 0;  // all writes of the sender to this slot with lower numbers are answered
   uint64_t client = 0;          // a waiter, or a client that tracks keys
-  template <class A>
-  void fields(A& a) {
-    a(id, slot, db, flags, attempt, epoch, number, answered_below, client);
-  }
+  void fields(auto& a) { a(id, slot, db, flags, attempt, epoch, number, answered_below, client); }
 };
 
 enum class ReplyStatus : uint8_t {
@@ -435,10 +369,7 @@ struct Reply {
   uint64_t id = 0;
   Epoch epoch = 0;  // of the slot when the reply left [lease-check]; from the coordinators' leader its term
   ReplyStatus status = ReplyStatus::done;
-  template <class A>
-  void fields(A& a) {
-    a(id, epoch, status);
-  }
+  void fields(auto& a) { a(id, epoch, status); }
 };
 
 // The answer to a write that a record carries, from the tail of the slot's chain [tail-answers], or from the head when
@@ -450,10 +381,7 @@ struct WriteReply {
   uint64_t number = 0;                     // of the write
   Epoch epoch = 0;                         // of the slot when the reply left [lease-check]
   ReplyStatus status = ReplyStatus::done;  // or `unsettled`
-  template <class A>
-  void fields(A& a) {
-    a(head, id, slot, number, epoch, status);
-  }
+  void fields(auto& a) { a(head, id, slot, number, epoch, status); }
 };
 
 // There is something for clients that wait: their blocking commands have to be tried again [waiters-queue].
@@ -461,46 +389,31 @@ struct TryAgain {
   struct Turn {
     Slot slot = 0;
     uint64_t waiter = 0;  // as its request named it
-    template <class A>
-    void fields(A& a) {
-      a(slot, waiter);
-    }
+    void fields(auto& a) { a(slot, waiter); }
   };
   std::vector<Turn> turns;
-  template <class A>
-  void fields(A& a) {
-    a(turns);
-  }
+  void fields(auto& a) { a(turns); }
 };
 
 // The client does not wait any more [waiter-turn].
 struct StopWaiting {
   Slot slot = 0;
   uint64_t waiter = 0;
-  template <class A>
-  void fields(A& a) {
-    a(slot, waiter);
-  }
+  void fields(auto& a) { a(slot, waiter); }
 };
 
 // A node tells routers when this changes, so that they refuse writes when these are queued in a transaction.
 struct MemoryState {
   bool full = false;        // it refuses writes that need memory in the slots that it heads
   bool near_limit = false;  // the heads of its other slots do [memory-backpressure]
-  template <class A>
-  void fields(A& a) {
-    a(full, near_limit);
-  }
+  void fields(auto& a) { a(full, near_limit); }
   friend bool operator==(const MemoryState&, const MemoryState&) = default;
 };
 
 // A member is short of memory: the head of some of its slots is to give up keys in these [room-for-copies].
 struct RoomWanted {
   uint64_t bytes = 0;
-  template <class A>
-  void fields(A& a) {
-    a(bytes);
-  }
+  void fields(auto& a) { a(bytes); }
 };
 
 // A command for many slots at once [slot-coverage]: DBSIZE, KEYS, RANDOMKEY, FLUSHALL, or a step of SCAN. The command's
@@ -508,10 +421,7 @@ struct RoomWanted {
 struct SlotRange {
   Slot first = 0;
   Slot last = 0;
-  template <class A>
-  void fields(A& a) {
-    a(first, last);
-  }
+  void fields(auto& a) { a(first, last); }
   friend bool operator==(const SlotRange&, const SlotRange&) = default;
 };
 inline constexpr std::array kAllSlots = {SlotRange{0, kSlotCount - 1}};
@@ -520,19 +430,13 @@ struct SlotsRequest {
   uint8_t db = 0;
   uint16_t flags = 0;
   std::vector<SlotRange> slots;
-  template <class A>
-  void fields(A& a) {
-    a(id, db, flags, slots);
-  }
+  void fields(auto& a) { a(id, db, flags, slots); }
 };
 // The RESP reply for the slots in `answered` follows. The sender of the request asks again for the others.
 struct SlotsReply {
   uint64_t id = 0;
   std::vector<SlotRange> answered;
-  template <class A>
-  void fields(A& a) {
-    a(id, answered);
-  }
+  void fields(auto& a) { a(id, answered); }
 };
 
 // ---- founding [cluster-identity]
@@ -552,10 +456,7 @@ struct ListedCoordinator {
   std::string host;
   uint16_t port = 0;
   Standing standing = Standing::member;
-  template <class A>
-  void fields(A& a) {
-    a(name, disk_id, host, port, standing);
-  }
+  void fields(auto& a) { a(name, disk_id, host, port, standing); }
   friend bool operator==(const ListedCoordinator&, const ListedCoordinator&) = default;
 };
 
@@ -564,10 +465,7 @@ struct CoordinatorList {
   uint64_t version = 0;                         // grows with every change; 0: no list is known
   std::vector<ListedCoordinator> coordinators;  // by name
   std::vector<std::string> removed;             // names of removed coordinators, the latest last
-  template <class A>
-  void fields(A& a) {
-    a(version, coordinators, removed);
-  }
+  void fields(auto& a) { a(version, coordinators, removed); }
   friend bool operator==(const CoordinatorList&, const CoordinatorList&) = default;
 };
 
@@ -584,10 +482,7 @@ struct Probe {
   Millis wall_ms = 0;    // its wall clock
   Millis time_ms = 0;    // the time of keys, as it carries it on [head-expires]; 0: not known
   SecretMarks secrets = {};
-  template <class A>
-  void fields(A& a) {
-    a(name, disk_id, founded, cluster_id, host, port, list, wall_ms, time_ms, secrets);
-  }
+  void fields(auto& a) { a(name, disk_id, founded, cluster_id, host, port, list, wall_ms, time_ms, secrets); }
 };
 
 }  // namespace chainring::protocol

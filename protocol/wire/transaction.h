@@ -24,10 +24,7 @@ inline constexpr size_t kWatchedKeysMax = 1024;  // of one client
 struct DatabaseChange {
   uint32_t from = 0;
   uint8_t db = 0;
-  template <class A>
-  void fields(A& a) {
-    a(from, db);
-  }
+  void fields(auto& a) { a(from, db); }
 };
 
 struct TransactionHead {
@@ -36,10 +33,7 @@ struct TransactionHead {
   std::vector<std::string> marks;
   std::vector<DatabaseChange> databases;  // by ascending `from`
   uint32_t commands = 0;
-  template <class A>
-  void fields(A& a) {
-    a(marks, databases, commands);
-  }
+  void fields(auto& a) { a(marks, databases, commands); }
 };
 
 // One queued command. Lifetime of the views: the payload's.

@@ -26,10 +26,7 @@ struct TransactionId {
   Slot home = 0;
   Epoch epoch = 0;      // of home, when the attempt began
   uint64_t number = 0;  // counts the attempts of home's head
-  template <class A>
-  void fields(A& a) {
-    a(home, epoch, number);
-  }
+  void fields(auto& a) { a(home, epoch, number); }
   friend auto operator<=>(const TransactionId&, const TransactionId&) = default;
 };
 
@@ -68,10 +65,7 @@ struct Step {
   bool may_wait = false;  // in line for its keys [no-deadlock]; else a locked key is answered `busy`
   bool in_script = false;
 
-  template <class A>
-  void fields(A& a) {
-    a(kind, slot, db, args, resp, on_full, hashes, last, epoch, may_wait, in_script);
-  }
+  void fields(auto& a) { a(kind, slot, db, args, resp, on_full, hashes, last, epoch, may_wait, in_script); }
 };
 
 // Steps for one process follow this header, and run in their order. Answered by StepResults, or by a Vote that ends the
@@ -81,10 +75,7 @@ struct Steps {
   uint64_t before = 0;  // how many steps this process was sent earlier; after a gap it votes `moved` [late-is-void]
   Millis now = 0;       // the time of keys, as far as it has grown [transaction-time]
 
-  template <class A>
-  void fields(A& a) {
-    a(id, before, now);
-  }
+  void fields(auto& a) { a(id, before, now); }
 };
 
 struct StepResult {
@@ -95,10 +86,7 @@ struct StepResult {
   Slot last = 0;                     // up to which a walk has come
   uint64_t missing = 0;              // bytes of a long reply that follow, in further results of the same step
 
-  template <class A>
-  void fields(A& a) {
-    a(reply, changed, guests, lacking, last, missing);
-  }
+  void fields(auto& a) { a(reply, changed, guests, lacking, last, missing); }
 };
 
 // Of the next steps that had no result yet.
@@ -108,10 +96,7 @@ struct StepResults {
   Millis valid_until = INT64_MAX;  // the earliest deadline of the keys that were shown [transaction-time]
   std::vector<StepResult> results = {};
 
-  template <class A>
-  void fields(A& a) {
-    a(id, now, valid_until, results);
-  }
+  void fields(auto& a) { a(id, now, valid_until, results); }
 };
 
 // There are no further steps. Answered by a Vote.
@@ -122,10 +107,7 @@ struct Prepare {
   // nothing, and only asks whether its locks were kept; they end with the vote.
   bool records = false;
 
-  template <class A>
-  void fields(A& a) {
-    a(id, before, records);
-  }
+  void fields(auto& a) { a(id, before, records); }
 };
 
 // For all parts of one process. Only `yes` has to wait for Prepare.
@@ -143,10 +125,7 @@ struct Vote {
   std::string_view error = {};
   std::vector<Slot> recorded = {};  // the parts that only the Outcome ends
 
-  template <class A>
-  void fields(A& a) {
-    a(id, verdict, error, recorded);
-  }
+  void fields(auto& a) { a(id, verdict, error, recorded); }
 };
 
 // From home, which alone ends a lock that is a record [durable-vote]. It also ends all that the process keeps of the
@@ -156,10 +135,7 @@ struct Outcome {
   std::vector<Slot> slots;
   bool committed = false;
 
-  template <class A>
-  void fields(A& a) {
-    a(id, slots, committed);
-  }
+  void fields(auto& a) { a(id, slots, committed); }
 };
 
 // These parts of a committed transaction are carried out, and that is committed.
@@ -167,10 +143,7 @@ struct Finished {
   TransactionId id;
   std::vector<Slot> slots;
 
-  template <class A>
-  void fields(A& a) {
-    a(id, slots);
-  }
+  void fields(auto& a) { a(id, slots); }
 };
 
 // Slots that have voted yes ask home's head for the Outcome.
@@ -178,10 +151,7 @@ struct AskOutcome {
   TransactionId id;
   std::vector<Slot> slots;
 
-  template <class A>
-  void fields(A& a) {
-    a(id, slots);
-  }
+  void fields(auto& a) { a(id, slots); }
 };
 
 }  // namespace chainring::protocol

@@ -12,7 +12,8 @@ class SettingsCommand final : public Operation {
  public:
   // REQUIRES: request.command->has(protocol::kSetsForAll).
   SettingsCommand(Services& services, const session::ClientRequest& request, Micros deadline)
-      : Operation(services, request, deadline, Reach::alone), split_(services.clients.set_for_all(request.args)) {}
+      : Operation(services, request, deadline, Reach::alone),
+        split_(session::split_setting(services.clients, request.args)) {}
 
   // Whether it concerns this router alone. Then it waits for nothing.
   [[nodiscard]] bool stays_here() const { return split_.told.empty(); }

@@ -2,6 +2,8 @@
 
 #include "protocol/resp.h"
 #include "protocol/wire/frame.h"
+#include "session/features/monitors.h"
+#include "session/features/tracking.h"
 
 namespace chainring::router {
 
@@ -62,7 +64,7 @@ OtherRouters::Caller* OtherRouters::on_frame(Lane& lane, std::string_view payloa
     case Kind::redirected: {
       const auto redirected = decode<protocol::Redirected>(tail);
       send(&lane, Kind::answer, header.from, header.call,
-           redirected && clients_.tell_redirected(*redirected) ? kTold : ":0\r\n");
+           redirected && clients_.tracking().tell_redirected(*redirected) ? kTold : ":0\r\n");
       return nullptr;
     }
     case Kind::passed:
@@ -79,22 +81,22 @@ OtherRouters::Caller* OtherRouters::on_frame(Lane& lane, std::string_view payloa
     }
     case Kind::monitors:
       monitoring_[header.from] = now + kMonitorsFor;
-      clients_.keep_monitored(true);
+      clients_.monitors().keep_lines(true);
       return nullptr;
     case Kind::monitored:
-      clients_.show_monitored(tail);
+      clients_.monitors().show_lines(tail);
       return nullptr;
   }
   return nullptr;
 }
 
 void OtherRouters::send_redirected(Micros now) {
-  for (protocol::Redirected& redirected : clients_.take_redirected()) {
-    if (!messages_.add(redirected, now)) clients_.redirect_is_broken(redirected);
+  for (protocol::Redirected& redirected : clients_.tracking().take_redirected()) {
+    if (!messages_.add(redirected, now)) clients_.tracking().redirect_is_broken(redirected);
   }
   for (RedirectedMessages::Message& message : messages_.take_due(now)) {
     if (RedirectedMessages::is_lost(message, now)) {
-      clients_.redirect_is_broken(message.redirected);
+      clients_.tracking().redirect_is_broken(message.redirected);
       continue;
     }
     send(any_node(), Kind::redirected, messages_.router_of(message), ++last_call_, encode(message.redirected));
@@ -105,16 +107,16 @@ void OtherRouters::send_redirected(Micros now) {
 void OtherRouters::tick(Micros now) {
   send_redirected(now);
   if (!monitoring_.empty()) {
-    const std::string lines = clients_.take_monitored();
+    const std::string lines = clients_.monitors().take_lines();
     std::erase_if(monitoring_, [now](const auto& router) { return router.second <= now; });
-    if (monitoring_.empty()) clients_.keep_monitored(false);
+    if (monitoring_.empty()) clients_.monitors().keep_lines(false);
     Lane* const node = lines.empty() ? nullptr : any_node();
     for (const auto& [router, until] : monitoring_) {
-      if (node == nullptr || node->unsent() >= session::Clients::kMonitoredBytesMax) break;
+      if (node == nullptr || node->unsent() >= session::Monitors::kKeptBytesMax) break;
       send(node, Kind::monitored, router, 0, lines);
     }
   }
-  if (!clients_.any_monitors()) {
+  if (!clients_.monitors().any()) {
     monitors_told_at_ = 0;
   } else if (monitors_told_at_ == 0 || now >= monitors_told_at_ + kTellEvery) {
     monitors_told_at_ = now;

@@ -8,6 +8,7 @@
 #include "protocol/resp.h"
 #include "protocol/split_replies.h"
 #include "router/operation/lone_request.h"
+#include "session/features/blocked_clients.h"
 
 namespace chainring::router {
 namespace {
@@ -54,14 +55,14 @@ void WaitingKeys::retry_outdated() {
     const bool old = std::any_of(waiters.begin(), waiters.end(), [this](const Waiter& one) {
       return one.link != link_to(one.place) || one.epoch != table_.range(one.place).epoch;
     });
-    if (old) clients_.try_again(client);
+    if (old) clients_.blocked().try_again(client);
   }
 }
 
 void WaitingKeys::on_turns(Lane& lane, const protocol::TryAgain& message) {
   for (const protocol::TryAgain::Turn& turn : message.turns) {
     // A client whose try is under way is not noted here yet, but waits all the same.
-    const bool waits = clients_.try_again(client_of(turn.waiter));
+    const bool waits = clients_.blocked().try_again(client_of(turn.waiter));
     if (!waits) lane.tell(protocol::FrameType::stop_waiting, protocol::StopWaiting{turn.slot, turn.waiter});
   }
 }

@@ -2,6 +2,8 @@
 
 #include "base/text.h"
 #include "router/waiting/blocking.h"
+#include "session/features/subscriptions.h"
+#include "session/features/tracking.h"
 
 namespace chainring::router {
 
@@ -17,7 +19,7 @@ void Channels::on_frame(Lane& lane, const protocol::Frame& frame, Micros now) {
       // Blocking commands name their waiter. No id of a client here is that of a waiter.
       if (!services_.clients.has(changed.by)) changed.by = WaitingKeys::client_of(changed.by);
     }
-    services_.clients.invalidate(*invalidated);
+    services_.clients.tracking().invalidate(*invalidated);
   } else if (frame.type == protocol::FrameType::script_ran) {
     const auto ran = decode<protocol::ScriptRan>(frame.payload);
     if (!ran) return;
@@ -27,7 +29,7 @@ void Channels::on_frame(Lane& lane, const protocol::Frame& frame, Micros now) {
     services_.clients.script_ran(waits ? static_cast<const Outstanding*>(item)->to.ticket : session::Ticket(), *ran);
   } else if (const auto published = decode<protocol::Published>(frame.payload)) {
     if (published->leased && published->sender == self_) take_lease(*published, now);
-    services_.clients.deliver(*published);
+    services_.clients.subscriptions().deliver(*published);
   }
 }
 
@@ -53,7 +55,7 @@ bool Channels::publish_here(const session::ClientRequest& request, Micros now) {
   const Leases& leases = leases_[static_cast<size_t>(message.kind)];
   const auto lease = leases.find(message.channel);
   if (!request.alone || lease == leases.end() || now >= lease->second) return false;
-  services_.clients.complete(request.ticket, concat(":", services_.clients.deliver(message), "\r\n"));
+  services_.clients.complete(request.ticket, concat(":", services_.clients.subscriptions().deliver(message), "\r\n"));
   return true;
 }
 
@@ -66,8 +68,8 @@ void Channels::forget_keys_of_lost_heads(const Placing& placing) {
     heads[slot].link = lane == nullptr ? kNoConn : lane->conn();
     if (services_.table.has_ranges()) heads[slot].epoch = services_.table.range(static_cast<Slot>(slot)).epoch;
   }
-  if (services_.clients.tracked_keys() > 0) {
-    services_.clients.forget_keys([&](std::string_view key) {
+  if (services_.clients.tracking().keys() > 0) {
+    services_.clients.tracking().forget_keys([&](std::string_view key) {
       const Place place = placing.place_of(key);
       return is_slot(place) &&
              (heads[place].link != heads_[place].link || heads[place].epoch > heads_[place].epoch + 1);
@@ -77,7 +79,7 @@ void Channels::forget_keys_of_lost_heads(const Placing& placing) {
 }
 
 void Channels::announce_listeners(Micros now) {
-  if (const std::optional<protocol::Listeners> changes = services_.clients.take_listener_changes()) {
+  if (const std::optional<protocol::Listeners> changes = services_.clients.subscriptions().take_changes()) {
     listener_links_.change(*changes, now);
   }
   if (!listener_links_.in_use()) return;

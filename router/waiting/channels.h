@@ -16,7 +16,7 @@ namespace chainring::router {
 class Channels {
  public:
   Channels(Services& services, Transport& transport, Incarnation self)
-      : services_(services), self_(self), listener_links_(services.clients, transport) {}
+      : services_(services), self_(self), listener_links_(services.clients.subscriptions(), transport) {}
 
   // REQUIRES: its type is listeners_known, invalidated, script_ran or published.
   void on_frame(Lane& lane, const protocol::Frame& frame, Micros now);

@@ -26,19 +26,13 @@ struct Everything {
   std::string text;
   std::vector<std::string> list;
   std::optional<uint16_t> maybe;
-  template <class A>
-  void fields(A& a) {
-    a(flag, u8, u16, u32, u64, i64, colour, text, list, maybe);
-  }
+  void fields(auto& a) { a(flag, u8, u16, u32, u64, i64, colour, text, list, maybe); }
   bool operator==(const Everything&) const = default;
 };
 
 struct View {
   std::string_view bytes;
-  template <class A>
-  void fields(A& a) {
-    a(bytes);
-  }
+  void fields(auto& a) { a(bytes); }
 };
 
 std::string varint(uint64_t value) {

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/random.h"
-#include "engine/ops.h"
 #include "engine/database.h"
+#include "engine/ops.h"
 #include "protocol/command/command.h"
 #include "protocol/reply.h"
 

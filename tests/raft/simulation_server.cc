@@ -12,10 +12,7 @@ struct SavedState {
   uint64_t state = 0;
   uint64_t entries = 0;
   std::string padding;  // makes the snapshot longer than one chunk
-  template <class A>
-  void fields(A& a) {
-    a(state, entries, padding);
-  }
+  void fields(auto& a) { a(state, entries, padding); }
 };
 
 }  // namespace

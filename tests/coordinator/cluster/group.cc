@@ -66,7 +66,7 @@ void FakeNode::heartbeat() {
   heartbeat.port = port_;
   heartbeat.failure_host = identity_.id;
   heartbeat.sent_at = now_.mono;
-  heartbeat.obeyed = std::max(table_.version(), obeyed_before);
+  heartbeat.applied = std::max(table_.version(), obeyed_before);
   heartbeat.time_ms = time(now_.mono);
   heartbeat.shared_revision = unaware ? 0 : shared_.revision;
   link_.link().send(protocol::FrameType::heartbeat, heartbeat);

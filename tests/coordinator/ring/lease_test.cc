@@ -70,8 +70,8 @@ TEST_CASE("may_be_granted: not while a stopped is owed for a change that names t
   RingFixture f(3);
   f.place({1, 2});
   const TableVersion placed = f.ring.version();
-  const auto may = [&](MemberId member, TableVersion obeyed) {
-    return may_be_granted(f.ring, *f.ring.member(member), obeyed);
+  const auto may = [&](MemberId member, TableVersion applied) {
+    return may_be_granted(f.ring, *f.ring.member(member), applied);
   };
   REQUIRE(may(1, placed));
   f.intend({{5, 5, {2}}});

@@ -51,7 +51,7 @@ struct MoverFixture : RingFixture {
   }
   static bool idle(const Mover::Plan& plan) { return !plan.target && !plan.goals && !plan.intention; }
   // Everybody learns what it is to learn, or says so by an earlier table.
-  void learn(TableVersion obeyed = 0) {
+  void learn(TableVersion applied = 0) {
     std::map<MemberId, protocol::Learned> learned;
     for (const protocol::TableRange& range : ring.ranges()) {
       for (const MemberId id : range.goal) {
@@ -61,7 +61,7 @@ struct MoverFixture : RingFixture {
       }
     }
     for (auto& [id, statement] : learned) {
-      statement.obeyed = obeyed == 0 ? ring.version() : obeyed;
+      statement.applied = obeyed == 0 ? ring.version() : obeyed;
       mover.on_learned(statement);
     }
   }
@@ -484,7 +484,7 @@ TEST_CASE("Mover.plan: copies that are complete join their chains when the room 
   f.set_goals();
   protocol::Learned some;
   some.member = full;
-  some.obeyed = f.ring.version();
+  some.applied = f.ring.version();
   for (const protocol::TableRange& range : f.ring.ranges()) {
     if (!ring::contains(range.goal, full)) continue;
     some.runs.push_back({range.first, range.first, range.epoch});
@@ -495,7 +495,7 @@ TEST_CASE("Mover.plan: copies that are complete join their chains when the room 
   for (int round = 0; round < 10; ++round) {
     f.step();
     f.pass_barriers();
-    some.obeyed = f.ring.version();
+    some.applied = f.ring.version();
     f.mover.on_learned(some);
     f.now += Mover::kReadyWait;
     f.grant_all();

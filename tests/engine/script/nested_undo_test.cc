@@ -1,8 +1,8 @@
 // A script undoes itself within something larger that can be undone, too.
 #include <string>
 
-#include "engine/ops.h"
 #include "engine/keyspace/key_store.h"
+#include "engine/ops.h"
 
 #include <catch2/catch.hpp>
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/text.h"
-#include "engine/change/ops.h"
+#include "engine/ops.h"
 #include "engine/stream/changes.h"
 
 #include <catch2/catch.hpp>
