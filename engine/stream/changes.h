@@ -42,7 +42,8 @@ enum class StreamOp : uint8_t {
 struct StreamAppend {
   StreamId id;  // becomes the last id
   uint64_t entries_added = 0;
-  void fields(auto& a) {
+  template <class A>
+  void fields(A& a) {
     a(id);
     if constexpr (A::kReads) {
       entries_added = a.varint();
@@ -72,7 +73,8 @@ struct Delivery {
   struct Entry {
     StreamId id;
     uint64_t deliveries = 0;
-    void fields(auto& a) {
+    template <class A>
+    void fields(A& a) {
       a(id);
       if constexpr (A::kReads) {
         deliveries = a.varint();

@@ -16,7 +16,8 @@ struct StreamId {
   uint64_t seq = 0;
 
   friend constexpr auto operator<=>(const StreamId&, const StreamId&) = default;
-  void fields(auto& a) {
+  template <class A>
+  void fields(A& a) {
     if constexpr (A::kReads) {
       ms = a.varint();
       seq = a.varint();

@@ -4,12 +4,12 @@ chainring_compile_together(histories SOURCES history/engine_model.cc history/his
 target_link_libraries(histories PUBLIC chainring_engine)
 add_executable(judge_histories history/judge_main.cc)
 target_link_libraries(judge_histories PRIVATE histories)
-add_library(cluster_world STATIC)
-chainring_compile_together(cluster_world SOURCES cluster.cc hosts.cc invariants.cc world.cc
+add_library(cluster_world STATIC
   clients/calls.cc clients/client.cc clients/container_calls.cc clients/listening_client.cc clients/memory_client.cc
   clients/node_client.cc clients/operator.cc clients/queue_client.cc clients/recovery_operator.cc
-  clients/router_client.cc clients/spanning_client.cc faults/fault_injector.cc faults/last_words.cc
-  faults/recovery_duties.cc)
+  clients/router_client.cc clients/spanning_client.cc)
+chainring_compile_together(cluster_world SOURCES cluster.cc hosts.cc invariants.cc world.cc
+  faults/fault_injector.cc faults/last_words.cc faults/recovery_duties.cc)
 target_link_libraries(cluster_world PUBLIC histories chainring_node chainring_router chainring_coordinator
   raft_simulation sim_disk)
 add_executable(cluster_sim cluster_sim.cc)

@@ -66,7 +66,7 @@ void FakeNode::heartbeat() {
   heartbeat.port = port_;
   heartbeat.failure_host = identity_.id;
   heartbeat.sent_at = now_.mono;
-  heartbeat.applied = std::max(table_.version(), obeyed_before);
+  heartbeat.applied = std::max(table_.version(), applied_before);
   heartbeat.time_ms = time(now_.mono);
   heartbeat.shared_revision = unaware ? 0 : shared_.revision;
   link_.link().send(protocol::FrameType::heartbeat, heartbeat);
@@ -98,7 +98,7 @@ void FakeNode::on_frame(const protocol::Frame& frame) {
     for (const protocol::TableMember& member : message->members) {
       if (member.incarnation == identity_.incarnation) self_ = member.id;
     }
-    heartbeat();  // says at once what it obeys
+    heartbeat();  // says at once what it applies
   } else if (frame.type == protocol::FrameType::shared) {
     const auto said = decode<protocol::Shared>(frame.payload);
     if (!said) return;

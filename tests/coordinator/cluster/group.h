@@ -66,10 +66,10 @@ class FakeNode final : public Process {
   [[nodiscard]] bool is_relayed() { return link_.link().is_relayed(); }
   // The holder of its name, when it was refused because of that.
   [[nodiscard]] const std::optional<Address>& name_holder() const { return name_holder_; }
-  bool mute = false;     // neither obeys tables nor states stops
+  bool mute = false;     // neither applies tables nor states stops
   bool unaware = false;  // never says that it knows what all processes share
   [[nodiscard]] const protocol::Shared& shared() const { return shared_; }
-  TableVersion obeyed_before = 0;  // the version that it reports until it obeys a table
+  TableVersion applied_before = 0;  // the version that it reports until it applies a table
   std::function<void(const protocol::LevelItem&)> on_level;
 
  private:

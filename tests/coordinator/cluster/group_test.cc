@@ -129,12 +129,12 @@ TEST_CASE("Group: chains go on without a node that died, its next life is anothe
   REQUIRE(group.all_served());
 }
 
-TEST_CASE("Group: one that is unknown and has an old table is no new member before it has obeyed the newest",
+TEST_CASE("Group: one that is unknown and has an old table is no new member before it has applied the newest",
           "[new-incarnation]") {
   Serving group;
   FakeNode& forgotten = group.node("n4");
   forgotten.mute = true;
-  forgotten.obeyed_before = 1;
+  forgotten.applied_before = 1;
   group.pass(2 * kMicrosPerSecond);
   REQUIRE(group.leader()->state().ring().members().newest("n4") == nullptr);
   forgotten.mute = false;

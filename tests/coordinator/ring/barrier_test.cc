@@ -1,4 +1,4 @@
-// The barrier as docs/conversations.md has it [intention-first, stop-promise], played by hand.
+// The barrier as docs/design/ring-changes.md has it [intention-first, stop-promise], played by hand.
 
 #include <set>
 

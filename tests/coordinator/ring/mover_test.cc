@@ -61,7 +61,7 @@ struct MoverFixture : RingFixture {
       }
     }
     for (auto& [id, statement] : learned) {
-      statement.applied = obeyed == 0 ? ring.version() : obeyed;
+      statement.applied = applied == 0 ? ring.version() : applied;
       mover.on_learned(statement);
     }
   }

@@ -111,7 +111,7 @@ TEST_CASE("RingState.apply: malformed intentions change nothing") {
   for (const auto& runs : malformed) REQUIRE(f.intend(runs) == 0);
 }
 
-TEST_CASE("RingState.apply: whom an intention names has to obey its table before the next lease", "[lease-grant]") {
+TEST_CASE("RingState.apply: whom an intention names has to apply its table before the next lease", "[lease-grant]") {
   RingFixture f(4);
   f.place({1, 2});
   const TableVersion placed = f.ring.version();

@@ -1,5 +1,5 @@
 // MULTI, EXEC, DISCARD, WATCH, UNWATCH: what the session answers, and what it asks of the role. The replies are those
-// of redis-server 7.0.15, checked against it by hand and by tests/cluster/transaction_test.py.
+// of redis-server 7.0.15, checked against it by hand and by tests/cluster/transactions_test.py.
 #include <string>
 #include <vector>
 
