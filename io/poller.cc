@@ -19,16 +19,19 @@ event_base* make_base() {
   return base;
 }
 
-void end_wait(int, short, void*) {}
+void end_wait(int, short, void* timer_ends) { *static_cast<Micros*>(timer_ends) = kNever; }
 
 }  // namespace
 
 Poller::Poller()
-    : base_(make_base(), event_base_free), timer_(evtimer_new(base_.get(), end_wait, nullptr), event_free) {}
+    : base_(make_base(), event_base_free), timer_(evtimer_new(base_.get(), end_wait, &timer_ends_), event_free) {}
 
 void Poller::wait(Micros at_most) {
-  const timeval time{at_most / kMicrosPerSecond, at_most % kMicrosPerSecond};
-  if (at_most > 0) evtimer_add(timer_.get(), &time);
+  if (at_most > 0 && timer_ends_ != now_ + at_most) {
+    timer_ends_ = now_ + at_most;
+    const timeval time{at_most / kMicrosPerSecond, at_most % kMicrosPerSecond};
+    evtimer_add(timer_.get(), &time);
+  }
   const int result = event_base_loop(base_.get(), at_most > 0 ? EVLOOP_ONCE : EVLOOP_ONCE | EVLOOP_NONBLOCK);
   ASSERT(result >= 0, "libevent knows its own descriptors");
 }

@@ -20,6 +20,8 @@ class Poller {
   // Waits until a Watch is ready or `at_most` is over, and calls those that are ready. The time is exact to one tick of
   // the kernel, some milliseconds: libevent's precise timer would take a system call more in each turn.
   void wait(Micros at_most);
+  // The time at which the next wait() begins. Most waits end at the same time as the last, and keep its timer.
+  void note_time(Micros now) { now_ = now; }
   // Finds a descriptor that is readable while a Watch is ready; -1 when there is none.
   [[nodiscard]] int find_descriptor();
 
@@ -29,6 +31,8 @@ class Poller {
 
   std::unique_ptr<event_base, void (*)(event_base*)> base_;
   Event timer_;
+  Micros now_ = 0;
+  Micros timer_ends_ = kNever;  // kNever: it is not set
 };
 
 // Calls a function while a descriptor is ready, or after a signal. The Poller and the descriptor outlive it. Only one

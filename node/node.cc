@@ -361,6 +361,7 @@ void Node::expire() {
   state_.store.chains().senders().drop_silent(kSlotsSweptAtOnce);
   if (!state_.serving() || !state_.table.has_ranges()) return;
   state_.store.database()->note_time(state_.lease.wall(state_.now.mono));
+  if (state_.store.database()->earliest_deadline() > state_.lease.wall(state_.now.mono)) return;
   const std::vector<protocol::SlotRange> headed = state_.store.chains().headed(state_.table.headed_by(state_.self));
   if (headed.empty()) return;
   if (state_.store.expire(state_.store.busy.idle_slots(headed), state_.lease.wall(state_.now.mono),

@@ -86,6 +86,7 @@ class MeasuredProcess final : public Process {
     refresh(figures_);
     refresh_at_ = now.mono + kFiguresEvery;
     if (!serves_) figures_.startup_bytes = figures_.rss_bytes;
+    if (serves_ && service_socket_.empty()) return;
     const Status health = process_.health(now);
     if (!service_socket_.empty()) {
       service_.update(health, now.mono,
