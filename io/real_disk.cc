@@ -84,9 +84,17 @@ class RealFile final : public DiskFile {
 Result<std::unique_ptr<RealDisk>> RealDisk::open_directory(const std::string& directory) {
   Result<DirectoryLock> lock = DirectoryLock::take(directory);
   if (!lock) return lock.status();
+  auto disk = open_shared(directory);
+  if (disk) (*disk)->lock_ = *std::move(lock);
+  return disk;
+}
+
+Result<std::unique_ptr<RealDisk>> RealDisk::open_shared(const std::string& directory) {
+  if (Status made = make_directory(directory); !made.ok()) return made;
+  if (::access(directory.c_str(), W_OK) != 0) return disk_error("write in", directory, errno);
   Fd fd(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!fd.is_open()) return disk_error("open", directory, errno);
-  return std::unique_ptr<RealDisk>(new RealDisk(directory, std::move(fd), *std::move(lock)));
+  return std::unique_ptr<RealDisk>(new RealDisk(directory, std::move(fd)));
 }
 
 Result<std::unique_ptr<DiskFile>> RealDisk::open(std::string_view name) {
@@ -95,15 +103,17 @@ Result<std::unique_ptr<DiskFile>> RealDisk::open(std::string_view name) {
   return std::unique_ptr<DiskFile>(new RealFile(std::move(fd), concat(directory_, '/', name), sync_durations_));
 }
 
-Result<std::string> RealDisk::read(std::string_view name) const {
+Result<std::string> RealDisk::read_part(std::string_view name, uint64_t offset, size_t bytes_max) const {
   const Fd fd(::openat(directory_fd_.number(), checked(name).c_str(), O_RDONLY | O_CLOEXEC));
   if (!fd.is_open()) return error("open", name, errno);
   struct stat status{};
   if (::fstat(fd.number(), &status) != 0) return error("measure", name, errno);
-  std::string bytes(static_cast<size_t>(status.st_size), '\0');
+  const auto size = static_cast<uint64_t>(status.st_size);
+  std::string bytes(std::min<uint64_t>(size - std::min(size, offset), bytes_max), '\0');
   size_t filled = 0;
   while (filled < bytes.size()) {
-    const ssize_t got = ::pread(fd.number(), bytes.data() + filled, bytes.size() - filled, static_cast<off_t>(filled));
+    const ssize_t got =
+        ::pread(fd.number(), bytes.data() + filled, bytes.size() - filled, static_cast<off_t>(offset + filled));
     if (got < 0 && errno == EINTR) continue;
     if (got < 0) return error("read", name, errno);
     if (got == 0) break;

@@ -1,4 +1,4 @@
-// The Disk (base/world/disk.h) over a directory of the file system. This process holds the directory alone.
+// The Disk (base/world/disk.h) over a directory of the file system.
 //
 // Thread-safety: none; one owner. Files may outlive the RealDisk, but then the directory is no longer locked.
 #pragma once
@@ -16,9 +16,11 @@ class RealDisk final : public Disk {
  public:
   // Creates the directory when it is missing, and locks it.
   [[nodiscard]] static Result<std::unique_ptr<RealDisk>> open_directory(const std::string& directory);
+  // The same without a lock: nodes and routers that name no directory share the one in which they were started.
+  [[nodiscard]] static Result<std::unique_ptr<RealDisk>> open_shared(const std::string& directory);
 
   [[nodiscard]] Result<std::unique_ptr<DiskFile>> open(std::string_view name) override;
-  [[nodiscard]] Result<std::string> read(std::string_view name) const override;
+  [[nodiscard]] Result<std::string> read_part(std::string_view name, uint64_t offset, size_t bytes_max) const override;
   [[nodiscard]] Result<std::vector<std::string>> list() const override;  // regular files, without the lock file
   [[nodiscard]] Status rename(std::string_view from, std::string_view to) override;
   [[nodiscard]] Status remove(std::string_view name) override;
@@ -30,14 +32,14 @@ class RealDisk final : public Disk {
   [[nodiscard]] const LatencyHistogram& sync_durations() const { return *sync_durations_; }
 
  private:
-  RealDisk(std::string directory, Fd directory_fd, DirectoryLock lock)
-      : directory_(std::move(directory)), directory_fd_(std::move(directory_fd)), lock_(std::move(lock)) {}
+  RealDisk(std::string directory, Fd directory_fd)
+      : directory_(std::move(directory)), directory_fd_(std::move(directory_fd)) {}
   [[nodiscard]] Status error(std::string_view what, std::string_view name, int number) const;
 
   std::shared_ptr<LatencyHistogram> sync_durations_ = std::make_shared<LatencyHistogram>();
   std::string directory_;
   Fd directory_fd_;
-  DirectoryLock lock_;
+  std::optional<DirectoryLock> lock_;
 };
 
 }  // namespace chainring::io

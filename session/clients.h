@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "base/world/background_disk.h"
 #include "base/world/process.h"
 #include "protocol/wire/channel_messages.h"
 #include "protocol/wire/messages.h"
@@ -40,6 +41,8 @@ struct RoleFacts {
   // Ids of clients are greater. Each process has others, so that CLIENT UNBLOCK at one router meets no client of
   // another.
   uint64_t client_ids_from = 0;
+  // The directory of a node or router; nullptr: it has none that it can write in.
+  std::shared_ptr<BackgroundDisk> disk;
   // For INFO; empty or 0 where they are not known (in the simulator).
   int64_t pid = 0;
   std::string os;

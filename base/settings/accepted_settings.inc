@@ -1,4 +1,4 @@
-// Settings of Redis that change nothing here: there are no files with data, and copies are made by other means. Clients
+// Settings of Redis that change nothing here: files and copies of the data are made by other means. Clients
 // may set them, and are told what they have set. Columns: id, name, type, default, least, greatest, choices.
 CHAINRING_ACCEPTED(active_defrag_cycle_max, "active-defrag-cycle-max", integer, "25", 1, 99, "")
 CHAINRING_ACCEPTED(active_defrag_cycle_min, "active-defrag-cycle-min", integer, "1", 1, 99, "")

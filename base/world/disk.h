@@ -33,7 +33,10 @@ class Disk {
   virtual ~Disk() = default;
   // Opens for appending, and creates the file when it is missing. A new name is durable only after sync_directory().
   [[nodiscard]] virtual Result<std::unique_ptr<DiskFile>> open(std::string_view name) = 0;
-  [[nodiscard]] virtual Result<std::string> read(std::string_view name) const = 0;
+  // Fewer bytes only at the end of the file.
+  [[nodiscard]] virtual Result<std::string> read_part(std::string_view name, uint64_t offset,
+                                                      size_t bytes_max) const = 0;
+  [[nodiscard]] Result<std::string> read(std::string_view name) const { return read_part(name, 0, SIZE_MAX); }
   [[nodiscard]] virtual Result<std::vector<std::string>> list() const = 0;              // sorted
   [[nodiscard]] virtual Status rename(std::string_view from, std::string_view to) = 0;  // replaces `to`
   [[nodiscard]] virtual Status remove(std::string_view name) = 0;

@@ -32,6 +32,8 @@ class Process {
 
   // Begins an orderly stop (SIGTERM). finished() turns true when it is done.
   virtual void request_stop(Now now) = 0;
+  // Changes while a stop that may take long gets on, so that the service manager can be asked for more time.
+  [[nodiscard]] virtual uint64_t stop_progress() const { return 0; }
   [[nodiscard]] virtual bool finished() const = 0;
 
   // Once finished() is true: ok after an orderly stop, otherwise the fault. The loop's owner logs it and exits with 1.

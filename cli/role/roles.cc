@@ -1,6 +1,8 @@
 #include "cli/role/roles.h"
 
+#include "base/text.h"
 #include "coordinator/coordinator.h"
+#include "io/disk_thread.h"
 #include "io/real_disk.h"
 #include "node/node.h"
 #include "router/router.h"
@@ -8,12 +10,21 @@
 namespace chainring::cli {
 namespace {
 
+// A process serves without a directory, too.
+void open_disk(RoleParts& parts) {
+  auto disk = io::RealDisk::open_shared(std::string(parts.settings.text(Setting::dir)));
+  if (!disk) return parts.log.warning(concat("this process saves no data: ", disk.status().message()));
+  parts.facts.disk = std::make_shared<io::DiskThread>(*std::move(disk));
+}
+
 Result<std::unique_ptr<Process>> make_node(RoleParts parts) {
+  open_disk(parts);
   return std::unique_ptr<Process>(
       new node::Node(parts.settings, parts.transport, parts.random, parts.log, std::move(parts.facts)));
 }
 
 Result<std::unique_ptr<Process>> make_router(RoleParts parts) {
+  open_disk(parts);
   return std::unique_ptr<Process>(
       new router::Router(parts.settings, parts.transport, parts.random, parts.log, std::move(parts.facts)));
 }
@@ -29,6 +40,7 @@ class DurableCoordinator final : public Process {
   void turn(Now now, std::span<const NetEvent> events) override { coordinator_.turn(now, events); }
   Micros next_wake() const override { return coordinator_.next_wake(); }
   void request_stop(Now now) override { coordinator_.request_stop(now); }
+  uint64_t stop_progress() const override { return coordinator_.stop_progress(); }
   bool finished() const override { return coordinator_.finished(); }
   Status outcome() const override { return coordinator_.outcome(); }
   void metrics(Now now, MetricsWriter& out) const override {

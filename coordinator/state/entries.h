@@ -92,7 +92,10 @@ struct RecoverEntry {
   static constexpr EntryType kType = EntryType::recover;
   FoundEntry found;              // of the next generation; cluster, copies and so on are those of the table
   protocol::TableMessage table;  // the newest table that nodes have applied
-  void fields(auto& a) { a(found, table); }
+  void fields(auto& a) {
+    a(found);
+    table.logged_fields(a);
+  }
 };
 
 // The next list of coordinators [cluster-identity]. It changes nothing when its version is not the next one, or when it

@@ -3,7 +3,6 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include <csignal>
 #include <cstdint>
 #include <deque>
 #include <mutex>
@@ -13,28 +12,11 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "io/blocked_signals.h"
 #include "io/fd.h"
 
 namespace chainring::io {
-namespace {
-
-// Signals belong to the thread of the event loop. Threads inherit the mask of the thread that starts them.
-class BlockedSignals {
- public:
-  BlockedSignals() {
-    sigset_t all;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before_);
-  }
-  ~BlockedSignals() { pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
-  BlockedSignals(const BlockedSignals&) = delete;
-  BlockedSignals& operator=(const BlockedSignals&) = delete;
-
- private:
-  sigset_t before_{};
-};
-
-}  // namespace
+namespace {}  // namespace
 
 HostLookup look_up_beside(const std::string& bind, HostLookup lookup) {
   const std::optional<SocketAddress> own = numeric_address({bind, 0});

@@ -10,6 +10,7 @@ namespace {
 using Search = KeySearch::Kind;
 
 constexpr CommandSpec kRows[] = {
+#include "protocol/command/rows/backup.inc"
 #include "protocol/command/rows/bitmap.inc"
 #include "protocol/command/rows/cluster.inc"
 #include "protocol/command/rows/connection.inc"

@@ -16,6 +16,7 @@
 #include "base/time.h"
 #include "protocol/resp.h"
 #include "protocol/wire/load_messages.h"
+#include "protocol/wire/stop_messages.h"
 
 namespace chainring::protocol {
 
@@ -79,11 +80,24 @@ struct TableMessage {
   std::vector<CoordinatorAddress> coordinators;
   std::vector<TableMember> members;
   std::vector<TableRange> ranges;  // ascending, without gaps or overlaps; empty before the first table
+  bool saves = false;              // the stop keeps the data
+  std::vector<Seal> seals = {};
   void fields(auto& a) {
+    logged_fields(a);
+    a(saves, seals);
+  }
+  // As the coordinators' log has a table, in the format of released programs.
+  void logged_fields(auto& a) {
     a(cluster_id, generation, version, hash_seed, copies, stopped, lock_prefixes, rules, rules_change, next_rules,
       coordinators, members, ranges);
   }
 };
+
+// nullptr: the range is not sealed. One that begins again, empty, has given its seal up.
+[[nodiscard]] inline const Seal* seal_of(const std::vector<Seal>& seals, const TableRange& range) {
+  const auto at = std::ranges::find(seals, range.epoch, &Seal::epoch);
+  return at == seals.end() || range.chain.empty() ? nullptr : &*at;
+}
 
 // Checks that the other end is alive. The receiver answers by a `pong` of the same payload, ahead of all other work.
 struct Ping {
@@ -136,9 +150,10 @@ struct Heartbeat {
   std::vector<RunningFunction> functions;   // the one that has run for longest, if any
   Millis time_ms = 0;                       // the time of keys, as the node carries it on [head-expires]; 0: not known
   SecretMarks secrets = {};
+  DiskReport disk = {};
   void fields(auto& a) {
     a(name, incarnation, host, port, failure_host, failure_zone, weight, sent_at, applied, leaving, room,
-      silent_members, load, shared_revision, wanted_scripts, functions, time_ms, secrets);
+      silent_members, load, shared_revision, wanted_scripts, functions, time_ms, secrets, disk);
   }
 };
 
@@ -482,7 +497,8 @@ struct Probe {
   Millis wall_ms = 0;    // its wall clock
   Millis time_ms = 0;    // the time of keys, as it carries it on [head-expires]; 0: not known
   SecretMarks secrets = {};
-  void fields(auto& a) { a(name, disk_id, founded, cluster_id, host, port, list, wall_ms, time_ms, secrets); }
+  bool ending = false;  // it was asked to end
+  void fields(auto& a) { a(name, disk_id, founded, cluster_id, host, port, list, wall_ms, time_ms, secrets, ending); }
 };
 
 }  // namespace chainring::protocol

@@ -76,10 +76,11 @@ Result<std::unique_ptr<DiskFile>> SimDisk::open(std::string_view name) {
   return std::unique_ptr<DiskFile>(std::make_unique<File>(*this, found->second));
 }
 
-Result<std::string> SimDisk::read(std::string_view name) const {
+Result<std::string> SimDisk::read_part(std::string_view name, uint64_t offset, size_t bytes_max) const {
   const auto found = names_.find(name);
   if (found == names_.end()) return Status(ErrorCode::not_found, concat("no file ", name));
-  return found->second->data;
+  const std::string& data = found->second->data;
+  return data.substr(std::min<size_t>(offset, data.size()), bytes_max);
 }
 
 Result<std::vector<std::string>> SimDisk::list() const {

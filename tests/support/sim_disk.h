@@ -16,14 +16,14 @@
 #include <vector>
 
 #include "base/random.h"
-#include "base/world/disk.h"
+#include "base/world/background_disk.h"
 
 namespace chainring::testing {
 
 class SimDisk final : public Disk {
  public:
   [[nodiscard]] Result<std::unique_ptr<DiskFile>> open(std::string_view name) override;
-  [[nodiscard]] Result<std::string> read(std::string_view name) const override;
+  [[nodiscard]] Result<std::string> read_part(std::string_view name, uint64_t offset, size_t bytes_max) const override;
   [[nodiscard]] Result<std::vector<std::string>> list() const override;
   [[nodiscard]] Status rename(std::string_view from, std::string_view to) override;
   [[nodiscard]] Status remove(std::string_view name) override;
@@ -83,6 +83,23 @@ class SimDisk final : public Disk {
   uint64_t failing_sync_ = UINT64_MAX;
   uint64_t directory_syncs_ = 0;
   uint64_t lost_bytes_ = 0;
+};
+
+// Its jobs run when the test says so. The disk outlives it.
+class SimBackgroundDisk final : public BackgroundDisk {
+ public:
+  explicit SimBackgroundDisk(Disk& disk) : disk_(disk) {}
+
+  void run(size_t jobs_max = SIZE_MAX) {
+    for (; jobs_max > 0 && !jobs_.empty(); --jobs_max, jobs_.pop_front()) jobs_.front()->run(disk_);
+  }
+  void drop_jobs() { jobs_.clear(); }  // its process was killed
+
+ private:
+  void enqueue(std::shared_ptr<Job> job) override { jobs_.push_back(std::move(job)); }
+
+  Disk& disk_;
+  std::deque<std::shared_ptr<Job>> jobs_;
 };
 
 }  // namespace chainring::testing

@@ -1,0 +1,86 @@
+#include "base/world/background_disk.h"
+
+namespace chainring {
+
+std::shared_ptr<const BackgroundDisk::Job> BackgroundDisk::submit(std::function<Status(Disk&)> work) {
+  auto job = std::make_shared<Job>();
+  job->work = std::move(work);
+  enqueue(job);
+  return job;
+}
+
+struct FileWriter::File {
+  std::string name;
+  std::string unfinished_name;
+  std::unique_ptr<DiskFile> open = nullptr;
+  size_t unsynced_bytes = 0;
+  Status status = {};
+};
+
+FileWriter::FileWriter(BackgroundDisk& disk, std::string name, std::string unfinished_name)
+    : disk_(disk), file_(std::make_shared<File>(File{std::move(name), std::move(unfinished_name)})) {
+  submit(0, [](Disk& on, File& file) {
+    auto opened = on.open(file.unfinished_name);
+    if (!opened) return opened.status();
+    file.open = *std::move(opened);
+    return file.open->truncate(0);
+  });
+}
+
+FileWriter::~FileWriter() {
+  if (!finished_) submit(0, [](Disk&, File&) { return Status(ErrorCode::unavailable, "the file was given up"); });
+}
+
+// Syncs on the way keep the last one short, and those of a coordinator on the same disk, too.
+void FileWriter::append(std::string bytes) {
+  const size_t size = bytes.size();
+  submit(size, [owned = std::move(bytes)](Disk&, File& file) {
+    Status written = file.open->append(owned);
+    file.unsynced_bytes += owned.size();
+    if (!written.ok() || file.unsynced_bytes < kBacklogBytesMax) return written;
+    file.unsynced_bytes = 0;
+    return file.open->sync();
+  });
+}
+
+void FileWriter::finish() {
+  finished_ = true;
+  submit(0, [](Disk& disk, File& file) {
+    Status status = std::exchange(file.open, nullptr)->sync();
+    if (status.ok()) status = disk.rename(file.unfinished_name, file.name);
+    return status.ok() ? disk.sync_directory() : status;
+  });
+}
+
+void FileWriter::submit(size_t bytes, std::function<Status(Disk&, File&)> work) {
+  auto unless_failed = [file = file_, step = std::move(work)](Disk& disk) {
+    if (!file->status.ok()) return file->status;
+    file->status = step(disk, *file);
+    if (!file->status.ok()) {
+      file->open.reset();
+      static_cast<void>(disk.remove(file->unfinished_name));
+    }
+    return file->status;
+  };
+  backlog_bytes_ += bytes;
+  jobs_.emplace_back(disk_.submit(std::move(unless_failed)), bytes);
+}
+
+void FileWriter::collect() {
+  for (; !jobs_.empty() && jobs_.front().first->done; jobs_.pop_front()) {
+    status_ = jobs_.front().first->status;
+    backlog_bytes_ -= jobs_.front().second;
+  }
+}
+
+bool FileWriter::has_room() {
+  collect();
+  return backlog_bytes_ < kBacklogBytesMax;
+}
+
+bool FileWriter::idle() {
+  collect();
+  return jobs_.empty();
+}
+
+}  // namespace chainring

@@ -1,0 +1,77 @@
+// Work on a disk that the event loop does not wait for, and a file that is written by it.
+//
+// Thread-safety: none; all calls come from the loop. Jobs run one after the other, in their order, on another thread.
+// So a job touches only what it owns or shares with other jobs, and its owner looks at that when it is done.
+#pragma once
+
+#include <atomic>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "base/time.h"
+#include "base/world/disk.h"
+
+namespace chainring {
+
+class BackgroundDisk {
+ public:
+  // Nothing wakes the loop when a job is done. Who waits for one looks again after so long.
+  static constexpr Micros kPollInterval = kMicrosPerMilli;
+
+  struct Job {
+    std::function<Status(Disk&)> work;
+    Status status;  // once it is done
+    std::atomic<bool> done = false;
+
+    void run(Disk& disk) {
+      status = std::exchange(work, nullptr)(disk);
+      done = true;
+    }
+  };
+
+  virtual ~BackgroundDisk() = default;
+  std::shared_ptr<const Job> submit(std::function<Status(Disk&)> work);
+
+ private:
+  virtual void enqueue(std::shared_ptr<Job> job) = 0;
+};
+
+// The file gets its name when all of it is synced, and then replaces another of that name. One that has failed, or is
+// destroyed before finish(), leaves nothing behind. The disk outlives it.
+class FileWriter {
+ public:
+  static constexpr size_t kBacklogBytesMax = size_t{8} << 20;
+
+  // `unfinished_name` is its name meanwhile.
+  FileWriter(BackgroundDisk& disk, std::string name, std::string unfinished_name);
+  ~FileWriter();
+  FileWriter(const FileWriter&) = delete;
+  FileWriter& operator=(const FileWriter&) = delete;
+
+  void append(std::string bytes);
+  void finish();
+
+  // Whether less than kBacklogBytesMax wait for the disk.
+  [[nodiscard]] bool has_room();
+  // Whether the disk has done all that was asked. After finish(), status() then tells whether the file is there.
+  [[nodiscard]] bool idle();
+  // The first failure, as of the last has_room() or idle().
+  [[nodiscard]] const Status& status() const { return status_; }
+
+ private:
+  struct File;  // belongs to the jobs
+  void submit(size_t bytes, std::function<Status(Disk&, File&)> work);
+  void collect();
+
+  BackgroundDisk& disk_;
+  const std::shared_ptr<File> file_;
+  std::deque<std::pair<std::shared_ptr<const BackgroundDisk::Job>, size_t>> jobs_;  // with their bytes
+  size_t backlog_bytes_ = 0;
+  bool finished_ = false;
+  Status status_;
+};
+
+}  // namespace chainring

@@ -1,0 +1,29 @@
+// The BackgroundDisk (base/world/background_disk.h) of a real process. Its destructor waits for all jobs.
+//
+// Thread-safety: none; one owner.
+#pragma once
+
+#include <condition_variable>
+#include <mutex>
+#include <thread>
+
+#include "base/world/background_disk.h"
+
+namespace chainring::io {
+
+class DiskThread final : public BackgroundDisk {
+ public:
+  explicit DiskThread(std::unique_ptr<Disk> disk) : disk_(std::move(disk)) {}
+
+ private:
+  void enqueue(std::shared_ptr<Job> job) override;
+  void work(const std::stop_token& stop);
+
+  const std::unique_ptr<Disk> disk_;
+  std::mutex mutex_;
+  std::condition_variable_any has_jobs_;
+  std::deque<std::shared_ptr<Job>> jobs_;
+  std::jthread thread_;  // from the first job on
+};
+
+}  // namespace chainring::io

@@ -1,0 +1,59 @@
+// What tables and heartbeats say of data that is kept over a stop (docs/design/stop-and-start.md).
+//
+// Thread-safety: plain values.
+#pragma once
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+
+namespace chainring::protocol {
+
+// A member has synced the files of all its slots of a sealed epoch.
+struct Saved {
+  MemberId member = kNoMember;
+  Epoch epoch = 0;
+  uint64_t keys = 0;
+  uint64_t bytes = 0;
+  void fields(auto& a) { a(member, epoch, keys, bytes); }
+  friend bool operator==(const Saved&, const Saved&) = default;
+};
+
+// An epoch under which nothing is served, so that each of its slots has one content for good [sealed-epoch].
+struct Seal {
+  Epoch epoch = 0;
+  Epoch held = 0;   // the next epoch, which its members have promised, and which is never activated
+  uint64_t id = 0;  // random: coordinators that were put back from a backup would use the epoch again
+  Millis time = 0;  // of keys
+  std::vector<Saved> saved = {};
+  void fields(auto& a) { a(epoch, held, id, time, saved); }
+  [[nodiscard]] bool is_saved_by(MemberId member) const {
+    return std::ranges::find(saved, member, &Saved::member) != saved.end();
+  }
+};
+
+// How far a node is on its way to the end of its process.
+enum class Ending : uint8_t {
+  no,
+  asked,   // it was asked to end
+  saving,  // nobody takes the slots that it still has, so it wants them sealed
+};
+
+// A part of each heartbeat.
+struct DiskReport {
+  bool saves = false;  // the node has a directory, and save-on-stop
+  Ending ending = Ending::no;
+  bool loading = false;     // it reads files, or has not looked for them yet
+  uint32_t slots_done = 0;  // of the saving or loading under way
+  uint32_t slots_total = 0;
+  std::vector<Saved> saved;   // until the table shows it
+  std::vector<Epoch> failed;  // sealed epochs that it could not save
+  std::string trouble;        // why it could not save or load something
+  void fields(auto& a) { a(saves, ending, loading, slots_done, slots_total, saved, failed, trouble); }
+  friend bool operator==(const DiskReport&, const DiskReport&) = default;
+};
+
+}  // namespace chainring::protocol
