@@ -13,6 +13,8 @@ using protocol::CommandId;
 
 // A peer with more than this waiting to be sent to it is disconnected; it dials again and asks again.
 constexpr size_t kPeerUnsentBytesMax = size_t{256} << 20;
+// How long a coordinator that the majority needs waits for nodes that may be asked to end, too.
+constexpr Micros kWaitForNodes = 5 * kMicrosPerSecond;
 constexpr size_t kFreedLocksPerTurnMax = 1000;  // of those that LOCK FLUSH dropped
 // Locks and answers, whose size clients decide, leave room for the ring in a snapshot.
 static_assert(kLockBytesMax + DeduplicationTable::kAllAnswerBytesMax <= raft::Limits().snapshot_bytes_max / 4 * 3);
@@ -61,6 +63,7 @@ void Coordinator::turn(Now now, std::span<const NetEvent> events) {
   if (group_.ready()) peers_.push_tables();
   reporter_.end_turn();
   static_cast<void>(state_.locks().free_some(kFreedLocksPerTurnMax));
+  if (asked_to_end_at_ != kNever && !stopping()) end_unless_needed();
   if (stopping() && (!group_.leading() || now.mono >= stop_at_)) group_.end(Status());
 }
 
@@ -76,6 +79,7 @@ void Coordinator::run_as_leader() {
   leader_.check_orderly_stop();
   grants_.begin_round();
   leader_.advance(locks_.time());
+  reporter_.log_stop();
   ring_requests_.tick();
   shared_.tick();
   const DigestMark& mark = state_.digest_mark();
@@ -87,7 +91,8 @@ void Coordinator::run_as_leader() {
 Micros Coordinator::next_wake() const {
   if (finished()) return kNever;
   if (state_.locks().has_dropped() || (group_.leading() && group_.wants_turn())) return env_.now.mono;
-  const Micros next = std::min({group_.next_tick(), clients_.next_tick(), peers_.next_tick(), stop_at_});
+  const Micros end = asked_to_end_at_ == kNever || stopping() ? stop_at_ : stays_until_;
+  const Micros next = std::min({group_.next_tick(), clients_.next_tick(), peers_.next_tick(), end});
   if (!group_.leading()) return next;
   return std::min({next, founder_.next_tick(), leader_.next_tick(), locks_.next_tick(), lock_participant_.next_tick(),
                    group_changes_.next_tick(), ring_requests_.next_tick(), shared_.next_tick()});
@@ -95,7 +100,29 @@ Micros Coordinator::next_wake() const {
 
 void Coordinator::request_stop(Now now) {
   env_.now = now;
-  if (stopping()) return;
+  if (asked_to_end_at_ != kNever) return;
+  asked_to_end_at_ = now.mono;
+  stays_until_ = now.mono + 2 * env_.micros(Setting::heartbeat_ms);  // others may be asked at the same time
+  group_.announce_end();
+  end_unless_needed();
+}
+
+// Nodes that end need a majority to save their slots [orderly-stop].
+void Coordinator::end_unless_needed() {
+  const Now now = env_.now;
+  const RingState& ring = state_.ring();
+  const auto holds_data = [&](const Member& member) {
+    return member.is_there() && ring.in_any_chain(member.listed.id);
+  };
+  if (std::ranges::any_of(ring.members(), holds_data)) {
+    const bool is_led = group_.leading() || group_.has_heard_leader();
+    const bool saves = saving_of(ring) == Saving::under_way;
+    if (saves && is_led) asked_to_end_at_ = now.mono;
+    if (group_.majority_ends() && (saves || !ring.stopped()) && now.mono < asked_to_end_at_ + kWaitForNodes) {
+      stays_until_ = now.mono + 2 * env_.micros(Setting::heartbeat_ms);  // and then the nodes get the last table
+    }
+    if (now.mono < stays_until_) return;
+  }
   env_.log.info("stopping: clients are closed");
   clients_.close_all();
   stop_at_ = now.mono + env_.micros(Setting::election_ms);

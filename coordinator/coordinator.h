@@ -27,6 +27,7 @@ class Coordinator final : public Process,
   void turn(Now now, std::span<const NetEvent> events) override;
   [[nodiscard]] Micros next_wake() const override;
   void request_stop(Now now) override;
+  [[nodiscard]] uint64_t stop_progress() const override { return stays_until_; }
   [[nodiscard]] bool finished() const override { return group_.ended().has_value(); }
   [[nodiscard]] Status outcome() const override { return group_.ended().value_or(Status()); }
   void metrics(Now now, MetricsWriter& out) const override;
@@ -48,6 +49,7 @@ class Coordinator final : public Process,
   void on_request(ConnId conn, Peer& peer, std::string_view payload);
   void run(LockRequest request);
   void run_as_leader();
+  void end_unless_needed();
   void table_changed();
   // The turn's reading, with the time of keys in the place of this process's wall clock.
   [[nodiscard]] Now cluster_now() { return {env_.now.mono, group_.clock().at(env_.now)}; }
@@ -94,7 +96,9 @@ class Coordinator final : public Process,
   protocol::RequestParser parser_;
   uint64_t followed_shared_revision_ = 1;  // by this process itself
   uint64_t proposed_digest_ = 0;           // the index of the last mark that was proposed
-  Micros stop_at_ = kNever;                // when an orderly stop does not wait any longer
+  Micros asked_to_end_at_ = kNever;
+  Micros stays_until_ = 0;   // at least, after that
+  Micros stop_at_ = kNever;  // when an orderly stop does not wait any longer
 };
 
 }  // namespace chainring::coordinator

@@ -50,6 +50,7 @@ protocol::RunningFunction description_of(const ResumableExecution& run, Micros n
 
 Node::Node(Settings settings, Transport& transport, Random& random, Log& log, session::RoleFacts facts)
     : state_(std::move(settings), transport, random, log, *this),
+      files_(state_, facts.disk),
       requests_(state_),
       direct_clients_(state_, requests_, node_facts(std::move(facts), random)),
       coordinator_(transport, random, log, state_.settings),
@@ -107,6 +108,7 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
   accepted_links_.tick();
   copy_to_learners();
   check_rules();
+  files_.work();
   check_memory();
   talk_to_coordinator();
   direct_clients_.leader_requests().tick(coordinator_);
@@ -120,11 +122,12 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
 
 Micros Node::next_wake() const {
   const Micros now = state_.now.mono;
-  Micros next = std::min({heartbeat_at_, coordinator_.next_tick(), direct_clients_.next_tick(), requests_.next_tick(),
-                          expire_at_, drain_.ends_at(), accepted_links_.next_tick(), member_links_.next_tick(),
-                          transactions_.next_tick(), channels_.next_tick(), router_requests_.next_give_up(),
-                          state_.store.chains().next_message_at(), state_.store.blocking.waiters().next_call()});
-  if (state_.serving() && state_.table.has_ranges()) {  // else evict() does nothing
+  Micros next =
+      std::min({heartbeat_at_, coordinator_.next_tick(), direct_clients_.next_tick(), requests_.next_tick(), expire_at_,
+                drain_.ends_at(), files_.next_tick(), accepted_links_.next_tick(), member_links_.next_tick(),
+                transactions_.next_tick(), channels_.next_tick(), router_requests_.next_give_up(),
+                state_.store.chains().next_message_at(), state_.store.blocking.waiters().next_call()});
+  if (state_.serving() && state_.table.has_ranges() && !files_.is_saving()) {  // else evict() does nothing
     next = std::min(next, state_.store.memory.next_eviction(now));
   }
   if (copying_goes_on_) next = std::min(next, std::max(copy_rate_.next(now), copy_pace_.next(now)));
@@ -152,6 +155,7 @@ Status Node::health(Now now) const {
   if (stopping_) return Status(ErrorCode::unavailable, "this node is stopping");
   if (state_.table.version() == 0)
     return Status(ErrorCode::unavailable, "this node knows no table yet: no coordinator leads");
+  if (files_.is_loading()) return Status(ErrorCode::unavailable, "this node loads its slots");
   if (!state_.lease.valid(now.mono)) return Status(ErrorCode::unavailable, "this node has no lease");
   return direct_clients_.sessions().limits().health(now);
 }
@@ -242,6 +246,7 @@ void Node::apply_table(const protocol::TableMessage& message) {
     return end(Status(ErrorCode::unavailable, why_gone()));
   }
   transactions_.follow_table();
+  files_.follow_table();
   if (Status applied = state_.store.apply_table(state_.table, state_.self, state_.lease.number(state_.now.mono));
       !applied.ok())
     return end(std::move(applied));
@@ -282,7 +287,8 @@ void Node::talk_to_coordinator() {
   if (!coordinator_.up()) return;
   if (std::exchange(state_.heartbeat_due, false) || regular) send_heartbeat();
   Chains& chains = state_.store.chains();
-  if (chains.membership().take_stopped_due() || regular) {
+  // A statement might give slots to a process that is about to be gone, and make their files void.
+  if ((chains.membership().take_stopped_due() || regular) && !stopping_) {
     for (protocol::Stopped& statement : chains.membership().stopped()) {
       statement.member = state_.self;
       coordinator_.link().send(protocol::FrameType::stopped, statement);
@@ -310,7 +316,9 @@ void Node::send_heartbeat() {
   heartbeat.weight = static_cast<uint32_t>(state_.settings.number(Setting::weight));
   heartbeat.sent_at = state_.now.mono;
   heartbeat.applied = state_.store.chains().membership().table_version();
-  heartbeat.leaving = drain_.has_begun();
+  heartbeat.leaving = drain_.leaves();
+  heartbeat.disk = files_.report();
+  heartbeat.disk.ending = drain_.ending();
   heartbeat.room = state_.store.memory.copy_room();
   heartbeat.silent_members = member_links_.silent_members();
   heartbeat.load = load();
@@ -371,6 +379,7 @@ void Node::expire() {
 }
 
 void Node::evict() {
+  if (files_.is_saving()) return;  // compression would move what is being written
   if (!state_.serving() || !state_.table.has_ranges()) return;
   const Now now{state_.now.mono, state_.lease.wall(state_.now.mono)};
   ask_heads_for_room(state_.store.memory.make_own_room(state_.memory_max(), state_.now.mono));

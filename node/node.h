@@ -15,12 +15,12 @@
 
 #include "base/outage.h"
 #include "node/channels/channels.h"
-#include "node/drain.h"
 #include "node/keys/moved_keys_check.h"
 #include "node/limits/copy_pace.h"
 #include "node/limits/copy_rate.h"
 #include "node/node_metrics.h"
 #include "node/serve/router_requests.h"
+#include "node/stop/drain.h"
 
 namespace chainring::node {
 
@@ -32,6 +32,9 @@ class Node final : public Process, private NodeState::Owner {
   void turn(Now now, std::span<const NetEvent> events) override;
   [[nodiscard]] Micros next_wake() const override;
   void request_stop(Now now) override;
+  [[nodiscard]] uint64_t stop_progress() const override {
+    return files_.bytes_moved() + state_.store.chains().copies().bytes_sent();
+  }
   [[nodiscard]] bool finished() const override { return finished_; }
   [[nodiscard]] Status outcome() const override { return outcome_; }
   void metrics(Now now, MetricsWriter& out) const override { metrics_.write(now, out); }
@@ -100,6 +103,7 @@ class Node final : public Process, private NodeState::Owner {
   [[nodiscard]] bool take_transaction_frame(MemberId from, ConnId via, const protocol::Frame& frame) override;
 
   NodeState state_;
+  SlotFiles files_;
   Requests requests_;
   DirectClients direct_clients_;
   session::CoordinatorLink coordinator_;
@@ -109,7 +113,7 @@ class Node final : public Process, private NodeState::Owner {
   RouterRequests router_requests_;
   AcceptedLinks accepted_links_;
   MovedKeysCheck moved_keys_check_;
-  Drain drain_{state_, coordinator_};
+  Drain drain_{state_, coordinator_, files_};
   NodeMetrics metrics_{state_,        requests_,     direct_clients_, router_requests_,
                        transactions_, member_links_, accepted_links_};
 

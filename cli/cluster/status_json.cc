@@ -213,6 +213,10 @@ Result<StatusReport> parse_status(std::string_view text) {
   take(locks, "token", report.lock_token);
   take(object_at(root, "reshard"), report.reshard);
   take_all(root, "settings", report.settings);
+  const json::object& stop = object_at(root, "stop");
+  take(stop, "state", report.stop_state);
+  take(stop, "text", report.stop_text);
+  take(stop, "missing", report.slots_missing);
   take(root, "pause_ms", report.pause_ms);
   take_all(root, "problems", report.problems);
   return report;

@@ -91,7 +91,9 @@ struct StatusReport {
     std::string name, value;
   };
   std::vector<Setting> settings;
-  int64_t pause_ms = 0;  // what is left of CLIENT PAUSE
+  std::string stop_state, stop_text;  // of data that is kept over a stop
+  int64_t slots_missing = 0;          // their files are
+  int64_t pause_ms = 0;               // what is left of CLIENT PAUSE
   // What is wrong, and what to do next.
   struct Problem {
     std::string kind, what, next;
@@ -111,6 +113,7 @@ struct StatusReport {
 struct WaitReason {
   std::string what;             // one line; empty: every node is up and every slot is served
   bool needs_operator = false;  // waiting longer does not help
+  bool has_no_limit = false;    // saved data is loaded, or waits for the operator
 };
 [[nodiscard]] WaitReason startup_wait_reason(const StatusReport& report, int nodes);
 

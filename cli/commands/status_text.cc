@@ -124,6 +124,7 @@ std::string settings_text(const StatusReport& report) {
     append_text(out, "setting of all processes: ", one.name, " = ", toml_quoted(one.value),
                 ", by CONFIG SET at a router. It overrides their files; CONFIG SET ", one.name, " default ends that\n");
   }
+  if (!report.stop_text.empty() && report.slots_missing == 0) append_text(out, printable(report.stop_text), "\n");
   if (report.pause_ms > 0) {
     append_text(out, "clients are paused for ", report.pause_ms / 1000,
                 " s more; CLIENT UNPAUSE at a router ends that\n");
@@ -177,7 +178,16 @@ WaitReason startup_wait_reason(const StatusReport& report, int nodes) {
                    "slots empty (locks are kept), start with --on-loss empty"),
             true};
   }
-  if (count("up") < nodes) return {concat(count("up"), " of ", nodes, " nodes are up")};
+  if (report.stop_state == "loading" || report.stop_state == "waiting") {
+    const bool stuck = report.slots_missing > 0 && count("joining", "up", "leaving") >= nodes;
+    return {concat(printable(report.stop_text), stuck ? "; `chainring serve-empty` gives them up" : ""), false, true};
+  }
+  // A node that was being removed at the stop has brought its slots back, and has no place.
+  const auto removed = std::ranges::count_if(report.members, [](const auto& member) {
+    return member.state == "leaving" || (member.state == "joining" && !member.placed);
+  });
+  if (count("up") + (report.slots_served == kSlotCount ? removed : 0) < nodes)
+    return {concat(count("up"), " of ", nodes, " nodes are up")};
   if (report.slots_served < kSlotCount) return {concat(report.slots_served, " of ", kSlotCount, " slots are served")};
   return {};
 }

@@ -170,9 +170,14 @@ void NodeManager::check_leaving_nodes(Micros now) {
 }
 
 void NodeManager::save_for_next_start() {
-  ClusterShape shape = shape_without(leaving_);
   const Result<StatusReport> report =
       ring_status(cluster_.plan(), std::string(up_.settings.text(Setting::requirepass)));
+  std::set<std::string> emptied = leaving_;  // the others may have the only file of a slot
+  if (up_.settings.flag(Setting::save_on_stop)) {
+    std::erase_if(emptied,
+                  [&](const auto& name) { return !report || removal_step(*report, name) != RemovalStep::stop; });
+  }
+  ClusterShape shape = shape_without(emptied);
   if (report && report->copies > 0) shape.copies = static_cast<int>(report->copies);
   if (shape == shape_) return;
   if (Status saved = save_shape(std::move(shape)); !saved.ok()) {

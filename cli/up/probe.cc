@@ -57,10 +57,10 @@ WaitReason probe_cluster(const ClusterPlan& plan, const std::string& password) {
   return {};
 }
 
-Result<StatusReport> ring_status(const ClusterPlan& plan, const std::string& password) {
-  Status last(ErrorCode::unavailable, "there is no router");
+Result<StatusReport> ring_status(const ClusterPlan& plan, const std::string& password, Role asked) {
+  Status last(ErrorCode::unavailable, "nobody was there to ask");
   for (const PlannedProcess& process : plan.processes) {
-    if (process.role != kRouterRole) continue;
+    if (process.role != asked) continue;
     Result<RedisClient> client = RedisClient::connect(endpoint(plan, process, password), kProbeTimeout);
     Result<StatusReport> report = client ? ask_status(*client) : Result<StatusReport>(client.status());
     if (report) return report;
@@ -69,15 +69,16 @@ Result<StatusReport> ring_status(const ClusterPlan& plan, const std::string& pas
   return last;
 }
 
+// The answer comes only when all is saved. That the saving has begun is enough here.
 Status announce_shutdown(const ClusterPlan& plan, const std::string& password) {
   Status last(ErrorCode::unavailable, "nobody was there to tell");
-  for (const Role role : {kRouterRole, kCoordinatorRole}) {
-    for (const PlannedProcess& process : plan.processes) {
-      if (process.role != role) continue;
-      Result<RedisClient> client = RedisClient::connect(endpoint(plan, process, password), kShutdownTimeout);
-      last = client ? client->command({"RING", "SHUTDOWN"}).status() : client.status();
-      if (last.ok()) return last;
-    }
+  for (const PlannedProcess& process : plan.processes) {
+    if (process.role != kCoordinatorRole) continue;
+    Result<RedisClient> client = RedisClient::connect(endpoint(plan, process, password), kShutdownTimeout);
+    last = client ? client->command({"RING", "SHUTDOWN"}).status() : client.status();
+    if (last.ok() || last.message().find("could not be saved") != std::string::npos) return last;
+    const Result<StatusReport> report = ring_status(plan, password, kCoordinatorRole);
+    if (report && (report->stop_state == "saving" || report->stop_state == "saved")) return {};
   }
   return last;
 }

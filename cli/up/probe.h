@@ -12,11 +12,11 @@ namespace chainring::cli {
 // a key could be written, read and removed.
 [[nodiscard]] WaitReason probe_cluster(const ClusterPlan& plan, const std::string& password);
 
-// The status from the first router that answers.
-[[nodiscard]] Result<StatusReport> ring_status(const ClusterPlan& plan, const std::string& password);
+// The status from the first process of this role that answers.
+[[nodiscard]] Result<StatusReport> ring_status(const ClusterPlan& plan, const std::string& password,
+                                               Role asked = kRouterRole);
 
-// Tells the cluster that all its processes stop now [orderly-stop], through the first router or else coordinator that
-// answers.
+// Tells the leading coordinator that all processes stop now [orderly-stop].
 [[nodiscard]] Status announce_shutdown(const ClusterPlan& plan, const std::string& password);
 
 }  // namespace chainring::cli

@@ -29,6 +29,7 @@ constexpr Micros kProbeEvery = 100 * kMicrosPerMilli;
 constexpr Micros kCheckInterval = 200 * kMicrosPerMilli;
 constexpr Micros kStopPoll = 20 * kMicrosPerMilli;
 constexpr Micros kReadyTimeout = 120 * kMicrosPerSecond;
+constexpr Micros kProgressEvery = kMicrosPerSecond;
 constexpr Micros kStopTimeout = 5 * kMicrosPerSecond;  // for each group of processes
 
 // Prints progress to standard error, so that standard output has only the endpoints.
@@ -156,8 +157,7 @@ class ClusterRun {
 
  private:
   Status await_ready() {
-    const Micros give_up_at = io::read_mono() + kReadyTimeout;
-    std::string told;
+    Micros give_up_at = io::read_mono() + kReadyTimeout;
     while (signals_.stops() == 0) {
       if (Status checked = cluster_.check_children(io::read_mono()); !checked.ok()) return checked;
       const WaitReason reason = probe_cluster(cluster_.plan(), password());
@@ -172,8 +172,8 @@ class ClusterRun {
         service_knows_ = tell_service_manager(service_socket_, kServesNotice);
         return {};
       }
-      if (reason.what != told) print_progress(concat("waiting: ", reason.what));
-      told = reason.what;
+      tell(concat("waiting: ", reason.what), reason.has_no_limit);
+      if (reason.has_no_limit) give_up_at = io::read_mono() + kReadyTimeout;
       if (io::read_mono() > give_up_at) {
         return Status(ErrorCode::unavailable,
                       concat("the cluster did not come to serve within ", kReadyTimeout / kMicrosPerSecond, " s (",
@@ -202,35 +202,51 @@ class ClusterRun {
     const int stops_before = signals_.stops();
     control_.reset();
     cluster_.stop_restarting();
-    if (orderly && ready_) {
-      nodes_.save_for_next_start();
+    if (orderly && ready_) nodes_.save_for_next_start();
+    end(kRouterRole, stops_before);  // first, so that what is under way is answered
+    if (orderly && ready_ && signals_.stops() == stops_before) {
       const Status told = announce_shutdown(cluster_.plan(), password());
       if (!told.ok()) print_progress(concat("the stop could not be recorded: ", told.message()));
     }
-    end({kRouterRole, kNodeRole}, stops_before);
-    end({kCoordinatorRole}, stops_before);  // last, because stopping nodes and routers still send them messages
+    end(kNodeRole, stops_before);
+    if (signals_.stops() == stops_before) nodes_save();
+    end(kCoordinatorRole, stops_before);  // last, because stopping nodes and routers still send them messages
     cluster_.kill_all();
     print_progress("stopped");
   }
 
   // Asks processes to end and waits for them. It kills them after a time-out, or when the operator asks again to stop.
-  void end(std::initializer_list<Role> roles, int stops_before) {
-    for (const Role role : roles) cluster_.signal_all(SIGTERM, role);
-    const Micros kill_at = io::read_mono() + kStopTimeout;
-    while (running(roles) > 0 && io::read_mono() < kill_at && signals_.stops() == stops_before) {
+  void end(Role role, int stops_before) {
+    cluster_.signal_all(SIGTERM, role);
+    Micros kill_at = io::read_mono() + kStopTimeout;
+    Micros ask_at = role == kNodeRole ? io::read_mono() + kProgressEvery : kNever;
+    while (cluster_.count_running(role) > 0 && io::read_mono() < kill_at && signals_.stops() == stops_before) {
       signals_.wait(kStopPoll);
+      if (io::read_mono() < ask_at) continue;
+      ask_at = io::read_mono() + kProgressEvery;
+      if (nodes_save()) kill_at = io::read_mono() + kStopTimeout;
     }
-    if (running(roles) > 0) print_progress("some processes did not end in time and are killed; what they held is lost");
-    for (const Role role : roles) cluster_.signal_all(SIGKILL, role);
+    if (cluster_.count_running(role) > 0)
+      print_progress("some processes did not end in time and are killed; what they held is lost");
+    cluster_.signal_all(SIGKILL, role);
+  }
+
+  // Says how far they are.
+  bool nodes_save() {
+    const Result<StatusReport> report = ring_status(cluster_.plan(), password(), kCoordinatorRole);
+    if (report && report->stop_state.starts_with("sav")) tell(report->stop_text, false);
+    return report && report->stop_state == "saving";
+  }
+
+  // Each line once, and not too often those that change all the time.
+  void tell(const std::string& line, bool changes) {
+    if (line == told_ || (changes && io::read_mono() < told_at_ + kProgressEvery)) return;
+    told_ = line;
+    told_at_ = io::read_mono();
+    print_progress(line);
   }
 
   [[nodiscard]] std::string password() const { return std::string(settings_.text(Setting::requirepass)); }
-
-  int running(std::initializer_list<Role> roles) {
-    int count = 0;
-    for (const Role role : roles) count += cluster_.count_running(role);
-    return count;
-  }
 
   LocalCluster& cluster_;
   NodeManager& nodes_;
@@ -239,6 +255,8 @@ class ClusterRun {
   const Settings& settings_;          // the secrets in it may change
   const bool losses_wait_;            // on-loss is "wait": lost slots wait for the operator
   const std::string service_socket_;  // where systemd waits for the cluster; may be empty
+  std::string told_;
+  Micros told_at_ = 0;
   bool ready_ = false;
   bool service_knows_ = false;            // was told that the cluster is ready
   std::optional<ControlSocket> control_;  // while the cluster serves

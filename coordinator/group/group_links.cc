@@ -109,6 +109,7 @@ void GroupLinks::update_from_probe(Other& other, const protocol::Probe& probe, M
   if (!probe.founded && other.founded) other.probe_at = now;
   other.server = probe.disk_id;
   other.founded = probe.founded;
+  other.ending = probe.ending;
   other.heard_at = now;
   if (probe.host.empty()) return;
   other.announced = {probe.host, probe.port};
@@ -131,6 +132,7 @@ void GroupLinks::send_probe(Other& other, const protocol::Probe& probe, Micros n
   other.link->send(protocol::FrameType::probe, probe);
   other.probe_at = now + (probe.founded && other.founded ? ClusterClock::kInterval : probe_us_);
   other.told = probe.secrets;
+  other.told_ending = probe.ending;
 }
 
 // After a failed dial, tries the next address. The wait before the next dial stays the same.
@@ -145,7 +147,7 @@ void GroupLinks::tick(Other& other, Micros now, const session::PeerIdentity& our
   const bool had_connection = other.link->conn() != kNoConn;
   other.link->tick(now, ours);
   if (had_connection && other.link->conn() == kNoConn) try_next_address(other);
-  const bool is_due = now >= other.probe_at || other.told != probe.secrets;
+  const bool is_due = now >= other.probe_at || other.told != probe.secrets || other.told_ending != probe.ending;
   if (other.link->up() && is_due) send_probe(other, probe, now);
 }
 

@@ -36,11 +36,13 @@ class GroupLinks {
     raft::ServerId server = raft::kNobody;  // from the roster, or from its newest probe
     Address announced;                      // as announced by itself; empty host: not yet
     bool founded = false;                   // according to its newest probe
-    protocol::SecretMarks told;             // in the last probe that was sent to it
-    std::string trouble;                    // what answers at its address instead
-    Micros probe_at = 0;                    // when the next probe is sent to it
-    Micros heard_at = -1;                   // time of its last frame; -1: never
-    raft::Index matched = 0;                // the last index that it acknowledged while this coordinator led
+    bool ending = false;                    // the same
+    bool told_ending = false;
+    protocol::SecretMarks told;  // in the last probe that was sent to it
+    std::string trouble;         // what answers at its address instead
+    Micros probe_at = 0;         // when the next probe is sent to it
+    Micros heard_at = -1;        // time of its last frame; -1: never
+    raft::Index matched = 0;     // the last index that it acknowledged while this coordinator led
   };
   using OnProbe = std::function<void(const protocol::Probe&)>;
 

@@ -76,7 +76,8 @@ protocol::Probe RaftGroup::probe() const {
   const bool founded = replica_ != nullptr && replica_->founded() && identity_.cluster_id != 0;
   const Address own = own_address();
   return {self_.id, identity_.disk_id, founded,       founded ? identity_.cluster_id : 0,       own.host,
-          own.port, identity_.roster,  env_.now.wall, clock_.known() ? clock_.at(env_.now) : 0, secrets_};
+          own.port, identity_.roster,  env_.now.wall, clock_.known() ? clock_.at(env_.now) : 0, secrets_,
+          ending_};
 }
 
 void RaftGroup::on_probe(const protocol::Probe& probe) {
@@ -177,6 +178,19 @@ void RaftGroup::resign() {
 }
 
 // Another coordinator takes over at once, without an election timeout.
+bool RaftGroup::majority_ends() const {
+  if (!replica_->founded()) return false;
+  size_t running = 0, staying = 0;
+  for (const raft::ServerId voter : replica_->configuration().voters) {
+    const GroupLinks::Other* const other = links_.find(voter);
+    if (voter != identity_.disk_id && (other == nullptr || !other->link->up())) continue;
+    ++running;
+    if (!(voter == identity_.disk_id ? ending_ : other->ending)) ++staying;
+  }
+  const size_t half = replica_->configuration().voters.size() / 2;
+  return running > half && staying <= half;
+}
+
 bool RaftGroup::hand_over() {
   const GroupLinks::Other* best = nullptr;
   for (const auto& other : links_.others()) {

@@ -45,6 +45,10 @@ class RaftGroup {
   void set_leader(bool leading, raft::Term term, raft::ServerId leader);
   void resign();
   [[nodiscard]] bool hand_over();  // false: nobody can take over the leadership
+  // This process was asked to end. The others hear of it.
+  void announce_end() { ending_ = true; }
+  // Whether a majority runs, but not without those that were asked to end.
+  [[nodiscard]] bool majority_ends() const;
   // The process has to end; with an error unless it was asked to.
   void end(Status why);
   // The leader has work for another turn at once.
@@ -103,6 +107,7 @@ class RaftGroup {
   ClusterClock clock_;
   bool leading_ = false;
   bool again_ = false;
+  bool ending_ = false;
   raft::Term term_ = 0;
   raft::ServerId following_ = raft::kNobody;
   std::string logged_missing_;  // the coordinators that the log has named as missing

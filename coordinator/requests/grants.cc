@@ -42,6 +42,7 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, std::string_view payload) {
   if (heartbeat->leaving) start_draining(*member);
   leader_.accuse({false, member->listed.id}, heartbeat->silent_members);
   leader_.on_room_report(member->listed.id, heartbeat->room);
+  leader_.on_disk_report(member->listed.id, heartbeat->disk);
   peer.load = heartbeat->load;
   peer.secrets = heartbeat->secrets;
   peer.shared_revision = known_revision(heartbeat->shared_revision);

@@ -94,7 +94,7 @@ std::string lost_json(const RingState& ring, const LeaseBook& leases, Micros now
   json.begin_object().key("chains").begin_array();
   for (const TableRange& range : ring.ranges()) {
     if (!stands_still(ring, leases, range, now)) continue;
-    const bool is_lost = ring.lost(range);
+    const bool is_lost = ring.members().all_gone(basis(range));
     standing += slot_count(range);
     if (is_lost) lost += slot_count(range);
     json.begin_object().key("first").number(range.first).key("last").number(range.last);
@@ -125,6 +125,7 @@ Result<ServeEmptyEntry> plan_serve_empty(const RingState& ring, const LeaseBook&
   Result<LossDeclaration> declaration = parse_declaration(args);
   if (!declaration.ok()) return declaration.status();
   if (ring.ranges().empty()) return refused("there is no ring yet, so nothing of it is lost");
+  if (ring.stop().saves) return refused("the cluster was stopped in order: start its nodes first");
   if (ring.stopped()) return refused("the cluster was stopped in order: its next start begins empty by itself");
   ServeEmptyEntry entry;
   entry.planned_at = ring.last_epoch();

@@ -13,7 +13,7 @@ using protocol::ReplyWriter;
 
 // A request that waits for longer is answered with "ask again": a router does not wait forever for a silent leader.
 constexpr int64_t kAnswerHeartbeatsMax = 3;
-constexpr size_t kPendingRulesRepliesMax = 1024;
+constexpr size_t kPendingRepliesMax = 1024;
 constexpr std::string_view kStillLooking =
     "TRYAGAIN the keys are still being looked through; send the command again to hear the outcome";
 
@@ -56,8 +56,8 @@ constexpr std::string_view kRingHelp[] = {
     "    At new, empty coordinators: found the next generation of a cluster that has lost its coordinators, from what "
     "nodes answered to RING TABLE; see chainring recover.",
     "SHUTDOWN",
-    "    Record that the whole cluster stops in order. The next start begins with empty data and the locks that are "
-    "held.",
+    "    Stop the whole cluster in order. OK means that the nodes have saved their slots for the next start, unless "
+    "save-on-stop is off; then end the processes.",
     "HELP",
     "    Print this help.",
 };
@@ -154,8 +154,7 @@ void RingRequests::run(const LockRequest& request, Millis lock_time) {
       return run_rules(request, args.subspan(1));
     case CommandId::ring_shutdown:
       env_.log.info("an orderly stop of the whole cluster was asked for");
-      propose(request.origin, ShutdownEntry{});
-      return;
+      return shut_down(request.origin);
     default: {
       std::optional<ReshardEntry> change = parse_ring_request(args);
       if (!change) return replies_.error(request.origin, protocol::errors::kSyntax);
@@ -168,12 +167,46 @@ void RingRequests::run(const LockRequest& request, Millis lock_time) {
   replies_.done(request.origin, body);
 }
 
+void RingRequests::shut_down(const Origin& origin) {
+  if (!leader_.seal_planner().saves(env_.now.mono) || ring_.ranges().empty()) {
+    propose(origin, ShutdownEntry{});
+    return;
+  }
+  const auto index = stoppers_.size() < kPendingRepliesMax ? group_.propose(StopEntry{true}) : std::nullopt;
+  if (!index) return replies_.answer(origin, ReplyStatus::bounced, {});
+  stoppers_.emplace(*index, origin);
+}
+
+// RING SHUTDOWN is answered when the nodes have saved. Routers would give it up without a message now and then.
+void RingRequests::answer_stoppers() {
+  const Saving saving = ring_.stopped() ? saving_of(ring_) : Saving::failed;
+  const bool tells = env_.now.mono >= tell_stoppers_at_;
+  if (tells) tell_stoppers_at_ = env_.now.mono + env_.micros(Setting::heartbeat_ms);
+  std::erase_if(stoppers_, [&](const auto& waiting) {
+    const auto& [index, origin] = waiting;
+    if (group_.is_pending(index) || saving == Saving::under_way) {
+      if (tells && origin.link != kNoConn) replies_.answer(origin, ReplyStatus::in_line, {});
+      return false;
+    }
+    const std::string why = stop_status(ring_, leader_.seal_planner().reports()).reasons;
+    if (saving == Saving::done) replies_.done(origin, "+OK\r\n");
+    if (saving == Saving::failed)
+      replies_.error(
+          origin, concat("ERR some slots could not be saved, and the cluster serves on", why.empty() ? "" : ": ", why));
+    return true;
+  });
+}
+
 // [last-copy]: the request declares members without a lease lost. They are granted none until the entry is applied or
 // void.
 void RingRequests::serve_empty(const LockRequest& request, std::span<const std::string_view> args) {
   if (const auto before = state_.answered_before(request.tag)) {
     const auto status = before->expired ? ReplyStatus::expired : ReplyStatus::done;
     return replies_.answer(request.origin, status, before->reply.resp);
+  }
+  if (leader_.seal_planner().holds_moves()) {
+    return replies_.error(request.origin,
+                          "ERR nodes load saved slots, or are about to serve them; look again afterwards");
   }
   Result<ServeEmptyEntry> planned = plan_serve_empty(ring_, leader_.leases(), env_.now.mono, args);
   if (!planned.ok()) return replies_.error(request.origin, concat("ERR ", planned.status().message()));
@@ -210,7 +243,7 @@ void RingRequests::applied(raft::Index index, const std::optional<LockOutcome>& 
   if (waiting.empty()) return;
   const TableVersion change = ring_.rules_change().since;
   if (outcome && !outcome->expired && outcome->reply.resp.empty() &&
-      pending_rules_replies_.size() < kPendingRulesRepliesMax) {
+      pending_rules_replies_.size() < kPendingRepliesMax) {
     const Micros patience = kAnswerHeartbeatsMax * env_.micros(Setting::heartbeat_ms);
     pending_rules_replies_.push_back({waiting.mapped(), change, env_.now.mono + patience});
     return;
@@ -236,6 +269,7 @@ void RingRequests::on_rules_outcome(const RulesOutcomeEntry& outcome) {
 }
 
 void RingRequests::tick() {
+  if (!stoppers_.empty()) answer_stoppers();
   std::erase_if(pending_rules_replies_, [&](const PendingRulesReply& pending) {
     if (env_.now.mono < pending.until) return false;
     replies_.error(pending.origin, kStillLooking);
@@ -244,12 +278,13 @@ void RingRequests::tick() {
 }
 
 Micros RingRequests::next_tick() const {
-  Micros next = kNever;
+  Micros next = stoppers_.empty() ? kNever : tell_stoppers_at_;
   for (const PendingRulesReply& pending : pending_rules_replies_) next = std::min(next, pending.until);
   return next;
 }
 
 void RingRequests::resign() {
+  for (const auto& [index, origin] : std::exchange(stoppers_, {})) replies_.answer(origin, ReplyStatus::bounced, {});
   for (const auto& [index, origin] : std::exchange(proposed_, {})) replies_.outcome_unknown(origin);
   for (const PendingRulesReply& pending : std::exchange(pending_rules_replies_, {})) {
     replies_.answer(pending.origin, ReplyStatus::bounced, {});  // the client's router sends it again

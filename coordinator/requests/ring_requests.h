@@ -39,6 +39,8 @@ class RingRequests {
     Micros until = 0;
   };
 
+  void shut_down(const Origin& origin);
+  void answer_stoppers();
   void serve_empty(const LockRequest& request, std::span<const std::string_view> args);
   void run_rules(const LockRequest& request, std::span<const std::string_view> args);
 
@@ -50,6 +52,8 @@ class RingRequests {
   Replies& replies_;
   const RingState& ring_ = state_.ring();
   std::map<raft::Index, Origin> proposed_;
+  std::map<raft::Index, Origin> stoppers_;
+  Micros tell_stoppers_at_ = 0;
   std::vector<PendingRulesReply> pending_rules_replies_;
 };
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "coordinator/ring/seal_planner.h"
+
 namespace chainring::coordinator {
 
 void OrderlyStop::follow(const RingState& ring, Micros now) {
@@ -9,12 +11,15 @@ void OrderlyStop::follow(const RingState& ring, Micros now) {
     *this = OrderlyStop();
     return;
   }
-  since_ = std::min(since_, now);
+  since_ = saving_ ? now : std::min(since_, now);
+  saving_ = saving_of(ring) == Saving::under_way;
   for (const Member& member : ring.members()) {
     const MemberId id = member.listed.id;
     // A member that was absent when the stop was recorded does not show whether the stop has begun.
-    if (member.missed_stop || !ring.in_any_chain(id)) continue;
-    if (!member.gone() && member.listed.state != protocol::MemberState::absent) {
+    if (member.missed_stop ||
+        !(ring.in_any_chain(id) || (member.placed && ring.stop().saves && id <= ring.stopped_before())))
+      continue;
+    if (member.is_there()) {
       there_since_.try_emplace(id, now);
       continue;
     }
@@ -28,6 +33,7 @@ bool OrderlyStop::lapsed(const LeaseBook& leases, Micros now) {
   // granted the lease.
   const Micros known_after = 2 * leases.lease_us() + leases.margin_us();
   lapses_at_ = kNever;
+  if (saving_) return false;
   for (const auto& [id, there_since] : there_since_) {
     if (!leases.was_granted(id) || leases.lapsed(id, now)) continue;
     const Micros quiet_since = std::max(since_, there_since);

@@ -41,6 +41,7 @@ class OrderlyStop {
   // forever.
   std::set<MemberId> ended_;
   std::map<MemberId, Micros> there_since_;
+  bool saving_ = false;        // the time counts from when the nodes have saved
   Micros lapses_at_ = kNever;  // by present knowledge
 };
 

@@ -82,7 +82,7 @@ Plan Planner::plan(const RingState& ring, const LeaseBook& leases, Micros now, M
   Plan plan;
   next_check_ = leases.next_end(now);
   plan_states(ring, leases, now, lock_time, plan);
-  if (ring.ranges().empty() || ring.stopped()) {
+  if (ring.ranges().empty() || (ring.stopped() && !ring.stop().saves)) {
     plan_first_table(ring, leases, now, plan);
     return plan;
   }
@@ -179,8 +179,8 @@ void Planner::plan_failover(const RingState& ring, const LeaseBook& leases, Micr
   // An epoch is activated for all of its slots at once, so slots that stand still get an epoch of their own afterwards.
   std::vector<IntendedRun> going, standing;
   for (const protocol::TableRange& range : ring.ranges()) {
-    if (ring.lost(range)) {
-      settle_at(range, kSettled);  // no member can return to it
+    if (ring.lost(range) || ring.stop().seal_of(range) != nullptr) {
+      settle_at(range, kSettled);  // no member can return to it, or the SealPlanner decides
       continue;
     }
     const Chain live = serving(ring, leases, basis(range), now);

@@ -25,11 +25,12 @@ void RingLeader::begin() {
   // A node that still asks the old leader looks for another one after half a lease.
   leases_.begin(ring_.members(), env_.now.mono, leases_.lease_us() / 2);
   planner_.begin();
+  seal_planner_.begin();
   mover_.begin(ring_.members().last_id());
   change_meter_.begin();
   suspects_.begin();
   rules_check_.begin(env_.now.mono);
-  barrier_.begin(ring_.ranges());
+  barrier_.begin(ring_.stop().for_barrier(ring_.ranges()));
   proposed_ = {};
   lost_slots_ = standing_slots_ = 0;
   schedule_checks();
@@ -54,8 +55,9 @@ void RingLeader::table_changed() {
   schedule_checks();
   change_meter_.follow(ring_, mover_.copied(), env_.now.mono);
   orderly_stop_.follow(ring_, env_.now.mono);
+  seal_planner_.table_changed(env_.now.mono);
   rules_check_.follow(ring_, env_.now.mono);
-  if (group_.leading()) barrier_.follow(ring_.ranges());
+  if (group_.leading()) barrier_.follow(ring_.stop().for_barrier(ring_.ranges()));
 }
 
 // A member's statement about itself. Returns nullopt while this coordinator cannot use it; the member repeats it. Also
@@ -95,21 +97,33 @@ void RingLeader::accuse(SuspectTracker::Accuser by, const std::vector<MemberId>&
 
 void RingLeader::advance(Millis lock_time) {
   check_suspects();
-  if (plan_due_ || env_.now.mono >= std::min(planner_.next_check(), mover_.next_check())) propose_plan(lock_time);
+  const bool majority_ends = group_.majority_ends();
+  plan_due_ |= std::exchange(majority_ends_, majority_ends) != majority_ends;
+  if (plan_due_ || env_.now.mono >= next_plan()) propose_plan(lock_time);
   if (barrier_due_ || env_.now.mono >= barrier_.next_repeat()) advance_barrier();
   check_rules_change();
 }
 
+Micros RingLeader::next_plan() const {
+  return std::min(
+      {planner_.next_check(), seal_planner_.next_check(), seal_planner_.holds_moves() ? kNever : mover_.next_check()});
+}
+
 Micros RingLeader::next_tick() const {
-  const Micros plan = group_.is_pending(proposed_.plan) ? kNever : std::min(planner_.next_check(), mover_.next_check());
+  const Micros plan = group_.is_pending(proposed_.plan) ? kNever : next_plan();
   const Micros rules = group_.is_pending(proposed_.rules) ? kNever : rules_check_.next_check();
   return std::min({plan, rules, barrier_.next_repeat(), orderly_stop_.next_check()});
 }
 
 void RingLeader::propose_plan(Millis lock_time) {
   if (group_.is_pending(proposed_.plan)) return;  // checked again when it has been applied
+  if (const auto index = propose_stop()) {
+    proposed_.plan = *index;
+    return;
+  }
   plan_due_ = false;
-  const Plan plan = planner_.plan(ring_, leases_, env_.now.mono, lock_time);
+  Plan plan = planner_.plan(ring_, leases_, env_.now.mono, lock_time);
+  if (!plan.states && !plan.intention) plan.intention = seal_planner_.plan(env_.now.mono);
   std::optional<raft::Index> last;
   const auto propose_part = [&](const auto& part) {
     if (!part) return;
@@ -118,9 +132,11 @@ void RingLeader::propose_plan(Millis lock_time) {
   };
   propose_part(plan.states);
   propose_part(plan.intention);
+  propose_part(seal_planner_.news());
   if (last) deny_leases(plan.gone, *last);
   if (last) log_plan(plan);
-  if (!plan.states && !plan.intention) {  // moves are planned only when nothing is urgent
+  if (!plan.states && !plan.intention &&
+      !seal_planner_.holds_moves()) {  // moves are planned only when nothing is urgent
     const Mover::Plan moves = mover_.plan(ring_, leases_, env_.now.mono);
     propose_part(moves.target);
     propose_part(moves.goals);
@@ -129,6 +145,17 @@ void RingLeader::propose_plan(Millis lock_time) {
   }
   if (!plan.states) log_lost_slots();  // absent members may be gone when the states are applied
   if (last) proposed_.plan = *last;
+}
+
+std::optional<raft::Index> RingLeader::propose_stop() {
+  if (seal_planner_.stop_is_due(majority_ends_, env_.now.mono)) {
+    env_.log.info(concat(majority_ends_ ? "most coordinators" : "all nodes",
+                         " were asked to end: the whole cluster stops in order"));
+    return group_.propose(StopEntry{});
+  }
+  if (!seal_planner_.stop_is_over(majority_ends_, env_.now.mono)) return std::nullopt;
+  env_.log.info("the orderly stop is over: nodes that hold or have loaded slots serve them again");
+  return group_.propose(StopLapsedEntry{});
 }
 
 void RingLeader::log_moves(const Mover::Plan& moves) {
@@ -190,6 +217,7 @@ void RingLeader::log_lost_slots() {
   }
   uint32_t lost = 0, standing = 0;
   for (const protocol::TableRange& range : ring_.ranges()) {
+    if (ring_.stop().seal_of(range) != nullptr) continue;  // the Reporter tells of these
     const bool is_lost = ring_.lost(range);
     if (is_lost) lost += slot_count(range);
     if (!is_lost && stands_still(ring_, leases_, range, env_.now.mono)) standing += slot_count(range);
@@ -235,7 +263,11 @@ void RingLeader::advance_barrier() {
   renew(advice.renew);
   if (advice.activate.empty() || group_.is_pending(proposed_.activation)) return;
   for (const Epoch epoch : advice.activate) {
-    if (const auto index = group_.propose(ActivationEntry{epoch})) {
+    const auto index =
+        seal_planner_.seals(epoch, env_.now.mono)
+            ? group_.propose(SealEntry{epoch, static_cast<uint32_t>(env_.random.next()), group_.clock().at(env_.now)})
+            : group_.propose(ActivationEntry{epoch});
+    if (index) {
       proposed_.activation = *index;
     } else {
       barrier_due_ = true;  // Raft is too busy: the next turn tries again
@@ -278,8 +310,11 @@ bool RingLeader::begin_time(MemberId for_whom) {
     const MemberId id = member.listed.id;
     return id != for_whom && !leases_.lapsed(id, env_.now.mono) && !leases_.was_granted(id);
   });
-  if (!awaits) group_.clock().begin(env_.now);
-  return !awaits;
+  if (awaits) return false;
+  group_.clock().begin(env_.now);
+  const bool went_back = !ring_.stop().seals.empty() && group_.clock().at(env_.now) < ring_.stop().time;
+  if (went_back) group_.clock().follow(ring_.stop().time, env_.now.mono);  // what had expired stays so
+  return true;
 }
 
 bool RingLeader::grant_lease(const Member& member, TableVersion applied) {

@@ -12,6 +12,7 @@
 #include "coordinator/ring/orderly_stop.h"
 #include "coordinator/ring/planner.h"
 #include "coordinator/ring/rules_check.h"
+#include "coordinator/ring/seal_planner.h"
 #include "coordinator/ring/suspect_tracker.h"
 
 namespace chainring::coordinator {
@@ -27,6 +28,9 @@ class RingLeader {
   // A member's statement about itself. Frames of other types are ignored: a later version may say more.
   void on_statement(const Peer& peer, const protocol::Frame& frame);
   void on_room_report(MemberId member, protocol::CopyRoom room) { plan_due_ |= mover_.on_room_report(member, room); }
+  void on_disk_report(MemberId member, const protocol::DiskReport& report) {
+    plan_due_ |= seal_planner_.on_report(member, report, env_.now.mono);
+  }
   void accuse(SuspectTracker::Accuser by, const std::vector<MemberId>& silent);
 
   // Each turn. REQUIRES: RaftGroup::ready().
@@ -40,6 +44,7 @@ class RingLeader {
   void deny_leases(const std::vector<MemberId>& gone, raft::Index by);
 
   [[nodiscard]] const LeaseBook& leases() const { return leases_; }
+  [[nodiscard]] const SealPlanner& seal_planner() const { return seal_planner_; }
   [[nodiscard]] const Mover& mover() const { return mover_; }
   [[nodiscard]] const ChangeMeter& change_meter() const { return change_meter_; }
   // When this coordinator let the whole cluster begin again without an operator; kNever: it has not.
@@ -61,6 +66,8 @@ class RingLeader {
   [[nodiscard]] std::optional<Statement> statement_of(const Peer& peer, std::string_view payload) const;
   void schedule_checks();
   void check_suspects();
+  [[nodiscard]] Micros next_plan() const;
+  [[nodiscard]] std::optional<raft::Index> propose_stop();
   void propose_plan(Millis lock_time);
   void advance_barrier();
   void renew(const std::vector<IntendedRun>& runs);
@@ -78,12 +85,14 @@ class RingLeader {
   std::map<MemberId, raft::Index> leases_denied_;  // declared gone by an entry that is proposed: no lease meanwhile
   Barrier barrier_{env_.micros(Setting::heartbeat_ms)};
   Planner planner_;
+  SealPlanner seal_planner_{ring_, leases_};
   Mover mover_;
   ChangeMeter change_meter_;
   SuspectTracker suspects_{leases_.lease_us()};
   OrderlyStop orderly_stop_;
   RulesCheck rules_check_;
   Proposed proposed_;
+  bool majority_ends_ = false;  // as of the last turn
   bool plan_due_ = false;
   bool suspects_due_ = false;
   bool barrier_due_ = false;

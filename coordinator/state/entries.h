@@ -53,6 +53,9 @@ enum class EntryType : uint8_t {
   lock_part = 26,
   lock_outcome = 27,
   shared = 32,
+  stop = 33,
+  seal = 34,
+  saved = 35,
 };
 
 // By this a request is recognized when it is sent again [run-once].
@@ -228,7 +231,29 @@ struct ShutdownEntry {
   void fields(auto&) {}
 };
 
-// The recorded orderly stop did not happen: nodes went on [orderly-stop].
+// A stop that keeps the data.
+struct StopEntry {
+  static constexpr EntryType kType = EntryType::stop;
+  bool by_command = false;
+  void fields(auto& a) { a(by_command); }
+};
+
+// Activates an epoch, and intends the same chains again at once, so that nothing is served [sealed-epoch].
+struct SealEntry {
+  static constexpr EntryType kType = EntryType::seal;
+  Epoch epoch = 0;
+  uint32_t random = 0;
+  Millis time = 0;  // of keys
+  void fields(auto& a) { a(epoch, random, time); }
+};
+
+struct SavedEntry {
+  static constexpr EntryType kType = EntryType::saved;
+  std::vector<protocol::Saved> saved;
+  void fields(auto& a) { a(saved); }
+};
+
+// The recorded orderly stop is over: nodes went on, or were started again [orderly-stop].
 struct StopLapsedEntry {
   static constexpr EntryType kType = EntryType::stop_lapsed;
   void fields(auto&) {}

@@ -31,6 +31,7 @@ struct Member {
       absent_since);
   }
   [[nodiscard]] bool gone() const { return listed.state == protocol::MemberState::gone; }
+  [[nodiscard]] bool is_there() const { return !gone() && listed.state != protocol::MemberState::absent; }
   // Whether it is to have slots and is neither absent for too long, nor about to end, nor gone.
   [[nodiscard]] bool in_target() const { return placed && !dropped_from_target && !draining && !gone(); }
 };
@@ -57,6 +58,9 @@ class Members {
 
   // Whether a later incarnation of the same name has registered.
   [[nodiscard]] bool superseded(const Member& older) const;
+  [[nodiscard]] bool all_gone(const std::vector<MemberId>& chain) const {
+    return std::ranges::all_of(chain, [&](MemberId id) { return by_id(id) == nullptr || by_id(id)->gone(); });
+  }
   [[nodiscard]] bool full() const;  // no further member can register
   // The number of nodes that are to have slots, without those that are struck from the target.
   [[nodiscard]] size_t placed_count() const;

@@ -23,12 +23,7 @@ bool RingState::in_any_chain(MemberId id) const {
 }
 
 bool RingState::lost(const protocol::TableRange& range) const {
-  if (stopped_) return false;  // an orderly stop gives up all data
-  const std::vector<MemberId>& holders = basis(range);
-  return std::all_of(holders.begin(), holders.end(), [&](MemberId id) {
-    const Member* holder = member(id);
-    return holder == nullptr || holder->gone();
-  });
+  return !stopped_ && stop_.seal_of(range) == nullptr && members_.all_gone(basis(range));
 }
 
 uint32_t RingState::slots_left() const {
@@ -167,6 +162,7 @@ void RingState::intend(const std::vector<IntendedRun>& runs, bool from_empty, bo
     if (Member* member = members_.by_id(id)) member->must_apply = version_;
   }
   for (const MemberId id : begin) give_place(id);
+  stop_.forget_void_seals(ranges_);
   refresh_states();
   members_.forget_gone(ranges_);
 }
@@ -190,11 +186,12 @@ void RingState::restart_after_stop() {
 
 void RingState::apply(const ActivationEntry& entry) {
   if (entry.epoch == 0) return;
-  bool taken_up = false;
+  bool taken_up = false, resumes = false;
   Ranges changed;
   changed.reserve(ranges_.size());
   for (protocol::TableRange& range : ranges_) {
     if (range.next_epoch == entry.epoch) {
+      resumes = resumes || stop_.seal_of(range) != nullptr;
       range.epoch = range.next_epoch;
       range.chain = std::move(range.next_chain);
       range.next_epoch = 0;
@@ -206,6 +203,8 @@ void RingState::apply(const ActivationEntry& entry) {
   }
   ranges_ = std::move(changed);
   if (!taken_up) return;
+  if (resumes) ++placement_revision_;  // the target names the members of before the stop
+  stop_.forget_void_seals(ranges_);
   ranges_version_ = ++version_;
   placement_revision_ += members_.evacuate_leaving(ranges_);
   refresh_states();
@@ -218,9 +217,43 @@ void RingState::apply(const ShutdownEntry&) {
   stopped_ = true;
   stopped_before_ = next_member_ - 1;
   for (Member& member : members_) {
-    member.missed_stop = member.gone() || member.listed.state == MemberState::absent;
+    member.missed_stop = !member.is_there();
   }
   ranges_version_ = ++version_;
+}
+
+void RingState::apply(const StopEntry& entry) {
+  if (ranges_.empty() || (stopped_ && !stop_.saves)) return;
+  if (!stopped_) stop_.after = epochs_;
+  for (const protocol::TableRange& range : ranges_) {  // an open barrier may become the last one
+    if (range.next_epoch != 0 && stop_.seal_of(range) == nullptr)
+      stop_.after = std::min(stop_.after, range.next_epoch - 1);
+  }
+  stop_.saves = true;
+  stop_.by_command = stop_.by_command || entry.by_command;
+  apply(ShutdownEntry{});
+}
+
+void RingState::apply(const SealEntry& entry) {
+  std::vector<IntendedRun> runs;
+  for (protocol::TableRange& range : ranges_) {
+    if (range.next_epoch != entry.epoch || entry.epoch == 0) continue;
+    append_run(runs, range.first, range.last, range.next_chain);
+    range.goal.clear();
+  }
+  if (runs.empty()) return;
+  apply(ActivationEntry{entry.epoch});
+  intend(runs, false, false);
+  stop_.seals.push_back({entry.epoch, epochs_, cluster_id_ >> 32 << 32 | entry.random, entry.time});
+  stop_.time = entry.time;
+}
+
+void RingState::apply(const SavedEntry& entry) {
+  for (const protocol::Saved& saved : entry.saved) {
+    const auto seal = std::ranges::find(stop_.seals, saved.epoch, &protocol::Seal::epoch);
+    if (seal != stop_.seals.end() && seal->outcome_of(saved.member) == nullptr) seal->saved.push_back(saved);
+  }
+  ++version_;
 }
 
 void RingState::apply(const CoordinatorsEntry& entry) {
@@ -231,7 +264,7 @@ void RingState::apply(const CoordinatorsEntry& entry) {
 
 void RingState::apply(const StopLapsedEntry&) {
   if (!stopped_) return;
-  stopped_ = false;
+  stopped_ = stop_.saves = stop_.by_command = false;
   ranges_version_ = ++version_;
 }
 
@@ -280,7 +313,7 @@ Status RingState::check(const ServeEmptyEntry& entry) const {
         const bool changed = std::max(range.epoch, range.next_epoch) > entry.planned_at;
         const bool begun_by_lost =
             std::all_of(run.chain.begin(), run.chain.end(), [&](MemberId id) { return after.member(id)->gone(); });
-        if (!changed && !begun_by_lost && after.lost(range)) return;
+        if (!changed && !begun_by_lost && after.members_.all_gone(basis(range))) return;
         refusal = refused(concat("slots ", first, "-", last, " have changed meanwhile; nothing was done, ",
                                  "look again with RING LOST"));
       });
@@ -349,6 +382,8 @@ protocol::TableMessage RingState::table() const {
   message.hash_seed = hash_seed_;
   message.copies = copies_;
   message.stopped = stopped_;
+  message.saves = stop_.saves;
+  message.seals = stop_.seals;
   message.lock_prefixes = lock_prefixes_;
   message.coordinators = addresses_to_ask(coordinators_);
   message.rules = rules_;

@@ -11,6 +11,7 @@
 
 #include "coordinator/state/reshard.h"
 #include "coordinator/state/roster.h"
+#include "coordinator/state/stop_note.h"
 
 namespace chainring::coordinator {
 
@@ -36,6 +37,9 @@ class RingState {
   void apply(const IntentionEntry& entry);
   void apply(const ActivationEntry& entry);
   void apply(const ShutdownEntry& entry);
+  void apply(const StopEntry& entry);
+  void apply(const SealEntry& entry);
+  void apply(const SavedEntry& entry);
   void apply(const CoordinatorsEntry& entry);
   void apply(const StopLapsedEntry& entry);
   void apply(const ReshardEntry& entry);
@@ -71,7 +75,7 @@ class RingState {
   [[nodiscard]] const Members& members() const { return members_; }
   [[nodiscard]] const Member* member(MemberId id) const { return members_.by_id(id); }
   [[nodiscard]] bool in_any_chain(MemberId id) const;  // in force or intended
-  // Whether every member that held the slots of a range is gone [last-copy].
+  // Whether every member that held the slots of a range is gone, and no file may have them [last-copy].
   [[nodiscard]] bool lost(const protocol::TableRange& range) const;
   [[nodiscard]] Epoch last_epoch() const { return epochs_; }  // the greatest epoch so far
 
@@ -105,7 +109,11 @@ class RingState {
       target_revision_, target_, slots_total_, reshard_, rules_, rules_change_);
   }
   // Beside fields(), for snapshots of earlier formats do not have them.
-  [[nodiscard]] PlaceSizes& place_sizes() { return place_sizes_; }
+  void read_later_fields(ByteReader& reader, bool with_stop) {
+    reader(place_sizes_);
+    if (with_stop) reader(stop_);
+  }
+  [[nodiscard]] const StopNote& stop() const { return stop_; }
   [[nodiscard]] const PlaceSizes& place_sizes() const { return place_sizes_; }
 
  private:
@@ -141,6 +149,7 @@ class RingState {
   std::vector<std::string> rules_;
   RulesChange rules_change_;
   PlaceSizes place_sizes_;
+  StopNote stop_;
 };
 
 }  // namespace chainring::coordinator

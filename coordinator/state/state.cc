@@ -6,7 +6,8 @@
 namespace chainring::coordinator {
 namespace {
 
-constexpr uint32_t kSnapshotFormat = 8;
+constexpr uint32_t kSnapshotFormat = 9;
+constexpr uint32_t kFormatWithoutSeals = 8;    // no data was kept over a stop
 constexpr uint32_t kFormatWithoutShared = 7;   // each process had settings of its own, and nodes' places no sizes
 constexpr uint32_t kFormatWithoutParts = 6;    // transactions over several slots had no locks
 constexpr uint32_t kFormatOfStrings = 5;       // locks had no elements yet
@@ -66,8 +67,8 @@ Result<Applied> State::apply(uint64_t index, std::string_view entry) {
                         LockTimeEntry, ScriptsEntry, SharedEntry, FoundEntry, RecoverEntry, SettingsEntry,
                         RegisterEntry, MemberStatesEntry, IntentionEntry, ActivationEntry, ShutdownEntry, ReshardEntry,
                         ServeEmptyEntry, TargetEntry, GoalsEntry, CoordinatorsEntry, StopLapsedEntry, RulesEntry,
-                        RulesOutcomeEntry>(type, reader,
-                                           [&](const auto& decoded) { return run(index, decoded, applied); })) {
+                        RulesOutcomeEntry, StopEntry, SealEntry, SavedEntry>(
+                 type, reader, [&](const auto& decoded) { return run(index, decoded, applied); })) {
     return corrupt(index, "it is malformed, or of a type that this program does not know");
   }
   applied.table_changed = ring_.version() != table_before;
@@ -222,7 +223,7 @@ std::string State::snapshot() const {
   scripts_.write(writer);
   locks_.write_parts(writer);
   writer(shared_settings_);
-  writer(ring_.place_sizes());
+  writer(ring_.place_sizes(), ring_.stop());
   writer(protocol::key_hash(out));
   return out;
 }
@@ -251,7 +252,10 @@ Status State::restore(std::string_view snapshot) {
   const bool has_scripts = format != kFormatWithoutScripts;
   if (has_scripts && !restored.scripts_.read(reader)) return corrupt_snapshot("is malformed");
   if (format > kFormatWithoutParts) restored.locks_.read_parts(reader);
-  if (format > kFormatWithoutShared) reader(restored.shared_settings_, restored.ring_.place_sizes());
+  if (format > kFormatWithoutShared) {
+    reader(restored.shared_settings_);
+    restored.ring_.read_later_fields(reader, format > kFormatWithoutSeals);
+  }
   if (!reader.complete()) return corrupt_snapshot("is malformed");
   *this = std::move(restored);
   return {};

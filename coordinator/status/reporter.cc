@@ -109,6 +109,15 @@ CoordinatorStatus Reporter::status_of(const ListedCoordinator& listed) const {
   return status;
 }
 
+void Reporter::log_stop() {
+  if (ring_.stop().seals.empty()) return;
+  const bool is_new = std::exchange(stop_logged_for_, ring_.version()) != ring_.version();
+  if (!is_new && env_.now.mono < stop_logged_at_ + kMicrosPerSecond) return;
+  stop_logged_at_ = env_.now.mono;
+  const StopStatus status = stop_status(ring_, leader_.seal_planner().reports());
+  if (std::exchange(stop_logged_, status.text) != status.text) env_.log.info(status.text);
+}
+
 StatusFacts Reporter::status_facts(Millis lock_time) const {
   StatusFacts facts;
   facts.leader = group_.self().id;
@@ -138,6 +147,7 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
   facts.lock_token = state_.locks().last_token();
   facts.settings = state_.shared_settings().settings();
   facts.pause_ms = state_.shared_settings().pause_left(lock_time);
+  facts.stop = stop_status(ring_, leader_.seal_planner().reports());
   facts.moves = leader_.mover().progress();
   facts.copied = leader_.change_meter().copied(leader_.mover().copied());
   facts.change_ms = leader_.change_meter().running(env_.now.mono) / kMicrosPerMilli;

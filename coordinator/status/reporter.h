@@ -19,6 +19,7 @@ class Reporter {
   [[nodiscard]] StatusFacts status_facts(Millis lock_time) const;  // REQUIRES: RaftGroup::ready()
   void info(std::string_view section, session::InfoWriter& out) const;
   void metrics(Now now, Millis lock_time, MetricsWriter& out) const;
+  void log_stop();  // how saving and loading get on; in each turn of the leader
 
  private:
   [[nodiscard]] CoordinatorStatus status_of(const ListedCoordinator& listed) const;
@@ -30,6 +31,9 @@ class Reporter {
   const RingLeader& leader_;
   const RingState& ring_ = state_.ring();
   uint64_t memory_peak_ = 0;  // the greatest size of the state so far, in bytes
+  std::string stop_logged_;
+  TableVersion stop_logged_for_ = 0;
+  Micros stop_logged_at_ = 0;
 };
 
 }  // namespace chainring::coordinator

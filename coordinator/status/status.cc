@@ -251,6 +251,7 @@ std::string status_text(const RingState& ring, const StatusFacts& facts) {
   for (const protocol::SharedSetting& setting : facts.settings) {
     append_text(out, "setting of all processes: ", setting.name, " ", printable(setting.value), "\n");
   }
+  if (!facts.stop.text.empty()) append_text(out, facts.stop.text, "\n");
   if (facts.pause_ms > 0) append_text(out, "clients are paused for ", facts.pause_ms, " ms\n");
   out.append("changes under way:\n");
   for (const protocol::TableRange& range : ring.ranges()) {
@@ -314,6 +315,11 @@ std::string status_json(const RingState& ring, const StatusFacts& facts) {
     json.begin_object().key("name").text(setting.name).key("value").text(setting.value).end_object();
   }
   json.end_array();
+  const StopStatus& stop = facts.stop;
+  json.key("stop").begin_object().key("state").text(stop.state).key("sealed").number(stop.sealed);
+  json.key("saved").number(stop.saved).key("on_one_disk").number(stop.on_one_disk).key("missing").number(stop.missing);
+  json.key("keys").number(static_cast<int64_t>(stop.keys)).key("bytes").number(static_cast<int64_t>(stop.bytes));
+  json.key("text").text(stop.text).end_object();
   json.key("pause_ms").number(facts.pause_ms);
   json.key("problems").begin_array();
   for (const StatusProblem& problem : find_problems(ring, facts)) {

@@ -17,6 +17,7 @@
 #include "coordinator/ring/change_meter.h"
 #include "coordinator/ring/mover.h"
 #include "coordinator/state/ring_state.h"
+#include "coordinator/status/stop_status.h"
 
 namespace chainring::coordinator {
 
@@ -64,6 +65,7 @@ struct StatusFacts {
   uint64_t lock_token = 0;
   std::vector<protocol::SharedSetting> settings;  // that clients have set for all processes [shared-settings]
   Millis pause_ms = 0;                            // what is left of CLIENT PAUSE
+  StopStatus stop;
   Mover::Progress moves;
   Mover::Copied copied;   // since the moving began
   int64_t change_ms = 0;  // how long the change of the ring has been under way, as far as this leader has seen

@@ -41,14 +41,18 @@ void find_unserved_slots(const RingState& ring, const StatusFacts& facts, std::v
     problems.push_back({"slots_lost", concat("every copy of ", slots.lost, " slots is gone, and they are not served"),
                         "chainring serve-empty lists them and lets them begin again, empty"});
   }
-  if (slots.standing > 0) {
+  if (facts.stop.missing > 0) {
+    problems.push_back({"files_missing", facts.stop.text,
+                        "start these nodes on their directories; chainring serve-empty gives the slots up"});
+  }
+  if (slots.standing > facts.stop.sealed) {
     std::string names, words;
     for (const std::string_view name : find_awaited(ring, facts)) {
       append_text(names, names.empty() ? "" : ", ", name);
       append_text(words, " --gone ", name);
     }
     problems.push_back({"slots_standing",
-                        concat("no node that holds ", slots.standing, " slots has a lease",
+                        concat("no node that holds ", slots.standing - facts.stop.sealed, " slots has a lease",
                                names.empty() ? "" : ": they wait for ", names),
                         concat("start their nodes again; of those that will never run again say so: chainring ",
                                "serve-empty", words)});

@@ -377,11 +377,11 @@ Status Chains::on_learn(MemberId from, std::string_view payload) {
 
 void Chains::copy(const std::function<size_t(MemberId)>& room) {
   const auto frozen = [this](Slot slot) { return !slots_[slot].active() || !observer_.may_copy(slot); };
-  copies_.work(kCopyBytesPerTurn, room, frozen, [this](Slot slot) {
-    const SlotState& state = slots_[slot];
-    return CopySource::SlotSummary{state.applied, state.last_time, senders_.records(slot),
-                                   senders_.forgotten_for(slot)};
-  });
+  copies_.work(kCopyBytesPerTurn, room, frozen, [this](Slot slot) { return summary(slot); });
+}
+
+protocol::SlotSummary Chains::summary(Slot slot) const {
+  return {slots_[slot].applied, slots_[slot].last_time, senders_.records(slot), senders_.forgotten_for(slot)};
 }
 
 std::vector<ChainMessage> Chains::take_messages() {

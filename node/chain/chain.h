@@ -145,6 +145,7 @@ class Chains {
     Epoch newest_came_under = 0;  // the epoch of the newest uncommitted record; 0 when there is none
   };
   [[nodiscard]] View view(Slot slot) const;
+  [[nodiscard]] protocol::SlotSummary summary(Slot slot) const;
 
  private:
   [[nodiscard]] Status on_records(MemberId from, std::string_view payload);

@@ -184,10 +184,7 @@ void CopySource::send_end(const Key& key, Stream& stream, SlotSummary summary) {
   end.epoch = stream.epoch;
   end.stream = stream.id;
   end.part = stream.next_part++;
-  end.sequence = summary.applied;
-  end.time = summary.time;
-  end.senders = std::move(summary.senders);
-  end.forgotten_us = summary.senders_forgotten_for;
+  end.summary = std::move(summary);
   messages_.push_back({key.second, ChainMessage::Way::dialled, protocol::FrameType::copy_end, encode(end)});
   bytes_sent_ += messages_.back().payload.size();
   stream.follows = true;

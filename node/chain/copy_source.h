@@ -47,13 +47,7 @@ class CopySource {
   static constexpr size_t kUnpacedBytesMax = size_t{16} << 20;
   static constexpr size_t kPartBytes = size_t{16} << 10;
 
-  // The state of a slot that the end of a stream carries.
-  struct SlotSummary {
-    Sequence applied = 0;
-    Millis time = 0;
-    std::vector<protocol::SenderRecord> senders;
-    Micros senders_forgotten_for = 0;
-  };
+  using SlotSummary = protocol::SlotSummary;
 
   explicit CopySource(CopyContent& content) : content_(content) {}
 

@@ -132,12 +132,24 @@ Status Learner::on_copy_end(MemberId from, std::string_view payload) {
     return Status();
   }
   ++state->learning->next_part;
-  state->learning->copied = true;
-  state->applied = state->committed = end->sequence;
-  state->last_time = end->time;
-  senders_.restore(end->slot, end->senders, end->forgotten_us);
+  complete(end->slot, end->summary);
   learned_due_ = true;
   return Status();
+}
+
+void Learner::complete(Slot slot, const protocol::SlotSummary& summary) {
+  SlotState& state = slots_[slot];
+  state.learning->copied = true;
+  state.applied = state.committed = summary.sequence;
+  state.last_time = summary.time;
+  senders_.restore(slot, summary.senders, summary.forgotten_us);
+}
+
+void Learner::take_loaded(Slot slot, Epoch epoch, const protocol::SlotSummary& summary) {
+  ASSERT(!slots_[slot].member && !slots_[slot].learning, "nobody copies a sealed slot");
+  learn(slot, kNoMember, epoch);
+  slots_[slot].learning->stream = 1;  // so that reset() deletes it
+  complete(slot, summary);
 }
 
 protocol::Learned Learner::learned() const {

@@ -43,6 +43,9 @@ class Learner {
   void set_room(Room room);
   [[nodiscard]] bool has_room() const { return room_ == Room::enough; }
 
+  // The database has the slot from a file. It stays while the table has this sealed epoch.
+  void take_loaded(Slot slot, Epoch epoch, const protocol::SlotSummary& summary);
+
   // ---- for Chains
 
   // Applies the table `version`, which has these ranges; learn() and stop() follow for single slots.
@@ -60,6 +63,7 @@ class Learner {
   template <class Message>
   [[nodiscard]] SlotState* state_for(MemberId from, const Message& message);
   void reset(Slot slot);
+  void complete(Slot slot, const protocol::SlotSummary& summary);
 
   ChainObserver& observer_;
   std::vector<SlotState>& slots_;

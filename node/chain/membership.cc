@@ -73,6 +73,9 @@ void Membership::apply_to_slot(Slot slot, const protocol::TableRange& range, Mem
   }
   if (in_chain) {
     if (range.epoch > state.epoch) activate(slot, range, self);
+  } else if (!range.chain.empty() && state.learning && state.learning->source == kNoMember &&
+             state.learning->epoch == range.epoch) {
+    // What was loaded waits for its first chain.
   } else if (!range.chain.empty() && (in_next || ring::contains(range.goal, self))) {
     if (state.member) drop(slot, range.epoch);
     learner_.learn(slot, range.chain.back(), range.epoch);

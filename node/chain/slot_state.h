@@ -14,7 +14,7 @@ namespace chainring::node {
 
 // A slot that is being copied to this member [copy-stream].
 struct Learning {
-  MemberId source = kNoMember;  // the tail
+  MemberId source = kNoMember;  // the tail; kNoMember: a file
   Epoch epoch = 0;              // of its chain
   TableVersion since = 0;       // the table that made this member a learner
   uint64_t stream = 0;

@@ -20,7 +20,10 @@ constexpr size_t kNotedKeysMax = 1024;
 }  // namespace
 
 void Parts::refresh_notes(Slot slot) {
-  if (std::exchange(note_changes_, database_->note_changes()) == database_->note_changes()) return;
+  if (std::exchange(note_changes_, database_->note_changes()) != database_->note_changes()) read_notes_of(slot);
+}
+
+void Parts::read_notes_of(Slot slot) {
   SlotNotes notes = read_notes(*database_, slot);
   locks_.set_recorded(slot, std::move(notes.locks));
   if (notes.decisions.empty()) {

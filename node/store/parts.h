@@ -24,6 +24,7 @@ class Parts {
   [[nodiscard]] const std::map<Slot, std::vector<Decision>>& decisions() const { return decisions_; }
   // Reads decisions and recorded locks anew, if ops have changed a note.
   void refresh_notes(Slot slot);
+  void read_notes_of(Slot slot);  // also when those of other slots have changed with them
   void forget(Slot slot) { decisions_.erase(slot); }
 
   // Whether these ops are too much for one record, and the bytes of a piece then [short-records].

@@ -135,17 +135,23 @@ struct SenderRecord {  // what settles writes that come twice [run-once]
   std::vector<SenderAnswer> answers;
   void fields(auto& a) { a(sender, answered_below, silent_us, answers); }
 };
+// What a copy of a slot has beside its keys. Files of slots have it, too, so its bytes stay as they are.
+struct SlotSummary {
+  Sequence sequence = 0;
+  Millis time = 0;  // time of the slot's last execution [head-expires]
+  std::vector<SenderRecord> senders;
+  Micros forgotten_us = 0;  // for this long from now, a sender that is not in `senders` may still have written before
+  void fields(auto& a) { a(sequence, time, senders, forgotten_us); }
+};
+
 // Ends a copy: the learner now holds the slot as of record `sequence`, and the records after it follow.
 struct CopyEnd {
   Slot slot = 0;
   Epoch epoch = 0;
   uint64_t stream = 0;
   uint64_t part = 0;
-  Sequence sequence = 0;
-  Millis time = 0;  // time of the slot's last execution [head-expires]
-  std::vector<SenderRecord> senders;
-  Micros forgotten_us = 0;  // for this long from now, a sender that is not in `senders` may still have written before
-  void fields(auto& a) { a(slot, epoch, stream, part, sequence, time, senders, forgotten_us); }
+  SlotSummary summary;
+  void fields(auto& a) { a(slot, epoch, stream, part, summary); }
 };
 
 }  // namespace chainring::protocol

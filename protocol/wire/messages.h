@@ -264,12 +264,6 @@ struct Stopped {
 
 // A learner has complete copies of these slots up to some record, and receives all later records [copy-stream]. Sent
 // when the list has grown, and every heartbeat interval.
-struct LearnedRun {
-  Slot first = 0;
-  Slot last = 0;
-  Epoch epoch = 0;  // of the chain that the learner copies from
-  void fields(auto& a) { a(first, last, epoch); }
-};
 struct Learned {
   MemberId member = kNoMember;
   TableVersion applied = 0;  // version of the newest table applied, which names the chains that it learns from

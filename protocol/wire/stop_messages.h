@@ -12,26 +12,42 @@
 
 namespace chainring::protocol {
 
-// A member has synced the files of all its slots of a sealed epoch.
+// Slots of which a node outside their chain has a complete copy.
+struct LearnedRun {
+  Slot first = 0;
+  Slot last = 0;
+  Epoch epoch = 0;  // of the chain that the copy is from
+  void fields(auto& a) { a(first, last, epoch); }
+  friend bool operator==(const LearnedRun&, const LearnedRun&) = default;
+};
+
+// A member has synced the files of all its slots of a sealed epoch, or has given that up.
 struct Saved {
   MemberId member = kNoMember;
   Epoch epoch = 0;
-  uint64_t keys = 0;
+  uint64_t keys = 0;  // of the slots that it heads
   uint64_t bytes = 0;
-  void fields(auto& a) { a(member, epoch, keys, bytes); }
+  std::string trouble = {};  // empty: all is saved
+  void fields(auto& a) { a(member, epoch, keys, bytes, trouble); }
   friend bool operator==(const Saved&, const Saved&) = default;
 };
 
 // An epoch under which nothing is served, so that each of its slots has one content for good [sealed-epoch].
 struct Seal {
   Epoch epoch = 0;
-  Epoch held = 0;   // the next epoch, which its members have promised, and which is never activated
-  uint64_t id = 0;  // random: coordinators that were put back from a backup would use the epoch again
+  Epoch held = 0;  // the next epoch, which its members have promised, and which is never activated
+  // Its upper half is that of the cluster's id. The rest is random: coordinators that were put back from a backup
+  // would use the epoch again.
+  uint64_t id = 0;
   Millis time = 0;  // of keys
   std::vector<Saved> saved = {};
   void fields(auto& a) { a(epoch, held, id, time, saved); }
+  [[nodiscard]] const Saved* outcome_of(MemberId member) const {
+    const auto at = std::ranges::find(saved, member, &Saved::member);
+    return at == saved.end() ? nullptr : &*at;
+  }
   [[nodiscard]] bool is_saved_by(MemberId member) const {
-    return std::ranges::find(saved, member, &Saved::member) != saved.end();
+    return outcome_of(member) != nullptr && outcome_of(member)->trouble.empty();
   }
 };
 
@@ -49,10 +65,11 @@ struct DiskReport {
   bool loading = false;     // it reads files, or has not looked for them yet
   uint32_t slots_done = 0;  // of the saving or loading under way
   uint32_t slots_total = 0;
-  std::vector<Saved> saved;   // until the table shows it
-  std::vector<Epoch> failed;  // sealed epochs that it could not save
-  std::string trouble;        // why it could not save or load something
-  void fields(auto& a) { a(saves, ending, loading, slots_done, slots_total, saved, failed, trouble); }
+  Millis left_ms = 0;  // at the same pace
+  std::vector<Saved> saved = {};
+  std::vector<LearnedRun> loaded = {};  // ascending
+  std::string trouble = {};             // why it could not load something
+  void fields(auto& a) { a(saves, ending, loading, slots_done, slots_total, left_ms, saved, loaded, trouble); }
   friend bool operator==(const DiskReport&, const DiskReport&) = default;
 };
 

@@ -9,7 +9,7 @@ add_library(cluster_world STATIC
   clients/node_client.cc clients/operator.cc clients/queue_client.cc clients/recovery_operator.cc
   clients/router_client.cc clients/spanning_client.cc)
 chainring_compile_together(cluster_world SOURCES cluster.cc hosts.cc invariants.cc world.cc
-  faults/fault_injector.cc faults/last_words.cc faults/recovery_duties.cc)
+  faults/fault_injector.cc faults/last_words.cc faults/recovery_duties.cc faults/restarts.cc)
 target_link_libraries(cluster_world PUBLIC histories chainring_node chainring_router chainring_coordinator
   raft_simulation sim_disk)
 add_executable(cluster_sim cluster_sim.cc)
@@ -25,7 +25,9 @@ foreach(FIRST 1 101)
 endforeach()
 add_test(NAME "cluster simulation: calm" COMMAND cluster_sim --seeds 60 --calm)
 add_test(NAME "cluster simulation: failure" COMMAND cluster_sim --seeds 60 --failure)
-set_tests_properties("cluster simulation: calm" "cluster simulation: failure" PROPERTIES TIMEOUT 600)
+add_test(NAME "cluster simulation: restart" COMMAND cluster_sim --seeds 30 --restart)
+set_tests_properties("cluster simulation: calm" "cluster simulation: failure" "cluster simulation: restart"
+  PROPERTIES TIMEOUT 600)
 chainring_test(sim_tests LINK cluster_world SOURCES commands_test.cc deaths_test.cc history/history_test.cc
   history/history_file_test.cc leases_test.cc history/list_history_test.cc memory_test.cc steps_test.cc
-  history/queue_history_test.cc world_test.cc)
+  history/queue_history_test.cc stop_test.cc world_test.cc)

@@ -36,7 +36,7 @@ bool is_pair(const std::string& key) {
 }
 
 // Mostly the smallest cluster that survives the loss of a node and a coordinator.
-Shape draw_shape(Random& random) {
+Shape draw_shape(Random& random, Scenario scenario) {
   Shape shape;
   if (random.percent(25)) shape.nodes = 3 + random.below(3);
   if (random.percent(10)) shape.coordinators = 5;
@@ -55,6 +55,10 @@ Shape draw_shape(Random& random) {
     shape.spanning_clients = shape.queue_clients = shape.listening_clients = 0;
   }
   if (random.percent(30) && shape.long_per_mille == 0 && !shape.slow_commands) shape.piece_bytes = 6;
+  if (scenario == Scenario::restart) {
+    shape.saves = true;
+    shape.slow_commands = false;
+  }
   return shape;
 }
 
@@ -63,7 +67,7 @@ Shape draw_shape(Random& random) {
 Cluster::Cluster(const ClusterPlan& plan)
     : plan_(plan),
       world_(plan.seed, plan.verbose),
-      hosts_(world_, draw_shape(world_.random()), notebook_, world_time_),
+      hosts_(world_, draw_shape(world_.random(), plan.scenario), notebook_, world_time_),
       invariants_(world_, hosts_, slots_in_use()),
       duties_(hosts_, invariants_, notebook_, world_time_),
       fault_injector_(world_, hosts_),
@@ -87,6 +91,7 @@ Cluster::Cluster(const ClusterPlan& plan)
   };
   world_.on_end = [this](HostId host) {
     const Status outcome = world_.process(host)->outcome();
+    if (plan_.scenario == Scenario::restart && outcome.ok()) return;
     const auto failed_with = [&](ErrorCode code) { return !outcome.ok() && outcome.code() == code; };
     // It is refused, or had taken the name and has lost it again.
     const bool lacks_a_name = failed_with(ErrorCode::already_exists) || failed_with(ErrorCode::unavailable);
@@ -136,7 +141,7 @@ void Cluster::wait(Micros most, std::string_view violation, const std::function<
 RunReport Cluster::run() {
   if (plan_.scenario != Scenario::all_faults) {
     world_.faults() = NetworkFaults();
-    notebook_.no_errors_from = 0;
+    if (plan_.scenario != Scenario::restart) notebook_.no_errors_from = 0;
     notebook_.memory_is_short = false;
   }
   for (const HostId host : hosts_.coordinators()) world_.start(host);
@@ -181,7 +186,7 @@ RunReport Cluster::run() {
   if (violation_.empty()) violation_ = invariants_.violation();
   duties_.update_losses();
   // Transactions and queues are not judged after a loss.
-  if (plan_.scenario == Scenario::calm && !notebook_.lost_slots.empty())
+  if ((plan_.scenario == Scenario::calm || plan_.scenario == Scenario::restart) && !notebook_.lost_slots.empty())
     violate("nothing failed, and slots count as lost");
   if (violation_.empty() && !notebook_.complaints.empty()) violate(notebook_.complaints.front());
   if (violation_.empty()) judge_waits(report);
@@ -240,12 +245,27 @@ void Cluster::make_last_calls(HostId router_client) {
   world_.wake(router_client);
 }
 
+void Cluster::restart_twice() {
+  duties_.leave_lost_slots(true);
+  for (int round = 0; round < 2 && violation_.empty(); ++round) {
+    run_for(plan_.faults_for / 6);
+    restarts_.stop();
+    wait(kInPlaceWithin, "all were asked to end, and some process goes on", [this] { return restarts_.has_stopped(); });
+    if (!violation_.empty()) return;
+    restarts_.start();
+    wait(kFoundedWithin, "all were started again, and some slot is not served",
+         [this] { return restarts_.has_started() && all_served(); });
+  }
+}
+
 void Cluster::go_through(Scenario scenario) {
   if (scenario == Scenario::all_faults) {
     fault_injector_.begin();
     run_for(plan_.faults_for / 3 * 2);
     duties_.leave_lost_slots(true);
     run_for(plan_.faults_for / 3);
+  } else if (scenario == Scenario::restart) {
+    restart_twice();
   } else {
     run_for(plan_.faults_for / 2);
     if (scenario == Scenario::failure) {

@@ -10,6 +10,7 @@
 #include "tests/sim/clients/client.h"
 #include "tests/sim/faults/fault_injector.h"
 #include "tests/sim/faults/recovery_duties.h"
+#include "tests/sim/faults/restarts.h"
 #include "tests/sim/hosts.h"
 #include "tests/sim/invariants.h"
 #include "tests/sim/world.h"
@@ -21,6 +22,7 @@ enum class Scenario {
   all_faults,  // all kinds of faults, again and again
   calm,        // no faults; only the operator's changes
   failure,     // the same, and one fault: a node dies, stalls or is cut off
+  restart,     // the same as calm, and the whole cluster is stopped and started twice
 };
 
 struct ClusterPlan {
@@ -58,6 +60,7 @@ class Cluster {
   void wait(Micros most, std::string_view violation, const std::function<bool()>& done);
   void run_for(Micros length);
   void go_through(Scenario scenario);
+  void restart_twice();
   void finish_with_clients();
   void make_last_calls(HostId router_client);
 
@@ -86,6 +89,7 @@ class Cluster {
   Invariants invariants_;
   RecoveryDuties duties_;
   FaultInjector fault_injector_;
+  Restarts restarts_{world_, hosts_};
   HostId recovery_operator_;
   std::string violation_;
 };

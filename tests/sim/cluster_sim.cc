@@ -2,6 +2,7 @@
 //   cluster_sim --seeds N [--first S]   seeds S .. S + N - 1
 //   cluster_sim --seed S [--verbose]    one seed, with what its processes say
 // With --calm nothing fails; with --failure one node fails, once. Then the time that clients wait is judged too.
+// With --restart the whole cluster is stopped in order and started again.
 // Exit status: 0 all held, 1 a violation (its seed is printed), 2 used wrongly.
 //
 // It finds by itself when these are broken:
@@ -45,6 +46,10 @@ std::optional<Options> parse(int argc, char** argv) {
     const std::string_view name = argv[i];
     if (name == "--verbose") {
       options.verbose = true;
+      continue;
+    }
+    if (name == "--restart") {
+      options.scenario = sim::Scenario::restart;
       continue;
     }
     if (name == "--calm" || name == "--failure") {
@@ -127,7 +132,8 @@ std::string summary(const Total& total) {
 int main(int argc, char** argv) {
   const auto options = parse(argc, argv);
   if (!options) {
-    std::fprintf(stderr, "usage: cluster_sim --seeds N [--first S] | --seed S [--verbose] [--calm | --failure]\n");
+    std::fprintf(stderr,
+                 "usage: cluster_sim --seeds N [--first S] | --seed S [--verbose] [--calm | --failure | --restart]\n");
     return 2;
   }
   Total total;

@@ -31,6 +31,25 @@ std::vector<Address> addresses_from(uint16_t first_port, size_t count) {
   return addresses;
 }
 
+// Each job takes a while. Those of a process that is gone are not done.
+class SlowDisk final : public BackgroundDisk, public std::enable_shared_from_this<SlowDisk> {
+ public:
+  SlowDisk(World& world, Disk& disk) : world_(world), disk_(disk) {}
+
+ private:
+  void enqueue(std::shared_ptr<Job> job) override {
+    constexpr uint64_t kJobMicrosMost = 600;
+    free_at_ = std::max(free_at_, world_.now()) + static_cast<Micros>(world_.random().below(kJobMicrosMost));
+    world_.at(free_at_, [weak = weak_from_this(), due = std::move(job)] {
+      if (const auto self = weak.lock()) due->run(self->disk_);
+    });
+  }
+
+  World& world_;
+  Disk& disk_;
+  Micros free_at_ = 0;
+};
+
 }  // namespace
 
 Hosts::Hosts(World& world, const Shape& shape, Notebook& notebook, const Micros& world_time)
@@ -129,8 +148,12 @@ void Hosts::add_coordinators(const Shape& shape) {
 template <class Runs>
 std::vector<HostId> Hosts::add_processes(Role role, const Row& row) {
   return add(row, [&](size_t, const std::string& name, uint16_t port) {
-    return [own = settings(role, name, port), shape = shape_](Transport& transport, Random& random, Log& log) {
-      auto process = std::make_unique<Runs>(own, transport, random, log);
+    Disk* const disk = disks_.emplace_back(std::make_unique<testing::SimDisk>()).get();
+    return [&world = world_, disk, own = settings(role, name, port), shape = shape_](Transport& transport,
+                                                                                     Random& random, Log& log) {
+      session::RoleFacts facts;
+      if (shape.saves) facts.disk = std::make_shared<SlowDisk>(world, *disk);
+      auto process = std::make_unique<Runs>(own, transport, random, log, std::move(facts));
       if (shape.piece_bytes == 0) return process;
       if constexpr (std::is_same_v<Runs, node::Node>) process->set_piece_bytes(shape.piece_bytes);
       return process;

@@ -46,6 +46,7 @@ struct Shape {
   bool reads_keep_to_heads = false;
   Millis repair_after = 60'000;  // the default
   uint64_t maxmemory = 0;        // of each node; 0: no limit
+  bool saves = false;            // nodes have disks
 };
 
 inline constexpr uint16_t kSecondNodePort = 8997;  // of the node that add_second_node() makes
@@ -98,7 +99,7 @@ class Hosts {
   [[nodiscard]] bool group_is_whole() const;
   // Coordinators that start with an empty disk from now on found no group by themselves: they wait for RING RECOVER.
   void let_coordinators_recover() { founding_ = "recover"; }
-  [[nodiscard]] testing::SimDisk& disk_of(HostId coordinator) const { return *disks_[coordinator]; }
+  [[nodiscard]] testing::SimDisk& disk_of(HostId host) const { return *disks_[host]; }
 
  private:
   // Hosts of one kind: "n1", "n2", ... on ports that follow each other.
@@ -129,7 +130,7 @@ class Hosts {
   HostId second_node_ = 0;
   std::string second_name_;
   std::string founding_ = "new";
-  std::vector<std::unique_ptr<testing::SimDisk>> disks_;  // by coordinator
+  std::vector<std::unique_ptr<testing::SimDisk>> disks_;  // by host
   std::string coordinator_list_;
 };
 

@@ -46,7 +46,7 @@ TEST_CASE("chainring up: prints the endpoints, a line to try, and ready, Ctrl-C 
   CHECK(none_runs(pids));
   CHECK(all_free(static_cast<uint16_t>(p)));
   CHECK(pid_of(directory, "n1") == 0);                                          // the pid files have gone
-  CHECK(read_file(directory.path() + "/data/r1/data/told-to-shut-down").ok());  // the stop was announced
+  CHECK(read_file(directory.path() + "/data/c1/data/told-to-shut-down").ok());  // the stop was announced
 }
 
 TEST_CASE("chainring status --watch: shows it again and again until Ctrl-C") {

@@ -1,0 +1,108 @@
+#include "coordinator/status/stop_status.h"
+
+#include <bitset>
+
+#include "base/text.h"
+#include "base/utf8.h"
+#include "protocol/wire/runs.h"
+
+namespace chainring::coordinator {
+namespace {
+
+constexpr size_t kNamedMax = 8;  // ranges of slots, or nodes
+
+std::string ranges_text(const std::vector<protocol::SlotRange>& ranges) {
+  std::string text;
+  for (size_t i = 0; i < std::min(ranges.size(), kNamedMax); ++i) {
+    append_text(text, i == 0 ? "" : ", ", ranges[i].first, "-", ranges[i].last);
+  }
+  return ranges.size() > kNamedMax ? text + " ..." : text;
+}
+
+std::string why_it_lacks(const RingState& ring, const SealPlanner::Reports& reports, const Member& member,
+                         const protocol::Seal& seal) {
+  const protocol::Saved* const saved = seal.outcome_of(member.listed.id);
+  if (saved != nullptr && !saved->trouble.empty()) return concat("could not save: ", printable(saved->trouble));
+  if (member.is_there()) return {};
+  if (saved == nullptr) return "ended before it had saved all";
+  const Member* const heir = ring.members().newest(member.listed.name);
+  const auto report = heir != nullptr && heir->is_there() ? reports.find(heir->listed.id) : reports.end();
+  if (report == reports.end()) return "does not run";
+  return report->second.trouble.empty() ? "" : concat("could not load: ", printable(report->second.trouble));
+}
+
+}  // namespace
+
+StopStatus stop_status(const RingState& ring, const SealPlanner::Reports& reports) {
+  StopStatus status;
+  if (!ring.stop().saves && ring.stop().seals.empty()) return status;
+  uint64_t done = 0, total = 0;
+  Millis left_ms = 0;
+  bool loads = false, saves = saving_of(ring) == Saving::under_way;
+  std::bitset<kSlotCount> loaded;
+  for (const auto& [id, report] : reports) {
+    if (ring.member(id) == nullptr || !ring.member(id)->is_there()) continue;
+    done += report.slots_done;
+    total += report.slots_total;
+    left_ms = std::max(left_ms, report.left_ms);
+    loads = loads || report.loading;
+    saves = saves || (!report.loading && report.slots_done < report.slots_total);
+    for (const protocol::LearnedRun& run : report.loaded) {
+      for (uint32_t slot = run.first; slot <= run.last && slot < kSlotCount; ++slot) loaded.set(slot);
+    }
+  }
+  std::vector<protocol::SlotRange> on_one_disk, missing;
+  std::map<std::string_view, std::string> reasons;
+  for (const protocol::TableRange& range : ring.ranges()) {
+    const protocol::Seal* const seal = ring.stop().seal_of(range);
+    if (seal == nullptr) continue;
+    const size_t disks = ring.stop().disks_with(range);
+    status.sealed += slot_count(range);
+    status.saved += disks > 0 ? slot_count(range) : 0;
+    status.on_one_disk += disks == 1 ? slot_count(range) : 0;
+    if (disks == 1) protocol::append_run(on_one_disk, {range.first, range.last});
+    bool is_held = ring.stopped() || loads;
+    for (const MemberId id : range.chain) {
+      const Member& member = *ring.member(id);
+      is_held = is_held || member.is_there();
+      if (std::string why = why_it_lacks(ring, reports, member, *seal); !why.empty() && reasons.size() < kNamedMax) {
+        reasons[member.listed.name] = std::move(why);
+      }
+    }
+    for (uint32_t slot = range.first; slot <= range.last && !is_held; ++slot) {
+      if (loaded[slot]) continue;
+      ++status.missing;
+      protocol::append_run(missing, {static_cast<Slot>(slot), static_cast<Slot>(slot)});
+    }
+  }
+  for (const protocol::Seal& seal : ring.stop().seals) {
+    for (const protocol::Saved& saved : seal.saved) {
+      status.keys += saved.keys;
+      status.bytes += saved.bytes;
+    }
+  }
+  for (const auto& [name, why] : reasons)
+    append_text(status.reasons, status.reasons.empty() ? "" : "; ", name, " ", why);
+
+  if (saves || loads) {
+    status.state = saves ? "saving" : "loading";
+    status.text =
+        concat("the nodes ", saves ? "save" : "load", " their slots: ", total == 0 ? 0 : done * 100 / total, " %");
+    if (left_ms > 0) append_text(status.text, ", about ", left_ms / kMillisPerSecond + 1, " s more");
+  } else if (ring.stopped()) {
+    status.state = "saved";
+    status.text = concat(status.saved, " of ", kSlotCount, " slots are saved: ", status.keys, " keys, ", status.bytes,
+                         " bytes in all copies");
+    if (!on_one_disk.empty()) append_text(status.text, "; on one disk alone are ", ranges_text(on_one_disk));
+  } else {
+    status.state = "waiting";
+    status.text = missing.empty() ? concat(status.sealed, " stopped slots wait for their other copies, ",
+                                           SealPlanner::kAwaitedFor / kMicrosPerSecond, " s at most")
+                                  : concat("no running node has the files of ", status.missing, " slots (",
+                                           ranges_text(missing), ")");
+    if (!status.reasons.empty()) append_text(status.text, ": ", status.reasons);
+  }
+  return status;
+}
+
+}  // namespace chainring::coordinator

@@ -1,0 +1,345 @@
+#include "node/stop/slot_files.h"
+
+#include <deque>
+
+#include "base/text.h"
+#include "engine/rdb/slot_file.h"
+#include "protocol/wire/runs.h"
+
+namespace chainring::node {
+namespace {
+
+constexpr size_t kElementsPerTurn = 6000;  // some 2 ms
+constexpr size_t kReadBytes = size_t{1} << 20;
+constexpr size_t kReadsAhead = 3;
+constexpr size_t kUnsyncedFilesMax = 4;
+constexpr Micros kDiskPatience = 60 * kMicrosPerSecond;
+
+// "n1-17-8c31f0a2de01b457-256.rdb". Nodes may share a directory.
+std::string file_name(std::string_view node, const protocol::Seal& seal, uint32_t slot) {
+  return concat(node, '-', seal.epoch, '-', hex(seal.id), '-', slot - slot % SlotFiles::kSlotsPerFile, ".rdb");
+}
+
+struct FileOwner {
+  std::string_view node;
+  bool same_cluster = false;
+};
+std::optional<FileOwner> owner_of(std::string_view name, uint64_t cluster_id) {
+  if (!name.ends_with(".rdb")) return std::nullopt;
+  std::array<std::string_view, 3> parts;  // from the end
+  for (std::string_view& part : parts) {
+    const size_t dash = name.rfind('-');
+    if (dash == std::string_view::npos) return std::nullopt;
+    part = name.substr(dash + 1);
+    name = name.substr(0, dash);
+  }
+  const std::string cluster = hex(cluster_id);
+  if (parts[1].size() != cluster.size() || !parse_uint(parts[2])) return std::nullopt;
+  return FileOwner{name, parts[1].starts_with(cluster.substr(0, cluster.size() / 2))};  // see Seal::id
+}
+
+}  // namespace
+
+bool SlotFiles::is_sealed(Slot slot, Epoch epoch) const {
+  const protocol::Seal* const seal = protocol::seal_of(state_.table.message().seals, state_.table.range(slot));
+  return seal != nullptr && seal->epoch == epoch;
+}
+
+SlotFiles::Files SlotFiles::files_of(const std::function<bool(const protocol::Seal&, MemberId)>& whose) const {
+  Files files;
+  for (const protocol::TableRange& range : state_.table.message().ranges) {
+    const protocol::Seal* const seal = protocol::seal_of(state_.table.message().seals, range);
+    if (seal == nullptr || std::ranges::none_of(range.chain, [&](MemberId id) { return whose(*seal, id); })) continue;
+    File* file = nullptr;
+    for (uint32_t slot = range.first; slot <= range.last; ++slot) {
+      if (file == nullptr || slot % kSlotsPerFile == 0) file = &files[file_name(state_.identity.id, *seal, slot)];
+      file->seal = {seal->epoch, seal->held, seal->id, seal->time};
+      file->slots.push_back(static_cast<Slot>(slot));
+    }
+  }
+  return files;
+}
+
+// Slots that are sealed no more are about to change or to be dropped. The task begins again with the others.
+void SlotFiles::follow_table() {
+  plan_due_ = true;
+  std::erase_if(loaded_, [&](const auto& one) { return !is_sealed(one.first, one.second); });
+  const std::vector<protocol::Seal>& seals = state_.table.message().seals;
+  std::erase_if(saved_,
+                [&](const auto& one) { return std::ranges::count(seals, one.epoch, &protocol::Seal::epoch) == 0; });
+  for (const auto& [name, file] : files_) {
+    for (const Slot slot : file.slots) {
+      if (!is_sealed(slot, file.seal.epoch)) return cancel();
+    }
+  }
+}
+
+void SlotFiles::cancel() {
+  if (std::exchange(task_, Task::none) == Task::none) return;
+  fiber_->cancel();
+  for (const Slot slot : std::exchange(unverified_, {})) state_.store.database()->clear_slot(slot);
+  files_.clear();
+  slots_done_ = slots_total_ = 0;
+}
+
+Micros SlotFiles::next_step() const {
+  const bool waits = task_ != Task::none && !fiber_->is_ready();
+  return state_.now.mono + (waits ? BackgroundDisk::kPollInterval : 0);
+}
+
+void SlotFiles::advance() {
+  if (task_ == Task::none) return plan();
+  if (fiber_->is_ready()) {
+    if (fiber_->resume(kElementsPerTurn)) task_ = Task::none;
+  } else if (state_.now.mono - waits_since_ > kDiskPatience) {
+    const Status stuck(ErrorCode::io_error,
+                       concat("the disk has not answered for ", kDiskPatience / kMicrosPerSecond, " s"));
+    if (is_saving()) {
+      end_saving(stuck);
+    } else {
+      trouble_ = stuck.message();
+      end_loading();
+    }
+    cancel();
+  }
+}
+
+void SlotFiles::plan() {
+  plan_due_ = false;
+  fiber_.reset();
+  if (state_.self == kNoMember) return;  // another process with this name may still write
+  if (!has_looked_) {
+    const auto had_this_name = [&](const protocol::Seal&, MemberId id) {
+      return id != state_.self && state_.table.member(id)->name == state_.identity.id;
+    };
+    return begin(Task::load, files_of(had_this_name), &SlotFiles::load);
+  }
+  for (const protocol::Seal& seal : state_.table.message().seals) {
+    if (std::ranges::count(saved_, seal.epoch, &protocol::Saved::epoch) != 0) continue;
+    Files files = files_of([&](const protocol::Seal& of, MemberId id) { return &of == &seal && id == state_.self; });
+    saving_ = {.member = state_.self, .epoch = seal.epoch};
+    if (!files.empty()) return begin(Task::save, std::move(files), &SlotFiles::save);
+  }
+  remove_void_files();
+}
+
+void SlotFiles::begin(Task task, Files files, void (SlotFiles::*run)()) {
+  task_ = task;
+  files_ = std::move(files);
+  began_at_ = state_.now.mono;
+  slots_done_ = slots_total_ = 0;
+  for (const auto& [name, file] : files_) slots_total_ += static_cast<uint32_t>(file.slots.size());
+  plan_due_ = true;  // for what follows
+  if (fiber_.emplace().start([this, run] { (this->*run)(); }, kElementsPerTurn)) task_ = Task::none;
+}
+
+void SlotFiles::await(const std::function<bool()>& done) {
+  waits_since_ = state_.now.mono;
+  fiber_->wait_until(done);
+}
+
+// ---- saving
+
+void SlotFiles::save() {
+  if (!saves()) return end_saving({ErrorCode::unavailable, disk_ ? "save-on-stop is off" : "it has no directory"});
+  state_.log.info(concat("saving ", slots_total_, " slots in ", state_.settings.text(Setting::dir)));
+  Store& store = state_.store;
+  std::deque<FileWriter> writers;
+  Status outcome;
+  const auto settle = [&](size_t left) {
+    for (; writers.size() > left; writers.pop_front()) {
+      await([&] { return writers.front().idle(); });
+      if (outcome.ok()) outcome = writers.front().status();
+    }
+  };
+  for (const auto& [name, file] : files_) {
+    if (!outcome.ok()) break;
+    owned_.insert(name);
+    FileWriter& writer = writers.emplace_back(*disk_, name, concat(state_.identity.id, ".unfinished"));
+    const engine::SlotFileHead head{state_.identity.cluster_id, file.seal.id, file.seal.epoch, file.seal.time};
+    engine::SlotFileWriter out(*store.database(), *fiber_, head, [&](std::string bytes) {
+      saving_.bytes += bytes.size();
+      bytes_moved_ += bytes.size();
+      writer.append(std::move(bytes));
+      await([&] { return writer.has_room(); });
+    });
+    for (const Slot slot : file.slots) {
+      // What was under way may take some turns to be undone.
+      await([&] { return !store.busy.contains(slot) && store.provisional->large({slot, slot}).empty(); });
+      store.provisional->hide({slot, slot});
+      const uint64_t keys = out.add(slot, encode(store.chains().summary(slot)));
+      if (state_.table.range(slot).chain.front() == state_.self) saving_.keys += keys;
+      ++slots_done_;
+      fiber_->pace(cost_of());
+    }
+    out.finish();
+    writer.finish();
+    settle(kUnsyncedFilesMax);
+  }
+  settle(0);  // [saved-is-synced]
+  files_.clear();
+  end_saving(outcome);
+}
+
+void SlotFiles::end_saving(const Status& outcome) {
+  slots_done_ = slots_total_;
+  state_.heartbeat_due = true;
+  if (!outcome.ok()) {
+    saved_.push_back({.member = state_.self, .epoch = saving_.epoch, .trouble = std::string(outcome.message())});
+    return state_.log.error(concat("the slots could not be saved: ", outcome.message()));
+  }
+  saved_.push_back(saving_);
+  state_.log.info(concat("saved ", slots_total_, " slots, ", saving_.bytes, " bytes, in ",
+                         (state_.now.mono - began_at_) / kMicrosPerMilli, " ms"));
+  for (const std::string& name : std::exchange(leftovers_, {})) {
+    disk_->submit([name](Disk& disk) { return disk.remove(name); });
+  }
+}
+
+// Until the chains are whole, the files may be all that an operator has after one more failure.
+void SlotFiles::remove_void_files() {
+  if (owned_.empty()) return;
+  const protocol::TableMessage& table = state_.table.message();
+  const auto stays = [](const protocol::TableMember& one) { return one.state != protocol::MemberState::gone; };
+  const size_t whole = std::min<size_t>(table.copies, std::ranges::count_if(table.members, stays));
+  const auto lacks_copies = [&](const auto& range) { return range.next_epoch != 0 || range.chain.size() < whole; };
+  if (std::ranges::any_of(table.ranges, lacks_copies)) return;
+  for (const std::string& name : std::exchange(owned_, {})) {
+    disk_->submit([name](Disk& disk) { return disk.remove(name); });
+  }
+}
+
+// ---- loading
+
+Result<std::set<std::string>> SlotFiles::list() {
+  if (disk_ == nullptr) return Status(ErrorCode::unavailable, "it has no directory");
+  const auto names = std::make_shared<std::set<std::string>>();
+  const auto job = disk_->submit([names](Disk& disk) {
+    const auto listed = disk.list();
+    if (listed) names->insert(listed->begin(), listed->end());
+    return listed.status();
+  });
+  await([&] { return job->done.load(); });
+  if (!job->status.ok()) return job->status;
+  return *names;
+}
+
+std::string SlotFiles::why_absent(const std::string& name, const std::set<std::string>& present) const {
+  std::string others = "no saved slots";
+  for (const std::string& other : present) {
+    const std::optional<FileOwner> owner = owner_of(other, state_.identity.cluster_id);
+    if (!owner) continue;
+    if (files_.contains(other)) return concat(name, " is not in ", state_.settings.text(Setting::dir));
+    others = !owner->same_cluster                ? "the files of another cluster"
+             : owner->node != state_.identity.id ? concat("the files of node ", owner->node)
+                                                 : "the files of another stop";
+  }
+  return concat(state_.settings.text(Setting::dir), " has ", others);
+}
+
+void SlotFiles::load() {
+  const Result<std::set<std::string>> present = list();
+  if (!present) {
+    if (!files_.empty()) trouble_ = present.status().message();
+    files_.clear();
+    return end_loading();
+  }
+  size_t unused = 0;
+  for (const std::string& name : *present) {
+    const std::optional<FileOwner> owner = owner_of(name, state_.identity.cluster_id);
+    if (!owner || owner->node != state_.identity.id || files_.contains(name) || owned_.contains(name)) continue;
+    if (owner->same_cluster) leftovers_.push_back(name);
+    ++unused;
+  }
+  if (unused > 0) {
+    state_.log.warning(concat(unused, " files of slots are of another stop or cluster, and are not loaded: see ",
+                              state_.settings.text(Setting::dir)));
+  }
+  for (const auto& [name, file] : files_) {
+    if (owned_.contains(name)) continue;
+    const Status outcome =
+        present->contains(name) ? load_file(name, file) : Status(ErrorCode::not_found, why_absent(name, *present));
+    if (outcome.ok()) owned_.insert(name);
+    if (!outcome.ok() && trouble_.empty()) trouble_ = outcome.message();
+  }
+  files_.clear();
+  end_loading();
+}
+
+Status SlotFiles::load_file(const std::string& name, const File& file) {
+  std::deque<std::pair<std::shared_ptr<const BackgroundDisk::Job>, std::shared_ptr<std::string>>> reads;
+  uint64_t offset = 0;
+  const auto next_bytes = [&]() -> Result<std::string> {
+    for (; reads.size() < kReadsAhead; offset += kReadBytes) {
+      const auto bytes = std::make_shared<std::string>();
+      const auto read = [name, offset, bytes](Disk& disk) {
+        Result<std::string> part = disk.read_part(name, offset, kReadBytes);
+        if (part) bytes->swap(*part);
+        return part.status();
+      };
+      reads.emplace_back(disk_->submit(read), bytes);
+    }
+    await([&] { return reads.front().first->done.load(); });
+    const auto [job, bytes] = reads.front();
+    reads.pop_front();
+    if (!job->status.ok()) return job->status;
+    bytes_moved_ += bytes->size();
+    return std::move(*bytes);
+  };
+  const auto check_head = [&](const engine::SlotFileHead& head) {  // [files-by-epoch]
+    const bool fits =
+        head.cluster_id == state_.identity.cluster_id && head.seal_id == file.seal.id && head.epoch == file.seal.epoch;
+    return fits ? Status() : Status(ErrorCode::corrupt, "it is of another stop than its name says");
+  };
+  std::vector<protocol::SlotSummary> summaries;
+  const auto begin_slot = [&](Slot slot, std::string_view encoded) {
+    fiber_->pace(cost_of(encoded.size()));
+    auto summary = decode<protocol::SlotSummary>(encoded);
+    if (!summary || !std::ranges::binary_search(file.slots, slot)) return false;
+    unverified_.push_back(slot);
+    summaries.push_back(*std::move(summary));
+    ++slots_done_;
+    return true;
+  };
+  Status outcome = engine::load_slot_file(*state_.store.database(), *fiber_, next_bytes, check_head, begin_slot);
+  const std::vector<Slot> slots = std::exchange(unverified_, {});
+  if (outcome.ok() && slots != file.slots)
+    outcome = Status(ErrorCode::corrupt, "it has other slots than its name says");
+  if (!outcome.ok()) {
+    for (const Slot slot : slots) state_.store.database()->clear_slot(slot);
+    return {outcome.code(), concat(name, ": ", outcome.message())};
+  }
+  for (size_t i = 0; i < slots.size(); ++i) {
+    state_.store.chains().learner().take_loaded(slots[i], file.seal.epoch, summaries[i]);
+    state_.store.parts.read_notes_of(slots[i]);
+    loaded_[slots[i]] = file.seal.epoch;
+  }
+  return {};
+}
+
+void SlotFiles::end_loading() {
+  has_looked_ = true;
+  if (slots_total_ == 0) return;
+  slots_done_ = slots_total_;
+  state_.heartbeat_due = true;
+  state_.log.info(concat("loaded ", loaded_.size(), " of ", slots_total_, " slots, ", bytes_moved_, " bytes, in ",
+                         (state_.now.mono - began_at_) / kMicrosPerMilli, " ms"));
+  if (!trouble_.empty()) state_.log.error(concat("some slots could not be loaded: ", trouble_));
+}
+
+protocol::DiskReport SlotFiles::report() const {
+  protocol::DiskReport report;
+  report.saves = saves();
+  report.loading = !has_looked_;
+  if (state_.table.message().seals.empty()) return report;
+  report.slots_done = slots_done_;
+  report.slots_total = slots_total_;
+  if (slots_done_ > 0)
+    report.left_ms = (state_.now.mono - began_at_) / kMicrosPerMilli * (slots_total_ - slots_done_) / slots_done_;
+  report.saved = saved_;
+  for (const auto& [slot, epoch] : loaded_) protocol::append_run(report.loaded, {slot, slot, epoch});
+  report.trouble = trouble_;
+  return report;
+}
+
+}  // namespace chainring::node

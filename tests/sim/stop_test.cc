@@ -1,0 +1,168 @@
+// Data over an orderly stop, scene by scene. `cluster_sim --restart` plays stops at random.
+#include <catch2/catch.hpp>
+
+#include "base/text.h"
+#include "tests/sim/scene.h"
+
+namespace chainring::sim {
+namespace {
+
+class StopScene : public Scene {
+ public:
+  static constexpr int kKeys = 60;
+
+  explicit StopScene(int copies = 3) : Scene({.nodes = 3, .routers = 1, .saves = true}) {
+    wait([&] { return is_whole("a"); });
+    REQUIRE(say({"RING", "COPIES", concat(copies)}) == "OK");
+    settle();
+    for (int i = 0; i < kKeys; ++i) REQUIRE(say({"SET", concat("k", i), "v"}) == "OK");
+  }
+
+  std::string say(const Command& command) { return std::string(ask(0, {command}).value().text); }
+  int64_t keys() { return ask(0, {{"DBSIZE"}}).value().integer; }
+  [[nodiscard]] const coordinator::RingState& ring() const { return hosts().leader()->state().ring(); }
+  [[nodiscard]] HostId node(size_t i) const { return hosts().nodes()[i]; }
+  [[nodiscard]] testing::SimDisk& disk(size_t i) const { return hosts().disk_of(node(i)); }
+
+  void settle() {
+    wait([&] {
+      return hosts().leader() != nullptr && !ring().stopped() && ring().stop().seals.empty() &&
+             ring().target_revision() == ring().placement_revision() && ring().slots_left() == 0;
+    });
+  }
+  void end(const std::vector<HostId>& ending) {
+    for (const HostId host : ending) world().request_stop(host);
+    wait([&] { return std::ranges::none_of(ending, [&](HostId host) { return world().running(host); }); });
+  }
+  void cut_power() {
+    for (HostId host = 0; host <= node(2); ++host) {
+      if (world().running(host)) world().kill(host);
+      hosts().disk_of(host).crash_keeping(0);
+    }
+  }
+  void start_all() {
+    for (HostId host = 0; host <= node(2); ++host) {
+      if (!world().running(host)) world().start(host);
+    }
+  }
+  void wait_for_status(const std::string& text) {
+    wait([&] { return say({"RING", "STATUS"}).find(text) != std::string::npos; });
+  }
+};
+
+TEST_CASE("Stop: what RING SHUTDOWN has confirmed survives the loss of all power",
+          "[data-kept][saved-is-synced][sealed-epoch]") {
+  StopScene scene;
+  REQUIRE(scene.say({"RING", "SHUTDOWN"}) == "OK");
+  scene.cut_power();
+  scene.start_all();
+  scene.settle();
+  CHECK(scene.keys() == StopScene::kKeys);
+  CHECK(scene.ask(0, {{"DEL", "k1"}})->integer == 1);
+  scene.wait([&] { return scene.disk(0).list()->empty(); });
+}
+
+TEST_CASE("Stop: nothing is served until the stop is taken back", "[held-epoch][orderly-stop]") {
+  StopScene scene;
+  REQUIRE(scene.say({"RING", "SHUTDOWN"}) == "OK");
+  scene.wait_for_status("16384 of 16384 slots are saved: 60 keys");
+  CHECK(scene.say({"SET", "late", "v"}).starts_with("CLUSTERDOWN"));
+  scene.settle();
+  CHECK(scene.keys() == StopScene::kKeys);
+}
+
+TEST_CASE("Stop: one full disk does no harm, unless it has the only copy") {
+  const int copies = GENERATE(1, 3);
+  StopScene scene(copies);
+  scene.disk(1).cut_power_after(20);
+  const std::string answer = scene.say({"RING", "SHUTDOWN"});
+  if (copies == 3) {
+    REQUIRE(answer == "OK");
+    scene.cut_power();
+    scene.start_all();
+    scene.settle();
+  } else {
+    CHECK_THAT(answer, Catch::Contains("the cluster serves on: n2 could not save"));
+  }
+  CHECK(scene.keys() == StopScene::kKeys);
+}
+
+TEST_CASE("Stop: files of an earlier stop bring nothing back, whatever their names",
+          "[files-by-epoch][void-at-activation]") {
+  StopScene scene(1);
+  scene.end(scene.hosts().nodes());
+  std::vector<std::string> old;
+  const std::vector<std::string> old_names = *scene.disk(0).list();
+  for (const std::string& name : old_names) old.push_back(scene.disk(0).contents(name));
+  scene.start_all();
+  scene.settle();
+  REQUIRE(scene.say({"FLUSHALL"}) == "OK");
+  scene.end(scene.hosts().nodes());
+  const std::vector<std::string> names = *scene.disk(0).list();
+  REQUIRE(names.size() == old.size());
+  for (size_t i = 0; i < names.size(); ++i) scene.disk(0).replace_contents(names[i], old[i]);
+  scene.start_all();
+  scene.wait_for_status("it is of another stop");
+  scene.world().run_until(scene.world().now() + kMicrosPerSecond);
+  Command give_up = {"RING", "SERVE-EMPTY"};
+  for (const protocol::TableRange& range : scene.ring().ranges()) {
+    if (scene.ring().stop().seal_of(range) != nullptr) give_up.push_back(concat(range.first, "-", range.last));
+  }
+  CHECK(scene.ask(0, {give_up})->integer > 5000);
+  scene.settle();
+  CHECK(scene.keys() == 0);
+}
+
+TEST_CASE("Stop: slots wait for their only disk for any time, and for further ones 30 s", "[void-at-activation]") {
+  const int copies = GENERATE(1, 3);
+  StopScene scene(copies);
+  scene.end(scene.hosts().nodes());
+  scene.world().start(scene.node(0));
+  scene.world().start(scene.node(1));
+  scene.wait_for_status("n3 does not run");
+  scene.world().run_until(scene.world().now() + (copies == 1 ? 70 : 31) * kMicrosPerSecond);
+  CHECK(scene.ring().stop().seals.empty() == (copies == 3));
+  scene.start_all();
+  scene.settle();
+  CHECK(scene.keys() == StopScene::kKeys);
+}
+
+TEST_CASE("Stop: hosts that are shut down one after the other keep the data", "[orderly-stop]") {
+  StopScene scene;
+  for (size_t i = 0; i < 3; ++i) {
+    scene.end({scene.node(i)});
+    scene.end({scene.hosts().coordinators()[i]});
+  }
+  scene.cut_power();
+  scene.start_all();
+  scene.settle();
+  CHECK(scene.keys() == StopScene::kKeys);
+}
+
+TEST_CASE("Stop: a node saves what it holds alone and cannot hand over, and the others serve on") {
+  StopScene scene(1);
+  REQUIRE(scene.say({"RING", "PAUSE"}) == "OK");
+  std::string elsewhere = "k";
+  while (scene.member(elsewhere, 0) == scene.node(0)) elsewhere += "k";
+  scene.end({scene.node(0)});
+  CHECK(scene.say({"SET", elsewhere, "v"}) == "OK");
+  scene.start_all();
+  scene.settle();
+  CHECK(scene.keys() == StopScene::kKeys + 1);
+}
+
+TEST_CASE("Stop: clocks that went back meanwhile stop no deadline") {
+  StopScene scene;
+  REQUIRE(scene.say({"SET", "brief", "v", "EX", "20"}) == "OK");
+  REQUIRE(scene.say({"RING", "SHUTDOWN"}) == "OK");
+  scene.cut_power();
+  for (HostId host = 0; host <= scene.node(2); ++host) scene.world().set_wall(host, -3600 * kMillisPerSecond);
+  scene.start_all();
+  scene.settle();
+  CHECK(scene.say({"GET", "brief"}) == "v");
+  scene.world().run_until(scene.world().now() + 21 * kMicrosPerSecond);
+  CHECK(scene.keys() == StopScene::kKeys);
+}
+
+}  // namespace
+}  // namespace chainring::sim
