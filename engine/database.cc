@@ -97,6 +97,8 @@ void Database::execute(const protocol::CommandSpec& command, std::span<const std
 
 void Database::look_ahead(std::span<const KeyPlace> keys) const { state_->store.look_ahead(keys); }
 
+KeyStore& Database::store() { return state_->store; }
+
 void Database::record(Undo* undo) { state_->store.record(undo); }
 
 void Database::roll_back(Undo& undo) { state_->store.roll_back(undo); }

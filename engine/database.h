@@ -36,6 +36,7 @@ class ScriptHost;     // engine/script/host.h
 class ScriptRuntime;  // engine/script/runtime.h
 
 struct EncodingLimits;  // engine/value.h
+class KeyStore;         // engine/keyspace/key_store.h
 class TextScratch;      // engine/keyspace/entry.h
 
 // What a command needs besides its arguments.
@@ -247,6 +248,9 @@ class Database {
   [[nodiscard]] ScriptFigures script_figures() const;
   // The memory of Lua in the scripts that run or are suspended now.
   [[nodiscard]] uint64_t script_bytes_in_use() const;
+
+  // For the engine's own code that reads or makes whole slots (engine/rdb/slot_file.h).
+  [[nodiscard]] KeyStore& store();
 
  private:
   struct State;

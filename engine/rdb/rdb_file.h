@@ -1,0 +1,117 @@
+// RDB files, read and written in pieces, without a database. We write version 10, that of Redis 7.0, and read versions
+// 1 to 12: Redis up to 7.4, and Valkey 8. What version 10 cannot say stands in AUX fields, which redis-server skips.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "base/ids.h"
+#include "base/result.h"
+#include "base/time.h"
+#include "engine/pacer.h"
+#include "engine/rdb/rdb_value.h"
+
+namespace chainring::engine {
+
+// Which stop a file of slots is from (engine/rdb/slot_file.h).
+struct SlotFileHead {
+  uint64_t cluster_id = 0;
+  uint64_t seal_id = 0;
+  Epoch epoch = 0;
+  Millis time = 0;
+  bool operator==(const SlotFileHead&) const = default;
+  void fields(auto& a) { a(cluster_id, seal_id, epoch, time); }
+};
+
+// The next bytes of a file, however many; none at its end. It may suspend.
+using RdbSource = std::function<Result<std::string>()>;
+
+// Members that the kind does not name stay as the records before have left them.
+struct RdbRecord {
+  enum class Kind : uint8_t {
+    // `db`, `key`, `deadline`, `value`, `first`, `last`, `payload`. A long value takes several records in a row. Each
+    // has the next bytes of a string, or the next elements. Of a stream they have the next entries, and then whole
+    // groups; its counters are right from the first record with a group on, and in the last one.
+    key,
+    // Behind a hash, whose `db` and `key` stay: the fields in `value.elements` (no values) have `value.deadlines`.
+    field_deadlines,
+    // Behind a stream, likewise: the consumers in `value.stream.groups` have these `active_at`.
+    active_times,
+    function,  // `text`: the code of a library
+    aux,       // `key`, `text`
+    head,      // `head`; in a file of slots the first record
+    slot,      // `slot`, and its state in `text`: the keys up to the next such record are this slot's
+    note,      // `key`, `deadline`, `text`: a string in the slot's kNotesDatabase
+    end,       // the file is whole, and its checksum right
+  };
+  Kind kind = Kind::end;
+  // Where it begins in the file; the same for all records of one value. To resume, read anew and skip up to there.
+  uint64_t offset = 0;
+  uint64_t db = 0;  // may be kDatabaseCount or more
+  std::string key;
+  Millis deadline = kNoDeadline;  // wall time; may have passed
+  RdbValue value;
+  bool first = true;
+  bool last = true;
+  std::string payload;  // for RESTORE, when payloads are wanted and the record is both first and last; else empty
+  std::string text;
+  SlotFileHead head;
+  Slot slot = 0;
+};
+
+struct RdbReadOptions {
+  // A record ends when its elements take about so much memory. Never cut are an element, a compressed string, a
+  // listpack, and a stream's group.
+  size_t piece_bytes = size_t{256} << 10;
+  bool payloads = false;
+  bool keeps_packed = false;  // listpacks that the keyspace can take as they are, are not taken apart
+  Pacer* pacer = nullptr;     // not owned, may be null
+};
+
+class RdbFileReader {
+ public:
+  explicit RdbFileReader(RdbSource source, const RdbReadOptions& options = {});
+  ~RdbFileReader();
+  RdbFileReader(const RdbFileReader&) = delete;
+  RdbFileReader& operator=(const RdbFileReader&) = delete;
+
+  // Reads the next record. An error is the source's, or names the fault and its byte offset. Damage may show only by
+  // the checksum at the end. Keys without elements are left out, as in Redis. REQUIRES: no error and no end so far.
+  [[nodiscard]] Status next();
+  [[nodiscard]] const RdbRecord& record() const;  // always the same object
+  [[nodiscard]] uint64_t offset() const;          // how many bytes are read
+
+ private:
+  class Parser;
+  std::unique_ptr<Parser> parser_;
+};
+
+// Gathers the bytes of a file, beginning with its header, until the caller takes them.
+class RdbFileWriter {
+ public:
+  RdbFileWriter();
+
+  void aux(std::string_view name, std::string_view text);
+  void function(std::string_view code);
+  // Bytes of records that select their database themselves, as RING EXPORT answers them. They may be cut anywhere.
+  void records(std::string_view bytes);
+  // A key with what our DUMP has answered; kNoDeadline for none. Returns whether it is a hash with deadlines of fields.
+  // After an error nothing is written.
+  [[nodiscard]] Result<bool> key(uint8_t db, std::string_view name, Millis deadline, std::string_view payload);
+  void finish();  // the end and the checksum; only take() may follow
+
+  [[nodiscard]] size_t size() const { return out_.size(); }  // of what is not taken yet
+  [[nodiscard]] std::string take();
+
+ private:
+  std::string out_;
+  uint64_t crc_ = 0;  // of what was taken
+};
+
+}  // namespace chainring::engine
