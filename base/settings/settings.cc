@@ -54,7 +54,7 @@ constexpr SettingSpec kTable[] = {
     {S::coordinators, "coordinators", address_list, kRoles, "", 0, 0, kAtStart, false, "",
      "The coordinators that found the cluster, or by which it is found, as name=host:port, separated by commas."},
     {S::dir, "dir", text, kEverywhere, ".", 0, 0, kAtStart, false, "",
-     "The directory for what is kept on disk; one process each."},
+     "The directory for a coordinator's log, a node's saved slots or a router's backup; one process each."},
     {S::requirepass, "requirepass", secret, kEverywhere, "", 0, 0, kLive, false, "",
      "The password that clients give with AUTH; empty asks for none."},
     {S::requirepass_previous, "requirepass-previous", secret, kEverywhere, "", 0, 0, kLive, false, "",

@@ -144,17 +144,23 @@ class Cluster:
         self.own_directory = directory is None
         self.directory = directory or tempfile.mkdtemp(prefix="chainring-test-")
         self.options = [str(option) for option in options]
+        self.program = BINARY
         self.run_by = run_by  # a command that runs the one behind it
         self.lines = []
         self.process = None
 
-    def start(self, ready_within=60.0):
-        command = [*self.run_by, BINARY, "up", "--port", str(self.port), "--dir", self.directory, *self.options]
+    def launch(self):
+        """Does not wait until it is ready. Returns the thread that collects its lines."""
+        command = [*self.run_by, self.program, "up", "--port", str(self.port), "--dir", self.directory, *self.options]
         self.lines = []
         self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                                         start_new_session=True, env=self.environment)
         collector = threading.Thread(target=self._collect, args=(self.process,), daemon=True)
         collector.start()
+        return collector
+
+    def start(self, ready_within=60.0):
+        collector = self.launch()
         wait_for("ready", lambda: "ready" in self.lines or not collector.is_alive(), ready_within)
         if "ready" not in self.lines:
             raise AssertionError("`up` ended: " + "\n".join(self.lines))

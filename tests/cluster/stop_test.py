@@ -1,0 +1,89 @@
+"""Data is kept over an orderly stop of real processes.
+
+[data-kept]"""
+
+import glob
+import os
+import signal
+import subprocess
+import unittest
+
+from harness import BINARY, Client, Cluster, wait_for
+from upgrade_test import Processes
+
+WRITES = [
+    *(("SET", f"key:{i}", i) for i in range(3000)), ("DEL", "key:7"), ("SET", "timed", "v", "EX", 1000),
+    ("RPUSH", "list", *range(2000)), ("SADD", "set", 1, 2), ("ZADD", "zset", 1.5, "a"), ("HSET", "hash", "f", 1, "g", 2),
+    ("HEXPIRE", "hash", 1000, "FIELDS", 1, "f"), ("XADD", "stream", "1-1", "f", "v"),
+    ("XGROUP", "CREATE", "stream", "g", 0), ("XREADGROUP", "GROUP", "g", "c", "STREAMS", "stream", ">"),
+    ("FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('seven', function() return 7 end)"),
+    ("SET", "lock:a", "me"), ("SELECT", 5), ("SET", "five", "v")]
+READS = [
+    ("DBSIZE",), ("MGET", *(f"key:{i}" for i in range(3000))), ("PEXPIRETIME", "timed"), ("LRANGE", "list", 0, -1),
+    ("SMEMBERS", "set"), ("ZSCORE", "zset", "a"), ("HPEXPIRETIME", "hash", "FIELDS", 2, "f", "g"),
+    ("XINFO", "STREAM", "stream", "FULL"), ("FCALL", "seven", 0), ("GET", "lock:a"), ("SELECT", 5), ("GET", "five")]
+
+
+def ask(port, commands):
+    with Client(port) as client:
+        replies = client.pipeline(commands)
+    assert not [reply for reply in replies if isinstance(reply, Exception)], replies
+    return replies
+
+
+def files_in(directory):
+    return sorted(glob.glob(os.path.join(directory, "**", "*.rdb"), recursive=True))
+
+
+class Stop(unittest.TestCase):
+    def test_up_keeps_all_also_when_it_is_stopped_while_it_starts(self):
+        with Cluster() as cluster:
+            ask(cluster.port, WRITES)
+            before = ask(cluster.port, READS)
+            self.assertEqual(cluster.stop(), 0)
+            wait_for("the line", lambda: any("16384 of 16384 slots are saved: 3006 keys" in s for s in cluster.lines))
+            cluster.launch()
+            wait_for("a node to run", lambda: cluster.pid("n3"))
+            self.assertEqual(cluster.stop(), 0)
+            cluster.start()
+            self.assertEqual(ask(cluster.port, READS), before)
+            wait_for("the files to go", lambda: not files_in(cluster.directory))
+
+            ask(cluster.port, [("CONFIG", "SET", "save-on-stop", "no")])
+            cluster.stop()
+            self.assertEqual(files_in(cluster.directory), [])
+            cluster.start()
+            self.assertEqual(ask(cluster.port, [("KEYS", "*")]), [[b"lock:a"]])
+
+    def test_all_processes_get_a_signal_at_once(self):
+        with Processes() as cluster:
+            wait_for("the cluster to serve", cluster.is_whole, 60)
+            ask(cluster.ports["r1"], WRITES)
+            before = ask(cluster.ports["r1"], READS)
+            for process in cluster.running.values():
+                process.send_signal(signal.SIGTERM)
+            self.assertEqual({process.wait(30) for process in cluster.running.values()}, {0})
+            self.assertEqual(len(files_in(cluster.directory)), 3 * 64)
+            for name in cluster.ports:
+                cluster.start(BINARY, name)
+            wait_for("the cluster to serve again", cluster.is_whole, 60)
+            self.assertEqual(ask(cluster.ports["r1"], READS), before)
+
+    def test_a_start_names_a_cut_file_and_waits_for_the_operator(self):
+        with Cluster("--nodes", 2, "--copies", 1, "--coordinators", 1) as cluster:
+            ask(cluster.port, WRITES[:3000])
+            cluster.stop()
+            cut = max(files_in(cluster.directory), key=os.path.getsize)
+            os.truncate(cut, os.path.getsize(cut) // 2)
+            cluster.launch()
+            wait_for("the reason", lambda: any(os.path.basename(cut) in line for line in cluster.lines))
+            wait_for("the other slots", lambda: cluster.status()["slots"]["served"] == 16384 - 256)
+            self.assertEqual([one["kind"] for one in cluster.status()["problems"]], ["files_missing"])
+            subprocess.run([BINARY, "serve-empty", "--yes", "--port", str(cluster.port)], check=True, timeout=30)
+            wait_for("ready", lambda: "ready" in cluster.lines)
+            self.assertTrue(2900 < ask(cluster.port, [("DBSIZE",)])[0] < 3000)
+            self.assertTrue(os.path.exists(cut))
+
+
+if __name__ == "__main__":
+    unittest.main()
