@@ -20,8 +20,7 @@ int64_t take_header(std::string_view& reply) {
 
 }  // namespace
 
-Nested::Nested(Call& call, uint8_t db) : call_(call), context_(call.context) {
-  context_.db = db;
+Nested::Nested(Call& call) : call_(call), context_(call.context) {
   context_.reply_bytes_max = protocol::kReplyBytesMax;
 }
 

@@ -1,4 +1,4 @@
-// Runs a command as a part of another one: SORT reads a list as LRANGE does, and RESTORE makes one as RPUSH does. So
+// Runs a command as a part of another one: SORT reads a list as LRANGE does. So
 // commands on values of any type need not know how each type stores them.
 //
 // Thread-safety: none. Lifetime: that of the outer call.
@@ -15,14 +15,12 @@ namespace chainring::engine {
 
 class Nested {
  public:
-  // The command sees the keys of database `db` as the outer one left them, and its changes join those of the outer one.
-  Nested(Call& call, uint8_t db);
-  explicit Nested(Call& call) : Nested(call, call.context.db) {}
+  // The command sees the keys as the outer one left them, and its changes join those of the outer one.
+  explicit Nested(Call& call);
 
   // The reply in RESP2; an error for a command that the engine does not run. Lifetime: until the next run.
   // REQUIRES: arity_fits().
   std::string_view run(std::span<const std::string_view> args);
-  void pace(size_t elements) { call_.pace(elements); }
 
  private:
   Call& call_;

@@ -14,8 +14,6 @@ namespace {
 
 using protocol::CommandId;
 
-constexpr Millis kFieldDeadlineMax = (Millis{1} << 46) - 1;  // Redis' limit
-
 constexpr std::string_view kFieldsMissing = "ERR Mandatory argument FIELDS is missing or not at the right position";
 constexpr std::string_view kFieldsMismatch = "ERR The `numfields` parameter must match the number of arguments";
 constexpr std::string_view kFieldsNotPositive = "ERR Number of fields must be a positive integer";

@@ -100,7 +100,7 @@ bool read_intset(std::string_view bytes, Texts& out) {
   RdbReader reader(bytes, 0);
   const uint64_t width = reader.little_endian(4);
   const uint64_t count = reader.little_endian(4);
-  if ((width != 2 && width != 4 && width != 8) || reader.left() != count * width) return false;
+  if ((width != 2 && width != 4 && width != 8) || bytes.size() - reader.offset() != count * width) return false;
   for (uint64_t i = 0; i < count; ++i) {
     out.push_back(std::to_string(sign_extended(reader.little_endian(width), static_cast<unsigned>(8 * width))));
   }

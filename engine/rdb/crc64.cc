@@ -35,10 +35,20 @@ uint64_t crc64(std::string_view bytes, uint64_t crc) {
     std::memcpy(&word, bytes.data(), sizeof word);
     crc ^= word;
     uint64_t next = 0;
+#pragma GCC unroll 8
     for (size_t k = 0; k < 8; ++k) next ^= kTables[7 - k][(crc >> (8 * k)) & 0xff];
     crc = next;
   }
   for (const char byte : bytes) crc = kTables[0][(crc ^ static_cast<uint8_t>(byte)) & 0xff] ^ (crc >> 8);
+  return crc;
+}
+
+uint64_t crc64(std::string_view bytes, uint64_t crc, RdbSteps& steps) {
+  for (size_t at = 0; at < bytes.size(); at += kBytesPerPace) {
+    const std::string_view part = bytes.substr(at, kBytesPerPace);
+    crc = crc64(part, crc);
+    steps.step(part.size());
+  }
   return crc;
 }
 

@@ -6,7 +6,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -29,14 +28,12 @@ struct SlotFileHead {
   void fields(auto& a) { a(cluster_id, seal_id, epoch, time); }
 };
 
-// The next bytes of a file, however many; none at its end. It may suspend.
-using RdbSource = std::function<Result<std::string>()>;
-
 // Members that the kind does not name stay as the records before have left them.
 struct RdbRecord {
   enum class Kind : uint8_t {
     // `db`, `key`, `deadline`, `value`, `first`, `last`, `payload`. A long value takes several records in a row. Each
-    // has the next bytes of a string, or the next elements. Of a stream they have the next entries, and then whole
+    // has the next bytes of a string, or the next elements, if any. Of a stream they have the next entries, and then
+    // whole
     // groups; its counters are right from the first record with a group on, and in the last one.
     key,
     // Behind a hash, whose `db` and `key` stay: the fields in `value.elements` (no values) have `value.deadlines`.
@@ -110,6 +107,8 @@ class RdbFileWriter {
   [[nodiscard]] std::string take();
 
  private:
+  friend class SlotFileWriter;  // writes records into out_, which saves a copy
+
   std::string out_;
   uint64_t crc_ = 0;  // of what was taken
 };

@@ -7,8 +7,6 @@
 namespace chainring::engine {
 namespace {
 
-constexpr uint8_t kLibraryMark = 245;
-
 Status refused(std::string_view why) { return {ErrorCode::invalid_argument, std::string(why)}; }
 
 }  // namespace
@@ -17,7 +15,7 @@ std::string write_libraries(const Catalogue::Libraries& libraries) {
   std::string payload;
   RdbWriter writer(payload);
   for (const auto& [name, library] : libraries) {
-    writer.byte(kLibraryMark);
+    writer.opcode(RdbOpcode::function);
     writer.string(library->code);
   }
   write_footer(payload);
@@ -29,7 +27,7 @@ Result<std::vector<std::string>> read_libraries(std::string_view payload) {
   RdbReader reader(without_footer(payload), Catalogue::kBytesMax);
   std::vector<std::string> texts;
   while (!reader.at_end()) {
-    if (reader.byte() != kLibraryMark) return refused("ERR given type is not a function");
+    if (RdbOpcode{reader.byte()} != RdbOpcode::function) return refused("ERR given type is not a function");
     texts.push_back(reader.string());
     if (reader.failed()) return refused("ERR failed loading the given functions payload");
     if (texts.size() > kRestoredLibrariesMax) return refused("ERR the payload has more than 1000 libraries");

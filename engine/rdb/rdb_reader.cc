@@ -4,9 +4,10 @@
 #include <bit>
 #include <charconv>
 #include <limits>
-#include <optional>
+#include <utility>
 
 #include "base/text.h"
+#include "engine/rdb/crc64.h"
 
 namespace chainring::engine {
 namespace {
@@ -14,26 +15,94 @@ namespace {
 // How a string is encoded whose length has the marks of an encoded one.
 enum : uint64_t { kInt8 = 0, kInt16 = 1, kInt32 = 2, kLzf = 3 };
 
+constexpr std::string_view kLongerThanAllowed = "a string is longer than allowed";
+
+// Undoes LZF compression. Returns false when the bytes do not give a text of exactly this size.
+bool inflate_lzf(std::string_view compressed, size_t size, std::string& out, RdbSteps& steps) {
+  constexpr size_t kLiteralsMax = 32;  // a smaller control byte counts literals
+  // A reference takes three bytes and gives 264 at most. So no room is made for what cannot come.
+  if (size / 264 > compressed.size()) return false;
+  out.clear();
+  out.reserve(size);
+  for (size_t at = 0; at < compressed.size(); steps.step()) {
+    const size_t control = static_cast<uint8_t>(compressed[at++]);
+    if (control < kLiteralsMax) {
+      const size_t literals = control + 1;
+      if (literals > compressed.size() - at || literals > size - out.size()) return false;
+      out.append(compressed.substr(at, literals));
+      at += literals;
+      continue;
+    }
+    size_t length = control >> 5;
+    if (length == 7) {
+      if (at == compressed.size()) return false;
+      length += static_cast<uint8_t>(compressed[at++]);
+    }
+    length += 2;
+    if (at == compressed.size()) return false;
+    const size_t distance = ((control & 0x1f) << 8) + static_cast<uint8_t>(compressed[at++]) + 1;
+    if (distance > out.size() || length > size - out.size()) return false;
+    for (size_t from = out.size() - distance; length > 0; --length) out.push_back(out[from++]);  // may overlap
+  }
+  return out.size() == size;
+}
+
 }  // namespace
 
-void RdbReader::fail() {
-  failed_ = true;
+void RdbReader::fail(std::string_view why, ErrorCode code) {
+  if (!failed()) status_ = {code, concat(why, ", at byte ", offset())};
   rest_ = {};
 }
 
-std::string_view RdbReader::raw(size_t size) {
-  if (size > rest_.size()) {
-    fail();
-    return {};
-  }
-  const std::string_view taken = rest_.substr(0, size);
-  rest_.remove_prefix(size);
-  return taken;
+std::string_view RdbReader::cut_short() {
+  rest_ = {};
+  fail("the file is cut short");
+  return {};
 }
 
-uint8_t RdbReader::byte() {
-  const std::string_view one = raw(1);
-  return one.empty() ? 0 : static_cast<uint8_t>(one.front());
+std::string_view RdbReader::read_since(size_t& from) const {
+  const size_t begin = std::exchange(from, buffer_.size() - rest_.size());
+  return std::string_view(buffer_).substr(begin, from - begin);
+}
+
+uint64_t RdbReader::checksum() {
+  crc_ = crc64(read_since(summed_), crc_, steps_);
+  return crc_;
+}
+
+void RdbReader::capture(std::string* out) {
+  const std::string_view read = read_since(captured_);
+  if (capture_ != nullptr) steps_.append(*capture_, read);
+  capture_ = out;
+}
+
+bool RdbReader::fetch(size_t bytes) {
+  while (rest_.size() < bytes) {
+    if (!source_ || failed()) return false;
+    Result<std::string> more = source_();
+    if (!more) {
+      status_ = more.status();
+      rest_ = {};
+      return false;
+    }
+    if (more->empty()) source_ = nullptr;
+    static_cast<void>(checksum());
+    capture(capture_);
+    fetched_ += more->size();
+    buffer_ = rest_.empty() ? std::move(*more) : concat(rest_, *more);
+    rest_ = buffer_;
+    summed_ = captured_ = 0;
+  }
+  return true;
+}
+
+void RdbReader::append_raw(uint64_t size, std::string& out) {
+  while (size > 0 && has(1)) {
+    const std::string_view part = raw(std::min<uint64_t>(size, rest_.size()));
+    steps_.append(out, part);
+    size -= part.size();
+  }
+  if (size > 0) cut_short();
 }
 
 uint64_t RdbReader::little_endian(size_t size) {
@@ -71,52 +140,54 @@ RdbReader::Length RdbReader::any_length() {
 uint64_t RdbReader::length() {
   const Length length = any_length();
   if (length.encoded) fail();
-  return failed_ ? 0 : length.value;
+  return failed() ? 0 : length.value;
 }
 
-uint64_t RdbReader::count(size_t bytes_each) {
-  const uint64_t count = length();
-  if (count > rest_.size() / bytes_each) fail();
-  return failed_ ? 0 : count;
-}
-
-std::string RdbReader::inflated() {
+void RdbReader::inflate(std::string& out, size_t bytes_max) {
   const uint64_t compressed_size = length();
   const uint64_t size = length();
-  if (size > inflated_left_) {
-    too_long_ = !failed_;
-    fail();
+  if (size > std::min<uint64_t>(bytes_max, inflated_max_ - inflated_)) {
+    too_long_ = true;
+    return fail(kLongerThanAllowed);
   }
-  const std::string_view compressed = raw(compressed_size);
-  std::string out;
-  if (failed_ || !inflate_lzf(compressed, size, out, steps_)) {
-    fail();
-    return {};
-  }
-  inflated_left_ -= size;
-  return out;
+  std::string compressed;
+  if (compressed_size <= 2 * size) append_raw(compressed_size, compressed);  // each byte a literal of its own
+  inflated_ += size;
+  if (compressed.size() == compressed_size && inflate_lzf(compressed, size, out, steps_)) return;
+  out.clear();
+  fail("a compressed string is malformed");
 }
 
-std::string RdbReader::string() {
+uint64_t RdbReader::begin_string(std::string& out, size_t bytes_max) {
+  out.clear();
   const Length length = any_length();
   if (!length.encoded) {
-    std::string text;
-    steps_.append(text, raw(failed_ ? 0 : length.value));
-    return text;
+    if (length.value > bytes_max) fail(kLongerThanAllowed);
+    return failed() ? 0 : length.value;
   }
   switch (length.value) {
     case kInt8:
-      return std::to_string(static_cast<int8_t>(little_endian(1)));
+      append_text(out, static_cast<int8_t>(little_endian(1)));
+      break;
     case kInt16:
-      return std::to_string(static_cast<int16_t>(little_endian(2)));
+      append_text(out, static_cast<int16_t>(little_endian(2)));
+      break;
     case kInt32:
-      return std::to_string(static_cast<int32_t>(little_endian(4)));
+      append_text(out, static_cast<int32_t>(little_endian(4)));
+      break;
     case kLzf:
-      return inflated();
+      inflate(out, bytes_max);
+      break;
     default:
       fail();
-      return {};
   }
+  return 0;
+}
+
+std::string RdbReader::string(size_t bytes_max) {
+  std::string text;
+  string(text, bytes_max);
+  return text;
 }
 
 double RdbReader::binary_double() { return std::bit_cast<double>(little_endian(8)); }
@@ -130,35 +201,6 @@ double RdbReader::text_double() {
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
   if (text.empty() || error != std::errc{} || end != text.data() + text.size()) fail();
   return value;
-}
-
-bool inflate_lzf(std::string_view compressed, size_t size, std::string& out, RdbSteps steps) {
-  constexpr size_t kLiteralsMax = 32;  // a smaller control byte counts literals
-  // A reference takes three bytes and gives 264 at most. So no room is made for what cannot come.
-  if (size / 264 > compressed.size()) return false;
-  out.clear();
-  out.reserve(size);
-  for (size_t at = 0; at < compressed.size(); steps.step()) {
-    const size_t control = static_cast<uint8_t>(compressed[at++]);
-    if (control < kLiteralsMax) {
-      const size_t literals = control + 1;
-      if (literals > compressed.size() - at || literals > size - out.size()) return false;
-      out.append(compressed.substr(at, literals));
-      at += literals;
-      continue;
-    }
-    size_t length = control >> 5;
-    if (length == 7) {
-      if (at == compressed.size()) return false;
-      length += static_cast<uint8_t>(compressed[at++]);
-    }
-    length += 2;
-    if (at == compressed.size()) return false;
-    const size_t distance = ((control & 0x1f) << 8) + static_cast<uint8_t>(compressed[at++]) + 1;
-    if (distance > out.size() || length > size - out.size()) return false;
-    for (size_t from = out.size() - distance; length > 0; --length) out.push_back(out[from++]);  // may overlap
-  }
-  return out.size() == size;
 }
 
 }  // namespace chainring::engine

@@ -6,34 +6,65 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 
+#include "base/result.h"
+#include "engine/keyspace/entry.h"
 #include "engine/rdb/rdb_steps.h"
 
 namespace chainring::engine {
 
+// The next bytes of a file, however many; none at its end. It may suspend.
+using RdbSource = std::function<Result<std::string>()>;
+
 class RdbReader {
  public:
   // `inflated_bytes_max` bounds what compressed strings may become, all together.
-  RdbReader(std::string_view bytes, size_t inflated_bytes_max, RdbSteps steps = {})
-      : rest_(bytes), inflated_left_(inflated_bytes_max), steps_(steps) {}
+  RdbReader(std::string_view bytes, size_t inflated_bytes_max, Pacer* pacer = nullptr)
+      : rest_(bytes), fetched_(bytes.size()), inflated_max_(inflated_bytes_max), steps_(pacer) {}
+  RdbReader(RdbSource source, Pacer* pacer) : source_(std::move(source)), steps_(pacer) {}
+  RdbReader(const RdbReader&) = delete;
+  RdbReader& operator=(const RdbReader&) = delete;
 
-  [[nodiscard]] bool failed() const { return failed_; }
+  [[nodiscard]] bool failed() const { return !status_.ok(); }
+  // The first fault with its offset, or the source's error.
+  [[nodiscard]] const Status& status() const { return status_; }
   // Whether it failed because compressed strings would become too long.
   [[nodiscard]] bool too_long() const { return too_long_; }
-  [[nodiscard]] bool at_end() const { return !failed_ && rest_.empty(); }
-  [[nodiscard]] size_t left() const { return rest_.size(); }
-  void fail();
-  [[nodiscard]] RdbSteps steps() const { return steps_; }
+  void fail(std::string_view why = "a value is malformed", ErrorCode code = ErrorCode::corrupt);
+  [[nodiscard]] bool at_end() { return !has(1) && !failed(); }
+  [[nodiscard]] bool has(size_t bytes) { return bytes <= rest_.size() || fetch(bytes); }
+  [[nodiscard]] uint64_t offset() const { return fetched_ - rest_.size(); }
+  // The same, with what compressed strings have become.
+  [[nodiscard]] uint64_t produced() const { return offset() + inflated_; }
+  [[nodiscard]] RdbSteps& steps() { return steps_; }
 
-  uint8_t byte();
-  std::string_view raw(size_t size);
+  // REQUIRES of these two: a source.
+  [[nodiscard]] uint64_t checksum();  // of all that was read
+  // What is read from now on is appended to `out`, which has all of it after the next call; nullptr: to nothing.
+  void capture(std::string* out);
+
+  uint8_t byte() {
+    const std::string_view one = raw(1);
+    return one.empty() ? 0 : static_cast<uint8_t>(one.front());
+  }
+  // From a source, only for few bytes, which are good until the next read.
+  std::string_view raw(size_t size) {
+    if (!has(size)) return cut_short();
+    const std::string_view taken(rest_.data(), size);
+    rest_.remove_prefix(size);
+    return taken;
+  }
+  // Room is made for the bytes as they come, so a wrong size costs no memory.
+  void append_raw(uint64_t size, std::string& out);
   uint64_t little_endian(size_t size);  // REQUIRES: size <= 8
   uint64_t length();
-  // A length of things that take `bytes_each` bytes at least, so that nothing is reserved for what cannot come.
-  uint64_t count(size_t bytes_each);
-  std::string string();
+  // Puts an encoded string into `out`. For a plain one it empties `out`, and returns how many raw bytes follow.
+  uint64_t begin_string(std::string& out, size_t bytes_max = kStringBytesMax);
+  void string(std::string& out, size_t bytes_max = kStringBytesMax) { append_raw(begin_string(out, bytes_max), out); }
+  std::string string(size_t bytes_max = kStringBytesMax);
   double binary_double();
   double text_double();  // as old sorted sets have it
 
@@ -43,17 +74,26 @@ class RdbReader {
     bool encoded = false;  // the value tells how a string is encoded
   };
   Length any_length();
-  std::string inflated();
+  void inflate(std::string& out, size_t bytes_max);
   uint64_t big_endian(size_t size);
+  bool fetch(size_t bytes);
+  std::string_view cut_short();
+  // What was read of the buffer behind `from`, which moves to its end.
+  std::string_view read_since(size_t& from) const;
 
-  std::string_view rest_;
-  size_t inflated_left_;
+  RdbSource source_;       // empty after its end
+  std::string buffer_;     // what it has given last
+  std::string_view rest_;  // with a source, the end of buffer_
+  uint64_t fetched_ = 0;
+  uint64_t crc_ = 0;
+  size_t summed_ = 0;  // bytes of buffer_ that are in crc_
+  std::string* capture_ = nullptr;
+  size_t captured_ = 0;  // the same for capture_
+  uint64_t inflated_ = 0;
+  uint64_t inflated_max_ = UINT64_MAX;
   RdbSteps steps_;
-  bool failed_ = false;
+  Status status_;
   bool too_long_ = false;
 };
-
-// Undoes LZF compression. Returns false when the bytes do not give a text of exactly this size.
-[[nodiscard]] bool inflate_lzf(std::string_view compressed, size_t size, std::string& out, RdbSteps steps = {});
 
 }  // namespace chainring::engine

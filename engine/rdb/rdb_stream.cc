@@ -1,13 +1,10 @@
 #include "engine/rdb/rdb_stream.h"
 
 #include <algorithm>
-#include <map>
 #include <optional>
-#include <span>
+#include <set>
 
-#include "base/check.h"
 #include "base/text.h"
-#include "engine/packed/listpack.h"
 #include "engine/rdb/compact.h"
 
 namespace chainring::engine {
@@ -18,8 +15,8 @@ namespace {
 constexpr int64_t kDeleted = 1;
 constexpr int64_t kSameFields = 2;
 
-constexpr size_t kEntriesPerListpack = 100;
-constexpr size_t kBytesPerListpack = size_t{1} << 20;  // with an entry more
+// Of the entries of one listpack, each of which gets a copy of the fields that they share.
+constexpr uint64_t kUnpackedBytesMax = 2 * kRdbPackedBytesMax;
 constexpr size_t kIdBytes = 16;
 
 RdbStreamId read_id(std::string_view bytes) {
@@ -34,11 +31,6 @@ RdbStreamId read_id(std::string_view bytes) {
 RdbStreamId read_lengths(RdbReader& reader) {
   const uint64_t ms = reader.length();
   return {ms, reader.length()};
-}
-
-void write_lengths(const RdbStreamId& id, RdbWriter& writer) {
-  writer.length(id.ms);
-  writer.length(id.sequence);
 }
 
 // The texts of a listpack, taken one after the other. Each fault leaves failed() true.
@@ -70,9 +62,9 @@ class Items {
   bool failed_ = false;
 };
 
-bool read_entry(Items& items, const RdbStreamId& first, const Texts& shared_fields, RdbStream& stream) {
+// Returns whether the entry is there, and not a deleted one.
+bool read_entry(Items& items, const RdbStreamId& first, const Texts& shared_fields, RdbStream::Entry& entry) {
   const int64_t flags = items.number();
-  RdbStream::Entry entry;
   entry.id.ms = first.ms + static_cast<uint64_t>(items.number());
   entry.id.sequence = first.sequence + static_cast<uint64_t>(items.number());
   if ((flags & kSameFields) != 0) {
@@ -84,177 +76,90 @@ bool read_entry(Items& items, const RdbStreamId& first, const Texts& shared_fiel
     for (size_t texts = 2 * items.count(); texts > 0 && !items.failed(); --texts) entry.fields.push_back(items.text());
   }
   items.number();  // how many texts the entry has, for readers that come from behind
-  if (items.failed() || entry.fields.empty()) return false;
-  if ((flags & kDeleted) != 0) return true;
-  if (!stream.entries.empty() && entry.id <= stream.entries.back().id) return false;
-  if (entry.id == RdbStreamId{}) return false;
-  stream.entries.push_back(std::move(entry));
-  return true;
-}
-
-// [entries][deleted ones][fields][field ...][0] and the entries.
-bool read_node(RdbReader& reader, RdbStream& stream) {
-  const std::string key = reader.string();
-  const std::string bytes = reader.string();
-  Texts texts;
-  if (reader.failed() || key.size() != kIdBytes || !read_listpack(bytes, texts)) return false;
-  Items items(texts);
-  const int64_t living = items.number();
-  const int64_t deleted = items.number();
-  Texts fields;
-  for (size_t count = items.count(); count > 0 && !items.failed(); --count) fields.push_back(items.text());
-  if (items.number() != 0 || items.failed() || living < 0 || deleted < 0) return false;
-  const size_t before = stream.entries.size();
-  while (!items.at_end()) {
-    reader.steps().step();
-    if (!read_entry(items, read_id(key), fields, stream)) return false;
-  }
-  return stream.entries.size() - before == static_cast<size_t>(living);
-}
-
-bool read_group(RdbReader& reader, StreamForm form, RdbStream::Group& group) {
-  group.name = reader.string();
-  group.last = read_lengths(reader);
-  if (form != StreamForm::first) group.entries_read = static_cast<int64_t>(reader.length());
-  constexpr size_t kPendingBytes = kIdBytes + 8 + 1;
-  std::map<RdbStreamId, size_t> places;
-  for (uint64_t count = reader.count(kPendingBytes); count > 0 && !reader.failed(); --count) {
-    RdbStream::Pending pending;
-    pending.id = read_id(reader.raw(kIdBytes));
-    pending.delivered_at = static_cast<Millis>(reader.little_endian(8));
-    pending.deliveries = reader.length();
-    pending.consumer = SIZE_MAX;
-    if (!places.emplace(pending.id, group.pending.size()).second) return false;
-    group.pending.push_back(pending);
-  }
-  for (uint64_t count = reader.count(10); count > 0 && !reader.failed(); --count) {
-    RdbStream::Consumer consumer{reader.string(), static_cast<Millis>(reader.little_endian(8))};
-    consumer.active_at =
-        form == StreamForm::with_active_times ? static_cast<Millis>(reader.little_endian(8)) : consumer.seen_at;
-    for (uint64_t owned = reader.count(kIdBytes); owned > 0 && !reader.failed(); --owned) {
-      reader.steps().step();
-      const auto place = places.find(read_id(reader.raw(kIdBytes)));
-      if (place == places.end() || group.pending[place->second].consumer != SIZE_MAX) return false;
-      group.pending[place->second].consumer = group.consumers.size();
-    }
-    const auto same_name = [&](const RdbStream::Consumer& other) { return other.name == consumer.name; };
-    if (std::any_of(group.consumers.begin(), group.consumers.end(), same_name)) return false;
-    group.consumers.push_back(std::move(consumer));
-  }
-  // What is pending is pending for somebody.
-  return !reader.failed() && std::none_of(group.pending.begin(), group.pending.end(),
-                                          [](const RdbStream::Pending& one) { return one.consumer == SIZE_MAX; });
-}
-
-std::string node_key(const RdbStreamId& id) {
-  std::string key;
-  RdbWriter writer(key);
-  writer.big_endian(id.ms, 8);
-  writer.big_endian(id.sequence, 8);
-  return key;
-}
-
-// How many of the entries go into one listpack.
-size_t entries_of_node(std::span<const RdbStream::Entry> entries) {
-  size_t count = 0;
-  for (size_t bytes = 0; count < std::min(entries.size(), kEntriesPerListpack) && bytes < kBytesPerListpack; ++count) {
-    for (const std::string& text : entries[count].fields) bytes += text.size();
-  }
-  return count;
-}
-
-std::string node_bytes(std::span<const RdbStream::Entry> entries) {
-  void* data = Listpack::make();
-  Listpack pack(data);
-  const auto add = [&](uint64_t number) { pack.append(std::to_string(static_cast<int64_t>(number))); };
-  const std::vector<std::string>& first = entries.front().fields;
-  add(entries.size());
-  add(0);
-  add(first.size() / 2);
-  for (size_t i = 0; i < first.size(); i += 2) pack.append(first[i]);
-  add(0);
-  for (const RdbStream::Entry& entry : entries) {
-    bool same = entry.fields.size() == first.size();
-    for (size_t i = 0; same && i < first.size(); i += 2) same = entry.fields[i] == first[i];
-    add(same ? kSameFields : 0);
-    add(entry.id.ms - entries.front().id.ms);
-    add(entry.id.sequence - entries.front().id.sequence);
-    if (!same) add(entry.fields.size() / 2);
-    for (size_t i = same ? 1 : 0; i < entry.fields.size(); i += same ? 2 : 1) pack.append(entry.fields[i]);
-    add(same ? 3 + first.size() / 2 : 4 + entry.fields.size());
-  }
-  std::string bytes(pack.bytes());
-  Listpack::free(pack.data());
-  return bytes;
-}
-
-void write_group(const RdbStream::Group& group, RdbWriter& writer) {
-  writer.string(group.name);
-  write_lengths(group.last, writer);
-  writer.length(static_cast<uint64_t>(group.entries_read));
-  writer.length(group.pending.size());
-  for (const RdbStream::Pending& pending : group.pending) {
-    writer.raw(node_key(pending.id));
-    writer.little_endian(static_cast<uint64_t>(pending.delivered_at), 8);
-    writer.length(pending.deliveries);
-  }
-  writer.length(group.consumers.size());
-  for (size_t i = 0; i < group.consumers.size(); ++i) {
-    writer.string(group.consumers[i].name);
-    writer.little_endian(static_cast<uint64_t>(group.consumers[i].seen_at), 8);
-    const auto is_his = [i](const RdbStream::Pending& pending) { return pending.consumer == i; };
-    writer.length(static_cast<uint64_t>(std::count_if(group.pending.begin(), group.pending.end(), is_his)));
-    for (const RdbStream::Pending& pending : group.pending) {
-      if (is_his(pending)) writer.raw(node_key(pending.id));
-    }
-  }
+  return (flags & kDeleted) == 0;
 }
 
 }  // namespace
 
-bool read_stream(RdbReader& reader, StreamForm form, RdbStream& stream) {
-  for (uint64_t nodes = reader.count(kIdBytes); nodes > 0; --nodes) {
-    if (!read_node(reader, stream)) return false;
+// [entries][deleted ones][fields][field ...][0] and the entries.
+bool RdbStreamReader::read_node(RdbStream& stream, uint64_t& bytes) {
+  const std::string key = reader_.string();
+  std::string packed = reader_.string(kRdbPackedBytesMax);
+  if (reader_.failed() || key.size() != kIdBytes) return false;
+  const RdbStreamId first = read_id(key);
+  if (keeps_packed_) {
+    stream.blocks.push_back({first, std::move(packed)});
+    return true;
   }
-  const uint64_t length = reader.length();
-  stream.last = read_lengths(reader);
-  stream.entries_added = length;
-  if (form != StreamForm::first) {
-    read_lengths(reader);  // the first id, which the entries tell
-    stream.max_deleted = read_lengths(reader);
-    stream.entries_added = reader.length();
+  Texts texts;
+  if (!read_listpack(packed, texts)) return false;
+  Items items(texts);
+  int64_t living = items.number();
+  const int64_t deleted = items.number();
+  Texts fields;
+  for (size_t count = items.count(); count > 0 && !items.failed(); --count) fields.push_back(items.text());
+  if (items.number() != 0 || items.failed() || living < 0 || deleted < 0) return false;
+  for (const uint64_t bytes_max = bytes + kUnpackedBytesMax; !items.at_end();) {
+    RdbStream::Entry entry;
+    const bool lives = read_entry(items, first, fields, entry);
+    for (const std::string& text : entry.fields) {
+      bytes += sizeof text + text.size();
+      reader_.steps().step(text.size());
+    }
+    if (items.failed() || entry.fields.empty() || bytes > bytes_max) return false;
+    if (!lives) continue;
+    if (entry.id <= top_) return false;
+    top_ = entry.id;
+    ++entries_;
+    --living;
+    stream.entries.push_back(std::move(entry));
   }
-  if (reader.failed() || length != stream.entries.size()) return false;
-  if (!stream.entries.empty() && stream.last < stream.entries.back().id) return false;
-  if (stream.max_deleted > stream.last || stream.entries_added < length || stream.entries_added > INT64_MAX)
-    return false;
-  for (uint64_t groups = reader.count(5); groups > 0; --groups) {
-    RdbStream::Group& group = stream.groups.emplace_back();
-    if (!read_group(reader, form, group)) return false;
-  }
-  return !reader.failed();
+  return living == 0;
 }
 
-void write_stream(const RdbStream& stream, RdbWriter& writer) {
-  std::vector<std::span<const RdbStream::Entry>> nodes;
-  for (std::span<const RdbStream::Entry> rest = stream.entries; !rest.empty();) {
-    nodes.push_back(rest.first(entries_of_node(rest)));
-    rest = rest.subspan(nodes.back().size());
-    writer.steps().step(nodes.back().size() * kBytesPerElement);
+bool RdbStreamReader::read_counters(RdbStream& stream) {
+  const uint64_t length = reader_.length();
+  stream.last = read_lengths(reader_);
+  stream.max_deleted = {};
+  stream.entries_added = length;
+  if (form_ != RdbForm::stream_first) {
+    read_lengths(reader_);  // the first id, which the entries tell
+    stream.max_deleted = read_lengths(reader_);
+    stream.entries_added = reader_.length();
   }
-  writer.length(nodes.size());
-  for (const auto& node : nodes) {
-    writer.string(node_key(node.front().id));
-    writer.string(node_bytes(node));
-    writer.steps().step(node.size() * kBytesPerElement);
+  if (keeps_packed_) return true;
+  return length == entries_ && top_ <= stream.last && stream.max_deleted <= stream.last &&
+         length <= stream.entries_added && stream.entries_added <= INT64_MAX;
+}
+
+bool RdbStreamReader::read_group(RdbStream::Group& group) {
+  constexpr size_t kNobody = SIZE_MAX;
+  group.name = reader_.string();
+  group.last = read_lengths(reader_);
+  if (form_ != RdbForm::stream_first) group.entries_read = static_cast<int64_t>(reader_.length());
+  for (uint64_t count = reader_.length(); count > 0 && !reader_.failed(); --count) {
+    const RdbStreamId id = read_id(reader_.raw(kIdBytes));
+    if (!group.pending.empty() && id <= group.pending.back().id) return false;
+    const auto delivered_at = static_cast<Millis>(reader_.little_endian(8));
+    group.pending.push_back({id, delivered_at, reader_.length(), kNobody});
   }
-  writer.length(stream.entries.size());
-  write_lengths(stream.last, writer);
-  write_lengths(stream.entries.empty() ? RdbStreamId{} : stream.entries.front().id, writer);
-  write_lengths(stream.max_deleted, writer);
-  writer.length(stream.entries_added);
-  writer.length(stream.groups.size());
-  for (const RdbStream::Group& group : stream.groups) write_group(group, writer);
+  size_t unowned = group.pending.size();
+  std::set<std::string> names;
+  for (uint64_t count = reader_.length(); count > 0 && !reader_.failed(); --count) {
+    RdbStream::Consumer consumer{reader_.string(), static_cast<Millis>(reader_.little_endian(8))};
+    consumer.active_at =
+        form_ == RdbForm::stream_with_active_times ? static_cast<Millis>(reader_.little_endian(8)) : consumer.seen_at;
+    for (uint64_t owned = reader_.length(); owned > 0 && !reader_.failed(); --owned, --unowned) {
+      reader_.steps().step(RdbSteps::kElement);
+      const RdbStreamId id = read_id(reader_.raw(kIdBytes));
+      const auto pending = std::ranges::lower_bound(group.pending, id, {}, &RdbStream::Pending::id);
+      if (pending == group.pending.end() || pending->id != id || pending->consumer != kNobody) return false;
+      pending->consumer = group.consumers.size();
+    }
+    if (!names.insert(consumer.name).second) return false;
+    group.consumers.push_back(std::move(consumer));
+  }
+  return unowned == 0;  // what is pending is pending for somebody
 }
 
 }  // namespace chainring::engine

@@ -1,16 +1,17 @@
 // Streams in Redis' RDB format: listpacks of entries, and groups with what is pending for their consumers.
 //
-// Thread-safety: pure functions over plain values.
+// Thread-safety: none.
 #pragma once
 
 #include <compare>
 #include <cstdint>
+#include <deque>
 #include <string>
 #include <vector>
 
 #include "base/time.h"
+#include "engine/rdb/rdb_format.h"
 #include "engine/rdb/rdb_reader.h"
-#include "engine/rdb/rdb_writer.h"
 
 namespace chainring::engine {
 
@@ -24,6 +25,10 @@ struct RdbStream {
   struct Entry {
     RdbStreamId id;
     std::vector<std::string> fields;  // each with its value behind it
+  };
+  struct Block {
+    RdbStreamId id;
+    std::string bytes;  // engine/stream/block.h; not checked yet
   };
   struct Pending {
     RdbStreamId id;
@@ -41,21 +46,34 @@ struct RdbStream {
     RdbStreamId last;
     int64_t entries_read = -1;  // -1: unknown
     std::vector<Consumer> consumers;
-    std::vector<Pending> pending;  // ids ascend
+    std::deque<Pending> pending;  // ids ascend
   };
   std::vector<Entry> entries;  // ids ascend
+  std::vector<Block> blocks;   // instead of them, when listpacks are kept
   RdbStreamId last;
   RdbStreamId max_deleted;
   uint64_t entries_added = 0;
   std::vector<Group> groups;
 };
 
-// The three forms in which servers have written streams.
-enum class StreamForm { first, with_counters, with_active_times };
+// Reads a stream's parts in their order. Each function returns false when the bytes are malformed; the reader may have
+// failed, too. Lifetime: that of the reader.
+class RdbStreamReader {
+ public:
+  RdbStreamReader(RdbReader& reader, RdbForm form, bool keeps_packed)
+      : reader_(reader), form_(form), keeps_packed_(keeps_packed) {}
 
-// Returns false when the bytes are malformed; the reader may have failed, too.
-[[nodiscard]] bool read_stream(RdbReader& reader, StreamForm form, RdbStream& stream);
-// In the form of Redis 7.0.
-void write_stream(const RdbStream& stream, RdbWriter& writer);
+  // One listpack of entries. Adds the memory that they take to `bytes`.
+  [[nodiscard]] bool read_node(RdbStream& stream, uint64_t& bytes);
+  [[nodiscard]] bool read_counters(RdbStream& stream);
+  [[nodiscard]] bool read_group(RdbStream::Group& group);
+
+ private:
+  RdbReader& reader_;
+  RdbForm form_;
+  bool keeps_packed_;
+  RdbStreamId top_;  // of the entries so far
+  uint64_t entries_ = 0;
+};
 
 }  // namespace chainring::engine

@@ -3,296 +3,270 @@
 #include <algorithm>
 #include <cmath>
 #include <optional>
+#include <utility>
 
 #include "base/text.h"
+#include "engine/hash/hash_value.h"
 #include "engine/rdb/crc64.h"
 #include "engine/rdb/rdb_reader.h"
 #include "engine/rdb/rdb_writer.h"
+#include "engine/rdb/value_builder.h"
+#include "engine/rdb/value_writer.h"
 #include "engine/zset/score.h"
 
 namespace chainring::engine {
 namespace {
 
-constexpr uint16_t kReadVersionMax = 12;         // Redis 7.4
-constexpr uint16_t kWrittenVersion = 10;         // Redis 7.0
-constexpr uint16_t kExpiringFieldsVersion = 12;  // only then a hash can say when its fields expire
 constexpr size_t kVersionBytes = 2;
 constexpr size_t kFooterBytes = kVersionBytes + 8;
 
-// How a value is written, by Redis' numbers.
-enum class Form : uint8_t {
-  string = 0,
-  list = 1,
-  set = 2,
-  zset_text_scores = 3,
-  hash = 4,
-  zset = 5,
-  hash_zipmap = 9,
-  list_ziplist = 10,
-  set_intset = 11,
-  zset_ziplist = 12,
-  hash_ziplist = 13,
-  list_ziplists = 14,
-  stream_first = 15,
-  hash_listpack = 16,
-  zset_listpack = 17,
-  list_listpacks = 18,
-  stream_with_counters = 19,
-  set_listpack = 20,
-  stream_with_active_times = 21,
-  hash_expiring = 24,
-  hash_expiring_listpack = 25,
-};
-
-using ReadTexts = bool (*)(std::string_view, Texts&);
-
-// Reads the value of one payload.
-class ValueReader {
- public:
-  ValueReader(RdbReader& reader, RdbValue& value) : reader_(reader), value_(value) {}
-
-  [[nodiscard]] bool read() {
-    const auto form = static_cast<Form>(reader_.byte());
-    return !reader_.failed() && read(form) && reader_.at_end() && is_whole();
-  }
-
- private:
-  bool read(Form form) {
-    using enum Form;
-    switch (form) {
-      case string:
-        value_.type = ValueType::string;
-        value_.text = reader_.string();
-        return true;
-      case list:
-      case list_ziplist:
-      case list_ziplists:
-      case list_listpacks:
-        value_.type = ValueType::list;
-        return read_list(form);
-      case set:
-      case set_intset:
-      case set_listpack:
-        value_.type = ValueType::set;
-        if (form == set) return read_texts(1);
-        return packed(form == set_intset ? read_intset : read_listpack);
-      case zset:
-      case zset_text_scores:
-      case zset_ziplist:
-      case zset_listpack:
-        value_.type = ValueType::zset;
-        return read_zset(form);
-      case hash:
-      case hash_zipmap:
-      case hash_ziplist:
-      case hash_listpack:
-      case hash_expiring:
-      case hash_expiring_listpack:
-        value_.type = ValueType::hash;
-        return read_hash(form);
-      case stream_first:
-      case stream_with_counters:
-      case stream_with_active_times:
-        value_.type = ValueType::stream;
-        return read_stream(reader_,
-                           form == stream_first           ? StreamForm::first
-                           : form == stream_with_counters ? StreamForm::with_counters
-                                                          : StreamForm::with_active_times,
-                           value_.stream);
-    }
-    return false;
-  }
-
-  // A number of elements, and so many times `each` strings.
-  bool read_texts(size_t each) {
-    for (uint64_t left = reader_.count(each) * each; left > 0 && !reader_.failed(); --left) {
-      value_.elements.push_back(reader_.string());
-    }
-    return true;
-  }
-
-  bool packed(ReadTexts read_all) {
-    const size_t before = value_.elements.size();
-    const bool well_formed = read_all(reader_.string(), value_.elements);
-    reader_.steps().step((value_.elements.size() - before) * kBytesPerElement);
-    return well_formed;
-  }
-
-  bool read_list(Form form) {
-    if (form == Form::list) return read_texts(1);
-    if (form == Form::list_ziplist) return packed(read_ziplist);
-    for (uint64_t nodes = reader_.count(1); nodes > 0 && !reader_.failed(); --nodes) {
-      constexpr uint64_t kPlain = 1, kPacked = 2;  // a node has one long element, or a listpack
-      const uint64_t kind = form == Form::list_ziplists ? kPacked : reader_.length();
-      if (kind == kPlain) {
-        value_.elements.push_back(reader_.string());
-      } else if (kind != kPacked || !packed(form == Form::list_ziplists ? read_ziplist : read_listpack)) {
-        return false;
-      }
-    }
-    return true;
-  }
-
-  bool read_zset(Form form) {
-    if (form == Form::zset || form == Form::zset_text_scores) {
-      for (uint64_t left = reader_.count(2); left > 0 && !reader_.failed(); --left) {
-        value_.elements.push_back(reader_.string());
-        value_.scores.push_back(form == Form::zset ? reader_.binary_double() : reader_.text_double());
-      }
-      return true;
-    }
-    Texts pairs;
-    if (!(form == Form::zset_ziplist ? read_ziplist : read_listpack)(reader_.string(), pairs)) return false;
-    if (pairs.size() % 2 != 0) return false;
-    for (size_t i = 0; i < pairs.size(); i += 2) {
-      value_.elements.push_back(std::move(pairs[i]));
-      value_.scores.push_back(parse_score(pairs[i + 1]).value_or(std::nan("")));
-    }
-    return true;
-  }
-
-  bool read_hash(Form form) {
-    using enum Form;
-    if (form == hash) return read_texts(2);
-    if (form == hash_zipmap) return packed(read_zipmap);
-    if (form == hash_ziplist) return packed(read_ziplist);
-    if (form == hash_listpack) return packed(read_listpack);
-    // The deadlines of fields are counted from the earliest one.
-    const auto earliest = static_cast<Millis>(reader_.little_endian(8));
-    if (earliest < 0) return false;
-    if (form == hash_expiring) {
-      for (uint64_t left = reader_.count(3); left > 0 && !reader_.failed(); --left) {
-        const uint64_t after = reader_.length();
-        add_deadline(after == 0 || after > INT64_MAX ? after : after - 1 + static_cast<uint64_t>(earliest));
-        value_.elements.push_back(reader_.string());
-        value_.elements.push_back(reader_.string());
-      }
-      return !wrong_deadline_;
-    }
-    Texts triples;
-    if (!read_listpack(reader_.string(), triples) || triples.size() % 3 != 0) return false;
-    for (size_t i = 0; i < triples.size(); i += 3) {
-      value_.elements.push_back(std::move(triples[i]));
-      value_.elements.push_back(std::move(triples[i + 1]));
-      const std::optional<int64_t> deadline = parse_int(triples[i + 2]);
-      add_deadline(deadline ? static_cast<uint64_t>(*deadline) : UINT64_MAX);
-    }
-    return !wrong_deadline_;
-  }
-  void add_deadline(uint64_t deadline) {  // 0 for none
-    wrong_deadline_ = wrong_deadline_ || deadline >= static_cast<uint64_t>(kNoDeadline);
-    value_.deadlines.push_back(deadline == 0 ? kNoDeadline : static_cast<Millis>(deadline));
-  }
-
-  // Only streams may be empty.
-  [[nodiscard]] bool is_whole() const {
-    if (value_.type == ValueType::string || value_.type == ValueType::stream) return true;
-    if (value_.elements.empty() || (value_.type == ValueType::hash && value_.elements.size() % 2 != 0)) return false;
-    return std::none_of(value_.scores.begin(), value_.scores.end(), [](double score) { return std::isnan(score); });
-  }
-
-  RdbReader& reader_;
-  RdbValue& value_;
-  bool wrong_deadline_ = false;
-};
-
-void write_hash(const RdbValue& value, RdbWriter& writer) {
-  const Millis earliest =
-      value.deadlines.empty() ? 0 : *std::min_element(value.deadlines.begin(), value.deadlines.end());
-  if (!value.deadlines.empty()) writer.little_endian(static_cast<uint64_t>(earliest), 8);
-  writer.length(value.elements.size() / 2);
-  for (size_t i = 0; i < value.elements.size(); i += 2) {
-    if (!value.deadlines.empty()) {
-      const Millis deadline = value.deadlines[i / 2];
-      writer.length(deadline == kNoDeadline ? 0 : static_cast<uint64_t>(deadline - earliest) + 1);
-    }
-    writer.string(value.elements[i]);
-    writer.string(value.elements[i + 1]);
+std::optional<ValueType> type_of(RdbForm form) {
+  using enum RdbForm;
+  switch (form) {
+    case string:
+      return ValueType::string;
+    case list:
+    case list_ziplist:
+    case list_ziplists:
+    case list_listpacks:
+      return ValueType::list;
+    case set:
+    case set_intset:
+    case set_listpack:
+      return ValueType::set;
+    case zset:
+    case zset_text_scores:
+    case zset_ziplist:
+    case zset_listpack:
+      return ValueType::zset;
+    case hash:
+    case hash_zipmap:
+    case hash_ziplist:
+    case hash_listpack:
+    case hash_expiring_first:
+    case hash_expiring_listpack_first:
+    case hash_expiring:
+    case hash_expiring_listpack:
+      return ValueType::hash;
+    case stream_first:
+    case stream_with_counters:
+    case stream_with_active_times:
+      return ValueType::stream;
+    default:
+      return std::nullopt;
   }
 }
 
-void write_value(const RdbValue& value, RdbWriter& writer) {
-  const auto form = [&writer](Form written) { writer.byte(static_cast<uint8_t>(written)); };
-  switch (value.type) {
-    case ValueType::string:
-      form(Form::string);
-      return writer.string(value.text);
-    case ValueType::list:
-    case ValueType::set:
-      form(value.type == ValueType::list ? Form::list : Form::set);
-      writer.length(value.elements.size());
-      for (const std::string& element : value.elements) writer.string(element);
-      return;
-    case ValueType::zset:
-      form(Form::zset);
-      writer.length(value.elements.size());
-      for (size_t i = 0; i < value.elements.size(); ++i) {
-        writer.string(value.elements[i]);
-        writer.binary_double(value.scores[i]);
-      }
-      return;
-    case ValueType::hash:
-      form(value.deadlines.empty() ? Form::hash : Form::hash_expiring);
-      return write_hash(value, writer);
-    case ValueType::stream:
-      form(Form::stream_with_counters);
-      return write_stream(value.stream, writer);
-  }
+bool add_deadline(RdbValue& piece, uint64_t deadline) {  // 0 for none
+  piece.deadlines.push_back(deadline == 0 ? kNoDeadline : static_cast<Millis>(deadline));
+  return deadline <= static_cast<uint64_t>(kFieldDeadlineMax);
 }
 
-uint64_t checksum(std::string_view bytes, RdbSteps steps) {
-  uint64_t crc = 0;
-  for (size_t at = 0; at < bytes.size(); at += kBytesPerPace) {
-    const std::string_view part = bytes.substr(at, kBytesPerPace);
-    crc = crc64(part, crc);
-    steps.step(part.size());
-  }
-  return crc;
+bool add_score(RdbValue& piece, double score) {
+  piece.scores.push_back(score);
+  return !std::isnan(score);
 }
 
-void write_footer(std::string& payload, uint16_t version, RdbSteps steps) {
-  RdbWriter writer(payload);
-  writer.little_endian(version, kVersionBytes);
-  writer.little_endian(checksum(payload, steps), 8);
+// Takes out what a listpack has behind each member or field: its score, or its deadline.
+bool split_numbers(RdbValue& piece) {
+  const size_t each = piece.type == ValueType::zset ? 2 : 3;
+  Texts texts = std::exchange(piece.elements, {});
+  for (size_t i = 0; i < texts.size(); ++i) {
+    if ((i + 1) % each != 0) {
+      piece.elements.push_back(std::move(texts[i]));
+    } else if (piece.type == ValueType::zset) {
+      if (!add_score(piece, parse_score(texts[i]).value_or(std::nan("")))) return false;
+    } else if (!add_deadline(piece, parse_uint(texts[i]).value_or(UINT64_MAX))) {
+      return false;
+    }
+  }
+  return texts.size() % each == 0;
 }
 
 }  // namespace
 
-uint64_t RdbValue::bytes(RdbSteps steps) const {
-  uint64_t bytes = text.size();
-  for (const std::string& element : elements) {
-    steps.step();
-    bytes += element.size();
-  }
-  for (const RdbStream::Entry& entry : stream.entries) {
-    steps.step();
-    for (const std::string& field : entry.fields) bytes += field.size();
-  }
-  return bytes;
+void RdbValue::clear_elements() {
+  text.clear();
+  if (type == ValueType::string) return;
+  elements.clear();
+  scores.clear();
+  deadlines.clear();
+  packed.clear();
+  stream.entries.clear();
+  stream.blocks.clear();
+  stream.groups.clear();
 }
 
-std::string write_payload(const RdbValue& value, RdbSteps steps) {
+void RdbValueReader::begin(RdbValue& piece) {
+  using enum RdbForm;
+  if (form_ == module || form_ == module_first) return refuse_module(reader_);
+  const std::optional<ValueType> type = type_of(form_);
+  if (!type) return reader_.fail(concat("a value has the unknown type ", static_cast<int>(form_)));
+  piece.type = *type;
+  piece.size = 0;
+  empty_ = type != ValueType::string && type != ValueType::stream;
+  if (form_ == hash_expiring || form_ == hash_expiring_listpack) earliest_ = reader_.little_endian(8);
+  if (earliest_ > INT64_MAX) return reader_.fail();
+  switch (form_) {
+    case string:
+      left_ = reader_.begin_string(piece.text);
+      piece.size = left_ + piece.text.size();
+      break;
+    case list:
+    case set:
+    case zset:
+    case zset_text_scores:
+    case hash:
+    case hash_expiring_first:
+    case hash_expiring:
+      piece.size = left_ = reader_.length();
+      break;
+    case list_ziplists:
+    case list_listpacks:
+      left_ = reader_.length();
+      keeps_packed_ = keeps_packed_ && left_ == 1;
+      break;
+    default:
+      left_ = 1 + (type == ValueType::stream ? reader_.length() : 0);
+      if (left_ == 0) reader_.fail();
+  }
+}
+
+void RdbValueReader::read(RdbValue& piece, size_t bytes) {
+  piece.clear_elements();
+  if (!std::exchange(begun_, true)) begin(piece);
+  if (form_ == RdbForm::string) {
+    const uint64_t part = std::min<uint64_t>(left_, std::max<size_t>(bytes, 1));
+    left_ -= part;
+    return reader_.append_raw(part, piece.text);
+  }
+  const auto used = [&] { return reader_.produced() + stream_bytes_ + piece.elements.size() * sizeof(std::string); };
+  for (const uint64_t before = used(); !done() && used() - before <= bytes;) {
+    --left_;
+    if (!read_part(piece)) reader_.fail();
+  }
+  if (piece.type == ValueType::hash && piece.elements.size() % 2 != 0) reader_.fail();
+  empty_ = empty_ && piece.elements.empty() && piece.packed.empty();
+}
+
+bool RdbValueReader::read_part(RdbValue& piece) {
+  using enum RdbForm;
+  const auto read_texts = [&](int count) {
+    for (; count > 0; --count) reader_.string(piece.elements.emplace_back());
+    return true;
+  };
+  switch (form_) {
+    case list:
+    case set:
+      return read_texts(1);
+    case hash:
+      return read_texts(2);
+    case zset:
+    case zset_text_scores:
+      return read_texts(1) && add_score(piece, form_ == zset ? reader_.binary_double() : reader_.text_double());
+    case hash_expiring_first:
+    case hash_expiring: {
+      const uint64_t after = reader_.length();
+      return add_deadline(piece, after == 0 || after > INT64_MAX ? after : after - 1 + earliest_) && read_texts(2);
+    }
+    case list_listpacks: {
+      const uint64_t kind = reader_.length();
+      return kind == kRdbPlainNode ? read_texts(1) : kind == kRdbPackedNode && read_packed(piece, read_listpack, true);
+    }
+    case list_ziplist:
+    case list_ziplists:
+    case hash_ziplist:
+      return read_packed(piece, read_ziplist);
+    case hash_zipmap:
+      return read_packed(piece, read_zipmap);
+    case set_intset:
+      return read_packed(piece, read_intset, true);
+    case set_listpack:
+    case hash_listpack:
+      return read_packed(piece, read_listpack, form_ == hash_listpack);
+    case zset_ziplist:
+      return read_packed(piece, read_ziplist) && split_numbers(piece);
+    case zset_listpack:
+    case hash_expiring_listpack_first:
+    case hash_expiring_listpack:
+      return read_packed(piece, read_listpack, form_ == zset_listpack) && split_numbers(piece);
+    default:
+      return read_stream_part(piece.stream);
+  }
+}
+
+bool RdbValueReader::read_packed(RdbValue& piece, bool (*unpack)(std::string_view, Texts&), bool may_keep) {
+  reader_.string(piece.packed, kRdbPackedBytesMax);
+  if (may_keep && keeps_packed_) return !piece.packed.empty();
+  const size_t before = piece.elements.size();
+  bool well_formed = unpack(piece.packed, piece.elements);
+  piece.packed.clear();
+  for (size_t i = before; i < piece.elements.size(); ++i, reader_.steps().step()) {
+    well_formed = well_formed && piece.elements[i].size() <= kStringBytesMax;
+  }
+  return well_formed;
+}
+
+bool RdbValueReader::read_stream_part(RdbStream& stream) {
+  if (in_groups_) return stream_.read_group(stream.groups.emplace_back());
+  if (left_ > 0) return stream_.read_node(stream, stream_bytes_);
+  if (!stream_.read_counters(stream)) return false;
+  in_groups_ = true;
+  left_ = reader_.length();
+  return true;
+}
+
+std::string quoted_key(std::string_view key) {
+  constexpr size_t kShownBytesMax = 100;
+  std::string shown(key.substr(0, kShownBytesMax));
+  std::ranges::replace_if(shown, [](char one) { return one < ' ' || one > '~'; }, '?');
+  return concat("'", shown, key.size() > kShownBytesMax ? "...'" : "'");
+}
+
+// A module's id is nine characters of six bits each, and ten bits of its version.
+void refuse_module(RdbReader& reader) {
+  constexpr std::string_view kCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+  const uint64_t id = reader.length();
+  std::string name;
+  for (int shift = 58; shift >= 10; shift -= 6) name.push_back(kCharacters[(id >> shift) & 63]);
+  reader.fail(concat("modules are not supported, and the file has data of the module type '", name, "'"),
+              ErrorCode::invalid_argument);
+}
+
+std::string write_payload(const RdbValue& value) {
   std::string payload;
-  RdbWriter writer(payload, steps);
-  write_value(value, writer);
-  write_footer(payload, value.deadlines.empty() ? kWrittenVersion : kExpiringFieldsVersion, steps);
+  RdbWriter writer(payload);
+  if (const OwnedEntry entry = build_entry({}, value, kNoDeadline))
+    write_footer(payload, write_dumped(writer, *entry, {}));
   return payload;
 }
 
-void write_footer(std::string& payload) { write_footer(payload, kWrittenVersion, {}); }
+void write_footer(std::string& payload, uint16_t version, uint64_t crc) {
+  RdbWriter writer(payload);
+  writer.little_endian(version, kVersionBytes);
+  writer.little_endian(crc64(payload, crc), 8);
+}
 
 std::string_view without_footer(std::string_view payload) { return payload.substr(0, payload.size() - kFooterBytes); }
 
-bool verify_payload(std::string_view payload, RdbSteps steps) {
+bool verify_payload(std::string_view payload, Pacer* pacer) {
   if (payload.size() < kFooterBytes) return false;
-  RdbReader footer(payload.substr(payload.size() - kFooterBytes), 0);
-  if (footer.little_endian(kVersionBytes) > kReadVersionMax) return false;
-  return footer.little_endian(8) == checksum(payload.substr(0, payload.size() - 8), steps);
+  RdbReader footer(payload.substr(payload.size() - kFooterBytes), 0, pacer);
+  if (footer.little_endian(kVersionBytes) > kRdbVersionMax) return false;
+  return footer.little_endian(8) == crc64(payload.substr(0, payload.size() - 8), 0, footer.steps());
 }
 
-RdbFault read_payload(std::string_view payload, size_t inflated_bytes_max, RdbValue& value, RdbSteps steps) {
-  RdbReader reader(without_footer(payload), inflated_bytes_max, steps);
-  if (ValueReader(reader, value).read()) return RdbFault::none;
+RdbFault read_payload(std::string_view payload, size_t inflated_bytes_max, RdbValue& value, Pacer* pacer,
+                      const std::function<bool()>& take) {
+  RdbReader reader(without_footer(payload), inflated_bytes_max, pacer);
+  const RdbForm form{reader.byte()};
+  RdbValueReader pieces(reader, form);
+  const bool in_pieces = take && form != RdbForm::string;
+  while (!pieces.done()) {
+    pieces.read(value, in_pieces ? kBytesPerPace : SIZE_MAX);
+    if (in_pieces && !reader.failed() && !take()) reader.fail();
+  }
+  if (reader.at_end() && !pieces.is_empty()) return RdbFault::none;
   return reader.too_long() ? RdbFault::too_long : RdbFault::malformed;
 }
 

@@ -1,12 +1,11 @@
-// Values in Redis' RDB format, as DUMP and RESTORE exchange them: [type][value][version u16][CRC-64 of all before].
+// Reads values in Redis' RDB format, as any server up to Redis 7.4 has written them: in files, and in the payloads that
+// DUMP and RESTORE exchange: [form][value][version u16][CRC-64 of all before].
 //
-// We write the oldest form that can hold a value, with the version of Redis 7.0; only hashes whose fields expire need
-// that of Redis 7.4. We read what any server up to Redis 7.4 has written.
-//
-// Thread-safety: pure functions over plain values.
+// Thread-safety: none.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,6 +17,7 @@
 
 namespace chainring::engine {
 
+// A value, or a piece of one.
 struct RdbValue {
   ValueType type = ValueType::string;
   std::string text;               // of a string
@@ -25,22 +25,70 @@ struct RdbValue {
   std::vector<double> scores;     // of a sorted set, one for each element
   std::vector<Millis> deadlines;  // of a hash, one for each field, kNoDeadline for none; empty when no field expires
   RdbStream stream;
+  std::string packed;  // instead of all elements, when listpacks are kept: one, or a set's intset; not checked yet
+  uint64_t size = 0;   // of the whole value, as far as that is told ahead: bytes of a string, else elements; or 0
 
-  [[nodiscard]] uint64_t bytes(RdbSteps steps = {}) const;  // of all texts
+  void clear_elements();
 };
 
-[[nodiscard]] std::string write_payload(const RdbValue& value, RdbSteps steps = {});
+// How the deadlines of fields go between the keyspace and RDB.
+struct FieldClock {
+  Millis now = INT64_MIN;  // fields that have expired by then are left out
+  Millis wall_ahead = 0;   // ExecContext::wall_ahead
+};
 
-// What stands behind every payload: the version and a checksum.
-void write_footer(std::string& payload);
+// Lifetime: that of the reader.
+class RdbValueReader {
+ public:
+  // The reader stands at the value. With `keeps_packed`, listpacks that the keyspace can take are not taken apart.
+  RdbValueReader(RdbReader& reader, RdbForm form, bool keeps_packed = false)
+      : reader_(reader), form_(form), keeps_packed_(keeps_packed), stream_(reader, form, keeps_packed) {}
+
+  // Makes `piece` the next elements, until they take about `bytes` of memory. A fault is the reader's. REQUIRES:
+  // !done(), and the same `piece` each time.
+  void read(RdbValue& piece, size_t bytes);
+  [[nodiscard]] bool done() const { return (begun_ && left_ == 0) || reader_.failed(); }
+  // Whether a list, set, sorted set or hash has had no element so far. No key has such a value.
+  [[nodiscard]] bool is_empty() const { return empty_; }
+
+ private:
+  void begin(RdbValue& piece);
+  // These return false when the bytes are malformed.
+  bool read_part(RdbValue& piece);
+  bool read_packed(RdbValue& piece, bool (*unpack)(std::string_view, Texts&), bool may_keep = false);
+  bool read_stream_part(RdbStream& stream);
+
+  RdbReader& reader_;
+  RdbForm form_;
+  bool keeps_packed_;
+  RdbStreamReader stream_;
+  bool begun_ = false;
+  bool empty_ = false;
+  bool in_groups_ = false;
+  uint64_t left_ = 0;          // bytes of a string; else parts: elements, listpacks, a stream's counters or groups
+  uint64_t earliest_ = 1;      // from which the deadlines of fields are counted
+  uint64_t stream_bytes_ = 0;  // of the entries so far
+};
+
+// The beginning of a key, for one line of an error.
+[[nodiscard]] std::string quoted_key(std::string_view key);
+// Lets the reader fail with the name of the module whose data it stands at.
+void refuse_module(RdbReader& reader);
+
+// What DUMP gives for a key with this whole value; empty when no key can have it.
+[[nodiscard]] std::string write_payload(const RdbValue& value);
+
+// What stands behind every payload: the version and a checksum. `crc`: of a beginning that is not in `payload`.
+void write_footer(std::string& payload, uint16_t version = kRdbVersion, uint64_t crc = 0);
 [[nodiscard]] std::string_view without_footer(std::string_view payload);  // REQUIRES: verify_payload()
 
 // Returns false when the version is newer than ours, or the checksum differs.
-[[nodiscard]] bool verify_payload(std::string_view payload, RdbSteps steps = {});
+[[nodiscard]] bool verify_payload(std::string_view payload, Pacer* pacer = nullptr);
 
 enum class RdbFault { none, malformed, too_long };
-// REQUIRES: verify_payload(). `inflated_bytes_max` bounds what compressed strings may become.
+// Reads the value into `value`: all of it, or its elements piece by piece for `take`, which may refuse them by false.
+// `inflated_bytes_max` bounds what compressed strings may become. REQUIRES: verify_payload().
 [[nodiscard]] RdbFault read_payload(std::string_view payload, size_t inflated_bytes_max, RdbValue& value,
-                                    RdbSteps steps = {});
+                                    Pacer* pacer = nullptr, const std::function<bool()>& take = {});
 
 }  // namespace chainring::engine

@@ -3,20 +3,37 @@
 
 #include <bit>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 
+#include "engine/rdb/rdb_format.h"
 #include "engine/rdb/rdb_steps.h"
 
 namespace chainring::engine {
 
 class RdbWriter {
  public:
-  explicit RdbWriter(std::string& out, RdbSteps steps = {}) : out_(out), steps_(steps) {}
+  // `drain` empties `out` whenever that has about kBytesPerPace, also within a string.
+  explicit RdbWriter(std::string& out, Pacer* pacer = nullptr, std::function<void()> drain = {})
+      : out_(out), steps_(pacer), drain_(std::move(drain)) {}
 
-  [[nodiscard]] RdbSteps steps() const { return steps_; }
+  [[nodiscard]] RdbSteps& steps() { return steps_; }
   void byte(uint8_t value) { out_.push_back(static_cast<char>(value)); }
-  void raw(std::string_view bytes) { steps_.append(out_, bytes); }
+  void form(RdbForm value) { byte(static_cast<uint8_t>(value)); }
+  void opcode(RdbOpcode value) { byte(static_cast<uint8_t>(value)); }
+  void raw(std::string_view bytes) {
+    while (out_.size() + bytes.size() > kBytesPerPace && drain_) {
+      const size_t room = out_.size() < kBytesPerPace ? kBytesPerPace - out_.size() : 0;
+      out_.append(bytes.substr(0, room));
+      bytes.remove_prefix(room);
+      drain_();
+      steps_.step(room);
+    }
+    out_.append(bytes);
+    steps_.step(bytes.size());
+  }
   void little_endian(uint64_t value, size_t size) {
     for (; size > 0; --size, value >>= 8) byte(static_cast<uint8_t>(value));
   }
@@ -39,6 +56,7 @@ class RdbWriter {
  private:
   std::string& out_;
   RdbSteps steps_;
+  std::function<void()> drain_;
 };
 
 }  // namespace chainring::engine

@@ -9,6 +9,7 @@
 #include "base/random.h"
 #include "base/text.h"
 #include "engine/rdb/crc64.h"
+#include "engine/rdb/rdb_writer.h"
 
 #include <catch2/catch.hpp>
 
@@ -229,7 +230,11 @@ TEST_CASE("read_payload: any bytes are read or refused, and what is read can be 
     RdbValue value;
     if (read_payload(with_footer(body), kInflatedMax, value) != RdbFault::none) continue;
     ++read;
-    REQUIRE(read_text(write_payload(value)) == text_of(value));
+    // A key has no element twice, and its groups in order: only from then on the value stays the same.
+    RdbValue stored;
+    REQUIRE(read_payload(write_payload(value), kInflatedMax, stored) == RdbFault::none);
+    REQUIRE(read_text(write_payload(stored)) == text_of(stored));
+    if (value.type == ValueType::string || value.type == ValueType::list) REQUIRE(text_of(stored) == text_of(value));
   }
   CHECK(read > 1000);
 }

@@ -1,0 +1,264 @@
+#include "engine/rdb/rdb_file.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/text.h"
+#include "engine/hash/hash_value.h"
+#include "engine/rdb/crc64.h"
+#include "engine/rdb/value_builder.h"
+#include "engine/rdb/value_writer.h"
+
+namespace chainring::engine {
+namespace {
+
+constexpr std::string_view kMagic = "REDIS";
+constexpr size_t kVersionDigits = 4;
+constexpr uint16_t kChecksumVersionMin = 5;
+constexpr size_t kEndMarkBytes = 40;  // of SYNC: `redis-cli --rdb -` cannot cut it off
+
+}  // namespace
+
+class RdbFileReader::Parser {
+ public:
+  Parser(RdbSource source, const RdbReadOptions& options)
+      : reader_(std::move(source), options.pacer), options_(options) {}
+
+  Status next() {
+    if (version_ == 0) read_header();
+    if (value_ && !value_->done()) {
+      read_piece(false);
+    } else {
+      while (!reader_.failed() && !read_record()) reader_.steps().step();
+    }
+    if (!reader_.failed()) return {};
+    const Status& fault = reader_.status();
+    if (!value_) return fault;
+    return {fault.code(), concat(fault.message(), ", in the key ", quoted_key(record_.key))};
+  }
+  [[nodiscard]] const RdbRecord& record() const { return record_; }
+  [[nodiscard]] uint64_t offset() const { return reader_.offset(); }
+
+ private:
+  using Kind = RdbRecord::Kind;
+
+  void read_header() {
+    const std::string_view header = reader_.raw(kMagic.size() + kVersionDigits);
+    const std::string_view digits = header.substr(std::min(header.size(), kMagic.size()));
+    const bool of_redis = header.starts_with(kMagic) && digits.find_first_not_of("0123456789") == std::string::npos;
+    if (!of_redis && !header.starts_with("VALKEY")) return reader_.fail("this is no RDB file: its header is wrong");
+    for (const char digit : of_redis ? digits : "") version_ = static_cast<uint16_t>(version_ * 10 + digit - '0');
+    if (version_ > 0 && version_ <= kRdbVersionMax) return;
+    reader_.fail(concat("the version ", quoted_key(header), " is none of Redis up to 7.4 or Valkey up to 8"),
+                 ErrorCode::invalid_argument);
+  }
+
+  // Returns false after what is no record for the caller.
+  bool read_record() {
+    value_.reset();
+    record_.offset = reader_.offset();
+    Millis deadline = kNoDeadline;
+    const uint8_t first = read_attributes(deadline);
+    const ValueType behind = std::exchange(behind_, ValueType::string);
+    switch (RdbOpcode{first}) {
+      case RdbOpcode::select:
+        record_.db = reader_.length();
+        return false;
+      case RdbOpcode::slot_sizes:
+        reader_.length();
+        [[fallthrough]];
+      case RdbOpcode::database_sizes:
+        reader_.length();
+        reader_.length();
+        return false;
+      case RdbOpcode::function:
+        record_.kind = Kind::function;
+        reader_.string(record_.text);
+        return true;
+      case RdbOpcode::function_first:
+        reader_.fail("functions of a release candidate of Redis 7.0 are not supported", ErrorCode::invalid_argument);
+        return false;
+      case RdbOpcode::module_aux:
+        refuse_module(reader_);
+        return false;
+      case RdbOpcode::aux:
+        read_aux(behind);
+        return true;
+      case RdbOpcode::end:
+        read_end();
+        return true;
+      default:
+        return read_key(RdbForm{first}, deadline);
+    }
+  }
+
+  // What may stand before a key. Returns the byte behind it.
+  uint8_t read_attributes(Millis& deadline) {
+    for (;; reader_.steps().step()) {
+      switch (const uint8_t first = reader_.byte(); RdbOpcode{first}) {
+        case RdbOpcode::deadline:
+          deadline = static_cast<Millis>(reader_.little_endian(8));
+          break;
+        case RdbOpcode::deadline_seconds:
+          deadline = static_cast<Millis>(reader_.little_endian(4)) * kMillisPerSecond;
+          break;
+        case RdbOpcode::idle:
+          reader_.length();
+          break;
+        case RdbOpcode::frequency:
+          reader_.byte();
+          break;
+        default:
+          return first;
+      }
+    }
+  }
+
+  bool read_key(RdbForm form, Millis deadline) {
+    record_.kind = Kind::key;
+    record_.deadline = deadline;
+    reader_.string(record_.key);
+    if (reader_.failed()) return false;
+    value_.emplace(reader_, form, options_.keeps_packed);
+    if (options_.payloads) {
+      record_.payload.assign(1, static_cast<char>(form));
+      reader_.capture(&record_.payload);
+    }
+    read_piece(true);
+    if (options_.payloads) {
+      reader_.capture(nullptr);
+      record_.last ? write_footer(record_.payload, version_) : record_.payload.clear();
+    }
+    if (record_.last && value_->is_empty()) return false;
+    behind_ = record_.value.type;
+    return true;
+  }
+
+  void read_piece(bool first) {
+    value_->read(record_.value, options_.piece_bytes);
+    record_.first = first;
+    record_.last = value_->done();
+  }
+
+  void read_aux(ValueType behind) {
+    std::string name = reader_.string();
+    const std::string text = reader_.string(kRdbPackedBytesMax);
+    ByteReader in(text);
+    if (name == kAuxHead) {
+      record_.kind = Kind::head;
+      in(record_.head);
+      of_slots_ = true;
+    } else if (name == kAuxSlot) {
+      record_.kind = Kind::slot;
+      in(record_.slot);
+      if (record_.slot >= kSlotCount) in.fail();
+    } else if (name == kAuxNote) {
+      record_.kind = Kind::note;
+      in(record_.key, record_.deadline);
+      if (std::max(record_.key.size(), in.rest().size()) > kStringBytesMax) in.fail();
+    } else if (name == kAuxFieldDeadlines || name == kAuxActiveTimes) {
+      behind_ = name == kAuxFieldDeadlines ? ValueType::hash : ValueType::stream;
+      if (behind != behind_) in.fail();
+      record_.value.clear_elements();
+      behind_ == ValueType::hash ? read_field_deadlines(in) : read_active_times(in);
+    } else {
+      record_.kind = Kind::aux;
+      record_.key = name;
+    }
+    if (in.failed()) return reader_.fail(concat("the field ", name, " is malformed"));
+    record_.text.clear();
+    reader_.steps().append(record_.text, in.rest());
+  }
+
+  void read_field_deadlines(ByteReader& in) {
+    record_.kind = Kind::field_deadlines;
+    for (RdbValue& value = record_.value; !in.rest().empty(); reader_.steps().step()) {
+      in(value.elements.emplace_back(), value.deadlines.emplace_back());
+      if (value.deadlines.back() <= 0 || value.deadlines.back() > kFieldDeadlineMax) in.fail();
+    }
+  }
+
+  void read_active_times(ByteReader& in) {
+    record_.kind = Kind::active_times;
+    for (auto& groups = record_.value.stream.groups; !in.rest().empty(); reader_.steps().step()) {
+      std::string_view group;
+      RdbStream::Consumer consumer;
+      in(group, consumer.name, consumer.active_at);
+      if (groups.empty() || groups.back().name != group) groups.emplace_back().name = group;
+      groups.back().consumers.push_back(std::move(consumer));
+    }
+  }
+
+  void read_end() {
+    record_.kind = Kind::end;
+    if (version_ >= kChecksumVersionMin) {
+      const uint64_t computed = reader_.checksum();
+      const uint64_t told = reader_.little_endian(8);
+      const bool has_none = told == 0 && !of_slots_;  // Redis with `rdbchecksum no`
+      if (told != computed && !has_none) reader_.fail("the file is damaged: it does not fit its checksum");
+    }
+    // An append-only file may begin like this, and its later writes must not get lost silently.
+    if (reader_.at_end()) return;
+    const uint64_t end = reader_.offset();
+    const bool is_mark = reader_.has(kEndMarkBytes) && !reader_.has(kEndMarkBytes + 1) && reader_.byte() != '*';
+    if (!is_mark) reader_.fail(concat("the file goes on behind its ", end, " bytes of RDB"));
+  }
+
+  RdbReader reader_;
+  const RdbReadOptions options_;
+  RdbRecord record_;
+  std::optional<RdbValueReader> value_;  // of the record's key
+  uint16_t version_ = 0;
+  ValueType behind_ = ValueType::string;  // of the key whose AUX fields may follow; a string has none
+  bool of_slots_ = false;
+};
+
+RdbFileReader::RdbFileReader(RdbSource source, const RdbReadOptions& options)
+    : parser_(std::make_unique<Parser>(std::move(source), options)) {}
+RdbFileReader::~RdbFileReader() = default;
+
+Status RdbFileReader::next() { return parser_->next(); }
+const RdbRecord& RdbFileReader::record() const { return parser_->record(); }
+uint64_t RdbFileReader::offset() const { return parser_->offset(); }
+
+RdbFileWriter::RdbFileWriter() : out_(concat(kMagic, "00", kRdbVersion)) {}
+
+void RdbFileWriter::aux(std::string_view name, std::string_view text) {
+  RdbWriter writer(out_);
+  write_aux(writer, name, text);
+}
+
+void RdbFileWriter::function(std::string_view code) {
+  RdbWriter writer(out_);
+  writer.opcode(RdbOpcode::function);
+  writer.string(code);
+}
+
+void RdbFileWriter::records(std::string_view bytes) { out_.append(bytes); }
+
+Result<bool> RdbFileWriter::key(uint8_t db, std::string_view name, Millis deadline, std::string_view payload) {
+  RdbValue value;
+  const bool is_value = verify_payload(payload) && read_payload(payload, kStringBytesMax, value) == RdbFault::none;
+  const OwnedEntry entry = is_value ? build_entry(name, value, deadline) : nullptr;
+  if (entry == nullptr) {
+    return Status(ErrorCode::corrupt, concat("the value of the key ", quoted_key(name), " is not what DUMP gives"));
+  }
+  RdbWriter writer(out_);
+  write_select(writer, db);
+  return write_record(writer, *entry, {});
+}
+
+void RdbFileWriter::finish() {
+  RdbWriter writer(out_);
+  writer.opcode(RdbOpcode::end);
+  writer.little_endian(crc64(out_, crc_), 8);
+}
+
+std::string RdbFileWriter::take() {
+  crc_ = crc64(out_, crc_);
+  return std::exchange(out_, {});
+}
+
+}  // namespace chainring::engine

@@ -1,0 +1,181 @@
+#include "engine/rdb/slot_file.h"
+
+#include <bitset>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/text.h"
+#include "engine/keyspace/key_store.h"
+#include "engine/rdb/value_builder.h"
+#include "engine/rdb/value_writer.h"
+
+namespace chainring::engine {
+namespace {
+
+void write_note(RdbWriter& writer, const Entry& note) {
+  ASSERT(note.type() == ValueType::string, "notes are strings");
+  std::string head;
+  ByteWriter{head}(note.key(), note.deadline());
+  TextScratch scratch;
+  write_aux(writer, kAuxNote, head, note.text(scratch));
+}
+
+// Puts the records behind a file's head into the store.
+class SlotLoader {
+ public:
+  SlotLoader(KeyStore& store, Pacer& pacer, const std::function<bool(Slot, std::string_view)>& on_slot)
+      : store_(store), on_slot_(on_slot), steps_(&pacer), builder_(store, pacer, {}) {}
+
+  // Returns false when the record does not fit those before it.
+  [[nodiscard]] bool load(const RdbRecord& record) {
+    using enum RdbRecord::Kind;
+    if (record.kind == field_deadlines) return skips_ || builder_.set_field_deadlines(record.value);
+    if (record.kind == active_times) return skips_ || builder_.set_active_times(record.value);
+    if (builder_.has_value() && (record.kind != key || record.first) && !put_value()) return false;
+    switch (record.kind) {
+      case slot:
+        if (seen_[record.slot]) return false;
+        seen_[record.slot] = true;
+        slot_ = record.slot;
+        skips_ = !on_slot_(record.slot, record.text);
+        return true;
+      case key:
+        return slot_ && record.db < kDatabaseCount && (skips_ || load_key(record));
+      case note:
+        if (slot_ && !skips_)
+          store_.set(store_.key_in(*slot_, record.key, kNotesDatabase), record.text, record.deadline);
+        return slot_.has_value();
+      default:
+        return record.kind != head;
+    }
+  }
+
+ private:
+  bool load_key(const RdbRecord& record) {
+    const auto db = static_cast<uint8_t>(record.db);
+    if (record.value.type == ValueType::string) {
+      load_string(store_.key_in(*slot_, record.key, db), record);
+      return true;
+    }
+    if (record.first) {
+      key_ = record.key;
+      db_ = db;
+      deadline_ = record.deadline;
+    }
+    return builder_.add(record.value);
+  }
+
+  void load_string(const Key& key, const RdbRecord& record) {
+    const std::string& text = record.value.text;
+    const uint64_t compressed = store_.strings_compressed();
+    if (record.first) {
+      text_bytes_ = 0;
+      store_.set(key, text, record.deadline);
+      if (!record.last) store_.overwrite(key, record.value.size, {});  // allocates it once
+    } else {
+      store_.overwrite(key, text_bytes_, text);
+    }
+    text_bytes_ += text.size();
+    constexpr size_t kCompressingCost = 8;  // beside copying
+    const bool copied = store_.strings_compressed() == compressed;
+    steps_.step(copied ? text.size() : kCompressingCost * (RdbSteps::kElement + text.size()));
+  }
+
+  bool put_value() {
+    if (builder_.is_empty()) return false;
+    store_.put(store_.key_in(*slot_, key_, db_), builder_.type(), builder_.take(), deadline_);
+    return true;
+  }
+
+  KeyStore& store_;
+  const std::function<bool(Slot, std::string_view)>& on_slot_;
+  RdbSteps steps_;
+  std::bitset<kSlotCount> seen_;
+  std::optional<Slot> slot_;
+  bool skips_ = false;
+  size_t text_bytes_ = 0;  // of a long string, so far
+  // A value waits here until no more of its AUX fields come.
+  ValueBuilder builder_;
+  std::string key_;
+  uint8_t db_ = 0;
+  Millis deadline_ = kNoDeadline;
+};
+
+}  // namespace
+
+struct SlotFileWriter::State {
+  State(const KeyStore& keys, Pacer& pacer, std::function<void(std::string)> to)
+      : store(keys), sink(std::move(to)), writer(file.out_, &pacer, [this] { drain(); }) {}
+
+  void drain() {
+    constexpr size_t kNumbersBytes = 256;  // they are written without a look at the size
+    sink(file.take());
+    file.out_.reserve(kBytesPerPace + kNumbersBytes);
+  }
+
+  const KeyStore& store;
+  std::function<void(std::string)> sink;
+  RdbFileWriter file;
+  RdbWriter writer;
+};
+
+SlotFileWriter::SlotFileWriter(Database& database, Pacer& pacer, const SlotFileHead& head,
+                               std::function<void(std::string)> sink)
+    : state_(std::make_unique<State>(database.store(), pacer, std::move(sink))) {
+  state_->file.aux(kAuxHead, encode(head));
+}
+
+SlotFileWriter::~SlotFileWriter() = default;
+
+uint64_t SlotFileWriter::add(Slot slot, std::string_view state) {
+  ASSERT(slot < kSlotCount, "a slot of the ring");
+  RdbWriter& writer = state_->writer;
+  write_aux(writer, kAuxSlot, encode(slot), state);
+  uint64_t count = 0;
+  std::vector<Entry*> found;
+  for (uint8_t db = 0; db <= kNotesDatabase; ++db) {
+    const Keyspace* keys = state_->store.keyspace(slot, db);
+    if (keys == nullptr || keys->table.size() == 0) continue;
+    if (db != kNotesDatabase) write_select(writer, db);
+    for (uint64_t position = 0; position != kEndPosition;) {
+      position = scan_ahead(keys->table, position, found);
+      for (const Entry* entry : found) {
+        if (db == kNotesDatabase) {
+          write_note(writer, *entry);
+        } else {
+          write_record(writer, *entry, {});
+          ++count;
+        }
+      }
+    }
+  }
+  return count;
+}
+
+void SlotFileWriter::finish() {
+  state_->file.finish();
+  state_->sink(state_->file.take());
+}
+
+Status load_slot_file(Database& database, Pacer& pacer, const RdbSource& source,
+                      const std::function<Status(const SlotFileHead&)>& on_head,
+                      const std::function<bool(Slot, std::string_view state)>& on_slot) {
+  RdbFileReader reader(std::cref(source), {.keeps_packed = true, .pacer = &pacer});
+  const RdbRecord& record = reader.record();
+  const auto fault = [&](std::string_view why) {
+    return Status(ErrorCode::corrupt, concat(why, ", at byte ", record.offset));
+  };
+  if (Status read = reader.next(); !read) return read;
+  if (record.kind != RdbRecord::Kind::head) return fault("this is no file of slots: its head is missing");
+  if (Status accepted = on_head(record.head); !accepted) return accepted;
+  SlotLoader loader(database.store(), pacer, on_slot);
+  while (record.kind != RdbRecord::Kind::end) {
+    if (Status read = reader.next(); !read) return read;
+    if (!loader.load(record)) return fault("a record is malformed or out of place");
+  }
+  return {};
+}
+
+}  // namespace chainring::engine
