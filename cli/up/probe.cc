@@ -17,9 +17,9 @@ RedisEndpoint endpoint(const ClusterPlan& plan, const PlannedProcess& process, c
 
 std::string first_line(std::string_view text) { return std::string(text.substr(0, text.find('\n'))); }
 
-// Writes, reads and removes a key that nobody else uses.
+// Writes, reads and removes a key that nobody else uses. It is the same each time, so a try that gave up leaves none.
 Status try_key(RedisClient& client) {
-  const std::string key = concat("chainring:probe:", io::read_entropy());
+  static const std::string key = concat("chainring:probe:", io::read_entropy());
   if (const auto set = client.command({"SET", key, key, "PX", kProbeLifeMs}); !set) return set.status();
   const auto got = client.command({"GET", key});
   if (!got) return got.status();

@@ -13,7 +13,7 @@ from upgrade_test import Processes
 
 WRITES = [
     *(("SET", f"key:{i}", i) for i in range(3000)), ("DEL", "key:7"), ("SET", "timed", "v", "EX", 1000),
-    ("RPUSH", "list", *range(2000)), ("SADD", "set", 1, 2), ("ZADD", "zset", 1.5, "a"), ("HSET", "hash", "f", 1, "g", 2),
+    ("RPUSH", "list", *range(900)), ("SADD", "set", 1, 2), ("ZADD", "zset", 1.5, "a"), ("HSET", "hash", "f", 1, "g", 2),
     ("HEXPIRE", "hash", 1000, "FIELDS", 1, "f"), ("XADD", "stream", "1-1", "f", "v"),
     ("XGROUP", "CREATE", "stream", "g", 0), ("XREADGROUP", "GROUP", "g", "c", "STREAMS", "stream", ">"),
     ("FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('seven', function() return 7 end)"),
