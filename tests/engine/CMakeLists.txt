@@ -1,6 +1,6 @@
 chainring_test(engine_test LINK chainring_engine)
-set_source_files_properties(transcript_test.cc rdb/rdb_value_test.cc rdb/restore_test.cc PROPERTIES COMPILE_DEFINITIONS
-  "CHAINRING_ENGINE_TESTDATA=\"${CMAKE_CURRENT_SOURCE_DIR}/testdata\"")
+set_source_files_properties(transcript_test.cc rdb/rdb_file_test.cc rdb/rdb_value_test.cc rdb/restore_test.cc
+  PROPERTIES COMPILE_DEFINITIONS "CHAINRING_ENGINE_TESTDATA=\"${CMAKE_CURRENT_SOURCE_DIR}/testdata\"")
 
 # For other tests that run commands on a database.
 add_library(engine_session STATIC session.cc)

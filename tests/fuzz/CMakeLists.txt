@@ -7,7 +7,7 @@ set_source_files_properties(fuzz_test.cc PROPERTIES COMPILE_DEFINITIONS
 
 option(CHAINRING_FUZZ "build the fuzz targets for libFuzzer; needs clang and its sanitizers (tests/fuzz/README.md)" OFF)
 if(CHAINRING_FUZZ)
-  foreach(target resp reply frame commands restore)
+  foreach(target resp reply frame commands restore rdb_file)
     add_executable(${target}_fuzz fuzz_main.cc)
     target_compile_definitions(${target}_fuzz PRIVATE CHAINRING_FUZZ_TARGET=fuzz_${target})
     target_link_libraries(${target}_fuzz PRIVATE fuzz_targets)

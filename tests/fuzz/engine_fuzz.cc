@@ -9,6 +9,7 @@
 #include "engine/rdb/crc64.h"
 #include "engine/rdb/rdb_writer.h"
 #include "protocol/slot.h"
+#include "tests/engine/rdb/slot_files.h"
 #include "tests/engine/session.h"
 #include "tests/fuzz/targets.h"
 
@@ -73,6 +74,22 @@ void fuzz_restore(std::string_view input) {
   ASSERT(taken || head.database.digest(slot) == Session().database.digest(slot), "what is refused changes nothing");
   const std::string dumped = head.Run({"dump", "k"});
   ASSERT(taken == (dumped != "$-1\r\n"), "what was restored can be dumped");
+}
+
+// The records of a file, without its header and its end.
+void fuzz_rdb_file(std::string_view input) {
+  constexpr Slot kSlots[] = {0};
+  const std::string file = engine::as_slot_file(kSlots[0], input);
+  const auto is_read = [&](size_t each) {
+    const engine::RdbReadOptions options{.piece_bytes = each, .payloads = true};
+    return engine::read_records(engine::source_of(file, each), options, [](const engine::RdbRecord&) {}).ok();
+  };
+  ASSERT(is_read(file.size()) == is_read(7), "how a file is cut into pieces does not matter");
+  Database loaded({.hash_seed = 1});
+  if (!engine::load_slots(loaded, engine::source_of(file)).ok()) return;
+  Database again({.hash_seed = 2});
+  const Status status = engine::load_slots(again, engine::source_of(engine::saved_slots(loaded, kSlots)));
+  ASSERT(status.ok(), "what was loaded can be saved and loaded");
 }
 
 }  // namespace chainring::fuzz

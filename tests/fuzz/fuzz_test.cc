@@ -90,5 +90,8 @@ TEST_CASE("fuzz_commands: holds for the corpus and its mutations") {
 TEST_CASE("fuzz_restore: holds for the corpus and its mutations") {
   CHECK(run_all("restore", fuzz_restore, kCommandMutations) > kCommandMutations);
 }
+TEST_CASE("fuzz_rdb_file: holds for the corpus and its mutations") {
+  CHECK(run_all("rdb_file", fuzz_rdb_file, kCommandMutations) > kCommandMutations);
+}
 
 }  // namespace chainring::fuzz

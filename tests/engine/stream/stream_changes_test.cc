@@ -7,6 +7,7 @@
 #include "engine/change/apply.h"
 #include "engine/change/copying.h"
 #include "protocol/slot.h"
+#include "tests/engine/rdb/slot_files.h"
 #include "tests/engine/session.h"
 
 #include <catch2/catch.hpp>
@@ -106,6 +107,21 @@ TEST_CASE("Stream: a member that applies the ops of random commands stays equal 
     database->clear_slot(f.slot);
     while (database->free_some(10)) continue;
     CHECK(database->memory_bytes() == 0);
+  }
+}
+
+TEST_CASE("Stream: a member that has loaded it from a file stays equal to the head") {
+  const uint64_t seed = GENERATE(range<uint64_t>(1, 15));
+  CAPTURE(seed);
+  StreamHead f(seed);
+  for (int round = 0; round < 15; ++round) {
+    Database loaded({.hash_seed = 7});
+    REQUIRE(load_slots(loaded, source_of(saved_slots(f.head.database, {&f.slot, 1}))).ok());
+    for (int i = 0; i < 100; ++i) {
+      if (i % 33 == 0) REQUIRE(loaded.digest(f.slot) == f.head.database.digest(f.slot));
+      f.step();
+      REQUIRE(loaded.apply(f.slot, f.ops()).ok());
+    }
   }
 }
 
