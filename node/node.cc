@@ -86,6 +86,7 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
   state_.now = now;
   state_.store.chains().note_time(now.mono);
   state_.store.uses.begin_turn(now.worked);
+  state_.store.memory.set_paused(now.mono < state_.paused_until);
   ++state_.turn;
   direct_clients_.sessions().begin_turn(now);
   const std::vector<ConnId> waiting_links = accepted_links_.take_waiting();
@@ -125,7 +126,7 @@ Micros Node::next_wake() const {
                           transactions_.next_tick(), channels_.next_tick(), router_requests_.next_give_up(),
                           state_.store.chains().next_message_at(), state_.store.blocking.waiters().next_call()});
   if (state_.serving() && state_.table.has_ranges()) {  // else evict() does nothing
-    next = std::min(next, state_.store.memory.next_eviction(now));
+    next = std::min(next, std::max(state_.store.memory.next_eviction(now), state_.paused_until));
   }
   if (copying_goes_on_) next = std::min(next, std::max(copy_rate_.next(now), copy_pace_.next(now)));
   next = std::min(next, state_.store.memory.next_freeing(now));
@@ -361,6 +362,7 @@ void Node::expire() {
   state_.store.chains().senders().drop_silent(kSlotsSweptAtOnce);
   if (!state_.serving() || !state_.table.has_ranges()) return;
   state_.store.database()->note_time(state_.lease.wall(state_.now.mono));
+  if (state_.now.mono < state_.paused_until) return;  // as in Redis [still-export]
   if (state_.store.database()->earliest_deadline() > state_.lease.wall(state_.now.mono)) return;
   const std::vector<protocol::SlotRange> headed = state_.store.chains().headed(state_.table.headed_by(state_.self));
   if (headed.empty()) return;
@@ -371,6 +373,7 @@ void Node::expire() {
 }
 
 void Node::evict() {
+  if (state_.now.mono < state_.paused_until) return;
   if (!state_.serving() || !state_.table.has_ranges()) return;
   const Now now{state_.now.mono, state_.lease.wall(state_.now.mono)};
   ask_heads_for_room(state_.store.memory.make_own_room(state_.memory_max(), state_.now.mono));
@@ -446,6 +449,7 @@ void Node::on_shared(const protocol::Shared& said) {
   state_.store.chains().acknowledgements().note_revision(said.revision);
   state_.scripts.learn(said.scripts);
   state_.paused_until = said.pause_ms == 0 ? 0 : state_.now.mono + said.pause_ms * kMicrosPerMilli;
+  state_.store.memory.set_paused(said.pause_ms != 0);
   direct_clients_.sessions().follow(said);
   requests_.note_change();
 }

@@ -141,6 +141,7 @@ void MemoryLimit::evict(uint64_t memory_max, Now now) {
 // give up what there is. Then the write may pass, but not for ever.
 bool MemoryLimit::makes_room(const RequestContext& requested, uint64_t bytes) {
   if (!evicts()) return false;
+  if (paused_) return true;
   if (is_full(requested.memory_max)) {
     bytes = own_room_.make_for_write(*database_, undisturbed(), bytes, random_, requested.to.came_at);
     if (bytes == 0) return true;

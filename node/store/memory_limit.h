@@ -48,6 +48,8 @@ class MemoryLimit {
     ++(is_full(requested.memory_max) ? refused_.memory : refused_.chain_memory);
     return false;
   }
+  // During CLIENT PAUSE has_room() evicts nothing: room is made afterwards [still-export].
+  void set_paused(bool paused) { paused_ = paused; }
   // Writes that were refused.
   struct Refused {
     uint64_t memory = 0;        // this node has reached its maxmemory
@@ -112,6 +114,7 @@ class MemoryLimit {
   Micros uses_reported_at_ = 0;
   std::map<MemberId, Slots> shared_slots_;
   TableVersion shared_as_of_ = 0;
+  bool paused_ = false;
   bool freeing_goes_on_ = false;
   Micros free_at_ = 0;  // at the earliest
   engine::Ops ops_;     // scratch memory

@@ -49,6 +49,12 @@ bool TransactionLeader::answer_there(const RequestContext& again) {
   return false;
 }
 
+bool TransactionLeader::leads_write(Slot home) const {
+  return std::ranges::any_of(running_, [home](const auto& one) {
+    return one.second.requested.slot == home && one.second.requested.number != 0;
+  });
+}
+
 // ---- an attempt -----------------------------------------------------------------------------------------------------
 
 void TransactionLeader::start_attempt(Running& running) {

@@ -67,6 +67,8 @@ class TransactionLeader {
   [[nodiscard]] Micros next_tick() const { return work_at_; }
 
   [[nodiscard]] size_t under_way() const { return running_.size(); }
+  // Whether an undecided transaction of this home may write.
+  [[nodiscard]] bool leads_write(Slot home) const;
   [[nodiscard]] const Counts& counts() const { return counts_; }
 
  private:
