@@ -1,5 +1,6 @@
 #include "router/requests.h"
 
+#include "protocol/command/backup.h"
 #include "router/operation/fanout.h"
 #include "router/operation/flush.h"
 #include "router/operation/scan.h"
@@ -88,6 +89,7 @@ void Requests::start(const session::ClientRequest& request, Micros deadline) {
   if (command.id == protocol::CommandId::explain) {
     return diagnostics_.explain(request, placing().place_of(request.args[1]), replica_reads_allowed_);
   }
+  if (protocol::is_backup(command.id)) return exports_.request(request, deadline);
   if (command.has(protocol::kAllRouters)) {
     return operations_.begin(std::make_unique<EveryRouter>(services_, request, deadline, other_routers_));
   }
@@ -325,7 +327,8 @@ int64_t Requests::replicas(std::span<const session::Place> written) const {
 }
 
 bool Requests::gathers(protocol::CommandId command) const {
-  return protocol::command(command).has(protocol::kAllNodes | protocol::kAllRouters | protocol::kSetsForAll);
+  return protocol::command(command).has(protocol::kAllNodes | protocol::kAllRouters | protocol::kSetsForAll) ||
+         protocol::is_backup(command);
 }
 
 }  // namespace chainring::router

@@ -7,6 +7,7 @@
 #include <unordered_map>
 
 #include "router/diagnostics.h"
+#include "router/export/exports.h"
 #include "router/holds.h"
 #include "router/peer/other_routers.h"
 #include "router/script/eval_texts.h"
@@ -24,6 +25,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
 
   void begin_turn();
   void end_turn();
+  [[nodiscard]] Exports& exports() { return exports_; }
   [[nodiscard]] Placing placing() const { return {lock_prefixes_, services_.table.placement()}; }
   void set_lock_prefixes(const std::vector<std::string>& prefixes) { lock_prefixes_ = prefixes; }
   // The placement rules have changed. Holds the clients whose requests have to be routed again.
@@ -40,7 +42,10 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
     return one == other || (one <= kLockPlace && other <= kLockPlace);
   }
   void transaction(const session::ClientTransaction& transaction) override;
-  void client_gone(session::ClientId client) override { waiting_keys_.remove(client); }
+  void client_gone(session::ClientId client) override {
+    waiting_keys_.remove(client);
+    exports_.forget(client);
+  }
   [[nodiscard]] bool must_poll(const protocol::CommandSpec& command,
                                std::span<const std::string_view> args) const override;
   void stop_waiting(session::ClientId client) override { waiting_keys_.remove(client); }
@@ -50,7 +55,9 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
   }
   [[nodiscard]] const std::string* script_text(std::string_view sha1) override { return eval_texts_.text_of(sha1); }
   [[nodiscard]] bool is_out_of_memory(session::Place place) const override;
-  void info(std::string_view section, session::InfoWriter& out) override { diagnostics_.info(section, out); }
+  void info(std::string_view section, session::InfoWriter& out) override {
+    section == "saves" ? exports_.info(out) : diagnostics_.info(section, out);
+  }
   [[nodiscard]] bool gathers(protocol::CommandId command) const override;
   [[nodiscard]] bool notes_all_requests() const override { return true; }
   [[nodiscard]] int64_t memory_limit() const override { return diagnostics_.memory_limit(); }
@@ -91,6 +98,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
   Channels& channels_;
   OtherRouters& other_routers_;
   Diagnostics& diagnostics_;
+  Exports exports_{services_, operations_};
   bool replica_reads_allowed_ = true;  // whether the setting read-from is "any", as of this turn
   std::vector<std::string> lock_prefixes_;
   Plan plan_;

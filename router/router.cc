@@ -7,17 +7,10 @@
 namespace chainring::router {
 namespace {
 
-std::string draw_run_id(Random& random) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string id;
-  for (int i = 0; i < 40; ++i) id.push_back(kDigits[random.below(kDigits.size())]);
-  return id;
-}
-
 session::RoleFacts router_facts(session::RoleFacts facts, Random& random) {
   facts.mode = "standalone";
   facts.role_name = "router";
-  if (facts.run_id.empty()) facts.run_id = draw_run_id(random);
+  if (facts.run_id.empty()) facts.run_id = draw_hex_id(random);
   facts.client_ids_from = session::draw_client_ids(random);
   return facts;
 }
@@ -43,6 +36,7 @@ Status Router::start(Now now) {
   if (!port.ok()) return port.status();
   port_ = *port;
   clients_.set_port(port_);
+  requests_.exports().start(now);
   leader_.start(identity_.incarnation, port_, now.mono);
   links_.tick(now.mono, identity_);
   return {};

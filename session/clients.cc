@@ -458,7 +458,7 @@ void Clients::flush(Now now) {
   if (winding_up_) {  // for all that wait the time is up
     for (const Client* client : connections_->oldest_first()) blocked_->unblock(client->id, false);
   }
-  blocked_->tick();
+  blocked_->tick(pauses_->holds_writes());
   sleepers_->tick(*slow_log_);
   resume_all();
   limits_->check_timeouts();

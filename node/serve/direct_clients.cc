@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "protocol/command/backup.h"
 #include "protocol/command/command.h"
 #include "protocol/lock_keys.h"
 #include "session/features/monitors.h"
@@ -88,6 +89,7 @@ void DirectClients::request(const session::ClientRequest& asked) {
     const size_t killed = state_.owner.kill_scripts(protocol::kAllSlots, command.id == CommandId::function_kill);
     return killed > 0 ? complete(asked.ticket, "+OK\r\n") : refuse(request, protocol::errors::kNotBusy);
   }
+  if (command.id == CommandId::ring_export) return refuse(request, protocol::kAskRouter);
   if (!Store::executes(command.id)) {
     return refuse(request,
                   protocol::errors::unknown_command(asked.args[0], asked.args.data() + 1, asked.args.size() - 1));

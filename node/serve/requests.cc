@@ -19,6 +19,10 @@ size_t cost(const Request& request) {
   return sizeof(OwnedRequest) + request.payload.size() + 2 * request.args.size_bytes() + request.slots.size_bytes();
 }
 
+bool is_export(const Request& request) {
+  return request.command != nullptr && request.command->id == protocol::CommandId::ring_export;
+}
+
 Wait in_line_at(Slot slot, uint64_t ticket) { return {.reason = HoldReason::keys, .slot = slot, .ticket = ticket}; }
 
 }  // namespace
@@ -37,9 +41,10 @@ OwnedRequest::OwnedRequest(const Request& request)
 // ---- running --------------------------------------------------------------------------------------------------------
 
 // A direct client is held while a request of it is parked. Reads for any member and over many slots have no order.
+// Nor have those of an export: a write before them may wait for the pause that the export holds [still-export].
 void Requests::submit(Request& request) {
   const bool behind = !queues_.empty() && !request.to.any_member && request.slot != protocol::kNoSlot &&
-                      queues_.contains({request.slot, request.to.link, 0});
+                      !is_export(request) && queues_.contains({request.slot, request.to.link, 0});
   if (behind && request.door->admit(request) == Door::Admission::answered) return;
   std::optional<Wait> wait = behind ? wait_unless_running(request, HoldReason::order) : run(request);
   if (wait) park(request, *std::move(wait));
@@ -95,6 +100,16 @@ bool Requests::is_paused(const Request& request) const {
   return state_.now.mono < state_.paused_until && !request.is_direct() && !request.to.any_member;
 }
 
+// Those that a pause does not hold any more. Once a transaction is decided, its locks keep readers waiting.
+bool Requests::has_writes_under_way(Slot slot) const {
+  for (const Slot of : {slot, protocol::kNoSlot}) {
+    const auto end = queues_.upper_bound({of, kNoConn, UINT64_MAX});
+    const auto writes = [](const auto& queue) { return !queue.second.front()->request.to.reads; };
+    if (std::any_of(queues_.lower_bound({of, kNoConn, 0}), end, writes)) return true;
+  }
+  return leader_->leads_write(slot);
+}
+
 // The coordinators' leader is asked with the next heartbeat, which leaves at once.
 std::optional<Wait> Requests::wait_for_script(const Request& request, std::string name) {
   state_.heartbeat_due = true;
@@ -107,6 +122,11 @@ std::optional<Wait> Requests::run_command(Request& request, bool in_turn) {
   const protocol::CommandSpec& command = *request.command;
   if (is_paused(request) && state_.owner.pause_holds(command, request.args)) {
     return Wait{HoldReason::pause, state_.shared_revision};
+  }
+  if (is_export(request) && equals_ignoring_case(request.args[3], "settled")) {
+    const bool waits = has_writes_under_way(request.slot);
+    state_.store.committer.answer(request, 0, waits ? "-TRYAGAIN writes are still under way\r\n" : "+OK\r\n");
+    return request.door->after_try(request, true);
   }
   if (command.routing == protocol::Routing::channel) {
     run_on_channels(request);
@@ -219,8 +239,8 @@ void Requests::park(const Request& request, Wait wait) {
     if (wait.ticket != 0) state_.store.locks().leave(wait.slot, wait.ticket);
     return request.door->send_back(request, ReplyStatus::bounced);
   }
-  const bool unordered = request.slot == protocol::kNoSlot && !request.is_direct();
-  const uint64_t sender = unordered ? request.to.request : request.to.ticket.client;
+  const bool unordered = (request.slot == protocol::kNoSlot || is_export(request)) && !request.is_direct();
+  const uint64_t sender = unordered ? request.to.request + 1 : request.to.ticket.client;
   const auto queue = queues_.try_emplace({request.slot, request.to.link, sender}).first;
   Parked& parked = parked_.emplace_back(request, std::move(wait), queue);
   queue->second.push_back(&parked);

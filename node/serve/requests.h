@@ -147,6 +147,7 @@ class Requests {
   [[nodiscard]] std::optional<Wait> wait_unless_running(const Request& request, session::HoldReason reason);
   [[nodiscard]] std::optional<Wait> wait_for_script(const Request& request, std::string name);
   [[nodiscard]] bool is_paused(const Request& request) const;
+  [[nodiscard]] bool has_writes_under_way(Slot slot) const;
   // `in_turn`: it has waited in line for its keys, and may go.
   [[nodiscard]] std::optional<Wait> run_command(Request& request, bool in_turn);
   [[nodiscard]] std::optional<Wait> run_transaction(Request& request, bool in_turn);

@@ -2,6 +2,7 @@
 #include <array>
 
 #include "base/text.h"
+#include "protocol/command/backup.h"
 #include "protocol/command/command_docs.h"
 #include "protocol/command/differences.h"
 #include "protocol/command/words.h"
@@ -74,6 +75,7 @@ std::string heading(std::string_view command) {
 }
 
 std::string places(const CommandSpec& command) {
+  if (is_backup(command.id) || command.id == CommandId::ring_export) return "R";
   std::string out = "N";
   if (!command.has(kClusterOnly)) out += " R";
   if (runs_on_locks(command)) out += " L";

@@ -24,8 +24,17 @@ void Operation::answer(std::string_view reply) {
   ASSERT(!answered_, "an operation is answered once");
   answered_ = true;
   forget_calls();
+  reply_to_client(reply);
+}
+
+void Operation::reply_to_client(std::string_view reply) {
   services_.clients.complete(ticket_, reply);
   if (wide) services_.clients.release(ticket_.client, session::HoldReason::execution);
+}
+
+void Operation::detach(std::string_view reply) {
+  reply_to_client(reply);
+  ticket_ = {};
 }
 
 uint16_t Operation::flags(bool write) const {
@@ -112,6 +121,13 @@ Micros Operations::next_tick() const {
   for (const auto& operation : wide_) next = std::min(next, operation->next_tick());
   for (const auto& operation : waiting_) next = std::min(next, operation->deadline());
   return next;
+}
+
+std::string draw_hex_id(Random& random) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  std::string id;
+  for (int i = 0; i < 40; ++i) id.push_back(kDigits[random.below(kDigits.size())]);
+  return id;
 }
 
 std::string request_bytes(std::span<const std::string_view> args) {

@@ -115,6 +115,8 @@ class Operation : public session::LegOwner {
   // Answers the client and forgets the calls. REQUIRES: !answered().
   void answer(std::string_view reply);
   void answer_error(std::string_view text) { answer(protocol::error_reply(text)); }
+  // Answers the client now, and goes on without one until answer().
+  void detach(std::string_view reply);
 
   // Sends a request to one place, under the operation's deadline.
   enum class Leg : uint8_t { write, read, read_anywhere };  // read_anywhere: any member may answer, see Dispatcher
@@ -126,8 +128,8 @@ class Operation : public session::LegOwner {
   void forget_calls();
 
   Services& services_;
-  const session::Ticket ticket_;
-  const uint8_t db_;
+  session::Ticket ticket_;
+  uint8_t db_;  // of the next legs and calls
   const protocol::RespVersion resp_;
   Micros deadline_;
   const bool alone_;           // all earlier requests of its client were answered before it began
@@ -135,6 +137,8 @@ class Operation : public session::LegOwner {
   const uint64_t own_client_;  // 0, or its client, which tracks keys
 
  private:
+  void reply_to_client(std::string_view reply);
+
   std::deque<SlotsCall> calls_;  // their addresses stay
   uint32_t open_legs_ = 0;
   bool answered_ = false;
@@ -183,6 +187,8 @@ class Operations {
   List waiting_;             // that have not begun, in order of arrival
 };
 
+// 40 hex digits.
+[[nodiscard]] std::string draw_hex_id(Random& random);
 // `args` as the bytes of a request.
 [[nodiscard]] std::string request_bytes(std::span<const std::string_view> args);
 

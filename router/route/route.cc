@@ -98,9 +98,18 @@ void route_to_channel(const CommandSpec& command, Args args, Plan& plan) {
   send_to(place, plan);
 }
 
+// RING EXPORT names its slot.
+void route_to_slot(std::string_view number, Plan& plan) {
+  const std::optional<uint64_t> slot = parse_uint(number);
+  if (!slot || *slot >= kSlotCount) return refuse("ERR Invalid or out of range slot", plan);
+  send_to(static_cast<Place>(*slot), plan);
+  plan.keys.assign(1, {plan.place, 0, 2});
+}
+
 }  // namespace
 
 void route(const CommandSpec& command, Args args, const Placing& placing, Plan& plan) {
+  if (command.id == protocol::CommandId::ring_export) return route_to_slot(args[2], plan);
   switch (command.routing) {
     case Routing::slot:
     case Routing::split_sum:

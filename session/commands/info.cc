@@ -101,15 +101,20 @@ void persistence(Clients& clients, InfoWriter& out) {
   const Now now = clients.env().now;
   zeros(out, {"loading", "async_loading", "current_cow_peak", "current_cow_size", "current_cow_size_age"});
   out.field("current_fork_perc", "0.00");
-  zeros(out, {"current_save_keys_processed", "current_save_keys_total", "rdb_changes_since_last_save",
-              "rdb_bgsave_in_progress"});
-  out.field("rdb_last_save_time",
-            now.wall / kMillisPerSecond - (now.mono - clients.facts().started_at) / kMicrosPerSecond);
-  out.field("rdb_last_bgsave_status", "ok");
-  out.field("rdb_last_bgsave_time_sec", -1);
-  out.field("rdb_current_bgsave_time_sec", -1);
-  zeros(out, {"rdb_saves", "rdb_last_cow_size", "rdb_last_load_keys_expired", "rdb_last_load_keys_loaded",
-              "aof_enabled", "aof_rewrite_in_progress", "aof_rewrite_scheduled"});
+  zeros(out, {"current_save_keys_processed", "current_save_keys_total", "rdb_changes_since_last_save"});
+  InfoWriter saves;  // only routers tell of any
+  clients.env().backend.info("saves", saves);
+  const auto told = [&](std::string_view name, int64_t otherwise) {
+    out.field(name, saves.number(name).value_or(otherwise));
+  };
+  told("rdb_bgsave_in_progress", 0);
+  told("rdb_last_save_time", now.wall / kMillisPerSecond - (now.mono - clients.facts().started_at) / kMicrosPerSecond);
+  out.field("rdb_last_bgsave_status", saves.number("rdb_last_bgsave_failed") == 1 ? "err" : "ok");
+  told("rdb_last_bgsave_time_sec", -1);
+  told("rdb_current_bgsave_time_sec", -1);
+  told("rdb_saves", 0);
+  zeros(out, {"rdb_last_cow_size", "rdb_last_load_keys_expired", "rdb_last_load_keys_loaded", "aof_enabled",
+              "aof_rewrite_in_progress", "aof_rewrite_scheduled"});
   out.field("aof_last_rewrite_time_sec", -1);
   out.field("aof_current_rewrite_time_sec", -1);
   out.field("aof_last_bgrewrite_status", "ok");

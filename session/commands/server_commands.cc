@@ -1,6 +1,7 @@
 // COMMAND, CONFIG, INFO, TIME, ROLE, WAIT, LOLWUT, MEMORY DOCTOR and every HELP.
 #include <algorithm>
 
+#include "protocol/command/backup.h"
 #include "protocol/command/command_docs.h"
 #include "protocol/glob.h"
 #include "session/commands/commands.h"
@@ -182,6 +183,9 @@ void lolwut(CommandContext& call) {
   call.reply.verbatim(concat(kPicture, "Redis ver. ", kRedisVersion, ", Chainring ver. ", kChainringVersion, '\n'));
 }
 
+// Routers have their Backend answer instead.
+void ask_router(CommandContext& call) { call.reply.error(protocol::kAskRouter); }
+
 void module_list(CommandContext& call) { call.reply.array(0); }
 
 void memory_stats(CommandContext& call) { write_memory_stats(call.clients, call.reply); }
@@ -228,6 +232,7 @@ void add_server_commands(HandlerTable& table) {
         CommandId::latency_help, CommandId::slowlog_help, CommandId::module_help}) {
     set_handler(table, id, help);
   }
+  for (const CommandId id : protocol::kBackupCommands) set_handler(table, id, ask_router);
   set_handler(table, CommandId::config_get, config_get);
   set_handler(table, CommandId::config_set, config_set);
   set_handler(table, CommandId::config_resetstat, config_resetstat);

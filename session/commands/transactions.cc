@@ -1,6 +1,7 @@
 #include "session/commands/transactions.h"
 
 #include "base/bytes.h"
+#include "protocol/command/backup.h"
 #include "session/commands/commands.h"
 
 namespace chainring::session {
@@ -16,7 +17,7 @@ constexpr std::string_view kNotAllowed = "ERR Command not allowed inside a trans
 
 // Whether the Backend answers one of the session's commands for the whole cluster, also in a transaction.
 bool asks_cluster(const Backend& backend, CommandId id) {
-  return backend.sets_for_all(id) || (id == CommandId::info && backend.gathers(id));
+  return backend.sets_for_all(id) || ((id == CommandId::info || protocol::is_backup(id)) && backend.gathers(id));
 }
 
 void multi(CommandContext& call) {

@@ -137,7 +137,7 @@ bool BlockedClients::unblock(ClientId id, bool with_error) {
   return true;
 }
 
-void BlockedClients::tick() {
+void BlockedClients::tick(bool writes_paused) {
   for (const ClientId id : std::exchange(gave_up_, {})) env_.backend.stop_waiting(id);
   std::vector<ClientId> over, again;
   while (!timers_.empty() && timers_.begin()->first <= env_.now.mono) {
@@ -153,7 +153,13 @@ void BlockedClients::tick() {
     if (client == nullptr || !has(id)) continue;  // it has been answered meanwhile
     Blocked& blocked = clients_.at(id);
     blocked.woken = true;
-    if (!blocked.under_way) send_try(*client, blocked);  // it may have been named twice
+    if (blocked.under_way) continue;  // it may have been named twice
+    if (writes_paused && protocol::may_write(*blocked.command)) {
+      set_timer(id, blocked, std::min(blocked.until, env_.now.mono + kLastPoll));
+      watch_for_end(*client);
+    } else {
+      send_try(*client, blocked);
+    }
   }
 }
 

@@ -32,7 +32,7 @@ class BlockedClients {
   void forget(ClientId client);
   [[nodiscard]] bool has(ClientId client) const { return clients_.contains(client); }
   [[nodiscard]] size_t count() const { return clients_.size(); }
-  void tick();  // ends and repeats commands
+  void tick(bool writes_paused);  // ends and repeats commands
   [[nodiscard]] Micros next_tick() const {
     if (!trying_.empty() || !gave_up_.empty()) return 0;
     return timers_.empty() ? kNever : timers_.begin()->first;

@@ -37,6 +37,9 @@ Result<PauseRequest> parse_pause(std::span<const std::string_view> args) {
 
 void Pauses::apply(const protocol::Shared& shared) {
   readers_ = shared.readers;
+  const uint64_t revision = shared.revision - shared.scripts.revision;
+  const bool missed = revision > std::exchange(revision_, revision) + 1;
+  if (missed || (shared.pause_ms == 0 && env_.now.mono < shared_.until)) ++interruptions_;
   const Micros until = shared.pause_ms == 0 ? 0 : env_.now.mono + shared.pause_ms * kMicrosPerMilli;
   const bool was_paused = std::exchange(shared_, {until, shared.pauses_all}).until != 0;
   if (was_paused) resume_postponed();

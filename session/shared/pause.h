@@ -33,6 +33,9 @@ class Pauses {
   // Whether CLIENT PAUSE WRITE would hold the command back.
   [[nodiscard]] bool counts_as_write(const protocol::CommandSpec& command,
                                      std::span<const std::string_view> args) const;
+  [[nodiscard]] bool holds_writes() const { return env_.now.mono < std::max(own_.until, shared_.until); }
+  // Grows when the pause of all is ended early, and when a change was missed that may have done so.
+  [[nodiscard]] uint64_t interruptions() const { return interruptions_; }
   void tick();
   [[nodiscard]] Micros next_tick() const;
 
@@ -49,6 +52,8 @@ class Pauses {
   const Environment env_;
   Connections& connections_;
   Pause own_, shared_;
+  uint64_t revision_ = 0;  // of what is shared, without scripts
+  uint64_t interruptions_ = 0;
   std::vector<std::string> readers_;  // see protocol::Shared
 };
 

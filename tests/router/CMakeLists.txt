@@ -1,4 +1,4 @@
 find_library(RAPIDCHECK rapidcheck REQUIRED)
 
 chainring_test(router_test
-  LINK chainring_router fake_transport ${RAPIDCHECK})
+  LINK chainring_router fake_transport sim_disk ${RAPIDCHECK})

@@ -37,7 +37,9 @@ std::vector<std::string> parse_args(std::string_view bytes) {
 }  // namespace
 
 Rig::Rig(const RigOptions& options) : random(options.seed) {
-  router.emplace(settings_of(options), transport, random, log);
+  session::RoleFacts facts;
+  facts.disk = options.disk;
+  router.emplace(settings_of(options), transport, random, log, std::move(facts));
   accepts_ = options.linked;
   ASSERT(router->start(now_).ok(), "the fake transport listens");
   turn();

@@ -43,6 +43,7 @@ struct RigOptions {
   uint64_t seed = 1;
   std::map<Setting, std::string> settings = {};
   bool linked = true;  // the coordinators can be reached from the beginning
+  std::shared_ptr<BackgroundDisk> disk = nullptr;
 };
 
 class Rig {

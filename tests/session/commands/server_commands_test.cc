@@ -184,7 +184,7 @@ TEST_CASE("Commands of Redis that are not here: the error names what there is in
   CHECK(rig.ask(conn, "SHUTDOWN NOSAVE") ==
         "-ERR unknown command 'SHUTDOWN', with args beginning with: 'NOSAVE' (Processes end on SIGTERM, and a whole "
         "cluster by RING SHUTDOWN.)\r\n");
-  CHECK(rig.ask(conn, "bgsave").starts_with("-ERR unknown command 'bgsave', with args beginning with: (Data lives"));
+  CHECK(rig.ask(conn, "waitaof").starts_with("-ERR unknown command 'waitaof', with args beginning with: (Data lives"));
   CHECK(rig.ask(conn, "REPLICAOF h 1").find("RING COPIES") != std::string::npos);
   CHECK(rig.ask(conn, "CLUSTER FAILOVER")
             .starts_with("-ERR unknown subcommand 'FAILOVER'. Try CLUSTER HELP. (The coordinators decide"));

@@ -1,0 +1,18 @@
+// The commands of backup, which only routers answer.
+// Thread-safety: constant data.
+#pragma once
+
+#include <algorithm>
+#include <array>
+
+#include "protocol/command/command.h"
+
+namespace chainring::protocol {
+
+inline constexpr std::array kBackupCommands = {CommandId::bgsave, CommandId::lastsave, CommandId::replconf,
+                                               CommandId::save, CommandId::sync};
+inline constexpr std::string_view kAskRouter = "ERR backups are made of the whole cluster: ask a router";
+
+[[nodiscard]] inline bool is_backup(CommandId id) { return std::ranges::count(kBackupCommands, id) > 0; }
+
+}  // namespace chainring::protocol

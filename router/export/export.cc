@@ -1,0 +1,173 @@
+#include "router/export/export.h"
+
+namespace chainring::router {
+namespace {
+
+constexpr uint32_t kPauseLeg = UINT32_MAX;
+// What a round aims at. While writes wait for the export, it hurries.
+constexpr size_t kRoundBytes = size_t{16} << 10;
+constexpr size_t kStillRoundBytes = size_t{512} << 10;
+constexpr size_t kRestFromBytes = 2048;
+constexpr Micros kRestMax = 2 * kMicrosPerMilli;
+constexpr Micros kRepeatAfter = 5 * kMicrosPerMilli;
+
+std::string subject_of(const ExportRead& read) {
+  if (is_slot(read.place)) return concat("slot ", read.place);
+  return read.place == kLockPlace ? "the locks" : "the functions";
+}
+
+std::string_view error_text(std::string_view reply) {
+  return reply.starts_with('-') ? reply.substr(1, reply.find('\r') - 1) : "the reply makes no sense";
+}
+
+}  // namespace
+
+Export::Export(Services& services, const session::ClientRequest& request, Micros deadline, const ExportOptions& options,
+               ExportsState& state)
+    : Operation(services, request, deadline),
+      command_(request.command->id),
+      still_(options.still),
+      state_(state),
+      walk_(options, services.random.next()) {}
+
+std::string Export::refusal() const {
+  if (command_ != protocol::CommandId::sync) {
+    if (state_.history.running_since) return "ERR Background save already in progress";
+    if (services_.clients.facts().disk == nullptr) return "ERR this router cannot write in its dir; its log says why";
+  }
+  if (state_.running < kRunningMax) return {};
+  return concat("ERR ", kRunningMax, " exports run at this router already; try again later");
+}
+
+void Export::start(Micros now) {
+  if (const std::string why = refusal(); !why.empty()) return answer_error(why);
+  session::Clients& clients = services_.clients;
+  if (command_ == protocol::CommandId::sync) {
+    sink_ = std::make_unique<ClientSink>(clients, ticket_.client, draw_hex_id(services_.random));
+  } else {
+    sink_ = std::make_unique<FileSink>(clients, state_.history);
+  }
+  if (command_ == protocol::CommandId::bgsave) detach("+Background saving started\r\n");
+  if (still_) pause_.emplace(clients.pauses(), clients.env().settings.number(Setting::lease_ms));
+  ++state_.running;
+  started_at_ = now;
+  note_progress(now);
+  clients.env().log.info(concat("an export to ", sink_->name(), " begins", still_ ? "; all writes wait for it" : ""));
+  try_again(now);
+}
+
+// A key that was read, deleted, and made again under other rules could be read again in another slot.
+void Export::try_again(Micros /*now*/) {
+  if (!services_.table.has_ranges() || stage_ != Stage::reading) return;
+  const protocol::TableMessage& table = services_.table.message();
+  if (!rules_) {
+    rules_ = table.rules;
+    generation_ = table.generation;
+  }
+  if (table.rules != *rules_) return fail("the placement rules have changed meanwhile; export again");
+  if (table.generation != generation_) fail("the cluster was recovered meanwhile; export again");
+}
+
+void Export::note_progress(Micros now) {
+  deadline_ = now + kPatience * services_.clients.env().settings.number(Setting::request_timeout_ms) * kMicrosPerMilli;
+}
+
+Micros Export::next_attempt() const { return pause_ ? std::min(step_at_, pause_->next_tick()) : step_at_; }
+
+void Export::time_passed(Micros now) {
+  if (pause_) {
+    if (const Status lasts = pause_->check(now); !lasts.ok()) return end(lasts);
+    if (now >= pause_->next_request()) submit_leg(kPauseLeg, kRingPlace, Leg::write, pause_->request(now), now);
+  }
+  if (now >= step_at_) step(now);
+}
+
+void Export::step(Micros now) {
+  if (round_.missing > 0) return fail("the cluster has not answered for too long; see RING STATUS");
+  const Result<bool> ready = sink_->ready();
+  if (!ready.ok()) return end(ready.status());
+  if (!*ready && now >= deadline_) return fail(concat(sink_->name(), " has taken no data for too long"));
+  if (!*ready || (pause_ && pause_->pending())) {
+    step_at_ = now + BackgroundDisk::kPollInterval;
+    return;
+  }
+  if (walk_.has_bytes()) {
+    sink_->append(walk_.take_bytes());
+    note_progress(now);
+    if (walk_.has_bytes()) return;
+  }
+  switch (stage_) {
+    case Stage::reading:
+      return begin_round(now);
+    case Stage::read:
+      stage_ = Stage::ended;
+      return walk_.finish();
+    case Stage::ended:
+      stage_ = Stage::finished;
+      return sink_->finish();
+    case Stage::finished:
+      return end({});
+  }
+}
+
+void Export::begin_round(Micros now) {
+  round_ = {.reads = walk_.next_round(round_reads_), .began_at = now};
+  if (round_.reads.empty()) {
+    stage_ = Stage::read;
+    if (pause_) pause_->release();
+    return;
+  }
+  step_at_ = deadline_;  // legs that wait in line at a node have none
+  for (const ExportRead& read : round_.reads) {
+    db_ = read.db;
+    submit_leg(static_cast<uint32_t>(round_.missing++), read.place, Leg::read, read.request(), now);
+  }
+}
+
+void Export::leg_ended(uint32_t leg, Ending /*ending*/, std::string_view reply, Micros now) {
+  if (pause_ && leg == kPauseLeg) {
+    if (const Status lasts = pause_->check(now); !lasts.ok()) return end(lasts);
+    if (!reply.starts_with('+')) return fail(concat("writes could not be paused: ", error_text(reply)));
+    return pause_->granted();
+  }
+  ExportRead& read = round_.reads[leg];
+  const bool passes = reply.starts_with("-TRYAGAIN ") || reply.starts_with("-BUSY ");
+  if (passes && now + 2 * kRepeatAfter < deadline_) {
+    round_.repeats = true;
+    walk_.repeat(std::move(read));
+  } else if (walk_.take(read, reply)) {
+    note_progress(now);
+  } else {
+    return fail(concat(subject_of(read), " could not be read: ", error_text(reply)));
+  }
+  round_.reply_bytes += reply.size();
+  if (--round_.missing == 0) end_round(now);
+}
+
+// It rests as long as the round took, so it slows down when the cluster is busy.
+void Export::end_round(Micros now) {
+  const size_t fitting = round_.reads.size() * (still_ ? kStillRoundBytes : kRoundBytes) / (round_.reply_bytes + 1);
+  round_reads_ = std::clamp<size_t>(fitting, 1, std::min(2 * round_reads_, kRoundReadsMax));
+  step_at_ = now;
+  if (round_.repeats) {
+    step_at_ += kRepeatAfter;
+  } else if (!still_ && round_.reply_bytes >= kRestFromBytes) {
+    step_at_ += std::min(now - round_.began_at, kRestMax);
+  }
+}
+
+void Export::end(const Status& outcome) {
+  const session::Environment& env = services_.clients.env();
+  if (outcome.ok()) {
+    env.log.info(concat("the export to ", sink_->name(), " is whole after ",
+                        (env.now.mono - started_at_) / kMicrosPerMilli, " ms: ", walk_.keys(), " keys, of which ",
+                        walk_.hashes_with_deadlines(), " are hashes whose fields' deadlines Redis will not load"));
+  } else {
+    env.log.warning(concat("the export to ", sink_->name(), " has failed: ", outcome.message()));
+  }
+  --state_.running;
+  // The sink goes now: while legs are still out, the next save may make a file of the same name.
+  answer(std::exchange(sink_, nullptr)->close(outcome));
+}
+
+}  // namespace chainring::router

@@ -1,0 +1,74 @@
+// One export: sends the reads of an ExportWalk, and gives its bytes to a sink. They are ordinary reads, so a fail-over
+// or a slot that moves is only a pause.
+//
+// A round begins when the sink has taken the last one, which bounds memory. Rounds are small, with a rest behind each,
+// so that other requests wait behind little. Where slots are nearly empty, rounds have many reads.
+//
+// Thread-safety: none. The ExportsState is not owned and outlives it.
+#pragma once
+
+#include "router/export/sinks.h"
+#include "router/export/walk.h"
+#include "router/export/write_pause.h"
+
+namespace chainring::router {
+
+// What the exports of a router share.
+struct ExportsState {
+  size_t running = 0;
+  SaveHistory history;
+};
+
+class Export final : public Operation {
+ public:
+  static constexpr size_t kRunningMax = 4;
+  static constexpr size_t kRoundReadsMax = 32;
+  // It fails when it has not got on for so many times request-timeout-ms.
+  static constexpr Micros kPatience = 10;
+
+  // REQUIRES: the request is SYNC, SAVE or BGSAVE, in RESP2.
+  Export(Services& services, const session::ClientRequest& request, Micros deadline, const ExportOptions& options,
+         ExportsState& state);
+
+  void start(Micros now) override;
+
+ private:
+  enum class Stage : uint8_t { reading, read, ended, finished };  // ended: the file; finished: the sink
+
+  void leg_ended(uint32_t leg, Ending ending, std::string_view reply, Micros now) override;
+  void try_again(Micros now) override;
+  void time_passed(Micros now) override;
+  [[nodiscard]] Micros next_attempt() const override;
+
+  [[nodiscard]] std::string refusal() const;
+  void step(Micros now);
+  void begin_round(Micros now);
+  void end_round(Micros now);
+  void note_progress(Micros now);
+  void fail(std::string why) { end({ErrorCode::unavailable, std::move(why)}); }
+  void end(const Status& outcome);
+
+  const protocol::CommandId command_;
+  const bool still_;
+  ExportsState& state_;
+  ExportWalk walk_;
+  std::unique_ptr<ExportSink> sink_;
+  std::optional<WritePause> pause_;
+  Stage stage_ = Stage::reading;
+  Micros started_at_ = 0;
+  Micros step_at_ = 0;
+  // Of the first table.
+  std::optional<std::vector<std::string>> rules_;
+  uint64_t generation_ = 0;
+
+  struct Round {
+    std::vector<ExportRead> reads = {};  // by leg
+    size_t missing = 0;
+    Micros began_at = 0;
+    size_t reply_bytes = 0;
+    bool repeats = false;
+  } round_;
+  size_t round_reads_ = 1;  // of the next round
+};
+
+}  // namespace chainring::router

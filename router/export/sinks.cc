@@ -1,0 +1,63 @@
+#include "router/export/sinks.h"
+
+#include "base/text.h"
+#include "session/client/connections.h"
+
+namespace chainring::router {
+namespace {
+
+std::string failure_reply(const Status& outcome) { return protocol::error_reply(concat("ERR ", outcome.message())); }
+
+}  // namespace
+
+std::string ClientSink::name() const { return concat("client ", client_); }
+
+Result<bool> ClientSink::ready() {
+  const session::Client* const client = clients_.connections().find_alive(client_);
+  if (client == nullptr) return Status(ErrorCode::unavailable, "the connection was closed");
+  return clients_.env().transport.unsent(client->conn) < kUnsentBytesMax;
+}
+
+void ClientSink::append(std::string bytes) {
+  if (!std::exchange(begun_, true)) clients_.push(client_, concat("$EOF:", mark_, "\r\n"));
+  clients_.push(client_, bytes);
+}
+
+std::string ClientSink::close(const Status& outcome) {
+  if (!begun_) return failure_reply(outcome);
+  session::Connections& connections = clients_.connections();
+  if (session::Client* const client = connections.find_alive(client_)) connections.close_after_replies(*client);
+  return outcome.ok() ? mark_ : concat("\r\n", failure_reply(outcome));
+}
+
+// Routers may share a directory. What a killed one has left, its next save replaces.
+FileSink::FileSink(session::Clients& clients, SaveHistory& history)
+    : now_(clients.env().now),
+      history_(history),
+      name_(clients.env().settings.text(Setting::dbfilename)),
+      file_(*clients.facts().disk, name_, concat(name_, '.', clients.env().settings.text(Setting::name), ".tmp")) {
+  history_.running_since = now_.mono;
+  ++history_.saves;
+}
+
+Result<bool> FileSink::ready() {
+  const bool is_ready = finished_ ? file_.idle() : file_.has_room();
+  if (!file_.status().ok()) return file_.status();
+  return is_ready;
+}
+
+void FileSink::finish() {
+  finished_ = true;
+  file_.finish();
+}
+
+std::string FileSink::close(const Status& outcome) {
+  history_.last_seconds = (now_.mono - history_.running_since.value_or(now_.mono)) / kMicrosPerSecond;
+  history_.running_since.reset();
+  history_.last_failed = !outcome.ok();
+  if (!outcome.ok()) return failure_reply(outcome);
+  history_.saved_at = now_.wall;
+  return "+OK\r\n";
+}
+
+}  // namespace chainring::router

@@ -1,0 +1,75 @@
+// Where an export goes: to a client as the answer to SYNC, or into a file.
+//
+// Thread-safety: none. What the constructors get by reference is not owned and outlives them.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "session/clients.h"
+
+namespace chainring::router {
+
+class ExportSink {
+ public:
+  virtual ~ExportSink() = default;
+  [[nodiscard]] virtual std::string name() const = 0;  // for the log
+  // Whether it takes more now; after finish(), whether it has all. An error is final.
+  [[nodiscard]] virtual Result<bool> ready() = 0;
+  virtual void append(std::string bytes) = 0;
+  virtual void finish() = 0;
+  // The last call. Returns what the client gets as its reply. After an error nothing is left that looks whole.
+  [[nodiscard]] virtual std::string close(const Status& outcome) = 0;
+};
+
+// As Redis sends a file of unknown length: "$EOF:<mark>\r\n", the file, the mark. Then the connection is closed.
+// REQUIRES: all earlier requests of the client are answered, and nothing else is pushed to it.
+class ClientSink final : public ExportSink {
+ public:
+  static constexpr size_t kUnsentBytesMax = size_t{1} << 20;
+
+  ClientSink(session::Clients& clients, session::ClientId client, std::string mark)
+      : clients_(clients), client_(client), mark_(std::move(mark)) {}
+
+  [[nodiscard]] std::string name() const override;
+  [[nodiscard]] Result<bool> ready() override;
+  void append(std::string bytes) override;
+  void finish() override {}
+  [[nodiscard]] std::string close(const Status& outcome) override;
+
+ private:
+  session::Clients& clients_;
+  const session::ClientId client_;
+  const std::string mark_;
+  bool begun_ = false;
+};
+
+// Of SAVE and BGSAVE at this router.
+struct SaveHistory {
+  std::optional<Micros> running_since;
+  Millis saved_at = 0;  // wall time; at first the router's start, as in Redis
+  int64_t last_seconds = -1;
+  int64_t saves = 0;  // that have begun
+  bool last_failed = false;
+};
+
+// dbfilename in the router's dir. REQUIRES: the router has a disk, and no other save runs.
+class FileSink final : public ExportSink {
+ public:
+  FileSink(session::Clients& clients, SaveHistory& history);
+
+  [[nodiscard]] std::string name() const override { return name_; }
+  [[nodiscard]] Result<bool> ready() override;
+  void append(std::string bytes) override { file_.append(std::move(bytes)); }
+  void finish() override;
+  [[nodiscard]] std::string close(const Status& outcome) override;
+
+ private:
+  const Now& now_;
+  SaveHistory& history_;
+  const std::string name_;
+  FileWriter file_;
+  bool finished_ = false;
+};
+
+}  // namespace chainring::router

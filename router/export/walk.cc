@@ -1,0 +1,165 @@
+#include "router/export/walk.h"
+
+#include "base/text.h"
+#include "engine/generic/cursor.h"
+#include "engine/ops.h"
+#include "engine/table/hash_table.h"
+#include "protocol/resp.h"
+
+namespace chainring::router {
+namespace {
+
+using Kind = ExportRead::Kind;
+using protocol::take_number;
+
+constexpr size_t kTakenBytesMax = size_t{256} << 10;
+// As a script, so that value and deadline are of the same owner.
+constexpr std::string_view kReadLock = "return {redis.call('pexpiretime', KEYS[1]), redis.call('dump', KEYS[1])}";
+
+std::optional<std::string_view> take_bulk(std::string_view& reply) {
+  const std::optional<int64_t> size = take_number('$', reply);
+  if (!size || *size < 0 || static_cast<size_t>(*size) + 2 > reply.size()) return std::nullopt;
+  const std::string_view text = reply.substr(0, static_cast<size_t>(*size));
+  reply.remove_prefix(text.size() + 2);
+  return text;
+}
+
+std::string request_of(std::initializer_list<std::string_view> args) {
+  std::string bytes;
+  protocol::append_request(bytes, args);
+  return bytes;
+}
+
+}  // namespace
+
+std::string ExportRead::request() const {
+  switch (kind) {
+    case Kind::functions:
+      return request_of({"FUNCTION", "DUMP"});
+    case Kind::settle:
+      return request_of({"RING", "EXPORT", concat(place), "SETTLED"});
+    case Kind::keys:
+      return request_of({"RING", "EXPORT", concat(place), text});
+    case Kind::count_locks:
+      return request_of({"DBSIZE"});
+    case Kind::list_locks:
+      return request_of({"SCAN", text, "COUNT", "256"});
+    case Kind::lock:
+      break;
+  }
+  return request_of({"EVAL_RO", kReadLock, "1", text});
+}
+
+// Each kind of read ends before the next begins: no slot is read while a transaction of another may still change it.
+void ExportWalk::plan_round(size_t reads_max) {
+  const auto add_slots = [&](Kind kind, Place& next) {
+    if (!due_.empty() && due_.front().kind != kind) return;
+    for (; next < kSlotCount && due_.size() < reads_max; ++next) due_.push_back({kind, next, 0, "0"});
+  };
+  if (options_.still) add_slots(Kind::settle, next_unsettled_);
+  add_slots(Kind::keys, next_slot_);
+  if (!due_.empty() || next_db_ == engine::kDatabaseCount) return;
+  listed_locks_.clear();
+  due_.push_back({Kind::count_locks, kLockPlace, next_db_++});
+}
+
+std::vector<ExportRead> ExportWalk::next_round(size_t reads_max) {
+  if (!options_.functions_only) plan_round(reads_max);
+  std::vector<ExportRead> round;
+  for (; !due_.empty() && round.size() < reads_max; due_.pop_front()) round.push_back(std::move(due_.front()));
+  return round;
+}
+
+bool ExportWalk::take(const ExportRead& read, std::string_view reply) {
+  switch (read.kind) {
+    case Kind::functions:
+      return take_functions(reply);
+    case Kind::settle:
+      return reply == "+OK\r\n";
+    case Kind::keys:
+      return take_keys(read, reply);
+    case Kind::count_locks: {
+      const std::optional<int64_t> count = take_number(':', reply);
+      if (count > 0) due_.push_back({Kind::list_locks, kLockPlace, read.db, concat(engine::kLockCursorsBegin)});
+      return count.has_value();
+    }
+    case Kind::list_locks:
+      return take_lock_names(read, reply);
+    case Kind::lock:
+      break;
+  }
+  return take_lock(read, reply);
+}
+
+bool ExportWalk::take_functions(std::string_view reply) {
+  const std::optional<std::string_view> payload = take_bulk(reply);
+  if (!payload || !engine::verify_payload(*payload)) return false;
+  records_.emplace_back(engine::without_footer(*payload));  // files have libraries in the same form
+  begun_ = true;
+  return true;
+}
+
+bool ExportWalk::take_keys(const ExportRead& read, std::string_view reply) {
+  if (take_number('*', reply) != 4) return false;
+  const std::optional<std::string_view> cursor = take_bulk(reply);
+  const std::optional<std::string_view> records = take_bulk(reply);
+  const std::optional<int64_t> keys = take_number(':', reply);
+  const std::optional<int64_t> hashes = take_number(':', reply);
+  if (!cursor || !records || !keys || !hashes) return false;
+  if (*cursor != "0") {
+    if (*cursor == read.text) return false;
+    due_.push_back({Kind::keys, read.place, 0, std::string(*cursor)});
+  }
+  if (!records->empty()) records_.emplace_back(*records);
+  keys_ += *keys;
+  hashes_with_deadlines_ += *hashes;
+  return true;
+}
+
+bool ExportWalk::take_lock_names(const ExportRead& read, std::string_view reply) {
+  if (take_number('*', reply) != 2) return false;
+  const std::optional<std::string_view> cursor = take_bulk(reply);
+  if (!cursor || *cursor == read.text || !take_number('*', reply)) return false;
+  while (!reply.empty()) {
+    const std::optional<std::string_view> name = take_bulk(reply);
+    if (!name) return false;
+    const bool is_new = listed_locks_.insert(engine::hash_key(*name, hash_seed_)).second;
+    if (is_new) due_.push_back({Kind::lock, kLockPlace, read.db, std::string(*name)});
+  }
+  if (*cursor != "0") due_.push_back({Kind::list_locks, kLockPlace, read.db, std::string(*cursor)});
+  return true;
+}
+
+bool ExportWalk::take_lock(const ExportRead& read, std::string_view reply) {
+  if (take_number('*', reply) != 2) return false;
+  const std::optional<int64_t> deadline = take_number(':', reply);
+  if (deadline == -2) return true;  // it was released meanwhile
+  const std::optional<std::string_view> payload = take_bulk(reply);
+  if (!deadline || !payload) return false;
+  const Result<bool> has_deadlines =
+      file_.key(read.db, read.text, *deadline < 0 ? engine::kNoDeadline : *deadline, *payload);
+  if (!has_deadlines.ok()) return false;
+  ++keys_;
+  hashes_with_deadlines_ += *has_deadlines ? 1 : 0;
+  return true;
+}
+
+void ExportWalk::finish() {
+  file_.aux("chainring-keys", concat(keys_));
+  file_.aux("chainring-hashes-with-deadlines", concat(hashes_with_deadlines_));
+  file_.finish();
+}
+
+std::string ExportWalk::take_bytes() {
+  while (!records_.empty() && file_.size() < kTakenBytesMax) {
+    const std::string_view part = records_.front().view().substr(taken_bytes_, kTakenBytesMax - file_.size());
+    file_.records(part);
+    taken_bytes_ += part.size();
+    if (taken_bytes_ < records_.front().size()) break;
+    records_.pop_front();
+    taken_bytes_ = 0;
+  }
+  return file_.take();
+}
+
+}  // namespace chainring::router

@@ -1,0 +1,75 @@
+// Keeps the whole cluster in CLIENT PAUSE WRITE, and tells whether that has lasted [still-export]. Each pause is short,
+// so that writes go on soon when this router dies. The last one runs out: CLIENT UNPAUSE would end those of others,
+// too.
+//
+// A pause holds everywhere from its OK until its length after it was sent. So the next OK has to come before that.
+//
+// Pure. Thread-safety: none. The Pauses are not owned and outlive it.
+#pragma once
+
+#include "base/text.h"
+#include "router/operation/operation.h"
+#include "session/shared/pause.h"
+
+namespace chainring::router {
+
+class WritePause {
+ public:
+  // When a node has died, an OK waits for the end of its lease.
+  WritePause(const session::Pauses& pauses, Millis lease)
+      : pauses_(pauses), interruptions_(pauses.interruptions()), length_(kMillisPerSecond + 2 * lease) {}
+
+  [[nodiscard]] Micros next_request() const { return next_request_; }
+  // For the coordinators' leader. REQUIRES: next_request() has come.
+  [[nodiscard]] std::string request(Micros now) {
+    sent_at_ = now;
+    next_request_ = kNever;
+    if (stage_ == Stage::released) stage_ = Stage::confirming;
+    const std::string length = concat(stage_ == Stage::confirming ? 0 : length_);
+    const std::string_view args[] = {"CLIENT", "PAUSE", length, "WRITE"};
+    return request_bytes(args);
+  }
+  // The request was answered by OK. REQUIRES: check() is ok.
+  void granted() {
+    if (stage_ == Stage::confirming) {
+      stage_ = Stage::confirmed;
+      holds_until_ = kNever;
+      return;
+    }
+    holds_until_ = sent_at_ + length_ * kMicrosPerMilli / 10 * 9;  // clocks differ in speed
+    next_request_ = stage_ == Stage::released ? 0 : sent_at_ + kRenewalInterval;
+    if (stage_ == Stage::beginning) stage_ = Stage::holding;
+  }
+  // All is read. One more request follows, before whose OK this router hears of every earlier CLIENT UNPAUSE.
+  void release() {
+    stage_ = Stage::released;
+    if (next_request_ != kNever) next_request_ = 0;
+  }
+
+  // Whether the export has to wait for an OK: the first, or the last.
+  [[nodiscard]] bool pending() const { return stage_ != Stage::holding && stage_ != Stage::confirmed; }
+  [[nodiscard]] Micros next_tick() const { return std::min(next_request_, holds_until_); }
+  [[nodiscard]] Status check(Micros now) const {
+    if (now >= holds_until_) return broken("it was not renewed in time");
+    if (stage_ == Stage::confirmed || pauses_.interruptions() == interruptions_) return {};
+    return broken("CLIENT UNPAUSE has ended it, or may have while this router heard no coordinator");
+  }
+
+ private:
+  static constexpr Micros kRenewalInterval = 250 * kMicrosPerMilli;
+  enum class Stage : uint8_t { beginning, holding, released, confirming, confirmed };
+
+  static Status broken(std::string_view why) {
+    return {ErrorCode::unavailable, concat("the pause of writes did not last: ", why)};
+  }
+
+  const session::Pauses& pauses_;
+  const uint64_t interruptions_;
+  const Millis length_;
+  Stage stage_ = Stage::beginning;
+  Micros next_request_ = 0;  // kNever while one is under way
+  Micros sent_at_ = 0;
+  Micros holds_until_ = kNever;
+};
+
+}  // namespace chainring::router

@@ -1,0 +1,225 @@
+// SYNC, SAVE and BGSAVE at a router. The test plays one node and the coordinators' leader.
+#include "router/export/export.h"
+
+#include "engine/generic/cursor.h"
+#include "engine/rdb/rdb_libraries.h"
+#include "tests/router/rig.h"
+#include "tests/support/sim_disk.h"
+
+#include <catch2/catch.hpp>
+
+namespace chainring::router {
+namespace {
+
+using Catch::Contains;
+using Catch::StartsWith;
+
+std::string as_bulk(std::string_view text) { return concat('$', text.size(), "\r\n", text, "\r\n"); }
+
+// The router does not look into records, so any text stands for them.
+std::string piece(std::string_view cursor, std::string_view records) {
+  return concat("*4\r\n", as_bulk(cursor), as_bulk(records), records.empty() ? ":0\r\n:0\r\n" : ":2\r\n:1\r\n");
+}
+
+struct Exporting {
+  Exporting() { rig.publish(rig.table({1})); }
+
+  ConnId sync(std::string_view options = "") {
+    const ConnId conn = rig.connect();
+    rig.send(conn, concat("REPLCONF capa eof rdb-only 1 ", options, "\r\n"));
+    REQUIRE(rig.read(conn) == "+OK\r\n");
+    rig.send(conn, "SYNC\r\n");
+    return conn;
+  }
+  std::string ask(std::string_view line) {
+    const ConnId conn = rig.connect();
+    rig.send(conn, concat(line, "\r\n"));
+    return rig.read(conn);
+  }
+  std::string reply_to(const test::Arrived& asked) {
+    std::string line;
+    for (const std::string& word : asked.args) append_text(line, line.empty() ? "" : " ", word);
+    seen.insert(line);
+    if (const auto special = replies.find(line); special != replies.end()) return special->second;
+    if (line == "FUNCTION DUMP") return as_bulk(engine::write_libraries({}));
+    if (line == "DBSIZE") return has_locks && asked.header.db == 3 ? ":1\r\n" : ":0\r\n";
+    if (line.ends_with("lock:gone")) return "*2\r\n:-2\r\n$-1\r\n";
+    if (line.starts_with("EVAL_RO")) {
+      std::string payload("\0\2me", 4);
+      engine::write_footer(payload);
+      return concat("*2\r\n:-1\r\n", as_bulk(payload));
+    }
+    if (line.starts_with("CLIENT PAUSE")) {
+      if (!grants_pauses) return {};
+      rig.share({.revision = ++revision, .pause_ms = 1900});
+    }
+    return line.ends_with(" 0") ? piece("0", "") : "+OK\r\n";
+  }
+  // Answers what comes within this time.
+  void serve(Millis duration = 20) {
+    while (duration > 0) {
+      bool any = false;
+      for (const MemberId member : {kNoMember, head}) {
+        for (const test::Arrived& asked : rig.requests(member)) {
+          any = true;
+          if (const std::string reply = reply_to(asked); !reply.empty())
+            rig.reply(member, asked.header.id, reply, head);
+        }
+      }
+      if (any) continue;
+      if (disk_works) background->run();
+      rig.advance(1);
+      --duration;
+    }
+  }
+  static bool is_whole(const std::string& sent) {
+    return sent.starts_with("$EOF:") && sent.ends_with(sent.substr(5, 40));
+  }
+
+  testing::SimDisk disk;
+  std::shared_ptr<testing::SimBackgroundDisk> background = std::make_shared<testing::SimBackgroundDisk>(disk);
+  test::Rig rig{{.settings = {{Setting::request_timeout_ms, "500"}}, .disk = background}};
+  std::map<std::string, std::string> replies;  // by request; an empty one is not sent
+  std::set<std::string> seen;
+  MemberId head = 1;  // also the epoch
+  uint64_t revision = 0;
+  bool has_locks = false;
+  bool grants_pauses = true;
+  bool disk_works = true;
+};
+
+TEST_CASE_METHOD(Exporting, "Export: a slot goes on from its cursor at the next head") {
+  replies = {{"RING EXPORT 7 0", piece("55", "first")}, {"RING EXPORT 7 55", ""}};
+  const ConnId client = sync();
+  serve(1000);
+  replies["RING EXPORT 7 55"] = piece("0", "second");
+  rig.publish(rig.table({head = 2}, 2));
+  serve();
+  const std::string sent = rig.read(client);
+  CHECK(is_whole(sent));
+  CHECK_THAT(sent, Contains("\r\nREDIS0010") && Contains("firstsecond") && Contains("chainring-keys\0014") &&
+                       Contains("chainring-hashes-with-deadlines\0012"));
+  CHECK(seen.size() == kSlotCount + 3);
+  CHECK(rig.transport.state(client) == test::FakeTransport::State::closed);
+}
+
+TEST_CASE_METHOD(Exporting, "Export: a lock that SCAN names twice is in the file once, a released one is not") {
+  has_locks = true;
+  replies[concat("SCAN ", engine::kLockCursorsBegin, " COUNT 256")] =
+      concat("*2\r\n", as_bulk("9"), "*2\r\n", as_bulk("lock:a"), as_bulk("lock:gone"));
+  replies["SCAN 9 COUNT 256"] = concat("*2\r\n", as_bulk("0"), "*1\r\n", as_bulk("lock:a"));
+  const ConnId client = sync();
+  serve();
+  CHECK_THAT(rig.read(client), Contains("lock:a") && !Contains("lock:gone") && Contains("chainring-keys\0011"));
+}
+
+TEST_CASE_METHOD(Exporting, "Export: a failure ends the stream with its cause and without the mark") {
+  replies["RING EXPORT 7 0"] = "-BUSY a script\r\n";
+  const ConnId client = sync();
+  serve();
+  std::string cause = "slot 7 could not be read: BUSY";
+  SECTION("a slot stays busy") {}
+  SECTION("a reply is cut") {
+    replies["RING EXPORT 7 0"] = "*4\r\n$1\r\n0\r\n$90\r\nab\r\n";
+    cause = "slot 7 could not be read: the reply makes no sense";
+  }
+  SECTION("a slot has no head") {
+    rig.publish(rig.table({kNoMember}, 2));
+    cause = "slot 7 could not be read: CLUSTERDOWN";
+  }
+  SECTION("the rules change") {
+    protocol::TableMessage table = rig.table({1});
+    table.rules = {"a:(*):**"};
+    rig.publish(table);
+    cause = "the placement rules have changed";
+  }
+  serve(5100);
+  const std::string sent = rig.read(client);
+  CHECK_THAT(sent, StartsWith("$EOF:") && Contains("\r\n-ERR " + cause) && !Contains("chainring-keys"));
+  CHECK(rig.transport.state(client) == test::FakeTransport::State::closed);
+}
+
+TEST_CASE_METHOD(Exporting, "Export: nothing more is read while the client or the disk lags", "[memory-backpressure]") {
+  replies["RING EXPORT 0 0"] = piece("0", std::string(size_t{9} << 20, 'x'));
+  disk_works = false;
+  const ConnId client = sync();
+  CHECK(ask("BGSAVE") == "+Background saving started\r\n");
+  serve();
+  CHECK(!seen.contains("RING EXPORT 9 0"));
+  CHECK(rig.transport.unsent(client) < 2 * ClientSink::kUnsentBytesMax);
+  disk_works = true;
+  serve(5100);
+  CHECK(disk.contents("dump.rdb").size() > size_t{9} << 20);
+  const bool given_up = rig.read(client).ends_with("has taken no data for too long\r\n");
+  CHECK(given_up);
+}
+
+TEST_CASE_METHOD(Exporting, "Export: few run at once, and one whose client is gone makes room") {
+  replies["RING EXPORT 0 0"] = "-TRYAGAIN later\r\n";
+  const ConnId first = sync();
+  for (size_t i = 1; i < Export::kRunningMax; ++i) sync();
+  CHECK_THAT(rig.read(sync()), StartsWith("-ERR 4 exports run"));
+  rig.transport.disconnect(first);
+  serve();
+  CHECK(ask("BGSAVE SCHEDULE") == "+Background saving started\r\n");
+  CHECK(ask("SAVE") == "-ERR Background save already in progress\r\n");
+}
+
+TEST_CASE_METHOD(Exporting, "Exports: replicas and wrong requests are refused") {
+  for (const char* line : {"SYNC", "REPLCONF listening-port 1", "REPLCONF capa eof capa psync2\r\nSYNC"}) {
+    CHECK_THAT(ask(line), Contains("-ERR Chainring feeds no replicas"));
+  }
+  for (const char* line : {"REPLCONF still", "REPLCONF still 2", "REPLCONF a b", "REPLCONF rdb-filter-only a",
+                           "BGSAVE now", "RING EXPORT 16384 0"}) {
+    CHECK_THAT(ask(line), StartsWith("-ERR "));
+  }
+  CHECK_THAT(ask("REPLCONF capa eof rdb-only 1\r\nMONITOR\r\nSYNC"), Contains("-ERR SYNC needs"));
+  test::Rig diskless;
+  const ConnId client = diskless.connect();
+  diskless.send(client, "SAVE\r\n");
+  CHECK_THAT(diskless.read(client), StartsWith("-ERR this router cannot write"));
+}
+
+TEST_CASE_METHOD(Exporting, "Export: a save that fails leaves the earlier file and LASTSAVE") {
+  rig.advance(2000);
+  CHECK(ask("MULTI\r\nBGSAVE\r\nLASTSAVE\r\nEXEC").ends_with("*2\r\n+Background saving started\r\n:1700000000\r\n"));
+  CHECK_THAT(ask("INFO persistence"), Contains("rdb_bgsave_in_progress:1"));
+  serve(1000);
+  const std::string earlier = disk.contents("dump.rdb");
+  replies["RING EXPORT 1 0"] = piece("0", "more");
+  SECTION("by the disk") { disk.fail_sync_after(0); }
+  SECTION("by a node") { replies["RING EXPORT 9 0"] = "-ERR no\r\n"; }
+  const ConnId client = rig.connect();
+  rig.send(client, "SAVE\r\nLASTSAVE\r\nINFO persistence\r\n");
+  serve();
+  CHECK_THAT(rig.read(client), StartsWith("-ERR ") && Contains("\r\n:1700000002\r\n") &&
+                                   Contains("rdb_bgsave_in_progress:0") && Contains("rdb_last_bgsave_status:err"));
+  CHECK(disk.contents("dump.rdb") == earlier);
+  CHECK(disk.list()->size() == 1);
+}
+
+TEST_CASE_METHOD(Exporting, "Export: a still one reads no key before all slots are settled", "[still-export]") {
+  replies["RING EXPORT 16383 SETTLED"] = "-TRYAGAIN later\r\n";
+  const ConnId client = sync("still 1");
+  CHECK(rig.requests(1).empty());
+  serve(3000);
+  CHECK(!seen.contains("RING EXPORT 0 0"));
+  replies.clear();
+  serve();
+  CHECK(is_whole(rig.read(client)));
+  CHECK(seen.contains("CLIENT PAUSE 0 WRITE"));
+}
+
+TEST_CASE_METHOD(Exporting, "Export: a still one fails when its pause may have had a gap", "[still-export]") {
+  replies["RING EXPORT 0 SETTLED"] = "";
+  const ConnId client = sync("still 1");
+  serve();
+  SECTION("it is not renewed") { grants_pauses = false; }
+  SECTION("CLIENT UNPAUSE") { rig.share({.revision = ++revision}); }
+  SECTION("a change is missed") { ++revision; }
+  serve(1900);
+  CHECK_THAT(rig.read(client), Contains("\r\n-ERR the pause of writes did not last"));
+}
+
+}  // namespace
+}  // namespace chainring::router
