@@ -66,7 +66,7 @@ class ExportTest(SharedCluster):
         ours.pipeline([("SET", f"lock:{i}", "me") for i in range(600)])
         self.assertEqual(run_cli(self.port, "--rdb", self.path).returncode, 0)
         self.assertEqual(ours.call("SAVE"), "OK")
-        for path in (self.path, os.path.join(self.cluster.directory, "r1", "dump.rdb")):
+        for path in (self.path, os.path.join(self.cluster.directory, "r1", "data", "dump.rdb")):
             with loaded(path) as redis:
                 self.assertEqual(redis.call("FCALL", "seven", 0), 7)
                 for db, (_, value) in enumerate(VALUES.values()):

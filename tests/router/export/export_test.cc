@@ -133,7 +133,7 @@ TEST_CASE_METHOD(Exporting, "Export: a failure ends the stream with its cause an
     rig.publish(table);
     cause = "the placement rules have changed";
   }
-  serve(5100);
+  serve(8000);  // its patience counts from when the last other slot was read
   const std::string sent = rig.read(client);
   CHECK_THAT(sent, StartsWith("$EOF:") && Contains("\r\n-ERR " + cause) && !Contains("chainring-keys"));
   CHECK(rig.transport.state(client) == test::FakeTransport::State::closed);
