@@ -8,21 +8,24 @@ set(bindir ${absolute_BINDIR})
 set(docdir ${absolute_DOCDIR})
 set(confdir ${absolute_SYSCONFDIR}/chainring)
 
-# unit(<name> <title> ROLE <role> CONFIG <its TOML file> STOP_SECONDS <until it is killed>
+# unit(<name> <title> ROLE <role> CONFIG <its TOML file> ORDER <lines that place it among the others>
 #      OOM_SCORE <how readily the kernel ends it when memory is short>)
 function(unit name title)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "" "ROLE;CONFIG;STOP_SECONDS;OOM_SCORE" "")
+  cmake_parse_arguments(PARSE_ARGV 2 arg "" "ROLE;CONFIG;OOM_SCORE" "ORDER")
   set(role ${arg_ROLE})
   set(config ${arg_CONFIG})
-  set(stop_seconds ${arg_STOP_SECONDS})
+  list(JOIN arg_ORDER "\n" order)
   set(oom_score ${arg_OOM_SCORE})
   configure_file(${source}/chainring.service.in ${made}/units/${name} @ONLY)
   file(INSTALL ${made}/units/${name} DESTINATION ${CMAKE_INSTALL_PREFIX}/lib/systemd/system
     PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
 endfunction()
-unit(chainring-coordinator.service coordinator ROLE coordinator CONFIG coordinator STOP_SECONDS 15 OOM_SCORE -500)
-unit(chainring-node@.service "node %i" ROLE node CONFIG node-%i STOP_SECONDS 40 OOM_SCORE 0)
-unit(chainring-router.service router ROLE router CONFIG router STOP_SECONDS 40 OOM_SCORE 0)
+unit(chainring-coordinator.service coordinator ROLE coordinator CONFIG coordinator OOM_SCORE -500
+  ORDER Before=chainring-router.service)
+unit(chainring-node@.service "node %i" ROLE node CONFIG node-%i OOM_SCORE 0
+  ORDER After=chainring-coordinator.service Before=chainring-router.service)
+unit(chainring-router.service router ROLE router CONFIG router OOM_SCORE 0
+  ORDER After=chainring-coordinator.service)
 
 # setting_file(<name> <permissions...>): unless there is one, which is somebody's.
 function(setting_file name)

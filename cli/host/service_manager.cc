@@ -22,6 +22,10 @@ void ServiceReport::update(const Status& health, Micros now, const Send& send) {
   ready_ = ready_ || becomes_ready;
 }
 
+void ServiceReport::extend_stop(uint64_t progress, const Send& send) {
+  if (!told_progress(progress) && send(concat("EXTEND_TIMEOUT_USEC=", kStopExtension, '\n'))) stop_progress_ = progress;
+}
+
 std::string take_service_socket() {
   const char* const value = std::getenv("NOTIFY_SOCKET");
   std::string socket = value == nullptr ? "" : value;

@@ -3,6 +3,7 @@
 // Thread-safety: none; the thread of the event loop owns a ServiceReport.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -19,7 +20,8 @@ inline constexpr std::string_view kServesNotice = "READY=1\nSTATUS=serves\n";
 // host by host must not be kept waiting, nor must the first one be ended for having come too early. Pure.
 class ServiceReport {
  public:
-  static constexpr Micros kReadyWithin = 20 * kMicrosPerSecond;  // below TimeoutStartSec of the units in packaging/
+  static constexpr Micros kReadyWithin = 20 * kMicrosPerSecond;    // below TimeoutStartSec of the units in packaging/
+  static constexpr Micros kStopExtension = 60 * kMicrosPerSecond;  // for one step of a stop, such as a sync
 
   explicit ServiceReport(Micros started_at) : late_at_(started_at + kReadyWithin) {}
 
@@ -29,10 +31,16 @@ class ServiceReport {
   void update(const Status& health, Micros now, const Send& send);
   [[nodiscard]] bool told_ready() const { return ready_; }
 
+  // Asks for kStopExtension from now when Process::stop_progress() has changed. So a stop that gets on is never killed,
+  // and one that hangs is.
+  void extend_stop(uint64_t progress, const Send& send);
+  [[nodiscard]] bool told_progress(uint64_t progress) const { return progress == stop_progress_; }
+
  private:
   Micros late_at_;
   bool ready_ = false;
-  std::string status_;  // as it was told last
+  std::string status_;          // as it was told last
+  uint64_t stop_progress_ = 0;  // the same
 };
 
 // $NOTIFY_SOCKET, or "" when nobody wants to know. Removes it from the environment, for it is not meant for children.

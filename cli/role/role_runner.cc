@@ -89,18 +89,21 @@ class MeasuredProcess final : public Process {
     if (serves_ && service_socket_.empty()) return;
     const Status health = process_.health(now);
     if (!service_socket_.empty()) {
-      service_.update(health, now.mono,
-                      [&](std::string_view text) { return tell_service_manager(service_socket_, text); });
+      const auto send = [&](std::string_view text) { return tell_service_manager(service_socket_, text); };
+      service_.update(health, now.mono, send);
+      service_.extend_stop(stop_progress(), send);
     }
     if (serves_ || !health.ok()) return;
     serves_ = true;
     log_.info("serving");
   }
   Micros next_wake() const override {
-    const bool told = serves_ && (service_socket_.empty() || service_.told_ready());
+    const bool told =
+        serves_ && (service_socket_.empty() || (service_.told_ready() && service_.told_progress(stop_progress())));
     return told ? process_.next_wake() : std::min(process_.next_wake(), refresh_at_);
   }
   void request_stop(Now now) override { process_.request_stop(now); }
+  uint64_t stop_progress() const override { return process_.stop_progress(); }
   bool finished() const override { return process_.finished(); }
   Status outcome() const override { return process_.outcome(); }
   void metrics(Now now, MetricsWriter& out) const override { process_.metrics(now, out); }

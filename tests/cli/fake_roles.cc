@@ -44,6 +44,7 @@ class Double final : public Process {
   }
   Micros next_wake() const override { return kNever; }
   void request_stop(Now) override { done_ = true; }
+  uint64_t stop_progress() const override { return value_.size(); }  // a test changes it by SET
   bool finished() const override { return done_; }
   Status outcome() const override { return {}; }
 

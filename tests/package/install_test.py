@@ -130,6 +130,12 @@ class Installed(unittest.TestCase):
     def test_3_systemd_finds_nothing_wrong_with_the_units(self):
         self.assertEqual(inside("systemd-analyze", "verify", "--man=no", *UNITS), "")
 
+    def test_3_routers_stop_before_nodes_and_nodes_before_coordinators(self):
+        told = inside("env", "SYSTEMD_LOG_LEVEL=debug", "systemd-analyze", "verify", "--man=no", *UNITS)
+        after = {unit.split(":")[0]: set(re.findall(r"After: (\S+)", unit)) for unit in told.split("-> Unit ")[1:]}
+        for place, unit in enumerate(UNITS):
+            self.assertLessEqual({"time-sync.target", *UNITS[:place]}, after[unit], unit)
+
     def test_4_the_units_start_a_cluster_and_are_told_when_it_serves(self):
         services = []
         try:

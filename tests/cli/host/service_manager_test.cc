@@ -5,6 +5,7 @@
 
 #include <csignal>
 
+#include "cli/cluster/redis_client.h"
 #include "tests/cli/up/local_up.h"
 
 namespace chainring::cli {
@@ -93,6 +94,37 @@ TEST_CASE("chainring up and its roles: READY=1 comes although the service manage
   Manager::fill(path);
   Program router({"router", "--name", "r1", "--coordinators", "c1=127.0.0.1:1", "--port", port});
   ready_comes(router, [&] { return contains(router.err, ": serving\n"); });
+}
+
+TEST_CASE("ServiceReport.extend_stop: asks once for each change, and again when that could not be sent") {
+  ServiceReport report(kStart);
+  int asked = 0;
+  const auto extend = [&](uint64_t progress, bool arrives) {
+    report.extend_stop(progress, [&](std::string_view) { return ++asked, arrives; });
+    return asked;
+  };
+  CHECK(extend(0, true) == 0);
+  CHECK(extend(7, false) == 1);
+  CHECK(extend(7, true) == 2);
+  CHECK(extend(7, true) == 2);
+  CHECK(extend(8, true) == 3);
+}
+
+TEST_CASE("run_role: the service manager is asked for more time while a stop gets on") {
+  const TempDirectory directory;
+  const Manager manager(directory.path() + "/notify");
+  const EnvironmentVariable variable("NOTIFY_SOCKET", directory.path() + "/notify");
+  const std::string port = free_port();
+  Program node({"node", "--name", "n1", "--coordinators", "c1=127.0.0.1:1", "--port", port, "--dir", directory.path()});
+  REQUIRE(eventually([&] { return manager.read() == kServesNotice; }));
+  auto client = RedisClient::connect({"127.0.0.1", static_cast<uint16_t>(std::stoi(port)), ""}, 10'000);
+  REQUIRE(client.ok());
+  for (const char* progress : {"x", "xx"}) {
+    REQUIRE(client->command({"SET", "progress", progress}).ok());
+    CHECK(eventually([&] { return manager.read() == "EXTEND_TIMEOUT_USEC=60000000\n"; }));
+  }
+  node.signal(SIGTERM);
+  CHECK(node.wait() == 0);
 }
 
 TEST_CASE("tell_service_manager: one that has gone, or never was, is no reason to try again") {
