@@ -10,6 +10,7 @@
 # ./dev bench memory [WORD...]: bytes that values of every type take, beside redis-server.
 # ./dev bench hits [HISTORY...]: hit ratios of a full cache, beside redis-server.
 # ./dev bench large [KIND...]: what others wait while a value of ten million elements is filled, moved and deleted.
+# ./dev bench disk [--keys N]: import, backup under load, orderly stop and start, beside redis-server.
 # ./dev bench ring [ARGS]: how good the placement of slots is; a wrong argument prints the right ones.
 # ./dev bench failover [--rounds N] [--quick]: what clients see when something fails and while slots move; see --help.
 set -euo pipefail
@@ -30,6 +31,10 @@ if [[ ${1:-} == writes ]]; then
   cmake --build build/release --target batches relay write_hops >&2
   export BATCHES_BINARY=$PWD/build/release/bench/load/batches HOPS_BINARY=$PWD/build/release/tests/sim/write_hops
 fi
+if [[ ${1:-} == disk ]]; then
+  cmake --build build/release --target batches >&2
+  export BATCHES_BINARY=$PWD/build/release/bench/load/batches
+fi
 if [[ ${1:-} == transactions ]]; then
   cmake --build build/release --target transactions >&2
   export TRANSACTIONS_BINARY=$PWD/build/release/bench/load/transactions
@@ -43,7 +48,7 @@ if [[ ${1:-} == several ]]; then
   export NODE_PATH=$PWD/build/clients/node_modules
 fi
 case ${1:-} in
-  writes | transactions | several | messages | reads | pipe | commands | memory | hits | large)
+  writes | transactions | several | messages | reads | pipe | commands | memory | hits | large | disk)
     exec python3 "bench/$1.py" "${@:2}"
     ;;
 esac

@@ -5,7 +5,7 @@ pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
 
 # Everything but the roles and main(), so that tests need not link them.
 chainring_library(cli
-  LINK chainring_session chainring_io chainring_protocol chainring_base
+  LINK chainring_session chainring_engine chainring_io chainring_protocol chainring_base
   PRIVATE CLI11::CLI11 Boost::json PkgConfig::HIREDIS
   EXCEPT host/allocator.cc main.cc role/roles.cc write_manual.cc)
 

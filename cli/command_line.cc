@@ -227,6 +227,37 @@ class ReshardParser {
   int64_t number_ = 0;
 };
 
+// The command lines of `chainring import` and `chainring export`.
+struct TransferParser {
+  explicit TransferParser(CLI::App& app)
+      : in(app.add_subcommand("import", "Write the keys of an RDB file, or of stopped nodes, into the cluster.")),
+        out(app.add_subcommand("export", "Write all keys, locks and functions to an RDB file.")) {
+    in->add_option("PATH", import_command.paths, "One RDB file, or the directories of nodes.")
+        ->type_name("FILE")
+        ->required();
+    add_cluster_options(*in, import_command);
+    in->add_flag("--replace", import_command.replace,
+                 "Into a cluster that has keys: replaces keys and functions of the same names.");
+    in->footer(
+        "Reads files of Redis up to 7.4, Valkey 8 and Chainring, and checks them before it writes. Of directories it\n"
+        "takes the newest file of each slot. Locks that are held stay. An import that broke off goes on when it is\n"
+        "run again.");
+    out->add_option("FILE", export_command.file, "Is replaced when the new one is whole and synced.")
+        ->type_name("FILE")
+        ->required();
+    add_cluster_options(*out, export_command);
+    out->add_flag("--still", export_command.still, "Pause all writes meanwhile, so that the file shows one moment.");
+    out->footer(
+        "The cluster serves on, and each key is whole. Without --still, a transaction over several slots may be in\n"
+        "the file by half. `chainring import` and redis-server 7.0 or later load it.");
+  }
+
+  CLI::App* in;
+  CLI::App* out;
+  ImportCommand import_command;
+  ExportCommand export_command;
+};
+
 struct Parser {
   Parser() {
     app.require_subcommand(1);
@@ -321,6 +352,7 @@ struct Parser {
   CLI::App* status = app.add_subcommand("status", "Show members, leases, slots and what moves.");
   CLI::App* reshard = app.add_subcommand("reshard", "Add, remove and weigh nodes while the cluster serves.");
   CLI::App* rules = app.add_subcommand("rules", "List, add and remove the rules that place keys together.");
+  TransferParser transfer{app};
   CLI::App* serve_empty = app.add_subcommand("serve-empty", "Serve slots again whose every copy is lost, empty.");
   CLI::App* password = app.add_subcommand("password", "Change the clients' password at all processes.");
   CLI::App* secret = app.add_subcommand("secret", "Change the peers' secret at all processes.");
@@ -418,6 +450,8 @@ Result<Invocation> invocation(Parser& parser) {
   if (parser.serve_empty->parsed()) return Invocation(parser.serve_empty_command);
   if (parser.password->parsed()) return Invocation(parser.password_command);
   if (parser.secret->parsed()) return Invocation(parser.secret_command);
+  if (parser.transfer.in->parsed()) return Invocation(parser.transfer.import_command);
+  if (parser.transfer.out->parsed()) return Invocation(parser.transfer.export_command);
   if (parser.recover->parsed()) return recover_invocation(parser);
   if (parser.reshard->parsed()) return parser.reshard_parser.invocation();
   UpCommand& up = parser.up_command;

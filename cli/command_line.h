@@ -77,12 +77,22 @@ struct RecoverCommand {
   bool yes = false;          // do not ask for confirmation
 };
 
+struct ImportCommand : ClusterOptions {
+  std::vector<std::string> paths;  // one RDB file, or directories of nodes
+  bool replace = false;            // the cluster may have keys
+};
+
+struct ExportCommand : ClusterOptions {
+  std::string file;
+  bool still = false;  // writes pause meanwhile
+};
+
 struct ShowText {  // --help, --version
   std::string text;
 };
 
 using Invocation = std::variant<ShowText, RoleCommand, UpCommand, StatusCommand, ReshardCommand, RulesCommand,
-                                ServeEmptyCommand, SecretCommand, RecoverCommand>;
+                                ServeEmptyCommand, SecretCommand, RecoverCommand, ImportCommand, ExportCommand>;
 
 // `arguments` does not include the program's name. An error says what is wrong and what would be right; the program
 // then exits with kUsedWrongly.

@@ -9,6 +9,8 @@
 #include "cli/commands/status.h"
 #include "cli/role/role_runner.h"
 #include "cli/role/roles.h"
+#include "cli/transfer/export.h"
+#include "cli/transfer/import.h"
 #include "cli/up/up.h"
 
 namespace chainring::cli {
@@ -27,6 +29,8 @@ struct Runner {
   int operator()(const SecretCommand& secret) const { return run_secret(secret); }
   int operator()(const RecoverCommand& recover) const { return run_recover(recover); }
   int operator()(const ReshardCommand& reshard) const { return run_reshard(reshard); }
+  int operator()(const ImportCommand& command) const { return run_import(command); }
+  int operator()(const ExportCommand& command) const { return run_export(command); }
 };
 
 int run(const std::vector<std::string>& arguments) {

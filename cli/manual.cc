@@ -79,6 +79,7 @@ constexpr std::string_view kOfferNothing = "COMPREPLY=()";
 struct Completions {
   std::map<std::string, std::set<std::string>> options;    // by what is done for their values: commands of bash
   std::vector<std::pair<std::string, std::string>> words;  // subcommands and options, by place: "chainring reshard add"
+  std::set<std::string> take_files;                        // places with files as arguments
 };
 
 // "auto|none|N" offers auto and none: what is in capitals only names a value.
@@ -117,6 +118,9 @@ void add_place(Completions& completions, const CommandDoc& command, const std::s
     if (!option.value.empty()) completions.options[offer_values(option)].insert(option.name);
   }
   for (const CommandDoc& inner : command.commands) commands.insert(inner.name);
+  for (const OptionDoc& argument : command.arguments) {
+    if (argument.value == "FILE") completions.take_files.insert(place);
+  }
   completions.words.emplace_back(place, concat(join(commands, " "), ' ', join(options, " ")));
   for (const CommandDoc& inner : command.commands) {
     add_place(completions, inner, concat(place, ' ', inner.name), options);
@@ -163,9 +167,12 @@ _chainring() {
     out += concat("    ", join(options, " | "), ")\n      ", offer, "\n      return\n      ;;\n");
   }
   out += "  esac\n  case \"$place\" in\n";
-  for (const auto& [place, words] : completions.words) out += concat("    '", place, "') words='", words, "' ;;\n");
+  for (const auto& [place, words] : completions.words) {
+    const std::string_view files = completions.take_files.contains(place) ? kOfferFiles : kOfferNothing;
+    out += concat("    '", place, "')\n      words='", words, "'\n      ", files, "\n      ;;\n");
+  }
   out += R"(  esac
-  mapfile -t COMPREPLY < <(compgen -W "$words" -- "$current")
+  mapfile -t -O "${#COMPREPLY[@]}" COMPREPLY < <(compgen -W "$words" -- "$current")
 }
 complete -F _chainring chainring
 )";

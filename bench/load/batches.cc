@@ -3,10 +3,11 @@
 // With
 // --rate the batches are sent at their time, whether the last one took long or not, and latency counts from that time.
 //
-// Prints: writes, seconds, and the median and 99th percentile of a batch in microseconds.
+// SIGINT ends it early. Prints: writes, seconds, and the median and 99th percentile of a batch in microseconds.
 
 #include <algorithm>
 #include <chrono>
+#include <csignal>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
@@ -22,6 +23,8 @@
 namespace {
 
 using Clock = std::chrono::steady_clock;
+
+volatile std::sig_atomic_t interrupted = 0;
 
 struct Options {
   int port = 0;
@@ -69,6 +72,7 @@ class Load {
         due += std::chrono::duration_cast<Clock::duration>(std::chrono::duration<double>(1 / options_.rate));
       }
       written_ = written;
+      if (interrupted != 0) break;
     }
     seconds_ = std::chrono::duration<double>(Clock::now() - begun).count();
   }
@@ -129,6 +133,7 @@ int main(int argc, char** argv) {
   options.keys = std::max<uint64_t>(number(5), 1);
   options.wait = static_cast<int>(number(6));
   options.rate = std::strtod(argv[7], nullptr);
+  std::signal(SIGINT, [](int) { interrupted = 1; });
   try {
     Load load(options);
     load.run();

@@ -1,9 +1,12 @@
 #include "cli/cluster/redis_client.h"
 
 #include <hiredis/hiredis.h>
-#include <csignal>
+#include <poll.h>
+#include <sys/socket.h>
 
 #include <cerrno>
+#include <csignal>
+#include <cstring>
 
 #include "base/text.h"
 #include "base/utf8.h"
@@ -101,6 +104,22 @@ Result<RedisReply> RedisClient::command(const std::vector<std::string>& argument
     return error_reply({reply->str, reply->len});
   }
   return to_reply(*reply);
+}
+
+Result<bool> RedisClient::exchange(std::string_view& out, std::string& in, Millis wait) {
+  const auto failed = [](ssize_t result) { return result < 0 && errno != EAGAIN && errno != EINTR; };
+  const auto lost = [] { return Status(ErrorCode::outcome_unknown, std::strerror(errno)); };
+  pollfd socket{context_->fd, static_cast<short>(out.empty() ? POLLIN : POLLIN | POLLOUT), 0};
+  if (failed(::poll(&socket, 1, static_cast<int>(wait)))) return lost();
+  char buffer[64 * 1024];
+  const ssize_t got = ::recv(socket.fd, buffer, sizeof buffer, MSG_DONTWAIT);
+  if (failed(got)) return lost();
+  if (got == 0) return Status(ErrorCode::outcome_unknown, "the connection was closed");
+  if (got > 0) in.append(buffer, static_cast<size_t>(got));
+  const ssize_t sent = out.empty() ? 0 : ::send(socket.fd, out.data(), out.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+  if (failed(sent) && got < 0) return lost();  // what has come may say why
+  if (sent > 0) out.remove_prefix(static_cast<size_t>(sent));
+  return got > 0 || sent > 0;
 }
 
 }  // namespace chainring::cli

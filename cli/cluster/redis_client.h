@@ -1,4 +1,4 @@
-// A Redis client for the operator's commands: one connection, one command at a time, every wait bounded.
+// A Redis client for the operator's commands: one connection, every wait bounded.
 // Thread-safety: none; one owner.
 #pragma once
 
@@ -46,6 +46,11 @@ class RedisClient {
   // outcome_unknown when the server does not know the outcome, and otherwise invalid_argument. When the connection is
   // lost during a command the code is outcome_unknown, and the client cannot be used again.
   [[nodiscard]] Result<RedisReply> command(const std::vector<std::string>& arguments);
+
+  // For pipelines and streams. Waits for at most `wait` until bytes can move. Then it removes from `out` what the
+  // connection takes, and appends to `in` what has come. Returns whether any moved. REQUIRES: all replies are read
+  // before the next command().
+  [[nodiscard]] Result<bool> exchange(std::string_view& out, std::string& in, Millis wait);
 
  private:
   struct Free {

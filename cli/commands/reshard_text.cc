@@ -24,12 +24,6 @@ int64_t done(const ReshardReport& report) {
   return std::clamp<int64_t>(report.slots_total - report.slots_left, 0, std::max<int64_t>(report.slots_total, 0));
 }
 
-std::string bar(int64_t part, int64_t whole) {
-  const int64_t filled = whole > 0 ? kBarWidth * part / whole : 0;
-  return concat('[', std::string(static_cast<size_t>(filled), '#'),
-                std::string(static_cast<size_t>(kBarWidth - filled), '.'), ']');
-}
-
 std::string signed_text(int64_t number) { return number > 0 ? concat('+', number) : concat(number); }
 
 // "6144 (+6144)"
@@ -38,6 +32,13 @@ std::string change_text(int64_t before, int64_t after) {
 }
 
 }  // namespace
+
+std::string progress_bar(int64_t part, int64_t whole) {
+  const int64_t filled = whole > 0 ? kBarWidth * part / whole : 0;
+  return concat('[', std::string(static_cast<size_t>(filled), '#'),
+                std::string(static_cast<size_t>(kBarWidth - filled), '.'), "] ", whole > 0 ? 100 * part / whole : 0,
+                " %");
+}
 
 std::string bytes_text(int64_t bytes) {
   if (bytes < 1000) return concat(bytes, " B");
@@ -89,8 +90,7 @@ std::optional<Micros> RateMeter::time_left() const {
 
 std::string progress_line(std::string_view label, const ReshardReport& report, const RateMeter& meter) {
   const int64_t part = done(report);
-  std::string line = concat(label, label.empty() ? "" : " ", bar(part, report.slots_total), ' ',
-                            report.slots_total > 0 ? 100 * part / report.slots_total : 0, " %  ", part, " of ",
+  std::string line = concat(label, label.empty() ? "" : " ", progress_bar(part, report.slots_total), "  ", part, " of ",
                             report.slots_total, " slots");
   // Until the leader has computed the new move, it still reports the bytes of the previous one.
   const bool has_begun = report.slots_total > 0;

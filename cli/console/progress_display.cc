@@ -25,7 +25,8 @@ void ProgressDisplay::show(std::string_view line, Micros now) {
   if (in_place_) {
     std::fputs(concat("\r\x1b[K", line.substr(0, columns() - 1)).c_str(), stderr);
     open_ = true;
-  } else if (now >= write_at_) {
+    write_at_ = now + kRedrawEvery;
+  } else if (due(now)) {
     std::fputs(concat(line, '\n').c_str(), stderr);
     write_at_ = now + kWriteEvery;
   }

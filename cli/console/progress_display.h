@@ -17,10 +17,13 @@ class ProgressDisplay {
   ProgressDisplay& operator=(const ProgressDisplay&) = delete;
 
   void show(std::string_view line, Micros now);
+  // For callers that come by very often: whether it is time for the next line.
+  [[nodiscard]] bool due(Micros now) const { return now >= write_at_; }
   void end();  // ends the line, so that further output begins on a new one
 
  private:
   static constexpr Micros kWriteEvery = 2 * kMicrosPerSecond;  // when the output is no terminal
+  static constexpr Micros kRedrawEvery = 100 * kMicrosPerMilli;
 
   const bool in_place_;
   bool open_ = false;  // the current line has no newline yet

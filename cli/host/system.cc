@@ -57,17 +57,26 @@ std::string own_executable() {
 }
 
 Result<std::string> read_file(const std::string& path) {
-  const io::Fd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  if (!fd.is_open()) return file_error("open", path);
-  std::string contents;
-  char buffer[16 * 1024];
-  for (;;) {
-    const ssize_t got = ::read(fd.number(), buffer, sizeof buffer);
-    if (got < 0 && errno == EINTR) continue;
-    if (got < 0) return file_error("read", path);
-    if (got == 0) return contents;
-    contents.append(buffer, static_cast<size_t>(got));
+  const Result<FilePieces> next = read_pieces(path);
+  if (!next) return next.status();
+  for (std::string contents;;) {
+    const Result<std::string> piece = (*next)();
+    if (!piece) return piece.status();
+    if (piece->empty()) return contents;
+    contents += *piece;
   }
+}
+
+Result<FilePieces> read_pieces(const std::string& path) {
+  io::Fd opened(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (!opened.is_open()) return file_error("open", path);
+  return FilePieces([path, fd = std::make_shared<io::Fd>(std::move(opened))]() -> Result<std::string> {
+    for (char buffer[64 * 1024];;) {
+      const ssize_t got = ::read(fd->number(), buffer, sizeof buffer);
+      if (got >= 0) return std::string(buffer, static_cast<size_t>(got));
+      if (errno != EINTR) return file_error("read", path);
+    }
+  });
 }
 
 Status write_file(const std::string& path, std::string_view contents) {

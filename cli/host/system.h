@@ -1,6 +1,7 @@
 // Small functions over the operating system that several commands use. Thread-safety: safe.
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "base/result.h"
@@ -12,6 +13,10 @@ namespace chainring::cli {
 
 // The contents of a file; not_found when it does not exist.
 [[nodiscard]] Result<std::string> read_file(const std::string& path);
+
+// Returns a function that gives the file's next piece each time, and none at the end. It keeps the file open.
+using FilePieces = std::function<Result<std::string>()>;
+[[nodiscard]] Result<FilePieces> read_pieces(const std::string& path);
 
 // Replaces the file atomically: after a crash it has either the old or the new contents. Only its owner can read it.
 [[nodiscard]] Status write_file(const std::string& path, std::string_view contents);

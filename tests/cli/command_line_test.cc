@@ -36,6 +36,15 @@ std::string refused(const std::vector<std::string>& arguments) {
 
 }  // namespace
 
+TEST_CASE("parse_command_line: import takes paths, and export one file") {
+  const auto in = parsed<ImportCommand>({"import", "n1", "n2", "--replace", "--port", "7000"});
+  CHECK(in.paths == std::vector<std::string>{"n1", "n2"});
+  CHECK(in.replace);
+  CHECK(parsed<ExportCommand>({"export", "--still", "a.rdb"}).still);
+  CHECK(contains(refused({"import"}), "PATH is required"));
+  CHECK(contains(refused({"export", "a.rdb", "b.rdb"}), "try: chainring export --help"));
+}
+
 TEST_CASE("parse_command_line: help and version are texts, for every command") {
   CHECK(contains(parsed<ShowText>({"--help"}).text, "coordinator"));
   CHECK(parsed<ShowText>({"--version"}).text ==

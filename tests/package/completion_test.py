@@ -45,6 +45,12 @@ class Completion(unittest.TestCase):
         self.assertEqual(complete("node", "--port", ""), [])
         self.assertIn("/etc", complete("up", "--dir", "/et"))
 
+    def test_offers_files_where_they_are_arguments(self):
+        self.assertIn("/etc", complete("import", "--replace", "/et"))
+        self.assertIn("/etc", complete("export", "/et"))
+        self.assertEqual(complete("export", "--st"), ["--still"])
+        self.assertEqual(complete("status", "/et"), [])
+
     def test_options_of_a_command_stand_behind_its_verbs_too(self):
         self.assertIn("--no-wait", complete("reshard", "add", "n4", "--no"))
         self.assertNotIn("--no-wait", complete("rules", "add", "--no"))

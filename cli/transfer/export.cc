@@ -1,0 +1,112 @@
+#include "cli/transfer/export.h"
+
+#include <filesystem>
+
+#include "base/text.h"
+#include "cli/commands/reshard_text.h"
+#include "cli/console/interrupt.h"
+#include "cli/console/print.h"
+#include "cli/console/progress_display.h"
+#include "cli/transfer/router_client.h"
+#include "cli/transfer/sync_stream.h"
+#include "io/entropy.h"
+#include "io/real_clock.h"
+#include "io/real_disk.h"
+
+namespace chainring::cli {
+namespace {
+
+constexpr Millis kInterruptCheckEvery = 100;
+
+// Where the file is to be: a symbolic link stays, and nothing but a file is replaced.
+Result<std::filesystem::path> export_target(const std::string& file) {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  fs::path path = fs::weakly_canonical(fs::absolute(file, error), error);
+  if (error) return Status(ErrorCode::invalid_argument, concat("cannot write ", file, ": ", error.message()));
+  if (!fs::is_directory(path.parent_path(), error)) {
+    return Status(ErrorCode::not_found, concat("there is no directory ", path.parent_path().string()));
+  }
+  if (fs::exists(path, error) && !fs::is_regular_file(path, error)) {
+    return Status(ErrorCode::invalid_argument, concat(file, " is no regular file"));
+  }
+  return path;
+}
+
+Status configure_sync(RedisClient& router, bool still) {
+  Status status = router.command({"REPLCONF", "capa", "eof"}).status();
+  if (status.ok()) status = router.command({"REPLCONF", "rdb-only", "1"}).status();
+  if (status.ok() && still) status = router.command({"REPLCONF", "still", "1"}).status();
+  return status;
+}
+
+// Returns the file's size.
+Result<int64_t> receive_file(RedisClient router, SyncStream& stream, DiskFile& file, Interrupts& interrupts) {
+  ProgressDisplay display;
+  std::string_view request = "*1\r\n$4\r\nSYNC\r\n";
+  int64_t size = 0;
+  Micros heard_at = io::read_mono();
+  for (std::string input; !stream.whole(); input.clear()) {
+    if (!interrupts.wait(0)) return Status(ErrorCode::unavailable, "interrupted");
+    const Result<bool> moved = router.exchange(request, input, kInterruptCheckEvery);
+    if (!moved) return stream.failure().empty() ? moved.status() : Status(ErrorCode::unavailable, stream.failure());
+    const Micros now = io::read_mono();
+    if (*moved) heard_at = now;
+    if (now - heard_at > kRouterSilenceMax * kMicrosPerMilli) return router_is_silent();
+    const Result<std::string> piece = stream.feed(input);
+    if (!piece) return piece.status();
+    if (Status written = file.append(*piece); !written.ok()) return written;
+    size += static_cast<int64_t>(piece->size());
+    if (size > 0 && display.due(now)) display.show(concat("exporting  ", bytes_text(size)), now);
+  }
+  return size;
+}
+
+void report_export(const SyncStream& stream, const std::string& file, int64_t size, Micros took) {
+  const std::optional<uint64_t> keys = stream.closing_number("chainring-keys");
+  print_now(concat("exported ", keys ? concat(*keys) : "all", " keys to ", file, ": ", bytes_text(size), " in ",
+                   duration_text(took), '\n'));
+  if (const uint64_t hashes = stream.closing_number("chainring-hashes-with-deadlines").value_or(0); hashes > 0) {
+    print_now(concat("hashes with deadlines of fields: ", hashes,
+                     "; `chainring import` keeps these, Redis loads the hashes without them\n"));
+  }
+}
+
+Status export_file(const ExportCommand& command) {
+  const Micros begun = io::read_mono();
+  const Result<std::filesystem::path> path = export_target(command.file);
+  if (!path) return path.status();
+  const auto opened = io::RealDisk::open_shared(path->parent_path().string());
+  if (!opened) return opened.status();
+  Disk& disk = **opened;
+  Result<RedisClient> router = connect_to_router(command);
+  if (!router) return router.status();
+  if (Status configured = configure_sync(*router, command.still); !configured.ok()) return configured;
+
+  Interrupts interrupts;
+  const std::string unfinished = concat("chainring-export-", hex(io::read_entropy()), ".part");
+  const auto file = disk.open(unfinished);
+  if (!file) return file.status();
+  SyncStream stream;
+  const Result<int64_t> size = receive_file(*std::move(router), stream, **file, interrupts);
+  Status status = size ? (*file)->sync() : size.status();
+  if (status.ok()) status = disk.rename(unfinished, path->filename().string());
+  if (!status.ok()) {
+    static_cast<void>(disk.remove(unfinished));  // the first fault is the one to tell
+    return {status.code(), concat(status.message(), "; ", command.file, " was not written")};
+  }
+  status = disk.sync_directory();
+  if (status.ok()) report_export(stream, command.file, *size, io::read_mono() - begun);
+  return status;
+}
+
+}  // namespace
+
+int run_export(const ExportCommand& command) {
+  const Status status = export_file(command);
+  if (!status.ok())
+    std::fputs(concat("chainring export: ", without_error_code(status.message()), '\n').c_str(), stderr);
+  return status.ok() ? kDone : kFailed;
+}
+
+}  // namespace chainring::cli

@@ -1,0 +1,185 @@
+#include "cli/transfer/import.h"
+
+#include <algorithm>
+#include <sstream>
+
+#include "base/text.h"
+#include "cli/commands/reshard_text.h"
+#include "cli/console/print.h"
+#include "cli/console/progress_display.h"
+#include "cli/transfer/import_requests.h"
+#include "cli/transfer/pipeline.h"
+#include "cli/transfer/router_client.h"
+#include "io/real_clock.h"
+#include "protocol/lock_keys.h"
+
+namespace chainring::cli {
+namespace {
+
+constexpr char kImportClientName[] = "chainring-import";
+constexpr std::string_view kEvictedLabel = "\nevicted_keys:";
+constexpr uint64_t kNoteEveryKeys = 10'000;
+constexpr Micros kNoteEvery = 100 * kMicrosPerMilli;
+
+void import_says(std::string_view text) { std::fputs(concat("chainring import: ", text, '\n').c_str(), stderr); }
+
+Result<ImportPlan> check_files(const std::vector<std::string>& paths) {
+  ProgressDisplay display;
+  return plan_import(paths, [&](uint64_t bytes) {
+    const Micros now = io::read_mono();
+    if (display.due(now)) display.show(concat("checking  ", bytes_text(static_cast<int64_t>(bytes))), now);
+  });
+}
+
+// Two imports would mix their pieces. That includes one that was killed while its router still has requests of it.
+Status be_the_only_import(RedisClient& router) {
+  if (const auto named = router.command({"CLIENT", "SETNAME", kImportClientName}); !named) return named.status();
+  const Result<RedisReply> own = router.command({"CLIENT", "ID"});
+  if (!own) return own.status();
+  const Result<RedisReply> clients = router.command({"CLIENT", "LIST"});
+  if (!clients) return clients.status();
+  std::istringstream lines(clients->text);
+  for (std::string line; std::getline(lines, line);) {
+    if (!line.starts_with("id=") || line.find(concat(" name=", kImportClientName, ' ')) == std::string::npos) continue;
+    const std::string id = line.substr(3, line.find(' ') - 3);
+    if (id == concat(own->integer)) continue;
+    return {ErrorCode::already_exists, concat("another import is connected; let it end, or say CLIENT KILL ID ", id)};
+  }
+  return {};
+}
+
+Result<ImportPosition> find_start(RedisClient& router, const ImportPlan& plan, bool replace) {
+  // INFO leaves out locks, as FLUSHALL does, but also the slots that are not served. DBSIZE fails for these.
+  if (const auto served = router.command({"DBSIZE"}); !served) return served.status();
+  const Result<uint64_t> present = info_sum(router, "keyspace", ":keys=");
+  if (!present) return present.status();
+  const Result<RedisReply> progress = router.command({"GET", std::string(kImportProgressKey)});
+  if (!progress) return progress.status();
+  const std::optional<ImportPosition> position = parse_import_progress(progress->text, plan.fingerprint);
+  if (position && position->keys <= plan.keys && *present > position->lasting) {
+    print_now(concat("going on after ", position->keys, " of ", plan.keys, " keys\n"));
+    return *position;
+  }
+  if (position) print_now("beginning again: keys of the import that broke off are gone\n");
+  if (position || replace || *present == 0) return ImportPosition();
+  return Status(ErrorCode::already_exists,
+                concat("the cluster has ", *present, " keys",
+                       progress->text.empty() ? "" : ", and an import of other files broke off",
+                       "; empty it by FLUSHALL, or give --replace to replace keys of the same names"));
+}
+
+Result<ImportOptions> prepare_import(RedisClient& router, const ImportPlan& plan, bool replace) {
+  if (Status alone = be_the_only_import(router); !alone.ok()) return alone;
+  const Result<ImportPosition> from = find_start(router, plan, replace);
+  if (!from) return from.status();
+  const Result<RedisReply> prefixes = router.command({"CONFIG", "GET", "lock-prefixes"});
+  if (!prefixes) return prefixes.status();
+  const Result<RedisReply> time = router.command({"TIME"});
+  if (!time) return time.status();
+  if (prefixes->elements.size() != 2 || time->elements.size() != 2) {
+    return Status(ErrorCode::corrupt, "the router does not tell its lock-prefixes and its time");
+  }
+  const Millis now = parse_int(time->elements[0]).value_or(0) * kMillisPerSecond +
+                     parse_int(time->elements[1]).value_or(0) / kMicrosPerMilli;
+  return ImportOptions{plan.fingerprint, *from, protocol::parse_lock_prefixes(prefixes->elements[1]), now, replace};
+}
+
+// The writing part of an import.
+class ImportRun {
+ public:
+  ImportRun(RedisClient& router, const ImportPlan& plan, const ImportOptions& options)
+      : plan_(plan),
+        pipeline_(router, [this](std::string_view reply) { return requests_.on_reply(reply); }),
+        requests_(options, [this](std::span<const std::string_view> request) { pipeline_.add(request); }),
+        from_(options.from.keys),
+        noted_(from_) {}
+
+  Result<ImportRequests::Totals> run() {
+    const Status status = write_all();
+    if (status.ok()) return requests_.totals();
+    return Status(status.code(), concat(status.message(), '\n', requests_.acknowledged().keys, " of ", plan_.keys,
+                                        " keys are done; the same command goes on"));
+  }
+
+ private:
+  Status write_all() {
+    requests_.note_progress();
+    pipeline_.drain();  // no key without the note, or the next run would find a cluster that is not empty
+    for (const ImportFile& file : plan_.files) {
+      Status read = read_planned(file, [&](const engine::RdbRecord& record) {
+        requests_.add(record, file);
+        if (!record.last || requests_.acknowledged().keys != seen_) tell_progress();
+        return pipeline_.status();
+      });
+      if (!read.ok()) return read;
+    }
+    pipeline_.drain();
+    requests_.forget_progress();
+    pipeline_.drain();
+    return pipeline_.status();
+  }
+
+  void tell_progress() {
+    const Micros now = io::read_mono();
+    seen_ = requests_.acknowledged().keys;
+    if (seen_ >= noted_ + kNoteEveryKeys || now >= noted_at_ + kNoteEvery) {
+      noted_ = seen_;
+      noted_at_ = now;
+      requests_.note_progress();
+    }
+    if (!display_.due(now)) return;
+    const auto rate = static_cast<int64_t>(seen_ - from_) * kMicrosPerSecond / std::max<Micros>(now - begun_, 1);
+    const std::string bar =
+        progress_bar(static_cast<int64_t>(std::min(seen_, plan_.keys)), static_cast<int64_t>(plan_.keys));
+    display_.show(concat(bar, "  ", seen_, " of ", plan_.keys, " keys  ", rate, "/s"), now);
+  }
+
+  const ImportPlan& plan_;
+  Pipeline pipeline_;
+  ImportRequests requests_;
+  ProgressDisplay display_;
+  const uint64_t from_;  // acknowledged keys: at the start, in the last note, at the last look
+  uint64_t noted_, seen_ = 0;
+  const Micros begun_ = io::read_mono();
+  Micros noted_at_ = begun_;
+};
+
+void warn_of_evictions(RedisClient& router, uint64_t before) {
+  const Result<uint64_t> after = info_sum(router, "stats", kEvictedLabel);
+  if (!after)
+    return import_says(concat("warning: it is unknown whether keys were evicted: ", after.status().message()));
+  if (*after > before)
+    import_says(concat("warning: ", *after - before, " keys were evicted meanwhile; raise maxmemory, or add nodes"));
+}
+
+Status import_files(const ImportCommand& command) {
+  const Micros begun = io::read_mono();
+  const Result<ImportPlan> plan = check_files(command.paths);
+  if (!plan) return {plan.status().code(), concat(plan.status().message(), "\nnothing was written")};
+  for (const std::string& warning : plan->warnings) import_says(concat("warning: ", warning));
+  Result<RedisClient> router = connect_to_router(command);
+  if (!router) return router.status();
+  const Result<ImportOptions> options = prepare_import(*router, *plan, command.replace);
+  if (!options) return options.status();
+  const Result<uint64_t> evicted = info_sum(*router, "stats", kEvictedLabel);
+  if (!evicted) return evicted.status();
+
+  const Result<ImportRequests::Totals> totals = ImportRun(*router, *plan, *options).run();
+  if (!totals) return totals.status();
+  print_now(concat("imported ", totals->keys, " keys, ", totals->locks, " locks and ", totals->libraries,
+                   " libraries of functions in ", duration_text(io::read_mono() - begun), '\n'));
+  for (const auto& [what, skipped] : totals->skipped)
+    print_now(concat("skipped ", what, ": ", skipped.count, " (", skipped.names, ")\n"));
+  warn_of_evictions(*router, *evicted);
+  return {};
+}
+
+}  // namespace
+
+int run_import(const ImportCommand& command) {
+  const Status status = import_files(command);
+  if (!status.ok()) import_says(without_error_code(status.message()));
+  return status.ok() ? kDone : kFailed;
+}
+
+}  // namespace chainring::cli

@@ -1,0 +1,285 @@
+#include "cli/transfer/import_requests.h"
+
+#include <algorithm>
+#include <charconv>
+
+#include "base/text.h"
+#include "base/utf8.h"
+#include "protocol/lock_keys.h"
+#include "protocol/resp.h"
+
+namespace chainring::cli {
+namespace {
+
+using engine::kNoDeadline;
+using engine::RdbRecord;
+using engine::ValueType;
+
+constexpr size_t kElementsPerRequest = 1024;  // even, so that a field stays with its value
+constexpr size_t kStringPieceBytes = size_t{512} << 10;
+constexpr size_t kShownNameBytesMax = 100;
+constexpr uint64_t kShownNamesMax = 5;
+constexpr std::string_view kLargeLocks = "keys with one of the lock-prefixes that are too large for a lock";
+
+std::string quoted_name(std::string_view name) {
+  return concat('\'', printable(name.substr(0, kShownNameBytesMax)), '\'');
+}
+
+std::string stream_id_text(const engine::RdbStreamId& id) { return concat(id.ms, '-', id.sequence); }
+
+std::string shortest_text(double score) {
+  char digits[32];
+  return {digits, std::to_chars(digits, digits + sizeof digits, score).ptr};
+}
+
+struct TypeCommands {
+  std::string_view add, length;
+};
+
+TypeCommands commands_of(ValueType type) {
+  switch (type) {
+    case ValueType::list:
+      return {"RPUSH", "LLEN"};
+    case ValueType::set:
+      return {"SADD", "SCARD"};
+    case ValueType::zset:
+      return {"ZADD", "ZCARD"};
+    case ValueType::hash:
+      return {"HSET", "HLEN"};
+    case ValueType::stream:
+      return {"XADD", "XLEN"};
+    case ValueType::string:
+      break;
+  }
+  return {"APPEND", "STRLEN"};
+}
+
+// `fields` is the value of a record of kind `field_deadlines`.
+void merge_field_deadlines(const engine::RdbValue& fields, RdbRecord& hash) {
+  std::map<std::string_view, Millis> deadlines;
+  for (size_t i = 0; i < fields.deadlines.size(); ++i) deadlines[fields.elements[i]] = fields.deadlines[i];
+  engine::RdbValue& value = hash.value;
+  value.deadlines.resize(value.elements.size() / 2, kNoDeadline);
+  for (size_t i = 0; i < value.deadlines.size(); ++i) {
+    if (const auto at = deadlines.find(value.elements[2 * i]); at != deadlines.end()) value.deadlines[i] = at->second;
+  }
+  hash.payload = engine::write_payload(value);
+}
+
+}  // namespace
+
+std::optional<ImportPosition> parse_import_progress(std::string_view text, uint64_t fingerprint) {
+  const std::string files = concat(hex(fingerprint), ' ');
+  if (!text.starts_with(files)) return std::nullopt;
+  text.remove_prefix(files.size());
+  const size_t space = text.find(' ');
+  if (space == std::string_view::npos) return std::nullopt;
+  const auto keys = parse_uint(text.substr(0, space)), lasting = parse_uint(text.substr(space + 1));
+  if (!keys || !lasting) return std::nullopt;
+  return ImportPosition{*keys, *lasting};
+}
+
+ImportRequests::ImportRequests(ImportOptions options, Send send)
+    : options_(std::move(options)), send_(std::move(send)), sent_(options_.from), acknowledged_(options_.from) {}
+
+void ImportRequests::add(const RdbRecord& record, const ImportFile& file) {
+  switch (record.kind) {
+    case RdbRecord::Kind::key: {
+      if (record.first) begin_key(record);
+      if (!writes_) return;
+      const bool long_string = record.value.type == ValueType::string && record.value.text.size() > kStringPieceBytes;
+      if (record.value.type == ValueType::hash && !record.value.deadlines.empty()) fields_expire_ = true;
+      if (record.first && record.last && !long_string) return write_whole(record, Check::no_error);
+      return write_piece(record, file);
+    }
+    case RdbRecord::Kind::field_deadlines:
+      fields_expire_ = true;
+      if (lock_) merge_field_deadlines(record.value, *lock_);
+      if (writes_) write_field_deadlines(record.value, 1);
+      return;
+    case RdbRecord::Kind::function:
+      end_key();
+      if (keys_seen_ >= options_.from.keys) write_library(record.text);
+      return;
+    case RdbRecord::Kind::end:
+      return end_key();
+    default:  // no command sets what the others say
+      return;
+  }
+}
+
+void ImportRequests::begin_key(const RdbRecord& record) {
+  end_key();
+  if (++keys_seen_ <= options_.from.keys) return;
+  name_ = record.key;
+  if (record.deadline <= options_.now) return skip("keys that have expired", name_);
+  if (record.db == 0 && name_ == kImportProgressKey) return skip("the progress of another import", name_);
+  if (protocol::is_lock_key(name_, options_.lock_prefixes)) {
+    if (!record.last) return skip(kLargeLocks, name_);
+    lock_ = record;
+    return;
+  }
+  writes_ = true;
+  lasts_ = record.deadline == kNoDeadline;
+  ++totals_.keys;
+}
+
+void ImportRequests::end_key() {
+  if (lock_) write_whole(*lock_, Check::lock);
+  lock_.reset();
+  sent_.keys = std::max(sent_.keys, keys_seen_);
+  if (lasts_ && !fields_expire_) ++sent_.lasting;
+  writes_ = lasts_ = fields_expire_ = false;
+  length_ = 0;
+}
+
+void ImportRequests::write_whole(const RdbRecord& record, Check check) {
+  select(record.db);
+  const bool expires = record.deadline != kNoDeadline;
+  const std::string deadline = concat(expires ? record.deadline : 0);
+  if (record.value.type == ValueType::string) {
+    words_ = {"SET", name_, record.value.text};
+    if (expires) words_.insert(words_.end(), {"PXAT", deadline});
+    if (check == Check::lock) words_.emplace_back("NX");
+  } else {
+    words_ = {"RESTORE", name_, deadline, record.payload, "ABSTTL"};
+    if (check != Check::lock) words_.emplace_back("REPLACE");
+  }
+  send_words(words_, check);
+}
+
+void ImportRequests::write_piece(const RdbRecord& record, const ImportFile& file) {
+  const engine::RdbValue& value = record.value;
+  const TypeCommands commands = commands_of(value.type);
+  select(record.db);
+  if (record.first) send({"UNLINK", name_});
+  if (value.type == ValueType::string) {
+    write_string(value.text);
+  } else if (value.type == ValueType::stream) {
+    write_entries(record, file);
+  } else {
+    write_elements(commands.add, value);
+  }
+  if (value.type == ValueType::hash) write_field_deadlines(value, 2);
+  if (!record.last) return;
+  if (!fields_expire_) send({commands.length, name_}, Check::length);
+  if (record.deadline != kNoDeadline) send({"PEXPIREAT", name_, concat(record.deadline)});
+}
+
+void ImportRequests::write_string(std::string_view text) {
+  for (size_t at = 0; at < text.size(); at += kStringPieceBytes)
+    send({"APPEND", name_, text.substr(at, kStringPieceBytes)});
+  length_ += text.size();
+}
+
+void ImportRequests::write_elements(std::string_view command, const engine::RdbValue& value) {
+  const size_t count = value.elements.size();
+  for (size_t i = 0; i < count;) {
+    std::deque<std::string> scores;
+    words_ = {command, name_};
+    for (const size_t end = std::min(count, i + kElementsPerRequest); i < end; ++i) {
+      if (value.type == ValueType::zset) words_.emplace_back(scores.emplace_back(shortest_text(value.scores[i])));
+      words_.emplace_back(value.elements[i]);
+    }
+    send_words(words_);
+  }
+  length_ += value.type == ValueType::hash ? count / 2 : count;
+}
+
+// The groups come first, in a stream without entries: XCLAIM could not make a deleted entry pending.
+void ImportRequests::write_entries(const RdbRecord& record, const ImportFile& file) {
+  if (record.first) {
+    engine::RdbValue empty;
+    empty.type = ValueType::stream;
+    if (const auto groups = file.groups.find(record.offset); groups != file.groups.end())
+      empty.stream.groups = groups->second;
+    send({"RESTORE", name_, "0", engine::write_payload(empty)});
+  }
+  const engine::RdbStream& stream = record.value.stream;
+  for (const engine::RdbStream::Entry& entry : stream.entries) {
+    const std::string id = stream_id_text(entry.id);
+    words_ = {"XADD", name_, id};
+    words_.insert(words_.end(), entry.fields.begin(), entry.fields.end());
+    send_words(words_);
+  }
+  length_ += stream.entries.size();
+  if (!record.last) return;
+  send({"XSETID", name_, stream_id_text(stream.last), "ENTRIESADDED", concat(stream.entries_added), "MAXDELETEDID",
+        stream_id_text(stream.max_deleted)});
+}
+
+// Of the elements, each `stride`th is a field.
+void ImportRequests::write_field_deadlines(const engine::RdbValue& value, size_t stride) {
+  for (size_t i = 0; i < value.deadlines.size(); ++i) {
+    if (value.deadlines[i] == kNoDeadline) continue;
+    send({"HPEXPIREAT", name_, concat(value.deadlines[i]), "FIELDS", "1", value.elements[stride * i]});
+  }
+}
+
+void ImportRequests::write_library(std::string_view code) {
+  name_ = code.substr(0, code.find('\n'));
+  if (options_.replace_functions) return send({"FUNCTION", "LOAD", "REPLACE", code}, Check::library);
+  send({"FUNCTION", "LOAD", code}, Check::library);
+}
+
+void ImportRequests::note_progress() {
+  const uint64_t db = db_;
+  select(0);
+  send({"SET", kImportProgressKey,
+        concat(hex(options_.fingerprint), ' ', acknowledged_.keys, ' ', acknowledged_.lasting)});
+  select(db);
+}
+
+void ImportRequests::forget_progress() {
+  select(0);
+  send({"DEL", kImportProgressKey});
+}
+
+void ImportRequests::select(uint64_t db) {
+  if (std::exchange(db_, db) != db) send({"SELECT", concat(db)});
+}
+
+void ImportRequests::send(std::initializer_list<std::string_view> words, Check check) {
+  send_words({words.begin(), words.size()}, check);
+}
+
+void ImportRequests::send_words(std::span<const std::string_view> words, Check check) {
+  const std::string_view name = check == Check::library ? std::string_view(name_) : words[1];
+  expected_.push_back({check, length_, sent_, std::string(name.substr(0, kShownNameBytesMax))});
+  send_(words);
+}
+
+Status ImportRequests::on_reply(std::string_view reply) {
+  const auto [check, length, before, name] = std::move(expected_.front());
+  expected_.pop_front();
+  acknowledged_ = before;
+  const auto refused_as = [&](std::string_view why) {
+    return reply.starts_with("-ERR") && reply.find(why) != std::string_view::npos;
+  };
+  if (check == Check::lock && (reply.starts_with("$-1") || reply.starts_with("-BUSYKEY"))) {
+    skip("locks that are held", name);
+  } else if (check == Check::lock && refused_as("at most")) {
+    skip(kLargeLocks, name);
+  } else if (check == Check::library && refused_as("already exists")) {
+    skip("libraries whose name or functions exist", name);
+  } else if (reply.starts_with('-')) {
+    reply.remove_suffix(protocol::kLineEndBytes);
+    return {ErrorCode::unavailable, concat(quoted_name(name), ": ", printable(reply.substr(1)))};
+  } else if (check == Check::length && protocol::take_number(':', reply) != static_cast<int64_t>(length)) {
+    return {ErrorCode::unavailable,
+            concat(quoted_name(name), " is not whole: it was evicted or changed between its pieces")};
+  } else if (check == Check::lock) {
+    ++totals_.locks;
+  } else if (check == Check::library) {
+    ++totals_.libraries;
+  }
+  return {};
+}
+
+void ImportRequests::skip(std::string_view what, std::string_view name) {
+  Skipped& skipped = totals_.skipped[what];
+  if (skipped.count < kShownNamesMax) append_text(skipped.names, skipped.count == 0 ? "" : " ", quoted_name(name));
+  if (skipped.count++ == kShownNamesMax) skipped.names += " ...";
+}
+
+}  // namespace chainring::cli

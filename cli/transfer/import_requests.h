@@ -1,0 +1,110 @@
+// Turns the records of RDB files into requests, and judges their replies.
+//
+// The first request for a key replaces what is there, so a key may be written again from its beginning. A long value
+// goes in pieces; its length is checked and its deadline set behind the last one. A lock goes in one request, which
+// leaves a held one alone.
+//
+// Thread-safety: none. Pure.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <initializer_list>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cli/transfer/import_plan.h"
+
+namespace chainring::cli {
+
+inline constexpr std::string_view kImportProgressKey = "chainring:import";  // in database 0
+
+struct ImportPosition {
+  uint64_t keys = 0;     // of the files, written or skipped
+  uint64_t lasting = 0;  // of these, how many are in slots and cannot expire
+};
+
+// The position in a value of kImportProgressKey, unless that is about other files.
+[[nodiscard]] std::optional<ImportPosition> parse_import_progress(std::string_view text, uint64_t fingerprint);
+
+struct ImportOptions {
+  uint64_t fingerprint = 0;
+  ImportPosition from;
+  std::vector<std::string> lock_prefixes;
+  Millis now = 0;  // the cluster's time of day
+  bool replace_functions = false;
+};
+
+class ImportRequests {
+ public:
+  struct Skipped {
+    uint64_t count = 0;
+    std::string names;  // the first few, printable
+  };
+  struct Totals {
+    uint64_t keys = 0, locks = 0, libraries = 0;
+    std::map<std::string_view, Skipped> skipped;  // by what they are
+  };
+
+  // `send` may call on_reply().
+  using Send = std::function<void(std::span<const std::string_view>)>;
+  ImportRequests(ImportOptions options, Send send);
+
+  // REQUIRES: the records are those of read_planned().
+  void add(const engine::RdbRecord& record, const ImportFile& file);
+  // Writes acknowledged() to kImportProgressKey.
+  void note_progress();
+  void forget_progress();
+  // REQUIRES: once for each request, in their order, until one fails.
+  [[nodiscard]] Status on_reply(std::string_view reply);
+
+  [[nodiscard]] const ImportPosition& acknowledged() const { return acknowledged_; }
+  [[nodiscard]] const Totals& totals() const { return totals_; }  // of this run, once all is answered
+
+ private:
+  enum class Check : uint8_t { no_error, length, lock, library };
+  struct Expected {
+    Check check;
+    uint64_t length;
+    ImportPosition before;
+    std::string name;
+  };
+  using Words = std::vector<std::string_view>;
+
+  void begin_key(const engine::RdbRecord& record);
+  void end_key();
+  void write_whole(const engine::RdbRecord& record, Check check);
+  void write_piece(const engine::RdbRecord& record, const ImportFile& file);
+  void write_string(std::string_view text);
+  void write_elements(std::string_view command, const engine::RdbValue& value);
+  void write_entries(const engine::RdbRecord& record, const ImportFile& file);
+  void write_field_deadlines(const engine::RdbValue& value, size_t stride);
+  void write_library(std::string_view code);
+  void select(uint64_t db);
+  void send(std::initializer_list<std::string_view> words, Check check = Check::no_error);
+  void send_words(std::span<const std::string_view> words, Check check = Check::no_error);
+  void skip(std::string_view what, std::string_view name);
+
+  const ImportOptions options_;
+  const Send send_;
+  std::deque<Expected> expected_;
+  uint64_t keys_seen_ = 0;
+  ImportPosition sent_, acknowledged_;  // all requests of the keys before these are sent, and answered
+  uint64_t db_ = 0;
+  Words words_;  // kept for its memory
+  Totals totals_;
+
+  // Of the key at hand:
+  std::string name_;
+  bool writes_ = false;  // it goes to a slot
+  bool lasts_ = false;
+  bool fields_expire_ = false;
+  uint64_t length_ = 0;                    // of its pieces so far
+  std::optional<engine::RdbRecord> lock_;  // waits for the deadlines of its fields
+};
+
+}  // namespace chainring::cli

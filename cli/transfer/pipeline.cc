@@ -1,0 +1,44 @@
+#include "cli/transfer/pipeline.h"
+
+#include "cli/transfer/router_client.h"
+
+namespace chainring::cli {
+
+void Pipeline::add(std::span<const std::string_view> request) {
+  if (!status_.ok()) return;
+  const size_t before = out_.size();
+  protocol::append_request(out_, request);
+  unanswered_bytes_ += unanswered_.emplace_back(out_.size() - before);
+  if (++gathered_ == kBatchRequests || out_.size() >= kBatchBytes) {
+    exchange_until(kRequestsMax - kBatchRequests, kBytesMax - kBatchBytes);
+  }
+}
+
+void Pipeline::exchange_until(size_t requests, size_t bytes) {
+  std::string_view unsent = out_;
+  while (status_.ok() && (!unsent.empty() || unanswered_.size() > requests || unanswered_bytes_ > bytes)) {
+    const Result<bool> moved = client_.exchange(unsent, in_, kRouterSilenceMax);
+    status_ = moved.status();
+    if (moved) status_ = *moved ? take_replies() : router_is_silent();
+  }
+  out_.clear();
+  gathered_ = 0;
+}
+
+Status Pipeline::take_replies() {
+  using State = protocol::ReplyExtent::State;
+  std::string_view rest = in_;
+  for (auto reply = scanner_.scan(rest); reply.state != State::need_more; reply = scanner_.scan(rest)) {
+    if (reply.state == State::error || unanswered_.empty())
+      return {ErrorCode::corrupt, "the router sent what is no reply"};
+    if (Status taken = on_reply_(rest.substr(0, reply.size)); !taken.ok()) return taken;
+    unanswered_bytes_ -= unanswered_.front();
+    unanswered_.pop_front();
+    rest.remove_prefix(reply.size);
+    scanner_.reset();
+  }
+  in_.erase(0, in_.size() - rest.size());
+  return {};
+}
+
+}  // namespace chainring::cli

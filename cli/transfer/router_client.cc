@@ -1,0 +1,52 @@
+#include "cli/transfer/router_client.h"
+
+#include <cstdlib>
+
+#include "base/text.h"
+#include "cli/cluster/ring_connection.h"
+
+namespace chainring::cli {
+namespace {
+
+constexpr Millis kRouterCommandTimeout = 15'000;
+
+}  // namespace
+
+Status router_is_silent() {
+  return {ErrorCode::outcome_unknown,
+          concat("the router has said nothing for ", kRouterSilenceMax / kMillisPerSecond, " s")};
+}
+
+Result<RedisClient> connect_to_router(const ClusterOptions& options) {
+  const FoundCluster found = find_cluster(options);
+  RingConnection ring(found.endpoint, found.origin);
+  const auto explained = [&](const Status& error) { return Status(error.code(), ring.explain(error)); };
+  Result<RedisClient> client = RedisClient::connect(found.endpoint, kRouterCommandTimeout);
+  if (!client) return explained(client.status());
+  const Result<RedisReply> info = client->command({"INFO", "server"});
+  if (!info) return explained(info.status());
+  if (info->text.find("chainring_role:router") != std::string::npos) return client;
+  if (info->text.find("chainring_role:") == std::string::npos) {
+    return Status(ErrorCode::invalid_argument, concat(ring.where(), " is no process of Chainring"));
+  }
+  const Result<StatusReport> status = ring.status();
+  if (!status) return explained(status.status());
+  for (const StatusReport::Router& router : status->routers) {
+    client = RedisClient::connect({router.host, static_cast<uint16_t>(router.port), found.endpoint.password},
+                                  kRouterCommandTimeout);
+    if (client) return client;
+  }
+  return Status(ErrorCode::unavailable, concat("no router of the cluster at ", ring.where(), " answers; start one"));
+}
+
+Result<uint64_t> info_sum(RedisClient& router, const std::string& section, std::string_view label) {
+  const Result<RedisReply> info = router.command({"INFO", section});
+  if (!info) return info.status();
+  uint64_t sum = 0;
+  for (size_t at = info->text.find(label); at != std::string::npos; at = info->text.find(label, at + 1)) {
+    sum += std::strtoull(info->text.c_str() + at + label.size(), nullptr, 10);
+  }
+  return sum;
+}
+
+}  // namespace chainring::cli
