@@ -1,0 +1,67 @@
+#include "cli/transfer/import_requests.h"
+
+#include "base/text.h"
+#include "tests/cli/program.h"
+
+namespace chainring::cli {
+namespace {
+
+struct Requested {
+  Requested() { record.kind = engine::RdbRecord::Kind::key; }
+  void piece(const char* key, engine::ValueType type, engine::Texts elements, bool first, bool last) {
+    record.key = key;
+    record.value.type = type;
+    record.value.elements = std::move(elements);
+    record.first = first;
+    record.last = last;
+    requests.add(record, {});
+  }
+  void answer(int count, std::string_view reply) {
+    for (int i = 0; i < count; ++i) REQUIRE(requests.on_reply(reply).ok());
+  }
+
+  engine::RdbRecord record;
+  std::string sent;
+  ImportRequests requests{{}, [this](std::span<const std::string_view> words) {
+                            for (const std::string_view word : words) append_text(sent, word, ' ');
+                            sent.back() = ';';
+                          }};
+};
+
+}  // namespace
+
+TEST_CASE("ImportRequests.on_reply: a long value is done only when its length is right") {
+  Requested run;
+  for (const char* key : {"a", "b"}) {
+    run.piece(key, engine::ValueType::list, {"x"}, true, false);
+    run.piece(key, engine::ValueType::list, {"y"}, false, true);
+  }
+  CHECK(run.sent.starts_with("UNLINK a;RPUSH a x;RPUSH a y;LLEN a;UNLINK b;"));
+  run.answer(3, ":1\r\n");
+  CHECK(run.requests.acknowledged().keys == 0);
+  run.answer(4, ":2\r\n");
+  CHECK(contains(run.requests.on_reply(":1\r\n").message(), "'b' is not whole"));
+  CHECK(run.requests.acknowledged().keys == 1);
+}
+
+TEST_CASE("ImportRequests.add: a long hash keeps its deadlines, and its database while the progress is noted") {
+  Requested run;
+  run.record.db = 3;
+  run.record.deadline = 900;
+  run.record.value.deadlines = {engine::kNoDeadline, 500};
+  run.piece("h", engine::ValueType::hash, {"f", "1", "g", "2"}, true, false);
+  run.requests.note_progress();
+  run.record.value.deadlines.clear();
+  run.piece("h", engine::ValueType::hash, {"i", "3"}, false, true);
+  CHECK(run.sent ==
+        "SELECT 3;UNLINK h;HSET h f 1 g 2;HPEXPIREAT h 500 FIELDS 1 g;"
+        "SELECT 0;SET chainring:import 0 0 0;SELECT 3;HSET h i 3;PEXPIREAT h 900;");
+}
+
+TEST_CASE("parse_import_progress: only of the same files") {
+  CHECK(parse_import_progress("ab 7 5", 0xab).value().keys == 7);
+  for (const char* other : {"", "abc 7 5", "ab 7", "ab x 5", "ab 7 5 3"})
+    CHECK_FALSE(parse_import_progress(other, 0xab));
+}
+
+}  // namespace chainring::cli

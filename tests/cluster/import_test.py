@@ -1,0 +1,208 @@
+"""`chainring import` and `chainring export`, with files that a real redis-server has written."""
+
+import contextlib
+import os
+import pathlib
+import re
+import select
+import socket
+import subprocess
+import tempfile
+import threading
+import unittest
+
+from dump_test import KEY, VALUES, contents
+from harness import BINARY, Client, RedisError, RedisServer, SharedCluster, run_cli, wait_for
+
+LATER = 4_000_000_000_000  # a deadline, in ms
+LIBRARY = "#!lua name=moved\nredis.register_function('answer', function() return {} end)"
+ELEMENTS = [f"{number:0200}" for number in range(4000)]  # several pieces
+NUMBERED = [word for number, element in enumerate(ELEMENTS) for word in (number / 7, element)]
+
+
+@contextlib.contextmanager
+def cut_after(port, limit):
+    """The port of a relay for one connection, which it cuts when so many bytes have gone one way."""
+    def relay():
+        with listener.accept()[0] as near, socket.create_connection(("127.0.0.1", port)) as far:
+            left = {near: limit, far: limit}
+            while all(left.values()):
+                for source in select.select([near, far], [], [])[0]:
+                    data = source.recv(min(65536, left[source]))
+                    (far if source is near else near).sendall(data)
+                    left[source] = left[source] - len(data) if data else 0
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        threading.Thread(target=relay, daemon=True).start()
+        yield listener.getsockname()[1]
+
+
+def stream_state(client, key):
+    info = client.call("XINFO", "STREAM", key)
+    info = {name: value for name, value in zip(info[::2], info[1::2]) if not name.startswith(b"radix")}
+    pending = [(entry, owner, count) for entry, owner, _, count in client.call("XPENDING", key, "g", "-", "+", 100)]
+    return info, pending, client.call("XINFO", "GROUPS", key), client.call("XRANGE", key, "-", "+")
+
+
+class Transfer(SharedCluster):
+    def setUp(self):
+        self.server = self.enterContext(RedisServer("--enable-debug-command", "yes", "--databases", "17",
+                                                    "--repl-diskless-sync-delay", "0"))
+        self.redis = self.enterContext(Client(self.server.port))
+        self.ours = self.enterContext(Client(self.port))
+        self.file = pathlib.Path(self.server.directory, "dump.rdb")
+        self.flush()
+
+    def flush(self):
+        for command in ("FLUSHALL", "LOCK FLUSH", "FUNCTION FLUSH"):
+            self.ours.call(*command.split())
+
+    def chainring(self, *words, status=0, port=None):
+        done = subprocess.run([BINARY, *words, "--host", "127.0.0.1", "--port", str(port or self.port)], text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=120, check=False)
+        self.assertEqual(done.returncode, status, done.stdout)
+        return done.stdout
+
+    def load(self, *options, **how):
+        wait_for("the last import to be gone", lambda: b"chainring-import" not in self.ours.call("CLIENT", "LIST"))
+        return self.chainring("import", self.file, *options, **how)
+
+    def save(self, *commands):
+        for command in (*commands, "SAVE"):
+            self.redis.call(*(command.split() if isinstance(command, str) else command))
+
+
+class Import(Transfer):
+    def test_the_move_from_a_living_redis_brings_all_types_databases_and_functions(self):
+        for db, (commands, _) in enumerate(VALUES.values()):
+            self.save(f"SELECT {db}", *commands, f"PEXPIREAT {KEY} {LATER + db}")
+        self.redis.call("FUNCTION", "LOAD", LIBRARY.format(42))
+        self.redis.call("CONFIG", "SET", "min-replicas-to-write", 99)
+        self.assertRaisesRegex(RedisError, "NOREPLICAS", self.redis.call, "SET", "late", 1)
+        self.assertEqual(run_cli(self.server.port, "--rdb", self.file).returncode, 0)
+        told = self.load(port=self.cluster.endpoints()["c1"][1])  # which names a router
+        self.assertIn(f"imported {len(VALUES)} keys, 0 locks and 1 libraries", told)
+        self.assertEqual(self.ours.call("FCALL", "answer", 0), 42)
+        for db, (_, read) in enumerate(VALUES.values()):
+            for client in (self.ours, self.redis):
+                client.call("SELECT", db)
+            self.assertEqual(contents(self.ours, read), contents(self.redis, read))
+            self.assertEqual(self.ours.pipeline([("PEXPIRETIME", KEY), ("DBSIZE",)]), [LATER + db, 1])
+
+    def test_long_values_go_in_pieces_and_replace_what_is_there(self):
+        self.redis.pipeline([("XADD", "stream", f"{i + 1}-1", "f", one) for i, one in enumerate(ELEMENTS)])
+        self.save(("SET", "random", os.urandom(1_500_000)), ("SET", "packed", "ab" * 800_000),
+                  ("RPUSH", "list", *ELEMENTS, *ELEMENTS), ("SADD", "set", *ELEMENTS), ("HSET", "hash", *NUMBERED),
+                  ("ZADD", "zset", "-inf", "least", *NUMBERED), f"PEXPIREAT list {LATER}",
+                  "XGROUP CREATE stream g 0", "XREADGROUP GROUP g me COUNT 5 STREAMS stream >",
+                  "XGROUP CREATECONSUMER stream g idle", "XGROUP CREATE stream h $", "XDEL stream 2-1 4000-1")
+        self.addCleanup(self.ours.call, "CONFIG", "SET", *self.ours.call("CONFIG", "GET", "proto-max-bulk-len"))
+        self.ours.call("CONFIG", "SET", "proto-max-bulk-len", "1mb")
+        self.load()
+        self.load("--replace")
+        for read in ("GET random", "GET packed", "LRANGE list 0 -1", "SMEMBERS set", "HGETALL hash",
+                     "ZRANGE zset 0 -1 WITHSCORES", "PEXPIRETIME list", "DBSIZE"):
+            self.assertTrue(contents(self.ours, read) == contents(self.redis, read), read)
+        for ours, theirs in zip(stream_state(self.ours, "stream"), stream_state(self.redis, "stream")):
+            self.assertEqual(ours, theirs)
+
+    def test_keys_are_replaced_only_on_demand_and_held_locks_never(self):
+        self.save("DEBUG SET-ACTIVE-EXPIRE 0", "SET gone 1 PX 1", "SET same new", "SET lock:held new",
+                  "SET lock:free new EX 1000", "HSET lock:hash new 1", ("SET", "lock:large", "x" * 70_000),
+                  ("FUNCTION", "LOAD", LIBRARY.format(2)))
+        self.ours.pipeline([("SET", "lock:held", "old"), ("HSET", "lock:hash", "old", 1),
+                            ("FUNCTION", "LOAD", LIBRARY.format(1))])
+        told = self.load()
+        for part in ("imported 1 keys, 1 locks and 0 libraries", "expired: 1 ('gone')", "locks that are held: 2",
+                     "too large for a lock: 1 ('lock:large')", "functions exist: 1"):
+            self.assertIn(part, told)
+        self.assertIn(self.ours.call("TTL", "lock:free"), range(800, 1002))
+        self.ours.call("MSET", "same", "old", "other", "old")
+        self.assertIn("the cluster has 2 keys", self.load(status=1))
+        self.assertEqual(self.ours.call("GET", "same"), b"old")
+        self.load("--replace")
+        self.assertEqual(self.ours.call("MGET", "same", "other", "lock:held"), [b"new", b"old", b"old"])
+        self.assertEqual(self.ours.pipeline([("HKEYS", "lock:hash"), ("FCALL", "answer", 0)]), [[b"old"], 2])
+
+    def test_a_bad_file_is_refused_before_anything_is_written(self):
+        self.save("DEBUG POPULATE 20000")
+        whole = self.file.read_bytes()
+        self.save("SELECT 16", "SET far 1")
+        for damaged in (self.file.read_bytes(), whole[:-100], whole.replace(b"value:777", b"walue:777"), b"", b"text"):
+            self.file.write_bytes(damaged)
+            self.assertRegex(self.load(status=1), r"dump.rdb: .*byte \d+.*\nnothing was written")
+        self.file.unlink()
+        self.assertIn("No such file", self.load(status=1))
+        self.assertEqual(self.ours.call("DBSIZE"), 0)
+
+    def test_one_that_broke_off_within_a_list_goes_on(self):
+        self.save("DEBUG POPULATE 30000", "SELECT 1", ("RPUSH", "list", *ELEMENTS * 12))
+        with cut_after(self.port, 9_000_000) as port:
+            self.assertIn("the same command goes on", self.load(status=1, port=port))
+        self.ours.call("SELECT", 1)
+        self.assertIn(self.ours.call("LLEN", "list"), range(1, 12 * len(ELEMENTS)))
+        self.assertGreater(int(re.search(r"going on after (\d+) of 30001", self.load()).group(1)), 10_000)
+        self.assertTrue(self.ours.call("LRANGE", "list", 0, -1) == [one.encode() for one in ELEMENTS] * 12)
+        self.assertEqual(self.ours.pipeline([("SELECT", 0), ("DBSIZE",)]), ["OK", 30000])
+
+    def test_it_goes_on_only_with_the_same_file_and_while_its_keys_are_there(self):
+        self.save("SELECT 1", "DEBUG POPULATE 40000")
+        first = self.file.read_bytes()
+        with cut_after(self.port, 1_700_000) as port:
+            self.load(status=1, port=port)
+        self.save("SET one more")
+        self.assertIn("an import of other files broke off", self.load(status=1))
+        self.file.write_bytes(first)
+        self.ours.pipeline([("SELECT", 1), ("FLUSHDB",)])
+        self.assertIn("beginning again", self.load())
+        self.assertEqual(self.ours.call("DBSIZE"), 40000)
+
+    def test_a_second_import_at_a_time_is_refused(self):
+        self.save("SET a 1")
+        self.ours.call("CLIENT", "SETNAME", "chainring-import")
+        self.assertIn("another import is connected", self.chainring("import", self.file, status=1))
+
+    def test_a_full_cluster_stops_it_and_one_that_evicts_is_warned_of(self):
+        self.save(("MSET", *(word for number in range(3000) for word in (number, os.urandom(10_000)))))
+        self.addCleanup(self.ours.call, "CONFIG", "SET", "maxmemory", "default", "maxmemory-policy", "default")
+        self.ours.call("CONFIG", "SET", "maxmemory", "24mb")
+        self.assertIn("OOM", self.load(status=1))
+        self.ours.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+        self.assertRegex(self.load(), r"warning: \d+ keys were evicted meanwhile")
+
+
+class Export(Transfer):
+    def setUp(self):
+        super().setUp()
+        self.file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "backup.rdb")
+
+    def test_a_backup_comes_back_with_locks_functions_and_deadlines_of_fields(self):
+        hashes = {"short": ["g", 2], "long": NUMBERED, "lock:hash": ["g", 2]}
+        for key, more in hashes.items():
+            self.ours.call("HSET", key, "f", 1, *more)
+            self.ours.call("HEXPIRE", key, 1000, "FIELDS", 1, "f")
+        self.ours.call("EXPIRE", "lock:hash", 2000)
+        self.ours.call("FUNCTION", "LOAD", LIBRARY.format(42))
+        for options in ((), ("--still",)):
+            self.assertRegex(self.chainring("export", self.file, *options), r"exported 3 keys .*\n.* of fields: 3;")
+            self.flush()
+            self.assertIn("imported 2 keys, 1 locks and 1 libraries", self.load())
+            self.assertIn(self.ours.call("TTL", "lock:hash"), range(1800, 2003))
+            for key, more in hashes.items():
+                first, second = self.ours.call("HTTL", key, "FIELDS", 2, "f", more[0])
+                self.assertIn(first, range(800, 1003), key)
+                self.assertEqual((second, self.ours.call("HLEN", key)), (-1, 1 + len(more) // 2))
+
+    def test_one_that_fails_leaves_the_old_file_and_nothing_else(self):
+        self.ours.call("SET", "random", os.urandom(500_000))
+        self.file.write_bytes(b"old")
+        with cut_after(self.port, 100_000) as port:
+            self.assertIn("backup.rdb was not written", self.chainring("export", self.file, status=1, port=port))
+        self.assertIn("no regular file", self.chainring("export", self.file.parent, status=1))
+        self.assertIn("there is no directory", self.chainring("export", self.file.parent / "no" / "a.rdb", status=1))
+        self.assertIn("no process of Chainring", self.chainring("export", self.file, status=1, port=self.server.port))
+        self.assertEqual([(one, one.read_bytes()) for one in self.file.parent.iterdir()], [(self.file, b"old")])
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
