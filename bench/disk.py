@@ -120,7 +120,8 @@ def main():
     print(f"{'':<14}" + "".join(f"{name:>{len(name) + 3}}" for name in COLUMNS))
 
     def report(side, figures):
-        cells = (f"{figure:>{len(name) + 3},.{0 if name == COLUMNS[0] else 2}f}" for name, figure in zip(COLUMNS, figures))
+        cells = (f"{figure:>{len(name) + 3},.{0 if name == COLUMNS[0] else 2}f}"
+                 for name, figure in zip(COLUMNS, figures))
         print(f"{side:<14}" + "".join(cells), flush=True)
 
     with tempfile.TemporaryDirectory(prefix="chainring-bench-") as directory:

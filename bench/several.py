@@ -103,7 +103,7 @@ class Jobs:
     @contextlib.contextmanager
     def prepared(self, side):
         def play():
-            run = subprocess.run(["node", os.path.join(HERE, "jobs.js"), str(side.port), str(JOBS)],
+            run = subprocess.run(["node", os.path.join(HERE, "load", "jobs.js"), str(side.port), str(JOBS)],
                                  capture_output=True, text=True, timeout=ANSWER_SECONDS, check=False)
             if run.returncode != 0:
                 raise RedisError(run.stderr.strip())

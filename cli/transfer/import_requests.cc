@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/bytes.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "protocol/lock_keys.h"
 #include "protocol/resp.h"
+#include "protocol/slot.h"
 
 namespace chainring::cli {
 namespace {
@@ -17,6 +19,8 @@ using engine::ValueType;
 
 constexpr size_t kElementsPerRequest = 1024;  // even, so that a field stays with its value
 constexpr size_t kStringPieceBytes = size_t{512} << 10;
+constexpr size_t kShortStringBytes = 1024;              // with its key
+constexpr size_t kGatheredBytesMax = size_t{16} << 20;  // in memory, and in the file since the oldest
 constexpr size_t kShownNameBytesMax = 100;
 constexpr uint64_t kShownNamesMax = 5;
 constexpr std::string_view kLargeLocks = "keys with one of the lock-prefixes that are too large for a lock";
@@ -87,10 +91,12 @@ void ImportRequests::add(const RdbRecord& record, const ImportFile& file) {
     case RdbRecord::Kind::key: {
       if (record.first) begin_key(record);
       if (!writes_) return;
-      const bool long_string = record.value.type == ValueType::string && record.value.text.size() > kStringPieceBytes;
       if (record.value.type == ValueType::hash && !record.value.deadlines.empty()) fields_expire_ = true;
-      if (record.first && record.last && !long_string) return write_whole(record, Check::no_error);
-      return write_piece(record, file);
+      const bool is_string = record.value.type == ValueType::string;
+      const size_t bytes = is_string ? record.value.text.size() : 0;
+      if (!record.first || !record.last || bytes > kStringPieceBytes) return write_piece(record, file);
+      if (is_string && name_.size() + bytes <= kShortStringBytes) return gather(record);
+      return write_whole(record, Check::no_error);
     }
     case RdbRecord::Kind::field_deadlines:
       fields_expire_ = true;
@@ -102,6 +108,7 @@ void ImportRequests::add(const RdbRecord& record, const ImportFile& file) {
       if (keys_seen_ >= options_.from.keys) write_library(record.text);
       return;
     case RdbRecord::Kind::end:
+      while (!gathered_.empty()) write_oldest_gathered();
       return end_key();
     default:  // no command sets what the others say
       return;
@@ -111,6 +118,11 @@ void ImportRequests::add(const RdbRecord& record, const ImportFile& file) {
 void ImportRequests::begin_key(const RdbRecord& record) {
   end_key();
   if (++keys_seen_ <= options_.from.keys) return;
+  while (!gathered_.empty() &&
+         std::max(gathered_bytes_, record.offset - gathered_.front().offset) > kGatheredBytesMax) {
+    write_oldest_gathered();
+  }
+  enter_database(record.db);
   name_ = record.key;
   if (record.deadline <= options_.now) return skip("keys that have expired", name_);
   if (record.db == 0 && name_ == kImportProgressKey) return skip("the progress of another import", name_);
@@ -133,8 +145,37 @@ void ImportRequests::end_key() {
   length_ = 0;
 }
 
+void ImportRequests::gather(const RdbRecord& record) {
+  const Slot slot = protocol::slot_of(name_);
+  std::string& strings = strings_[slot];
+  const size_t before = strings.size();
+  if (before == 0) gathered_.push_back({slot, record.offset, sent_});
+  ByteWriter writer(strings);
+  writer(name_, record.value.text, record.deadline);
+  gathered_bytes_ += strings.size() - before;
+}
+
+void ImportRequests::write_oldest_gathered() {
+  const std::string strings = std::exchange(strings_[gathered_.front().slot], {});
+  for (ByteReader reader(strings); !reader.complete();) {
+    words_ = {"MSET"};
+    while (!reader.complete() && words_.size() < kElementsPerRequest) {
+      std::string_view key, value;
+      Millis deadline = kNoDeadline;
+      reader(key, value, deadline);
+      if (deadline == kNoDeadline) {
+        words_.insert(words_.end(), {key, value});
+      } else {
+        send({"SET", key, value, "PXAT", concat(deadline)});
+      }
+    }
+    if (words_.size() > 1) send_words(words_);
+  }
+  gathered_bytes_ -= strings.size();
+  gathered_.pop_front();
+}
+
 void ImportRequests::write_whole(const RdbRecord& record, Check check) {
-  select(record.db);
   const bool expires = record.deadline != kNoDeadline;
   const std::string deadline = concat(expires ? record.deadline : 0);
   if (record.value.type == ValueType::string) {
@@ -151,7 +192,6 @@ void ImportRequests::write_whole(const RdbRecord& record, Check check) {
 void ImportRequests::write_piece(const RdbRecord& record, const ImportFile& file) {
   const engine::RdbValue& value = record.value;
   const TypeCommands commands = commands_of(value.type);
-  select(record.db);
   if (record.first) send({"UNLINK", name_});
   if (value.type == ValueType::string) {
     write_string(value.text);
@@ -235,6 +275,11 @@ void ImportRequests::forget_progress() {
   send({"DEL", kImportProgressKey});
 }
 
+void ImportRequests::enter_database(uint64_t db) {
+  while (db != db_ && !gathered_.empty()) write_oldest_gathered();
+  select(db);
+}
+
 void ImportRequests::select(uint64_t db) {
   if (std::exchange(db_, db) != db) send({"SELECT", concat(db)});
 }
@@ -245,7 +290,8 @@ void ImportRequests::send(std::initializer_list<std::string_view> words, Check c
 
 void ImportRequests::send_words(std::span<const std::string_view> words, Check check) {
   const std::string_view name = check == Check::library ? std::string_view(name_) : words[1];
-  expected_.push_back({check, length_, sent_, std::string(name.substr(0, kShownNameBytesMax))});
+  const ImportPosition before = gathered_.empty() ? sent_ : gathered_.front().before;
+  expected_.push_back({check, length_, before, std::string(name.substr(0, kShownNameBytesMax))});
   send_(words);
 }
 

@@ -4,6 +4,9 @@
 // goes in pieces; its length is checked and its deadline set behind the last one. A lock goes in one request, which
 // leaves a held one alone.
 //
+// Short strings are gathered by slot, 16 MiB of them at most: one MSET is one record for its chain, which more than
+// doubles the speed. Where placement rules say otherwise, the router splits it.
+//
 // Thread-safety: none. Pure.
 #pragma once
 
@@ -73,10 +76,17 @@ class ImportRequests {
     ImportPosition before;
     std::string name;
   };
+  struct Gathered {  // where the first of a slot's strings was
+    Slot slot;
+    uint64_t offset;
+    ImportPosition before;
+  };
   using Words = std::vector<std::string_view>;
 
   void begin_key(const engine::RdbRecord& record);
   void end_key();
+  void gather(const engine::RdbRecord& record);
+  void write_oldest_gathered();
   void write_whole(const engine::RdbRecord& record, Check check);
   void write_piece(const engine::RdbRecord& record, const ImportFile& file);
   void write_string(std::string_view text);
@@ -84,6 +94,7 @@ class ImportRequests {
   void write_entries(const engine::RdbRecord& record, const ImportFile& file);
   void write_field_deadlines(const engine::RdbValue& value, size_t stride);
   void write_library(std::string_view code);
+  void enter_database(uint64_t db);
   void select(uint64_t db);
   void send(std::initializer_list<std::string_view> words, Check check = Check::no_error);
   void send_words(std::span<const std::string_view> words, Check check = Check::no_error);
@@ -93,10 +104,13 @@ class ImportRequests {
   const Send send_;
   std::deque<Expected> expected_;
   uint64_t keys_seen_ = 0;
-  ImportPosition sent_, acknowledged_;  // all requests of the keys before these are sent, and answered
+  ImportPosition sent_, acknowledged_;  // the keys before these are sent or gathered; are answered
   uint64_t db_ = 0;
   Words words_;  // kept for its memory
   Totals totals_;
+  std::vector<std::string> strings_{kSlotCount};  // by slot: key, value and deadline of each; all are of `db_`
+  std::deque<Gathered> gathered_;                 // the oldest first
+  size_t gathered_bytes_ = 0;
 
   // Of the key at hand:
   std::string name_;

@@ -146,16 +146,16 @@ class Import(Transfer):
         self.assertEqual(self.ours.pipeline([("SELECT", 0), ("DBSIZE",)]), ["OK", 30000])
 
     def test_it_goes_on_only_with_the_same_file_and_while_its_keys_are_there(self):
-        self.save("SELECT 1", "DEBUG POPULATE 40000")
+        self.save("SELECT 1", "DEBUG POPULATE 20000", "SELECT 2", ("RPUSH", "list", *ELEMENTS * 12))
         first = self.file.read_bytes()
-        with cut_after(self.port, 1_700_000) as port:
+        with cut_after(self.port, 9_000_000) as port:
             self.load(status=1, port=port)
         self.save("SET one more")
         self.assertIn("an import of other files broke off", self.load(status=1))
         self.file.write_bytes(first)
         self.ours.pipeline([("SELECT", 1), ("FLUSHDB",)])
         self.assertIn("beginning again", self.load())
-        self.assertEqual(self.ours.call("DBSIZE"), 40000)
+        self.assertEqual(self.ours.call("DBSIZE"), 20000)
 
     def test_a_second_import_at_a_time_is_refused(self):
         self.save("SET a 1")

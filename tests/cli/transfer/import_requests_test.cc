@@ -58,6 +58,21 @@ TEST_CASE("ImportRequests.add: a long hash keeps its deadlines, and its database
         "SELECT 0;SET chainring:import 0 0 0;SELECT 3;HSET h i 3;PEXPIREAT h 900;");
 }
 
+TEST_CASE("ImportRequests.add: short strings of a slot go together, and the progress does not pass them before") {
+  Requested run;
+  run.record.value.text = "v";
+  run.record.payload = "p";
+  for (const char* key : {"{a}1", "b", "{a}2"}) run.piece(key, engine::ValueType::string, {}, true, true);
+  run.piece("c", engine::ValueType::set, {"x"}, true, true);
+  run.record.offset = uint64_t{1} << 30;
+  run.piece("d", engine::ValueType::set, {"x"}, true, true);
+  CHECK(run.sent == "RESTORE c 0 p ABSTTL REPLACE;MSET {a}1 v {a}2 v;MSET b v;RESTORE d 0 p ABSTTL REPLACE;");
+  for (const uint64_t done : {0u, 0u, 1u, 4u}) {
+    run.answer(1, "+OK\r\n");
+    CHECK(run.requests.acknowledged().keys == done);
+  }
+}
+
 TEST_CASE("parse_import_progress: only of the same files") {
   CHECK(parse_import_progress("ab 7 5", 0xab).value().keys == 7);
   for (const char* other : {"", "abc 7 5", "ab 7", "ab x 5", "ab 7 5 3"})
