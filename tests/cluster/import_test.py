@@ -168,7 +168,8 @@ class Import(Transfer):
         self.ours.call("CONFIG", "SET", "maxmemory", "24mb")
         self.assertIn("OOM", self.load(status=1))
         self.ours.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
-        self.assertRegex(self.load(), r"warning: \d+ keys were evicted meanwhile")
+        # The key with the progress may be evicted, too.
+        self.assertRegex(self.load("--replace"), r"warning: \d+ keys were evicted meanwhile")
 
 
 class Export(Transfer):
