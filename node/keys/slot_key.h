@@ -8,6 +8,8 @@
 // Thread-safety: a plain value.
 #pragma once
 
+#include <cstddef>
+
 #include "base/ids.h"
 
 namespace chainring::node {
