@@ -312,7 +312,7 @@ std::string explain(const std::vector<Operation>& operations, const Bounds& boun
   for (size_t i = seen.size() > kShown ? seen.size() - kShown : 0; i < seen.size(); ++i) text.append(describe(seen[i]));
   const auto last = std::find_if(seen.begin(), seen.end(), [&](const Operation& op) { return op.returned == bad; });
   if (last == seen.end() || last->kind != Operation::Kind::run) return text;
-  const Operation wrong = *last;
+  const Operation wrong = std::move(*last);
   seen.erase(last);
   Search before(std::move(seen), bounds, model);
   if (!before.go() || before.gave_up()) return text;
