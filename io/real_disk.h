@@ -27,7 +27,7 @@ class RealDisk final : public Disk {
   [[nodiscard]] Status sync_directory() override;
 
   // For this process; 0 when the system does not tell.
-  [[nodiscard]] uint64_t free_bytes() const;
+  [[nodiscard]] uint64_t free_bytes() const override;
   // The durations of all syncs of files.
   [[nodiscard]] const LatencyHistogram& sync_durations() const { return *sync_durations_; }
 

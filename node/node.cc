@@ -128,7 +128,7 @@ Micros Node::next_wake() const {
                 drain_.ends_at(), files_.next_tick(), accepted_links_.next_tick(), member_links_.next_tick(),
                 transactions_.next_tick(), channels_.next_tick(), router_requests_.next_give_up(),
                 state_.store.chains().next_message_at(), state_.store.blocking.waiters().next_call()});
-  if (state_.serving() && state_.table.has_ranges() && !files_.is_saving()) {  // else evict() does nothing
+  if (state_.serving() && state_.table.has_ranges() && !files_.is_at_work()) {  // else evict() does nothing
     next = std::min(next, std::max(state_.store.memory.next_eviction(now), state_.paused_until));
   }
   if (copying_goes_on_) next = std::min(next, std::max(copy_rate_.next(now), copy_pace_.next(now)));
@@ -147,6 +147,7 @@ void Node::request_stop(Now now) {
 void Node::check_drain() {
   if (!drain_.has_begun() || stopping_ || !drain_.update()) return;
   stopping_ = true;
+  if (outcome_.ok()) outcome_ = files_.outcome();
   state_.log.info("stopping: clients are closed");
   state_.transport.stop_listening();
   direct_clients_.sessions().end_by(drain_.deadline());
@@ -286,6 +287,7 @@ void Node::talk_to_coordinator() {
     accepted_links_.confirm_alive();
   }
   if (!coordinator_.up()) return;
+  if (regular) files_.measure_room();
   if (std::exchange(state_.heartbeat_due, false) || regular) send_heartbeat();
   Chains& chains = state_.store.chains();
   // A statement might give slots to a process that is about to be gone, and make their files void.
@@ -381,7 +383,7 @@ void Node::expire() {
 }
 
 void Node::evict() {
-  if (files_.is_saving()) return;  // compression would move what is being written
+  if (files_.is_at_work()) return;  // compression would move what is being saved or loaded
   if (state_.now.mono < state_.paused_until) return;
   if (!state_.serving() || !state_.table.has_ranges()) return;
   const Now now{state_.now.mono, state_.lease.wall(state_.now.mono)};

@@ -41,6 +41,7 @@ class Disk {
   [[nodiscard]] virtual Status rename(std::string_view from, std::string_view to) = 0;  // replaces `to`
   [[nodiscard]] virtual Status remove(std::string_view name) = 0;
   [[nodiscard]] virtual Status sync_directory() = 0;
+  [[nodiscard]] virtual uint64_t free_bytes() const = 0;
 };
 
 }  // namespace chainring

@@ -127,6 +127,12 @@ void LocalCluster::start_all(Micros now) {
   for (Member& member : members_) start_or_wait(member, now);
 }
 
+void LocalCluster::start_again(Role role, Micros now) {
+  for (Member& member : members_) {
+    if (member.pid == 0 && member.process.role == role) start_or_wait(member, now);
+  }
+}
+
 Status LocalCluster::start(Member& member, Micros now) {
   const PlannedProcess& process = member.process;
   std::vector<std::string> arguments{"chainring", std::string(role_name(process.role)), "--config",

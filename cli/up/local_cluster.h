@@ -44,8 +44,8 @@ class LocalCluster {
   [[nodiscard]] Status check_children(Micros now);
   void set_ready() { was_ready_ = true; }
 
-  // For an orderly stop: from now on no child is restarted.
-  void stop_restarting() { restart_ = false; }
+  // For those whose end count_running() has noticed.
+  void start_again(Role role, Micros now);
   void signal_all(int number, Role role);
   void signal_all(int number);
   // How many children of this role run. Children that have ended are noticed, and nothing is printed about them.
@@ -81,7 +81,7 @@ class LocalCluster {
   const LinePrinter print_;
   // Where the program lies. After it was built again, or upgraded, the new one is there.
   const std::string executable_;
-  bool restart_;
+  const bool restart_;
   bool was_ready_ = false;
   std::vector<Member> members_;  // one for each process of the plan
 };

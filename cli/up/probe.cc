@@ -69,18 +69,25 @@ Result<StatusReport> ring_status(const ClusterPlan& plan, const std::string& pas
   return last;
 }
 
-// The answer comes only when all is saved. That the saving has begun is enough here.
-Status announce_shutdown(const ClusterPlan& plan, const std::string& password) {
+Shutdown announce_shutdown(const ClusterPlan& plan, const std::string& password) {
+  using enum Shutdown::State;
+  constexpr std::string_view kBeforeReasons = "the cluster serves on";
   Status last(ErrorCode::unavailable, "nobody was there to tell");
   for (const PlannedProcess& process : plan.processes) {
     if (process.role != kCoordinatorRole) continue;
     Result<RedisClient> client = RedisClient::connect(endpoint(plan, process, password), kShutdownTimeout);
     last = client ? client->command({"RING", "SHUTDOWN"}).status() : client.status();
-    if (last.ok() || last.message().find("could not be saved") != std::string::npos) return last;
+    if (last.ok()) return {};
+    if (const size_t at = last.message().find(kBeforeReasons); at != std::string::npos) {
+      const std::string reasons(last.message().substr(at + kBeforeReasons.size()));
+      return {reasons.find("could not save") == std::string::npos ? over : disk_failed,
+              concat("some slots are NOT saved", reasons)};
+    }
     const Result<StatusReport> report = ring_status(plan, password, kCoordinatorRole);
-    if (report && (report->stop_state == "saving" || report->stop_state == "saved")) return {};
+    if (report && report->leader == process.name && report->stop_state.starts_with("sav"))
+      return {saving, report->stop_text};
   }
-  return last;
+  return {over, concat("the stop could not be recorded: ", last.message())};
 }
 
 }  // namespace chainring::cli

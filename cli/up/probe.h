@@ -16,7 +16,12 @@ namespace chainring::cli {
 [[nodiscard]] Result<StatusReport> ring_status(const ClusterPlan& plan, const std::string& password,
                                                Role asked = kRouterRole);
 
-// Tells the leading coordinator that all processes stop now [orderly-stop].
-[[nodiscard]] Status announce_shutdown(const ClusterPlan& plan, const std::string& password);
+// Tells the leading coordinator that all processes stop now [orderly-stop]. Repeat it while the nodes are `saving`.
+struct Shutdown {
+  enum class State { over, saving, disk_failed };
+  State state = State::over;
+  std::string text;  // for the operator; may be empty
+};
+[[nodiscard]] Shutdown announce_shutdown(const ClusterPlan& plan, const std::string& password);
 
 }  // namespace chainring::cli

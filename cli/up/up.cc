@@ -73,10 +73,12 @@ class Signals {
         hangup_ = true;
       } else {
         ++stops_;
+        by_keyboard_ = signal.ssi_signo == SIGINT;
       }
     }
   }
-  [[nodiscard]] int stops() const { return stops_; }  // the number of signals that asked for a stop
+  [[nodiscard]] int stops() const { return stops_; }               // the number of signals that asked for a stop
+  [[nodiscard]] bool by_keyboard() const { return by_keyboard_; }  // the last of them
   // Whether SIGHUP has arrived since the last call, other than by the end of the terminal, which asks for a stop.
   [[nodiscard]] bool take_hangup() { return std::exchange(hangup_, false); }
 
@@ -87,6 +89,7 @@ class Signals {
   const bool has_terminal_ = is_at_terminal();  // at the start
   io::Fd fd_;
   int stops_ = 0;
+  bool by_keyboard_ = false;
   bool hangup_ = false;
 };
 
@@ -150,9 +153,15 @@ class ClusterRun {
     cluster_.start_all(io::read_mono());
     Status status = await_ready();
     if (status.ok() && signals_.stops() == 0) status = serve();
-    const int exit_status = status.ok() ? kDone : fail(status);
-    stop(status.ok());
-    return exit_status;
+    bool saved = begin_stop(status);
+    if (!saved && signals_.by_keyboard() && signals_.stops() == stops_seen_) {  // somebody is there to mend it
+      print_progress("not stopped: mend that first; the next Ctrl-C stops the cluster in any case");
+      cluster_.start_again(kRouterRole, io::read_mono());
+      status = serve();
+      saved = begin_stop(status);
+    }
+    finish_stop();
+    return status.ok() && saved ? kDone : kFailed;
   }
 
  private:
@@ -185,7 +194,7 @@ class ClusterRun {
   }
 
   Status serve() {
-    while (signals_.stops() == 0) {
+    while (signals_.stops() == stops_seen_) {
       const Micros now = io::read_mono();
       if (!service_knows_) service_knows_ = tell_service_manager(service_socket_, kServesNotice);
       if (Status checked = cluster_.check_children(now); !checked.ok()) return checked;
@@ -197,30 +206,38 @@ class ClusterRun {
     return {};
   }
 
-  void stop(bool orderly) {
+  // Ends the routers and lets the nodes save, which can be taken back. Returns false when a disk has failed them.
+  bool begin_stop(const Status& served) {
+    if (!served.ok()) fail(served);
     print_progress("stopping");
-    const int stops_before = signals_.stops();
-    control_.reset();
-    cluster_.stop_restarting();
-    if (orderly && ready_) nodes_.save_for_next_start();
-    end(kRouterRole, stops_before);  // first, so that what is under way is answered
-    if (orderly && ready_ && signals_.stops() == stops_before) {
-      const Status told = announce_shutdown(cluster_.plan(), password());
-      if (!told.ok()) print_progress(concat("the stop could not be recorded: ", told.message()));
+    stops_seen_ = signals_.stops();
+    const bool orderly = served.ok() && ready_;
+    if (orderly) nodes_.save_for_next_start();
+    end(kRouterRole);  // first, so that what is under way is answered
+    while (orderly && signals_.stops() == stops_seen_) {
+      const Shutdown shutdown = announce_shutdown(cluster_.plan(), password());
+      if (!shutdown.text.empty()) tell(shutdown.text, false);
+      if (shutdown.state != Shutdown::State::saving) return shutdown.state != Shutdown::State::disk_failed;
+      signals_.wait(kStopPoll);
     }
-    end(kNodeRole, stops_before);
-    if (signals_.stops() == stops_before) nodes_save();
-    end(kCoordinatorRole, stops_before);  // last, because stopping nodes and routers still send them messages
+    return true;
+  }
+
+  void finish_stop() {
+    control_.reset();
+    end(kNodeRole);
+    if (signals_.stops() == stops_seen_) nodes_save();
+    end(kCoordinatorRole);  // last, because stopping nodes and routers still send them messages
     cluster_.kill_all();
     print_progress("stopped");
   }
 
   // Asks processes to end and waits for them. It kills them after a time-out, or when the operator asks again to stop.
-  void end(Role role, int stops_before) {
+  void end(Role role) {
     cluster_.signal_all(SIGTERM, role);
     Micros kill_at = io::read_mono() + kStopTimeout;
     Micros ask_at = role == kNodeRole ? io::read_mono() + kProgressEvery : kNever;
-    while (cluster_.count_running(role) > 0 && io::read_mono() < kill_at && signals_.stops() == stops_before) {
+    while (cluster_.count_running(role) > 0 && io::read_mono() < kill_at && signals_.stops() == stops_seen_) {
       signals_.wait(kStopPoll);
       if (io::read_mono() < ask_at) continue;
       ask_at = io::read_mono() + kProgressEvery;
@@ -256,6 +273,7 @@ class ClusterRun {
   const bool losses_wait_;            // on-loss is "wait": lost slots wait for the operator
   const std::string service_socket_;  // where systemd waits for the cluster; may be empty
   std::string told_;
+  int stops_seen_ = 0;  // when the last stop began
   Micros told_at_ = 0;
   bool ready_ = false;
   bool service_knows_ = false;            // was told that the cluster is ready

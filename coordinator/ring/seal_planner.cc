@@ -18,12 +18,16 @@ Saving saving_of(const RingState& ring) {
     const auto owes = [&](MemberId id) { return is_there(id) && (seal == nullptr || seal->outcome_of(id) == nullptr); };
     if (std::ranges::any_of(basis(range), owes)) return Saving::under_way;
     if (seal == nullptr) {
-      const auto has_died = [&](MemberId id) { return ring.member(id) != nullptr && !ring.member(id)->missed_stop; };
-      if (std::ranges::any_of(basis(range), has_died)) saving = Saving::failed;
+      const auto was_to_save = [&](MemberId id) {  // all but those who were gone before the stop
+        const Member* const member = ring.member(id);
+        return member != nullptr && !(member->missed_stop && member->gone());
+      };
+      if (std::ranges::any_of(basis(range), was_to_save)) saving = Saving::failed;
       continue;
     }
     if (range.next_epoch != seal->held && std::ranges::any_of(range.next_chain, is_there)) return Saving::under_way;
-    if (seal->epoch > ring.stop().after && ring.stop().disks_with(range) == 0) saving = Saving::failed;
+    const bool was_held = seal->epoch > ring.stop().after || std::ranges::any_of(range.chain, is_there);
+    if (was_held && ring.stop().disks_with(range) == 0) saving = Saving::failed;
   }
   return saving;
 }

@@ -100,6 +100,10 @@ void find_missing_room(const RingState& ring, const StatusFacts& facts, std::vec
                         concat("raise maxmemory at ", member->listed.name, " (CONFIG SET maxmemory), delete keys, or ",
                                "add a node (chainring reshard add)")});
   }
+  if (facts.stop.without_room.empty()) return;
+  problems.push_back({"disk_without_room",
+                      concat("the disk may be too full to keep the data over a stop, at ", facts.stop.without_room),
+                      "free some space in dir there, or do without: CONFIG SET save-on-stop no"});
 }
 
 void find_missing_coordinators(const StatusFacts& facts, std::vector<StatusProblem>& problems) {

@@ -35,6 +35,10 @@ std::string why_it_lacks(const RingState& ring, const SealPlanner::Reports& repo
 
 StopStatus stop_status(const RingState& ring, const SealPlanner::Reports& reports) {
   StopStatus status;
+  for (const auto& [id, report] : reports) {
+    if (!report.lacks_room || ring.member(id) == nullptr || !ring.member(id)->is_there()) continue;
+    append_text(status.without_room, status.without_room.empty() ? "" : ", ", ring.member(id)->listed.name);
+  }
   if (!ring.stop().saves && ring.stop().seals.empty()) return status;
   uint64_t done = 0, total = 0;
   Millis left_ms = 0;
@@ -55,7 +59,14 @@ StopStatus stop_status(const RingState& ring, const SealPlanner::Reports& report
   std::map<std::string_view, std::string> reasons;
   for (const protocol::TableRange& range : ring.ranges()) {
     const protocol::Seal* const seal = ring.stop().seal_of(range);
-    if (seal == nullptr) continue;
+    if (seal == nullptr) {
+      for (const MemberId id : basis(range)) {
+        const Member* const member = ring.member(id);
+        if (ring.stopped() && member != nullptr && !member->is_there() && reasons.size() < kNamedMax)
+          reasons[member->listed.name] = "is absent";
+      }
+      continue;
+    }
     const size_t disks = ring.stop().disks_with(range);
     status.sealed += slot_count(range);
     status.saved += disks > 0 ? slot_count(range) : 0;

@@ -12,11 +12,12 @@ struct StopStatus {
   uint32_t sealed = 0;              // slots, like the next three
   uint32_t saved = 0;
   uint32_t on_one_disk = 0;
-  uint32_t missing = 0;  // no running node has them, or looks for them
-  uint64_t keys = 0;     // as their heads have counted them
-  uint64_t bytes = 0;    // of all copies
-  std::string text;      // one line; empty in the state "none"
-  std::string reasons;   // for each node that should have a sealed slot: why it has not
+  uint32_t missing = 0;      // no running node has them, or looks for them
+  uint64_t keys = 0;         // as their heads have counted them
+  uint64_t bytes = 0;        // of all copies
+  std::string text;          // one line; empty in the state "none"
+  std::string reasons;       // for each node that should have a sealed slot: why it has not
+  std::string without_room;  // the nodes whose disks have less room than their data takes in memory
 };
 
 [[nodiscard]] StopStatus stop_status(const RingState& ring, const SealPlanner::Reports& reports);

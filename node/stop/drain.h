@@ -50,8 +50,8 @@ class Drain {
     if (std::exchange(drain_sent_, sent) != sent) copying_until_ = now + kDrainGoesOn;
     alone_until_ = anyone_takes_over() ? kNever : std::min(alone_until_, now + kWaitForOthers);
     if (now < ends_at()) return false;
+    if (files_.saves() && state_.serving()) return has_given_saving_up();
     if (state_.settings.number(Setting::drain_timeout_ms) != 0) {
-      if (files_.saves() && state_.serving()) return has_given_saving_up();
       state_.log.warning(now < alone_until_
                              ? "the slots could not be handed over in time; what only this node held is lost"
                              : "nobody is there to take over the slots; what only this node held is lost");

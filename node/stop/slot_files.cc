@@ -13,6 +13,7 @@ constexpr size_t kElementsPerTurn = 6000;  // some 2 ms
 constexpr size_t kReadBytes = size_t{1} << 20;
 constexpr size_t kReadsAhead = 3;
 constexpr size_t kUnsyncedFilesMax = 4;
+constexpr Micros kMeasureEvery = 5 * kMicrosPerSecond;
 constexpr Micros kDiskPatience = 60 * kMicrosPerSecond;
 
 // "n1-17-8c31f0a2de01b457-256.rdb". Nodes may share a directory.
@@ -139,6 +140,21 @@ void SlotFiles::await(const std::function<bool()>& done) {
 }
 
 // ---- saving
+
+void SlotFiles::measure_room() {
+  if (measuring_ && measuring_->done) lacks_room_ = !std::exchange(measuring_, nullptr)->status.ok();
+  if (measuring_ || !saves() || !owned_.empty() || state_.now.mono < measure_at_) return;
+  measure_at_ = state_.now.mono + kMeasureEvery;
+  measuring_ = disk_->submit([needed = state_.store.memory.used_bytes()](Disk& disk) {
+    return disk.free_bytes() >= needed ? Status() : Status(ErrorCode::resource_exhausted, "too little room");
+  });
+}
+
+Status SlotFiles::outcome() const {
+  const auto failed = std::ranges::find_if(saved_, [](const protocol::Saved& one) { return !one.trouble.empty(); });
+  if (failed == saved_.end() || !saves()) return {};
+  return {ErrorCode::io_error, concat("the slots could not be saved: ", failed->trouble)};
+}
 
 void SlotFiles::save() {
   if (!saves()) return end_saving({ErrorCode::unavailable, disk_ ? "save-on-stop is off" : "it has no directory"});
@@ -298,7 +314,7 @@ Status SlotFiles::load_file(const std::string& name, const File& file) {
     if (!summary || !std::ranges::binary_search(file.slots, slot)) return false;
     unverified_.push_back(slot);
     summaries.push_back(*std::move(summary));
-    ++slots_done_;
+    state_.store.memory.choose_compression(state_.memory_max(), slots_done_++, slots_total_);
     return true;
   };
   Status outcome = engine::load_slot_file(*state_.store.database(), *fiber_, next_bytes, check_head, begin_slot);
@@ -330,6 +346,7 @@ void SlotFiles::end_loading() {
 protocol::DiskReport SlotFiles::report() const {
   protocol::DiskReport report;
   report.saves = saves();
+  report.lacks_room = saves() && lacks_room_;
   report.loading = !has_looked_;
   if (state_.table.message().seals.empty()) return report;
   report.slots_done = slots_done_;

@@ -30,13 +30,18 @@ class SlotFiles {
   void work() {
     if (task_ != Task::none || plan_due_) advance();
   }
+  // With each regular heartbeat. Operators are to hear of a full disk before a stop needs it.
+  void measure_room();
   [[nodiscard]] Micros next_tick() const { return task_ == Task::none && !plan_due_ ? kNever : next_step(); }
 
   [[nodiscard]] bool saves() const { return disk_ != nullptr && state_.settings.flag(Setting::save_on_stop); }
+  [[nodiscard]] bool is_at_work() const { return !files_.empty(); }  // it saves or loads
   [[nodiscard]] bool is_saving() const { return task_ == Task::save; }
   [[nodiscard]] bool is_loading() const { return !has_looked_ && !state_.table.message().seals.empty(); }
   [[nodiscard]] uint64_t bytes_moved() const { return bytes_moved_; }  // since the start
   [[nodiscard]] protocol::DiskReport report() const;                   // without `ending`
+  // An error while slots are sealed that this node has failed to save.
+  [[nodiscard]] Status outcome() const;
 
  private:
   enum class Task { none, load, save };
@@ -82,6 +87,10 @@ class SlotFiles {
   uint32_t slots_total_ = 0;
   protocol::Saved saving_;
   std::vector<Slot> unverified_;  // loaded from a file whose checksum is still to come
+
+  std::shared_ptr<const BackgroundDisk::Job> measuring_;  // it fails when there is too little room
+  Micros measure_at_ = 0;
+  bool lacks_room_ = false;
 
   uint64_t bytes_moved_ = 0;
   std::vector<protocol::Saved> saved_;

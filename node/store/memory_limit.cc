@@ -96,12 +96,17 @@ uint64_t MemoryLimit::bytes_short(uint64_t memory_max) const {
   return bytes > wanted ? bytes - wanted : 0;
 }
 
-uint64_t MemoryLimit::make_own_room(uint64_t memory_max, Micros now) {
-  const uint64_t bytes = bytes_short(memory_max);
+void MemoryLimit::choose_compression(uint64_t memory_max, uint32_t slots_here, uint32_t slots_total) {
   const bool compresses = eviction_.compresses && evicts() && memory_max >= kCompressedCacheMin;
-  const bool nearly_full = memory_max != 0 && used_bytes() > memory_max - memory_max / kFreePartsUncompressed;
+  const uint64_t share = (memory_max - memory_max / kFreePartsUncompressed) / slots_total * slots_here;
+  const bool nearly_full = memory_max != 0 && used_bytes() > share;
   own_room_.enable(compresses);
   if (database_) database_->set_compression(compresses && nearly_full, compresses || !nearly_full);
+}
+
+uint64_t MemoryLimit::make_own_room(uint64_t memory_max, Micros now) {
+  const uint64_t bytes = bytes_short(memory_max);
+  choose_compression(memory_max, 1, 1);
   if (bytes != 0) return own_room_.make_for_turn(*database_, undisturbed(), bytes, random_, now);
   own_room_.has_enough();
   return 0;

@@ -64,6 +64,9 @@ class MemoryLimit {
   // copies of slots that are not served here yet have to wait (CopyRoom).
   void check(uint64_t memory_max, Micros now);
   [[nodiscard]] protocol::CopyRoom copy_room() const { return room_; }  // as of check()
+  // A nearly full cache compresses new strings. While it is loaded, the slots that are here have only their share of
+  // the memory. REQUIRES: slots_total > 0.
+  void choose_compression(uint64_t memory_max, uint32_t slots_here, uint32_t slots_total);
   // Makes room by itself, for one turn. Returns how many bytes the heads of its slots have to give up for it.
   [[nodiscard]] uint64_t make_own_room(uint64_t memory_max, Micros now);
   [[nodiscard]] RoomRequests& requests() { return requests_; }

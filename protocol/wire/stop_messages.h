@@ -60,7 +60,8 @@ enum class Ending : uint8_t {
 
 // A part of each heartbeat.
 struct DiskReport {
-  bool saves = false;  // the node has a directory, and save-on-stop
+  bool saves = false;       // the node has a directory, and save-on-stop
+  bool lacks_room = false;  // its disk has less than its data takes in memory
   Ending ending = Ending::no;
   bool loading = false;     // it reads files, or has not looked for them yet
   uint32_t slots_done = 0;  // of the saving or loading under way
@@ -69,7 +70,9 @@ struct DiskReport {
   std::vector<Saved> saved = {};
   std::vector<LearnedRun> loaded = {};  // ascending
   std::string trouble = {};             // why it could not load something
-  void fields(auto& a) { a(saves, ending, loading, slots_done, slots_total, left_ms, saved, loaded, trouble); }
+  void fields(auto& a) {
+    a(saves, lacks_room, ending, loading, slots_done, slots_total, left_ms, saved, loaded, trouble);
+  }
   friend bool operator==(const DiskReport&, const DiskReport&) = default;
 };
 

@@ -115,7 +115,7 @@ class LostSlots(unittest.TestCase):
 
 class WholeClusterEnds(unittest.TestCase):
     def test_all_are_asked_to_end_and_the_next_start_begins_by_itself(self):
-        with Cluster("--no-restart") as cluster:
+        with Cluster("--no-restart", "--save-on-stop", "no") as cluster:
             write_all(cluster, "v")
             pids = cluster.pids()
             for pid in pids:

@@ -3,12 +3,14 @@
 [data-kept]"""
 
 import glob
+import json
 import os
+import resource
 import signal
 import subprocess
 import unittest
 
-from harness import BINARY, Client, Cluster, wait_for
+from harness import BINARY, Client, Cluster, run_cli, wait_for
 from upgrade_test import Processes
 
 WRITES = [
@@ -35,6 +37,10 @@ def files_in(directory):
     return sorted(glob.glob(os.path.join(directory, "**", "*.rdb"), recursive=True))
 
 
+def limit_files(pid, size):
+    resource.prlimit(pid, resource.RLIMIT_FSIZE, (size, resource.RLIM_INFINITY))
+
+
 class Stop(unittest.TestCase):
     def test_up_keeps_all_also_when_it_is_stopped_while_it_starts(self):
         with Cluster() as cluster:
@@ -55,19 +61,38 @@ class Stop(unittest.TestCase):
             cluster.start()
             self.assertEqual(ask(cluster.port, [("KEYS", "*")]), [[b"lock:a"]])
 
-    def test_all_processes_get_a_signal_at_once(self):
+    def test_all_processes_get_a_signal_at_once_and_one_disk_is_full(self):
         with Processes() as cluster:
             wait_for("the cluster to serve", cluster.is_whole, 60)
             ask(cluster.ports["r1"], WRITES)
             before = ask(cluster.ports["r1"], READS)
+            limit_files(cluster.running["n2"].pid, 100)
             for process in cluster.running.values():
                 process.send_signal(signal.SIGTERM)
-            self.assertEqual({process.wait(30) for process in cluster.running.values()}, {0})
-            self.assertEqual(len(files_in(cluster.directory)), 3 * 64)
+            self.assertEqual([name for name, process in cluster.running.items() if process.wait(30) != 0], ["n2"])
+            self.assertEqual(len(files_in(cluster.directory)), 2 * 64)
             for name in cluster.ports:
                 cluster.start(BINARY, name)
             wait_for("the cluster to serve again", cluster.is_whole, 60)
             self.assertEqual(ask(cluster.ports["r1"], READS), before)
+
+    def test_up_serves_on_until_its_disk_has_room_and_a_full_cache_comes_back_whole(self):
+        with Cluster("--nodes", 1, "--copies", 1, "--coordinators", 1, "--maxmemory", "16mb",
+                     "--maxmemory-policy", "allkeys-lru") as cluster:
+            for first in range(0, 40000, 1000):  # twice maxmemory, but for compression
+                ask(cluster.port, [("SET", i, json.dumps([{"user": i * j, "name": "somebody"} for j in range(20)]))
+                                   for i in range(first, first + 1000)])
+            limit_files(cluster.pid("n1"), 30000)
+            cluster.process.send_signal(signal.SIGINT)
+            wait_for("the refusal", lambda: any(line.startswith("not stopped") for line in cluster.lines))
+            wait_for("the router", lambda: run_cli(cluster.port, "PING").stdout == "PONG\n")
+            before = ask(cluster.port, [("DBSIZE",)])
+            limit_files(cluster.pid("n1"), resource.RLIM_INFINITY)
+            self.assertEqual(cluster.stop(), 0)
+            cluster.start()
+            self.assertEqual(ask(cluster.port, [("DBSIZE",)]), before)
+            limit_files(cluster.pid("n1"), 30000)
+            self.assertEqual(cluster.stop(signal.SIGTERM), 1)
 
     def test_a_start_names_a_cut_file_and_waits_for_the_operator(self):
         with Cluster("--nodes", 2, "--copies", 1, "--coordinators", 1) as cluster:

@@ -91,7 +91,9 @@ Cluster::Cluster(const ClusterPlan& plan)
   };
   world_.on_end = [this](HostId host) {
     const Status outcome = world_.process(host)->outcome();
-    if (plan_.scenario == Scenario::restart && outcome.ok()) return;
+    if (plan_.scenario == Scenario::restart &&
+        (outcome.ok() || outcome.message().starts_with("the slots could not be saved")))
+      return;
     const auto failed_with = [&](ErrorCode code) { return !outcome.ok() && outcome.code() == code; };
     // It is refused, or had taken the name and has lost it again.
     const bool lacks_a_name = failed_with(ErrorCode::already_exists) || failed_with(ErrorCode::unavailable);

@@ -83,7 +83,31 @@ TEST_CASE("Stop: one full disk does no harm, unless it has the only copy") {
     scene.settle();
   } else {
     CHECK_THAT(answer, Catch::Contains("the cluster serves on: n2 could not save"));
+    for (int again = 0; again < 5; ++again) CHECK(scene.say({"RING", "SHUTDOWN"}).starts_with("ERR"));
   }
+  CHECK(scene.keys() == StopScene::kKeys);
+}
+
+TEST_CASE("Stop: a full disk is named beforehand") {
+  StopScene scene;
+  scene.disk(1).cut_power_after(0);
+  scene.wait_for_status("too full to keep the data over a stop, at n2");
+}
+
+TEST_CASE("Stop: RING SHUTDOWN fails while the only holder of a slot is absent") {
+  StopScene scene(1);
+  scene.world().kill(scene.node(1));
+  scene.wait_for_status("they wait for n2");
+  CHECK_THAT(scene.say({"RING", "SHUTDOWN"}), Catch::Contains("n2 is absent"));
+}
+
+TEST_CASE("Stop: nodes save also when they have no time to hand over") {
+  StopScene scene;
+  REQUIRE(scene.say({"CONFIG", "SET", "drain-timeout-ms", "0"}) == "OK");
+  scene.end(scene.hosts().nodes());
+  scene.start_all();
+  scene.wait([&] { return scene.ring().members().last_id() == 6; });
+  scene.settle();
   CHECK(scene.keys() == StopScene::kKeys);
 }
 

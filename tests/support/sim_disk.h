@@ -28,6 +28,7 @@ class SimDisk final : public Disk {
   [[nodiscard]] Status rename(std::string_view from, std::string_view to) override;
   [[nodiscard]] Status remove(std::string_view name) override;
   [[nodiscard]] Status sync_directory() override;
+  [[nodiscard]] uint64_t free_bytes() const override { return changes_ < power_cut_ ? UINT64_MAX : 0; }
 
   // The power fails. Open files are unusable from now on, and the disk has only the data that survived.
   void crash(Random& random);

@@ -76,6 +76,12 @@ std::string sample(EntryType type) {
       return numbered_entry<LockOutcomeEntry>();
     case EntryType::shared:
       return numbered_entry<SharedEntry>();
+    case EntryType::stop:
+      return numbered_entry<StopEntry>();
+    case EntryType::seal:
+      return numbered_entry<SealEntry>();
+    case EntryType::saved:
+      return numbered_entry<SavedEntry>();
   }
   return {};
 }
