@@ -8,6 +8,7 @@ chainring_library(cli
   LINK chainring_session chainring_engine chainring_io chainring_protocol chainring_base
   PRIVATE CLI11::CLI11 Boost::json PkgConfig::HIREDIS
   EXCEPT host/allocator.cc main.cc role/roles.cc write_manual.cc)
+chainring_embed(cli kPageHtml page/page.html page/page.css page/elements.js page/ring.js page/load.js page/page.js)
 
 # The allocator of a program that links it. Sanitizers have their own.
 add_library(chainring_allocator INTERFACE)

@@ -58,11 +58,15 @@ function(chainring_library folder)
   chainring_compile_together(chainring_${folder} ${ARGN})
 endfunction()
 
-# chainring_embed(<folder> <variable> <file>): the text of a file as `extern const std::string_view` in the folder's
-# namespace and library.
+# chainring_embed(<folder> <variable> <file> [<parts>]): the text of a file as `extern const std::string_view` in the
+# folder's namespace and library. The text of each part takes the place of `/* <part> */`.
 function(chainring_embed folder variable file)
   file(READ ${file} text)
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
+  foreach(part ${ARGN})
+    file(READ ${part} part_text)
+    string(REPLACE "/* ${part} */" "${part_text}" text "${text}")
+  endforeach()
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file} ${ARGN})
   file(CONFIGURE OUTPUT ${variable}.cc @ONLY CONTENT [[#include <string_view>
 namespace chainring::@folder@ {
 extern const std::string_view @variable@ = R"embedded(@text@)embedded";

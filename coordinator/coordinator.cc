@@ -13,6 +13,7 @@ using protocol::CommandId;
 
 // A peer with more than this waiting to be sent to it is disconnected; it dials again and asks again.
 constexpr size_t kPeerUnsentBytesMax = size_t{256} << 20;
+constexpr size_t kStatusBacklogBytesMax = size_t{2} << 20;
 // How long a coordinator that the majority needs waits for nodes that may be asked to end, too.
 constexpr Micros kWaitForNodes = 5 * kMicrosPerSecond;
 constexpr size_t kFreedLocksPerTurnMax = 1000;  // of those that LOCK FLUSH dropped
@@ -79,7 +80,7 @@ void Coordinator::run_as_leader() {
   leader_.check_orderly_stop();
   grants_.begin_round();
   leader_.advance(locks_.time());
-  reporter_.log_stop();
+  reporter_.tick(locks_.time());
   ring_requests_.tick();
   shared_.tick();
   const DigestMark& mark = state_.digest_mark();
@@ -141,11 +142,27 @@ Status Coordinator::health(Now now) const {
   return Status(ErrorCode::unavailable, "this coordinator knows no leader");
 }
 
+void Coordinator::ask_status(StatusKind kind) {
+  const protocol::StatusHead head{kind};
+  if (group_.ready())
+    return clients_.facts().on_status(encode(head) + reporter_.status(kind, locks_.time()), env_.now.mono);
+  const auto* const leader = group_.replica().founded() ? group_.links().find(group_.replica().leader()) : nullptr;
+  if (leader != nullptr) leader->link->send(FrameType::status_wanted, head);
+}
+
+// Grants use the same link. Where it is slow, answers must not pile up before them.
+void Coordinator::on_status_wanted(ConnId conn, std::string_view payload) {
+  const auto head = decode<protocol::StatusHead>(payload);
+  if (!head || !head->is_known() || !group_.ready() || env_.transport.unsent(conn) > kStatusBacklogBytesMax) return;
+  env_.send(conn, FrameType::status, *head, reporter_.status(head->kind, locks_.time()));
+}
+
 void Coordinator::on_event(const NetEvent& event) {
   if (event.kind == NetEvent::Kind::accepted) return clients_.accepted(event.conn, env_.now);
   if (group_.links().owns(event.conn)) {
-    return group_.links().on_event(event, env_.now.mono, group_.self(), group_.probe(),
-                                   [this](const auto& answer) { group_.on_probe(answer); });
+    return group_.links().on_event(
+        event, env_.now.mono, group_.self(), group_.probe(), [this](const auto& answer) { group_.on_probe(answer); },
+        clients_.facts().on_status);
   }
   if (Peer* peer = peers_.find(event.conn)) return on_peer_event(event, *peer);
   if (peers_.relays().owns(event.conn)) return peers_.relays().on_event(event, env_.now.mono);
@@ -173,6 +190,7 @@ void Coordinator::on_peer_event(const NetEvent& event, Peer& peer) {
 }
 
 void Coordinator::on_peer_frame(ConnId conn, Peer& peer, const protocol::Frame& frame) {
+  if (frame.type == FrameType::status_wanted) return on_status_wanted(conn, frame.payload);
   if (peer.who.role == PeerRole::coordinator) return peers_.on_coordinator_frame(conn, peer, frame);
   if (peer.who.role == PeerRole::node && LockParticipant::handles(frame.type)) {
     return lock_participant_.on_frame(conn, frame, group_.ready());

@@ -32,6 +32,7 @@ class Coordinator final : public Process,
   [[nodiscard]] Status outcome() const override { return group_.ended().value_or(Status()); }
   void metrics(Now now, MetricsWriter& out) const override;
   [[nodiscard]] Status health(Now now) const override;
+  void ask_status(StatusKind kind) override;
 
   // For checkers in tests. REQUIRES: start() has succeeded.
   [[nodiscard]] const State& state() const { return state_; }
@@ -45,6 +46,7 @@ class Coordinator final : public Process,
   void on_event(const NetEvent& event);
   void on_peer_event(const NetEvent& event, Peer& peer);
   void on_peer_frame(ConnId conn, Peer& peer, const protocol::Frame& frame);
+  void on_status_wanted(ConnId conn, std::string_view payload);
   void drop_peer(ConnId conn);
   void on_request(ConnId conn, Peer& peer, std::string_view payload);
   void run(LockRequest request);
@@ -83,9 +85,9 @@ class Coordinator final : public Process,
   Peers peers_{env_, state_.ring(), group_};
   RingLeader leader_{env_, state_.ring(), group_, peers_};
   OutageLog outages_{env_, state_.ring(), group_};
-  Reporter reporter_{env_, state_, group_, peers_, leader_};
   Replies replies_{env_, state_.ring(), group_, peers_, clients_};
   LockService locks_{state_, *this, replies_, env_.random};
+  Reporter reporter_{env_, state_, group_, peers_, leader_, locks_.waiters()};
   LockParticipant lock_participant_{state_, locks_, *this, replies_};
   SharedRequests shared_{env_, state_, group_, peers_, replies_, leader_.leases(), locks_};
   Grants grants_{env_, state_, group_, peers_, leader_, shared_, locks_};

@@ -12,7 +12,7 @@ constexpr Micros kCheckInterval = kMicrosPerSecond;
 constexpr std::string_view kText = "text/plain; charset=utf-8";
 
 struct RequestLine {
-  std::string_view method, path;
+  std::string_view method, target;
 };
 
 // An empty method: malformed.
@@ -23,7 +23,7 @@ RequestLine parse_request_line(std::string_view line) {
   if (!line.substr(target_end + 1).starts_with("HTTP/1.")) return {};
   const std::string_view target = line.substr(method_end + 1, target_end - method_end - 1);
   if (!target.starts_with('/') || target.find(' ') != std::string_view::npos) return {};
-  return {line.substr(0, method_end), target.substr(0, target.find('?'))};
+  return {line.substr(0, method_end), target};
 }
 
 std::string_view reason_of(int status) {
@@ -48,6 +48,7 @@ std::string_view reason_of(int status) {
 }  // namespace
 
 void HttpServer::turn(Now now, std::span<const NetEvent> events) {
+  for (const ConnId conn : std::exchange(awaiting_, {})) read(conn, now);
   for (const NetEvent& event : events) {
     switch (event.kind) {
       case NetEvent::Kind::accepted:
@@ -55,7 +56,7 @@ void HttpServer::turn(Now now, std::span<const NetEvent> events) {
           close_oldest();
         }
         if (requests_.empty()) check_at_ = now.mono + kCheckInterval;
-        requests_.emplace(event.conn, now.mono);
+        requests_.emplace(event.conn, Request{now.mono});
         break;
       case NetEvent::Kind::input:
         read(event.conn, now);
@@ -65,14 +66,17 @@ void HttpServer::turn(Now now, std::span<const NetEvent> events) {
         break;
       case NetEvent::Kind::connected:
       case NetEvent::Kind::ended:
+        break;
       case NetEvent::Kind::drained:
+        finish(event.conn);
         break;
     }
   }
   if (now.mono < check_at_) return;
   check_at_ = now.mono + kCheckInterval;
   std::erase_if(requests_, [&](const auto& request) {
-    if (now.mono - request.second < kHttpRequestTimeout) return false;
+    const Micros timeout = request.second.answered ? kHttpResponseTimeout : kHttpRequestTimeout;
+    if (now.mono - request.second.accepted_at < timeout) return false;
     transport_.close(request.first);
     return true;
   });
@@ -80,14 +84,15 @@ void HttpServer::turn(Now now, std::span<const NetEvent> events) {
 
 // A request that is sent at once is answered at once. So the oldest unfinished one is the likeliest never to be sent.
 void HttpServer::close_oldest() {
-  const auto oldest = std::min_element(requests_.begin(), requests_.end(),
-                                       [](const auto& a, const auto& b) { return a.second < b.second; });
+  const auto oldest = std::min_element(requests_.begin(), requests_.end(), [](const auto& a, const auto& b) {
+    return a.second.accepted_at < b.second.accepted_at;
+  });
   transport_.close(oldest->first);
   requests_.erase(oldest);
 }
 
 void HttpServer::read(ConnId conn, Now now) {
-  if (!requests_.contains(conn)) return;
+  if (!requests_.contains(conn) || requests_.at(conn).answered) return;
   const std::string_view input = transport_.input(conn).substr(0, kHttpRequestBytesMax);
   const size_t end = input.find("\r\n\r\n");
   if (end == std::string_view::npos) {
@@ -98,11 +103,12 @@ void HttpServer::read(ConnId conn, Now now) {
   if (line.method.empty()) return answer(conn, {400, kText, "this is no HTTP/1.1 request\n"}, true);
   const bool head = line.method == "HEAD";
   if (!head && line.method != "GET") return answer(conn, {405, kText, "only GET and HEAD\n"}, true);
-  answer(conn, pages_(line.path, now), !head);
+  if (const std::optional<HttpResponse> page = pages_(line.target, now)) return answer(conn, *page, !head);
+  awaiting_.insert(conn);
 }
 
 void HttpServer::answer(ConnId conn, const HttpResponse& answer, bool with_body) {
-  requests_.erase(conn);
+  requests_.at(conn).answered = true;
   if (std::string* out = transport_.output(conn)) {
     append_text(*out, "HTTP/1.1 ", answer.status, ' ', reason_of(answer.status),
                 "\r\nContent-Type: ", answer.content_type, "\r\nContent-Length: ", answer.body.size(),
@@ -110,6 +116,11 @@ void HttpServer::answer(ConnId conn, const HttpResponse& answer, bool with_body)
                 answer.status == 405 ? "Allow: GET, HEAD\r\n" : "", "\r\n");
     if (with_body) out->append(answer.body);
   }
+  if (transport_.unsent(conn) <= kOutputLowWater) finish(conn);
+}
+
+void HttpServer::finish(ConnId conn) {
+  requests_.erase(conn);
   transport_.close_after_flush(conn);
 }
 

@@ -79,7 +79,7 @@ void Loop::turn(Process& process, Micros wait_max) {
 
 void Loop::turn_http(Now now) {
   const bool due = now.mono >= std::min(http_->network.next_deadline(), http_->server.next_tick());
-  if (!due && !http_->network.has_events()) return;
+  if (!due && !http_->server.awaits_pages() && !http_->network.has_events()) return;
   http_->server.turn(now, http_->network.begin_turn(now.mono));
   http_->network.finish_turn();
 }

@@ -194,6 +194,9 @@ void Node::on_event(const NetEvent& event) {
 }
 
 void Node::on_coordinator_frame(const protocol::Frame& frame) {
+  // A leader that can grant no lease may still send this one.
+  if (frame.type == protocol::FrameType::status)
+    return direct_clients_.sessions().facts().on_status(frame.payload, state_.now.mono);
   coordinator_heard_ = state_.now.mono;
   switch (frame.type) {
     case protocol::FrameType::grant:
@@ -354,15 +357,16 @@ void Node::log_outage() {
 
 // Counting the keys walks all slots, so the figures are reused for a second.
 const protocol::NodeLoad& Node::load() {
-  if (state_.now.mono < load_until_) return load_;
-  load_until_ = state_.now.mono + kMicrosPerSecond;
-  SlotUses::Rates rates = state_.store.uses.sample(state_.now.mono);
-  const Store& store = state_.store;
-  const bool near_limit = store.chains().acknowledgements().near_limit();
-  load_ = {0, store.memory.used_bytes(), state_.memory_max(), near_limit, rates.requests, rates.busy_us, {}};
-  load_.hot_slots = std::move(rates.hottest);
-  if (store.database() != nullptr)
+  Store& store = state_.store;
+  if (state_.now.mono >= load_until_ && store.database() != nullptr) {
+    load_until_ = state_.now.mono + kMicrosPerSecond;
+    const auto& counted = store.database()->statistics();
+    load_ = store.uses.sample(state_.now.mono, {counted.hits, counted.misses, counted.evicted});
     load_.keys = store.count_keys(store.chains().headed(state_.table.headed_by(state_.self)));
+  }
+  load_.memory = store.memory.used_bytes();
+  load_.memory_max = state_.memory_max();
+  load_.refuses_writes = store.chains().acknowledgements().near_limit();
   return load_;
 }
 

@@ -39,6 +39,9 @@ class Node final : public Process, private NodeState::Owner {
   [[nodiscard]] Status outcome() const override { return outcome_; }
   void metrics(Now now, MetricsWriter& out) const override { metrics_.write(now, out); }
   [[nodiscard]] Status health(Now now) const override;
+  void ask_status(StatusKind kind) override {
+    coordinator_.link().send(protocol::FrameType::status_wanted, protocol::StatusHead{kind});
+  }
 
   // For simulations, whose values are small: changes go in pieces of this size [short-records].
   void set_piece_bytes(size_t bytes) { state_.store.parts.set_piece_bytes(bytes); }

@@ -221,6 +221,7 @@ void Router::retry_operations() {
 // ---- coordinators
 
 void Router::on_leader_frame(const protocol::Frame& frame) {
+  if (frame.type == protocol::FrameType::status) return clients_.facts().on_status(frame.payload, now_.mono);
   leader_.heard(now_.mono);
   if (frame.type == protocol::FrameType::table) return apply_table(frame.payload);
   if (frame.type == protocol::FrameType::name_taken) return on_name_taken(frame.payload);

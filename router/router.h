@@ -27,6 +27,9 @@ class Router final : public Process, private Links::Handler {
   [[nodiscard]] Status outcome() const override { return outcome_; }
   void metrics(Now now, MetricsWriter& out) const override;
   [[nodiscard]] Status health(Now now) const override;
+  void ask_status(StatusKind kind) override {
+    links_.tell_leader(protocol::FrameType::status_wanted, protocol::StatusHead{kind});
+  }
 
   // For checkers and the command line.
   [[nodiscard]] Incarnation incarnation() const { return identity_.incarnation; }

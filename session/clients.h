@@ -54,6 +54,8 @@ struct RoleFacts {
   std::function<Status(const Settings&)> rewrite_config;
   // CONFIG SET: for what concerns the process beside its role, such as its log. May be empty.
   std::function<void(const Settings&)> settings_changed;
+  // Takes the payload of a frame `status`: see Process::ask_status().
+  std::function<void(std::string_view, Micros)> on_status = [](std::string_view, Micros) {};
   Micros started_at = 0;  // monotonic
   const ProcessFigures* figures = nullptr;
 };

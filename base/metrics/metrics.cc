@@ -178,6 +178,8 @@ constexpr MetricSpec kTable[] = {
     {M::coordinator_lease_grants, "chainring_coordinator_lease_grants_total", counter, kCoordinator, "",
      "Leases that this coordinator has granted or renewed."},
     {M::coordinator_locks, "chainring_coordinator_locks", gauge, kCoordinator, "", "Locks that are held."},
+    {M::coordinator_lock_waiters, "chainring_coordinator_lock_waiters", gauge, kCoordinator, "",
+     "Owners that were refused a lock in the last seconds, and have not got it since; at the leader alone."},
     {M::coordinator_lock_grants, "chainring_coordinator_lock_grants_total", counter, kCoordinator, "",
      "Grants of locks since the cluster was founded."},
     {M::coordinator_clock_ahead, "chainring_coordinator_clock_ahead_seconds", gauge, kCoordinator, "",
@@ -344,6 +346,8 @@ std::string metrics_markdown() {
       "answers\n"
       "HTTP at its `http-port`, by default its own port + 1000, at the address that it binds to:\n\n"
       "| path | answer |\n| --- | --- |\n"
+      "| `/` | the [page](operations.md#the-page) of the whole cluster |\n"
+      "| `/status.json`, `/history.json` | what [feeds it](status.md#by-http) |\n"
       "| `/metrics` | the metrics below, in Prometheus' text format |\n"
       "| `/healthz` | 200 when the process can serve, otherwise 503 and the reason in one line |\n\n"
       "Nothing there is secret, and nothing can be changed. A process can serve: a node while it has a lease and knows "

@@ -45,7 +45,7 @@ constexpr SettingSpec kTable[] = {
     {S::port, "port", integer, kEverywhere, "0", 0, 65535, kAtStart, false, "",
      "The port to listen on, for clients and peers alike; 0 lets the system choose."},
     {S::http_port, "http-port", derived_port, kRoles, "auto", 0, 65535, kAtStart, false, "",
-     "The port for HTTP (/metrics and /healthz); auto is port + 1000, none switches it off."},
+     "The port for HTTP (the page, /metrics and /healthz); auto is port + 1000, none switches it off."},
     {S::replica_port_offset, "replica-port-offset", integer, kNode | kUpCommand, "0", 0, 65534, kAtStart, false, "",
      "A node also listens so far above its port, and CLUSTER SLOTS lists that as its replica, for clients that ask "
      "replicas alone. The same at all nodes; 0 is off."},

@@ -17,6 +17,10 @@
 
 namespace chainring {
 
+// The forms of the status of the cluster (docs/status.md).
+enum class StatusKind : uint8_t { full, compact, history };
+inline constexpr size_t kStatusKinds = 3;
+
 class Process {
  public:
   virtual ~Process() = default;
@@ -42,6 +46,8 @@ class Process {
   // For monitoring; called between turns. While the process cannot serve, health() is an error that says why.
   virtual void metrics(Now, MetricsWriter&) const {}
   [[nodiscard]] virtual Status health(Now) const { return {}; }
+  // Asks the leading coordinator, right after turn(). An answer, if one comes, goes to RoleFacts::on_status.
+  virtual void ask_status(StatusKind) {}
 };
 
 }  // namespace chainring

@@ -16,6 +16,7 @@
 #include "cli/config/config_rewrite.h"
 #include "cli/host/service_manager.h"
 #include "cli/host/system.h"
+#include "cli/page/pages.h"
 #include "cli/up/cluster_plan.h"
 #include "io/entropy.h"
 #include "io/logger.h"
@@ -67,9 +68,10 @@ void count_files(session::ProcessFigures& figures) {
 class MeasuredProcess final : public Process {
  public:
   using OnStarted = std::function<Status()>;
-  MeasuredProcess(Process& process, session::ProcessFigures& figures, Log& log, OnStarted on_started)
+  MeasuredProcess(Process& process, session::ProcessFigures& figures, Pages& pages, Log& log, OnStarted on_started)
       : process_(process),
         figures_(figures),
+        pages_(pages),
         log_(log),
         on_started_(std::move(on_started)),
         service_socket_(take_service_socket()),
@@ -82,6 +84,7 @@ class MeasuredProcess final : public Process {
   }
   void turn(Now now, std::span<const NetEvent> events) override {
     process_.turn(now, events);
+    pages_.ask_leader(process_, now.mono);
     if (now.mono < refresh_at_) return;
     refresh(figures_);
     refresh_at_ = now.mono + kFiguresEvery;
@@ -100,18 +103,22 @@ class MeasuredProcess final : public Process {
   Micros next_wake() const override {
     const bool told =
         serves_ && (service_socket_.empty() || (service_.told_ready() && service_.told_progress(stop_progress())));
-    return told ? process_.next_wake() : std::min(process_.next_wake(), refresh_at_);
+    return std::min({process_.next_wake(), pages_.next_tick(), told ? kNever : refresh_at_});
   }
   void request_stop(Now now) override { process_.request_stop(now); }
   uint64_t stop_progress() const override { return process_.stop_progress(); }
   bool finished() const override { return process_.finished(); }
   Status outcome() const override { return process_.outcome(); }
-  void metrics(Now now, MetricsWriter& out) const override { process_.metrics(now, out); }
+  void metrics(Now now, MetricsWriter& out) const override {
+    count_files(figures_);
+    process_.metrics(now, out);
+  }
   Status health(Now now) const override { return process_.health(now); }
 
  private:
   Process& process_;
   session::ProcessFigures& figures_;
+  Pages& pages_;
   Log& log_;
   const OnStarted on_started_;
   const std::string service_socket_;  // empty: no service manager waits for this process
@@ -174,30 +181,13 @@ void log_sockets(const io::Network& network, const Settings& settings, Log& log)
   log.info(concat("sockets go by epoll: ", unwanted ? "io-uring is no" : network.ring_trouble()));
 }
 
-io::HttpResponse page(const Process& process, session::ProcessFigures& figures, std::string_view path, Now now) {
-  constexpr std::string_view kText = "text/plain; charset=utf-8";
-  if (path == "/metrics") {
-    count_files(figures);
-    MetricsWriter writer;
-    process.metrics(now, writer);
-    return {200, "text/plain; version=0.0.4; charset=utf-8", writer.text()};
-  }
-  if (path == "/healthz") {
-    const Status health = process.health(now);
-    return health.ok() ? io::HttpResponse{200, kText, "ok\n"}
-                       : io::HttpResponse{503, kText, concat(health.message(), '\n')};
-  }
-  return {404, kText, "there are /metrics and /healthz\n"};
-}
-
 // Serves HTTP about `process`, unless the settings switch it off.
-Status serve_http(io::Loop& loop, const Settings& settings, const Process& process, session::ProcessFigures& figures,
-                  Log& log) {
+Status serve_http(io::Loop& loop, const Settings& settings, const Process& process, Pages& pages, Log& log) {
   const std::optional<uint16_t> wanted = settings.http_port();
   if (!wanted) return {};
   const Result<uint16_t> port =
       loop.serve_http({std::string(settings.text(Setting::bind)), *wanted},
-                      [&](std::string_view path, Now now) { return page(process, figures, path, now); });
+                      [&](std::string_view target, Now now) { return pages.get(target, process, now); });
   if (!port) return Status(port.status().code(), concat(port.status().message(), " with --http-port"));
   log.info(concat("HTTP (/metrics, /healthz) at port ", *port));
   return {};
@@ -271,9 +261,11 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
     log.set_min_level(io::log_level(now.text(Setting::loglevel)));
     loop.transport().set_keepalive(static_cast<int>(now.number(Setting::tcp_keepalive)));
   };
+  Pages pages(std::string(role_name(settings.role())), std::string(settings.text(Setting::name)));
+  facts.on_status = [&](std::string_view payload, Micros now) { pages.on_status(payload, now); };
   const auto role = make(RoleParts{settings, loop.transport(), random, log, std::move(facts)});
   if (!role) return fail(role.status(), log_beside_stderr);
-  MeasuredProcess process(**role, figures, log, [&] { return serve_http(loop, settings, **role, figures, log); });
+  MeasuredProcess process(**role, figures, pages, log, [&] { return serve_http(loop, settings, process, pages, log); });
   const Status outcome = loop.run(process);
   log.write_counts();
   if (!outcome.ok()) return fail(outcome, log_beside_stderr);

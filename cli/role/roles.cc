@@ -49,6 +49,7 @@ class DurableCoordinator final : public Process {
     out.value(Metric::coordinator_disk_free, disk_->free_bytes());
   }
   Status health(Now now) const override { return coordinator_.health(now); }
+  void ask_status(StatusKind kind) override { coordinator_.ask_status(kind); }
 
  private:
   std::unique_ptr<io::RealDisk> disk_;

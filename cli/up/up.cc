@@ -131,6 +131,9 @@ void print_endpoints(const ClusterPlan& plan, bool has_password) {
       std::puts(endpoint_line(plan, process).c_str());
     }
   }
+  std::fflush(stdout);
+  const std::string host = plan.host.find(':') == std::string::npos ? plan.host : concat('[', plan.host, ']');
+  print_progress(concat("look at it: http://", host, ':', plan.shape.port + kHttpPortOffset, '/'));
   std::puts(try_it_line(plan, has_password).c_str());
   std::puts("ready");
   std::fflush(stdout);

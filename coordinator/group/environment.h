@@ -25,8 +25,8 @@ struct Environment {
   // REQUIRES: the setting is in milliseconds.
   [[nodiscard]] Micros micros(Setting id) const { return settings.number(id) * kMicrosPerMilli; }
   // A message on a closed link is lost.
-  void send(ConnId link, FrameType type, const auto& message) const {
-    if (std::string* out = transport.output(link)) protocol::append_frame(*out, type, message, {});
+  void send(ConnId link, FrameType type, const auto& message, std::string_view tail = {}) const {
+    if (std::string* out = transport.output(link)) protocol::append_frame(*out, type, message, tail);
   }
 };
 

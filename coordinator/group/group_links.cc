@@ -178,7 +178,7 @@ GroupLinks::Other* GroupLinks::owner_of(ConnId conn) const {
 bool GroupLinks::owns(ConnId conn) const { return owner_of(conn) != nullptr; }
 
 void GroupLinks::on_event(const NetEvent& event, Micros now, const session::PeerIdentity& ours,
-                          const protocol::Probe& probe, const OnProbe& on_probe) {
+                          const protocol::Probe& probe, const OnProbe& on_probe, const OnStatus& on_status) {
   Other& other = *owner_of(event.conn);
   if (other.link->on_event(event, now, ours) == session::PeerLink::Change::up) {
     const session::PeerIdentity& theirs = other.link->theirs();
@@ -197,6 +197,7 @@ void GroupLinks::on_event(const NetEvent& event, Micros now, const session::Peer
       if (const auto taken = decode<protocol::NameTaken>(frame.payload)) name_holder_ = {taken->host, taken->port};
       return;
     }
+    if (frame.type == protocol::FrameType::status) return on_status(frame.payload, now);
     if (frame.type != protocol::FrameType::probe) return;
     const auto answer = decode<protocol::Probe>(frame.payload);
     if (!answer || answer->name != other.name) return;

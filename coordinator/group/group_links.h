@@ -1,5 +1,5 @@
 // The links from a coordinator to the other coordinators. Each coordinator dials every other one. A link carries frames
-// from the dialler only; the single exception is the answer to a probe.
+// from the dialler only; the exceptions are the answers to a probe and to `status_wanted`.
 //
 // Before there is a group, disk ids are learned from probes when a link begins. Afterwards the roster names the disks
 // of the group, and no link is kept to a process with another disk, whatever its name [cluster-identity].
@@ -44,6 +44,7 @@ class GroupLinks {
     Micros heard_at = -1;        // time of its last frame; -1: never
     raft::Index matched = 0;     // the last index that it acknowledged while this coordinator led
   };
+  using OnStatus = std::function<void(std::string_view payload, Micros now)>;
   using OnProbe = std::function<void(const protocol::Probe&)>;
 
   // `configured`: all configured coordinators but this one. They are dialled until follow() names the group. Later
@@ -69,7 +70,7 @@ class GroupLinks {
   [[nodiscard]] bool owns(ConnId conn) const;
   // `on_probe` is called for answers to probes. REQUIRES: owns(event.conn).
   void on_event(const NetEvent& event, Micros now, const session::PeerIdentity& ours, const protocol::Probe& probe,
-                const OnProbe& on_probe);
+                const OnProbe& on_probe, const OnStatus& on_status);
 
   // The message is dropped when the link is down or has too much unsent; Raft sends again.
   void send(const raft::Message& message, Transport& transport);

@@ -111,6 +111,7 @@ void LockService::resign() {
 void LockService::tick(Now now) {
   now_ = now;
   unlogged_answers_.advance(time());
+  waiters_.tick(now.mono);
   read_bytes_ = 0;
   begin_share(walks_);  // first, so that a walk under way is not bounced because of this turn's other reads
   begin_share(lookups_);
@@ -355,6 +356,7 @@ void LockService::answer_from_state(UndecidedById::iterator at) {
   } else {
     share.take(one.looks > 0 ? state_.locks().walk_length(command) : one.request.keys);
     body = read(command);
+    if (!body.starts_with('-')) waiters_.note_unchanged(command);
   }
   share.take(1);  // for the request itself
   read_bytes_ += body.size();
@@ -420,6 +422,7 @@ std::string LockService::entry_of(const LockRequest& request, const LockChanges*
 }
 
 bool LockService::propose(LockRequest request) {
+  if (!request.is_transaction()) waiters_.note_proposed(request.command());
   const std::pair identity(request.tag.sender, request.tag.number);
   if (request.tag.numbered()) {
     // The request was sent again because its first link broke.

@@ -39,6 +39,7 @@
 #include "coordinator/locks/deduplication_table.h"
 #include "coordinator/locks/lock_commands.h"
 #include "coordinator/locks/lock_order.h"
+#include "coordinator/locks/lock_waiters.h"
 #include "coordinator/state/state.h"
 #include "protocol/wire/messages.h"
 #include "session/clients.h"
@@ -140,6 +141,7 @@ class LockService {
   // numbered write whose entry the next leader may still commit.
   void resign();
 
+  [[nodiscard]] const LockWaiters& waiters() const { return waiters_; }
   // Begins a turn. Continues with requests that waited for it, and proposes to advance the lock time when locks have
   // expired.
   void tick(Now now);
@@ -294,6 +296,7 @@ class LockService {
   std::map<uint64_t, uint64_t> attempted_keys_;  // by hash: the entry under way of an attempted request on this key
   std::multiset<uint64_t> reserved_;             // hashes of keys
   std::set<uint64_t> awaiting_parts_;            // requests
+  LockWaiters waiters_;
   TimeEntry time_entry_;
   Backlog backlog_;
   size_t read_bytes_ = 0;  // in this turn

@@ -57,6 +57,7 @@ void Reporter::metrics(Now now, Millis lock_time, MetricsWriter& out) const {
     slots_by_state(ring_, facts, out);
     out.value(Metric::coordinator_routers, facts.routers.size());
     reshard(ring_, facts, out);
+    out.value(Metric::coordinator_lock_waiters, facts.lock_waiters);
   }
   out.value(Metric::coordinator_lease_grants, leader_.lease_grants());
   out.value(Metric::coordinator_locks, state_.locks().count());
@@ -109,6 +110,21 @@ CoordinatorStatus Reporter::status_of(const ListedCoordinator& listed) const {
   return status;
 }
 
+const std::string& Reporter::status(StatusKind kind, Millis lock_time) {
+  protocol::CachedStatus& cached = cached_.at(static_cast<size_t>(kind));
+  const Micros now = env_.now.mono;
+  if (now < cached.fresh_until) return cached.json;
+  cached.set(kind == StatusKind::history ? history_.json(now)
+                                         : status_json(ring_, status_facts(lock_time), kind == StatusKind::compact),
+             now);
+  return cached.json;
+}
+
+void Reporter::tick(Millis lock_time) {
+  if (history_.is_due(env_.now.mono)) history_.sample(ring_, status_facts(lock_time), env_.now.mono);
+  log_stop();
+}
+
 void Reporter::log_stop() {
   if (ring_.stop().seals.empty()) return;
   const bool is_new = std::exchange(stop_logged_for_, ring_.version()) != ring_.version();
@@ -144,6 +160,7 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
   }
   std::ranges::sort(facts.routers, {}, &RouterStatus::name);
   facts.lock_count = state_.locks().count();
+  facts.lock_waiters = lock_waiters_.count();
   facts.lock_token = state_.locks().last_token();
   facts.settings = state_.shared_settings().settings();
   facts.pause_ms = state_.shared_settings().pause_left(lock_time);

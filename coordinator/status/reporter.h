@@ -1,27 +1,32 @@
-// Gathers what a coordinator says of itself and the cluster: RING STATUS, INFO and /metrics.
+// Gathers what a coordinator says of itself and the cluster: RING STATUS, INFO, and what HTTP shows.
 //
 // Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once
 
+#include "coordinator/locks/lock_waiters.h"
 #include "coordinator/ring/ring_leader.h"
 #include "coordinator/state/state.h"
-#include "coordinator/status/status.h"
+#include "coordinator/status/load.h"
 #include "session/clients.h"
 
 namespace chainring::coordinator {
 
 class Reporter {
  public:
-  Reporter(const Environment& env, const State& state, RaftGroup& group, const Peers& peers, const RingLeader& leader)
-      : env_(env), state_(state), group_(group), peers_(peers), leader_(leader) {}
+  Reporter(const Environment& env, const State& state, RaftGroup& group, const Peers& peers, const RingLeader& leader,
+           const LockWaiters& lock_waiters)
+      : env_(env), state_(state), group_(group), peers_(peers), leader_(leader), lock_waiters_(lock_waiters) {}
 
   void end_turn() { memory_peak_ = std::max(memory_peak_, state_.snapshot_bytes()); }
   [[nodiscard]] StatusFacts status_facts(Millis lock_time) const;  // REQUIRES: RaftGroup::ready()
   void info(std::string_view section, session::InfoWriter& out) const;
   void metrics(Now now, Millis lock_time, MetricsWriter& out) const;
-  void log_stop();  // how saving and loading get on; in each turn of the leader
+  // REQUIRES: RaftGroup::ready().
+  [[nodiscard]] const std::string& status(StatusKind kind, Millis lock_time);
+  void tick(Millis lock_time);  // in each turn of the leader
 
  private:
+  void log_stop();  // how saving and loading get on
   [[nodiscard]] CoordinatorStatus status_of(const ListedCoordinator& listed) const;
 
   const Environment& env_;
@@ -29,7 +34,10 @@ class Reporter {
   RaftGroup& group_;
   const Peers& peers_;
   const RingLeader& leader_;
+  const LockWaiters& lock_waiters_;
   const RingState& ring_ = state_.ring();
+  LoadHistory history_;
+  std::array<protocol::CachedStatus, kStatusKinds> cached_;
   uint64_t memory_peak_ = 0;  // the greatest size of the state so far, in bytes
   std::string stop_logged_;
   TableVersion stop_logged_for_ = 0;

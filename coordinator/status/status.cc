@@ -1,11 +1,12 @@
 #include "coordinator/status/status.h"
 
 #include <algorithm>
+#include <unordered_map>
 
 #include "base/check.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "coordinator/status/json.h"
+#include "coordinator/status/load.h"
 #include "coordinator/status/status_problems.h"
 #include "protocol/wire/frame.h"
 #include "ring/table.h"
@@ -32,18 +33,17 @@ std::string_view state_name(MemberState state) {
 }
 
 // How many slots a member heads, and how many it holds.
-struct Load {
+struct Share {
   uint32_t heads = 0;
   uint32_t holds = 0;
 };
-Load load_of(const RingState& ring, MemberId member) {
-  Load load;
+std::unordered_map<MemberId, Share> shares_of(const RingState& ring) {
+  std::unordered_map<MemberId, Share> shares;
   for (const protocol::TableRange& range : ring.ranges()) {
-    if (!ring::contains(range.chain, member)) continue;
-    load.holds += slot_count(range);
-    if (range.chain.front() == member) load.heads += slot_count(range);
+    for (const MemberId id : range.chain) shares[id].holds += slot_count(range);
+    if (!range.chain.empty()) shares[range.chain.front()].heads += slot_count(range);
   }
-  return load;
+  return shares;
 }
 
 std::string name_of(const RingState& ring, MemberId id) {
@@ -86,10 +86,11 @@ void write_hot_slots(JsonWriter& json, const RingState& ring, const StatusFacts&
 
 void write_members(JsonWriter& json, const RingState& ring, const StatusFacts& facts) {
   json.key("members").begin_array();
+  auto shares = shares_of(ring);
   for (size_t i = 0; i < ring.members().size(); ++i) {
     const protocol::TableMember& member = ring.members()[i].listed;
     if (ring.members()[i].gone() && !ring.in_any_chain(member.id)) continue;
-    const Load load = load_of(ring, member.id);
+    const Share share = shares[member.id];
     const bool has_place = ring.members()[i].placed && !ring.members()[i].dropped_from_target;
     json.begin_object();
     json.key("id").number(member.id).key("name").text(member.name);
@@ -97,16 +98,14 @@ void write_members(JsonWriter& json, const RingState& ring, const StatusFacts& f
     json.key("host").text(member.host).key("port").number(member.port);
     json.key("state").text(state_name(member.state));
     json.key("lease_ms").number(facts.lease_ms[i]).key("renewed").boolean(facts.renewed[i]);
-    json.key("head_slots").number(load.heads).key("slots").number(load.holds);
+    json.key("head_slots").number(share.heads).key("slots").number(share.holds);
     json.key("weight").number(member.weight).key("placed").boolean(has_place);
     json.key("failure_host").text(member.failure_host).key("zone").text(member.failure_zone);
     if (const auto known = facts.loads.find(member.id); known != facts.loads.end()) {
       const protocol::NodeLoad& figures = known->second;
       json.key("keys").number(static_cast<int64_t>(figures.keys));
-      json.key("memory_bytes").number(static_cast<int64_t>(figures.memory));
-      json.key("memory_max").number(static_cast<int64_t>(figures.memory_max));
+      write_figures(json, figures_of(member.id, facts));
       json.key("refuses_writes").boolean(figures.refuses_writes);
-      json.key("requests_per_s").number(static_cast<int64_t>(figures.requests));
       json.key("busy_us_per_s").number(static_cast<int64_t>(figures.busy_us));
     }
     if (const auto known = facts.times.find(member.id); known != facts.times.end()) {
@@ -135,6 +134,20 @@ void write_ranges(JsonWriter& json, const RingState& ring) {
     write_chain(json, "next_chain", ring, range.next_chain);
     write_chain(json, "goal", ring, range.goal);
     json.end_object();
+  }
+  json.end_array();
+}
+
+// A ring of 200 nodes has nearly a range for each slot. With long names that makes megabytes; this is a twentieth.
+void write_runs(JsonWriter& json, const RingState& ring) {
+  json.key("runs").begin_array();
+  for (const protocol::TableRange& range : ring.ranges()) {
+    const std::vector<MemberId>& next = range.goal.empty() ? range.next_chain : range.goal;
+    json.number(slot_count(range));
+    for (const std::vector<MemberId>* chain : {&range.chain, &next}) {
+      json.number(static_cast<int64_t>(chain->size()));
+      for (const MemberId id : *chain) json.number(id);
+    }
   }
   json.end_array();
 }
@@ -171,13 +184,16 @@ std::string ago(int64_t ms) { return ms < 0 ? "never heard" : concat("heard ", m
 }  // namespace
 
 void NodeAnswers::add(const protocol::NodeTimes& told) {
-  const auto join = [](protocol::AnswerTimes& all, const protocol::AnswerTimes& more) {
-    all.count += more.count;
-    all.sum_us += more.sum_us;
-    all.p99_us = std::max(all.p99_us, more.p99_us);
+  const auto join = [](protocol::AnswerTimes& sum, const protocol::AnswerTimes& more) {
+    sum.count += more.count;
+    sum.sum_us += more.sum_us;
+    sum.p99_us = std::max(sum.p99_us, more.p99_us);
   };
   join(reads, told.reads);
   join(writes, told.writes);
+  for (size_t i = 0; i < std::min(told.buckets.size(), LatencyHistogram::kBuckets); ++i) {
+    all.add((Micros{1} << i) - 1, told.buckets[i]);
+  }
 }
 
 SlotCounts count_slots(const RingState& ring, const std::vector<int64_t>& lease_ms) {
@@ -228,13 +244,14 @@ std::string status_text(const RingState& ring, const StatusFacts& facts) {
                 ", log ", coordinator.applied, ", ", ago(coordinator.last_heard_ms), "\n");
   }
   out.append("members:\n");
+  auto shares = shares_of(ring);
   for (size_t i = 0; i < ring.members().size(); ++i) {
     const protocol::TableMember& member = ring.members()[i].listed;
     if (ring.members()[i].gone() && !ring.in_any_chain(member.id)) continue;
-    const Load load = load_of(ring, member.id);
+    const Share share = shares[member.id];
     append_text(out, "  ", member.id, " ", member.name, " ", member.host, ":", member.port, " ",
-                state_name(member.state), ", lease ", facts.lease_ms[i], " ms, heads ", load.heads, " of ", load.holds,
-                " slots, weight ", member.weight, "\n");
+                state_name(member.state), ", lease ", facts.lease_ms[i], " ms, heads ", share.heads, " of ",
+                share.holds, " slots, weight ", member.weight, "\n");
   }
   out.append("routers:\n");
   for (const RouterStatus& router : facts.routers) {
@@ -271,7 +288,7 @@ std::string reshard_json(const RingState& ring, const StatusFacts& facts) {
   return std::move(json).take();
 }
 
-std::string status_json(const RingState& ring, const StatusFacts& facts) {
+std::string status_json(const RingState& ring, const StatusFacts& facts, bool compact) {
   const SlotCounts slots = count_slots(ring, facts.lease_ms);
   JsonWriter json;
   json.begin_object();
@@ -302,13 +319,16 @@ std::string status_json(const RingState& ring, const StatusFacts& facts) {
   json.key("assigned").number(slots.assigned).key("served").number(slots.served).key("changing").number(slots.changing);
   json.key("lost").number(slots.lost).key("standing").number(slots.standing).key("short").number(slots.short_of);
   json.end_object();
+  write_figures(json.key("load").begin_object(), cluster_figures(ring, facts));
+  json.end_object();
   write_hot_slots(json, ring, facts);
-  write_ranges(json, ring);
+  compact ? write_runs(json, ring) : write_ranges(json, ring);
   json.key("reshard");
   write_reshard(json, ring, facts);
   json.key("locks").begin_object();
   json.key("count").number(static_cast<int64_t>(facts.lock_count));
   json.key("token").number(static_cast<int64_t>(facts.lock_token));
+  json.key("waiters").number(static_cast<int64_t>(facts.lock_waiters));
   json.end_object();
   json.key("settings").begin_array();
   for (const protocol::SharedSetting& setting : facts.settings) {

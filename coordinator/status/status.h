@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/metrics/latency.h"
 #include "base/time.h"
 #include "base/world/transport.h"
 #include "coordinator/ring/change_meter.h"
@@ -46,6 +47,7 @@ struct RouterStatus {
 struct NodeAnswers {
   protocol::AnswerTimes reads;
   protocol::AnswerTimes writes;
+  LatencyHistogram all;
   void add(const protocol::NodeTimes& told);
 };
 
@@ -62,6 +64,7 @@ struct StatusFacts {
   // Names of processes whose secrets are not those of the leader.
   std::set<std::string> other_password, other_peer_secret;
   uint64_t lock_count = 0;
+  uint64_t lock_waiters = 0;
   uint64_t lock_token = 0;
   std::vector<protocol::SharedSetting> settings;  // that clients have set for all processes [shared-settings]
   Millis pause_ms = 0;                            // what is left of CLIENT PAUSE
@@ -92,6 +95,7 @@ struct SlotCounts {
 [[nodiscard]] std::string status_text(const RingState& ring, const StatusFacts& facts);
 // The change of the ring alone: the reply to RING RESHARD, and "reshard" in the status.
 [[nodiscard]] std::string reshard_json(const RingState& ring, const StatusFacts& facts);
-[[nodiscard]] std::string status_json(const RingState& ring, const StatusFacts& facts);
+// `compact`: with "runs" in the place of "ranges".
+[[nodiscard]] std::string status_json(const RingState& ring, const StatusFacts& facts, bool compact = false);
 
 }  // namespace chainring::coordinator

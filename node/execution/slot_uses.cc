@@ -28,24 +28,36 @@ void SlotUses::begin_turn(Micros worked) {
   if (noted_.capacity() > kKeptNotesMax) noted_ = {};
 }
 
-SlotUses::Rates SlotUses::sample(Micros now) {
-  Rates rates;
+protocol::NodeLoad SlotUses::sample(Micros now, const Keys& keys) {
+  protocol::NodeLoad rates;
   const auto passed = static_cast<uint64_t>(std::max<Micros>(now - std::exchange(sampled_at_, now), 1));
-  const auto per_second = [passed](uint64_t count) { return count * kMicrosPerSecond / passed; };
-  rates.requests = per_second(requests_ - std::exchange(sampled_requests_, requests_));
-  rates.busy_us = per_second(busy_us_ - std::exchange(sampled_busy_us_, busy_us_));
+  const auto per_second = [passed](uint64_t count) { return (count * kMicrosPerSecond + passed / 2) / passed; };
+  uint64_t requests = 0, writes = 0;
+  for (size_t i = 0; i < requests_.size(); ++i) {
+    const auto id = static_cast<protocol::CommandId>(i);
+    if (id == protocol::CommandId::exec || protocol::may_write(protocol::command(id))) writes += requests_[i];
+    requests += std::exchange(requests_[i], 0);
+  }
+  rates.requests = per_second(requests);
+  rates.writes = per_second(writes);
+  rates.busy_us = per_second(std::exchange(busy_us_, 0));
+  const Keys earlier = std::exchange(sampled_keys_, keys);
+  const auto growth = [&](uint64_t from, uint64_t to) { return per_second(to - std::min(from, to)); };  // RESETSTAT
+  rates.hits = growth(earlier.hits, keys.hits);
+  rates.misses = growth(earlier.misses, keys.misses);
+  rates.evictions = growth(earlier.evictions, keys.evictions);
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
     Sampled& before = sampled_[slot];
     const uint64_t used = uses_[slot].cpu_ns - std::exchange(before.cpu_ns, uses_[slot].cpu_ns);
     if (used == 0 && before.us_per_second == 0) continue;
     // Half of it is from earlier, so that a moment's pause does not hide a slot.
     before.us_per_second = static_cast<uint32_t>((before.us_per_second + per_second(used) / 1000) / 2);
-    if (before.us_per_second > 0) rates.hottest.push_back({static_cast<Slot>(slot), before.us_per_second});
+    if (before.us_per_second > 0) rates.hot_slots.push_back({static_cast<Slot>(slot), before.us_per_second});
   }
-  const size_t shown = std::min(kHottestMax, rates.hottest.size());
-  std::partial_sort(rates.hottest.begin(), rates.hottest.begin() + static_cast<ptrdiff_t>(shown), rates.hottest.end(),
-                    [](const auto& a, const auto& b) { return a.busy_us > b.busy_us; });
-  rates.hottest.resize(shown);
+  const size_t shown = std::min(kHottestMax, rates.hot_slots.size());
+  std::partial_sort(rates.hot_slots.begin(), rates.hot_slots.begin() + static_cast<ptrdiff_t>(shown),
+                    rates.hot_slots.end(), [](const auto& a, const auto& b) { return a.busy_us > b.busy_us; });
+  rates.hot_slots.resize(shown);
   return rates;
 }
 

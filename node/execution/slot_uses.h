@@ -28,7 +28,7 @@ class SlotUses {
 
   // In this turn a request was executed.
   void note(Slot slot, protocol::CommandId command, size_t bytes_in, size_t bytes_out) {
-    ++requests_;
+    ++requests_[static_cast<size_t>(command)];
     add({slot, command, kRequestWork + work_of(bytes_in + bytes_out), capped(bytes_in), capped(bytes_out)});
   }
   // In this turn a command looked at so many elements. It may go on in the next one.
@@ -44,14 +44,15 @@ class SlotUses {
   [[nodiscard]] const Use& of(Slot slot) const { return uses_[slot]; }
   [[nodiscard]] uint64_t cpu_ns(protocol::CommandId command) const { return by_command_[static_cast<size_t>(command)]; }
 
-  // What was used in a second, as of late, and the slots that took most of it. Call it about once a second.
-  struct Rates {
-    uint64_t requests = 0;
-    uint64_t busy_us = 0;  // the whole node, with all that it does beside requests
-    std::vector<protocol::HotSlot> hottest;
+  // Counters of the database.
+  struct Keys {
+    uint64_t hits = 0;
+    uint64_t misses = 0;
+    uint64_t evictions = 0;
   };
   static constexpr size_t kHottestMax = 10;
-  [[nodiscard]] Rates sample(Micros now);
+  // The rates since the last call, and the slots that took most time. Call it about once a second.
+  [[nodiscard]] protocol::NodeLoad sample(Micros now, const Keys& keys);
 
  private:
   // In some nanoseconds, so roughly; only the proportions count.
@@ -81,7 +82,7 @@ class SlotUses {
   std::vector<Noted> noted_;  // in this turn
   uint64_t work_ = 0;         // of noted_
   bool mixed_ = false;
-  uint64_t requests_ = 0;
+  std::array<uint64_t, protocol::kCommandCount> requests_{};  // since the last sample(), like the next one
   uint64_t busy_us_ = 0;
 
   // As of the last sample().
@@ -90,8 +91,7 @@ class SlotUses {
     uint32_t us_per_second = 0;
   };
   std::vector<Sampled> sampled_ = std::vector<Sampled>(kSlotCount);
-  uint64_t sampled_requests_ = 0;
-  uint64_t sampled_busy_us_ = 0;
+  Keys sampled_keys_;
   Micros sampled_at_ = 0;
 };
 

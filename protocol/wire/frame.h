@@ -30,6 +30,8 @@ enum class FrameType : uint16_t {
   ping = 4,            // to a node, and between coordinators, by the side that connected: Ping
   pong = 5,            // the other way: Ping
   name_taken = 6,      // coordinator -> node, router, coordinator: NameTaken
+  status_wanted = 7,   // node, router, coordinator -> coordinator: StatusHead
+  status = 8,          // the other way: StatusHead, then JSON
   heartbeat = 10,      // node -> coordinator: Heartbeat
   grant = 11,          // coordinator -> node: Grant
   table = 12,          // coordinator -> node, router: TableMessage

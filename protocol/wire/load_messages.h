@@ -27,7 +27,13 @@ struct NodeLoad {
   uint64_t requests = 0;  // in a second
   uint64_t busy_us = 0;   // of a second
   std::vector<HotSlot> hot_slots = {};
-  void fields(auto& a) { a(keys, memory, memory_max, refuses_writes, requests, busy_us, hot_slots); }
+  uint64_t writes = 0;  // those of `requests` that may write
+  uint64_t hits = 0;    // in a second, like the next two
+  uint64_t misses = 0;
+  uint64_t evictions = 0;
+  void fields(auto& a) {
+    a(keys, memory, memory_max, refuses_writes, requests, busy_us, hot_slots, writes, hits, misses, evictions);
+  }
 };
 
 // How long requests of one kind took of late, from when they were sent to a node until they were answered.
@@ -43,7 +49,8 @@ struct NodeTimes {
   MemberId member = kNoMember;
   AnswerTimes reads;
   AnswerTimes writes;
-  void fields(auto& a) { a(member, reads, writes); }
+  std::vector<uint32_t> buckets = {};  // of a LatencyHistogram of both, without the empty ones at its end
+  void fields(auto& a) { a(member, reads, writes, buckets); }
 };
 
 }  // namespace chainring::protocol

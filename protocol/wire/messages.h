@@ -16,6 +16,7 @@
 #include "base/time.h"
 #include "protocol/resp.h"
 #include "protocol/wire/load_messages.h"
+#include "protocol/wire/status_messages.h"
 #include "protocol/wire/stop_messages.h"
 
 namespace chainring::protocol {

@@ -63,7 +63,8 @@ void LeaderLink::report_times(protocol::Subscribe& message, Micros now) {
   message.tells_times = true;
   for (Lane* const lane : links_.open_node_lanes()) {
     if (begins) lane->times().begin_period();
-    const protocol::NodeTimes times{lane->member(), lane->times().recent(false), lane->times().recent(true)};
+    const protocol::NodeTimes times{lane->member(), lane->times().recent(false), lane->times().recent(true),
+                                    lane->times().recent_buckets()};
     if (times.reads.count + times.writes.count > 0) message.times.push_back(times);
   }
 }

@@ -29,6 +29,14 @@ class AnswerTimes {
     const LatencyHistogram times = all(write).since(before_last_[index(write)]);
     return {times.count(), times.sum_us(), times.below_us(99)};
   }
+  [[nodiscard]] std::vector<uint32_t> recent_buckets() const {
+    LatencyHistogram times = all_[0].since(before_last_[0]);
+    times += all_[1].since(before_last_[1]);
+    std::vector<uint32_t> buckets(LatencyHistogram::kBuckets);
+    for (size_t i = 0; i < buckets.size(); ++i) buckets[i] = static_cast<uint32_t>(times.bucket(i));
+    while (!buckets.empty() && buckets.back() == 0) buckets.pop_back();
+    return buckets;
+  }
 
  private:
   using OfBoth = std::array<LatencyHistogram, 2>;

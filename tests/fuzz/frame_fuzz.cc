@@ -37,6 +37,9 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       return check_message<protocol::Probe>(payload);
     case name_taken:
       return check_message<protocol::NameTaken>(payload);
+    case status_wanted:
+    case status:
+      return check_message<protocol::StatusHead>(payload);
     case not_leader:
       return check_message<protocol::NotLeader>(payload);
     case heartbeat:

@@ -15,8 +15,10 @@ namespace {
 
 struct Rig {
   Rig()
-      : server(transport, [this](std::string_view path, Now) {
+      : server(transport, [this](std::string_view path, Now) -> std::optional<HttpResponse> {
           asked.emplace_back(path);
+          if (path == "/later" && asked.size() < 3) return std::nullopt;
+          if (path == "/long") return HttpResponse{200, "text/plain", std::string(kOutputLowWater, 'x')};
           return HttpResponse{path == "/sick" ? 503 : 200, "text/plain", concat("page ", path)};
         }) {}
 
@@ -52,11 +54,37 @@ TEST_CASE("HttpServer: a GET is answered whole, and the connection ends") {
   Rig rig;
   const ConnId conn = rig.connect();
   CHECK(rig.send(conn, get("/a?b=c")) ==
-        "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Length: 7\r\nCache-Control: no-store\r\n"
-        "Connection: close\r\n\r\npage /a");
+        "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Length: 11\r\nCache-Control: no-store\r\n"
+        "Connection: close\r\n\r\npage /a?b=c");
   CHECK_FALSE(rig.open(conn));
-  CHECK(rig.asked == std::vector<std::string>{"/a"});
+  CHECK(rig.asked == std::vector<std::string>{"/a?b=c"});
   CHECK(rig.server.next_tick() == kNever);
+}
+
+TEST_CASE("HttpServer: a page that is not there yet is asked for in each turn") {
+  Rig rig;
+  const ConnId conn = rig.connect();
+  CHECK(rig.send(conn, get("/later")).empty());
+  while (rig.server.awaits_pages()) rig.turn();
+  CHECK(rig.transport.take_output(conn).ends_with("page /later"));
+  CHECK_FALSE(rig.open(conn));
+}
+
+TEST_CASE("HttpServer: long responses that nobody reads count against the limit") {
+  Rig rig;
+  std::vector<ConnId> conns;
+  while (conns.size() <= kHttpConnectionsMax) {
+    conns.push_back(rig.connect());
+    rig.transport.receive(conns.back(), get("/long"));
+    rig.turn();
+  }
+  CHECK_FALSE(rig.open(conns[0]));
+  CHECK(rig.open(conns[1]));
+  rig.server.turn(rig.now, std::vector<NetEvent>{{NetEvent::Kind::drained, conns[1]}});
+  CHECK_FALSE(rig.open(conns[1]));
+  rig.now.mono += kHttpResponseTimeout;
+  rig.turn();
+  CHECK_FALSE(rig.open(conns.back()));
 }
 
 TEST_CASE("HttpServer: HEAD has the headers of GET and no body, the status is the page's") {

@@ -42,19 +42,19 @@ TEST_CASE("SlotUses: a turn's length is shared among its requests, by what they 
 
 TEST_CASE("SlotUses.sample: the hottest slots first, and what the whole node does in a second") {
   SlotUses uses;
-  static_cast<void>(uses.sample(kSecond));
+  static_cast<void>(uses.sample(kSecond, {}));
   for (Slot slot = 0; slot < 20; ++slot) {
     for (Slot times = 0; times <= slot; ++times) uses.note(slot, CommandId::get, 10, 10);
   }
   uses.begin_turn(100'000);
-  const SlotUses::Rates rates = uses.sample(3 * kSecond);
+  const protocol::NodeLoad rates = uses.sample(3 * kSecond, {});
   CHECK(rates.requests == 105);
   CHECK(rates.busy_us == 50'000);
-  REQUIRE(rates.hottest.size() == SlotUses::kHottestMax);
-  CHECK(rates.hottest.front().slot == 19);
-  CHECK(rates.hottest.back().slot == 10);
-  for (int seconds = 0; seconds < 20; ++seconds) static_cast<void>(uses.sample((4 + seconds) * kSecond));
-  CHECK(uses.sample(30 * kSecond).hottest.empty());
+  REQUIRE(rates.hot_slots.size() == SlotUses::kHottestMax);
+  CHECK(rates.hot_slots.front().slot == 19);
+  CHECK(rates.hot_slots.back().slot == 10);
+  for (int seconds = 0; seconds < 20; ++seconds) static_cast<void>(uses.sample((4 + seconds) * kSecond, {}));
+  CHECK(uses.sample(30 * kSecond, {}).hot_slots.empty());
 }
 
 TEST_CASE("Node: CLUSTER SLOT-STATS has the slots that it heads, and a router gets all that it serves") {
@@ -93,6 +93,15 @@ TEST_CASE("Node metrics: refused writes have their reason") {
   CHECK(text.find("chainring_node_writes_refused_total{reason=\"memory\"} 1\n") != std::string::npos);
   CHECK(text.find("chainring_node_writes_refused_total{reason=\"chain_memory\"} 0\n") != std::string::npos);
   CHECK(text.find("chainring_node_evicts 0\n") != std::string::npos);
+}
+
+TEST_CASE("SlotUses: writes, hits and evictions a second, also after their counters were reset") {
+  SlotUses uses;
+  for (const CommandId id : {CommandId::get, CommandId::set, CommandId::exec}) uses.note(7, id, 1, 1);
+  const protocol::NodeLoad load = uses.sample(kSecond / 2, {10, 20, 30});
+  CHECK(std::array{load.requests, load.writes, load.hits, load.misses, load.evictions} ==
+        std::array<uint64_t, 5>{6, 4, 20, 40, 60});
+  CHECK(uses.sample(kSecond, {}).hits == 0);
 }
 
 }  // namespace chainring::node::test

@@ -23,6 +23,7 @@ void for_each_message(Visit visit) {
   visit("NotLeader", FrameType::not_leader, NotLeader{});
   visit("Ping", FrameType::ping, Ping{});
   visit("NameTaken", FrameType::name_taken, NameTaken{});
+  visit("StatusHead", FrameType::status_wanted, StatusHead{});
   visit("Heartbeat", FrameType::heartbeat, Heartbeat{});
   visit("Grant", FrameType::grant, Grant{});
   visit("Shared", FrameType::shared, Shared{.settings = {SharedSetting{}}, .readers = {{}}});

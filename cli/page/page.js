@@ -1,0 +1,288 @@
+// Asks for the status once a second, and tells it: first what is wrong, then the ring, the load and the processes.
+
+const POLL_MS = 1000;
+const PATIENCE_MS = 3000;
+const ROWS_MAX = 10;  // of each list
+const NAMES_MAX = 3;  // in a sentence
+
+const ring = new Ring();
+const lines = new Lines();
+const view = {chosen: CLUSTER, page: 0, frozen: false};
+let status = null;  // the last one that a leader gave
+let statusAt = 0;
+let nodes = new Map();  // by name: its newest incarnation
+
+const namesOf = members => [listed(members.slice(0, NAMES_MAX).map(member => named(member.name)), ', '),
+  members.length > NAMES_MAX && ` and ${members.length - NAMES_MAX} more`];
+const loadOf = member => isAlive(member) ? member : {};
+const isDown = member => !isAlive(member) && (member.placed || member.slots > 0);
+
+function stateOf(member) {
+  if (!isAlive(member)) return ['bad', member.state === 'gone' ? 'gone' : 'absent', 'does not answer'];
+  if (member.refuses_writes) return ['bad', 'full', 'refuses writes'];
+  if (member.state === 'leaving') return ['warn', 'leaving', 'gives its slots away'];
+  if (member.state === 'joining') return ['warn', 'joining', member.placed ? 'gets its slots' : 'not in the ring'];
+  return ['good', 'up'];
+}
+
+// ---- what is wrong
+
+function drawHealth(level, verdict, problems) {
+  byId('health').className = level;
+  const title = `${SIGNS[level]} ${verdict} · Chainring`;
+  if (document.title !== title) document.title = title;
+  show(byId('verdict'), stated(level, verdict));
+  show(byId('problems'), problems.slice(0, ROWS_MAX).map(({what, next}) =>
+    el('li', {}, el('b', {}, what, '.'), next && [' Next: ', next, '.'])),
+  problems.length > ROWS_MAX && el('li', {}, `chainring status lists ${problems.length - ROWS_MAX} more.`));
+}
+
+// The leader's PROBLEM lines, and then what the cluster lives with.
+function findProblems(down) {
+  const {copies, stop, pause_ms, process, reshard} = status;
+  const living = [...nodes.values()].filter(isAlive);
+  const idle = living.filter(member => member.state === 'joining' && !member.placed);
+  const placed = living.length - idle.length;
+  return [
+    ...status.problems,
+    down.length > 0 && stop.state === 'none' && {
+      what: [namesOf(down), down.length > 1 ? ' do not answer' : ' does not answer'],
+      next: `start ${down.length > 1 ? 'them' : 'it'} again${
+        placed >= copies ? ', or wait until the others make the missing copies' : ', or add another node'}`,
+    },
+    down.length === 0 && placed < copies && ring.counts.missing > 0 && {
+      what: `${plural(placed, 'node')} cannot hold ${copies} copies`,
+      next: `start or add a node (chainring reshard add), or keep fewer: chainring reshard copies ${placed}`,
+    },
+    idle.length > 0 && stop.state === 'none' && status.slots.assigned > 0 &&
+      {what: ['Running, but not in the ring: ', namesOf(idle)], next: ['chainring reshard add ', named(idle[0].name), ', or stop it']},
+    reshard.state === 'paused' && {what: 'Moving is paused', next: 'chainring reshard resume'},
+    stop.text && stop.missing === 0 && {what: stop.text},
+    pause_ms > 0 && {what: `Clients are paused for ${duration(pause_ms)} more`, next: 'CLIENT UNPAUSE at a router ends that'},
+    process.trouble && {what: [`At ${process.role} `, named(process.name), ': ', process.trouble]},
+  ].filter(Boolean);
+}
+
+// It has no figures that change all the time, since screen readers say each new one.
+function findVerdict(down) {
+  if (status.slots.assigned === 0) return ['warn', 'The cluster waits for its first nodes'];
+  if (status.stop.state.startsWith('sav')) return ['warn', 'Slots are being stopped in order'];
+  if (status.stop.state === 'loading') return ['warn', 'The nodes load their data'];
+  if (servedSlots() < SLOTS) return ['bad', servedSlots() === 0 ? 'No keys are served' : 'Some keys are not served'];
+  if (status.problems.some(({kind}) => kind === 'writes_refused')) return ['bad', 'Memory is full: writes are refused'];
+  if (status.pause_ms > 0) return ['warn', 'Clients are paused'];
+  if (down.length > 0) return ['warn', `${plural(down.length, 'node is', 'nodes are')} down. All keys are still served`];
+  if (ring.counts.missing > 0) return ['warn', 'All keys are served, but copies are missing'];
+  if (status.problems.length > 0 || status.process.trouble) return ['warn', 'All keys are served, but something needs care'];
+  return ['good', `All keys are served, with ${plural(status.copies, 'copy', 'copies')}`];
+}
+
+function drawReshard({state, change, slots_total, slots_left, left_ms, bytes_copied, trouble}) {
+  const done = slots_total - slots_left;
+  const outlook = state !== 'moving' ? state : left_ms < 0 ? 'the time left is not known yet' : `about ${duration(left_ms)} left`;
+  show(byId('reshard'), state !== 'idle' && slots_total > 0 && [
+    el('p', {}, el('b', {}, change ? ['Resharding: ', named(change)] : 'Making the missing copies'),
+      ` · ${count(done)} of ${count(slots_total)} slots · ${bytes(bytes_copied)} copied · `, trouble || outlook),
+    el('progress', {max: slots_total, value: done, 'aria-label': 'Slots that are done'})]);
+}
+
+// What the page shows stays, as it may explain the failure.
+function drawOutage(verdict, problems) {
+  byId('cluster').className = 'stale';
+  show(byId('reshard'));
+  drawHealth('bad', verdict, [...problems, ...status ? [{what: `What follows is from ${clock(statusAt)}`}] : []]);
+}
+
+// A node that is started again at once may never be seen absent.
+function logChanges(before, nodesBefore) {
+  const log = (...text) => {
+    const item = document.createElement('li');
+    show(item, el('span', {class: 'faint'}, clock(statusAt)), ' ', text);
+    byId('events').prepend(item);
+    byId('events').children[ROWS_MAX]?.remove();
+  };
+  for (const [name, member] of nodes) {
+    const earlier = nodesBefore.get(name), state = stateOf(member)[1];
+    if (!earlier) log(named(name), ' has registered');
+    else if (earlier.id !== member.id) log(named(name), ' had ended, and runs again');
+    else if (stateOf(earlier)[1] !== state) log(named(name), ` is ${state}`);
+  }
+  for (const name of nodesBefore.keys()) if (!nodes.has(name)) log(named(name), ' has left');
+  if (before.leader !== status.leader) log(named(status.leader), ' leads now');
+  if (before.slots.short > 0 && status.slots.short === 0) log('All slots have their copies');
+  const {last} = status.reshard;
+  if (last && JSON.stringify(last) !== JSON.stringify(before.reshard.last)) {
+    log('Resharded: ', named(last.change), `, ${plural(last.slots, 'slot')} in ${duration(last.took_ms)}`);
+  }
+}
+
+// ---- the ring
+
+const servedSlots = () => SLOTS - Math.max(ring.counts.unserved, status.stop.sealed);
+
+function drawSlots() {
+  show(byId('hub'), el('text', {y: -10}, percent(servedSlots() / SLOTS)), el('text', {y: 17}, 'of slots served'));
+  const legend = Object.entries({unserved: 'not served', missing: 'short of copies', moving: 'on the way'});
+  show(byId('slots'), el('li', {}, `${count(SLOTS)} slots`), legend.map(([kind, text]) =>
+    ring.counts[kind] > 0 && el('li', {}, el('i', {class: kind}), `${count(ring.counts[kind])} ${text}`)));
+  const {chain, next} = ring.chainsOf(byId('slot').valueAsNumber);
+  const text = members => listed(members.map(one => [named(one.name), !isAlive(one) && ' (down)']), ' → ');
+  show(byId('chain'), chain.length > 0 ? ['is at ', text(chain)] : 'is nowhere', next.length > 0 && [', on its way to ', text(next)]);
+}
+
+// ---- load and processes
+
+// Reads show the slow node. Writes take as long as its whole chains, so they count only where nobody reads.
+function slowestNode() {
+  for (const kind of ['reads', 'writes']) {
+    const asked = [...nodes.values()].filter(member => isAlive(member) && member[kind]?.count > 0);
+    const [slowest] = asked.sort((a, b) => b[kind].mean_us - a[kind].mean_us);
+    if (slowest) return [named(slowest.name), small(`${kind} take ${micros(slowest[kind].mean_us)} on average`)];
+  }
+  return '–';
+}
+
+function drawLoad() {
+  const member = nodes.get(view.chosen);
+  show(byId('load-title'), 'Load of ', member ? named(member.name) : 'the whole cluster');
+  byId('whole').hidden = !member;
+  drawCharts(lines, view.chosen, member ? loadOf(member) : status.load);
+  show(byId('facts'), [
+    ['Keys in the cluster', count(status.members.reduce((sum, one) => sum + (loadOf(one).keys ?? 0), 0))],
+    ['Locks', `${count(status.locks.count)} held`, small(`${plural(status.locks.waiters, 'client waits', 'clients wait')} for one`)],
+    ['Slowest node', slowestNode()],
+  ].map(([term, ...text]) => el('div', {}, el('dt', {}, term), el('dd', {}, text))));
+}
+
+const COLUMNS = Object.entries({
+  'State': member => {
+    const [level, state, meaning] = stateOf(member);
+    return [stated(level, state), small(meaning)];
+  },
+  'Slots': member => [count(member.slots), small(`head of ${count(member.head_slots)}`)],
+  'Requests/s': (member, load) => [figure('requests', load), lines.chart(member.name, ['requests'], 30).picture],
+  'Writes/s': (_, load) => figure('writes', load),
+  'p99': (_, load) => [figure('p99', load), load.p99_us > 0 && small('p50 ', figure('p50', load))],
+  'Memory': (_, load) => [figure('memory', load), load.memory_bytes >= 0 && small(limitText(load))],
+  'Hits': (_, load) => figure('hits', load),
+  'Evictions/s': (_, load) => figure('evictions', load),
+});
+
+function nodeRow(member) {
+  const {name, zone} = member;
+  const tag = el('span', {class: `tag ${colourOf(name)}`, 'aria-hidden': true}, labelOf(name) !== name && labelOf(name));
+  const button = {type: 'button', value: name, 'aria-pressed': name === view.chosen, title: 'Show its slots and its load'};
+  return el('tr', {},
+    el('th', {scope: 'row'}, el('button', button, tag, named(name)), small(address(member), zone && [' · ', named(zone)])),
+    COLUMNS.map(([label, cell]) => el('td', {'data-label': label}, cell(member, loadOf(member)))));
+}
+
+function drawNodes() {
+  let rows = [...nodes.values()].sort((a, b) => numbers.get(a.name) - numbers.get(b.name));
+  byId('pager').hidden = rows.length <= ROWS_MAX;
+  if (rows.length > ROWS_MAX) {
+    const wanted = byId('filter').value.toLowerCase(), field = byId('sort').value;
+    const rank = member => field ? loadOf(member)[field] ?? 0 : {good: 0, warn: 1, bad: 2}[stateOf(member)[0]];
+    rows = rows.filter(({name, host, zone}) => `${labelOf(name)} ${name} ${host} ${zone}`.toLowerCase().includes(wanted));
+    rows.sort((a, b) => rank(b) - rank(a));
+  }
+  view.page = Math.max(0, Math.min(view.page, Math.ceil(rows.length / ROWS_MAX) - 1));
+  const first = view.page * ROWS_MAX, shown = rows.slice(first, first + ROWS_MAX);
+  show(byId('shown'), shown.length > 0 ? `${first + 1}–${first + shown.length} of ${rows.length}` : 'none');
+  const labels = ['Node', ...COLUMNS.map(([label]) => label)];
+  show(byId('nodes'), el('thead', {}, el('tr', {}, labels.map(label => el('th', {scope: 'col'}, label)))),
+    el('tbody', {}, shown.map(nodeRow)));
+}
+
+function drawLists() {
+  const list = (id, items, row) => show(byId(id), items.slice(0, ROWS_MAX).map(item => el('li', {}, row(item))),
+    items.length > ROWS_MAX && el('li', {}, `and ${items.length - ROWS_MAX} more`),
+    items.length === 0 && el('li', {class: 'faint'}, 'None.'));
+  const row = (process, level, state) => [el('b', {}, named(process.name)), ' ', stated(level, state), small(address(process))];
+  const isSilent = router => router.last_heard_ms > PATIENCE_MS;
+  list('hot', status.hot_slots.slice(0, 5), ({slot, head, busy_us_per_s}) =>
+    [el('b', {}, `${slot}`), ' at ', named(head), ` · ${micros(busy_us_per_s)} of work a second`]);
+  list('coordinators', status.coordinators, one =>
+    row(one, {leader: 'good', follower: 'good', unreachable: 'bad'}[one.state] ?? 'warn', one.state));
+  list('routers', status.routers.sort((a, b) => isSilent(b) - isSilent(a)), one =>
+    isSilent(one) ? row(one, 'bad', `silent for ${duration(one.last_heard_ms)}`) : row(one, 'good', 'up'));
+}
+
+function drawCluster() {
+  if (!nodes.has(view.chosen)) view.chosen = CLUSTER;
+  ring.draw(status, byId('order').value, view.chosen);
+  drawSlots();
+  drawLoad();
+  drawNodes();
+  drawLists();
+}
+
+// ---- asking
+
+function take(fresh) {
+  const before = status, nodesBefore = nodes;
+  status = fresh;
+  statusAt = Date.now();
+  nodes = new Map(status.members.map(member => [member.name, member]));
+  numberNodes(status.members);
+  lines.addPresent(status, statusAt);
+  if (before) logChanges(before, nodesBefore);
+  Object.assign(byId('cluster'), {hidden: false, className: ''});
+  show(byId('source'), `cluster ${status.cluster_id} · from ${status.process.role} `, named(status.process.name), ` at ${clock(statusAt)}`);
+  drawCluster();
+  const down = [...nodes.values()].filter(isDown);
+  drawHealth(...findVerdict(down), findProblems(down));
+  drawReshard(status.reshard);
+}
+
+// null: the process did not answer. Paths are relative, for proxies.
+const ask = path => fetch(path, {signal: AbortSignal.timeout(PATIENCE_MS)})
+  .then(response => response.ok ? response.json() : null).catch(() => null);
+
+async function update() {
+  const fresh = await ask('status.json?compact');
+  if (fresh?.leader && lines.lacksPast(Date.now())) lines.addPast(await ask('history.json') ?? {}, Date.now());
+  if (view.frozen) return;
+  if (fresh?.leader) return take(fresh);
+  if (fresh) return drawOutage('No leading coordinator answers', fresh.problems);
+  drawOutage('This process does not answer', [{
+    what: `No answer from ${location.host}; the page tries again every second`,
+    next: 'the cluster may be well: every other process has this page at its HTTP port',
+  }]);
+}
+
+async function poll() {
+  const began = performance.now();
+  try {
+    if (!view.frozen) await update();
+  } finally {
+    setTimeout(poll, POLL_MS - (performance.now() - began));
+  }
+}
+
+function on(id, type, change) {
+  byId(id).addEventListener(type, event => {
+    change?.(event);
+    if (status) drawCluster();
+  });
+}
+for (const id of ['order', 'slot']) on(id, 'input');
+for (const id of ['filter', 'sort']) on(id, 'input', () => { view.page = 0; });
+on('previous', 'click', () => --view.page);
+on('next', 'click', () => ++view.page);
+on('freeze', 'click', () => byId('freeze').setAttribute('aria-pressed', view.frozen = !view.frozen));
+on('whole', 'click', () => {
+  view.chosen = CLUSTER;
+  byId('load-title').focus();
+});
+on('nodes', 'click', ({target}) => {
+  const name = target.closest('button')?.value;
+  if (!name) return;
+  view.chosen = name === view.chosen ? CLUSTER : name;
+  byId('load-title').focus();
+});
+on('ring', 'click', ({clientX, clientY}) => {
+  const {x, y, width, height} = byId('ring').getBoundingClientRect();
+  byId('slot').value = ring.slotAt(clientX - x - width / 2, clientY - y - height / 2);
+});
+poll();

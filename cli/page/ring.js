@@ -1,0 +1,117 @@
+// The ring: a band for each copy, the heads outermost. It is drawn in sectors, so its cost does not grow with the
+// cluster. A sector shows the worst of its slots, so no trouble is too small to be seen.
+
+const SLOTS = 16384;
+const SECTORS = 512;
+const COLOURS = 10;
+const OUTER_RADIUS = 184;
+const INNER_RADIUS = 76;
+const LABEL_LENGTH_MAX = 3;
+
+// A node keeps its number, and so its colour, while the page is open. The number stands for a long name in the ring.
+const numbers = new Map();
+function numberNodes(members) {
+  const fresh = new Set(members.map(member => member.name).filter(name => !numbers.has(name)));
+  for (const name of [...fresh].sort(compareNames)) numbers.set(name, numbers.size);
+}
+const colourOf = name => `c${numbers.get(name) % COLOURS}`;
+const labelOf = name => name.length <= LABEL_LENGTH_MAX ? name : `#${numbers.get(name) + 1}`;
+const isAlive = member => member.lease_ms > 0 && member.state !== 'gone' && member.state !== 'absent';
+
+class Ring {
+  #drawn = '';
+  #status = null;
+  #members = new Map();  // by id
+  #runAt = new Int32Array(SLOTS);  // for each slot, where its run begins in status.runs; -1: nowhere
+  #sectors = [];  // the slot that each shows
+  counts = {};  // of slots
+
+  draw(status, order, chosen) {
+    const alive = status.members.filter(isAlive).map(member => member.id);
+    const state = JSON.stringify([status.cluster_id, status.version, order, chosen, alive]);
+    if (state === this.#drawn) return;
+    this.#drawn = state;
+    this.#status = status;
+    this.#members = new Map(status.members.map(member => [member.id, member]));
+    this.#chooseSectors(order);
+    const chains = this.#sectors.map(slot => this.chainsOf(slot));
+    const bands = Math.max(status.copies, ...chains.map(({chain}) => chain.length));
+    const width = (OUTER_RADIUS - INNER_RADIUS) / bands;
+    const arcs = Array.from({length: bands}, (_, band) => drawBand(chains.map(({chain}) => {
+      const member = chain[band];
+      if (!chain.some(isAlive)) return 'unserved';
+      if (!member || !isAlive(member)) return band < status.copies && 'missing';
+      return chosen && member.name !== chosen ? 'other' : member;
+    }), OUTER_RADIUS - (band + 0.5) * width, width - 3));
+    show(byId('arcs'), arcs, drawBand(chains.map(({next}) => next.length > 0 && 'moving'), OUTER_RADIUS + 8, 10));
+  }
+
+  // The members that have a slot, and those that it is on its way to.
+  chainsOf(slot) {
+    const {runs} = this.#status;
+    const at = this.#runAt[slot];
+    const read = from => runs.slice(from + 1, from + 1 + runs[from]).map(id => this.#members.get(id)).filter(Boolean);
+    return at >= 0 ? {chain: read(at + 1), next: read(at + 2 + runs[at + 1])} : {chain: [], next: []};
+  }
+
+  // `x` and `y` count from the middle.
+  slotAt(x, y) {
+    return this.#sectors[Math.floor((Math.atan2(x, -y) / (2 * Math.PI) + 1) * SECTORS) % SECTORS];
+  }
+
+  // Slots are sorted as plain numbers: the first three members of the chain, whether it moves, and the slot.
+  #chooseSectors(order) {
+    const {runs, copies, members} = this.#status;
+    const ranks = new Map(members.filter(isAlive).map(member => [member.id, numbers.get(member.name) % 4095 + 1]));
+    const keys = new Float64Array(SLOTS).map((_, slot) => slot);
+    const troubles = new Uint8Array(SLOTS);
+    this.counts = {unserved: SLOTS, missing: 0, moving: 0};
+    this.#runAt.fill(-1);
+    for (let at = 0, slot = 0; at < runs.length;) {
+      const slots = runs[at], length = runs[at + 1], nextLength = runs[at + 2 + length];
+      const moves = nextLength > 0 ? 1 : 0;
+      let key = 0, living = 0;
+      for (let i = 0; i < Math.max(length, 3); ++i) {
+        const rank = i < length && ranks.get(runs[at + 2 + i]) || 0;
+        if (rank > 0) ++living;
+        if (i < 3) key = key * 4096 + rank;
+      }
+      if (living > 0) this.counts.unserved -= slots;
+      if (living > 0 && living < copies) this.counts.missing += slots;
+      this.counts.moving += moves * slots;
+      for (const end = slot + slots; slot < end; ++slot) {
+        this.#runAt[slot] = at;
+        troubles[slot] = 2 * Math.max(0, copies - living) + moves;
+        if (order === 'node') keys[slot] += (2 * key + moves) * SLOTS;
+      }
+      at += 3 + length + nextLength;
+    }
+    this.#sectors = [];
+    keys.sort().forEach((key, i) => {
+      const sector = Math.floor(i * SECTORS / SLOTS), slot = key - Math.floor(key / SLOTS) * SLOTS;
+      if (sector === this.#sectors.length || troubles[slot] > troubles[this.#sectors[sector]]) this.#sectors[sector] = slot;
+    });
+  }
+}
+
+// `sectors` are members, names of classes, or false. All arcs of a colour are one path.
+function drawBand(sectors, radius, width) {
+  const step = 2 * Math.PI / SECTORS;
+  const point = at => [Math.sin(at * step), -Math.cos(at * step)].map(part => Math.round(part * radius * 100) / 100);
+  const paths = new Map(), labels = [];
+  for (let first = 0, end = 1; end <= SECTORS; ++end) {
+    const content = sectors[first];
+    if (sectors[end] === content) continue;
+    const length = (end - first) * step * radius;
+    const last = length > 12 && end - first < SECTORS ? end - 2 / (step * radius) : end;  // a gap parts neighbours
+    const [x, y] = point((first + last) / 2);
+    const kind = content.name ? colourOf(content.name) : content;
+    const arc = `A${radius} ${radius} 0 0 1 `;
+    const way = length < 6 ? 'L' : `${arc}${x},${y}${arc}`;
+    if (kind) paths.set(kind, `${paths.get(kind) ?? ''}M${point(first)}${way}${point(last)}`);
+    const label = content.name && labelOf(content.name);
+    if (label && length > 10 * label.length && width > 17) labels.push(el('text', {x, y}, label));
+    first = end;
+  }
+  return el('g', {'stroke-width': width}, [...paths].map(([kind, d]) => el('path', {class: kind, d})), labels);
+}

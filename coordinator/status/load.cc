@@ -1,0 +1,80 @@
+#include "coordinator/status/load.h"
+
+namespace chainring::coordinator {
+namespace {
+
+bool tells_load(const Member& member, const StatusFacts& facts) {
+  return member.is_there() && facts.loads.contains(member.listed.id);
+}
+
+Figures sum_of(std::span<const MemberId> members, const StatusFacts& facts) {
+  protocol::NodeLoad sum;
+  LatencyHistogram times;
+  bool is_limited = true;
+  for (const MemberId id : members) {
+    const protocol::NodeLoad& load = facts.loads.at(id);
+    sum.memory += load.memory;
+    sum.memory_max += load.memory_max;
+    is_limited = is_limited && load.memory_max != 0;
+    sum.requests += load.requests;
+    sum.writes += load.writes;
+    sum.hits += load.hits;
+    sum.misses += load.misses;
+    sum.evictions += load.evictions;
+    if (const auto known = facts.times.find(id); known != facts.times.end()) times += known->second.all;
+  }
+  const auto quantile = [&](double part) { return static_cast<uint64_t>(times.quantile(part)); };
+  return {sum.memory,    is_limited ? sum.memory_max : 0,
+          sum.requests,  sum.writes,
+          sum.hits,      sum.misses,
+          sum.evictions, quantile(0.5),
+          quantile(0.99)};
+}
+
+}  // namespace
+
+Figures figures_of(MemberId member, const StatusFacts& facts) { return sum_of({&member, 1}, facts); }
+
+Figures cluster_figures(const RingState& ring, const StatusFacts& facts) {
+  std::vector<MemberId> members;
+  for (const Member& member : ring.members()) {
+    if (tells_load(member, facts)) members.push_back(member.listed.id);
+  }
+  return sum_of(members, facts);
+}
+
+void write_figures(JsonWriter& json, const Figures& figures) {
+  for (size_t i = 0; i < figures.size(); ++i) json.key(kFigureNames.at(i)).number(static_cast<int64_t>(figures.at(i)));
+}
+
+void LoadHistory::sample(const RingState& ring, const StatusFacts& facts, Micros now) {
+  due_at_ = now + kEvery;
+  if (!facts.loads.empty()) lines_[""].emplace_back(now, cluster_figures(ring, facts));
+  for (const Member& member : ring.members()) {
+    if (tells_load(member, facts)) lines_[member.listed.name].emplace_back(now, figures_of(member.listed.id, facts));
+  }
+  for (auto& [name, points] : lines_) {
+    while (!points.empty() && points.front().first < now - kKeptFor) points.pop_front();
+  }
+  std::erase_if(lines_, [](const auto& line) { return line.second.empty(); });
+}
+
+std::string LoadHistory::json(Micros now) const {
+  JsonWriter out;
+  out.begin_object().key("columns").begin_array().text("age_ms");
+  for (const std::string_view name : kFigureNames) out.text(name);
+  out.end_array().key("lines").begin_array();
+  for (const auto& [name, points] : lines_) {
+    out.begin_object().key("name").text(name).key("points").begin_array();
+    for (const auto& [at, figures] : points) {
+      out.begin_array().number((now - at) / kMicrosPerMilli);
+      for (const uint64_t figure : figures) out.number(static_cast<int64_t>(figure));
+      out.end_array();
+    }
+    out.end_array().end_object();
+  }
+  out.end_array().end_object();
+  return std::move(out).take();
+}
+
+}  // namespace chainring::coordinator

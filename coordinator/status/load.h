@@ -1,0 +1,40 @@
+// The load of each node and of the whole cluster, now and over the last ten minutes (docs/status.md).
+//
+// Volatile: a new leader has no history. It takes 10 KB for each node. Pure. Thread-safety: none; one owner.
+#pragma once
+
+#include <array>
+#include <deque>
+
+#include "coordinator/status/json.h"
+#include "coordinator/status/status.h"
+
+namespace chainring::coordinator {
+
+inline constexpr std::array<std::string_view, 9> kFigureNames = {"memory_bytes",    "memory_max", "requests_per_s",
+                                                                 "writes_per_s",    "hits_per_s", "misses_per_s",
+                                                                 "evictions_per_s", "p50_us",     "p99_us"};
+using Figures = std::array<uint64_t, kFigureNames.size()>;
+
+// REQUIRES: facts.loads has the member.
+[[nodiscard]] Figures figures_of(MemberId member, const StatusFacts& facts);
+// Of all members that are there. They have a limit of memory only when each has one.
+[[nodiscard]] Figures cluster_figures(const RingState& ring, const StatusFacts& facts);
+void write_figures(JsonWriter& json, const Figures& figures);  // as fields of the open object
+
+class LoadHistory {
+ public:
+  static constexpr Micros kEvery = 5 * kMicrosPerSecond;
+  static constexpr Micros kKeptFor = 600 * kMicrosPerSecond;
+
+  [[nodiscard]] bool is_due(Micros now) const { return now >= due_at_; }
+  void sample(const RingState& ring, const StatusFacts& facts, Micros now);
+  [[nodiscard]] std::string json(Micros now) const;
+
+ private:
+  // By the node's name, which outlasts a restart. The cluster's is empty.
+  std::map<std::string, std::deque<std::pair<Micros, Figures>>> lines_;
+  Micros due_at_ = 0;
+};
+
+}  // namespace chainring::coordinator
