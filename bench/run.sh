@@ -11,6 +11,7 @@
 # ./dev bench hits [HISTORY...]: hit ratios of a full cache, beside redis-server.
 # ./dev bench large [KIND...]: what others wait while a value of ten million elements is filled, moved and deleted.
 # ./dev bench disk [--keys N]: import, backup under load, orderly stop and start, beside redis-server.
+# ./dev bench page: what open pages cost a router, and a cluster of 200 members the browser.
 # ./dev bench ring [ARGS]: how good the placement of slots is; a wrong argument prints the right ones.
 # ./dev bench failover [--rounds N] [--quick]: what clients see when something fails and while slots move; see --help.
 set -euo pipefail
@@ -26,6 +27,9 @@ if [[ ${1:-} == failover ]]; then
   export LOAD_BINARY=${LOAD_BINARY:-$PWD/build/release/bench/load/cluster_load}
   export PYTHONPATH=$PWD/tests/cluster:$PWD/tests/torture
   exec tests/torture/in_namespaces.sh python3 bench/failover.py "${@:2}"
+fi
+if [[ ${1:-} == page ]]; then
+  PYTHONPATH=bench:tests/cluster:tests/page exec /usr/bin/python3 bench/page/cost.py
 fi
 if [[ ${1:-} == writes ]]; then
   cmake --build build/release --target batches relay write_hops >&2

@@ -1,6 +1,6 @@
 #include "coordinator/status/status.h"
 #include "base/text.h"
-#include "coordinator/status/json.h"
+#include "coordinator/status/load.h"
 #include "coordinator/status/reshard_plan.h"
 #include "coordinator/status/status_problems.h"
 #include "protocol/wire/frame.h"
@@ -48,17 +48,22 @@ TEST_CASE("status_json: the documented object, word for word") {
       R"({"id":3,"name":"n3","incarnation":"67","host":"host-n3","port":7401,"state":"up","lease_ms":0,)"
       R"("renewed":true,"head_slots":0,"slots":16384,"weight":100,"placed":true,"failure_host":"host-n3","zone":""}],)"
       R"("routers":[{"name":"r1","host":"127.0.0.1","port":7379,"version":7,"last_heard_ms":40}],)"
-      R"("slots":{"assigned":16384,"served":0,"changing":100,"lost":0,"standing":0,"short":0},"hot_slots":[],)"
+      R"("slots":{"assigned":16384,"served":0,"changing":100,"lost":0,"standing":0,"short":0},)"
+      R"("load":{"memory_bytes":0,"memory_max":0,"requests_per_s":0,"writes_per_s":0,"hits_per_s":0,)"
+      R"("misses_per_s":0,"evictions_per_s":0,"p50_us":0,"p99_us":0},"hot_slots":[],)"
       R"("ranges":[{"first":0,"last":99,"epoch":1,"chain":["n1","n2","n3"],"next_epoch":2,"next_chain":["n1","n2"],)"
       R"("goal":[]},)"
       R"({"first":100,"last":16383,"epoch":1,"chain":["n1","n2","n3"],"next_epoch":0,"next_chain":[],)"
       R"("goal":[]}],"reshard":{"state":"moving","change":"","slots_total":0,"slots_left":0,"copying":0,)"
       R"("keys_copied":0,)"
       R"("bytes_copied":0,"running_ms":0,"left_ms":0,"trouble":""},)"
-      R"("locks":{"count":2,"token":77},"settings":[],"pause_ms":0,"problems":[{"kind":"coordinator_missing",)"
+      R"("locks":{"count":2,"token":77,"waiters":0},"settings":[],"stop":{"state":"none","sealed":0,"saved":0,)"
+      R"("on_one_disk":0,"missing":0,"keys":0,"bytes":0,"text":""},)"
+      R"("pause_ms":0,"problems":[{"kind":"coordinator_missing",)"
       R"("what":"coordinator c2 at 127.0.0.1:7302 does not answer: 1 of 2 take part, and 2 are needed",)"
       R"("next":"start it again; when its disk is lost, start it with an empty directory"}]})");
   REQUIRE(status_json(f.ring, f.facts) == expected);
+  CHECK(mentions(status_json(f.ring, f.facts, true), R"([],"runs":[100,3,1,2,3,2,1,2,16284,3,1,2,3,0],"reshard")"));
 }
 
 TEST_CASE("find_problems: refused writes, and a coordinator with an empty directory, with the next step") {
@@ -74,7 +79,8 @@ TEST_CASE("find_problems: refused writes, and a coordinator with an empty direct
   CHECK(problems[1].kind == "coordinator_empty");
   CHECK(mentions(problems[1].next, "RING COORDINATOR ADD c2 10.0.0.9:7302"));
   const std::string json = status_json(f.ring, f.facts);
-  CHECK(mentions(json, R"("zone":"","keys":6,"memory_bytes":990,"memory_max":1000,"refuses_writes":true,)"));
+  CHECK(mentions(json, R"("zone":"","keys":6,"memory_bytes":990,"memory_max":1000,)"));
+  CHECK(mentions(json, R"("refuses_writes":true)"));
 }
 
 TEST_CASE("status_json: load and latency of nodes, and the hottest slots") {
@@ -84,11 +90,35 @@ TEST_CASE("status_json: load and latency of nodes, and the hottest slots") {
   f.facts.times[2].add({2, {10, 1000, 128}, {}});
   f.facts.times[2].add({2, {30, 9000, 4096}, {5, 5000, 2048}});
   const std::string json = status_json(f.ring, f.facts);
-  CHECK(mentions(json, R"("requests_per_s":1200,"busy_us_per_s":300000})"));
+  CHECK(mentions(json, R"("requests_per_s":1200,)"));
+  CHECK(mentions(json, R"("busy_us_per_s":300000})"));
   CHECK(mentions(json, R"("busy_us_per_s":250000,"reads":{"count":40,"mean_us":250,"p99_us":4096},)"
                        R"("writes":{"count":5,"mean_us":1000,"p99_us":2048}})"));
   CHECK(mentions(json, R"("hot_slots":[{"slot":8,"busy_us_per_s":110000,"head":"n1"},)"
                        R"({"slot":7,"busy_us_per_s":90000,"head":"n1"}])"));
+}
+
+TEST_CASE("cluster_figures: sums, and quantiles of all answers together") {
+  StatusFixture f;
+  f.facts.loads[1] = {5, 900, 1000, false, 10, 0, {}, 1, 2, 3, 4};
+  f.facts.loads[2] = f.facts.loads[1];
+  f.facts.times[1].add({1, {}, {}, {0, 0, 0, 0, 0, 0, 0, 98}});  // 64 to 128 us
+  f.facts.times[2].add({2, {}, {}, {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 2}});
+  CHECK(cluster_figures(f.ring, f.facts) == Figures{1800, 2000, 20, 2, 4, 6, 8, 96, 768});
+  f.facts.loads[3] = {};
+  CHECK(cluster_figures(f.ring, f.facts)[1] == 0);  // one has no limit
+}
+
+TEST_CASE("LoadHistory: ten minutes of each name") {
+  StatusFixture f;
+  LoadHistory history;
+  f.facts.loads[2] = {5, 900, 1000};
+  history.sample(f.ring, f.facts, 0);
+  f.facts.loads.clear();
+  history.sample(f.ring, f.facts, LoadHistory::kKeptFor);
+  CHECK(mentions(history.json(LoadHistory::kKeptFor), R"({"name":"n2","points":[[600000,900,1000,0,0,0,0,0,0,0]]})"));
+  history.sample(f.ring, f.facts, LoadHistory::kKeptFor + 1);
+  CHECK(mentions(history.json(LoadHistory::kKeptFor + 1), R"("lines":[])"));
 }
 
 TEST_CASE("find_problems: processes with other secrets than the leader") {

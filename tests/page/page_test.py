@@ -1,0 +1,143 @@
+"""The page in a real browser, on real clusters."""
+
+import itertools
+import os
+import signal
+import subprocess
+import unittest
+
+from selenium.webdriver.common.keys import Keys
+
+from browser import Browser, Traffic, fetch, fetch_json, url_of
+from harness import BINARY, Cluster, wait_for
+from large_cluster import DEAD, NAMES, LargeCluster
+
+TOLD_WITHIN = 2  # seconds
+
+# Texts that leave the window or their cell, are tiny, or have less contrast than WCAG's 4.5.
+UNREADABLE = """
+const light = colour => colour.match(/[\\d.]+/g).slice(0, 3).reduce((sum, part, i) =>
+  sum + [.2126, .7152, .0722][i] * ((part / 255 + .055) / 1.055) ** 2.4, .05);
+const ground = it => {
+  const colour = getComputedStyle(it).backgroundColor;
+  return colour.startsWith('rgba') ? ground(it.parentElement) : colour;
+};
+return [...document.body.querySelectorAll('*')].filter(it => {
+  if (it.closest('svg') || !it.checkVisibility() || ![...it.childNodes].some(node => node.data?.trim())) return false;
+  const style = getComputedStyle(it), contrast = light(style.color) / light(ground(it));
+  const edge = Math.min(innerWidth, it.closest('td, th, section, body').getBoundingClientRect().right);
+  return it.getBoundingClientRect().right > edge + 1 || parseFloat(style.fontSize) < 13 || Math.max(contrast, 1 / contrast) < 4.5;
+}).map(it => it.outerHTML);
+"""
+
+
+class Page(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.page = cls.enterClassContext(Browser())
+
+    def tearDown(self):
+        self.page.get("about:blank")
+        self.page.errors()  # about the cluster that has ended
+
+    def told(self, selector, text, seconds=TOLD_WITHIN):
+        self.page.expect(selector, text, seconds)
+        grounds = set()
+        for width, scheme in itertools.product((360, 1600), ("dark", "light")):
+            self.page.look(width, scheme)
+            self.assertIn(text, self.page.text(selector))
+            self.assertEqual(self.page.execute_script(UNREADABLE), [], (width, scheme))
+            grounds.add(self.page.find("body").value_of_css_property("background-color"))
+        self.assertEqual(len(grounds), 2)
+        self.assertEqual(self.page.errors(), [])
+
+    def test_what_happens_is_told_within_two_seconds(self):
+        page = self.page
+        with Cluster("--no-restart", "--copy-rate", "20kb") as cluster, cluster.client() as client:
+            self.assertIn("look at it: " + url_of(cluster), cluster.lines)
+            page.open(url_of(cluster))
+            self.told("#verdict", "All keys are served, with 3 copies", 30)
+            with Traffic(cluster, keys=4000, batch=20):
+                self.told("#facts", "1 held 2 clients wait for one")
+                page.expect("#facts", "reads take")
+                page.expect("#hot", "of work a second")
+                wait_for("all figures", lambda: "–" not in page.text("#charts"))
+                self.assertNotIn(b"private", fetch(url_of(cluster) + "status.json"))
+
+            os.kill(cluster.pid("n2"), signal.SIGKILL)
+            self.told("#problems", "n2 does not answer. Next: start it again")
+            self.assertIn("16,384 short of copies", page.text("#slots"))
+            self.assertIn("absent", page.text("#nodes tbody tr:nth-child(2)"))
+            self.assertGreater(page.count("#arcs .missing"), 0)
+
+            subprocess.run([BINARY, "reshard", "add", "--no-wait", "--dir", cluster.directory], check=True, timeout=60)
+            self.told("#reshard", "Resharding: add n4")
+            self.assertIn("n4 has registered", page.text("#events"))
+            self.told("#slots", "on the way")
+            self.assertEqual(page.count("#arcs .moving"), 1)
+            client.call("CONFIG", "SET", "copy-rate", "300kb")
+            page.expect("#reshard", " left")
+            client.call("CONFIG", "SET", "copy-rate", 0)
+            wait_for("the slots to move", lambda: cluster.status()["reshard"]["state"] == "idle", every=0.2)
+            self.told("#events", "Resharded: add n4")
+            client.call("RING", "REMOVE", "n2")
+            self.told("#verdict", "All keys are served, with 3 copies", 30)
+            wait_for("the end of all moves", lambda: page.count("#arcs .missing, #arcs .moving") == 0)
+            last = cluster.status()["ranges"][-1]
+            page.find("#slot").send_keys(Keys.END, str(last["first"]))
+            page.expect("#chain", "is at " + " → ".join(last["chain"]))
+
+            client.call("CONFIG", "SET", "maxmemory", "16mb")
+            names = itertools.count()
+            wait_for("OOM", lambda: client.pipeline([("SET", next(names), "v" * 100000)]) != ["OK"], every=0)
+            self.told("#problems", "maxmemory is reached at")
+            self.assertIn("Memory is full", page.text("#verdict"))
+
+    def test_each_process_has_it_and_it_outlasts_the_leader_and_its_process(self):
+        page = self.page
+        with Cluster("--nodes", 1, "--copies", 1, "--lease-ms", 2000) as cluster:
+            status = cluster.status()
+            for name in cluster.endpoints():
+                self.assertLess(len(fetch(url_of(cluster, name))), 60000)
+                served = fetch_json(url_of(cluster, name) + "status.json")
+                self.assertEqual(served.pop("process")["name"], name)
+                self.assertEqual((served.keys(), served["ranges"]), (status.keys(), status["ranges"]))
+            page.open(url_of(cluster))
+            for names, verdict in ((("c1", "c2", "c3"), "No leading coordinator"), (("r1",), "does not answer")):
+                pids = [cluster.pid(name) for name in names]
+                try:
+                    for pid in pids:
+                        os.kill(pid, signal.SIGSTOP)
+                    page.expect("#verdict", verdict)
+                    self.assertIn("What follows is from", page.text("#problems"))
+                finally:
+                    for pid in pids:
+                        os.kill(pid, signal.SIGKILL)  # `up` starts them again
+                page.expect("#verdict", "All keys are served, with 1 copy")
+            self.assertEqual([error for error in page.errors() if "net::ERR_" not in error], [])
+
+    def test_two_hundred_odd_names_stay_text_and_are_found_by_keyboard(self):
+        page = self.page
+        with Cluster("--nodes", 1, "--copies", 1, "--coordinators", 1) as cluster, LargeCluster(url_of(cluster)) as large:
+            page.open(large.url)
+            self.told("#problems", NAMES[DEAD])
+            self.assertIn(NAMES[DEAD], page.text("#nodes tbody tr"))
+            self.assertIn("10 min", page.text("#charts"))
+            self.assertEqual((page.count("img"), page.count("script")), (0, 1))
+            self.assertLess(page.count("*"), 800)  # `./dev bench page` has the time
+            page.find("#filter").send_keys("199</", *[Keys.TAB] * 4)
+            drawn = page.text("#charts")
+            wait_for("the next status", lambda: page.text("#charts") != drawn)
+            page.switch_to.active_element.send_keys(Keys.ENTER)
+            self.told("#load-title", "Load of " + NAMES[199])
+            self.assertGreater(page.count("#arcs .c9"), 0)
+            self.assertEqual(page.count("#arcs .c8"), 0)
+            nodes = page.execute_cdp_cmd("Accessibility.getFullAXTree", {})["nodes"]
+            roles = ("button", "combobox", "searchbox", "spinbutton", "image", "table", "link")
+            spoken = [node for node in nodes if node["role"]["value"] in roles]
+            self.assertEqual({node["role"]["value"] for node in spoken}, set(roles))
+            self.assertEqual([node for node in spoken if not node["name"]["value"]], [])
+
+
+if __name__ == "__main__":
+    unittest.main(warnings="ignore")
