@@ -107,7 +107,10 @@ void Planner::plan_states(const RingState& ring, const LeaseBook& leases, Micros
       entry.changes.push_back({id, ring.in_any_chain(id) ? MemberState::up : MemberState::joining});
       continue;
     }
-    if (ring.members().superseded(member)) {
+    // A node that idled at the stop has nothing to bring back.
+    const bool idled =
+        !ring.stop().seals.empty() && id <= ring.stopped_before() && !member.placed && !ring.in_any_chain(id);
+    if (idled || ring.members().superseded(member)) {
       entry.changes.push_back({id, MemberState::gone});
     } else if (!member.absent_since) {
       if (leases.ends(id) != 0 || !is_expected(id, now)) entry.changes.push_back({id, MemberState::absent});

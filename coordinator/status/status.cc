@@ -33,12 +33,12 @@ std::string_view state_name(MemberState state) {
 }
 
 // How many slots a member heads, and how many it holds.
-struct Share {
+struct SlotShare {
   uint32_t heads = 0;
   uint32_t holds = 0;
 };
-std::unordered_map<MemberId, Share> shares_of(const RingState& ring) {
-  std::unordered_map<MemberId, Share> shares;
+std::unordered_map<MemberId, SlotShare> shares_of(const RingState& ring) {
+  std::unordered_map<MemberId, SlotShare> shares;
   for (const protocol::TableRange& range : ring.ranges()) {
     for (const MemberId id : range.chain) shares[id].holds += slot_count(range);
     if (!range.chain.empty()) shares[range.chain.front()].heads += slot_count(range);
@@ -90,7 +90,7 @@ void write_members(JsonWriter& json, const RingState& ring, const StatusFacts& f
   for (size_t i = 0; i < ring.members().size(); ++i) {
     const protocol::TableMember& member = ring.members()[i].listed;
     if (ring.members()[i].gone() && !ring.in_any_chain(member.id)) continue;
-    const Share share = shares[member.id];
+    const SlotShare share = shares[member.id];
     const bool has_place = ring.members()[i].placed && !ring.members()[i].dropped_from_target;
     json.begin_object();
     json.key("id").number(member.id).key("name").text(member.name);
@@ -248,7 +248,7 @@ std::string status_text(const RingState& ring, const StatusFacts& facts) {
   for (size_t i = 0; i < ring.members().size(); ++i) {
     const protocol::TableMember& member = ring.members()[i].listed;
     if (ring.members()[i].gone() && !ring.in_any_chain(member.id)) continue;
-    const Share share = shares[member.id];
+    const SlotShare share = shares[member.id];
     append_text(out, "  ", member.id, " ", member.name, " ", member.host, ":", member.port, " ",
                 state_name(member.state), ", lease ", facts.lease_ms[i], " ms, heads ", share.heads, " of ",
                 share.holds, " slots, weight ", member.weight, "\n");

@@ -122,6 +122,7 @@ class Reshard(unittest.TestCase):
         self.cluster.start()
         self.assertEqual(set(self.members()), {"n2", "n3", "n4"})
         self.assertEqual(self.cluster.status()["copies"], 2)
+        self.compare("stop and start")
 
     # ---- what holds after each
 

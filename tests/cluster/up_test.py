@@ -37,7 +37,7 @@ class Up(unittest.TestCase):
                     cluster.stop()
                     shutil.rmtree(cluster.directory, ignore_errors=True)
 
-    def test_comes_back_as_the_same_cluster_with_its_locks_and_without_data(self):
+    def test_comes_back_as_the_same_cluster_with_its_locks_and_its_data(self):
         directory = tempfile.mkdtemp(prefix="chainring-test-")
         try:
             cluster = Cluster(directory=directory)
@@ -52,7 +52,7 @@ class Up(unittest.TestCase):
                 self.assertEqual(after["cluster_id"], before["cluster_id"])
                 self.assertGreater(after["ranges"][0]["epoch"], before["ranges"][0]["epoch"])
                 with again.client() as client:
-                    self.assertIsNone(client.call("GET", "k"))
+                    self.assertEqual(client.call("GET", "k"), b"v")
                     self.assertEqual(client.call("GET", "lock:a"), b"me")
                     self.assertEqual(client.call("LOCK", "TOKEN", "lock:a", "me"), token)
                     self.assertIsNone(client.call("LOCK", "ACQUIRE", "lock:a", "you", "TTL", 1000))

@@ -25,7 +25,8 @@ class LargeCluster(http.server.ThreadingHTTPServer):
         self.changes = False
         like = self.status["members"][0]
         self.status["members"] = [{**like, "id": i + 1, "name": name, "host": f"10.0.0.{i}", "zone": name, "slots": 246,
-                                   "head_slots": 82, "reads": {"count": 9, "mean_us": i}} for i, name in enumerate(NAMES)]
+                                   "head_slots": 82, "reads": {"count": 9, "mean_us": i}}
+                                  for i, name in enumerate(NAMES)]
         self.status["members"][DEAD].update(state="absent", lease_ms=0)
         self.status["copies"] = 3
         self.status["hot_slots"] = [{"slot": i, "busy_us_per_s": 900, "head": NAMES[i]} for i in range(10)]

@@ -26,7 +26,8 @@ return [...document.body.querySelectorAll('*')].filter(it => {
   if (it.closest('svg') || !it.checkVisibility() || ![...it.childNodes].some(node => node.data?.trim())) return false;
   const style = getComputedStyle(it), contrast = light(style.color) / light(ground(it));
   const edge = Math.min(innerWidth, it.closest('td, th, section, body').getBoundingClientRect().right);
-  return it.getBoundingClientRect().right > edge + 1 || parseFloat(style.fontSize) < 13 || Math.max(contrast, 1 / contrast) < 4.5;
+  return it.getBoundingClientRect().right > edge + 1 || parseFloat(style.fontSize) < 13 ||
+    Math.max(contrast, 1 / contrast) < 4.5;
 }).map(it => it.outerHTML);
 """
 
@@ -118,7 +119,8 @@ class Page(unittest.TestCase):
 
     def test_two_hundred_odd_names_stay_text_and_are_found_by_keyboard(self):
         page = self.page
-        with Cluster("--nodes", 1, "--copies", 1, "--coordinators", 1) as cluster, LargeCluster(url_of(cluster)) as large:
+        with Cluster("--nodes", 1, "--copies", 1, "--coordinators", 1) as cluster, \
+                LargeCluster(url_of(cluster)) as large:
             page.open(large.url)
             self.told("#problems", NAMES[DEAD])
             self.assertIn(NAMES[DEAD], page.text("#nodes tbody tr"))

@@ -119,6 +119,10 @@ TEST_CASE("command_table: says of Redis' commands what Redis says of them") {
       {"bzpopmin",
        "bzpopmin -3 [blocking fast write] 1 -2 1 [@blocking @fast @sortedset @write] [] [RW access delete, 1, -2, 1]"},
       {"exec", "exec 1 [loading noscript stale] 0 0 0 [@slow @transaction] []"},  // the slow log shows it
+      // Without no_async_loading: nothing is loaded beside data that is served.
+      {"bgsave", "bgsave -1 [admin noscript] 0 0 0 [@admin @dangerous @slow] []"},
+      {"save", "save 1 [admin no_multi noscript] 0 0 0 [@admin @dangerous @slow] []"},
+      {"sync", "sync 1 [admin no_multi noscript] 0 0 0 [@admin @dangerous @slow] []"},
   };
   const Lines redis = redis_lines();
   size_t compared = 0;
@@ -197,7 +201,7 @@ TEST_CASE("command_table: rows are sorted and consistent") {
     CHECK((row.first_key == 0) == (row.step == 0));
     const bool by_key = row.routing == Routing::slot || row.routing == Routing::split_sum ||
                         row.routing == Routing::split_values || row.routing == Routing::split_ok;
-    if (by_key) CHECK(takes_keys(row));
+    if (by_key && row.id != CommandId::ring_export) CHECK(takes_keys(row));  // that one names its slot
     if (row.routing != Routing::slot && by_key) CHECK(row.first_key > 0);
     if ((row.flags & kContainer) != 0) CHECK(row.name.find('|') == std::string_view::npos);
     CHECK_FALSE(row.summary.empty());
