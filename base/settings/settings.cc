@@ -111,7 +111,7 @@ constexpr SettingSpec kTable[] = {
      kShared},
     {S::save_on_stop, "save-on-stop", boolean, kNode | kRouter | kUpCommand, "yes", 0, 1, kLive, false, "",
      "Whether nodes write their slots into their dir when the cluster stops in order, for the next start.", kShared},
-    {S::dbfilename, "dbfilename", text, kRouter, "dump.rdb", 0, 0, kAtStart, true, "",
+    {S::dbfilename, "dbfilename", text, kRouter | kUpCommand, "dump.rdb", 0, 0, kAtStart, false, "",
      "The file in a router's dir that SAVE and BGSAVE write."},
     {S::copy_rate, "copy-rate", bytes, kNode | kRouter | kUpCommand, "0", 0, INT64_MAX, kLive, false, "",
      "How many bytes a second a node copies to those that join chains; 0 is without limit.", kShared},
@@ -302,6 +302,14 @@ bool is_shown_elsewhere(Setting id) {
   return id == S::name || id == S::bind || id == S::announce_host || id == S::failure_host || id == S::failure_zone;
 }
 
+// A save adds the router's name and ".tmp", and file systems take 255 bytes.
+constexpr size_t kFileNameBytesMax = 128;
+
+bool is_file_name(std::string_view text) {
+  return !text.empty() && text.size() <= kFileNameBytesMax && text != "." && text != ".." &&
+         text.find('/') == std::string_view::npos && !has_control_characters(text);
+}
+
 bool is_one_of(std::string_view value, std::string_view choices) {
   for (const std::string_view choice : split(choices, '|')) {
     if (value == choice) return true;
@@ -388,6 +396,9 @@ Status Settings::set(Setting id, std::string_view value) {
       if (value.find('\0') != std::string_view::npos) return refuse(spec, "...", "it holds a zero byte");
       if (is_shown_elsewhere(id) && has_control_characters(value)) {
         return refuse(spec, value, "it holds control characters");
+      }
+      if (id == S::dbfilename && !is_file_name(value)) {
+        return refuse(spec, value, "expected a file's name of at most ", kFileNameBytesMax, " bytes; dir says where");
       }
       if (id == S::notify_keyspace_events) {
         const auto events = parse_keyspace_events(value);

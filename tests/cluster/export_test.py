@@ -30,7 +30,7 @@ def loaded(path):
 
 
 class ExportTest(SharedCluster):
-    OPTIONS = ("--lease-ms", 1000)
+    OPTIONS = ("--lease-ms", 1000, "--dbfilename", "saved.rdb")
 
     def setUp(self):
         self.client = self.enterContext(self.cluster.client())
@@ -65,8 +65,9 @@ class ExportTest(SharedCluster):
         ours.pipeline([("SET", f"{{t}}{i}", "v" * 100) for i in range(5000)])
         ours.pipeline([("SET", f"lock:{i}", "me") for i in range(600)])
         self.assertEqual(run_cli(self.port, "--rdb", self.path).returncode, 0)
+        self.assertRaisesRegex(RedisError, "immutable", ours.call, "CONFIG", "SET", "dbfilename", "other.rdb")
         self.assertEqual(ours.call("SAVE"), "OK")
-        for path in (self.path, os.path.join(self.cluster.directory, "r1", "data", "dump.rdb")):
+        for path in (self.path, os.path.join(self.cluster.directory, "r1", "data", "saved.rdb")):
             with loaded(path) as redis:
                 self.assertEqual(redis.call("FCALL", "seven", 0), 7)
                 for db, (_, value) in enumerate(VALUES.values()):

@@ -99,6 +99,14 @@ TEST_CASE("Settings.set: sizes take Redis' units and read back as bytes") {
   CHECK(settings.number(Setting::maxmemory) == 1 << 30);  // a refused value changes nothing
 }
 
+TEST_CASE("Settings.set: dbfilename is a name, and no path") {
+  Settings settings(kRouterRole);
+  CHECK(settings.set(Setting::dbfilename, "my cache.rdb").ok());
+  for (const char* wrong : {"", ".", "..", "a/b.rdb", "a\nb"})
+    CHECK_FALSE(settings.set(Setting::dbfilename, wrong).ok());
+  CHECK_FALSE(settings.set(Setting::dbfilename, std::string(129, 'a')).ok());
+}
+
 TEST_CASE("Settings.set: a refusal names the setting, what was given and what is allowed") {
   Settings settings(kCoordinatorRole);
   CHECK(message_of(settings.set(Setting::port, "70000")) ==
