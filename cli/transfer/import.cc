@@ -171,7 +171,10 @@ Status import_files(const ImportCommand& command) {
   for (const auto& [what, skipped] : totals->skipped)
     print_now(concat("skipped ", what, ": ", skipped.count, " (", skipped.names, ")\n"));
   warn_of_evictions(*router, *evicted);
-  return {};
+  if (plan->missing_slots == 0) return {};
+  return {ErrorCode::not_found,
+          concat("the keys of ", plan->missing_slots,
+                 " slots are missing; import again with --replace and the directories of all nodes")};
 }
 
 }  // namespace

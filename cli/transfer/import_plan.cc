@@ -188,6 +188,7 @@ class ImportPlanner {
       }
       plan_.warnings.push_back(concat("skipped ", fault.message(), "; all slots are in other files"));
     }
+    plan_.missing_slots = kSlotCount - covered_.count();
     warn_of(~covered_, "have no file");
     warn_of(covered_ & ~of_newest, "are from an earlier stop than the others");
     return {};

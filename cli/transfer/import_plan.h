@@ -31,6 +31,7 @@ struct ImportPlan {
   std::vector<ImportFile> files;
   uint64_t keys = 0;
   uint64_t fingerprint = 0;  // of the files' contents, in their order
+  size_t missing_slots = 0;  // that no file in the directories has
   std::vector<std::string> warnings;
 };
 

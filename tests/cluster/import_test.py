@@ -12,7 +12,7 @@ import threading
 import unittest
 
 from dump_test import KEY, VALUES, contents
-from harness import BINARY, Client, RedisError, RedisServer, SharedCluster, run_cli, wait_for
+from harness import BINARY, Client, Cluster, RedisError, RedisServer, SharedCluster, run_cli, wait_for
 
 LATER = 4_000_000_000_000  # a deadline, in ms
 LIBRARY = "#!lua name=moved\nredis.register_function('answer', function() return {} end)"
@@ -156,6 +156,17 @@ class Import(Transfer):
         self.ours.pipeline([("SELECT", 1), ("FLUSHDB",)])
         self.assertIn("beginning again", self.load())
         self.assertEqual(self.ours.call("DBSIZE"), 20000)
+
+    def test_directories_that_lack_slots_bring_the_others_and_fail(self):
+        with Cluster("--nodes", 2, "--copies", 1, "--coordinators", 1) as old:
+            with old.client() as client:
+                client.pipeline([("SET", number, number) for number in range(100)])
+            old.stop()
+            self.file, other = (pathlib.Path(old.directory, node, "data") for node in ("n1", "n2"))
+            self.assertRegex(self.load(status=1), r"the keys of \d+ slots are missing")
+            self.assertIn(self.ours.call("DBSIZE"), range(1, 100))
+            self.load(other, "--replace")
+        self.assertEqual(self.ours.call("DBSIZE"), 100)
 
     def test_a_second_import_at_a_time_is_refused(self):
         self.save("SET a 1")
