@@ -111,8 +111,9 @@ class SlotExport {
         cursor = db * kEndPosition + (keys == nullptr ? kEndPosition : add(keys->table, db, cursor % kEndPosition));
       }
     } catch (const RdbBulk::TooLong&) {
-      return call_.reply.error(concat("ERR the key ", quoted_key(key_), " is too long to be exported: more than ",
-                                      call_.context.reply_bytes_max, " bytes"));
+      return call_.reply.error(concat("ERR the key ", quoted_key(key_), " in database ", cursor / kEndPosition,
+                                      " is too long to be exported: more than ", call_.context.reply_bytes_max,
+                                      " bytes"));
     }
     call_.reply.array(4);
     call_.reply.bulk(concat(cursor % kEnd));

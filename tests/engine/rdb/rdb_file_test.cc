@@ -135,9 +135,10 @@ struct Export {
 };
 
 TEST_CASE("RdbFileReader: the files of servers have what their commands made") {
-  for (const auto& [name, version] : {std::pair{"6.2", 9}, {"7.0", 10}, {"7.2", 11}, {"7.4", 12}}) {
-    const std::string file = test_file(concat("redis-", name, ".rdb"));
-    INFO(file.substr(0, 9));
+  for (const auto& [name, version] :
+       {std::pair{"redis-6.2", 9}, {"redis-7.0", 10}, {"redis-7.2", 11}, {"redis-7.4", 12}, {"valkey-8.0", 11}}) {
+    const std::string file = test_file(concat(name, ".rdb"));
+    INFO(name);
     Member expected;
     run_recorded_commands(expected, version);
     Member restored;
@@ -355,7 +356,8 @@ TEST_CASE("RING EXPORT: a long key gives way, and one that is too long is named"
   CHECK_FALSE(Export().ask(head));
   CHECK(pacer.paces > 10);
   head.reply_bytes_max = 1'000'000;
-  CHECK(head.Line("ring export 5 0").starts_with("-ERR the key 'text' is too long"));
+  CHECK(head.Line("ring export 5 0") ==
+        "-ERR the key 'text' in database 0 is too long to be exported: more than 1000000 bytes\r\n");
   CHECK(head.Line("dump text").starts_with("-ERR"));
   CHECK(head.Line("ring export 5 4398046511104") == "-ERR invalid cursor\r\n");
   CHECK(head.Line("ring export 16384 0").starts_with("-ERR"));

@@ -2,8 +2,8 @@
 """Lets a server run commands.txt and save its RDB file: record.py SERVER RDB-VERSION FILE [SERVER'S OPTION...]
 
 Each line of commands.txt begins with the RDB version that it needs. The files here are named after the servers that
-wrote them: 6.2 with `--maxmemory-policy allkeys-lru`, 7.0 with `allkeys-lfu`, 7.2 with `--rdbchecksum no`, and 7.4 with
-`--cluster-enabled yes`, so that all opcodes occur.
+wrote them: 6.2 with `--maxmemory-policy allkeys-lru`, 7.0 with `allkeys-lfu`, 7.2 with `--rdbchecksum no`, 7.4 and
+Valkey 8.0 with `--cluster-enabled yes`, so that all opcodes occur.
 """
 import pathlib
 import shutil
