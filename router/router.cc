@@ -83,6 +83,7 @@ void Router::request_stop(Now now) {
   if (std::exchange(stopping_, true)) return;
   log_.info("stopping: what is under way is answered, and new clients are refused");
   transport_.stop_listening();
+  requests_.exports().request_stop(now.mono);
   clients_.end_by(now.mono + settings_.number(Setting::drain_timeout_ms) * kMicrosPerMilli);
 }
 

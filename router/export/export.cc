@@ -56,20 +56,26 @@ void Export::start(Micros now) {
   try_again(now);
 }
 
-// A key that was read, deleted, and made again under other rules could be read again in another slot.
 void Export::try_again(Micros /*now*/) {
+  // A router that stops waits for clients only, and for what its disk has been given.
+  if (state_.stopping && command_ == protocol::CommandId::bgsave && stage_ != Stage::finished) {
+    return fail("this router is stopping");
+  }
   if (!services_.table.has_ranges() || stage_ != Stage::reading) return;
   const protocol::TableMessage& table = services_.table.message();
   if (!rules_) {
     rules_ = table.rules;
     generation_ = table.generation;
   }
+  // A key that was read, deleted, and made again under other rules could be read again in another slot.
   if (table.rules != *rules_) return fail("the placement rules have changed meanwhile; export again");
   if (table.generation != generation_) fail("the cluster was recovered meanwhile; export again");
 }
 
 void Export::note_progress(Micros now) {
-  deadline_ = now + kPatience * services_.clients.env().settings.number(Setting::request_timeout_ms) * kMicrosPerMilli;
+  const Micros timeout = services_.clients.env().settings.number(Setting::request_timeout_ms) * kMicrosPerMilli;
+  deadline_ = now + kPatience * timeout;
+  sink_deadline_ = still_ && stage_ == Stage::reading ? now + timeout : deadline_;
 }
 
 Micros Export::next_attempt() const { return pause_ ? std::min(step_at_, pause_->next_tick()) : step_at_; }
@@ -86,7 +92,7 @@ void Export::step(Micros now) {
   if (round_.missing > 0) return fail("the cluster has not answered for too long; see RING STATUS");
   const Result<bool> ready = sink_->ready();
   if (!ready.ok()) return end(ready.status());
-  if (!*ready && now >= deadline_) return fail(concat(sink_->name(), " has taken no data for too long"));
+  if (!*ready && now >= sink_deadline_) return fail(concat(sink_->name(), " has taken no data for too long"));
   if (!*ready || (pause_ && pause_->pending())) {
     step_at_ = now + BackgroundDisk::kPollInterval;
     return;

@@ -17,13 +17,14 @@ namespace chainring::router {
 struct ExportsState {
   size_t running = 0;
   SaveHistory history;
+  bool stopping = false;  // the router
 };
 
 class Export final : public Operation {
  public:
   static constexpr size_t kRunningMax = 4;
   static constexpr size_t kRoundReadsMax = 32;
-  // It fails when it has not got on for so many times request-timeout-ms.
+  // It fails when it has not got on for so many times request-timeout-ms. While writes wait, a sink gets it once.
   static constexpr Micros kPatience = 10;
 
   // REQUIRES: the request is SYNC, SAVE or BGSAVE, in RESP2.
@@ -57,6 +58,7 @@ class Export final : public Operation {
   Stage stage_ = Stage::reading;
   Micros started_at_ = 0;
   Micros step_at_ = 0;
+  Micros sink_deadline_ = 0;
   // Of the first table.
   std::optional<std::vector<std::string>> rules_;
   uint64_t generation_ = 0;

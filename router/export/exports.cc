@@ -13,6 +13,11 @@ constexpr std::string_view kNoReplicas =
 
 }  // namespace
 
+void Exports::request_stop(Micros now) {
+  state_.stopping = true;
+  if (state_.running > 0) operations_.for_each_wide([&](Operation& operation) { operation.retry(now); });
+}
+
 void Exports::request(const session::ClientRequest& request, Micros deadline) {
   using protocol::CommandId;
   const auto answer = [&](std::string_view reply) { services_.clients.complete(request.ticket, reply); };

@@ -14,6 +14,7 @@ class Exports {
   Exports(Services& services, Operations& operations) : services_(services), operations_(operations) {}
 
   void start(Now now) { state_.history.saved_at = now.wall; }
+  void request_stop(Micros now);  // gives up a BGSAVE, as Redis does
   // REQUIRES: protocol::is_backup(request.command->id).
   void request(const session::ClientRequest& request, Micros deadline);
   void forget(session::ClientId client) { configured_.erase(client); }

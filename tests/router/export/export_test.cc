@@ -198,6 +198,24 @@ TEST_CASE_METHOD(Exporting, "Export: a save that fails leaves the earlier file a
   CHECK(disk.list()->size() == 1);
 }
 
+TEST_CASE_METHOD(Exporting, "Export: a router that stops gives up its BGSAVE, and leaves no file") {
+  CHECK(ask("BGSAVE") == "+Background saving started\r\n");
+  rig.router->request_stop({rig.now(), 0});
+  serve();
+  CHECK(disk.list()->empty());
+}
+
+TEST_CASE_METHOD(Exporting, "Export: a still one soon lets writes go on when its client reads no more") {
+  replies["RING EXPORT 0 0"] = piece("0", std::string(2 * ClientSink::kUnsentBytesMax, 'x'));
+  const ConnId client = sync("still 1");
+  serve(600);
+  seen.clear();
+  serve(600);
+  CHECK(seen.empty());
+  const bool given_up = rig.read(client).ends_with("has taken no data for too long\r\n");
+  CHECK(given_up);
+}
+
 TEST_CASE_METHOD(Exporting, "Export: a still one reads no key before all slots are settled", "[still-export]") {
   replies["RING EXPORT 16383 SETTLED"] = "-TRYAGAIN later\r\n";
   const ConnId client = sync("still 1");
