@@ -36,7 +36,8 @@ def timed(action):
 
 
 def run(*command):
-    done = subprocess.run(list(map(str, command)), capture_output=True, text=True, timeout=LONG_SECONDS, check=False)
+    done = subprocess.run(list(map(str, command)), stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
+                          timeout=LONG_SECONDS, check=False)
     if done.returncode != 0:
         sys.exit(f"bench: {command[0]} says {done.stderr[-500:]}")
 
@@ -67,10 +68,11 @@ def under_load(port, options, action):
 
 
 def measure_backup(port, options, directory):
-    file = os.path.join(directory, "backup.rdb")
+    file = "-" if options.discard else os.path.join(directory, "backup.rdb")
     _, quiet = under_load(port, options, lambda: time.sleep(options.seconds))
     seconds, busy = under_load(port, options, lambda: run("redis-cli", "-p", port, "--rdb", file))
-    os.remove(file)
+    if not options.discard:
+        os.remove(file)
     return seconds, quiet, busy, busy / quiet
 
 
@@ -114,6 +116,7 @@ def main():
     parser.add_argument("--copies", type=int, nargs="+", default=[1, 3])
     parser.add_argument("--rate", type=int, default=20_000, help="SETs a second beside the backup")
     parser.add_argument("--seconds", type=float, default=5, help="of SETs without a backup")
+    parser.add_argument("--discard", action="store_true", help="the backup, as if another machine wrote the file")
     options = parser.parse_args()
     print(f"{machine.describe()}; redis-server {RedisServer.version()}; {options.keys:,} keys of {VALUE_BYTES} bytes; "
           f"{options.rate:,} SETs a second in batches of {BATCH}")
