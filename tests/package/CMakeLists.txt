@@ -1,6 +1,7 @@
 # What an installation has beside the program, and installations on a bare Debian.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME "package: alarms" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/alarms_test.py)
+set_tests_properties("package: alarms" PROPERTIES ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster")
 add_test(NAME "package: completion" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/completion_test.py)
 set_tests_properties("package: completion" PROPERTIES
   ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;\

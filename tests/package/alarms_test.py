@@ -1,11 +1,10 @@
 """The alarm rules, played by `promtool test rules`: each fires in its case, and none while all is well."""
 
-import json
 import os
 import re
-import subprocess
-import tempfile
 import unittest
+
+import promtool
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..")
 RULES = os.path.join(ROOT, "packaging/alarms.yml")
@@ -151,26 +150,13 @@ CASES = [
 
 
 def promtool_test(what, series, alarms):
-    return {
-        "interval": "15s",
-        "input_series": [{"series": name, "values": values} for name, values in series.items()],
-        "promql_expr_test": [{
-            "expr": f'count by (alertname) (ALERTS{{alertstate="firing"}}) > bool 0  # {what}',
-            "eval_time": f"{MINUTES}m",
-            "exp_samples": [{"labels": f'{{alertname="{alarm}"}}', "value": 1} for alarm in alarms],
-        }],
-    }
+    firing = f'count by (alertname) (ALERTS{{alertstate="firing"}}) > bool 0  # {what}'
+    return promtool.case(series, MINUTES, {firing: [f'{{alertname="{alarm}"}}' for alarm in alarms]})
 
 
 class Alarms(unittest.TestCase):
     def test_each_rings_in_its_case_and_none_while_all_is_well(self):
-        with tempfile.NamedTemporaryFile("w", suffix=".yml") as file:
-            # JSON is YAML, too.
-            json.dump({"rule_files": [RULES], "evaluation_interval": "15s",
-                       "tests": [promtool_test(*case) for case in CASES]}, file)
-            file.flush()
-            run = subprocess.run(["promtool", "test", "rules", file.name], capture_output=True, text=True, check=False)
-        self.assertEqual(run.returncode, 0, run.stdout + run.stderr)
+        promtool.play([promtool_test(*case) for case in CASES], [RULES])
 
     def test_there_is_a_case_for_every_alarm(self):
         with open(RULES, encoding="utf-8") as file:

@@ -127,6 +127,11 @@ class Installed(unittest.TestCase):
         self.assertEqual(sorted(re.findall(r"^ (\S+) ", listed, re.MULTILINE)), files)
         self.assertGreater(len(files), 3)
 
+    def test_2_the_alarms_and_the_dashboard_are_installed_both_ways(self):
+        for prefix in ("/usr", PREFIX):
+            for name in ("alarms.yml", "dashboard.json"):
+                self.assertGreater(os.path.getsize(in_debian(f"{prefix}/share/chainring/{name}")), 0)
+
     def test_3_systemd_finds_nothing_wrong_with_the_units(self):
         self.assertEqual(inside("systemd-analyze", "verify", "--man=no", *UNITS), "")
 
