@@ -1,5 +1,5 @@
 foreach(folder support bench base protocol fuzz ring raft engine io session node coordinator router cli sim cluster
-        compare torture clients applications page package tidy models mutations)
+        disk compare torture clients applications page package tidy models mutations)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()

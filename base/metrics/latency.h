@@ -65,7 +65,7 @@ class LatencyHistogram {
       left -= count;
       begin = end;
     }
-    return begin;
+    return 0;
   }
 
  private:

@@ -52,7 +52,8 @@ class Lines {
       if (points.length === 0) this.#points.delete(name);
     }
     this.#now = now;
-    this.span = [30e3, 60e3, 120e3, 300e3, KEPT_MS].find(span => now - span <= this.#points.get(CLUSTER)[0][0]);
+    const age = now - this.#points.get(CLUSTER)[0][0], unit = age > 120e3 ? 60e3 : 10e3;
+    this.span = Math.max(30e3, Math.ceil(age / unit) * unit);
   }
 
   #add(name, load, at) {
@@ -98,8 +99,8 @@ function drawCharts(lines, name, load) {
   ].map(([title, kinds, note]) => {
     const {top, picture} = lines.chart(name, kinds, 120);
     return el('div', {}, el('h3', {}, title),
-      el('p', {}, el('b', {}, figure(kinds[0], load)), ' ', el('span', {class: 'faint'}, note)), picture,
-      el('small', {class: 'axis'}, el('span', {}, duration(lines.span)), ' ',
-        el('span', {}, top > 0 && `0 to ${FIGURES[kinds[0]].text(top)}`)));
+      el('p', {}, el('b', {}, figure(kinds[0], load)), ' ', el('span', {class: 'faint'}, note)),
+      el('small', {class: 'top'}, top > 0 && `max ${FIGURES[kinds[0]].text(top)}`), picture,
+      el('small', {class: 'axis'}, el('span', {}, `${duration(lines.span)} ago`), ' ', el('span', {}, 'now')));
   }));
 }

@@ -80,7 +80,8 @@ function findVerdict(down) {
 function drawReshard({state, change, slots_total, slots_left, left_ms, bytes_copied, trouble}) {
   const done = slots_total - slots_left;
   const outlook = state !== 'moving' ? state : left_ms < 0 ? 'the time left is not known yet' : `about ${duration(left_ms)} left`;
-  show(byId('reshard'), state !== 'idle' && slots_total > 0 && [
+  const awaitsNode = !change && state === 'waiting' && done === 0;  // a problem says so
+  show(byId('reshard'), state !== 'idle' && slots_total > 0 && !awaitsNode && [
     el('p', {}, el('b', {}, change ? ['Resharding: ', named(change)] : 'Making the missing copies'),
       ` · ${count(done)} of ${count(slots_total)} slots · ${bytes(bytes_copied)} copied · `, trouble || outlook),
     el('progress', {max: slots_total, value: done, 'aria-label': 'Slots that are done'})]);
@@ -201,7 +202,7 @@ function drawLists() {
   const row = (process, level, state) => [el('b', {}, named(process.name)), ' ', stated(level, state), small(address(process))];
   const isSilent = router => router.last_heard_ms > PATIENCE_MS;
   list('hot', status.hot_slots.slice(0, 5), ({slot, head, busy_us_per_s}) =>
-    [el('b', {}, `${slot}`), ' at ', named(head), ` · ${micros(busy_us_per_s)} of work a second`]);
+    [el('b', {}, `${slot}`), ' at ', named(head), ` · ${micros(busy_us_per_s)} of work/s`]);
   list('coordinators', status.coordinators, one =>
     row(one, {leader: 'good', follower: 'good', unreachable: 'bad'}[one.state] ?? 'warn', one.state));
   list('routers', status.routers.sort((a, b) => isSilent(b) - isSilent(a)), one =>

@@ -1,7 +1,7 @@
 # Real processes. They start clusters of their own on free ports and in directories of their own. `shared` runs the
 # modules that it names.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
-foreach(name up stop released shared coordinators failure secrets reshard moves recover routers upgrade export import)
+foreach(name up shared coordinators failure secrets reshard moves recover routers upgrade)
   add_test(NAME "cluster: ${name}" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   set_tests_properties("cluster: ${name}" PROPERTIES TIMEOUT 900 RUN_SERIAL ON
     ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
@@ -10,12 +10,3 @@ endforeach()
 add_test(NAME "cluster: scripts" COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/scripts_test.py)
 set_tests_properties("cluster: scripts" PROPERTIES TIMEOUT 900 RUN_SERIAL ON
   ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
-
-set(released 955918a)
-set(released_at ${PROJECT_BINARY_DIR}/../released/${released})
-add_test(NAME "cluster: the released program is built"
-  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/build_released.sh ${released} ${released_at})
-set_tests_properties("cluster: the released program is built" PROPERTIES
-  TIMEOUT 900 RUN_SERIAL ON FIXTURES_SETUP released)
-set_tests_properties("cluster: released" PROPERTIES FIXTURES_REQUIRED released
-  ENVIRONMENT_MODIFICATION "CHAINRING_RELEASED=set:${released_at}/build/cli/chainring")

@@ -93,14 +93,13 @@ class Traffic:
         draw = random.Random(1)
         with self.cluster.client() as client:
             while not self.done.wait(0.05):
-                keys = [f"private:{int(draw.random() ** 3 * self.keys * 1.2)}" for _ in range(self.batch)]
-                client.pipeline([("SET", key, "private" * 60) if draw.random() < 0.2 else ("GET", key) for key in keys])
-                client.pipeline([("SET", "lock:private", owner, "NX") for owner in "abc"])
+                keys = [f"private:{int(draw.random() ** 4 * self.keys)}" for _ in range(self.batch)]
+                client.pipeline([("SET", key, "private" * 300) if draw.random() < 0.2 else ("GET", key) for key in keys])
+                client.pipeline([("SET", "lock:private", owner, "NX") for owner in "bc"])
 
     def __enter__(self):
         with self.cluster.client() as client:
-            for first in range(0, self.keys, 1000):
-                client.pipeline([("SET", f"private:{i}", "private" * 60) for i in range(first, first + 1000)])
+            client.call("SET", "lock:private", "a")
         self.thread.start()
         return self
 

@@ -58,10 +58,11 @@ class Page(unittest.TestCase):
             self.assertIn("look at it: " + url_of(cluster), cluster.lines)
             page.open(url_of(cluster))
             self.told("#verdict", "All keys are served, with 3 copies", 30)
+            client.pipeline([("SET", f"private:{i}", "v" * 400) for i in range(4000)])
             with Traffic(cluster, keys=4000, batch=20):
                 self.told("#facts", "1 held 2 clients wait for one")
                 page.expect("#facts", "reads take")
-                page.expect("#hot", "of work a second")
+                page.expect("#hot", "of work/s")
                 wait_for("all figures", lambda: "–" not in page.text("#charts"))
                 self.assertNotIn(b"private", fetch(url_of(cluster) + "status.json"))
 

@@ -12,11 +12,11 @@ from harness import BINARY, Cluster, wait_for
 
 def main(folder):
     os.makedirs(folder, exist_ok=True)
-    with Browser() as page, Cluster("--no-restart", "--maxmemory", "100m", "--copy-rate", "500kb") as cluster, \
-            Traffic(cluster, keys=60000, batch=300):
+    options = ("--no-restart", "--maxmemory", "50m", "--copy-rate", "500kb")
+    with Browser() as page, Cluster(*options) as cluster, Traffic(cluster, keys=12000, batch=300):
         page.look(1280, "light")
         page.open(url_of(cluster))
-        threading.Event().wait(15)  # for the lines to grow
+        threading.Event().wait(25)  # for the lines to grow
 
         subprocess.run([BINARY, "reshard", "add", "--no-wait", "--dir", cluster.directory], check=True)
         wait_for("half of the move", lambda: page.execute_script(
