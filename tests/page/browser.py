@@ -94,7 +94,8 @@ class Traffic:
         with self.cluster.client() as client:
             while not self.done.wait(0.05):
                 keys = [f"private:{int(draw.random() ** 4 * self.keys)}" for _ in range(self.batch)]
-                client.pipeline([("SET", key, "private" * 300) if draw.random() < 0.2 else ("GET", key) for key in keys])
+                client.pipeline([("SET", key, "private" * 300) if draw.random() < 0.2 else ("GET", key)
+                                 for key in keys])
                 client.pipeline([("SET", "lock:private", owner, "NX") for owner in "bc"])
 
     def __enter__(self):

@@ -72,6 +72,8 @@ class Page(unittest.TestCase):
             self.assertIn("absent", page.text("#nodes tbody tr:nth-child(2)"))
             self.assertGreater(page.count("#arcs .missing"), 0)
 
+            client.call("RING", "REMOVE", "n2")
+            page.expect("#problems", "2 nodes cannot hold 3 copies")
             subprocess.run([BINARY, "reshard", "add", "--no-wait", "--dir", cluster.directory], check=True, timeout=60)
             self.told("#reshard", "Resharding: add n4")
             self.assertIn("n4 has registered", page.text("#events"))
@@ -82,7 +84,6 @@ class Page(unittest.TestCase):
             client.call("CONFIG", "SET", "copy-rate", 0)
             wait_for("the slots to move", lambda: cluster.status()["reshard"]["state"] == "idle", every=0.2)
             self.told("#events", "Resharded: add n4")
-            client.call("RING", "REMOVE", "n2")
             self.told("#verdict", "All keys are served, with 3 copies", 30)
             wait_for("the end of all moves", lambda: page.count("#arcs .missing, #arcs .moving") == 0)
             last = cluster.status()["ranges"][-1]
