@@ -225,6 +225,7 @@ void Coordinator::on_request(ConnId conn, Peer& peer, std::string_view payload) 
     const Incarnation sender = apart ? ~peer.who.incarnation : peer.who.incarnation;
     request.tag = {sender, header.number, header.answered_below, protocol::sent_of(header.flags)};
     request.may_span = peer.who.role == PeerRole::router;
+    request.client = header.client;
     request.db = header.db;
     request.resp = protocol::resp_of(header.flags);
     return request;

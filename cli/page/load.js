@@ -90,7 +90,7 @@ class Lines {
 
 function drawCharts(lines, name, load) {
   show(byId('charts'), [
-    ['Requests a second', ['requests']],
+    ['Requests a second', ['requests'], 'without locks'],
     ['Writes a second', ['writes']],
     ['Answer time, p99', ['p99', 'p50'], load.p99_us ? `p50 ${figure('p50', load)}, dashed` : 'no router asks'],
     ['Memory', ['memory', 'limit'], limitText(load)],
@@ -100,7 +100,9 @@ function drawCharts(lines, name, load) {
     const {top, picture} = lines.chart(name, kinds, 120);
     return el('div', {}, el('h3', {}, title),
       el('p', {}, el('b', {}, figure(kinds[0], load)), ' ', el('span', {class: 'faint'}, note)),
-      el('small', {class: 'top'}, top > 0 && `max ${FIGURES[kinds[0]].text(top)}`), picture,
+      el('small', {class: 'top'}, top > 0 &&
+        `${kinds[1] === 'limit' && load.memory_max === top ? 'limit' : 'peak'} ${FIGURES[kinds[0]].text(top)}`),
+          picture,
       el('small', {class: 'axis'}, el('span', {}, `${duration(lines.span)} ago`), ' ', el('span', {}, 'now')));
   }));
 }

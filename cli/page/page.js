@@ -16,12 +16,17 @@ const namesOf = members => [listed(members.slice(0, NAMES_MAX).map(member => nam
   members.length > NAMES_MAX && ` and ${members.length - NAMES_MAX} more`];
 const loadOf = member => isAlive(member) ? member : {};
 const isDown = member => !isAlive(member) && (member.placed || member.slots > 0);
+const isSilent = router => router.last_heard_ms > PATIENCE_MS;
+const COMMAND = /(chainring (?:reshard \w+(?: \d+)?|[a-z-]+)|CONFIG SET [a-z-]+(?: no)?|CLIENT UNPAUSE)/;
+const withCommands = text => [text].flat().map(part =>
+  part.split?.(COMMAND).map((words, i) => i % 2 ? el('code', {}, words) : words) ?? part);
 
 function stateOf(member) {
+  if (!member.placed && member.slots === 0) return ['warn', 'not in the ring', isAlive(member) ? 'runs' : 'has ended'];
   if (!isAlive(member)) return ['bad', member.state === 'gone' ? 'gone' : 'absent', 'does not answer'];
   if (member.refuses_writes) return ['bad', 'full', 'refuses writes'];
   if (member.state === 'leaving') return ['warn', 'leaving', 'gives its slots away'];
-  if (member.state === 'joining') return ['warn', 'joining', member.placed ? 'gets its slots' : 'not in the ring'];
+  if (member.state === 'joining') return ['warn', 'joining', 'gets its slots'];
   return ['good', 'up'];
 }
 
@@ -33,13 +38,13 @@ function drawHealth(level, verdict, problems) {
   if (document.title !== title) document.title = title;
   show(byId('verdict'), stated(level, verdict));
   show(byId('problems'), problems.slice(0, ROWS_MAX).map(({what, next}) =>
-    el('li', {}, el('b', {}, what, '.'), next && [' Next: ', next, '.'])),
+    el('li', {}, el('b', {}, what, '.'), next && [' Next: ', withCommands(next), '.'])),
   problems.length > ROWS_MAX && el('li', {}, `chainring status lists ${problems.length - ROWS_MAX} more.`));
 }
 
 // The leader's PROBLEM lines, and then what the cluster lives with.
 function findProblems(down) {
-  const {copies, stop, pause_ms, process, reshard} = status;
+  const {copies, stop, pause_ms, process, reshard, routers} = status;
   const living = [...nodes.values()].filter(isAlive);
   const idle = living.filter(member => member.state === 'joining' && !member.placed);
   const placed = living.length - idle.length;
@@ -47,7 +52,8 @@ function findProblems(down) {
     ...status.problems,
     down.length > 0 && stop.state === 'none' && {
       what: [namesOf(down), down.length > 1 ? ' do not answer' : ' does not answer'],
-      next: `start ${down.length > 1 ? 'them' : 'it'} again${
+      next: ring.counts.unserved > 0 ? 'do not end a node that only hangs or is cut off: it may have the last copy' :
+        `start ${down.length > 1 ? 'them' : 'it'} again${
         placed >= copies ? ', or wait until the others make the missing copies' : ', or add another node'}`,
     },
     down.length === 0 && placed < copies && ring.counts.missing > 0 && {
@@ -55,10 +61,16 @@ function findProblems(down) {
       next: `start or add a node (chainring reshard add), or keep fewer: chainring reshard copies ${placed}`,
     },
     idle.length > 0 && stop.state === 'none' && status.slots.assigned > 0 &&
-      {what: ['Running, but not in the ring: ', namesOf(idle)], next: ['chainring reshard add ', named(idle[0].name), ', or stop it']},
+      {what: ['Running, but not in the ring: ', namesOf(idle)],
+        next: 'stop what was removed; chainring reshard add takes a new node in'},
+    routers.length === 0 && {what: 'No router runs', next: 'start one, unless all clients connect to nodes'},
+    routers.some(isSilent) && {what: ['Silent routers: ', namesOf(routers.filter(isSilent))], next: 'start them again'},
     reshard.state === 'paused' && {what: 'Moving is paused', next: 'chainring reshard resume'},
-    stop.text && stop.missing === 0 && {what: stop.text},
-    pause_ms > 0 && {what: `Clients are paused for ${duration(pause_ms)} more`, next: 'CLIENT UNPAUSE at a router ends that'},
+    stop.text && stop.missing === 0 &&
+      {what: stop.text, next: stop.state === 'saved' &&
+        'end the processes, or the cluster serves again in half a minute'},
+    pause_ms > 0 &&
+      {what: `Clients are paused for ${duration(pause_ms)} more`, next: 'CLIENT UNPAUSE at a router ends that'},
     process.trouble && {what: [`At ${process.role} `, named(process.name), ': ', process.trouble]},
   ].filter(Boolean);
 }
@@ -66,20 +78,27 @@ function findProblems(down) {
 // It has no figures that change all the time, since screen readers say each new one.
 function findVerdict(down) {
   if (status.slots.assigned === 0) return ['warn', 'The cluster waits for its first nodes'];
-  if (status.stop.state.startsWith('sav')) return ['warn', 'Slots are being stopped in order'];
+  if (status.stop.state === 'saving') return ['warn', 'The nodes save their data'];
+  if (status.stop.state === 'saved') return ['warn', 'The cluster is stopped in order'];
   if (status.stop.state === 'loading') return ['warn', 'The nodes load their data'];
   if (servedSlots() < SLOTS) return ['bad', servedSlots() === 0 ? 'No keys are served' : 'Some keys are not served'];
   if (status.problems.some(({kind}) => kind === 'writes_refused')) return ['bad', 'Memory is full: writes are refused'];
+  if (status.routers.every(isSilent)) return ['warn', 'The nodes serve all keys, but no router answers'];
   if (status.pause_ms > 0) return ['warn', 'Clients are paused'];
-  if (down.length > 0) return ['warn', `${plural(down.length, 'node is', 'nodes are')} down. All keys are still served`];
+  if (down.length > 0) {
+    return ['warn', `${plural(down.length, 'node is', 'nodes are')} down. All keys are still served`];
+  }
   if (ring.counts.missing > 0) return ['warn', 'All keys are served, but copies are missing'];
-  if (status.problems.length > 0 || status.process.trouble) return ['warn', 'All keys are served, but something needs care'];
+  if (status.problems.length > 0 || status.process.trouble || status.routers.some(isSilent)) {
+    return ['warn', 'All keys are served, but something needs care'];
+  }
   return ['good', `All keys are served, with ${plural(status.copies, 'copy', 'copies')}`];
 }
 
 function drawReshard({state, change, slots_total, slots_left, left_ms, bytes_copied, trouble}) {
   const done = slots_total - slots_left;
-  const outlook = state !== 'moving' ? state : left_ms < 0 ? 'the time left is not known yet' : `about ${duration(left_ms)} left`;
+  const outlook = state !== 'moving' ? state : left_ms < 0 ? 'the time left is not known yet' :
+    `about ${duration(left_ms)} left`;
   const awaitsNode = !change && state === 'waiting' && done === 0;  // a problem says so
   show(byId('reshard'), state !== 'idle' && slots_total > 0 && !awaitsNode && [
     el('p', {}, el('b', {}, change ? ['Resharding: ', named(change)] : 'Making the missing copies'),
@@ -108,7 +127,13 @@ function logChanges(before, nodesBefore) {
     else if (earlier.id !== member.id) log(named(name), ' had ended, and runs again');
     else if (stateOf(earlier)[1] !== state) log(named(name), ` is ${state}`);
   }
-  for (const name of nodesBefore.keys()) if (!nodes.has(name)) log(named(name), ' has left');
+  for (const [name, earlier] of nodesBefore) {
+    if (!nodes.has(name)) log(named(name), isDown(earlier) ? ' stayed away, and was given up' : ' has left');
+  }
+  for (const [these, those, text] of [[before, status, ' is gone'], [status, before, ' has come']]) {
+    const known = new Set(those.routers.map(router => router.name));
+    for (const {name} of these.routers) if (!known.has(name)) log('Router ', named(name), text);
+  }
   if (before.leader !== status.leader) log(named(status.leader), ' leads now');
   if (before.slots.short > 0 && status.slots.short === 0) log('All slots have their copies');
   const {last} = status.reshard;
@@ -128,19 +153,19 @@ function drawSlots() {
     ring.counts[kind] > 0 && el('li', {}, el('i', {class: kind}), `${count(ring.counts[kind])} ${text}`)));
   const {chain, next} = ring.chainsOf(byId('slot').valueAsNumber);
   const text = members => listed(members.map(one => [named(one.name), !isAlive(one) && ' (down)']), ' → ');
-  show(byId('chain'), chain.length > 0 ? ['is at ', text(chain)] : 'is nowhere', next.length > 0 && [', on its way to ', text(next)]);
+  show(byId('chain'), chain.length > 0 ? ['is at ', text(chain)] : 'is nowhere', next.length > 0 &&
+    [', on its way to ', text(next)]);
 }
 
 // ---- load and processes
 
-// Reads show the slow node. Writes take as long as its whole chains, so they count only where nobody reads.
+// Reads show the slow node. Writes take as long as its whole chains, so they count only where reads are rare.
 function slowestNode() {
-  for (const kind of ['reads', 'writes']) {
-    const asked = [...nodes.values()].filter(member => isAlive(member) && member[kind]?.count > 0);
-    const [slowest] = asked.sort((a, b) => b[kind].mean_us - a[kind].mean_us);
-    if (slowest) return [named(slowest.name), small(`${kind} take ${micros(slowest[kind].mean_us)} on average`)];
-  }
-  return '–';
+  const all = kind => status.members.reduce((sum, member) => sum + (member[kind]?.count ?? 0), 0);
+  const kind = all('reads') * 20 >= all('writes') ? 'reads' : 'writes';
+  const asked = [...nodes.values()].filter(member => isAlive(member) && member[kind]?.count > 0);
+  const [slowest] = asked.sort((a, b) => b[kind].mean_us - a[kind].mean_us);
+  return slowest ? [named(slowest.name), small(`${kind} take ${micros(slowest[kind].mean_us)} on average`)] : '–';
 }
 
 function drawLoad() {
@@ -149,8 +174,10 @@ function drawLoad() {
   byId('whole').hidden = !member;
   drawCharts(lines, view.chosen, member ? loadOf(member) : status.load);
   show(byId('facts'), [
-    ['Keys in the cluster', count(status.members.reduce((sum, one) => sum + (loadOf(one).keys ?? 0), 0))],
-    ['Locks', `${count(status.locks.count)} held`, small(`${plural(status.locks.waiters, 'client waits', 'clients wait')} for one`)],
+    ['Keys in the cluster',
+      count(status.members.reduce((sum, one) => sum + (loadOf(one).keys ?? 0), status.stop.keys))],
+    ['Locks', `${count(status.locks.count)} held`,
+      small(`${plural(status.locks.waiters, 'client waits', 'clients wait')} for one`)],
     ['Slowest node', slowestNode()],
   ].map(([term, ...text]) => el('div', {}, el('dt', {}, term), el('dd', {}, text))));
 }
@@ -171,10 +198,13 @@ const COLUMNS = Object.entries({
 
 function nodeRow(member) {
   const {name, zone} = member;
-  const tag = el('span', {class: `tag ${colourOf(name)}`, 'aria-hidden': true}, labelOf(name) !== name && labelOf(name));
-  const button = {type: 'button', value: name, 'aria-pressed': name === view.chosen, title: 'Show its slots and its load'};
+  const tag =
+    el('span', {class: `tag ${colourOf(name)}`, 'aria-hidden': true}, labelOf(name) !== name && labelOf(name));
+  const button =
+    {type: 'button', value: name, 'aria-pressed': name === view.chosen, title: 'Show its slots and its load'};
   return el('tr', {},
-    el('th', {scope: 'row'}, el('button', button, tag, named(name)), small(address(member), zone && [' · ', named(zone)])),
+    el('th', {scope: 'row'}, el('button', button, tag, named(name)),
+      small(address(member), zone && [' · ', named(zone)])),
     COLUMNS.map(([label, cell]) => el('td', {'data-label': label}, cell(member, loadOf(member)))));
 }
 
@@ -184,23 +214,27 @@ function drawNodes() {
   if (rows.length > ROWS_MAX) {
     const wanted = byId('filter').value.toLowerCase(), field = byId('sort').value;
     const rank = member => field ? loadOf(member)[field] ?? 0 : {good: 0, warn: 1, bad: 2}[stateOf(member)[0]];
-    rows = rows.filter(({name, host, zone}) => `${labelOf(name)} ${name} ${host} ${zone}`.toLowerCase().includes(wanted));
+    rows =
+      rows.filter(({name, host, zone}) => `${labelOf(name)} ${name} ${host} ${zone}`.toLowerCase().includes(wanted));
     rows.sort((a, b) => rank(b) - rank(a));
   }
   view.page = Math.max(0, Math.min(view.page, Math.ceil(rows.length / ROWS_MAX) - 1));
   const first = view.page * ROWS_MAX, shown = rows.slice(first, first + ROWS_MAX);
+  // The button that has the focus stays that of its node.
+  const held = rows.length > ROWS_MAX && byId('nodes').contains(document.activeElement) &&
+    [...byId('nodes').querySelectorAll('button')].map(button => nodes.get(button.value)).filter(Boolean);
   show(byId('shown'), shown.length > 0 ? `${first + 1}–${first + shown.length} of ${rows.length}` : 'none');
   const labels = ['Node', ...COLUMNS.map(([label]) => label)];
   show(byId('nodes'), el('thead', {}, el('tr', {}, labels.map(label => el('th', {scope: 'col'}, label)))),
-    el('tbody', {}, shown.map(nodeRow)));
+    el('tbody', {}, (held || shown).map(nodeRow)));
 }
 
 function drawLists() {
   const list = (id, items, row) => show(byId(id), items.slice(0, ROWS_MAX).map(item => el('li', {}, row(item))),
     items.length > ROWS_MAX && el('li', {}, `and ${items.length - ROWS_MAX} more`),
     items.length === 0 && el('li', {class: 'faint'}, 'None.'));
-  const row = (process, level, state) => [el('b', {}, named(process.name)), ' ', stated(level, state), small(address(process))];
-  const isSilent = router => router.last_heard_ms > PATIENCE_MS;
+  const row = (process, level, state) =>
+    [el('b', {}, named(process.name)), ' ', stated(level, state), small(address(process))];
   list('hot', status.hot_slots.slice(0, 5), ({slot, head, busy_us_per_s}) =>
     [el('b', {}, `${slot}`), ' at ', named(head), ` · ${micros(busy_us_per_s)} of work/s`]);
   list('coordinators', status.coordinators, one =>
@@ -229,7 +263,8 @@ function take(fresh) {
   lines.addPresent(status, statusAt);
   if (before) logChanges(before, nodesBefore);
   Object.assign(byId('cluster'), {hidden: false, className: ''});
-  show(byId('source'), `cluster ${status.cluster_id} · from ${status.process.role} `, named(status.process.name), ` at ${clock(statusAt)}`);
+  show(byId('source'), `cluster ${status.cluster_id} · from ${status.process.role} `, named(status.process.name),
+    ` at ${clock(statusAt)}`);
   drawCluster();
   const down = [...nodes.values()].filter(isDown);
   drawHealth(...findVerdict(down), findProblems(down));
@@ -271,7 +306,14 @@ for (const id of ['order', 'slot']) on(id, 'input');
 for (const id of ['filter', 'sort']) on(id, 'input', () => { view.page = 0; });
 on('previous', 'click', () => --view.page);
 on('next', 'click', () => ++view.page);
-on('freeze', 'click', () => byId('freeze').setAttribute('aria-pressed', view.frozen = !view.frozen));
+on('freeze', 'click', () => {
+  view.frozen = !view.frozen;
+  byId('freeze').setAttribute('aria-pressed', view.frozen);
+  if (!view.frozen) return;
+  document.title = 'Frozen · Chainring';
+  byId('health').className = 'warn';
+  show(byId('verdict'), stated('warn', `This view is frozen at ${clock(statusAt)}`));
+});
 on('whole', 'click', () => {
   view.chosen = CLUSTER;
   byId('load-title').focus();

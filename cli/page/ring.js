@@ -6,16 +6,19 @@ const SECTORS = 512;
 const COLOURS = 10;
 const OUTER_RADIUS = 184;
 const INNER_RADIUS = 76;
+const CROWD = 20;  // with more nodes only heads have colours, and slots in trouble are put together
 const LABEL_LENGTH_MAX = 3;
 
-// A node keeps its number, and so its colour, while the page is open. The number stands for a long name in the ring.
+// A node keeps its number, and so its colour, while the page is open. Letters stand for a long name in the ring.
 const numbers = new Map();
 function numberNodes(members) {
   const fresh = new Set(members.map(member => member.name).filter(name => !numbers.has(name)));
   for (const name of [...fresh].sort(compareNames)) numbers.set(name, numbers.size);
 }
 const colourOf = name => `c${numbers.get(name) % COLOURS}`;
-const labelOf = name => name.length <= LABEL_LENGTH_MAX ? name : `#${numbers.get(name) + 1}`;
+const letters = number =>
+  number < 0 ? '' : letters(Math.floor(number / 26) - 1) + String.fromCharCode(65 + number % 26);
+const labelOf = name => name.length <= LABEL_LENGTH_MAX ? name : letters(numbers.get(name));
 const isAlive = member => member.lease_ms > 0 && member.state !== 'gone' && member.state !== 'absent';
 
 class Ring {
@@ -33,7 +36,7 @@ class Ring {
     this.#drawn = state;
     this.#status = status;
     this.#members = new Map(status.members.map(member => [member.id, member]));
-    this.#chooseSectors(order);
+    this.#chooseSectors(order, chosen);
     const chains = this.#sectors.map(slot => this.chainsOf(slot));
     const bands = Math.max(status.copies, ...chains.map(({chain}) => chain.length));
     const width = (OUTER_RADIUS - INNER_RADIUS) / bands;
@@ -41,7 +44,7 @@ class Ring {
       const member = chain[band];
       if (!chain.some(isAlive)) return 'unserved';
       if (!member || !isAlive(member)) return band < status.copies && 'missing';
-      return chosen && member.name !== chosen ? 'other' : member;
+      return (chosen ? member.name === chosen : band === 0 || status.members.length <= CROWD) ? member : 'other';
     }), OUTER_RADIUS - (band + 0.5) * width, width - 3));
     show(byId('arcs'), arcs, drawBand(chains.map(({next}) => next.length > 0 && 'moving'), OUTER_RADIUS + 8, 10));
   }
@@ -60,36 +63,42 @@ class Ring {
   }
 
   // Slots are sorted as plain numbers: the first three members of the chain, whether it moves, and the slot.
-  #chooseSectors(order) {
+  #chooseSectors(order, chosen) {
     const {runs, copies, members} = this.#status;
     const ranks = new Map(members.filter(isAlive).map(member => [member.id, numbers.get(member.name) % 4095 + 1]));
-    const keys = new Float64Array(SLOTS).map((_, slot) => slot);
+    const chosenRank = numbers.get(chosen) % 4095 + 1;
+    const keys = new Float64Array(SLOTS);
     const troubles = new Uint8Array(SLOTS);
     this.counts = {unserved: SLOTS, missing: 0, moving: 0};
     this.#runAt.fill(-1);
     for (let at = 0, slot = 0; at < runs.length;) {
       const slots = runs[at], length = runs[at + 1], nextLength = runs[at + 2 + length];
       const moves = nextLength > 0 ? 1 : 0;
-      let key = 0, living = 0;
+      let key = 0, living = 0, shape = moves;
       for (let i = 0; i < Math.max(length, 3); ++i) {
         const rank = i < length && ranks.get(runs[at + 2 + i]) || 0;
         if (rank > 0) ++living;
-        if (i < 3) key = key * 4096 + rank;
+        if (i >= 3) continue;
+        key = key * 4096 + rank;
+        shape = shape * 3 + (rank === 0 ? 0 : rank === chosenRank ? 1 : 2);
       }
+      if (members.length > CROWD) key = shape * 4096 + Math.floor(key / 4096 ** 2);
       if (living > 0) this.counts.unserved -= slots;
       if (living > 0 && living < copies) this.counts.missing += slots;
       this.counts.moving += moves * slots;
       for (const end = slot + slots; slot < end; ++slot) {
         this.#runAt[slot] = at;
         troubles[slot] = 2 * Math.max(0, copies - living) + moves;
-        if (order === 'node') keys[slot] += (2 * key + moves) * SLOTS;
+        keys[slot] = slot + (order === 'node' ? (2 * key + moves) * SLOTS : 0);
       }
       at += 3 + length + nextLength;
     }
     this.#sectors = [];
     keys.sort().forEach((key, i) => {
       const sector = Math.floor(i * SECTORS / SLOTS), slot = key - Math.floor(key / SLOTS) * SLOTS;
-      if (sector === this.#sectors.length || troubles[slot] > troubles[this.#sectors[sector]]) this.#sectors[sector] = slot;
+      if (sector === this.#sectors.length || troubles[slot] > troubles[this.#sectors[sector]]) {
+        this.#sectors[sector] = slot;
+      }
     });
   }
 }

@@ -20,7 +20,10 @@ std::string first_line(std::string_view text) { return std::string(text.substr(0
 // Writes, reads and removes a key that nobody else uses. It is the same each time, so a try that gave up leaves none.
 Status try_key(RedisClient& client) {
   static const std::string key = concat("chainring:probe:", io::read_entropy());
-  if (const auto set = client.command({"SET", key, key, "PX", kProbeLifeMs}); !set) return set.status();
+  if (const auto set = client.command({"SET", key, key, "PX", kProbeLifeMs}); !set) {
+    // Loaded data may fill the cluster. It serves all the same.
+    return set.status().message().find("OOM ") == std::string::npos ? set.status() : Status();
+  }
   const auto got = client.command({"GET", key});
   if (!got) return got.status();
   if (got->text != key) return Status(ErrorCode::corrupt, "a key that was written reads back otherwise");
@@ -80,7 +83,7 @@ Shutdown announce_shutdown(const ClusterPlan& plan, const std::string& password)
     if (last.ok()) return {};
     if (const size_t at = last.message().find(kBeforeReasons); at != std::string::npos) {
       const std::string reasons(last.message().substr(at + kBeforeReasons.size()));
-      return {reasons.find("could not save") == std::string::npos ? over : disk_failed,
+      return {reasons.find("could not save") == std::string::npos ? holder_absent : disk_failed,
               concat("some slots are NOT saved", reasons)};
     }
     const Result<StatusReport> report = ring_status(plan, password, kCoordinatorRole);

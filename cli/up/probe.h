@@ -18,7 +18,7 @@ namespace chainring::cli {
 
 // Tells the leading coordinator that all processes stop now [orderly-stop]. Repeat it while the nodes are `saving`.
 struct Shutdown {
-  enum class State { over, saving, disk_failed };
+  enum class State { over, saving, disk_failed, holder_absent };
   State state = State::over;
   std::string text;  // for the operator; may be empty
 };

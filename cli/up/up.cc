@@ -209,7 +209,7 @@ class ClusterRun {
     return {};
   }
 
-  // Ends the routers and lets the nodes save, which can be taken back. Returns false when a disk has failed them.
+  // Ends the routers and lets the nodes save, which can be taken back. Returns false when going on loses data.
   bool begin_stop(const Status& served) {
     if (!served.ok()) fail(served);
     print_progress("stopping");
@@ -220,6 +220,10 @@ class ClusterRun {
     while (orderly && signals_.stops() == stops_seen_) {
       const Shutdown shutdown = announce_shutdown(cluster_.plan(), password());
       if (!shutdown.text.empty()) tell(shutdown.text, false);
+      // A node that only stalls still has its data.
+      if (shutdown.state == Shutdown::State::holder_absent)
+        return std::cmp_less(cluster_.count_running(kNodeRole),
+                             std::ranges::count(cluster_.plan().processes, kNodeRole, &PlannedProcess::role));
       if (shutdown.state != Shutdown::State::saving) return shutdown.state != Shutdown::State::disk_failed;
       signals_.wait(kStopPoll);
     }

@@ -356,7 +356,7 @@ void LockService::answer_from_state(UndecidedById::iterator at) {
   } else {
     share.take(one.looks > 0 ? state_.locks().walk_length(command) : one.request.keys);
     body = read(command);
-    if (!body.starts_with('-')) waiters_.note_unchanged(command);
+    if (!body.starts_with('-')) waiters_.note_unchanged(command, one.request.client);
   }
   share.take(1);  // for the request itself
   read_bytes_ += body.size();
@@ -422,7 +422,7 @@ std::string LockService::entry_of(const LockRequest& request, const LockChanges*
 }
 
 bool LockService::propose(LockRequest request) {
-  if (!request.is_transaction()) waiters_.note_proposed(request.command());
+  if (!request.is_transaction()) waiters_.note_proposed(request.command(), request.client);
   const std::pair identity(request.tag.sender, request.tag.number);
   if (request.tag.numbered()) {
     // The request was sent again because its first link broke.

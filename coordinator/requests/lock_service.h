@@ -80,6 +80,7 @@ struct LockRequest {
   LockRequest& operator=(LockRequest&&) = default;
 
   Origin origin;
+  uint64_t client = origin.ticket.client;  // as the process numbers it that it is connected to
   RequestTag tag;
   uint8_t db = 0;
   protocol::RespVersion resp = protocol::RespVersion::resp2;

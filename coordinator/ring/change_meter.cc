@@ -14,8 +14,8 @@ void ChangeMeter::begin() {
 void ChangeMeter::follow(const RingState& ring, const Mover::Copied& copied, Micros now) {
   const uint32_t left = ring.slots_left();
   // A new target changes the number of slots that are left. Only progress towards the same target counts as done.
-  if (ring.target_revision() == target_) slots_done_ += slots_left_ - std::min(slots_left_, left);
-  target_ = ring.target_revision();
+  const bool has_new_target = std::exchange(target_, ring.target_revision()) != ring.target_revision();
+  if (!has_new_target) slots_done_ += slots_left_ - std::min(slots_left_, left);
   slots_left_ = left;
 
   const std::string& change = ring.reshard().change().text;
@@ -24,7 +24,7 @@ void ChangeMeter::follow(const RingState& ring, const Mover::Copied& copied, Mic
     last_ = {change_, slots_done_, all.earlier_learners == 0 ? std::optional(all.bytes) : std::nullopt, now - since_};
   }
   const bool moving = left != 0 || ring.target_revision() != ring.placement_revision();
-  if ((moving && !moving_) || (change_.empty() && !change.empty())) {
+  if ((moving && !moving_) || (change_.empty() && !change.empty()) || (moving && change.empty() && has_new_target)) {
     seen_whole_ = true;
     slots_done_ = 0;
     before_ = copied;

@@ -33,9 +33,9 @@ class ChangeMeter {
   // How long the change that operators asked for has been under way, as far as this coordinator has seen it; 0: none
   // is.
   [[nodiscard]] Micros running(Micros now) const { return change_.empty() ? 0 : now - since_; }
-  // The same without the pauses that operators made.
+  // The same without the pauses that operators made. A repair counts from its target: before, it waited for a node.
   [[nodiscard]] Micros moving(Micros now) const {
-    return running(now) == 0 ? 0 : paused_at_.value_or(now) - since_ - paused_;
+    return change_.empty() && !moving_ ? 0 : paused_at_.value_or(now) - since_ - paused_;
   }
   // The part of `all` that was copied since the change began.
   [[nodiscard]] Mover::Copied copied(const Mover::Copied& all) const;

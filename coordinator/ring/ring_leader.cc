@@ -200,8 +200,9 @@ void RingLeader::log_plan(const Plan& plan) {
   }
   if (plan.intention) {
     const uint32_t slots = slot_count(plan.intention->runs);
-    if (plan.intention->from_empty && slots == kSlotCount && !ring_.ranges().empty() && !ring_.stopped()) {
-      began_empty_at_ = env_.now.mono;
+    const bool loses = plan.intention->from_empty && !ring_.ranges().empty() && !ring_.stopped();
+    if (loses) began_empty_ = {env_.now.mono, slots};
+    if (loses && slots == kSlotCount) {
       env_.log.warning(
           "every process that held data has ended, and their names have new ones: the cluster begins again by itself, "
           "EMPTY (locks are kept)");

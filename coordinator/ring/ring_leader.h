@@ -47,8 +47,12 @@ class RingLeader {
   [[nodiscard]] const SealPlanner& seal_planner() const { return seal_planner_; }
   [[nodiscard]] const Mover& mover() const { return mover_; }
   [[nodiscard]] const ChangeMeter& change_meter() const { return change_meter_; }
-  // When this coordinator let the whole cluster begin again without an operator; kNever: it has not.
-  [[nodiscard]] Micros began_empty_at() const { return began_empty_at_; }
+  // When this coordinator last let slots begin again without an operator; kNever: it has not.
+  struct BeganEmpty {
+    Micros at = kNever;
+    uint32_t slots = 0;
+  };
+  [[nodiscard]] BeganEmpty began_empty() const { return began_empty_; }
   // Since the start of the process.
   [[nodiscard]] uint64_t leaderships() const { return leaderships_; }
   [[nodiscard]] uint64_t lease_grants() const { return lease_grants_; }
@@ -99,7 +103,7 @@ class RingLeader {
   bool rules_due_ = false;
   uint32_t lost_slots_ = 0;  // as last logged, like the next one
   uint32_t standing_slots_ = 0;
-  Micros began_empty_at_ = kNever;
+  BeganEmpty began_empty_;
   uint64_t leaderships_ = 0;
   uint64_t lease_grants_ = 0;
 };

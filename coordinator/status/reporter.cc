@@ -170,7 +170,8 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
   facts.change_ms = leader_.change_meter().running(env_.now.mono) / kMicrosPerMilli;
   facts.moving_ms = leader_.change_meter().moving(env_.now.mono) / kMicrosPerMilli;
   facts.last_change = leader_.change_meter().last();
-  if (const Micros at = leader_.began_empty_at(); at != kNever)
+  facts.began_empty_slots = leader_.began_empty().slots;
+  if (const Micros at = leader_.began_empty().at; at != kNever)
     facts.began_empty_ms = (env_.now.mono - at) / kMicrosPerMilli;
   return facts;
 }

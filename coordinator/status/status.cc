@@ -140,9 +140,11 @@ void write_ranges(JsonWriter& json, const RingState& ring) {
 
 // A ring of 200 nodes has nearly a range for each slot. With long names that makes megabytes; this is a twentieth.
 void write_runs(JsonWriter& json, const RingState& ring) {
+  const std::vector<MemberId> none;
   json.key("runs").begin_array();
   for (const protocol::TableRange& range : ring.ranges()) {
-    const std::vector<MemberId>& next = range.goal.empty() ? range.next_chain : range.goal;
+    const std::vector<MemberId>& intended = range.goal.empty() ? range.next_chain : range.goal;
+    const std::vector<MemberId>& next = intended == range.chain ? none : intended;
     json.number(slot_count(range));
     for (const std::vector<MemberId>* chain : {&range.chain, &next}) {
       json.number(static_cast<int64_t>(chain->size()));

@@ -74,7 +74,8 @@ struct StatusFacts {
   int64_t change_ms = 0;  // how long the change of the ring has been under way, as far as this leader has seen
   int64_t moving_ms = 0;  // the same without pauses
   std::optional<ChangeMeter::Totals> last_change;
-  std::optional<int64_t> began_empty_ms;  // since this leader let the whole cluster begin again, empty
+  std::optional<int64_t> began_empty_ms;  // since this leader let lost slots begin again, empty
+  uint32_t began_empty_slots = 0;
 };
 
 // Numbers of slots by state. A slot may count in several.

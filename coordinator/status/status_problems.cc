@@ -58,9 +58,10 @@ void find_unserved_slots(const RingState& ring, const StatusFacts& facts, std::v
                                "serve-empty", words)});
   }
   if (facts.began_empty_ms && *facts.began_empty_ms < kBeganEmptyToldForMs) {
-    problems.push_back({"began_empty",
-                        concat("every process that held data had ended, so the cluster began again, empty, ",
-                               *facts.began_empty_ms / 1000, " s ago"),
+    const std::string why = facts.began_empty_slots == kSlotCount
+                                ? "every process that held data had ended, so the cluster"
+                                : concat("every copy of ", facts.began_empty_slots, " slots was lost, so they");
+    problems.push_back({"began_empty", concat(why, " began again, empty, ", *facts.began_empty_ms / 1000, " s ago"),
                         "fill it again if need be; this line goes after a day"});
   }
 }

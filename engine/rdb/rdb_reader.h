@@ -53,7 +53,7 @@ class RdbReader {
   // From a source, only for few bytes, which are good until the next read.
   std::string_view raw(size_t size) {
     if (!has(size)) return cut_short();
-    const std::string_view taken(rest_.data(), size);
+    const std::string_view taken = rest_.substr(0, size);
     rest_.remove_prefix(size);
     return taken;
   }

@@ -145,9 +145,12 @@ void SlotFiles::measure_room() {
   if (measuring_ && measuring_->done) lacks_room_ = !std::exchange(measuring_, nullptr)->status.ok();
   if (measuring_ || !saves() || !owned_.empty() || state_.now.mono < measure_at_) return;
   measure_at_ = state_.now.mono + kMeasureEvery;
-  measuring_ = disk_->submit([needed = state_.store.memory.used_bytes()](Disk& disk) {
-    return disk.free_bytes() >= needed ? Status() : Status(ErrorCode::resource_exhausted, "too little room");
-  });
+  constexpr uint64_t kUsualCompression = 4;  // files have the strings as they are
+  const bool compresses = state_.store.database() != nullptr && state_.store.database()->strings_compressed() > 0;
+  measuring_ =
+      disk_->submit([needed = state_.store.memory.used_bytes() * (compresses ? kUsualCompression : 1)](Disk& disk) {
+        return disk.free_bytes() >= needed ? Status() : Status(ErrorCode::resource_exhausted, "too little room");
+      });
 }
 
 Status SlotFiles::outcome() const {

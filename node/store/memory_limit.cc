@@ -101,7 +101,12 @@ void MemoryLimit::choose_compression(uint64_t memory_max, uint32_t slots_here, u
   const uint64_t share = (memory_max - memory_max / kFreePartsUncompressed) / slots_total * slots_here;
   const bool nearly_full = memory_max != 0 && used_bytes() > share;
   own_room_.enable(compresses);
-  if (database_) database_->set_compression(compresses && nearly_full, compresses || !nearly_full);
+  // It was compressed under another policy, or maxmemory was lowered.
+  const bool overflows =
+      slots_here < slots_total && memory_max >= kCompressedCacheMin && used_bytes() > share + memory_max / 4;
+  if (database_)
+    database_->set_compression((compresses && nearly_full) || (eviction_.compresses && overflows),
+                               compresses || !nearly_full);
 }
 
 uint64_t MemoryLimit::make_own_room(uint64_t memory_max, Micros now) {

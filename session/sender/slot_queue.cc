@@ -127,7 +127,7 @@ protocol::Request SlotQueue::header(Place place, const Outstanding& request) con
   header.epoch = epoch_;
   header.number = request.number;
   header.answered_below = answered_below_;
-  header.client = request.client;
+  header.client = request.place == kLockPlace ? request.to.ticket.client : request.client;  // the leader counts waiters
   return header;
 }
 

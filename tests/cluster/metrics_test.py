@@ -174,13 +174,13 @@ class Metrics(SharedCluster):
         self.assertGreater(value(router, "chainring_open_files"), 5)
         self.assertGreater(value(router, "chainring_open_files_max"), value(router, "chainring_open_files"))
 
-    def test_only_get_and_head_of_two_pages(self):
+    def test_only_get_and_head_of_its_pages(self):
         port = self.http_port("r1")
         self.assertEqual(get(port, "/healthz")[::2], (200, "ok\n"))
         status, headers, body = get(port, "/metrics", "HEAD")
         self.assertEqual((status, body), (200, ""))
         self.assertGreater(int(headers["Content-Length"]), 1000)
-        self.assertEqual(get(port, "/")[0], 404)
+        self.assertEqual((get(port, "/")[0], get(port, "/other")[0]), (200, 404))
         status, headers, _ = get(port, "/metrics", "POST")
         self.assertEqual((status, headers["Allow"]), (405, "GET, HEAD"))
 

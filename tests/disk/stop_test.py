@@ -91,6 +91,12 @@ class Stop(unittest.TestCase):
             self.assertEqual(cluster.stop(), 0)
             cluster.start()
             self.assertEqual(ask(cluster.port, [("DBSIZE",)]), before)
+
+            ask(cluster.port, [("CONFIG", "SET", "maxmemory-policy", "noeviction", "maxmemory", "4mb")])
+            self.assertEqual(cluster.stop(), 0)
+            cluster.start()  # although it refuses writes
+            self.assertEqual(ask(cluster.port, [("DBSIZE",)]), before)
+            self.assertLess(cluster.status()["load"]["memory_bytes"], 16 << 20)
             limit_files(cluster.pid("n1"), 30000)
             self.assertEqual(cluster.stop(signal.SIGTERM), 1)
 

@@ -18,7 +18,7 @@ GIST_LENGTH_MAX = 90
 TAG = re.compile(r"\[([a-z]+(?:-[a-z]+)+)\]")
 DEFINITION = re.compile(rf"^- \*\*{TAG.pattern}\*\* (.+(?:\n  +.+)*)", re.MULTILINE)
 FIRST_COMMENT = re.compile(r'(?:(?://|#[ !]).*\n|#\n)*(?s:""".*?""")?')
-TEST_CASE = re.compile(r'TEST_CASE\(\s*((?:"(?:[^"\\]|\\.)*"\s*)+)(?:,\s*"([^"]*)")?')
+TEST_CASE = re.compile(r'TEST_CASE(?:\(|_METHOD\(\w+,)\s*((?:"(?:[^"\\]|\\.)*"\s*)+)(?:,\s*"([^"]*)")?')
 TITLE = """# Guarantees and rules, and what checks them
 
 Made by `tests/mutations/guarantees.py` from the tests' tags. Each name leads to the page that has the rule in full.

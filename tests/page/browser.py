@@ -91,12 +91,13 @@ class Traffic:
 
     def run(self):
         draw = random.Random(1)
-        with self.cluster.client() as client:
+        with self.cluster.client() as client, self.cluster.client() as other:
             while not self.done.wait(0.05):
                 keys = [f"private:{int(draw.random() ** 4 * self.keys)}" for _ in range(self.batch)]
                 client.pipeline([("SET", key, "private" * 300) if draw.random() < 0.2 else ("GET", key)
                                  for key in keys])
-                client.pipeline([("SET", "lock:private", owner, "NX") for owner in "bc"])
+                for waiter in (client, other):
+                    waiter.pipeline([("SET", "lock:private", draw.random(), "NX")])
 
     def __enter__(self):
         with self.cluster.client() as client:

@@ -46,7 +46,7 @@ class Page(unittest.TestCase):
         grounds = set()
         for width, scheme in itertools.product((360, 1600), ("dark", "light")):
             self.page.look(width, scheme)
-            self.assertIn(text, self.page.text(selector))
+            self.page.expect(selector, text, seconds)
             self.assertEqual(self.page.execute_script(UNREADABLE), [], (width, scheme))
             grounds.add(self.page.find("body").value_of_css_property("background-color"))
         self.assertEqual(len(grounds), 2)
@@ -58,7 +58,7 @@ class Page(unittest.TestCase):
             self.assertIn("look at it: " + url_of(cluster), cluster.lines)
             page.open(url_of(cluster))
             self.told("#verdict", "All keys are served, with 3 copies", 30)
-            client.pipeline([("SET", f"private:{i}", "v" * 400) for i in range(4000)])
+            client.pipeline([("SET", f"private:{i}", "v" * 4000) for i in range(400)])
             with Traffic(cluster, keys=4000, batch=20):
                 self.told("#facts", "1 held 2 clients wait for one")
                 page.expect("#facts", "reads take")
@@ -79,8 +79,8 @@ class Page(unittest.TestCase):
             self.assertIn("n4 has registered", page.text("#events"))
             self.told("#slots", "on the way")
             self.assertEqual(page.count("#arcs .moving"), 1)
-            client.call("CONFIG", "SET", "copy-rate", "300kb")
-            page.expect("#reshard", " left")
+            client.call("CONFIG", "SET", "copy-rate", "150kb")
+            page.expect("#reshard", "copied · about ")
             client.call("CONFIG", "SET", "copy-rate", 0)
             wait_for("the slots to move", lambda: cluster.status()["reshard"]["state"] == "idle", every=0.2)
             self.told("#events", "Resharded: add n4")
@@ -95,6 +95,10 @@ class Page(unittest.TestCase):
             wait_for("OOM", lambda: client.pipeline([("SET", next(names), "v" * 100000)]) != ["OK"], every=0)
             self.told("#problems", "maxmemory is reached at")
             self.assertIn("Memory is full", page.text("#verdict"))
+
+            page.open(url_of(cluster, "c1"))
+            os.kill(cluster.pid("r1"), signal.SIGKILL)
+            self.told("#problems", "No router runs")
 
     def test_each_process_has_it_and_it_outlasts_the_leader_and_its_process(self):
         page = self.page
@@ -118,6 +122,11 @@ class Page(unittest.TestCase):
                         os.kill(pid, signal.SIGKILL)  # `up` starts them again
                 page.expect("#verdict", "All keys are served, with 1 copy")
             self.assertEqual([error for error in page.errors() if "net::ERR_" not in error], [])
+            page.open(url_of(cluster, "n1"))
+            with cluster.client() as client:
+                client.call("RING", "SHUTDOWN")
+            page.expect("#verdict", "The cluster is stopped in order")
+            self.assertNotIn("on the way", page.text("#slots"))
 
     def test_two_hundred_odd_names_stay_text_and_are_found_by_keyboard(self):
         page = self.page

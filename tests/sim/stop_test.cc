@@ -51,7 +51,7 @@ class StopScene : public Scene {
 };
 
 TEST_CASE("Stop: what RING SHUTDOWN has confirmed survives the loss of all power",
-          "[data-kept][saved-is-synced][sealed-epoch]") {
+          "[data-kept][saved-is-synced][sealed-epoch][void-at-activation]") {
   StopScene scene;
   REQUIRE(scene.say({"RING", "SHUTDOWN"}) == "OK");
   scene.cut_power();

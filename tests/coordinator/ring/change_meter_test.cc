@@ -90,6 +90,16 @@ TEST_CASE("ChangeMeter.moving: a pause is no time in which slots move") {
   CHECK(f.meter.running(f.now) == 63 * kMicrosPerSecond);
 }
 
+TEST_CASE("ChangeMeter.moving: a repair has a pace, too, without the wait for the node") {
+  MeterFixture f;
+  f.move(0, 99);
+  f.now += 60 * kMicrosPerSecond;
+  f.add("n2");
+  f.target({{0, kLast, {1, 3}}});
+  f.now += kMicrosPerSecond;
+  CHECK(f.meter.moving(f.now) == kMicrosPerSecond);
+}
+
 TEST_CASE("ChangeMeter.last: a leader says nothing of what it cannot know") {
   MeterFixture f;
   const std::vector<IntendedRun> some = {{0, 99, {2, 1}}, {100, kLast, {1, 2}}};

@@ -144,6 +144,10 @@ TEST_CASE("find_problems: lost slots and those without a lease") {
   f.facts.lease_ms = {0, 0, 0};
   REQUIRE(find_problems(f.ring, f.facts).size() == 1);
   CHECK(find_problems(f.ring, f.facts)[0].kind == "slots_standing");
+  f.facts.began_empty_ms = 3000;
+  f.facts.began_empty_slots = 12;
+  CHECK(find_problems(f.ring, f.facts).back().what ==
+        "every copy of 12 slots was lost, so they began again, empty, 3 s ago");
 }
 
 TEST_CASE("plan_json: how many copies there will really be") {
