@@ -101,7 +101,7 @@ function drawCharts(lines, name, load) {
     return el('div', {}, el('h3', {}, title),
       el('p', {}, el('b', {}, figure(kinds[0], load)), ' ', el('span', {class: 'faint'}, note)),
       el('small', {class: 'top'}, top > 0 &&
-        `${kinds[1] === 'limit' && load.memory_max === top ? 'limit' : 'peak'} ${FIGURES[kinds[0]].text(top)}`),
+        `${kinds[1] === 'limit' && load.memory_max ? 'limit dashed ·' : 'peak'} ${FIGURES[kinds[0]].text(top)}`),
           picture,
       el('small', {class: 'axis'}, el('span', {}, `${duration(lines.span)} ago`), ' ', el('span', {}, 'now')));
   }));

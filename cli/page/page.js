@@ -150,7 +150,8 @@ function drawSlots() {
   show(byId('hub'), el('text', {y: -10}, percent(servedSlots() / SLOTS)), el('text', {y: 17}, 'of slots served'));
   const legend = Object.entries({unserved: 'not served', missing: 'short of copies', moving: 'on the way'});
   show(byId('slots'), el('li', {}, `${count(SLOTS)} slots`), legend.map(([kind, text]) =>
-    ring.counts[kind] > 0 && el('li', {}, el('i', {class: kind}), `${count(ring.counts[kind])} ${text}`)));
+    ring.counts[kind] > 0 && el('li', {}, el('i', {class: kind}), `${count(ring.counts[kind])} ${text}`)),
+  status.members.length > CROWD && el('li', {class: 'faint'}, 'Choose a node below to see its copies among the grey.'));
   const {chain, next} = ring.chainsOf(byId('slot').valueAsNumber);
   const text = members => listed(members.map(one => [named(one.name), !isAlive(one) && ' (down)']), ' → ');
   show(byId('chain'), chain.length > 0 ? ['is at ', text(chain)] : 'is nowhere', next.length > 0 &&
