@@ -103,7 +103,7 @@ bool RdbStreamReader::read_node(RdbStream& stream, uint64_t& bytes) {
     RdbStream::Entry entry;
     const bool lives = read_entry(items, first, fields, entry);
     for (const std::string& text : entry.fields) {
-      bytes += sizeof text + text.size();
+      bytes += sizeof(std::string) + text.size();
       reader_.steps().step(text.size());
     }
     if (items.failed() || entry.fields.empty() || bytes > bytes_max) return false;
