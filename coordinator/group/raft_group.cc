@@ -177,7 +177,6 @@ void RaftGroup::resign() {
   env_.log.info(concat("term ", term_, ": leading no more"));
 }
 
-// Another coordinator takes over at once, without an election timeout.
 bool RaftGroup::majority_ends() const {
   if (!replica_->founded()) return false;
   size_t running = 0, staying = 0;
@@ -187,10 +186,11 @@ bool RaftGroup::majority_ends() const {
     ++running;
     if (!(voter == identity_.disk_id ? ending_ : other->ending)) ++staying;
   }
-  const size_t half = replica_->configuration().voters.size() / 2;
-  return running > half && staying <= half;
+  const size_t majority = raft::majority_of(replica_->configuration().voters.size());
+  return running >= majority && staying < majority;
 }
 
+// Another coordinator takes over at once, without an election timeout.
 bool RaftGroup::hand_over() {
   const GroupLinks::Other* best = nullptr;
   for (const auto& other : links_.others()) {

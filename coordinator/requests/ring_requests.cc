@@ -188,11 +188,13 @@ void RingRequests::answer_stoppers() {
       if (tells && origin.link != kNoConn) replies_.answer(origin, ReplyStatus::in_line, {});
       return false;
     }
-    const std::string why = stop_status(ring_, leader_.seal_planner().reports()).reasons;
-    if (saving == Saving::done) replies_.done(origin, "+OK\r\n");
-    if (saving == Saving::failed)
+    if (saving == Saving::done) {
+      replies_.done(origin, "+OK\r\n");
+    } else {
+      const std::string why = stop_status(ring_, leader_.seal_planner().reports()).reasons;
       replies_.error(
           origin, concat("ERR some slots could not be saved, and the cluster serves on", why.empty() ? "" : ": ", why));
+    }
     return true;
   });
 }

@@ -138,7 +138,7 @@ void write_ranges(JsonWriter& json, const RingState& ring) {
   json.end_array();
 }
 
-// A ring of 200 nodes has nearly a range for each slot. With long names that makes megabytes; this is a twentieth.
+// A ring may have a range for each slot. With long names "ranges" has megabytes then.
 void write_runs(JsonWriter& json, const RingState& ring) {
   const std::vector<MemberId> none;
   json.key("runs").begin_array();
