@@ -17,6 +17,7 @@ constexpr size_t kPeerUnsentBytesMax = size_t{256} << 20;
 constexpr size_t kStatusBacklogBytesMax = size_t{2} << 20;
 // How long a coordinator that the majority needs waits for nodes that may be asked to end, too.
 constexpr Micros kWaitForNodes = 5 * kMicrosPerSecond;
+constexpr size_t kAddressBytesMax = 64;         // of a client
 constexpr size_t kFreedLocksPerTurnMax = 1000;  // of those that LOCK FLUSH dropped
 // Locks and answers, whose size clients decide, leave room for the ring in a snapshot.
 static_assert(kLockBytesMax + DeduplicationTable::kAllAnswerBytesMax <= raft::Limits().snapshot_bytes_max / 4 * 3);
@@ -29,9 +30,9 @@ session::RoleFacts coordinator_facts(session::RoleFacts facts) {
 
 }  // namespace
 
-Coordinator::Coordinator(Settings settings, Transport& transport, Disk& disk, Random& random, chainring::Log& log,
-                         session::RoleFacts facts)
-    : env_{std::move(settings), transport, disk, random, log},
+Coordinator::Coordinator(Settings settings, Transport& transport, raft::ReplicaDisks disks, Random& random,
+                         chainring::Log& log, session::RoleFacts facts)
+    : env_{std::move(settings), transport, disks.directory, disks.log, disks.snapshots, random, log},
       clients_(env_.settings, transport, random, log, *this, coordinator_facts(std::move(facts))) {}
 
 Status Coordinator::start(Now now) {
@@ -47,10 +48,7 @@ void Coordinator::turn(Now now, std::span<const NetEvent> events) {
   clients_.begin_turn(now);
   peers_.update_table_feeds();
   group_.begin_turn();
-  if (group_.leading()) {
-    locks_.tick(cluster_now());
-    lock_participant_.tick(now.mono);
-  }
+  if (group_.leading()) locks_.tick(cluster_now());
   for (const NetEvent& event : events) on_event(event);
   group_.tick_links();
   peers_.relays().tick(now.mono);
@@ -67,7 +65,7 @@ void Coordinator::turn(Now now, std::span<const NetEvent> events) {
   if (!stopping()) outages_.tick();
   if (group_.ready()) peers_.push_tables();
   reporter_.end_turn();
-  static_cast<void>(state_.locks().free_some(kFreedLocksPerTurnMax));
+  state_.locks().free_some(kFreedLocksPerTurnMax);
   if (asked_to_end_at_ != kNever && !stopping()) end_unless_needed();
   if (stopping() && (!group_.leading() || now.mono >= stop_at_)) group_.end(Status());
 }
@@ -82,8 +80,10 @@ void Coordinator::run_as_leader() {
   if (!group_.ready()) return;
   group_changes_.tick();
   leader_.check_orderly_stop();
+  locks_.end_turn();
   grants_.begin_round();
   shared_.end_pause_after_restart();  // before the entries that let slots be served again
+  leader_.on_pattern_verdict(locks_.pattern_verdict());
   leader_.advance(locks_.time());
   reporter_.tick(locks_.time());
   ring_requests_.tick();
@@ -97,12 +97,12 @@ void Coordinator::run_as_leader() {
 
 Micros Coordinator::next_wake() const {
   if (finished()) return kNever;
-  if (state_.locks().has_dropped() || (group_.leading() && group_.wants_turn())) return env_.now.mono;
+  if (state_.locks().has_garbage() || (group_.leading() && group_.wants_turn())) return env_.now.mono;
   const Micros end = asked_to_end_at_ == kNever || stopping() ? stop_at_ : stays_until_;
   const Micros next = std::min({group_.next_tick(), clients_.next_tick(), peers_.next_tick(), end});
   if (!group_.leading()) return next;
-  return std::min({next, founder_.next_tick(), leader_.next_tick(), locks_.next_tick(), lock_participant_.next_tick(),
-                   group_changes_.next_tick(), ring_requests_.next_tick(), shared_.next_tick()});
+  return std::min({next, founder_.next_tick(), leader_.next_tick(), locks_.next_tick(), group_changes_.next_tick(),
+                   ring_requests_.next_tick(), shared_.next_tick()});
 }
 
 void Coordinator::request_stop(Now now) {
@@ -179,7 +179,7 @@ void Coordinator::on_event(const NetEvent& event) {
 }
 
 void Coordinator::drop_peer(ConnId conn) {
-  lock_participant_.link_closed(conn);
+  locks_.link_closed(conn);
   peers_.drop(conn);
 }
 
@@ -201,9 +201,19 @@ void Coordinator::on_peer_frame(ConnId conn, Peer& peer, const protocol::Frame& 
   if (frame.type == FrameType::crashed) return static_cast<void>(quarantine_.add(frame.payload));
   if (peer.who.role == PeerRole::coordinator) return peers_.on_coordinator_frame(conn, peer, frame);
   if (peer.who.role == PeerRole::node && LockParticipant::handles(frame.type)) {
-    return lock_participant_.on_frame(conn, frame, group_.ready());
+    return locks_.participant().on_frame(conn, frame, group_.ready());
   }
   if (frame.type == FrameType::request) return on_request(conn, peer, frame.payload);
+  if (frame.type == FrameType::lock_wait) return on_lock_wait(conn, peer, frame.payload);
+  if (frame.type == FrameType::lock_leave) {
+    if (const auto leave = decode<protocol::LockLeave>(frame.payload)) locks_.leave({peer.who.incarnation, leave->id});
+    return;
+  }
+  if (frame.type == FrameType::lock_give_back) {
+    if (const auto grant = decode<protocol::LockGiveBack>(frame.payload); grant && group_.ready())
+      locks_.give_back(*grant);
+    return;
+  }
   if (frame.type == FrameType::heartbeat) return grants_.on_heartbeat(conn, peer, frame.payload);
   if (frame.type == FrameType::subscribe) return grants_.on_subscribe(conn, peer, frame.payload);
   leader_.on_statement(peer, frame);
@@ -212,7 +222,9 @@ void Coordinator::on_peer_frame(ConnId conn, Peer& peer, const protocol::Frame& 
 void Coordinator::on_request(ConnId conn, Peer& peer, std::string_view payload) {
   protocol::Request header;
   ByteReader reader(payload);
+  std::string_view address;
   reader(header);
+  if ((header.flags & protocol::kRequestAddressed) != 0) reader(address);
   if (reader.failed()) return env_.log.warning(concat("peer ", peer.who.id, " sent a malformed frame"));
   const bool apart = (header.flags & protocol::kRequestRing) != 0;
   Origin origin{conn, header.id, {}};
@@ -227,13 +239,13 @@ void Coordinator::on_request(ConnId conn, Peer& peer, std::string_view payload) 
   if (other_term || (apart && header.attempt <= peer.ring_bounced)) {
     return replies_.answer(origin, ReplyStatus::bounced, {});
   }
-  const auto refuse = [&](std::string_view why) { replies_.error(origin, why); };
   const auto of_peer = [&](LockRequest request) {
     // Such requests have a sequence of numbers of their own.
     const Incarnation sender = apart ? ~peer.who.incarnation : peer.who.incarnation;
     request.tag = {sender, header.number, header.answered_below, protocol::sent_of(header.flags)};
-    request.may_span = peer.who.role == PeerRole::router;
+    request.of_router = peer.who.role == PeerRole::router;
     request.client = header.client;
+    request.address = address.substr(0, kAddressBytesMax);
     request.db = header.db;
     request.resp = protocol::resp_of(header.flags);
     return request;
@@ -243,16 +255,57 @@ void Coordinator::on_request(ConnId conn, Peer& peer, std::string_view payload) 
   if (refuse_quarantined(origin, raw, protocol::sent_of(header.flags))) return;
   const Activity activity(raw);
   if (raw.is_transaction) return locks_.submit(of_peer(LockRequest(origin, command)));
+  if (const protocol::CommandSpec* const spec = parse(origin, command, header.db)) {
+    run(of_peer(LockRequest(origin, *spec, parser_.args())));
+  }
+}
+
+const protocol::CommandSpec* Coordinator::parse(const Origin& origin, std::string_view bytes, uint8_t db) {
+  const auto refuse = [&](std::string_view why) {
+    replies_.error(origin, why);
+    return nullptr;
+  };
   parser_.next();
-  if (parser_.parse(command) != protocol::RequestParser::State::ready || parser_.size() != command.size() ||
-      parser_.args().empty() || header.db >= engine::kDatabaseCount) {
+  if (parser_.parse(bytes) != protocol::RequestParser::State::ready || parser_.size() != bytes.size() ||
+      parser_.args().empty() || db >= engine::kDatabaseCount) {
     return refuse("ERR a peer forwarded something that is not one request");
   }
   const std::span<const std::string_view> args = parser_.args();
   const protocol::CommandSpec* spec = protocol::find_command(args);
   if (spec == nullptr) return refuse(protocol::errors::unknown_command(args[0], args.data() + 1, args.size() - 1));
   if (!protocol::arity_fits(*spec, args.size())) return refuse(protocol::errors::wrong_arity(spec->name));
-  run(of_peer(LockRequest(origin, *spec, args)));
+  return spec;
+}
+
+// A copy from an earlier term or an earlier link must not be granted, because its client may have been told "no" since
+// [leader-times-out].
+void Coordinator::on_lock_wait(ConnId conn, Peer& peer, std::string_view payload) {
+  protocol::LockWait wait;
+  std::string_view command;
+  if (!protocol::split_payload(payload, wait, command)) {
+    return env_.log.warning(concat("peer ", peer.who.id, " sent a malformed frame"));
+  }
+  if (peer.is_superseded) return;
+  if (!std::exchange(peer.has_waits, true)) {
+    for (const ConnId earlier : peers_.supersede_earlier(conn)) locks_.forget_waiters(earlier);
+  }
+  const Origin origin{.link = conn, .request = wait.id, .ticket = {}, .waits = true};
+  if (!group_.ready()) return replies_.answer(origin, ReplyStatus::not_leader, {});
+  if (wait.term != group_.term()) return replies_.answer(origin, ReplyStatus::bounced, {});
+  const session::RawRequest raw{command};
+  if (refuse_quarantined(origin, raw)) return;
+  const Activity activity(raw);
+  const protocol::CommandSpec* const spec = parse(origin, command, wait.db);
+  if (spec == nullptr) return;
+  if (spec->id != CommandId::lock_acquire) return replies_.error(origin, "ERR a peer waits in another command");
+  LockRequest request(origin, *spec, parser_.args());
+  request.client = wait.client;
+  request.address = wait.address.substr(0, kAddressBytesMax);
+  request.db = wait.db;
+  request.resp = wait.resp == protocol::RespVersion::resp3 ? wait.resp : protocol::RespVersion::resp2;
+  request.waiter = {peer.who.incarnation, wait.id};
+  request.waits_since = env_.now.mono - std::clamp<Micros>(wait.waited, 0, protocol::kLockWaitMsMax * kMicrosPerMilli);
+  locks_.submit(std::move(request));
 }
 
 // [crash-once]: the sender may not have heard of the crash. Nobody knows the outcome of a write that was sent before.
@@ -268,13 +321,23 @@ bool Coordinator::refuse_quarantined(const Origin& origin, const session::RawReq
 }
 
 void Coordinator::request(const session::ClientRequest& from) {
-  const Origin origin{kNoConn, 0, from.ticket};
-  const bool needs_cluster = from.command->id != CommandId::ring_help && from.command->id != CommandId::ring_recover;
+  Origin origin{kNoConn, 0, from.ticket};
+  const CommandId id = from.command->id;
+  const bool needs_cluster = id != CommandId::ring_help && id != CommandId::ring_recover && id != CommandId::lock_help;
   if (needs_cluster && !group_.ready()) return replies_.answer(origin, ReplyStatus::not_leader, {});
   const session::RawRequest raw{from.bytes};
   if (refuse_quarantined(origin, raw)) return;
   const Activity activity(raw);
+  origin.waits = from.blocks && id == CommandId::lock_acquire;
+  // A walk takes several turns, and must not see what its client sends after it [client-order].
+  origin.holds_client = LockCommand{from.command, from.args}.walks();
+  if (origin.holds_client) clients_.hold(from.ticket.client, session::HoldReason::execution);
   LockRequest request(origin, *from.command, from.args);
+  if (origin.waits) {
+    request.waiter = {0, from.ticket.client};
+    request.waits_since = env_.now.mono;
+  }
+  request.address = clients_.address_of(from.ticket.client);
   request.db = from.db;
   request.resp = from.resp;
   run(std::move(request));
@@ -285,9 +348,12 @@ session::CommandPlacement Coordinator::placement(const protocol::CommandSpec& co
   constexpr session::Place kLocks = 0;  // the only place that a coordinator has
   const LockCommand wanted{&command, args};
   const bool watches = command.id == CommandId::watch;
-  std::string refusal = watches ? refuse_lock_command(wanted, state_.ring().lock_prefixes())
-                                : refuse_in_transaction(wanted, state_.ring().lock_prefixes());
-  if (refusal.empty()) refusal = refuse_too_long(wanted);
+  std::string refusal = watches ? refuse_lock_command(wanted) : refuse_in_transaction(wanted);
+  if (protocol::publishes(command)) refusal = "ERR a coordinator has no channels; publish at a router";
+  for (const std::string_view key : wanted.keys()) {
+    const bool needs_lock = refusal.empty() && !protocol::runs_script(command);
+    if (needs_lock && !locks_.names().contains(key)) refusal = protocol::not_a_lock(key);
+  }
   if (!refusal.empty()) return {{}, std::move(refusal)};
   return {kLocks, {}};
 }
@@ -299,6 +365,7 @@ void Coordinator::transaction(const session::ClientTransaction& transaction) {
   if (refuse_quarantined(origin, raw)) return;
   const Activity activity(raw);
   LockRequest request(origin, transaction.payload);
+  request.address = clients_.address_of(transaction.ticket.client);
   request.db = transaction.db;
   request.resp = transaction.resp;
   locks_.submit(std::move(request));
@@ -332,10 +399,8 @@ void Coordinator::apply(const raft::Entry& entry) {
   if (!applied.ok()) return group_.end(applied.status());
   if (group_.leading() && !founded_before) leader_.on_founded();
   if (applied->table_changed) table_changed();
-  if (group_.leading()) {
-    locks_.applied(entry.index, *applied);
-    lock_participant_.applied(entry.index, *applied);
-  }
+  if (!founded_before && state_.ring().founded()) follow_rules();
+  if (group_.leading() && applied->locks) locks_.applied(entry.index, *applied->locks);
   ring_requests_.applied(entry.index, applied->ring_request);
   if (applied->shared) shared_.applied(entry.index, *applied->shared);
   if (applied->rules_outcome) ring_requests_.on_rules_outcome(*applied->rules_outcome);
@@ -346,17 +411,28 @@ void Coordinator::table_changed() {
   grants_.table_changed();
   const RingState& ring = state_.ring();
   if (!ring.founded()) return;
+  follow_rules();
   clients_.overrides().adopt_lock_prefixes(ring.lock_prefixes(), env_.settings, env_.log);
   clients_.overrides().adopt(Setting::copies, std::to_string(ring.copies()), env_.settings);
 }
 
-std::string Coordinator::snapshot() const {
-  std::string snapshot = state_.snapshot();
-  if (snapshot.size() > raft::Limits().snapshot_bytes_max) {
-    env_.log.error(concat("the snapshot of the coordinators' state has ", snapshot.size(),
-                          " bytes: no coordinator that ", "has lost its own or lags behind takes so many"));
+// Rules were compiled when they were accepted.
+void Coordinator::follow_rules() {
+  const RingState& ring = state_.ring();
+  const std::pair rules(ring.rules(), ring.rules_change().since);
+  if (std::exchange(followed_rules_, rules) == rules) return;
+  const auto compile = [](const std::vector<std::string>& texts) {
+    Result<protocol::PlacementRules> compiled = protocol::PlacementRules::compile(texts);
+    return compiled.ok() ? *std::move(compiled) : protocol::PlacementRules();
+  };
+  LockNames names{ring.lock_prefixes(), protocol::Placement(compile(ring.rules()))};
+  if (ring.rules_change().since != 0) {
+    const std::vector<std::string>& next = ring.rules_change().next;
+    names.placement = protocol::Placement(compile(ring.rules()), compile(next));
+    names.removes_pattern = std::ranges::count_if(next, protocol::is_lock_rule) <
+                            std::ranges::count_if(ring.rules(), protocol::is_lock_rule);
   }
-  return snapshot;
+  locks_.set_names(std::move(names));
 }
 
 Status Coordinator::restore(std::string_view snapshot) {
@@ -370,7 +446,6 @@ void Coordinator::leadership(bool leading, raft::Term term, raft::ServerId leade
     group_.resign();
     grants_.resign();
     locks_.resign();
-    lock_participant_.resign();
     ring_requests_.resign();
     shared_.resign();
     group_changes_.resign();
@@ -383,7 +458,7 @@ void Coordinator::leadership(bool leading, raft::Term term, raft::ServerId leade
   if (!begins) return;
   leader_.begin();
   outages_.begin();
-  locks_.begin(group_.replica().heartbeat_note(), cluster_now());
+  locks_.begin(std::max(group_.replica().heartbeat_note(), state_.lock_time()), cluster_now());
   founder_.begin();
   proposed_digest_ = state_.digest_mark().index;
 }

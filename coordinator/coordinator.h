@@ -5,7 +5,7 @@
 // knowledge (granted leases, statements, waiting requests) begins anew with each leadership.
 //
 // Owns no socket, file, clock or thread; it uses Transport, Disk, Random and the turn's `now`. Thread-safety: none; all
-// calls come from one event loop. Transport, Disk, Random and Log are not owned and outlive it.
+// calls come from one event loop. Transport, the disks, Random and Log are not owned and outlive it.
 #pragma once
 
 #include "coordinator/requests/cluster_founder.h"
@@ -15,12 +15,9 @@
 
 namespace chainring::coordinator {
 
-class Coordinator final : public Process,
-                          private raft::StateMachine,
-                          private session::Backend,
-                          private LockService::Proposer {
+class Coordinator final : public Process, private raft::StateMachine, private session::Backend {
  public:
-  Coordinator(Settings settings, Transport& transport, Disk& disk, Random& random, chainring::Log& log,
+  Coordinator(Settings settings, Transport& transport, raft::ReplicaDisks disks, Random& random, chainring::Log& log,
               session::RoleFacts facts = {});
 
   [[nodiscard]] Status start(Now now) override;
@@ -49,7 +46,11 @@ class Coordinator final : public Process,
   void on_status_wanted(ConnId conn, std::string_view payload);
   void drop_peer(ConnId conn);
   void on_request(ConnId conn, Peer& peer, std::string_view payload);
+  void on_lock_wait(ConnId conn, Peer& peer, std::string_view payload);
+  // The command in a peer's frame. If it is none, the peer is answered and the result is nullptr.
+  [[nodiscard]] const protocol::CommandSpec* parse(const Origin& origin, std::string_view bytes, uint8_t db);
   void run(LockRequest request);
+  void follow_rules();
   [[nodiscard]] bool refuse_quarantined(const Origin& origin, const session::RawRequest& request,
                                         protocol::Sent sent = protocol::Sent::once);
   void run_as_leader();
@@ -58,12 +59,11 @@ class Coordinator final : public Process,
   // The turn's reading, with the time of keys in the place of this process's wall clock.
   [[nodiscard]] Now cluster_now() { return {env_.now.mono, group_.clock().at(env_.now)}; }
   [[nodiscard]] bool stopping() const { return stop_at_ != kNever; }
-  Result<uint64_t> propose(std::string entry) override { return group_.replica().propose(std::move(entry)); }
 
   // raft::StateMachine, called from within RaftGroup::flush()
   void apply(const raft::Entry& entry) override;
-  [[nodiscard]] std::string snapshot() const override;
-  [[nodiscard]] uint64_t snapshot_bytes() const override { return state_.snapshot_bytes(); }
+  void begin_snapshot() override { state_.begin_snapshot(); }
+  [[nodiscard]] Piece continue_snapshot(std::string& out) override { return state_.continue_snapshot(out); }
   [[nodiscard]] Status restore(std::string_view snapshot) override;
   void read_ready(uint64_t context) override { grants_.end_round(context, group_.leading()); }
   void read_failed(uint64_t context) override { grants_.end_round(context, false); }
@@ -74,7 +74,8 @@ class Coordinator final : public Process,
   [[nodiscard]] session::CommandPlacement placement(const protocol::CommandSpec& command,
                                                     std::span<const std::string_view> args) const override;
   void transaction(const session::ClientTransaction& transaction) override;
-  void client_gone(session::ClientId) override {}  // Clients ignores late replies
+  void client_gone(session::ClientId client) override { stop_waiting(client); }  // Clients ignores late replies
+  void stop_waiting(session::ClientId client) override { locks_.leave({0, client}); }
   void info(std::string_view section, session::InfoWriter& out) override { reporter_.info(section, out); }
   [[nodiscard]] int64_t replicas(std::span<const session::Place> written) const override;
   void settings_changed() override { group_.settings_changed(); }
@@ -88,10 +89,9 @@ class Coordinator final : public Process,
   Peers peers_{env_, state_.ring(), group_};
   RingLeader leader_{env_, state_.ring(), group_, peers_};
   OutageLog outages_{env_, state_.ring(), group_};
-  Replies replies_{env_, state_.ring(), group_, peers_, clients_};
-  LockService locks_{state_, *this, replies_, env_.random};
-  Reporter reporter_{env_, state_, group_, peers_, leader_, locks_.waiters()};
-  LockParticipant lock_participant_{state_, locks_, *this, replies_};
+  Replies replies_{env_, state_, group_, peers_, clients_};
+  LockService locks_{state_.locks(), state_.answers(), replies_, env_.random};
+  Reporter reporter_{env_, state_, group_, peers_, leader_, locks_};
   SharedRequests shared_{env_, state_, group_, peers_, replies_, leader_.leases(), locks_};
   Grants grants_{env_, state_, group_, peers_, leader_, shared_, locks_};
   RingRequests ring_requests_{env_, state_, group_, leader_, reporter_, replies_};
@@ -99,6 +99,8 @@ class Coordinator final : public Process,
   GroupChangeService group_changes_{env_, group_, replies_};
 
   protocol::RequestParser parser_;
+  // What the lock service was last told: the rules in force, and the beginning of their change.
+  std::optional<std::pair<std::vector<std::string>, TableVersion>> followed_rules_;
   uint64_t followed_shared_revision_ = 1;  // by this process itself
   uint64_t proposed_digest_ = 0;           // the index of the last mark that was proposed
   Micros asked_to_end_at_ = kNever;

@@ -14,6 +14,8 @@ class Audience {
   virtual ~Audience() = default;
   // The number of clients that listen to the channel now.
   [[nodiscard]] virtual int64_t listeners(std::string_view channel, bool sharded) = 0;
+  // Whether messages are kept although listeners() is 0, because the listeners are not known here.
+  [[nodiscard]] virtual bool takes_all() const { return false; }
   // The keyspace events that some process wants to be told (base/settings/keyspace_events.h).
   [[nodiscard]] virtual uint32_t events() const { return 0; }
 };

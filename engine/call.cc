@@ -5,6 +5,7 @@
 #include <cmath>
 #include "base/check.h"
 #include "base/text.h"
+#include "engine/absent_keys.h"
 #include "engine/change/apply.h"
 #include "engine/change/copying.h"
 #include "engine/change/pieces.h"
@@ -23,8 +24,9 @@ constexpr size_t kUncutBytesMax = 256;
 constexpr size_t kShortOpHeaderBytes = 5;
 constexpr uint64_t kNanosPerElement = 250;
 
-bool one_is_guest(const Key& first, const Key& second) {
-  return (first.db == kGuestDatabase) != (second.db == kGuestDatabase);
+// Whether no single op can name both keys.
+bool are_apart(const Key& first, const Key& second) {
+  return first.slot != second.slot || (first.db == kGuestDatabase) != (second.db == kGuestDatabase);
 }
 
 }  // namespace
@@ -102,7 +104,11 @@ Entry* Call::find_as_stored(const Key& key) {
 Entry* Call::find_to_read(const Key& key, Use use) {
   Entry* entry = use == Use::touch ? find(key) : find_as_stored(key);
   ++(entry == nullptr ? statistics.misses : statistics.hits);
-  if (entry != nullptr && use == Use::touch) store.note_access(entry);
+  if (entry == nullptr) {
+    if (context.found_absent != nullptr) context.found_absent->add(key.db, key.hash);
+  } else if (use == Use::touch) {
+    store.note_access(entry);
+  }
   return entry;
 }
 
@@ -127,6 +133,7 @@ void Call::set(const Key& key, std::string_view text, Millis deadline) {
     ByteWriter{head}(deadline, ValueType::string);
     add_op(key, OpCode::put, head, first);
   }
+  if (context.found_absent != nullptr) protect_if_found_absent(key);
   if (!in_parts) return;
   overwrite(key, text.size(), {});  // allocates it once
   overwrite(key, first.size(), text.substr(first.size()));
@@ -151,6 +158,7 @@ void Call::put(const Key& key, ValueType type, Value value, Millis deadline) {
   Place place;
   type_ops(type).describe(value, scratch, place);
   ops.add(key.slot, {OpCode::put, key.db, key.text, scratch});
+  if (context.found_absent != nullptr) protect_if_found_absent(key);
   for (std::string piece; !place.end; piece.clear()) {
     LongOps long_ops;
     KeyOps elements(piece, key.db, key.text, &long_ops);
@@ -176,6 +184,16 @@ void Call::set_deadline(const Key& key, Millis deadline) {
   scratch.clear();
   ByteWriter{scratch}(deadline);
   ops.add(key.slot, {OpCode::expire_at, key.db, key.text, scratch});
+}
+
+void Call::protect(const Key& key) {
+  if (!context.protects || store.find(key) == nullptr) return;
+  store.set_protected(key, true);
+  add_op(key, OpCode::protect, {});
+}
+
+void Call::protect_if_found_absent(const Key& key) {
+  if (context.found_absent->take(key.db, key.hash)) protect(key);
 }
 
 void Call::remove(const Key& key) {
@@ -243,7 +261,7 @@ void Call::overwrite(const Key& key, size_t offset, std::string_view text) {
 }
 
 void Call::rename(const Key& from, const Key& to) {
-  if (one_is_guest(from, to)) {
+  if (are_apart(from, to)) {
     copy(from, to);
     return remove(from);
   }
@@ -253,7 +271,7 @@ void Call::rename(const Key& from, const Key& to) {
 
 void Call::copy(const Key& from, const Key& to) {
   const Entry& source = *store.find(from);
-  if (source.memory_bytes() <= kClonedBytesMax && !one_is_guest(from, to)) {
+  if (source.memory_bytes() <= kClonedBytesMax && !are_apart(from, to)) {
     store.copy(from, to);
     add_op(from, OpCode::copy, concat(static_cast<char>(to.db), to.text));
     return pace(source.elements());

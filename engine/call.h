@@ -70,6 +70,7 @@ struct Call {
   // An empty value without a deadline, to add elements to. REQUIRES: the key is absent.
   void create(const Key& key, ValueType type);
   void set_deadline(const Key& key, Millis deadline);             // kNoDeadline: PERSIST. REQUIRES: the key is there.
+  void protect(const Key& key);                                   // if it is there [protected-keys]
   void remove(const Key& key);                                    // REQUIRES: the key is there.
   void rename(const Key& from, const Key& to);                    // KeyStore::rename
   void copy(const Key& from, const Key& to);                      // replaces
@@ -144,6 +145,7 @@ struct Call {
       if (context.pacer != nullptr) give_way(kElementsPerPace);
     };
   }
+  void protect_if_found_absent(const Key& key);
   [[nodiscard]] Entry* find_as_stored(const Key& key);
   void change_store(const Key& key, OpCode code, std::string_view payload);
   void change_in_parts(const Key& key, OpCode code, std::string_view payload, const Entry* counted);

@@ -34,8 +34,8 @@ constexpr uint64_t kPacedBytes = uint64_t{8} << 20;
 // The sizes are hashed too, so that two different contents never give the same bytes to hash.
 uint64_t digest_of(uint8_t db, const Entry& entry) {
   const std::string_view key = entry.key();
-  const uint64_t head[] = {db, static_cast<uint64_t>(entry.type()), static_cast<uint64_t>(entry.deadline()),
-                           key.size()};
+  const uint64_t head[] = {db, static_cast<uint64_t>(entry.type()), static_cast<uint64_t>(entry.deadline()), key.size(),
+                           entry.is_protected() ? 1U : 0U};
   const uint64_t of_key = XXH3_64bits_withSeed(key.data(), key.size(), XXH3_64bits(head, sizeof head));
   if (entry.type() != ValueType::string) {
     const uint64_t of_value = type_ops(entry.type()).digest(PlainValue(entry.value()).get());
@@ -171,8 +171,14 @@ void Database::set_eviction(const EvictionSettings& settings) {
 bool Database::has_evictable_keys() const {
   const KeyStore& store = state_->store;
   if (store.uses().policy() == EvictionPolicy::noeviction) return false;
-  return (spares_keys_without_deadline(store.uses().policy()) ? store.expiring_keys() : store.keys()) > 0;
+  const ProtectedKeys spared = store.spares_protected() ? store.protected_keys() : ProtectedKeys();
+  if (spares_keys_without_deadline(store.uses().policy())) return store.expiring_keys() > spared.expiring;
+  return store.keys() > spared.keys;
 }
+
+const ProtectedKeys& Database::protected_keys() const { return state_->store.protected_keys(); }
+
+KeyCounts Database::counts() const { return {state_->store.keys(), state_->store.expiring_keys()}; }
 
 Victims Database::find_victims(std::span<const protocol::SlotRange> slots, uint64_t bytes, Random& random) const {
   if (!has_evictable_keys()) return {};

@@ -32,6 +32,7 @@
 
 namespace chainring::engine {
 
+class AbsentKeys;     // engine/absent_keys.h
 class Audience;       // engine/audience.h
 class Catalogue;      // engine/script/catalogue.h
 class ScriptHost;     // engine/script/host.h
@@ -77,6 +78,10 @@ struct ExecContext {
   // Not owned, may be null. Keys with these names are in kGuestDatabase, whatever `db` is. No op and no step of an undo
   // log names both a guest and another key. REQUIRES: `slot` is set.
   const std::set<std::string, std::less<>>* guests = nullptr;
+  // Not owned. What the earlier commands of the same script have looked for in vain; nullptr outside scripts.
+  AbsentKeys* found_absent = nullptr;
+  bool protects = true;      // false where nothing is evicted: no key becomes protected [protected-keys]
+  bool joins_slots = false;  // the ops of all slots take effect together, so RENAME and COPY may cross slots
 };
 
 struct DatabaseOptions {
@@ -162,8 +167,10 @@ class Database {
   void set_eviction(const EvictionSettings& settings);
   // Whether the policy could evict any key of any slot.
   [[nodiscard]] bool has_evictable_keys() const;
+  [[nodiscard]] const ProtectedKeys& protected_keys() const;
   // Finds some of the coldest keys of these slots, enough for about `bytes` if a short search can. There are none only
-  // if the policy spares all keys there. It changes nothing, and also works in slots with a suspended command.
+  // if the policy spares all keys there, or if nearly all are protected. It changes nothing, and also works in slots
+  // with a suspended command.
   [[nodiscard]] Victims find_victims(std::span<const protocol::SlotRange> slots, uint64_t bytes, Random& random) const;
   // Removes the key, adds a drop to `ops`, and returns the key's bytes. Returns 0 and does nothing if the key is gone
   // or has been used since it was found. The head of the slot calls this [heads-evict].
@@ -252,6 +259,7 @@ class Database {
   [[nodiscard]] std::vector<protocol::SlotRange> first_slots(std::span<const protocol::SlotRange> slots, uint8_t db,
                                                              size_t keys_max) const;
   [[nodiscard]] KeyCounts counts(std::span<const protocol::SlotRange> slots, uint8_t db) const;
+  [[nodiscard]] KeyCounts counts() const;  // of all slots and databases, in O(1)
   // How long the keys with a deadline have left on average: exact for a thousand of them, else from a sample. 0 for
   // none.
   [[nodiscard]] Millis mean_ttl(std::span<const protocol::SlotRange> slots, uint8_t db, Millis now) const;
@@ -265,6 +273,9 @@ class Database {
     uint64_t misses = 0;
     uint64_t expired = 0;
     uint64_t evicted = 0;
+    // SET NX with a TTL was refused although the key holds that very value, which looks like a random token. That is
+    // what a Redlock client does that takes one cluster for several servers.
+    uint64_t repeated_acquires = 0;
   };
   [[nodiscard]] const Statistics& statistics() const;
   void reset_statistics();

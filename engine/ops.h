@@ -51,6 +51,7 @@ enum class OpCode : uint8_t {
   // Runs an op on this key whose payload was staged in a note, and removes the note (engine/change/staging.h).
   // Payload: the code of that op u8, then the name of the note.
   staged = 12,
+  protect = 13,  // eviction spares the key from now on [protected-keys]; no payload
 };
 inline constexpr uint8_t kOpsPerType = 16;
 

@@ -151,6 +151,7 @@ std::optional<ParsedStep> parse_step(const protocol::Step& step) {
     case StepKind::walk:
       return parse_command_step(step);
     case StepKind::arguments:
+    case StepKind::guard:
       break;
     case StepKind::look:
     case StepKind::read:

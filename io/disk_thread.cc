@@ -15,8 +15,10 @@ void DiskThread::enqueue(std::shared_ptr<Job> job) {
       return job->run(*disk_);  // a long turn is better than data that is not saved
     }
   }
-  const std::scoped_lock lock(mutex_);
-  jobs_.push_back(std::move(job));
+  {
+    const std::scoped_lock lock(mutex_);
+    jobs_.push_back(std::move(job));
+  }
   has_jobs_.notify_one();
 }
 
@@ -27,6 +29,7 @@ void DiskThread::work(const std::stop_token& stop) {
     jobs_.pop_front();
     lock.unlock();
     job->run(*disk_);
+    if (on_done_) on_done_();
     lock.lock();
   }
 }

@@ -13,13 +13,16 @@ namespace chainring::io {
 
 class DiskThread final : public BackgroundDisk {
  public:
-  explicit DiskThread(std::unique_ptr<Disk> disk) : disk_(std::move(disk)) {}
+  // `on_done` is called after each job, on the disk's thread. It may be empty.
+  explicit DiskThread(std::shared_ptr<Disk> disk, std::function<void()> on_done = {})
+      : disk_(std::move(disk)), on_done_(std::move(on_done)) {}
 
  private:
   void enqueue(std::shared_ptr<Job> job) override;
   void work(const std::stop_token& stop);
 
-  const std::unique_ptr<Disk> disk_;
+  const std::shared_ptr<Disk> disk_;
+  const std::function<void()> on_done_;
   std::mutex mutex_;
   std::condition_variable_any has_jobs_;
   std::deque<std::shared_ptr<Job>> jobs_;

@@ -1,5 +1,7 @@
 #include "io/loop.h"
 
+#include <sys/eventfd.h>
+
 #include <algorithm>
 #include <csignal>
 #include <utility>
@@ -48,6 +50,19 @@ void Loop::on_stop_signal(int signal) {
 
 void Loop::watch_hangup(std::function<void()> on_hangup) {
   signals_.emplace_back(poller_, SIGHUP, [call = std::move(on_hangup)](int) { call(); }).set(EV_SIGNAL);
+}
+
+std::function<void()> Loop::waker() {
+  if (!wake_watch_) {
+    wake_fd_ = Fd(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
+    ASSERT(wake_fd_.is_open(), "the system has a descriptor left at the start");
+    const auto reset = [this](int) {
+      eventfd_t count = 0;
+      ::eventfd_read(wake_fd_.number(), &count);
+    };
+    wake_watch_.emplace(poller_, wake_fd_.number(), reset).set(EV_READ);
+  }
+  return [fd = wake_fd_.number()] { ::eventfd_write(fd, 1); };
 }
 
 Status Loop::run(Process& process) {

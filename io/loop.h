@@ -8,8 +8,10 @@
 #include <functional>
 #include <list>
 #include <memory>
+#include <optional>
 
 #include "base/world/process.h"
+#include "io/fd.h"
 #include "io/http_server.h"
 #include "io/net/network.h"
 #include "io/poller.h"
@@ -37,6 +39,10 @@ class Loop {
   // From now on SIGHUP calls this, between turns, and does nothing else. REQUIRES: called at most once.
   void watch_hangup(std::function<void()> on_hangup);
 
+  // Returns a function that ends the present or the next wait, so that the process is asked for next_wake() again.
+  // Any thread may call that function while the Loop lives.
+  [[nodiscard]] std::function<void()> waker();
+
   // Starts the process and drives it until finished(). Returns process.outcome().
   [[nodiscard]] Status run(Process& process);
 
@@ -61,6 +67,8 @@ class Loop {
   std::unique_ptr<Network> network_;
   std::unique_ptr<HttpEndpoint> http_;  // nullptr: HTTP is off
   std::list<Watch> signals_;
+  Fd wake_fd_;  // from the first waker() on
+  std::optional<Watch> wake_watch_;
   Micros turned_at_ = 0;         // when the turn began that has not ended yet; 0: there is none
   Micros worked_ = 0;            // how long the process' last turn took
   int stop_signals_ = 0;         // SIGTERM and SIGINT

@@ -45,7 +45,7 @@ std::string checked(std::string_view name) {
 
 class RealFile final : public DiskFile {
  public:
-  RealFile(Fd fd, std::string path, std::shared_ptr<LatencyHistogram> sync_durations)
+  RealFile(Fd fd, std::string path, std::shared_ptr<RealDisk::SyncDurations> sync_durations)
       : fd_(std::move(fd)), path_(std::move(path)), sync_durations_(std::move(sync_durations)) {}
 
   Status append(std::string_view bytes) override {
@@ -60,7 +60,8 @@ class RealFile final : public DiskFile {
   Status sync() override {
     const Micros begun = read_mono();
     if (::fdatasync(fd_.number()) != 0) return disk_error("sync", path_, errno);
-    sync_durations_->add(read_mono() - begun);
+    const std::scoped_lock lock(sync_durations_->mutex);
+    sync_durations_->histogram.add(read_mono() - begun);
     return {};
   }
   Status truncate(uint64_t size) override {
@@ -76,7 +77,7 @@ class RealFile final : public DiskFile {
  private:
   Fd fd_;
   std::string path_;
-  std::shared_ptr<LatencyHistogram> sync_durations_;  // shared with the RealDisk and its other files
+  std::shared_ptr<RealDisk::SyncDurations> sync_durations_;  // shared with the RealDisk and its other files
 };
 
 }  // namespace

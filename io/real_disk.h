@@ -1,9 +1,11 @@
 // The Disk (base/world/disk.h) over a directory of the file system.
 //
-// Thread-safety: none; one owner. Files may outlive the RealDisk, but then the directory is no longer locked.
+// Thread-safety: safe, but each open file has one user at a time. Files may outlive the RealDisk, but then the
+// directory is no longer locked.
 #pragma once
 
 #include <memory>
+#include <mutex>
 #include <string>
 
 #include "base/metrics/latency.h"
@@ -29,14 +31,21 @@ class RealDisk final : public Disk {
   // For this process; 0 when the system does not tell.
   [[nodiscard]] uint64_t free_bytes() const override;
   // The durations of all syncs of files.
-  [[nodiscard]] const LatencyHistogram& sync_durations() const { return *sync_durations_; }
+  [[nodiscard]] LatencyHistogram sync_durations() const {
+    const std::scoped_lock lock(sync_durations_->mutex);
+    return sync_durations_->histogram;
+  }
+  struct SyncDurations {
+    std::mutex mutex;
+    LatencyHistogram histogram;
+  };
 
  private:
   RealDisk(std::string directory, Fd directory_fd)
       : directory_(std::move(directory)), directory_fd_(std::move(directory_fd)) {}
   [[nodiscard]] Status error(std::string_view what, std::string_view name, int number) const;
 
-  std::shared_ptr<LatencyHistogram> sync_durations_ = std::make_shared<LatencyHistogram>();
+  std::shared_ptr<SyncDurations> sync_durations_ = std::make_shared<SyncDurations>();
   std::string directory_;
   Fd directory_fd_;
   std::optional<DirectoryLock> lock_;

@@ -247,6 +247,8 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
       break;
     case protocol::FrameType::reply:
       return direct_clients_.leader_requests().on_reply(frame.payload);
+    case protocol::FrameType::lock_wait_reply:
+      return direct_clients_.leader_requests().lock_waits().on_reply(frame.payload, state_.now.mono);
     case protocol::FrameType::step_results:
     case protocol::FrameType::vote:
     case protocol::FrameType::finished:
@@ -392,10 +394,14 @@ const protocol::NodeLoad& Node::load() {
     load_until_ = state_.now.mono + kMicrosPerSecond;
     const auto& counted = store.database()->statistics();
     load_ = store.uses.sample(state_.now.mono, {counted.hits, counted.misses, counted.evicted});
+    load_.repeated_acquires = counted.repeated_acquires;
+    load_.protected_keys = store.database()->protected_keys().keys;
+    load_.protected_bytes = store.database()->protected_keys().bytes;
     load_.keys = store.count_keys(store.chains().headed(state_.table.headed_by(state_.self)));
   }
   load_.memory = store.memory.used_bytes();
   load_.memory_max = state_.memory_max();
+  load_.evicts = store.memory.evicts();
   load_.refuses_writes = store.memory.refuses_writes();
   load_.fitting_max = static_cast<uint64_t>(state_.settings.fitting_maxmemory());
   return load_;
@@ -465,7 +471,7 @@ void Node::check_memory() {
 void Node::check_rules() {
   if (state_.store.busy.any()) return;
   moved_keys_check_.work(state_.store.database(), state_.store.chains(), state_.table.placement(),
-                         kCheckedKeysPerTurnMax);
+                         kCheckedKeysPerTurnMax, state_.lease.wall(state_.now.mono));
 }
 
 void Node::update_backpressure() {

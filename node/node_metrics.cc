@@ -37,6 +37,10 @@ void NodeMetrics::info(std::string_view section, session::InfoWriter& out) const
   if (equals_ignoring_case(section, "memory")) {
     out.bytes("used_memory", static_cast<int64_t>(state_.store.memory.used_bytes()));
     out.bytes("used_memory_peak", static_cast<int64_t>(std::max(memory_peak_, state_.store.memory.used_bytes())));
+    if (database != nullptr) {
+      out.field("protected_keys", static_cast<int64_t>(database->protected_keys().keys));
+      out.field("protected_bytes", static_cast<int64_t>(database->protected_keys().bytes));
+    }
     if (direct_clients_.sessions().facts().figures != nullptr)
       out.process_memory(*direct_clients_.sessions().facts().figures);
     const engine::Database::ScriptFigures run =

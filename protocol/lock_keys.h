@@ -8,6 +8,8 @@
 #include <string_view>
 #include <vector>
 
+#include "protocol/placement_rules.h"
+
 namespace chainring::protocol {
 
 // Parses the setting's text, "lock:,redlock:". Empty prefixes are left out, because they would make every key a lock.
@@ -15,6 +17,11 @@ namespace chainring::protocol {
 
 // Whether the key, or its {hash tag}, begins with one of the prefixes. Empty prefixes are ignored.
 [[nodiscard]] bool is_lock_key(std::string_view key, const std::vector<std::string>& prefixes);
+// The same, or whether a lock pattern in force matches [lock-patterns].
+[[nodiscard]] inline bool is_lock_key(std::string_view key, const std::vector<std::string>& prefixes,
+                                      const Placement& placement) {
+  return is_lock_key(key, prefixes) || placement.makes_lock(key);
+}
 
 // How many lock keys one command or transaction may name, watched keys included. A command is one entry of the log, and
 // each key takes some microseconds of one turn at every coordinator [short-turns].

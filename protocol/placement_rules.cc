@@ -12,18 +12,25 @@ constexpr char kSegmentEnd = ':';
 
 Status refused(std::string_view pattern, std::string_view why) {
   constexpr size_t kShownBytesMax = 64;
-  return {ErrorCode::invalid_argument, concat("the rule '", pattern.substr(0, kShownBytesMax), "' ", why)};
+  const bool of_locks = is_lock_rule(pattern);
+  return {ErrorCode::invalid_argument, concat(of_locks ? "the lock pattern '" : "the rule '",
+                                              pattern.substr(of_locks ? 1 : 0, kShownBytesMax), "' ", why)};
 }
 
 }  // namespace
 
 Result<PlacementRule> PlacementRule::compile(std::string_view pattern) {
-  if (pattern.empty() || pattern.size() > kPlacementPatternBytesMax) {
+  const bool of_locks = is_lock_rule(pattern);
+  const size_t begin = of_locks ? 1 : 0;
+  if (pattern.size() == begin || pattern.size() - begin > kPlacementPatternBytesMax) {
     return refused(pattern, concat("has to have 1 to ", kPlacementPatternBytesMax, " bytes"));
   }
   PlacementRule rule;
   size_t opened = 0, closed = 0;
-  for (size_t i = 0; i < pattern.size(); ++i) {
+  for (size_t i = begin; i < pattern.size(); ++i) {
+    if (of_locks && (pattern[i] == '(' || pattern[i] == ')')) {
+      return refused(pattern, "has parentheses, which only placement rules have; write \\( and \\) for literal ones");
+    }
     switch (pattern[i]) {
       case '\\':
         if (++i == pattern.size()) return refused(pattern, "ends with a backslash that has nothing to act on");
@@ -47,6 +54,10 @@ Result<PlacementRule> PlacementRule::compile(std::string_view pattern) {
       default:
         rule.parts_.push_back({Kind::literal, pattern[i]});
     }
+  }
+  if (of_locks) {
+    rule.parts_.push_back({Kind::close, 0});  // its tag is the whole key
+    return rule;
   }
   if (closed != 1) return refused(pattern, "needs one part in parentheses, the tag, as in bull:(*):**");
   return rule;
@@ -113,9 +124,16 @@ Result<PlacementRules> PlacementRules::compile(const std::vector<std::string>& p
     if (std::find(patterns.begin(), pattern, *pattern) != pattern) return refused(*pattern, "is there already");
     Result<PlacementRule> rule = PlacementRule::compile(*pattern);
     if (!rule) return rule.status();
-    rules.rules_.push_back(*std::move(rule));
+    (is_lock_rule(*pattern) ? rules.lock_rules_ : rules.rules_).push_back(*std::move(rule));
   }
   return rules;
+}
+
+bool PlacementRules::matches_lock_rule(std::string_view key) const {
+  const std::string_view tag = hash_tag(key);
+  return std::ranges::any_of(lock_rules_, [&](const PlacementRule& rule) {
+    return rule.tag_of(key) || (tag.size() != key.size() && rule.tag_of(tag));
+  });
 }
 
 std::string_view PlacementRules::tag_of(std::string_view key) const {

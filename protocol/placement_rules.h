@@ -6,6 +6,9 @@
 // a key in several ways, each wildcard matches as little as possible, the first wildcard first. A rule whose tag would
 // be empty does not match. The first matching rule decides. A key that matches no rule is hashed whole.
 //
+// A lock pattern is a rule of another kind [lock-patterns]. It has no parentheses, and the keys that match it, whole or
+// by their {tag}, are in no slot but at the coordinators. Lists of rules have it with kLockRuleMark in front.
+//
 // Thread-safety: immutable values. Cost: none without rules. A rule with wildcards takes at most kPlacementKeyBytesMax
 // squared steps, and hardly ever more than the key's length.
 #pragma once
@@ -19,6 +22,7 @@
 
 #include "base/ids.h"
 #include "base/result.h"
+#include "base/time.h"
 #include "protocol/slot.h"
 
 namespace chainring::protocol {
@@ -26,6 +30,11 @@ namespace chainring::protocol {
 inline constexpr size_t kPlacementRulesMax = 64;
 inline constexpr size_t kPlacementPatternBytesMax = 256;
 inline constexpr size_t kPlacementKeyBytesMax = 512;  // longer keys match no rule
+inline constexpr char kLockRuleMark = ')';            // no other rule can begin with it
+// A change of the lock patterns waits for matching keys that expire within this time, and is refused for others.
+inline constexpr Millis kLockPatternWait = 60 * kMillisPerSecond;
+
+[[nodiscard]] inline bool is_lock_rule(std::string_view rule) { return rule.starts_with(kLockRuleMark); }
 
 class PlacementRule {
  public:
@@ -57,9 +66,14 @@ class PlacementRules {
   [[nodiscard]] Slot slot_of(std::string_view key) const {
     return empty() ? protocol::slot_of(key) : protocol::slot_of_tag(tag_of(key));
   }
+  // Whether a lock pattern matches. Keys that begin with a lock prefix are locks, too (protocol/lock_keys.h).
+  [[nodiscard]] bool makes_lock(std::string_view key) const { return !lock_rules_.empty() && matches_lock_rule(key); }
 
  private:
+  [[nodiscard]] bool matches_lock_rule(std::string_view key) const;
+
   std::vector<PlacementRule> rules_;
+  std::vector<PlacementRule> lock_rules_;
 };
 
 // The rules in force, and the next rules while a change is under way.
@@ -73,10 +87,15 @@ class Placement {
   // The one way from a key to its slot.
   [[nodiscard]] Slot slot_of(std::string_view key) const { return in_force_.slot_of(key); }
   [[nodiscard]] bool changing() const { return changing_; }
-  // Whether the change that is under way would give the key another slot. Such a key is not served until the change
-  // ends [agreed-slot].
+  [[nodiscard]] bool makes_lock(std::string_view key) const { return in_force_.makes_lock(key); }
+  // Whether the change that is under way would make the key a lock, or data again.
+  [[nodiscard]] bool would_change_kind(std::string_view key) const {
+    return changing_ && next_.makes_lock(key) != in_force_.makes_lock(key);
+  }
+  // Whether it would do that, or give the key another slot. No node serves such a key until the change ends
+  // [agreed-slot].
   [[nodiscard]] bool would_move(std::string_view key) const {
-    return changing_ && next_.slot_of(key) != in_force_.slot_of(key);
+    return changing_ && (next_.slot_of(key) != in_force_.slot_of(key) || would_change_kind(key));
   }
 
  private:

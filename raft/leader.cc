@@ -85,23 +85,8 @@ Status Leader::check_voters(const Configuration& to) const {
 
 bool Leader::has_caught_up(ServerId server) const {
   const Progress* peer = progress(server);
-  if (peer == nullptr || peer->snapshot_allowed) return false;
+  if (peer == nullptr) return false;
   return answers(*peer) && peer->match > 0 && peer->match + options_.limits.lag_entries_max >= log_.last_index();
-}
-
-bool Leader::can_stand_in(ServerId server) const {
-  return has_caught_up(server) && progress(server)->snapshot_due == 0;
-}
-
-bool Leader::can_spare(ServerId server) const {
-  const std::vector<ServerId>& voters = configuration().voters;
-  const auto others = voters.size() - (is_voter(configuration(), server) ? 1 : 0);
-  const auto ready = std::count_if(voters.begin(), voters.end(), [&](ServerId voter) {
-    if (voter == server) return false;
-    if (voter == options_.id) return true;
-    return server == options_.id ? can_stand_in(voter) : has_caught_up(voter);
-  });
-  return static_cast<size_t>(ready) >= std::min(majority_of(voters.size()), others);
 }
 
 Status Leader::read(uint64_t context) {
@@ -166,12 +151,6 @@ void Leader::on_append_reply(const Message& m, Progress& peer) {
   // A chunk is sent again only after a later round was answered. On a slow link copies would pile up otherwise.
   if (peer.round > peer.chunk_round) peer.chunk_sent = false;
   confirm_reads();
-  // The peer has written the snapshot that it was allowed to write when it stops asking, or asks for the next one. A
-  // new leader allows none before the other servers have answered it. So it cannot overlap with a snapshot that an
-  // earlier leader allowed.
-  const bool still_asks = std::exchange(peer.snapshot_due, m.snapshot_due) == m.snapshot_due;
-  const bool is_allowed = still_asks && peer.snapshot_allowed;
-  peer.snapshot_allowed = is_allowed || (m.snapshot_due != 0 && can_spare(m.from));
   if (m.refused) return on_refused_append(m, peer);
   if (m.index > log_.last_index()) return;  // no server that follows this leader has such an entry
   const bool progressed = peer.acknowledge(m.index);
@@ -219,7 +198,7 @@ void Leader::fail_reads() {
   for (const PendingRead& read : pending_) reads_.failed.push_back(read.context);
 }
 
-// This runs once a turn, so that all proposals and reads of a turn share messages.
+// This runs at the end of a turn, so that all proposals and reads of a turn share messages.
 bool Leader::send_to_peers() {
   const bool heartbeat = std::exchange(heartbeat_now_, false);
   // A peer that answers a round sent after a chunk has received the chunk, or will never receive it.
@@ -266,7 +245,6 @@ Message& Leader::send_append(ServerId id, Progress& peer) {
   m.log_term = placed ? *log_.term_at(m.index) : 0;
   m.commit = committed_;
   m.round = round_;
-  m.snapshot_due = peer.snapshot_allowed ? peer.snapshot_due : 0;
   if (placed) peer.commit_sent = committed_;
   return m;
 }

@@ -49,9 +49,6 @@ struct Progress {
   bool chunk_sent = false;
   uint64_t chunk_round = 0;  // the newest round of reads when the chunk was sent
 
-  Index snapshot_due = 0;         // the long snapshot that the peer asks to write (Message::snapshot_due); 0: none
-  bool snapshot_allowed = false;  // the peer may write it, and may be silent meanwhile
-
   Micros last_contact = 0;  // when the peer last answered in this term
   uint64_t round = 0;       // the newest round of reads that the peer has answered
   int64_t note = 0;         // the greatest heartbeat note in the peer's answers
@@ -115,14 +112,8 @@ class Leader {
   [[nodiscard]] const Progress* progress(ServerId peer) const;  // nullptr for a server that is no peer
   // Whether a snapshot is being sent to a peer that answers. A newer snapshot would make the transfer begin again.
   [[nodiscard]] bool sending_snapshot() const;
-  // Whether a peer answers, lacks at most lag_entries_max entries and is not writing a long snapshot.
+  // Whether a peer answers, and lacks at most lag_entries_max entries.
   [[nodiscard]] bool has_caught_up(ServerId server) const;
-  // Whether a peer has caught up and has no long snapshot to write, so that it could lead in the meantime.
-  [[nodiscard]] bool can_stand_in(ServerId server) const;
-  // Whether the group can continue while `server` writes a long snapshot. This needs a majority of voters
-  // among the other servers that have caught up (with one or two voters: all others). For the leader itself these
-  // servers must also have no snapshot to write.
-  [[nodiscard]] bool can_spare(ServerId server) const;
   // Whether a transfer is under way. It ends with the leadership, or after an election timeout.
   [[nodiscard]] bool handing_over() const { return transfer_.to != kNobody; }
 

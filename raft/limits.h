@@ -16,13 +16,11 @@ struct Limits {
   uint64_t reads_pending_max = uint64_t{1} << 16;
   uint64_t snapshot_chunk_bytes = uint64_t{512} << 10;
   uint64_t snapshot_bytes_max = uint64_t{1} << 30;  // a follower refuses longer ones
-  // Measured: making, writing and syncing a snapshot takes 6 to 10 ms per MiB.
-  uint64_t leader_snapshot_bytes_max = uint64_t{2} << 20;  // before writing a longer one a leader hands over
-  uint64_t lag_entries_max = 1000;  // a server that lacks at most this many entries counts as caught up
+  uint64_t lag_entries_max = 1000;                  // a server that lacks at most this many entries counts as caught up
 };
 
 inline constexpr uint64_t kSegmentBytesDefault = uint64_t{8} << 20;  // a longer segment of the log is full
-// With this many bytes of applied entries in memory a snapshot is taken at once (raft/snapshot_schedule.h).
+// With this many bytes of applied entries in memory a snapshot is due.
 inline constexpr uint64_t kLogBytesMax = uint64_t{64} << 20;
 
 }  // namespace chainring::raft

@@ -42,9 +42,6 @@ struct Message {
   // Vote: the leader itself asked for this election, so voters do not ignore it in the leader's favour.
   bool transfer = false;
   uint64_t round = 0;  // append and its reply: the newest round of reads (6.4)
-  // append_reply: a long snapshot is due at the sender; this is the first entry that no snapshot covers. 0: none is
-  // due. append: the receiver may write the snapshot that it asked for with this index.
-  Index snapshot_due = 0;
   // The greatest heartbeat note that the sender knows [lock-time]. Every message carries it, so that the winner of an
   // election knows the notes of all servers that voted for it. Notes are compared by note_term first. So a note that a
   // deposed leader sets by its own clock never replaces a later leader's.
@@ -59,8 +56,8 @@ struct Message {
   std::string chunk;
 
   void fields(auto& a) {
-    a(type, from, to, term, index, log_term, commit, hint, refused, transfer, round, snapshot_due, note, note_term,
-      entries, offset, last_chunk, configuration, chunk);
+    a(type, from, to, term, index, log_term, commit, hint, refused, transfer, round, note, note_term, entries, offset,
+      last_chunk, configuration, chunk);
   }
   friend bool operator==(const Message&, const Message&) = default;
 };

@@ -24,6 +24,8 @@ bool is_well_formed(const Message& m) {
   return m.type != MessageType::snapshot || (m.index > 0 && is_valid(m.configuration));
 }
 
+bool is_acknowledgement(const Message& m) { return m.type == MessageType::append_reply && !m.refused; }
+
 }  // namespace
 
 Core::Core(const CoreOptions& options, Random& random, const HardState& hard_state, EntryLog log, Micros now)
@@ -31,7 +33,8 @@ Core::Core(const CoreOptions& options, Random& random, const HardState& hard_sta
       random_(random),
       now_(now),
       hard_state_(hard_state),
-      saved_hard_state_(hard_state),
+      offered_hard_state_(hard_state),
+      stable_hard_state_(hard_state),
       log_(std::move(log)),
       stable_(log_.last_index()),
       offered_(stable_),
@@ -109,37 +112,79 @@ void Core::answer_older_term(const Message& m) {
 }
 
 bool Core::has_work() const {
-  if (!messages_.empty() || installed_ || hard_state_ != saved_hard_state_) return true;
-  if (offered_ < log_.last_index() || applied_ < committed_) return true;
+  if (!syncing_ && (installed_ || hard_state_ != offered_hard_state_ || offered_ < log_.last_index())) return true;
+  if (next_to_apply() != nullptr || std::ranges::any_of(messages_, [this](const Message& m) { return may_leave(m); })) {
+    return true;
+  }
   if (!reads_.confirmed.empty() || !reads_.failed.empty() || !fault_.ok()) return true;
   return lead_ && lead_->has_work();
 }
 
 Ready Core::take_ready() {
-  if (lead_ && !lead_->send_to_peers()) become_follower(term(), kNobody);
+  ASSERT(!syncing_, "one Ready is in flight at a time");
   Ready ready;
   ready.snapshot = std::exchange(installed_, std::nullopt);
-  if (hard_state_ != saved_hard_state_) ready.hard_state = saved_hard_state_ = hard_state_;
+  if (hard_state_ != offered_hard_state_) ready.hard_state = offered_hard_state_ = hard_state_;
   ready.entries_first = offered_ + 1;
   ready.entries_last = offered_ = log_.last_index();
-  for (Message& m : messages_) {
-    m.note = note_.value;
-    m.note_term = note_.term;
-    if (m.type == MessageType::append_reply) m.snapshot_due = snapshot_due_;
-  }
-  snapshot_due_ = 0;
-  ready.messages = std::exchange(messages_, {});
+  if (ready.must_sync()) syncing_ = offered_;
   return ready;
 }
 
 void Core::persisted() {
-  stable_ = offered_;
+  stable_ = std::exchange(syncing_, std::nullopt).value_or(stable_);
+  stable_hard_state_ = offered_hard_state_;
   if (lead_) lead_->persisted(stable_);
 }
 
+// [send-before-sync]: nothing leaves before the term and the vote are on disk, and no acknowledgement before its
+// entries. A leader's entries may, because it counts itself only when it has synced them.
+bool Core::may_leave(const Message& m) const {
+  if (hard_state_ != stable_hard_state_) return false;
+  return !is_acknowledgement(m) || m.index <= stable_;
+}
+
+// The newest acknowledgement that waits for the disk, if the leader should not wait as long for an answer: it wants a
+// round of reads confirmed, or has heard nothing for a heartbeat. Else nullptr.
+const Message* Core::overdue_acknowledgement() const {
+  if (messages_.empty() || hard_state_ != stable_hard_state_) return nullptr;
+  const Message& newest = messages_.back();
+  return newest.round != answered_round_ || now_ >= answered_at_ + options_.heartbeat_us ? &newest : nullptr;
+}
+
+std::vector<Message> Core::take_messages() {
+  if (lead_ && !lead_->send_to_peers()) become_follower(term(), kNobody);
+  std::vector<Message> leaving;
+  const auto send_now = [&](Message m) {
+    m.note = note_.value;
+    m.note_term = note_.term;
+    if (is_acknowledgement(m)) {
+      answered_round_ = m.round;
+      answered_at_ = now_;
+    }
+    leaving.push_back(std::move(m));
+  };
+  for (Message& m : std::exchange(messages_, {}))
+    may_leave(m) ? send_now(std::move(m)) : messages_.push_back(std::move(m));
+  if (const Message* const overdue = overdue_acknowledgement()) {
+    Message so_far = *overdue;
+    so_far.index = stable_;
+    send_now(std::move(so_far));
+  }
+  return leaving;
+}
+
+// The entries from `index` on are being replaced. What the disk has of them counts no more, and is never acknowledged.
+void Core::forget_from(Index index) {
+  stable_ = std::min(stable_, index - 1);
+  offered_ = std::min(offered_, index - 1);
+  if (syncing_) syncing_ = std::min(*syncing_, index - 1);
+  std::erase_if(messages_, [&](const Message& m) { return is_acknowledgement(m) && m.index >= index; });
+}
+
+// A committed entry is on the disks of a majority, so it need not wait for this server's own.
 const Entry* Core::next_to_apply() const {
-  // Only stable entries are applied: the state must never contain an entry that a restart could lose.
-  return applied_ < std::min(committed_, stable_) ? &log_.at(applied_ + 1) : nullptr;
+  return applied_ < committed_ && !installed_ ? &log_.at(applied_ + 1) : nullptr;
 }
 
 void Core::applied_to(Index index) {
@@ -151,7 +196,7 @@ void Core::applied_to(Index index) {
 Reads Core::take_reads() { return std::exchange(reads_, {}); }
 
 void Core::compact(SnapshotMark snapshot, Index base) {
-  ASSERT(snapshot.index <= applied_, "a snapshot holds what was applied");
+  ASSERT(snapshot.index <= std::min(applied_, stable_), "a snapshot holds what was applied and synced");
   log_.compact(std::move(snapshot), base);
   if (lead_) lead_->restart_snapshots();
 }
@@ -302,7 +347,6 @@ void Core::follow(const Message& m) {
 void Core::on_append(const Message& m) {
   follow(m);
   if (!fault_.ok()) return;
-  snapshot_allowed_ = m.snapshot_due;
   // Entries that are committed here are in every later leader's log (3.6.3), so they match without a comparison.
   if (m.index < committed_) return acknowledge(m, committed_);
   if (!log_.matches(m.index, m.log_term)) return refuse_append(m);
@@ -322,8 +366,7 @@ bool Core::store_entries(const Message& m) {
         return false;
       }
       log_.truncate(entry.index);
-      stable_ = std::min(stable_, entry.index - 1);
-      offered_ = std::min(offered_, entry.index - 1);
+      forget_from(entry.index);
     }
     log_.append(entry);
   }
@@ -343,13 +386,6 @@ void Core::acknowledge(const Message& m, Index match) {
   Message& reply = send(MessageType::append_reply, m.from);
   reply.index = match;
   reply.round = m.round;
-}
-
-bool Core::ask_for_snapshot() {
-  const Index due = log_.snapshot().index + 1;
-  const bool allowed = role_ == Role::follower && snapshot_allowed_ == due;
-  snapshot_due_ = allowed ? 0 : due;
-  return allowed;
 }
 
 void Core::on_snapshot_chunk(const Message& m) {
@@ -380,7 +416,8 @@ void Core::install(Snapshot snapshot) {
   ASSERT(snapshot.index > committed_, "a snapshot never takes the state back");
   incoming_.reset();
   log_ = EntryLog(SnapshotMark{snapshot.index, snapshot.term, snapshot.configuration});
-  stable_ = offered_ = committed_ = applied_ = snapshot.index;
+  forget_from(committed_ + 1);
+  offered_ = committed_ = applied_ = snapshot.index;
   installed_ = std::move(snapshot);
 }
 

@@ -4,10 +4,10 @@
 //
 // One turn of its owner (Replica) is:
 //   1. Call tick(), step(), propose() ... any number of times.
-//   2. Call ready = take_ready(). Write its snapshot, hard state and entries to disk, and sync.
-//   3. Only then call persisted(), and send ready.messages. Each message relies on the synced state, so a server that
-//      cannot sync sends nothing.
-//   4. Apply each next_to_apply() and report it by applied_to(). Then answer take_reads().
+//   2. If the disk has synced the last Ready, call persisted().
+//   3. Unless a Ready is still in flight, call take_ready(), and let the disk write and sync it.
+//   4. Send take_messages(). The core keeps back each message that rests on something unsynced [send-before-sync].
+//   5. Apply each next_to_apply() and report it by applied_to(). Then answer take_reads().
 //
 // Section numbers are those of Ongaro's dissertation. Beyond its basic algorithm: pre-vote (9.6), check-quorum (6.2),
 // leader stickiness (4.2.3), pipelined appends (10.2.1), read-index (6.4), leadership transfer (3.10), and one server
@@ -38,10 +38,8 @@ struct Ready {
   // Entries [entries_first, entries_last] of log() are new; they replace what the disk holds from entries_first on.
   Index entries_first = 1;
   Index entries_last = 0;
-  // Messages of type snapshot have an empty `chunk`: the owner fills in the bytes at `offset`.
-  std::vector<Message> messages;
 
-  [[nodiscard]] bool must_sync() const { return hard_state.has_value() || entries_first <= entries_last; }
+  [[nodiscard]] bool must_sync() const { return snapshot || hard_state || entries_first <= entries_last; }
 };
 
 class Core {
@@ -63,17 +61,17 @@ class Core {
 
   // --- outputs, in the order of a turn
   [[nodiscard]] bool has_work() const;
+  // A Ready that must_sync() is in flight until persisted(). REQUIRES: none is.
   [[nodiscard]] Ready take_ready();
   void persisted();
+  // Messages of type snapshot have an empty `chunk`: the owner fills in the bytes at `offset`.
+  [[nodiscard]] std::vector<Message> take_messages();
   [[nodiscard]] const Entry* next_to_apply() const;  // nullptr when all that is committed is applied
   void applied_to(Index index);
   [[nodiscard]] Reads take_reads();
 
   // The owner has saved a snapshot of the state as of `snapshot.index`. Drops entries up to `base`.
   void compact(SnapshotMark snapshot, Index base);
-  // Called by a follower whose long snapshot is due. Asks the leader, and returns whether the leader allows writing it
-  // in this turn, when the group can continue without this server. Call it each turn until it returns true.
-  [[nodiscard]] bool ask_for_snapshot();
 
   // --- state
   [[nodiscard]] Role role() const { return role_; }
@@ -85,12 +83,13 @@ class Core {
   [[nodiscard]] Index committed() const { return committed_; }
   [[nodiscard]] Index applied() const { return applied_; }
   [[nodiscard]] Index stable() const { return stable_; }
+  [[nodiscard]] const HardState& stable_hard_state() const { return stable_hard_state_; }
   [[nodiscard]] const EntryLog& log() const { return log_; }
   [[nodiscard]] const Configuration& configuration() const { return log_.configuration(); }
   [[nodiscard]] int64_t note() const { return note_.value; }
   [[nodiscard]] Term note_term() const { return note_.term; }  // of the leader that set it
   [[nodiscard]] int64_t quorum_note() const;
-  // nullptr unless role() is leader. Lifetime: until the next input or take_ready().
+  // nullptr unless role() is leader. Lifetime: until the next input or take_messages().
   [[nodiscard]] const Leader* leadership() const { return lead_ ? &*lead_ : nullptr; }
   [[nodiscard]] bool has_caught_up(ServerId server) const { return lead_ && lead_->has_caught_up(server); }
   // An error once a leader has contradicted an entry that is committed here: some disk has lost synced data. The
@@ -109,6 +108,9 @@ class Core {
   void answer_older_term(const Message& m);
   Message& send(MessageType type, ServerId to) { return add_message(messages_, type, options_.id, to, term()); }
   [[nodiscard]] bool is_blank() const { return configuration().voters.empty(); }
+  [[nodiscard]] bool may_leave(const Message& m) const;
+  [[nodiscard]] const Message* overdue_acknowledgement() const;
+  void forget_from(Index index);
   void commit_to(Index index);
   void set_fault(std::string_view what);
 
@@ -139,10 +141,12 @@ class Core {
   Micros now_;
 
   HardState hard_state_;
-  HardState saved_hard_state_;  // the state on disk once take_ready()'s output is synced
+  HardState offered_hard_state_;  // the last one returned by take_ready()
+  HardState stable_hard_state_;   // the one on disk
   EntryLog log_;
-  Index stable_;   // the last entry on disk
-  Index offered_;  // the last entry returned by take_ready()
+  Index stable_;                  // the last entry on disk
+  Index offered_;                 // the last entry returned by take_ready()
+  std::optional<Index> syncing_;  // while a Ready is in flight: its last entry that has not been replaced since
   Index committed_;
   Index applied_;
 
@@ -154,8 +158,8 @@ class Core {
   std::vector<ServerId> refused_;
   std::optional<Leader> lead_;  // set exactly while role_ is leader
   std::optional<IncomingSnapshot> incoming_;
-  Index snapshot_due_ = 0;      // the replies of the next turn ask for it
-  Index snapshot_allowed_ = 0;  // from the newest append
+  uint64_t answered_round_ = 0;  // of the last acknowledgement that has left, and when that was
+  Micros answered_at_ = 0;
   std::optional<Snapshot> installed_;
   struct Note {
     Term term = 0;  // of the leader that set it

@@ -1,6 +1,7 @@
 #include "raft/replica.h"
 
 #include <algorithm>
+#include <deque>
 #include <optional>
 #include <utility>
 
@@ -8,15 +9,19 @@
 #include "base/check.h"
 #include "raft/configuration.h"
 #include "raft/raft.h"
-#include "raft/snapshot_schedule.h"
+#include "raft/storage/snapshot_writer.h"
 #include "raft/storage/write_ahead_log.h"
 
 namespace chainring::raft {
 namespace {
 
-// The next snapshot waits while a peer is being sent one, while another server is asked to lead, and while other
-// servers are missing. It waits no longer once the log is this many times too long.
+// The next snapshot waits while a peer is being sent one, until the log is this many times too long.
 constexpr uint64_t kSnapshotDelayMax = 4;
+// A server whose disk does not finish a snapshot stops listening when its log has so many bytes. So its memory stays
+// bounded, and another server takes over if it leads.
+constexpr uint64_t kHeldLogBytesMax = 2 * kSnapshotDelayMax * kLogBytesMax;
+
+using Job = std::shared_ptr<const BackgroundDisk::Job>;
 
 }  // namespace
 
@@ -28,8 +33,19 @@ struct Replica::State {
     friend bool operator==(const Leadership&, const Leadership&) = default;
   };
 
-  State(const ReplicaOptions& given, Random& source, StateMachine& state_machine, WriteAheadLog::Opened opened)
-      : options(given), random(source), machine(state_machine), log(std::move(opened.log)) {}
+  // A snapshot of this server's own state that is being written.
+  struct OwnSnapshot {
+    enum class Stage : uint8_t { writing, written, finishing };
+    OwnSnapshot(BackgroundDisk& disk, SnapshotMark place)
+        : mark(std::move(place)), file(disk, {mark.index, mark.term, mark.configuration, {}}, kSnapshotTemporaryName) {}
+    const SnapshotMark mark;
+    SnapshotWriter file;
+    Stage stage = Stage::writing;
+  };
+
+  State(const ReplicaOptions& given, ReplicaDisks its_disks, Random& source, StateMachine& state_machine,
+        WriteAheadLog::Opened opened)
+      : options(given), disks(its_disks), random(source), machine(state_machine), log(std::move(opened.log)) {}
 
   void start_core(const HardState& hard_state, EntryLog entries, Micros start) {
     now = start;
@@ -38,29 +54,32 @@ struct Replica::State {
   }
 
   [[nodiscard]] Status flush();
-  [[nodiscard]] Status persist(const Ready& ready);
-  [[nodiscard]] Status fill_chunks(std::vector<Message>& batch);
+  [[nodiscard]] bool has_disk_work();
+  [[nodiscard]] Status begin_sync();
+  [[nodiscard]] Status finish_sync();
+  [[nodiscard]] Status collect_messages();
+  [[nodiscard]] Status fill_chunk(Message& m);
   void apply_committed();
-  [[nodiscard]] Status compact();
-  [[nodiscard]] uint64_t unsaved_entries() const;
   [[nodiscard]] bool log_reaches(uint64_t bytes) const;
   [[nodiscard]] bool snapshot_is_due() const;
   [[nodiscard]] bool sending_snapshot() const { return core->leadership() && core->leadership()->sending_snapshot(); }
-  [[nodiscard]] bool snapshot_is_overdue() const;
-  [[nodiscard]] bool must_defer_snapshot();
+  [[nodiscard]] Status continue_snapshot();
+  void compact(const SnapshotMark& mark);
+  [[nodiscard]] Status delete_needless_files();
   void report_leadership();
   void answer_reads();
 
   const ReplicaOptions options;
+  const ReplicaDisks disks;
   Random& random;
   StateMachine& machine;
   std::unique_ptr<WriteAheadLog> log;
   std::optional<Core> core;  // once the disk holds a group
   Micros now = 0;
   Leadership reported;
-  std::optional<Micros> leadership_changed_at;  // when the machine was last told that it leads, or no longer leads
-  // For the snapshot that is due; while this server still leads, they were asked in vain.
-  std::vector<ServerId> tried_successors;
+  Job syncing;  // the batch in flight
+  std::optional<OwnSnapshot> own;
+  std::deque<Job> deletions;
   std::vector<Message> messages;
   std::optional<Snapshot> outgoing;  // held in memory only while it is being sent to a peer
   Status failure;
@@ -69,12 +88,12 @@ struct Replica::State {
 Replica::Replica(std::unique_ptr<State> state) : state_(std::move(state)) {}
 Replica::~Replica() = default;
 
-Result<std::unique_ptr<Replica>> Replica::open(const ReplicaOptions& options, Disk& disk, Random& random,
+Result<std::unique_ptr<Replica>> Replica::open(const ReplicaOptions& options, ReplicaDisks disks, Random& random,
                                                StateMachine& machine, Micros now) {
-  auto opened = WriteAheadLog::open(disk, options.segment_bytes);
+  auto opened = WriteAheadLog::open(disks.directory, options.segment_bytes);
   if (!opened) return opened.status();
   WriteAheadLog::Contents contents = std::move(opened->contents);
-  auto state = std::make_unique<State>(options, random, machine, *std::move(opened));
+  auto state = std::make_unique<State>(options, disks, random, machine, *std::move(opened));
   if (contents.founded) {
     if (contents.snapshot.index > 0) {
       if (Status status = machine.restore(contents.snapshot.data); !status) return status;
@@ -120,10 +139,14 @@ void Replica::tick(Micros now) {
   if (state_->core) state_->core->tick(now);
 }
 
-Micros Replica::next_tick() const { return state_->core ? state_->core->next_tick() : kNever; }
+Micros Replica::next_tick() const {
+  if (!state_->core) return kNever;
+  return state_->has_disk_work() ? state_->now : state_->core->next_tick();
+}
 
 void Replica::step(const Message& message) {
-  if (state_->core) state_->core->step(message);
+  if (!state_->core || (state_->own && state_->core->log().bytes() > kHeldLogBytesMax)) return;
+  state_->core->step(message);
 }
 
 namespace {
@@ -153,46 +176,72 @@ Status Replica::flush() {
 
 Status Replica::State::flush() {
   if (!core->fault().ok()) return core->fault();
-  Ready ready = core->take_ready();
-  if (Status status = persist(ready); !status) return status;
-  core->persisted();
-  if (Status status = fill_chunks(ready.messages); !status) return status;
-  std::move(ready.messages.begin(), ready.messages.end(), std::back_inserter(messages));
+  if (Status status = finish_sync(); !status) return status;
   if (reported.leading && !core->leading()) report_leadership();  // before another leader's entries are applied
-  if (ready.snapshot) {
-    if (Status status = machine.restore(ready.snapshot->data); !status) return status;
-  }
+  if (Status status = begin_sync(); !status) return status;
+  if (Status status = collect_messages(); !status) return status;
   apply_committed();
-  if (Status status = compact(); !status) return status;
+  if (Status status = continue_snapshot(); !status) return status;
+  if (Status status = delete_needless_files(); !status) return status;
   report_leadership();
   answer_reads();
   return {};
 }
 
-Status Replica::State::persist(const Ready& ready) {
+// Whether the disk has done something that the next flush() goes on from.
+bool Replica::State::has_disk_work() {
+  if (syncing && syncing->done) return true;
+  if (!own) return false;
+  if (own->stage == OwnSnapshot::Stage::writing) return own->file.has_room();
+  return own->stage == OwnSnapshot::Stage::finishing && own->file.idle();
+}
+
+Status Replica::State::begin_sync() {
+  if (syncing) return {};
+  Ready ready = core->take_ready();
+  if (!ready.must_sync()) return {};
   if (ready.snapshot) {
-    if (Status status = log->install_snapshot(*ready.snapshot); !status) return status;
+    if (own && own->stage != OwnSnapshot::Stage::finishing) own.reset();
+    if (Status status = machine.restore(ready.snapshot->data); !status) return status;
+    log->put(*std::move(ready.snapshot));
   }
   if (ready.hard_state) log->put(*ready.hard_state);
   for (Index i = ready.entries_first; i <= ready.entries_last; ++i) log->put(core->log().at(i));
-  return log->sync();
+  syncing = disks.log.submit(log->take_batch());
+  return finish_sync();
 }
 
-Status Replica::State::fill_chunks(std::vector<Message>& batch) {
-  for (Message& m : batch) {
-    if (m.type != MessageType::snapshot) continue;
-    if (!outgoing || outgoing->index != m.index) {
-      auto snapshot = log->read_snapshot();
-      if (!snapshot) return snapshot.status();
-      outgoing = *std::move(snapshot);
+Status Replica::State::finish_sync() {
+  if (!syncing || !syncing->done) return {};
+  if (!syncing->status.ok()) return syncing->status;
+  syncing.reset();
+  log->batch_synced();
+  core->persisted();
+  return {};
+}
+
+Status Replica::State::collect_messages() {
+  for (Message& m : core->take_messages()) {
+    if (m.type == MessageType::snapshot) {
+      if (m.index != core->log().snapshot().index) continue;  // it has waited, and there is a newer snapshot now
+      if (Status status = fill_chunk(m); !status) return status;
     }
-    ASSERT(outgoing->index == m.index, "the newest snapshot is the one that is sent");
-    const uint64_t offset = std::min<uint64_t>(m.offset, outgoing->data.size());
-    m.offset = offset;
-    m.chunk = outgoing->data.substr(offset, options.limits.snapshot_chunk_bytes);
-    m.last_chunk = offset + m.chunk.size() == outgoing->data.size();
+    messages.push_back(std::move(m));
   }
   if (!sending_snapshot()) outgoing.reset();
+  return {};
+}
+
+Status Replica::State::fill_chunk(Message& m) {
+  if (!outgoing || outgoing->index != m.index) {
+    auto snapshot = log->read_snapshot();
+    if (!snapshot) return snapshot.status();
+    outgoing = *std::move(snapshot);
+  }
+  ASSERT(outgoing->index == m.index, "the newest snapshot is the one that is sent");
+  m.offset = std::min<uint64_t>(m.offset, outgoing->data.size());
+  m.chunk = outgoing->data.substr(m.offset, options.limits.snapshot_chunk_bytes);
+  m.last_chunk = m.offset + m.chunk.size() == outgoing->data.size();
   return {};
 }
 
@@ -203,67 +252,72 @@ void Replica::State::apply_committed() {
   }
 }
 
-uint64_t Replica::State::unsaved_entries() const { return core->applied() - core->log().snapshot().index; }
-
 // Counts applied entries only, because a snapshot replaces no others.
 bool Replica::State::log_reaches(uint64_t bytes) const {
   const EntryLog& entries = core->log();
   return entries.bytes() >= bytes && entries.bytes() - entries.bytes_after(core->applied()) >= bytes;
 }
 
+// A newer snapshot would make the transfer to a peer begin again.
 bool Replica::State::snapshot_is_due() const {
-  if (unsaved_entries() == 0) return false;
-  const SnapshotTurn turn = snapshot_turn_of(core->configuration(), options.id);
-  if (log_reaches(log_bytes_due(turn))) return true;
+  const uint64_t times = sending_snapshot() ? kSnapshotDelayMax : 1;
+  const uint64_t unsaved = core->applied() - core->log().snapshot().index;
   const uint64_t every = options.snapshot_entries;
-  return every > 0 && core->applied() >= next_snapshot(core->log().snapshot().index, every, turn);
+  return unsaved > 0 && ((every > 0 && unsaved / times >= every) || log_reaches(times * kLogBytesMax));
 }
 
-bool Replica::State::snapshot_is_overdue() const {
-  const uint64_t every = options.snapshot_entries;
-  return log_reaches(kLogBytesMax) || (every > 0 && unsaved_entries() / kSnapshotDelayMax >= every);
-}
-
-// Whether a long snapshot has to wait. While a leader writes one, no client is served. So only followers write them,
-// and only when the leader says that the group can spare the server. After a change of leadership the server waits for
-// an election timeout, so that its last messages leave and its clients find the new leader. A new leader waits longer,
-// until everything that counts from the beginning of its leadership is over. Each voter is asked to lead only once,
-// because proposals are refused during a transfer.
-bool Replica::State::must_defer_snapshot() {
-  if (machine.snapshot_bytes() <= options.limits.leader_snapshot_bytes_max) return false;
-  const bool leads = core->role() == Role::leader;
-  const Micros settles_for = leads ? std::max(options.election_us, options.leads_at_least_us) : options.election_us;
-  if (leads != reported.leading || (leadership_changed_at && now < *leadership_changed_at + settles_for)) return true;
-  if (!leads) return !core->ask_for_snapshot();
-  if (core->leadership()->handing_over() || !core->leadership()->can_spare(options.id)) return true;
-  const ServerId next = choose_stand_in(*core, options.id, tried_successors);
-  if (next == kNobody) return false;
-  if (core->transfer_leadership(next).ok()) tried_successors.push_back(next);
-  return true;
+// The file gets its name only when the log has the snapshot's last entry on disk, so that the log continues it.
+Status Replica::State::continue_snapshot() {
+  using Stage = OwnSnapshot::Stage;
+  if (!own) {
+    if (!snapshot_is_due()) return {};
+    const Index index = core->applied();
+    own.emplace(disks.snapshots, SnapshotMark{index, *core->log().term_at(index), core->log().configuration_at(index)});
+    machine.begin_snapshot();
+  }
+  if (own->stage == Stage::writing && own->file.has_room()) {
+    std::string data;
+    const StateMachine::Piece piece = machine.continue_snapshot(data);
+    if (piece == StateMachine::Piece::abandoned) {
+      own.reset();
+      return {};
+    }
+    own->file.append(std::move(data));
+    if (piece == StateMachine::Piece::last) own->stage = Stage::written;
+  }
+  if (own->stage == Stage::written && core->stable() >= own->mark.index) {
+    own->file.finish();
+    own->stage = Stage::finishing;
+  }
+  const bool is_idle = own->file.idle();
+  if (!own->file.status().ok()) return own->file.status();
+  if (own->stage != Stage::finishing || !is_idle) return {};
+  compact(own->mark);
+  own.reset();
+  return {};
 }
 
 // Half as many entries as a snapshot covers stay in memory, so that a peer that is slightly behind needs no snapshot.
-Status Replica::State::compact() {
-  if (!snapshot_is_due()) return {};
-  if (!snapshot_is_overdue() && (sending_snapshot() || must_defer_snapshot())) return {};
-  const Index index = core->applied();
+void Replica::State::compact(const SnapshotMark& mark) {
+  log->adopt_snapshot(mark.index);
   const EntryLog& entries = core->log();
-  const bool by_bytes = log_reaches(log_bytes_due(snapshot_turn_of(core->configuration(), options.id)));
-  Snapshot snapshot{index, *entries.term_at(index), entries.configuration_at(index), machine.snapshot()};
-  if (Status status = log->save_snapshot(snapshot); !status) return status;
-  const uint64_t kept = by_bytes ? 0 : std::min(index, options.snapshot_entries / 2);
-  const Index base = std::max(entries.base(), index - kept);
-  core->compact(SnapshotMark{index, snapshot.term, std::move(snapshot.configuration)}, base);
-  tried_successors.clear();
+  if (mark.index <= entries.snapshot().index) return;  // a leader has sent a newer one meanwhile
+  const uint64_t kept = log_reaches(kLogBytesMax) ? 0 : std::min(mark.index, options.snapshot_entries / 2);
+  core->compact(mark, std::max(entries.base(), mark.index - kept));
+}
+
+Status Replica::State::delete_needless_files() {
+  if (WriteAheadLog::Work work = log->take_deletions()) deletions.push_back(disks.snapshots.submit(std::move(work)));
+  for (; !deletions.empty() && deletions.front()->done; deletions.pop_front()) {
+    if (!deletions.front()->status.ok()) return deletions.front()->status;
+  }
   return {};
 }
 
 void Replica::State::report_leadership() {
   const Leadership is{core->leading(), core->term(), core->leader()};
   if (is == reported) return;
-  if (is.leading != reported.leading) leadership_changed_at = now;
   reported = is;
-  tried_successors.clear();
   machine.leadership(is.leading, is.term, is.leader);
 }
 

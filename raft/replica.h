@@ -1,6 +1,6 @@
 // One server of a Raft group: the pure core (raft/raft.h) joined to its log on disk (raft/storage/write_ahead_log.h)
-// and to a state machine. It is the only place that orders "persist, then send, then apply". The coordinator and the
-// simulator both use it.
+// and to a state machine. It never waits for a sync: the log is written on one thread of the disk, and snapshots on
+// another [sync-beside]. The coordinator and the simulator both use it.
 //
 // Thread-safety: none; one owner. Time comes in by tick(). The disk is an interface. There is no network here: the
 // owner delivers messages by step() and sends what take_messages() returns.
@@ -14,7 +14,7 @@
 #include "base/random.h"
 #include "base/result.h"
 #include "base/time.h"
-#include "base/world/disk.h"
+#include "base/world/background_disk.h"
 #include "raft/limits.h"
 #include "raft/message.h"
 #include "raft/types.h"
@@ -30,8 +30,12 @@ class StateMachine {
  public:
   virtual ~StateMachine() = default;
   virtual void apply(const Entry& entry) = 0;  // data entries only, once each, in order of index
-  [[nodiscard]] virtual std::string snapshot() const = 0;
-  [[nodiscard]] virtual uint64_t snapshot_bytes() const = 0;  // approximate length of snapshot(); cheap
+  // Begins a snapshot of the state as it is now. Later entries are applied while it is written [snapshot-pieces].
+  virtual void begin_snapshot() = 0;
+  // Appends its next piece, which takes a millisecond or two. An abandoned snapshot is begun again.
+  enum class Piece : uint8_t { more, last, abandoned };
+  [[nodiscard]] virtual Piece continue_snapshot(std::string& out) = 0;
+  // It ends a snapshot that was begun.
   [[nodiscard]] virtual Status restore(std::string_view snapshot) = 0;
   // The read with this context may be answered from the current state (6.4, read-index).
   virtual void read_ready(uint64_t context) = 0;
@@ -45,22 +49,27 @@ class StateMachine {
 struct ReplicaOptions {
   ServerId id = kNobody;
   Micros heartbeat_us = 0;
-  Micros election_us = 0;        // timeouts are drawn from [election_us, 2 * election_us)
-  Micros leads_at_least_us = 0;  // a new leader hands over for a snapshot only after this time
-  // A snapshot is taken whenever this many entries are applied, by each server of the group at another index
-  // (raft/snapshot_schedule.h). 0: only when the entries take too many bytes. Before a long snapshot a leader hands
-  // over when it can, and a follower waits until the group can continue without it.
+  Micros election_us = 0;  // timeouts are drawn from [election_us, 2 * election_us)
+  // A snapshot is due whenever this many entries are applied. 0: only when the entries take too many bytes.
   uint64_t snapshot_entries = 0;
   Limits limits = {};
   uint64_t segment_bytes = kSegmentBytesDefault;
 };
 
+// Three ways to one directory. None is owned, and all outlive the Replica. When a job of one of the two threads is
+// done, the owner has to ask next_tick() again.
+struct ReplicaDisks {
+  Disk& directory;  // for reads, and for the founding
+  BackgroundDisk& log;
+  BackgroundDisk& snapshots;
+};
+
 class Replica {
  public:
   // Reads the disk. A torn tail of the log is cut off; other damage is ErrorCode::corrupt.
-  // Ownership: disk, random and machine are not owned and outlive the Replica.
-  [[nodiscard]] static Result<std::unique_ptr<Replica>> open(const ReplicaOptions& options, Disk& disk, Random& random,
-                                                             StateMachine& machine, Micros now);
+  // Ownership: random and machine are not owned and outlive the Replica.
+  [[nodiscard]] static Result<std::unique_ptr<Replica>> open(const ReplicaOptions& options, ReplicaDisks disks,
+                                                             Random& random, StateMachine& machine, Micros now);
   ~Replica();
 
   // Whether the disk holds a group already. Before that only found() and join_blank() may be called.
@@ -88,9 +97,9 @@ class Replica {
   [[nodiscard]] Status read(uint64_t context);
   [[nodiscard]] Status transfer_leadership(ServerId to);
 
-  // Persists all changes with one sync (group commit), applies committed entries, and collects messages for
-  // take_messages(). Called once at the end of each turn. An error is a failed disk: the process must end
-  // [cluster-identity].
+  // Hands all changes to the disk as one batch unless one is in flight (group commit), applies committed entries, and
+  // collects messages for take_messages(). Called once at the end of each turn. An error is a failed disk: the process
+  // must end [cluster-identity].
   [[nodiscard]] Status flush();
   // Returns the messages to send now, and forgets them. They may be lost, duplicated and reordered.
   [[nodiscard]] std::vector<Message> take_messages();

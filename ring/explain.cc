@@ -28,7 +28,7 @@ std::string reason_of(const Table& table, std::string_view key) {
 
 void explain_key(const Table& table, std::string_view key, std::string_view reads, MemberId reader,
                  protocol::ReplyWriter& reply) {
-  if (protocol::is_lock_key(key, table.message().lock_prefixes)) {
+  if (table.is_lock(key)) {
     reply.map(1);
     reply.bulk("kept by");
     return reply.bulk("the coordinators, as a lock");

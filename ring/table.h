@@ -11,6 +11,7 @@
 
 #include "base/ids.h"
 #include "base/result.h"
+#include "protocol/lock_keys.h"
 #include "protocol/placement_rules.h"
 #include "protocol/wire/messages.h"
 
@@ -36,6 +37,9 @@ class Table {
 
   // Maps keys to slots by the table's placement rules.
   [[nodiscard]] const protocol::Placement& placement() const { return placement_; }
+  [[nodiscard]] bool is_lock(std::string_view key) const {
+    return protocol::is_lock_key(key, message_.lock_prefixes, placement_);
+  }
 
   // REQUIRES: has_ranges(), slot < kSlotCount. Lifetime: until the Table is assigned or destroyed.
   [[nodiscard]] const protocol::TableRange& range(Slot slot) const;

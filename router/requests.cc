@@ -1,8 +1,10 @@
 #include "router/requests.h"
 
 #include "protocol/command/backup.h"
+#include "protocol/wire/lock_messages.h"
 #include "router/operation/fanout.h"
 #include "router/operation/flush.h"
+#include "router/operation/guarded_write.h"
 #include "router/operation/scan.h"
 #include "router/operation/settings_command.h"
 #include "router/operation/split.h"
@@ -46,8 +48,8 @@ bool can_wait(const Plan& plan, const protocol::CommandSpec& command) {
 }  // namespace
 
 Requests::Requests(Services& services, const Settings& settings, const Now& now, Operations& operations, Holds& holds,
-                   EvalTexts& eval_texts, WaitingKeys& waiting_keys, Channels& channels, OtherRouters& other_routers,
-                   Diagnostics& diagnostics)
+                   EvalTexts& eval_texts, WaitingKeys& waiting_keys, session::LockWaits& lock_waits, Channels& channels,
+                   OtherRouters& other_routers, Diagnostics& diagnostics)
     : services_(services),
       settings_(settings),
       now_(now),
@@ -55,6 +57,7 @@ Requests::Requests(Services& services, const Settings& settings, const Now& now,
       holds_(holds),
       eval_texts_(eval_texts),
       waiting_keys_(waiting_keys),
+      lock_waits_(lock_waits),
       channels_(channels),
       other_routers_(other_routers),
       diagnostics_(diagnostics),
@@ -100,6 +103,20 @@ void Requests::start(const session::ClientRequest& request, Micros deadline) {
   route(command, request.args, placing(), plan_);
   if (request.written != nullptr && protocol::may_write(command)) note_places(plan_, *request.written);
   if (request.tracks && !can_track(plan_)) services_.clients.tracking().distrust(request.ticket);
+  if (session::LockWaits::takes(request)) return lock_waits_.add(request);
+  if (!request.guard.empty() && writes_data(command)) {
+    const std::string payload = single_transaction(request.bytes);
+    const uint16_t flags = flags_of(request) | protocol::kRequestSingle;
+    const Place first = plan_.kind == Plan::Kind::one_place ? plan_.place : kLockPlace;
+    return submit_guarded(request.guard, {home_for(first),
+                                          request.db,
+                                          flags,
+                                          payload,
+                                          {request.ticket},
+                                          deadline,
+                                          request.alone,
+                                          request.names_client ? request.ticket.client : 0});
+  }
   if (request.blocks && can_wait(plan_, command)) return begin_alone<Blocking>(request, deadline, plan_, waiting_keys_);
   switch (plan_.kind) {
     case Plan::Kind::one_place:
@@ -145,6 +162,38 @@ void Requests::start_at_one_place(const session::ClientRequest& request, Micros 
   services_.dispatcher.submit({place, request.db, flags, bytes, to, deadline, request.alone, client}, now_.mono);
 }
 
+// A script may use data whatever keys it names.
+bool Requests::writes_data(const protocol::CommandSpec& command) const {
+  if (!protocol::may_write(command) || protocol::publishes(command) || command.has(protocol::kManagesScripts)) {
+    return false;
+  }
+  if (plan_.kind == Plan::Kind::one_place) return is_slot(plan_.place) || protocol::runs_script(command);
+  return plan_.kind != Plan::Kind::refused;
+}
+
+// REQUIRES: the request is a transaction, and its place a slot.
+void Requests::submit_guarded(std::string_view guard_name, Dispatcher::Submission request) {
+  const protocol::ConnectionGuard guard = *protocol::parse_guard_name(guard_name);
+  if (placing().place_of(guard.name) != kLockPlace) {
+    return services_.clients.complete(request.to.ticket, protocol::error_reply(protocol::not_a_lock(guard.name)));
+  }
+  if ((request.flags & protocol::kRequestTracks) != 0) services_.clients.tracking().distrust(request.to.ticket);
+  const std::string payload = GuardedWrite::with_guard(guard, request.bytes);
+  request.bytes = eval_texts_.with_texts(payload, request.db, std::nullopt);
+  request.flags = spanning_flags(request.flags);
+  submit_alone<GuardedWrite>(request);
+}
+
+// Nobody waits for the replies. The messages leave before the client hears of its script.
+void Requests::publish_lock_messages(std::string_view& reply) {
+  for (const protocol::LockMessage& message : protocol::take_messages(reply)) {
+    const std::string_view args[] = {message.sharded ? "SPUBLISH" : "PUBLISH", message.channel, message.text};
+    const uint16_t flags = protocol::request_flags(protocol::RespVersion::resp2, true);
+    services_.dispatcher.submit(
+        {protocol::slot_of(message.channel), 0, flags, request_bytes(args), {}, deadline(), true}, now_.mono);
+  }
+}
+
 void Requests::answered(const Recipient& to, Ending ending, std::string_view reply) {
   if (to.operation == nullptr) return services_.clients.complete(to.ticket, reply);
   auto& operation = static_cast<Operation&>(*to.operation);
@@ -181,6 +230,11 @@ void Requests::transaction(const session::ClientTransaction& transaction) {
   Dispatcher::Submission request{transaction.place,   transaction.db,       flags,
                                  transaction.payload, {transaction.ticket}, deadline()};
   if (transaction.names_client) request.client = client;
+  if (!transaction.guard.empty() && transaction.writes && (is_slot(transaction.place) || transaction.runs_scripts)) {
+    request.alone = transaction.alone;
+    if (!is_slot(request.place)) request.place = served_slot();
+    return holds_.throttle(client, [&] { submit_guarded(transaction.guard, request); });
+  }
   if (transaction.runs_scripts) {
     const std::optional<Place> place = transaction.spans ? std::nullopt : std::optional(transaction.place);
     request.bytes = eval_texts_.with_texts(request.bytes, request.db, place);
@@ -191,10 +245,11 @@ void Requests::transaction(const session::ClientTransaction& transaction) {
 }
 
 // It is sent when all earlier requests of its client have been answered.
+template <class Kind>
 void Requests::submit_alone(const Dispatcher::Submission& request) {
   const protocol::RespVersion resp = protocol::resp_of(request.flags);
   const session::ClientRequest origin{request.to.ticket, nullptr, {}, {}, request.db, resp, now_.mono, request.alone};
-  begin_alone<LoneRequest>(origin, request.deadline, request.place, request.flags, request.bytes, request.client);
+  begin_alone<Kind>(origin, request.deadline, request.place, request.flags, request.bytes, request.client);
 }
 
 void Requests::start_spanning(const session::ClientRequest& request, Micros deadline) {
@@ -236,6 +291,8 @@ void Requests::span(const Dispatcher::Submission& request) {
   submit_alone(anew);
 }
 
+void Requests::postpone(const Dispatcher::Submission& request) { submit_alone(request); }
+
 bool Requests::is_behind_script(const Recipient& to) const {
   const auto script = scripts_again_.find(to.ticket.client);
   return to.operation == nullptr && script != scripts_again_.end() && script->second < to.ticket.position;
@@ -253,7 +310,8 @@ const protocol::CommandSpec& Requests::route_again(std::string_view bytes) {
 
 // A transaction stays where it is: its place was settled command by command, as they were queued.
 bool Requests::is_misplaced(const Outstanding& request) {
-  if (!is_slot(request.place) || (request.flags & protocol::kRequestTransaction) != 0) return false;
+  if (request.place == kRingPlace || (request.flags & protocol::kRequestTransaction) != 0) return false;
+  plan_.keys.clear();
   route_again(request.bytes);
   if (plan_.kind == Plan::Kind::one_place) return !plan_.keys.empty() && plan_.place != request.place;
   return plan_.kind == Plan::Kind::split || plan_.kind == Plan::Kind::refused;  // its keys are in different places now
@@ -291,6 +349,12 @@ session::CommandPlacement Requests::placement(const protocol::CommandSpec& comma
   // LOCK and RING are more than commands on keys.
   const bool of_keys = protocol::takes_keys(command) && command.routing != protocol::Routing::coordinator;
   if (protocol::publishes(command)) return {plan.place, {}, true};
+  if (command.id == protocol::CommandId::lock_guard) {
+    const Result<protocol::LockCall> call = protocol::parse_lock_call(command, args);
+    if (!call.ok()) return {{}, std::string(call.status().message())};
+    if (placing().place_of(args[2]) != kLockPlace) return {{}, protocol::not_a_lock(args[2])};
+    return {kLockPlace, {}};
+  }
   if (protocol::covers_keyspace(command)) return {served_slot(), {}, false, true};
   if (plan.kind == Plan::Kind::one_place && of_keys) return {plan.place, {}, plan.keys.empty()};
   if (plan.kind == Plan::Kind::split || plan.kind == Plan::Kind::spans) {

@@ -14,14 +14,15 @@
 #include "router/script/spanning_scripts.h"
 #include "router/waiting/blocking.h"
 #include "router/waiting/channels.h"
+#include "session/sender/lock_waits.h"
 
 namespace chainring::router {
 
 class Requests final : public session::Backend, public Dispatcher::Receiver {
  public:
   Requests(Services& services, const Settings& settings, const Now& now, Operations& operations, Holds& holds,
-           EvalTexts& eval_texts, WaitingKeys& waiting_keys, Channels& channels, OtherRouters& other_routers,
-           Diagnostics& diagnostics);
+           EvalTexts& eval_texts, WaitingKeys& waiting_keys, session::LockWaits& lock_waits, Channels& channels,
+           OtherRouters& other_routers, Diagnostics& diagnostics);
 
   void begin_turn();
   void end_turn();
@@ -32,6 +33,8 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
   void find_misplaced();
   // Its node says that it is under way. What its client has sent behind it waits as long.
   void extend_deadline(Outstanding& request);
+  // Publishes the messages before a reply of the leader, and removes them from it [lock-messages].
+  void publish_lock_messages(std::string_view& reply);
 
  private:
   // ---- session::Backend
@@ -43,12 +46,15 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
   }
   void transaction(const session::ClientTransaction& transaction) override;
   void client_gone(session::ClientId client) override {
-    waiting_keys_.remove(client);
+    stop_waiting(client);
     exports_.forget(client);
   }
   [[nodiscard]] bool must_poll(const protocol::CommandSpec& command,
                                std::span<const std::string_view> args) const override;
-  void stop_waiting(session::ClientId client) override { waiting_keys_.remove(client); }
+  void stop_waiting(session::ClientId client) override {
+    waiting_keys_.remove(client);
+    lock_waits_.stop(client);
+  }
   [[nodiscard]] bool carries_channels() const override { return true; }
   [[nodiscard]] bool sets_for_all(protocol::CommandId command) const override {
     return protocol::command(command).has(protocol::kSetsForAll);
@@ -69,9 +75,12 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
   void span(const Dispatcher::Submission& request) override;
   [[nodiscard]] bool has_scripts_again() const override { return !scripts_again_.empty(); }
   [[nodiscard]] bool is_behind_script(const Recipient& to) const override;
-  void postpone(const Dispatcher::Submission& request) override { submit_alone(request); }
+  void postpone(const Dispatcher::Submission& request) override;
   void took_long(const Outstanding& request, Micros duration) override { diagnostics_.note_slow(request, duration); }
   [[nodiscard]] bool is_next(const Recipient& to) const override { return services_.clients.is_next(to.ticket); }
+  [[nodiscard]] std::string address_of(const Recipient& to) const override {
+    return services_.clients.address_of(to.ticket.client);
+  }
 
   [[nodiscard]] Micros deadline() const;
   void start(const session::ClientRequest& request, Micros deadline);
@@ -79,6 +88,9 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
   void start_at_one_place(const session::ClientRequest& request, Micros deadline);
   void start_spanning(const session::ClientRequest& request, Micros deadline);
   [[nodiscard]] Place home_for(Place place) const;
+  [[nodiscard]] bool writes_data(const protocol::CommandSpec& command) const;  // REQUIRES: the request is in plan_
+  void submit_guarded(std::string_view guard, Dispatcher::Submission request);
+  template <class Kind = LoneRequest>
   void submit_alone(const Dispatcher::Submission& request);
   template <class Kind, class... Args>
   void begin_alone(Args&&... args) {
@@ -95,6 +107,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
   Holds& holds_;
   EvalTexts& eval_texts_;
   WaitingKeys& waiting_keys_;
+  session::LockWaits& lock_waits_;
   Channels& channels_;
   OtherRouters& other_routers_;
   Diagnostics& diagnostics_;

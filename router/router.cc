@@ -24,8 +24,8 @@ Router::Router(Settings settings, Transport& transport, Random& random, Log& log
       log_(log),
       identity_(session::own_identity(session::PeerRole::router, settings_, random)),
       services_{links_, dispatcher_, table_, random, clients_},
-      requests_(services_, settings_, now_, operations_, holds_, eval_texts_, waiting_keys_, channels_, other_routers_,
-                diagnostics_),
+      requests_(services_, settings_, now_, operations_, holds_, eval_texts_, waiting_keys_, lock_waits_, channels_,
+                other_routers_, diagnostics_),
       clients_(settings_, transport, random, log, requests_, router_facts(std::move(facts), random)),
       links_(transport, random, log, settings_, *this),
       dispatcher_(links_, requests_, quarantine_, random) {}
@@ -58,6 +58,7 @@ void Router::turn(Now now, std::span<const NetEvent> events) {
   channels_.announce_listeners(now.mono);
   other_routers_.tick(now.mono);
   requests_.end_turn();
+  lock_waits_.tick(now.mono);
 }
 
 void Router::on_event(const NetEvent& event) {
@@ -76,8 +77,8 @@ void Router::on_event(const NetEvent& event) {
 
 Micros Router::next_wake() const {
   return std::min({clients_.next_tick(), links_.next_tick(), dispatcher_.next_tick(), operations_.next_tick(),
-                   channels_.next_tick(), other_routers_.next_tick(), leader_.next_tick(),
-                   holds_.next_tick(now_.mono)});
+                   channels_.next_tick(), other_routers_.next_tick(), leader_.next_tick(), holds_.next_tick(now_.mono),
+                   lock_waits_.next_tick()});
 }
 
 void Router::request_stop(Now now) {
@@ -107,6 +108,8 @@ void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
       return on_reply(lane, frame.payload);
     case protocol::FrameType::write_reply:
       return on_write_reply(frame.payload);
+    case protocol::FrameType::lock_wait_reply:
+      return lock_waits_.on_reply(frame.payload, now_.mono);
     case protocol::FrameType::slots_reply:
       return on_slots_reply(lane, frame.payload);
     case protocol::FrameType::try_again:
@@ -152,6 +155,7 @@ void Router::on_reply(Lane& lane, std::string_view payload) {
     if (Address leader = session::parse_address(body); !leader.host.empty()) links_.set_leader_hint(std::move(leader));
   }
   if (reply.status == protocol::ReplyStatus::done) note_answer(lane, request);
+  if (request.place == kLockPlace) requests_.publish_lock_messages(body);
   dispatcher_.on_reply(request, reply, body, now_.mono);
 }
 
@@ -254,7 +258,7 @@ void Router::apply_table(std::string_view payload) {
   }
   Result<ring::Table> table = ring::Table::from_message(*message);
   if (!table.ok()) return log_.error(concat("the leader sent a table that is not used: ", table.status().message()));
-  const bool other_rules = message->rules != present.rules;
+  const bool other_rules = message->rules != present.rules || message->lock_prefixes != present.lock_prefixes;
   table_ = *std::move(table);
   identity_.cluster_id = message->cluster_id;
   requests_.set_lock_prefixes(message->lock_prefixes);

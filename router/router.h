@@ -75,6 +75,7 @@ class Router final : public Process, private Links::Handler {
   Holds holds_{services_, settings_};
   EvalTexts eval_texts_{links_};
   WaitingKeys waiting_keys_{links_, table_, clients_};
+  session::LockWaits lock_waits_{links_.leader(), clients_};
   Channels channels_{services_, transport_, identity_.incarnation};
   OtherRouters other_routers_{links_, clients_, identity_.incarnation};
   Diagnostics diagnostics_{services_, settings_};

@@ -105,6 +105,10 @@ Clients::~Clients() = default;
 
 bool Clients::owns(ConnId conn) const { return connections_->on(conn) != nullptr; }
 bool Clients::has(ClientId client) const { return connections_->find(client) != nullptr; }
+std::string Clients::address_of(ClientId client) const {
+  const Client* const found = connections_->find(client);
+  return found == nullptr ? std::string() : env_.transport.peer_name(found->conn);
+}
 size_t Clients::count() const { return connections_->by_id().size(); }
 
 void Clients::accepted(ConnId conn, Now now) {
@@ -348,6 +352,10 @@ void Clients::ask_backend(Client& client, const ParsedRequest& request) {
   if (command.id == CommandId::watch) return transactions_->watch(client, command, args, bytes);
   if (command.has(protocol::kBlocking)) {
     if (const auto call = protocol::parse_blocking(command, args)) return blocked_->block(client, command, args, *call);
+  }
+  if (command.id == CommandId::lock_acquire && args.size() > static_cast<size_t>(-command.arity)) {
+    const Result<protocol::LockCall> call = protocol::parse_lock_call(command, args);
+    if (call.ok() && call->wait > 0) return blocked_->wait_for_lock(client, command, args);
   }
   ClientRequest asked = connections_->request_of(client, connections_->open_position(client), command, args, bytes);
   asked.names_client = tracking_->tracks(client.id);

@@ -103,6 +103,8 @@ class Clients {
   void push(ClientId client, std::string_view bytes);
   // Whether the client is still connected.
   [[nodiscard]] bool has(ClientId client) const;
+  // "host:port" of the client; empty when it is gone.
+  [[nodiscard]] std::string address_of(ClientId client) const;
   // Whether all earlier tickets of the client have been answered, or the client is gone.
   [[nodiscard]] bool is_next(Ticket ticket) const;
 

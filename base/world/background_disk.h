@@ -18,7 +18,7 @@ namespace chainring {
 
 class BackgroundDisk {
  public:
-  // Nothing wakes the loop when a job is done. Who waits for one looks again after so long.
+  // Where a finished job does not wake the loop (io/disk_thread.h), its owner looks again after so long.
   static constexpr Micros kPollInterval = kMicrosPerMilli;
 
   struct Job {
@@ -37,6 +37,17 @@ class BackgroundDisk {
 
  private:
   virtual void enqueue(std::shared_ptr<Job> job) = 0;
+};
+
+// Runs each job at once, on the caller's thread. The disk outlives it.
+class ImmediateDisk final : public BackgroundDisk {
+ public:
+  explicit ImmediateDisk(Disk& disk) : disk_(disk) {}
+
+ private:
+  void enqueue(std::shared_ptr<Job> job) override { job->run(disk_); }
+
+  Disk& disk_;
 };
 
 // The file gets its name when all of it is synced, and then replaces another of that name. One that has failed, or is

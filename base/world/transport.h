@@ -85,6 +85,9 @@ class Transport {
   // Backpressure: with false, nothing more is read from the peer, and the kernel's buffers fill up.
   virtual void set_reading(ConnId conn, bool reading) = 0;
 
+  // From now on the system probes the other end after so many seconds of silence, so that a dead host is noticed soon.
+  virtual void probe_after(ConnId /*conn*/, int /*seconds*/) {}
+
   // With true, the connection stays open for output when the other end closes its sending side, and an `ended` event
   // comes after the last `input`. With false, as at first, the connection is closed then.
   virtual void allow_half_close(ConnId conn, bool allowed) = 0;

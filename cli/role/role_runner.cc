@@ -271,7 +271,8 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   };
   Pages pages(std::string(role_name(settings.role())), std::string(settings.text(Setting::name)));
   facts.on_status = [&](std::string_view payload, Micros now) { pages.on_status(payload, now); };
-  const auto role = make(RoleParts{settings, loop.transport(), random, log, std::move(facts)});
+  const auto role =
+      make(RoleParts{settings, loop.transport(), random, log, std::move(facts), [&] { return loop.waker(); }});
   if (!role) return fail(role.status(), log_beside_stderr);
   MeasuredProcess process(**role, figures, pages, log, [&] { return serve_http(loop, settings, process, pages, log); });
   const Status outcome = loop.run(process);

@@ -21,6 +21,7 @@ struct RoleParts {
   Random& random;
   Log& log;
   session::RoleFacts facts;
+  std::function<std::function<void()>()> make_waker = {};  // io::Loop::waker()
 };
 
 using RoleFactory = std::function<Result<std::unique_ptr<Process>>(RoleParts parts)>;

@@ -32,12 +32,15 @@ Result<std::unique_ptr<Process>> make_router(RoleParts parts) {
       new router::Router(parts.settings, parts.transport, parts.random, parts.log, std::move(parts.facts)));
 }
 
-// A coordinator together with its directory.
+// A coordinator together with its directory, and the two threads that write there.
 class DurableCoordinator final : public Process {
  public:
   DurableCoordinator(RoleParts parts, std::unique_ptr<io::RealDisk> disk)
       : disk_(std::move(disk)),
-        coordinator_(parts.settings, parts.transport, *disk_, parts.random, parts.log, std::move(parts.facts)) {}
+        log_thread_(disk_, parts.make_waker()),
+        snapshot_thread_(disk_, parts.make_waker()),
+        coordinator_(parts.settings, parts.transport, {*disk_, log_thread_, snapshot_thread_}, parts.random, parts.log,
+                     std::move(parts.facts)) {}
 
   Status start(Now now) override { return coordinator_.start(now); }
   void turn(Now now, std::span<const NetEvent> events) override { coordinator_.turn(now, events); }
@@ -55,7 +58,9 @@ class DurableCoordinator final : public Process {
   void ask_status(StatusKind kind) override { coordinator_.ask_status(kind); }
 
  private:
-  std::unique_ptr<io::RealDisk> disk_;
+  std::shared_ptr<io::RealDisk> disk_;
+  io::DiskThread log_thread_;
+  io::DiskThread snapshot_thread_;
   coordinator::Coordinator coordinator_;
 };
 

@@ -6,7 +6,7 @@
 #include "base/log.h"
 #include "base/random.h"
 #include "base/settings/settings.h"
-#include "base/world/disk.h"
+#include "base/world/background_disk.h"
 #include "base/world/transport.h"
 #include "protocol/wire/frame.h"
 
@@ -18,6 +18,8 @@ struct Environment {
   Settings settings;
   Transport& transport;
   Disk& disk;
+  BackgroundDisk& log_disk;  // these two write in the directory of `disk` [sync-beside]
+  BackgroundDisk& snapshot_disk;
   Random& random;
   Log& log;
   Now now = {};  // the turn's reading

@@ -49,6 +49,17 @@ ConnId Peers::link_of(Incarnation incarnation) const {
   return latest;
 }
 
+std::vector<ConnId> Peers::supersede_earlier(ConnId conn) {
+  std::vector<ConnId> earlier;
+  const Incarnation incarnation = peers_.at(conn).who.incarnation;
+  for (auto& [other, peer] : peers_) {
+    if (other >= conn || peer.who.incarnation != incarnation) continue;
+    peer.is_superseded = true;
+    earlier.push_back(other);
+  }
+  return earlier;
+}
+
 void Peers::on_coordinator_frame(ConnId conn, Peer& peer, const protocol::Frame& frame) {
   if (!holds_name(conn, peer)) return;
   if (frame.type == FrameType::probe) {

@@ -27,6 +27,8 @@ struct Peer {
   std::optional<uint32_t> ring_bounced;    // the same for RING commands
   uint64_t shared_revision = 0;            // that a node or router knows [shared-scripts, shared-settings]
   std::vector<protocol::RunningFunction> functions;  // of a node, as its last heartbeat said
+  bool has_waits = false;                            // it has sent a protocol::LockWait on this link,
+  bool is_superseded = false;      // or on a later one: then those on this link are late copies [leader-times-out]
   bool holds_name = false;         // of a coordinator: it is the one process of its name that is heard here
   bool logged_as_foreign = false;  // it is a coordinator outside the group, and that was logged
 };
@@ -43,6 +45,8 @@ class Peers {
   [[nodiscard]] Peer* find(ConnId conn);  // nullptr: none. Valid until it is dropped.
   [[nodiscard]] const std::unordered_map<ConnId, Peer>& all() const { return peers_; }
   [[nodiscard]] ConnId link_of(Incarnation incarnation) const;  // of a node; kNoConn: none
+  // Marks the earlier links of the same process as superseded, and returns them.
+  [[nodiscard]] std::vector<ConnId> supersede_earlier(ConnId conn);
   [[nodiscard]] session::Relays& relays() { return relays_; }
   [[nodiscard]] Micros next_tick() const { return relays_.next_tick(); }
   [[nodiscard]] const NameClaims& name_claims() const { return name_claims_; }

@@ -10,8 +10,6 @@
 namespace chainring::coordinator {
 namespace {
 
-// Timers of leases, suspects and orderly stops begin anew with each leadership, and must be able to expire within one.
-constexpr Micros kLeadsAtLeast = 10 * kMicrosPerSecond;
 // A leader that was silent for so many of its heartbeats is not recommended to nodes and routers.
 constexpr Micros kHeartbeatsHeard = 3;
 
@@ -57,10 +55,9 @@ Status RaftGroup::open_replica(raft::StateMachine& machine) {
   options.id = identity_.disk_id;
   options.heartbeat_us = env_.micros(Setting::raft_heartbeat_ms);
   options.election_us = env_.micros(Setting::election_ms);
-  options.leads_at_least_us = kLeadsAtLeast;
   options.snapshot_entries = static_cast<uint64_t>(env_.settings.number(Setting::snapshot_entries));
   Result<std::unique_ptr<raft::Replica>> replica =
-      raft::Replica::open(options, env_.disk, env_.random, machine, env_.now.mono);
+      raft::Replica::open(options, {env_.disk, env_.log_disk, env_.snapshot_disk}, env_.random, machine, env_.now.mono);
   if (!replica.ok()) return replica.status();
   replica_ = *std::move(replica);
   if (replica_->founded()) return Status();
@@ -153,7 +150,6 @@ Micros RaftGroup::next_tick() const {
   return std::min(links_.next_tick(), replica_->founded() ? replica_->next_tick() : kNever);
 }
 
-// Raft's rule is to persist first and then to send. This is the only place that does either.
 void RaftGroup::flush() {
   if (ended_ || !replica_->founded()) return;
   if (Status flushed = replica_->flush(); !flushed.ok()) return end(std::move(flushed));

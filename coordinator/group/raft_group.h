@@ -20,7 +20,7 @@ namespace chainring::coordinator {
 using session::PeerRole;
 
 // A link from another coordinator counts as broken after so many leases of silence, and the link to it is dialled
-// anew. A coordinator that writes a long snapshot is silent meanwhile.
+// anew. A coordinator that loads a long snapshot is silent meanwhile.
 inline constexpr Micros kPatienceLeases = 2;
 
 // Where this coordinator stands in its group, as far as it knows.
@@ -38,7 +38,7 @@ class RaftGroup {
   void on_probe(const protocol::Probe& probe);
   void tick_links();
   [[nodiscard]] Micros next_tick() const;
-  void flush();  // persists, and calls the state machine
+  void flush();  // hands changes to the disk, sends messages, and calls the state machine
   void sync_roster();
   void settings_changed() { secrets_ = session::secret_marks(env_.settings); }
   // As raft::StateMachine::leadership(). REQUIRES: resign() has ended an earlier leadership.

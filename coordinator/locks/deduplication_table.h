@@ -27,12 +27,22 @@
 
 namespace chainring::coordinator {
 
+// By this a request is recognized when it is sent again [run-once].
+struct RequestTag {
+  Incarnation sender = 0;  // 0: the request cannot be sent again
+  uint64_t number = 0;
+  uint64_t answered_below = 0;
+  protocol::Sent sent = protocol::Sent::once;
+  void fields(auto& a) { a(sender, number, answered_below, sent); }
+  [[nodiscard]] bool numbered() const { return sender != 0 && number != 0; }
+};
+
 // A reply that is kept. A reply that contains a lock's remaining validity is rendered anew each time it is sent
 // [lock-time].
 struct LockReply {
-  std::string resp;     // empty when `token` is not 0
-  uint64_t token = 0;   // a grant or a renewal: [token, validity in milliseconds]
-  Millis deadline = 0;  // of that lock, in lock time
+  std::string resp = {};  // empty when `token` is not 0
+  uint64_t token = 0;     // a grant or a renewal: [token, validity in milliseconds]
+  Millis deadline = 0;    // of that lock, in lock time
   void fields(auto& a) { a(resp, token, deadline); }
   friend bool operator==(const LockReply&, const LockReply&) = default;
 

@@ -2,11 +2,10 @@
 
 #include <algorithm>
 
-#include "base/bytes.h"
 #include "base/text.h"
-#include "coordinator/locks/state_locks.h"
 #include "engine/database.h"
 #include "engine/step.h"
+#include "protocol/command/lock_call.h"
 #include "protocol/lock_keys.h"
 #include "protocol/reply.h"
 
@@ -14,22 +13,7 @@ namespace chainring::coordinator {
 namespace {
 
 using protocol::CommandId;
-
-// Options of SET and GETEX that take a value, beside IFEQ.
-struct ExpireOption {
-  std::string_view name;
-  int64_t unit_ms;
-  bool absolute;
-};
-constexpr ExpireOption kExpireOptions[] = {
-    {"ex", kMillisPerSecond, false}, {"px", 1, false}, {"exat", kMillisPerSecond, true}, {"pxat", 1, true}};
-
-const ExpireOption* expire_option(std::string_view arg) {
-  for (const ExpireOption& option : kExpireOptions) {
-    if (equals_ignoring_case(arg, option.name)) return &option;
-  }
-  return nullptr;
-}
+using StepKind = protocol::Step::Kind;
 
 size_t bytes_of(std::span<const std::string_view> args) {
   size_t bytes = 0;
@@ -37,7 +21,7 @@ size_t bytes_of(std::span<const std::string_view> args) {
   return bytes;
 }
 
-// The database that COPY writes into: the last number behind DB. A malformed COPY copies nothing.
+// The database that COPY writes into: the last number after DB. A malformed COPY copies nothing.
 uint8_t destination_db(const LockCommand& copy) {
   uint8_t db = copy.db;
   for (size_t i = 3; i + 1 < copy.args.size(); ++i) {
@@ -48,60 +32,48 @@ uint8_t destination_db(const LockCommand& copy) {
   return db;
 }
 
-size_t count_keys(const protocol::Transaction& transaction) {
-  size_t keys = 0;
-  for (const std::string& mark : transaction.marks) keys += watched_keys(mark).size();
-  for (const protocol::QueuedCommand& queued : transaction.commands) {
-    keys += LockCommand{queued.spec, queued.args, queued.db}.keys().size();
+bool has_lock_call(CommandId id) {
+  return id == CommandId::lock_acquire || id == CommandId::lock_renew || id == CommandId::lock_release ||
+         id == CommandId::lock_guard;
+}
+
+// What is refused alone and in a transaction.
+std::string refuse_anywhere(const LockCommand& command) {
+  const protocol::CommandSpec& spec = *command.spec;
+  const bool is_own = spec.group == protocol::Group::lock || spec.id == CommandId::watch;
+  if (!protocol::runs_on_locks(spec) || (!is_own && !engine::Database::runs(spec.id))) {
+    return concat("ERR '", spec.name, "' does not run on lock keys, which the coordinators keep");
   }
-  return keys;
-}
-
-bool runs_without_keys(CommandId id) {
-  return id == CommandId::dbsize || id == CommandId::keys || id == CommandId::randomkey || id == CommandId::scan ||
-         id == CommandId::lock_list || id == CommandId::lock_flush;
-}
-
-bool leader_runs(const protocol::CommandSpec& spec) {
-  const bool own = spec.routing == protocol::Routing::coordinator || spec.id == CommandId::watch;
-  return protocol::runs_on_locks(spec) && (own || engine::Database::runs(spec.id));
-}
-
-// The time that is left until a wall-clock time. A time that has passed already gives at least `least`.
-std::string duration_until(std::string_view text, int64_t unit_ms, Millis wall, int64_t least) {
-  const std::optional<int64_t> when = parse_int(text);
-  int64_t ms = 0;
-  if (!when || __builtin_mul_overflow(*when, unit_ms, &ms) || __builtin_sub_overflow(ms, wall, &ms)) return {};
-  return std::to_string(std::max(ms, least));
-}
-
-void shorten_options(std::vector<std::string>& args, size_t from, Millis wall) {
-  for (size_t i = from; i + 1 < args.size(); ++i) {
-    const ExpireOption* option = expire_option(args[i]);
-    if (option != nullptr && option->absolute && parse_int(args[i + 1]).value_or(0) > 0) {
-      // SET refuses 0; a deadline that has passed becomes the shortest duration.
-      if (std::string left = duration_until(args[i + 1], option->unit_ms, wall, 1); !left.empty()) {
-        args[i] = "PX";
-        args[i + 1] = std::move(left);
-      }
-    }
-    if (option != nullptr || equals_ignoring_case(args[i], "ifeq")) ++i;
+  if (bytes_of(command.args) > kLockCommandBytesMax) {
+    return concat("ERR a command on lock keys may have at most ", kLockCommandBytesMax, " bytes");
   }
-}
-
-void shorten_expireat(std::vector<std::string>& args, int64_t unit_ms, Millis wall) {
-  if (std::string left = duration_until(args[2], unit_ms, wall, INT64_MIN); !left.empty()) {
-    args[0] = "PEXPIRE";
-    args[2] = std::move(left);
+  if (has_lock_call(spec.id)) {
+    const Result<protocol::LockCall> call = protocol::parse_lock_call(spec, command.args);
+    if (!call.ok()) return std::string(call.status().message());
   }
+  const std::vector<std::string_view> keys = command.keys();
+  if (keys.size() > protocol::kLockKeysMax) return protocol::too_many_lock_keys();
+  const auto is_too_long = [](std::string_view key) { return key.size() > kLockKeyBytesMax; };
+  if (std::ranges::any_of(keys, is_too_long)) return lock_key_too_long();
+  // The engine would fill half a gigabyte before the limit is checked.
+  if (spec.id == CommandId::setrange || spec.id == CommandId::setbit) {
+    const uint64_t offset = parse_uint(command.args[2]).value_or(0) / (spec.id == CommandId::setbit ? 8 : 1);
+    if (offset >= kLockValueBytesMax && !command.args[3].empty()) return lock_value_too_long(kLockValueBytesMax);
+  }
+  const bool needs_keys = !spec.has(protocol::kOnLocks) && !protocol::runs_script(spec);
+  return keys.empty() && needs_keys ? std::string(protocol::errors::kSyntax) : std::string();
 }
 
 }  // namespace
 
 std::vector<std::string_view> LockCommand::keys() const {
+  std::vector<std::string_view> keys;
+  if (!protocol::takes_keys(*spec)) return keys;
+  if (has_lock_call(spec->id) && args.size() > static_cast<size_t>(-spec->arity)) {
+    if (Result<protocol::LockCall> call = protocol::parse_lock_call(*spec, args)) return std::move(call->names);
+  }
   std::vector<size_t> positions;
   protocol::key_positions(*spec, args, positions);
-  std::vector<std::string_view> keys;
   keys.reserve(positions.size());
   for (const size_t position : positions) keys.push_back(args[position]);
   return keys;
@@ -114,157 +86,99 @@ std::vector<LockCommand::PlacedKey> LockCommand::placed_keys() const {
   return placed;
 }
 
-bool is_attempted(const protocol::CommandSpec& command) {
-  if (protocol::runs_script(command)) return true;
-  if (!protocol::may_write(command) || command.group == protocol::Group::string ||
-      command.group == protocol::Group::lock)
-    return false;
-  return command.group != protocol::Group::generic || command.id == CommandId::sort || command.id == CommandId::restore;
+std::string refuse_lock_command(const LockCommand& command) {
+  if (command.spec->id == CommandId::lock_guard) {
+    return "ERR LOCK GUARD works only between MULTI and EXEC. To guard all writes of a connection, name it "
+           "guard/OWNER/NAME";
+  }
+  if (protocol::runs_script(*command.spec) && command.keys().empty()) return std::string(protocol::errors::kSyntax);
+  return refuse_anywhere(command);
 }
 
-std::string refuse_lock_command(const LockCommand& command, const std::vector<std::string>& prefixes) {
-  if (!leader_runs(*command.spec)) {
-    return concat("ERR '", command.spec->name, "' does not run on lock keys, which the coordinators keep");
-  }
-  const std::vector<std::string_view> keys = command.keys();
-  if (keys.empty() && !runs_without_keys(command.spec->id)) return std::string(protocol::errors::kSyntax);
-  const auto is_lock = [&](std::string_view key) { return protocol::is_lock_key(key, prefixes); };
-  // Of a script one key is enough. It fails when it touches one that is no lock.
-  const bool may_name_others = protocol::runs_script(*command.spec) && std::any_of(keys.begin(), keys.end(), is_lock);
-  for (const std::string_view key : keys) {
-    if (!may_name_others && !is_lock(key)) {
-      return concat("ERR '", key.substr(0, 128), "' is not a lock key: it begins with none of the lock-prefixes. ",
-                    "Coordinators keep lock keys alone; routers serve all keys");
-    }
-    if (key.size() > kLockKeyBytesMax) return concat("ERR a lock key may have at most ", kLockKeyBytesMax, " bytes");
-  }
-  return {};
-}
-
-std::string refuse_in_transaction(const LockCommand& command, const std::vector<std::string>& prefixes) {
+std::string refuse_in_transaction(const LockCommand& command) {
   const protocol::CommandSpec& spec = *command.spec;
+  if (protocol::publishes(spec)) return {};
   const bool of_engine = protocol::takes_keys(spec) && engine::Database::runs(spec.id);
-  if (!of_engine || spec.name.starts_with("object") || spec.name.starts_with("memory") ||
-      spec.id == CommandId::expiretime || spec.id == CommandId::pexpiretime) {
+  if (!of_engine && spec.id != CommandId::lock_guard) {
     return concat("ERR '", spec.name, "' cannot be part of a transaction on lock keys");
   }
-  return refuse_lock_command(command, prefixes);
+  return refuse_anywhere(command);
 }
 
-std::string refuse_lock_transaction(const protocol::Transaction& transaction,
-                                    const std::vector<std::string>& prefixes) {
+std::string refuse_lock_transaction(const protocol::Transaction& transaction) {
+  size_t bytes = 0;
+  for (const std::string& mark : transaction.marks) bytes += mark.size();
+  for (const protocol::QueuedCommand& queued : transaction.commands) bytes += bytes_of(queued.args);
+  if (bytes > kLockCommandBytesMax) return lock_transaction_too_long();
   for (const protocol::QueuedCommand& queued : transaction.commands) {
-    const LockCommand command{queued.spec, queued.args, queued.db};
-    if (std::string refusal = refuse_in_transaction(command, prefixes); !refusal.empty()) return refusal;
+    if (std::string refusal = refuse_in_transaction({queued.spec, queued.args, queued.db}); !refusal.empty()) {
+      return refusal;
+    }
     if (queued.db >= engine::kDatabaseCount) return std::string(protocol::errors::kDbIndex);
   }
   return {};
 }
 
-std::string refuse_too_long(const LockCommand& command) {
-  if (command.keys().size() > protocol::kLockKeysMax) return protocol::too_many_lock_keys();
-  if (bytes_of(command.args) <= kLockCommandBytesMax) return {};
-  return concat("ERR a command on lock keys may have at most ", kLockCommandBytesMax, " bytes");
+std::string refuse_lock_step(const protocol::Step& step) {
+  constexpr std::string_view kUnknown = "ERR a peer sent a step that locks do not answer";
+  if (step.db >= engine::kDatabaseCount) return std::string(kUnknown);
+  if (step.kind == StepKind::guard) {
+    const protocol::CommandSpec& guard = protocol::command(CommandId::lock_guard);
+    const bool fits = protocol::arity_fits(guard, step.args.size()) && protocol::find_command(step.args) == &guard;
+    return fits ? refuse_anywhere({&guard, step.args, step.db}) : std::string(kUnknown);
+  }
+  const std::optional<engine::ParsedStep> parsed = engine::parse_step(step);
+  if (!parsed || step.kind == StepKind::lock_all || step.kind == StepKind::dismiss ||
+      (step.kind == StepKind::walk && step.last >= kSlotCount)) {
+    return std::string(kUnknown);
+  }
+  if (step.kind == StepKind::lock || step.kind == StepKind::walk) return {};
+  if (parsed->command != nullptr) return refuse_anywhere({parsed->command, step.args, step.db});
+  return step.args[0].size() > kLockKeyBytesMax ? lock_key_too_long() : std::string();
 }
 
-std::string refuse_too_long(const protocol::Transaction& transaction) {
-  size_t bytes = 0;
-  for (const std::string& mark : transaction.marks) bytes += mark.size();
-  for (const protocol::QueuedCommand& queued : transaction.commands) bytes += bytes_of(queued.args);
-  if (bytes <= kLockCommandBytesMax) {
-    return count_keys(transaction) > protocol::kLockKeysMax ? protocol::too_many_lock_keys() : std::string();
+std::vector<LockCommand::PlacedKey> placed_keys(const protocol::Step& step) {
+  if (step.kind == StepKind::lock || step.kind == StepKind::walk) return {};
+  if (step.kind != StepKind::run && step.kind != StepKind::rehearse && step.kind != StepKind::guard) {
+    return {{step.db, step.args[0]}};
   }
-  return lock_transaction_too_long();
+  return LockCommand{protocol::find_command(step.args), step.args, step.db}.placed_keys();
+}
+
+void run_queued(const protocol::Transaction& transaction, protocol::RespVersion resp, std::string& out,
+                const std::function<std::string(const LockCommand&, size_t room)>& run) {
+  protocol::ReplyWriter writer(out, resp);
+  writer.array(transaction.commands.size());
+  size_t room = kLockTransactionReplyBytesMax;  // one short error for each command comes on top
+  bool full = false;
+  for (const protocol::QueuedCommand& queued : transaction.commands) {
+    const LockCommand command{queued.spec, queued.args, queued.db, resp};
+    const bool is_skipped = full && !command.writes() && queued.spec->id != CommandId::lock_guard;
+    const std::string answer = is_skipped ? std::string() : run(command, room);
+    if (is_skipped || answer.size() > room) {
+      full = true;
+      writer.error(protocol::errors::kRepliesTooLong);
+    } else {
+      writer.raw(answer);
+      room -= answer.size();
+    }
+  }
+}
+
+std::string null_reply(protocol::RespVersion resp) {
+  std::string reply;
+  protocol::ReplyWriter(reply, resp).null();
+  return reply;
 }
 
 std::string lock_transaction_too_long() {
   return concat("ERR a transaction on lock keys may have at most ", kLockCommandBytesMax, " bytes");
 }
 
-std::string refuse_lock_step(const protocol::Step& step, const std::vector<std::string>& prefixes) {
-  using Kind = protocol::Step::Kind;
-  const std::optional<engine::ParsedStep> parsed = engine::parse_step(step);
-  if (!parsed || step.db >= engine::kDatabaseCount || step.kind == Kind::lock_all || step.kind == Kind::dismiss ||
-      (step.kind == Kind::walk && step.last >= kSlotCount)) {
-    return "ERR a peer sent a step that locks do not answer";
-  }
-  if (step.kind == Kind::lock || step.kind == Kind::walk) return {};
-  if (parsed->command == nullptr) {  // the key of a value that travels is judged like that of any command
-    const std::string_view exists[] = {"exists", step.args[0]};
-    return refuse_lock_command({&protocol::command(CommandId::exists), exists, step.db}, prefixes);
-  }
-  const LockCommand command{parsed->command, step.args, step.db};
-  const std::string refusal = refuse_in_transaction(command, prefixes);
-  return refusal.empty() ? refuse_too_long(command) : refusal;
+std::string lock_value_too_long(size_t bytes_max) {
+  return concat("ERR a lock may hold at most ", bytes_max, " bytes");
 }
 
-std::vector<LockCommand::PlacedKey> placed_keys(const protocol::Step& step) {
-  using Kind = protocol::Step::Kind;
-  if (step.kind == Kind::lock || step.kind == Kind::walk) return {};
-  if (step.kind != Kind::run && step.kind != Kind::rehearse) return {{step.db, step.args[0]}};
-  return LockCommand{protocol::find_command(step.args), step.args, step.db}.placed_keys();
-}
-
-std::string with_durations(const protocol::Transaction& transaction, uint8_t db, Millis wall) {
-  protocol::TransactionHead head;
-  head.marks = transaction.marks;
-  std::string commands;
-  for (const protocol::QueuedCommand& queued : transaction.commands) {
-    if (queued.db != db) head.databases.push_back({head.commands, db = queued.db});
-    ++head.commands;
-    const std::vector<std::string> args = with_durations(LockCommand{queued.spec, queued.args, queued.db}, wall);
-    protocol::append_request(commands, std::vector<std::string_view>(args.begin(), args.end()));
-  }
-  return encode(head) + commands;
-}
-
-std::vector<std::string> with_durations(const LockCommand& command, Millis wall) {
-  std::vector<std::string> args(command.args.begin(), command.args.end());
-  switch (command.spec->id) {
-    case CommandId::set:
-      shorten_options(args, 3, wall);
-      break;
-    case CommandId::getex:
-      shorten_options(args, 2, wall);
-      break;
-    case CommandId::expireat:
-      shorten_expireat(args, kMillisPerSecond, wall);
-      break;
-    case CommandId::pexpireat:
-      shorten_expireat(args, 1, wall);
-      break;
-    default:
-      break;
-  }
-  return args;
-}
-
-SetCondition set_condition(std::span<const std::string_view> args) {
-  SetCondition condition;
-  for (size_t i = 3; i < args.size(); ++i) {
-    const bool has_value = i + 1 < args.size();
-    if (equals_ignoring_case(args[i], "nx")) {
-      condition.kind = SetCondition::Kind::absent;
-    } else if (equals_ignoring_case(args[i], "xx")) {
-      condition.kind = SetCondition::Kind::present;
-    } else if (equals_ignoring_case(args[i], "ifeq") && has_value) {
-      condition = {SetCondition::Kind::equal, args[++i]};
-    } else if (expire_option(args[i]) != nullptr && has_value) {
-      ++i;
-    }
-  }
-  return condition;
-}
-
-int64_t lock_ttl_ms(std::span<const std::string_view> args, std::string& error) {
-  if (!equals_ignoring_case(args[4], "ttl")) {
-    error = protocol::errors::kSyntax;
-    return 0;
-  }
-  const std::optional<int64_t> ttl = parse_int(args[5]);
-  if (ttl && *ttl > 0 && *ttl <= kLockTtlMsMax) return *ttl;
-  error = concat("ERR TTL must be a number of milliseconds from 1 to ", kLockTtlMsMax);
-  return 0;
-}
+std::string lock_key_too_long() { return concat("ERR a lock key may have at most ", kLockKeyBytesMax, " bytes"); }
 
 }  // namespace chainring::coordinator

@@ -90,14 +90,14 @@ void Grants::begin_round() {
   if (group_.replica().read(context).ok()) {
     rounds_.emplace(context, std::move(round));
   } else {
-    locks_.lost(round.requests);
+    locks_.lost();
   }
 }
 
 void Grants::end_round(uint64_t context, bool confirmed) {
   const auto round = rounds_.extract(context);
   if (round.empty()) return;
-  if (!confirmed) return locks_.lost(round.mapped().requests);
+  if (!confirmed) return locks_.lost();
   for (const PendingGrant& pending : round.mapped().grants) grant(pending.conn, pending.heartbeat);
   locks_.confirmed(round.mapped().requests);
 }

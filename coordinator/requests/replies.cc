@@ -4,6 +4,7 @@
 
 namespace chainring::coordinator {
 
+constexpr Micros kSilentHeartbeats = 3;
 constexpr std::string_view kTooBusy = "TRYAGAIN the coordinators have too much to do; the command was not executed";
 
 std::string Replies::not_leader_error() const {
@@ -12,31 +13,55 @@ std::string Replies::not_leader_error() const {
                         : concat("-NOTLEADER this coordinator does not lead; ask ", leader, "\r\n");
 }
 
-void Replies::answer(const Origin& origin, protocol::ReplyStatus status, std::string_view body) {
-  if (origin.link == kNoConn) {
-    switch (status) {
-      case ReplyStatus::done:
-        return clients_.complete(origin.ticket, body);
-      case ReplyStatus::bounced:
-        return clients_.complete(origin.ticket, protocol::error_reply(kTooBusy));
-      case ReplyStatus::unsettled:
-        return outcome_unknown(origin);
-      default:
-        return clients_.complete(origin.ticket, not_leader_error());
-    }
+// A coordinator has no channels, so the messages of such a client's scripts reach nobody.
+void Replies::answer_client(const Origin& origin, ReplyStatus status, std::string_view body) {
+  if (origin.holds_client) clients_.release(origin.ticket.client, session::HoldReason::execution);
+  switch (status) {
+    case ReplyStatus::done:
+      static_cast<void>(protocol::take_messages(body));
+      return clients_.complete(origin.ticket, body);
+    case ReplyStatus::bounced:
+      return clients_.complete(origin.ticket, protocol::error_reply(kTooBusy));
+    case ReplyStatus::unsettled:
+      return clients_.complete(origin.ticket, protocol::error_reply(protocol::errors::kOutcomeUnknown));
+    default:
+      return clients_.complete(origin.ticket, not_leader_error());
   }
-  std::string* out = env_.transport.output(origin.link);
-  if (out == nullptr) return;
-  const bool sent_again = status == ReplyStatus::bounced || status == ReplyStatus::not_leader ||
-                          status == ReplyStatus::unsettled || status == ReplyStatus::spans;
-  if (Peer* peer = peers_.find(origin.link); sent_again && peer != nullptr) {
-    peer->bounced = std::max(peer->bounced, origin.attempt);
-  }
-  const std::string leader = status == ReplyStatus::not_leader ? host_and_port(group_.leader_address()) : std::string();
-  protocol::append_frame(*out, FrameType::reply,
-                         protocol::Reply{origin.request, group_.leading() ? group_.term() : 0, status},
-                         leader.empty() ? body : std::string_view(leader));
 }
+
+void Replies::answer(const Origin& origin, ReplyStatus status, std::string_view body) {
+  if (origin.link == kNoConn) return answer_client(origin, status, body);
+  if (origin.waits) {
+    return env_.send(origin.link, FrameType::lock_wait_reply,
+                     protocol::LockWaitReply{origin.request, own_term(), status, {}}, body);
+  }
+  if (status != ReplyStatus::done && status != ReplyStatus::expired && status != ReplyStatus::in_line)
+    hold_back(origin);
+  const std::string leader = status == ReplyStatus::not_leader ? host_and_port(group_.leader_address()) : std::string();
+  env_.send(origin.link, FrameType::reply, protocol::Reply{origin.request, own_term(), status},
+            leader.empty() ? body : std::string_view(leader));
+}
+
+void Replies::hold_back(const Origin& origin) {
+  if (Peer* const peer = peers_.find(origin.link)) peer->bounced = std::max(peer->bounced, origin.attempt);
+}
+
+bool Replies::grant(const Origin& origin, std::string_view body, std::string_view give_back) {
+  if (origin.link == kNoConn) {
+    answer_client(origin, ReplyStatus::done, body);
+    return clients_.has(origin.ticket.client);
+  }
+  env_.send(origin.link, FrameType::lock_wait_reply,
+            protocol::LockWaitReply{origin.request, own_term(), ReplyStatus::done, give_back}, body);
+  return true;
+}
+
+bool Replies::is_silent(ConnId link) const {
+  const Peer* const peer = peers_.find(link);
+  return peer == nullptr || env_.now.mono - peer->heard_at > kSilentHeartbeats * env_.micros(Setting::heartbeat_ms);
+}
+
+void Replies::log_broken(std::string_view description) { env_.log.warning(concat("the lock ", description)); }
 
 void Replies::send(ConnId link, protocol::FrameType type, std::string_view payload) {
   std::string* out = env_.transport.output(link);

@@ -46,6 +46,8 @@ constexpr std::string_view kRingHelp[] = {
     "    Take a coordinator out of the group.",
     "RULES LIST | ADD <pattern> | REMOVE <pattern>",
     "    The placement rules: which part of a key without a {tag} is its tag, as in bull:(*):**.",
+    "LOCKS LIST | ADD <pattern> | REMOVE <pattern>",
+    "    The lock patterns: names beside the lock prefixes that the coordinators keep, as in **:lock.",
     "LOST",
     "    The slots that nobody can serve, and who held them, as JSON.",
     "SERVE-EMPTY <first>-<last> [...] [GONE <node> [...]]",
@@ -152,6 +154,7 @@ void RingRequests::run(const LockRequest& request, Millis lock_time) {
       break;
     case CommandId::ring_serve_empty:
       return serve_empty(request, args.subspan(1));
+    case CommandId::ring_locks:
     case CommandId::ring_rules:
       return run_rules(request, args.subspan(1));
     case CommandId::ring_shutdown:
@@ -224,21 +227,30 @@ void RingRequests::serve_empty(const LockRequest& request, std::span<const std::
   if (const auto index = propose(request.origin, *planned)) leader_.deny_leases(planned->gone, *index);
 }
 
+// RING LOCKS is the same for the rules that are lock patterns [lock-patterns].
 void RingRequests::run_rules(const LockRequest& request, std::span<const std::string_view> args) {
+  const bool of_locks = request.spec->id == CommandId::ring_locks;
   if (args.size() == 1 && equals_ignoring_case(args[0], "list")) {
+    std::vector<std::string> rules = ring_.rules();
+    std::erase_if(rules, [&](const std::string& rule) { return protocol::is_lock_rule(rule) != of_locks; });
     std::string body;
     ReplyWriter writer(body, request.resp);
-    writer.array(ring_.rules().size());
-    for (const std::string& rule : ring_.rules()) writer.bulk(rule);
+    writer.array(rules.size());
+    for (const std::string_view rule : rules) writer.bulk(rule.substr(of_locks ? 1 : 0));
     return replies_.done(request.origin, body);
   }
-  const std::optional<RulesEntry> entry = parse_rules_request(args);
+  std::optional<RulesEntry> entry = parse_rules_request(args);
   if (!entry) return replies_.error(request.origin, protocol::errors::kSyntax);
+  if (!of_locks && protocol::is_lock_rule(entry->pattern)) {
+    return replies_.error(request.origin,
+                          concat("ERR the rule '", printable(entry->pattern), "' has a ')' that closes nothing"));
+  }
   // Checked here and not in the replicated state, where a rule that was accepted by an earlier release stays.
   if (entry->verb == RulesVerb::add && has_control_characters(entry->pattern)) {
     return replies_.error(request.origin,
                           concat("ERR the rule '", printable(entry->pattern), "' holds control characters"));
   }
+  if (of_locks) entry->pattern.insert(entry->pattern.begin(), protocol::kLockRuleMark);
   if (Status refused = ring_.check(*entry); !refused.ok()) {
     return replies_.error(request.origin, concat("ERR ", refused.message()));
   }

@@ -87,7 +87,7 @@ protocol::Shared SharedRequests::shared() const {
   said.scripts.flushes = state_.scripts().flushes();
   said.settings = settings.settings();
   said.resets = settings.resets();
-  said.crashes = state_.crashes().reports(group_.leading() ? locks_.time() : state_.locks().time());
+  said.crashes = state_.crashes().reports(group_.leading() ? locks_.time() : state_.lock_time());
   return said;
 }
 

@@ -323,7 +323,7 @@ void RingLeader::renew(const std::vector<IntendedRun>& runs) {
 void RingLeader::check_rules_change() {
   if (group_.is_pending(proposed_.rules)) return;  // checked again when it has been applied
   if (!std::exchange(rules_due_, false) && env_.now.mono < rules_check_.next_check()) return;
-  const std::optional<RulesOutcomeEntry> outcome = rules_check_.decide(ring_, leases_, env_.now.mono);
+  const std::optional<RulesOutcomeEntry> outcome = rules_check_.decide(ring_, leases_, env_.now.mono, pattern_verdict_);
   if (!outcome) return;
   rules_due_ = true;  // an outcome that was not accepted or changed nothing is decided again
   if (const auto index = group_.propose(*outcome)) proposed_.rules = *index;

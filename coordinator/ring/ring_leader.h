@@ -38,6 +38,11 @@ class RingLeader {
 
   // Each turn. REQUIRES: RaftGroup::ready().
   void check_orderly_stop();
+  void on_pattern_verdict(const PatternVerdict& verdict) {
+    if (verdict == pattern_verdict_) return;
+    pattern_verdict_ = verdict;
+    rules_due_ = true;
+  }
   void advance(Millis lock_time);
   [[nodiscard]] Micros next_tick() const;
 
@@ -101,6 +106,7 @@ class RingLeader {
   SuspectTracker suspects_{leases_.lease_us()};
   OrderlyStop orderly_stop_;
   RulesCheck rules_check_;
+  PatternVerdict pattern_verdict_;
   Proposed proposed_;
   bool majority_ends_ = false;  // as of the last turn
   bool plan_due_ = false;

@@ -44,7 +44,8 @@ bool RulesCheck::has_checked_keys(const protocol::TableRange& range, TableVersio
   return next > range.last;
 }
 
-std::optional<RulesOutcomeEntry> RulesCheck::decide(const RingState& ring, const LeaseBook& leases, Micros now) {
+std::optional<RulesOutcomeEntry> RulesCheck::decide(const RingState& ring, const LeaseBook& leases, Micros now,
+                                                    const PatternVerdict& locks) {
   next_check_ = kNever;
   follow(ring, now);
   if (change_ == 0) {
@@ -54,13 +55,25 @@ std::optional<RulesOutcomeEntry> RulesCheck::decide(const RingState& ring, const
   RulesOutcomeEntry outcome;
   outcome.change = change_;
   outcome.planned_on = ring.ranges_version();
+  if (locks.in_the_way) {
+    outcome.refusal = concat("a lock matches the pattern and does not expire within a minute: '",
+                             shown(*locks.in_the_way), "'. Release it, and try again");
+    return outcome;
+  }
+  const bool of_locks = std::ranges::count_if(ring.rules(), protocol::is_lock_rule) !=
+                        std::ranges::count_if(ring.rules_change().next, protocol::is_lock_rule);
   for (const auto& [member, statement] : statements_) {
     if (statement.change != change_ || !statement.found) continue;
+    if (of_locks) {
+      outcome.refusal = concat("a key matches the pattern and does not expire within a minute: '",
+                               shown(statement.example), "'. Delete it, or choose a narrower pattern");
+      return outcome;
+    }
     outcome.refusal = concat("there are keys that the rules would place elsewhere, as '", shown(statement.example),
                              "': delete them, or give them a {tag}, and try again");
     return outcome;
   }
-  bool complete = true;
+  bool complete = !locks.is_open;
   for (const protocol::TableRange& range : ring.ranges()) {
     if (ring.lost(range)) {  // moves of slots must not wait for an operator's decision that may never come
       outcome.refusal = "every copy of some slots is lost: chainring serve-empty lists them; decide, then try again";
@@ -75,8 +88,9 @@ std::optional<RulesOutcomeEntry> RulesCheck::decide(const RingState& ring, const
         });
   }
   if (complete) return outcome;
-  if (now < since_ + kPatience) {
-    next_check_ = since_ + kPatience;
+  const Micros gives_up_at = since_ + kPatience + (of_locks ? protocol::kLockPatternWait * kMicrosPerMilli : 0);
+  if (now < gives_up_at) {
+    next_check_ = gives_up_at;
     return std::nullopt;
   }
   outcome.refusal = "some slots are not served, so their keys could not be looked through: RING STATUS shows which";

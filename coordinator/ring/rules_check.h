@@ -10,6 +10,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "coordinator/locks/lock_walks.h"
 #include "coordinator/ring/lease.h"
 #include "coordinator/state/entries.h"
 #include "coordinator/state/ring_state.h"
@@ -19,7 +20,7 @@ namespace chainring::coordinator {
 class RulesCheck {
  public:
   // A change that cannot be decided for so long, because slots are not served, is given up. When slots are lost, it is
-  // given up at once.
+  // given up at once. A change of the lock patterns gets the time on top that it may wait for keys to expire.
   static constexpr Micros kPatience = 60 * kMicrosPerSecond;
   // A new leader gives members at least so long to find it and to repeat their statements.
   static constexpr Micros kHearsAllWithin = 5 * kMicrosPerSecond;
@@ -31,7 +32,8 @@ class RulesCheck {
   // A member's statement. REQUIRES: the member is its sender [new-incarnation].
   void on_statement(const protocol::RulesChecked& statement);
   // The outcome of the change; nullopt while it is open, or when there is no change.
-  [[nodiscard]] std::optional<RulesOutcomeEntry> decide(const RingState& ring, const LeaseBook& leases, Micros now);
+  [[nodiscard]] std::optional<RulesOutcomeEntry> decide(const RingState& ring, const LeaseBook& leases, Micros now,
+                                                        const PatternVerdict& locks = {});
   // When decide() may return something else although no input has changed; kNever: not by time alone.
   [[nodiscard]] Micros next_check() const { return next_check_; }
 

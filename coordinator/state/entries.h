@@ -60,16 +60,7 @@ enum class EntryType : uint8_t {
   logs_found = 44,
   crash_seal = 45,
   quarantine = 48,
-};
-
-// By this a request is recognized when it is sent again [run-once].
-struct RequestTag {
-  Incarnation sender = 0;  // 0: the request cannot be sent again
-  uint64_t number = 0;
-  uint64_t answered_below = 0;
-  protocol::Sent sent = protocol::Sent::once;
-  void fields(auto& a) { a(sender, number, answered_below, sent); }
-  [[nodiscard]] bool numbered() const { return sender != 0 && number != 0; }
+  lock_batch = 49,
 };
 
 // Settings that an operator changes by restarting the coordinators with other values; the leader proposes its own.
@@ -289,6 +280,13 @@ struct StopLapsedEntry {
   static constexpr EntryType kType = EntryType::stop_lapsed;
   void fields(auto&) {}
 };
+
+// All that the leader has decided about locks since the last such entry [one-entry].
+struct LockBatchEntry : LockBatch {
+  static constexpr EntryType kType = EntryType::lock_batch;
+};
+
+// The next six entries are only read, from the logs of released programs (coordinator/locks/released_entries.h).
 
 // One command on the lock keyspace, at the leader's lock time [lock-time].
 struct LockCommandEntry {

@@ -2,18 +2,23 @@
 
 #include "base/activity.h"
 #include "base/text.h"
+#include "coordinator/locks/released_entries.h"
 #include "protocol/slot.h"
 
 namespace chainring::coordinator {
 namespace {
 
-constexpr uint32_t kSnapshotFormat = 10;
-constexpr uint32_t kFormatWithoutLogs = 9;     // no longest lease, last loss, logs of nodes or crash reports
-constexpr uint32_t kFormatWithoutSeals = 8;    // no data was kept over a stop
-constexpr uint32_t kFormatWithoutShared = 7;   // each process had settings of its own, and nodes' places no sizes
-constexpr uint32_t kFormatWithoutParts = 6;    // transactions over several slots had no locks
-constexpr uint32_t kFormatOfStrings = 5;       // locks had no elements yet
-constexpr uint32_t kFormatWithoutScripts = 4;  // nor were there scripts
+constexpr uint32_t kSnapshotFormat = 11;
+constexpr uint32_t kFormatWithoutClients = 10;  // locks did not know their clients, and none was shared
+constexpr uint32_t kFormatWithoutLogs = 9;      // no longest lease, last loss, logs of nodes or crash reports
+constexpr uint32_t kFormatWithoutSeals = 8;     // no data was kept over a stop
+constexpr uint32_t kFormatWithoutShared = 7;    // each process had settings of its own, and nodes' places no sizes
+constexpr uint32_t kFormatWithoutParts = 6;     // transactions over several slots had no locks
+constexpr uint32_t kFormatOfStrings = 5;        // locks had no elements yet
+constexpr uint32_t kFormatWithoutScripts = 4;   // nor were there scripts
+
+// About a millisecond of work.
+constexpr size_t kLocksPerPiece = 4096;
 
 Status corrupt(uint64_t index, std::string_view why) {
   return {ErrorCode::corrupt, concat("log entry ", index, ": ", why)};
@@ -66,12 +71,12 @@ Result<Applied> State::apply(uint64_t index, std::string_view entry) {
   const TableVersion table_before = ring_.version();
   if (type == EntryType::digest) {
     if (Status same = compare_digest(reader); !same.ok()) return same;
-  } else if (!run_entry<LockCommandEntry, LockTransactionEntry, LockChangesEntry, LockPartEntry, LockOutcomeEntry,
-                        LockTimeEntry, ScriptsEntry, SharedEntry, FoundEntry, RecoverEntry, SettingsEntry,
-                        LongestLeaseEntry, RegisterEntry, MemberStatesEntry, IntentionEntry, ActivationEntry,
-                        ShutdownEntry, ReshardEntry, ServeEmptyEntry, TargetEntry, GoalsEntry, CoordinatorsEntry,
-                        StopLapsedEntry, RulesEntry, RulesOutcomeEntry, StopEntry, SealEntry, SavedEntry,
-                        LogsFoundEntry, CrashSealEntry, QuarantineEntry>(
+  } else if (!run_entry<LockBatchEntry, LockCommandEntry, LockTransactionEntry, LockChangesEntry, LockPartEntry,
+                        LockOutcomeEntry, LockTimeEntry, ScriptsEntry, SharedEntry, FoundEntry, RecoverEntry,
+                        SettingsEntry, LongestLeaseEntry, RegisterEntry, MemberStatesEntry, IntentionEntry,
+                        ActivationEntry, ShutdownEntry, ReshardEntry, ServeEmptyEntry, TargetEntry, GoalsEntry,
+                        CoordinatorsEntry, StopLapsedEntry, RulesEntry, RulesOutcomeEntry, StopEntry, SealEntry,
+                        SavedEntry, LogsFoundEntry, CrashSealEntry, QuarantineEntry>(
                  type, reader, [&](const auto& decoded) { return run(index, decoded, applied); })) {
     return corrupt(index, "it is malformed, or of a type that this program does not know");
   }
@@ -80,23 +85,29 @@ Result<Applied> State::apply(uint64_t index, std::string_view entry) {
   return applied;
 }
 
+bool State::run(uint64_t index, const LockBatchEntry& entry, Applied& applied) {
+  Result<AppliedBatch> batch = locks_.apply(index, entry, ring_.settings().lock_count_max, answers_);
+  if (batch.ok()) applied.locks = *std::move(batch);
+  return applied.locks.has_value();
+}
+
 bool State::run(uint64_t index, const LockCommandEntry& entry, Applied& applied) {
   const std::vector<std::string_view> args(entry.args.begin(), entry.args.end());
   if (args.empty()) return false;
-  LockCommand command{protocol::find_command(args), args, entry.db, protocol::RespVersion{entry.resp}};
-  if (command.spec == nullptr || !protocol::arity_fits(*command.spec, args.size()) ||
-      entry.db >= engine::kDatabaseCount || !refuse_lock_command(command, ring_.lock_prefixes()).empty()) {
-    return false;
-  }
-  applied.lock = run_once(index, entry, [&] { return locks_.run(command, ring_.settings().lock_count_max); });
+  const LockCommand command{protocol::find_command(args), args, entry.db, protocol::RespVersion{entry.resp}};
+  if (!ReleasedLockEntries::is_known(command)) return false;
+  applied.lock = run_once(index, entry, [&](ReleasedLockEntries& released) { return released.run(command); });
   return true;
 }
 
 bool State::run(uint64_t index, const LockTransactionEntry& entry, Applied& applied) {
   const Result<protocol::Transaction> transaction = protocol::parse_transaction(entry.payload, entry.db);
-  if (!transaction.ok() || !refuse_lock_transaction(*transaction, ring_.lock_prefixes()).empty()) return false;
-  applied.lock = run_once(index, entry, [&] {
-    return locks_.run(*transaction, protocol::RespVersion{entry.resp}, ring_.settings().lock_count_max);
+  const auto is_known = [](const protocol::QueuedCommand& queued) {
+    return ReleasedLockEntries::is_known({queued.spec, queued.args, queued.db});
+  };
+  if (!transaction.ok() || !std::ranges::all_of(transaction->commands, is_known)) return false;
+  applied.lock = run_once(index, entry, [&](ReleasedLockEntries& released) {
+    return released.run(*transaction, protocol::RespVersion{entry.resp});
   });
   return true;
 }
@@ -104,33 +115,29 @@ bool State::run(uint64_t index, const LockTransactionEntry& entry, Applied& appl
 bool State::run(uint64_t index, const LockChangesEntry& entry, Applied& applied) {
   Status fault;
   applied.lock =
-      run_once(index, entry, [&] { return locks_.carry_out(entry.changes, ring_.settings().lock_count_max, fault); });
+      run_once(index, entry, [&](ReleasedLockEntries& released) { return released.carry_out(entry.changes, fault); });
   return fault.ok();
 }
 
 bool State::run(uint64_t, const LockPartEntry& entry, Applied& applied) {
-  locks_.advance(entry.time);
-  applied.part_kept = locks_.keep_part(entry.id, entry.changes, ring_.settings().lock_count_max);
+  ReleasedLockEntries released(locks_, entry.time, ring_.settings().lock_count_max);
+  applied.part_kept = released.keep_part(entry.id, entry.changes);
   return true;
 }
 
-// A lock that was due while it was pinned expires now.
 bool State::run(uint64_t, const LockOutcomeEntry& entry, Applied&) {
-  locks_.advance(entry.time);
-  const bool fits = locks_.end_part(entry.id, entry.committed).ok();
-  locks_.advance(entry.time);
-  return fits;
+  return ReleasedLockEntries(locks_, entry.time, 0).end_part(entry.id, entry.committed).ok();
 }
 
 bool State::run(uint64_t, const LockTimeEntry& entry, Applied&) {
-  locks_.advance(entry.time);
+  const ReleasedLockEntries advanced(locks_, entry.time, 0);
   return true;
 }
 
 template <class E, class Run>
 LockOutcome State::run_once(uint64_t index, const E& entry, Run&& execute) {
   const RequestTag& tag = entry.tag;
-  locks_.advance(entry.time);
+  ReleasedLockEntries released(locks_, entry.time, ring_.settings().lock_count_max);
   answers_.advance(locks_.time());
   for (const protocol::EarlierAnswer& earlier : entry.earlier) {
     if (tag.sender == 0 || earlier.number == 0) continue;
@@ -139,8 +146,8 @@ LockOutcome State::run_once(uint64_t index, const E& entry, Run&& execute) {
   }
   answers_.note_forgotten(tag.sender, entry.forgotten_below);
   if (std::optional<LockOutcome> before = answered_before(tag)) return *std::move(before);
-  std::optional<LockReply> reply = execute();
-  if (!reply) return {false, {}, true};
+  std::optional<LockReply> reply = execute(released);
+  if (!reply) return {};
   LockOutcome outcome{false, *std::move(reply)};
   if (tag.numbered()) answers_.record(tag.sender, tag.number, tag.answered_below, index, outcome.reply);
   return outcome;
@@ -197,9 +204,10 @@ bool State::run(uint64_t index, const SharedEntry& entry, Applied& applied) {
   return true;
 }
 
-// The lock time is logged with the entry, so that a quarantine does not grow when all coordinators restart.
+// The lock time is logged with the entry, so that a quarantine does not grow when all coordinators restart. No lock
+// expires by it: the next batch of locks may have been made already [one-entry].
 bool State::run(uint64_t index, const QuarantineEntry& entry, Applied& applied) {
-  locks_.advance(entry.time);
+  quarantine_time_ = std::max(quarantine_time_, entry.time);
   applied.shared = answer_once(index, entry.tag, [&] { return crashes_.apply(entry); });
   return true;
 }
@@ -235,6 +243,7 @@ void State::update_digest(uint64_t index, const Applied& applied) {
   std::string folded;
   ByteWriter writer(folded);
   writer(digest_, index, ring_.version(), ring_.ranges_version(), locks_.time(), locks_.count(), locks_.last_token());
+  if (applied.locks) writer(*applied.locks);
   if (applied.lock) writer(applied.lock->expired, applied.lock->reply);
   if (applied.ring_request) writer(applied.ring_request->expired, applied.ring_request->reply);
   if (applied.shared) writer(applied.shared->expired, applied.shared->reply);
@@ -243,21 +252,52 @@ void State::update_digest(uint64_t index, const Applied& applied) {
   if (index / kDigestEvery != mark_.index / kDigestEvery) mark_ = {index, digest_};
 }
 
+void State::write_head(ByteWriter& out) const { out(kSnapshotFormat, kCommandSetVersion, digest_, mark_, ring_); }
+
+void State::write_tail(ByteWriter& out) const {
+  answers_.write(out);
+  scripts_.write(out);
+  locks_.write_parts(out);
+  out(shared_settings_);
+  out(ring_.place_sizes(), ring_.stop());
+  ring_.write_newest_fields(out);
+  out(last_member_at_pause_, crashes_, quarantine_time_);
+}
+
 std::string State::snapshot() const {
   std::string out;
   ByteWriter writer(out);
-  writer(kSnapshotFormat, kCommandSetVersion, digest_, mark_, ring_);
-  out.reserve(out.size() + snapshot_bytes() + sizeof digest_);  // reallocations would take a third of the time
+  write_head(writer);
   locks_.write(writer);
-  answers_.write(writer);
-  scripts_.write(writer);
-  locks_.write_parts(writer);
-  writer(shared_settings_);
-  writer(ring_.place_sizes(), ring_.stop());
-  ring_.write_newest_fields(writer);
-  writer(last_member_at_pause_, crashes_);
+  write_tail(writer);
   writer(protocol::key_hash(out));
   return out;
+}
+
+// Only locks can be many. All else is written at once.
+void State::begin_snapshot() {
+  SnapshotInProgress& snapshot = snapshot_.emplace();
+  ByteWriter head(snapshot.head), tail(snapshot.tail);
+  write_head(head);
+  locks_.begin_snapshot(head);
+  write_tail(tail);
+}
+
+raft::StateMachine::Piece State::continue_snapshot(std::string& out) {
+  using Piece = raft::StateMachine::Piece;
+  if (!snapshot_ || !locks_.has_snapshot()) {
+    snapshot_.reset();
+    return Piece::abandoned;
+  }
+  const size_t begin = out.size();
+  out += std::exchange(snapshot_->head, {});
+  const bool is_complete = locks_.continue_snapshot(out, kLocksPerPiece);
+  if (is_complete) out += snapshot_->tail;
+  snapshot_->checksum.add(std::string_view(out).substr(begin));
+  if (!is_complete) return Piece::more;
+  ByteWriter{out}(snapshot_->checksum.value());
+  snapshot_.reset();
+  return Piece::last;
 }
 
 Status State::restore(std::string_view snapshot) {
@@ -279,7 +319,9 @@ Status State::restore(std::string_view snapshot) {
   }
   State restored;
   reader(restored.digest_, restored.mark_, restored.ring_);
-  restored.locks_.read(reader, {.types = format > kFormatOfStrings, .parts = format > kFormatWithoutParts});
+  restored.locks_.read(reader, {.types = format > kFormatOfStrings,
+                                .parts = format > kFormatWithoutParts,
+                                .clients = format > kFormatWithoutClients});
   restored.answers_.read(reader);
   const bool has_scripts = format != kFormatWithoutScripts;
   if (has_scripts && !restored.scripts_.read(reader)) return corrupt_snapshot("is malformed");
@@ -292,6 +334,7 @@ Status State::restore(std::string_view snapshot) {
     restored.ring_.read_newest_fields(reader);
     reader(restored.last_member_at_pause_, restored.crashes_);
   }
+  if (format > kFormatWithoutClients) reader(restored.quarantine_time_);
   if (!reader.complete()) return corrupt_snapshot("is malformed");
   *this = std::move(restored);
   return {};

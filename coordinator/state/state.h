@@ -10,12 +10,14 @@
 
 #include "base/result.h"
 #include "coordinator/locks/deduplication_table.h"
-#include "coordinator/locks/state_locks.h"
+#include "coordinator/locks/lock_space.h"
 #include "coordinator/state/crash_list.h"
 #include "coordinator/state/entries.h"
 #include "coordinator/state/ring_state.h"
 #include "coordinator/state/script_space.h"
 #include "coordinator/state/shared_settings.h"
+#include "raft/checksum.h"
+#include "raft/replica.h"
 
 namespace chainring::coordinator {
 
@@ -26,16 +28,16 @@ struct LockOutcome {
   bool expired = false;  // it did not run now: its sender acknowledged the answer before, or it may have run and been
                          // forgotten [run-once]
   LockReply reply;
-  bool again = false;  // nothing was done: the leader has to run it again [leader-runs]
 };
 
 struct Applied {
   bool table_changed = false;
-  std::optional<LockOutcome> lock;
+  std::optional<AppliedBatch> locks;
+  std::optional<LockOutcome> lock;  // of an entry of a released program
   std::optional<LockOutcome> ring_request;
   std::optional<LockOutcome> shared;  // what all processes share; without a reply when it only reads
   std::optional<RulesOutcomeEntry> rules_outcome;
-  std::optional<bool> part_kept;  // of a LockPartEntry: false when the leader has to run it again
+  std::optional<bool> part_kept;  // of a LockPartEntry
 };
 
 // The digest of all outcomes up to and including the entry at `index`.
@@ -54,8 +56,10 @@ class State {
 
   [[nodiscard]] const RingState& ring() const { return ring_; }
   [[nodiscard]] const LockSpace& locks() const { return locks_; }
-  // For reads, which do not change it.
+  // For the leader, which rolls back what it changes.
   [[nodiscard]] LockSpace& locks() { return locks_; }
+  // The greatest lock time that the log has [lock-time].
+  [[nodiscard]] Millis lock_time() const { return std::max(locks_.time(), quarantine_time_); }
   [[nodiscard]] const ScriptSpace& scripts() const { return scripts_; }
   [[nodiscard]] const SharedSettings& shared_settings() const { return shared_settings_; }
   [[nodiscard]] const CrashList& crashes() const { return crashes_; }
@@ -77,16 +81,30 @@ class State {
 
   // Complete: a state restored from a snapshot answers every later entry like the state that made it.
   [[nodiscard]] std::string snapshot() const;
-  // The greatest size that locks, answers and scripts can have in a snapshot. The ring is always short.
+  // The same in pieces, as raft::StateMachine describes it.
+  void begin_snapshot();
+  [[nodiscard]] raft::StateMachine::Piece continue_snapshot(std::string& out);
+  // About the size that locks, answers and scripts have in a snapshot. The ring is always short.
   [[nodiscard]] uint64_t snapshot_bytes() const {
     return locks_.snapshot_bytes() + answers_.snapshot_bytes() + scripts_.bytes();
   }
   [[nodiscard]] Status restore(std::string_view snapshot);
 
  private:
+  // What is left of a snapshot in pieces, beside the locks.
+  struct SnapshotInProgress {
+    std::string head;
+    std::string tail;
+    raft::RunningChecksum checksum;
+  };
+
+  void write_head(ByteWriter& out) const;  // what stands before the locks in a snapshot,
+  void write_tail(ByteWriter& out) const;  // and after them
+
   // These return false when the entry cannot be. The first one takes the entries of the ring.
   template <class E>
   bool run(uint64_t index, const E& entry, Applied& applied);
+  bool run(uint64_t index, const LockBatchEntry& entry, Applied& applied);
   bool run(uint64_t index, const LockCommandEntry& entry, Applied& applied);
   bool run(uint64_t index, const LockTransactionEntry& entry, Applied& applied);
   bool run(uint64_t index, const LockChangesEntry& entry, Applied& applied);
@@ -100,8 +118,8 @@ class State {
   bool run(uint64_t index, const QuarantineEntry& entry, Applied& applied);
   template <class Run>
   [[nodiscard]] LockOutcome answer_once(uint64_t index, const RequestTag& tag, Run&& execute);
-  // Advances the lock time, stores the answers that the entry carries, and calls `execute` unless the request has run
-  // before [run-once]. `execute` returns no reply when the leader has to run it again.
+  // For an entry of a released program: stores the answers that it carries, and calls `execute` unless the request has
+  // run before [run-once]. `execute` returns no reply when it has done nothing.
   template <class E, class Run>
   [[nodiscard]] LockOutcome run_once(uint64_t index, const E& entry, Run&& execute);
   [[nodiscard]] Status compare_digest(ByteReader& reader) const;
@@ -116,6 +134,8 @@ class State {
   DeduplicationTable answers_;
   uint64_t digest_ = 0;
   DigestMark mark_;
+  Millis quarantine_time_ = 0;  // of the last QuarantineEntry
+  std::optional<SnapshotInProgress> snapshot_;
 };
 
 }  // namespace chainring::coordinator

@@ -131,7 +131,13 @@ const std::string& Reporter::status(StatusKind kind, Millis lock_time) {
 }
 
 void Reporter::tick(Millis lock_time) {
-  if (history_.is_due(env_.now.mono)) history_.sample(ring_, status_facts(lock_time), env_.now.mono);
+  if (history_.is_due(env_.now.mono)) {
+    const StatusFacts facts = status_facts(lock_time);
+    history_.sample(ring_, facts, env_.now.mono);
+    uint64_t repeated = state_.locks().database().statistics().repeated_acquires;
+    for (const auto& [member, load] : facts.loads) repeated += load.repeated_acquires;
+    redlock_.sample(repeated, env_.now.mono);
+  }
   log_stop();
 }
 
@@ -170,7 +176,9 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
   }
   std::ranges::sort(facts.routers, {}, &RouterStatus::name);
   facts.lock_count = state_.locks().count();
-  facts.lock_waiters = lock_waiters_.count();
+  facts.locks_without_ttl = state_.locks().count_without_ttl();
+  facts.lock_waiters = locks_.waiters();
+  facts.sees_redlock = redlock_.applies();
   facts.lock_token = state_.locks().last_token();
   facts.settings = state_.shared_settings().settings();
   facts.pause_ms = state_.shared_settings().pause_left(lock_time);

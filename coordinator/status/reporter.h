@@ -3,10 +3,11 @@
 // Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once
 
-#include "coordinator/locks/lock_waiters.h"
+#include "coordinator/locks/lock_service.h"
 #include "coordinator/ring/ring_leader.h"
 #include "coordinator/state/state.h"
 #include "coordinator/status/load.h"
+#include "coordinator/status/redlock_hint.h"
 #include "session/clients.h"
 
 namespace chainring::coordinator {
@@ -14,8 +15,8 @@ namespace chainring::coordinator {
 class Reporter {
  public:
   Reporter(const Environment& env, const State& state, RaftGroup& group, const Peers& peers, const RingLeader& leader,
-           const LockWaiters& lock_waiters)
-      : env_(env), state_(state), group_(group), peers_(peers), leader_(leader), lock_waiters_(lock_waiters) {}
+           const LockService& locks)
+      : env_(env), state_(state), group_(group), peers_(peers), leader_(leader), locks_(locks) {}
 
   void end_turn() { memory_peak_ = std::max(memory_peak_, state_.snapshot_bytes()); }
   [[nodiscard]] StatusFacts status_facts(Millis lock_time) const;  // REQUIRES: RaftGroup::ready()
@@ -34,9 +35,10 @@ class Reporter {
   RaftGroup& group_;
   const Peers& peers_;
   const RingLeader& leader_;
-  const LockWaiters& lock_waiters_;
+  const LockService& locks_;
   const RingState& ring_ = state_.ring();
   LoadHistory history_;
+  RedlockHint redlock_;
   std::array<protocol::CachedStatus, kStatusKinds> cached_;
   uint64_t memory_peak_ = 0;  // the greatest size of the state so far, in bytes
   std::string stop_logged_;

@@ -106,6 +106,8 @@ void write_members(JsonWriter& json, const RingState& ring, const StatusFacts& f
       const protocol::NodeLoad& figures = known->second;
       json.key("keys").number(static_cast<int64_t>(figures.keys));
       write_figures(json, figures_of(member.id, facts));
+      json.key("protected_keys").number(static_cast<int64_t>(figures.protected_keys));
+      json.key("protected_bytes").number(static_cast<int64_t>(figures.protected_bytes));
       json.key("refuses_writes").boolean(figures.refuses_writes);
       json.key("busy_us_per_s").number(static_cast<int64_t>(figures.busy_us));
     }
@@ -116,6 +118,14 @@ void write_members(JsonWriter& json, const RingState& ring, const StatusFacts& f
     json.end_object();
   }
   json.end_array();
+}
+
+// Nodes count the copies that they hold, so this is exact while every slot has all its copies.
+uint64_t protected_keys(const RingState& ring, const StatusFacts& facts) {
+  uint64_t copies = 0, keys = 0;
+  for (const protocol::TableRange& range : ring.ranges()) copies += range.chain.size() * slot_count(range);
+  for (const auto& [member, load] : facts.loads) keys += load.protected_keys;
+  return copies == 0 ? 0 : (keys * kSlotCount + copies / 2) / copies;
 }
 
 void write_chain(JsonWriter& json, std::string_view key, const RingState& ring, const std::vector<MemberId>& chain) {
@@ -341,6 +351,8 @@ std::string status_json(const RingState& ring, const StatusFacts& facts, bool co
   json.key("count").number(static_cast<int64_t>(facts.lock_count));
   json.key("token").number(static_cast<int64_t>(facts.lock_token));
   json.key("waiters").number(static_cast<int64_t>(facts.lock_waiters));
+  json.key("without_ttl").number(static_cast<int64_t>(facts.locks_without_ttl));
+  json.key("protected_keys").number(static_cast<int64_t>(protected_keys(ring, facts)));
   json.end_object();
   json.key("settings").begin_array();
   for (const protocol::SharedSetting& setting : facts.settings) {

@@ -64,7 +64,9 @@ struct StatusFacts {
   // Names of processes whose secrets are not those of the leader.
   std::set<std::string> other_password, other_peer_secret;
   uint64_t lock_count = 0;
+  uint64_t locks_without_ttl = 0;
   uint64_t lock_waiters = 0;
+  bool sees_redlock = false;  // see RedlockHint
   uint64_t lock_token = 0;
   std::vector<protocol::SharedSetting> settings;   // that clients have set for all processes [shared-settings]
   Millis pause_ms = 0;                             // what is left of CLIENT PAUSE

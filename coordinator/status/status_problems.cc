@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "coordinator/group/cluster_clock.h"
+#include "engine/eviction/eviction.h"
 #include "raft/quorum.h"
 #include "session/shared/quarantine.h"
 
@@ -108,6 +109,28 @@ void find_unfitting_limits(const RingState& ring, const StatusFacts& facts, std:
                       concat("set maxmemory to auto (CONFIG SET maxmemory auto), or to at most ", fitting, " bytes")});
 }
 
+// [protected-keys]
+void find_lock_problems(const RingState& ring, const StatusFacts& facts, std::vector<StatusProblem>& problems) {
+  std::string names;
+  for (const Member& member : ring.members()) {
+    const auto load = facts.loads.find(member.listed.id);
+    if (load == facts.loads.end() || load->second.memory_max == 0 || !load->second.evicts) continue;
+    if (load->second.protected_bytes <= load->second.memory_max / engine::kProtectedParts) continue;
+    append_text(names, names.empty() ? "" : ", ", member.listed.name);
+  }
+  if (!names.empty()) {
+    problems.push_back({"protection_exceeded",
+                        concat("protected keys (made by SET NX, or by a script that found them absent) take more than ",
+                               "a sixteenth of maxmemory at ", names, ", so locks among them can be evicted"),
+                        "let the coordinators keep your locks (chainring lock pattern add), or raise maxmemory"});
+  }
+  if (!facts.sees_redlock) return;
+  problems.push_back({"redlock_on_one_cluster",
+                      "SET NX is often refused for the very value that its key holds: a Redlock client may take "
+                      "several routers of this cluster for independent servers, and never get its majority",
+                      "give that client one address, or another database at each address"});
+}
+
 void find_missing_room(const RingState& ring, const StatusFacts& facts, std::vector<StatusProblem>& problems) {
   for (const auto& [id, slots] : facts.moves.without_room) {
     const Member* const member = ring.member(id);
@@ -200,6 +223,7 @@ std::vector<StatusProblem> find_problems(const RingState& ring, const StatusFact
   find_refused_writes(ring, facts, problems);
   find_missing_room(ring, facts, problems);
   find_unfitting_limits(ring, facts, problems);
+  find_lock_problems(ring, facts, problems);
   find_missing_coordinators(facts, problems);
   find_odd_clocks(facts, problems);
   find_other_secrets(facts, problems);

@@ -136,6 +136,9 @@ struct Application {
       case OpCode::drop:
         store.remove(key());
         return {};
+      case OpCode::protect:
+        store.set_protected(key(), true);
+        return {};
       case OpCode::expire_at:
         return expire_at();
       case OpCode::rename:

@@ -30,6 +30,7 @@ void add_beginning(const Entry& entry, Part& part, size_t piece_bytes, KeyOps op
     type_ops(entry.type()).describe(PlainValue(entry.value()).get(), payload, part.place);
   }
   ops.add(OpCode::put, payload);
+  if (entry.is_protected()) ops.add(OpCode::protect, std::string_view());
 }
 
 void add_more(const Entry& entry, Part& part, size_t piece_bytes, KeyOps ops) {
@@ -195,7 +196,8 @@ void Copy::rename_or_copy(const Op& op) {
 }
 
 void Copy::change_part(const CopyCursor::Key& key, Part& part, const Op& op) {
-  if (op.code == OpCode::set || op.code == OpCode::put) {
+  // A key that is still to be sent from its beginning gets its protection with that.
+  if (part.begun && (op.code == OpCode::set || op.code == OpCode::put)) {
     pass(op);
     return has_all(key);
   }

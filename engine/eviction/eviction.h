@@ -24,6 +24,29 @@ struct EvictionSettings {
   uint32_t lfu_log_factor = 10;
   uint32_t lfu_decay_minutes = 1;
   bool compresses = true;  // `compress-strings`
+  // Protected keys are spared while they take at most so many bytes together [protected-keys].
+  uint64_t protected_bytes_max = UINT64_MAX;
+};
+
+// Protected keys are spared up to one part in so many of maxmemory.
+inline constexpr uint64_t kProtectedParts = 16;
+
+// A sum over protected keys.
+struct ProtectedKeys {
+  uint64_t keys = 0;
+  uint64_t expiring = 0;  // those with a TTL
+  uint64_t bytes = 0;
+
+  void operator+=(const ProtectedKeys& more) {
+    keys += more.keys;
+    expiring += more.expiring;
+    bytes += more.bytes;
+  }
+  void operator-=(const ProtectedKeys& fewer) {
+    keys -= fewer.keys;
+    expiring -= fewer.expiring;
+    bytes -= fewer.bytes;
+  }
 };
 
 [[nodiscard]] std::string_view policy_name(EvictionPolicy policy);  // "allkeys-lru"

@@ -34,7 +34,7 @@ void type(Call& call) {
 // One record cannot change keys of two slots. Callers answer CROSSSLOT before they call the engine. This check keeps a
 // caller's mistake from reaching the store.
 bool share_slot(Call& call, const Key& first, const Key& second) {
-  if (first.slot == second.slot) return true;
+  if (first.slot == second.slot || call.context.joins_slots) return true;
   call.reply.error(protocol::errors::kCrossSlot);
   return false;
 }

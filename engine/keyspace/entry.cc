@@ -46,6 +46,7 @@ Entry* Entry::allocate(std::string_view key, const Shape& shape, Millis deadline
   ASSERT(key.size() <= kStringBytesMax, "keys are bounded by the parser");
   auto* entry = new (allocate_block(allocation_bytes(shape))) Entry;
   entry->usage_ = 0;
+  entry->protected_ = 0;
   entry->type_ = static_cast<uint8_t>(shape.type);
   entry->encoding_ = static_cast<uint8_t>(shape.encoding);
   entry->timed_ = shape.timed;
@@ -303,7 +304,7 @@ Entry* Entry::rebuilt(Entry* entry, std::string_view key, Millis deadline, bool 
   shape.key_size = key.size();
   shape.timed = timed;
   Entry* fresh = allocate(key, shape, deadline);
-  fresh->usage_ = entry->usage_;
+  fresh->succeed(*entry);
   fresh->take_value(*entry, shape);
   deallocate(entry);  // the value is part of the new entry now
   return fresh;
@@ -322,7 +323,7 @@ Entry* Entry::with_text(Entry* entry, std::string_view text, Millis deadline) {
     entry->write_deadline(deadline);
   } else {
     Entry* fresh = allocate(entry->key(), shape, deadline);
-    fresh->usage_ = entry->usage_;
+    fresh->succeed(*entry);
     destroy(entry);
     entry = fresh;
   }
@@ -388,7 +389,7 @@ Entry* Entry::made_raw(Entry* entry, size_t capacity) {
   LongString* value = LongString::make(entry->text(scratch), capacity);
   const Shape shape{entry->key().size(), entry->timed(), ValueType::string, Encoding::raw, 0};
   Entry* fresh = allocate(entry->key(), shape, entry->deadline());
-  fresh->usage_ = entry->usage_;
+  fresh->succeed(*entry);
   fresh->set_pointer(value);
   destroy(entry);
   return fresh;

@@ -101,9 +101,17 @@ class Entry {
   // Whether the entry has room for a deadline. It has whenever the key or one of its elements expires.
   [[nodiscard]] bool timed() const { return timed_ != 0; }
 
-  // How the key is used, in 40 bits; higher bits are dropped. See engine/keyspace/key_uses.h.
+  // How the key is used, in 39 bits; higher bits are dropped. See engine/keyspace/key_uses.h.
   [[nodiscard]] uint64_t usage() const { return usage_; }
-  void set_usage(uint64_t usage) { usage_ = usage & ((uint64_t{1} << 40) - 1); }
+  void set_usage(uint64_t usage) { usage_ = usage & ((uint64_t{1} << 39) - 1); }
+  // Whether the key was created because it was absent, as locks are [protected-keys].
+  [[nodiscard]] bool is_protected() const { return protected_ != 0; }
+  void set_protected(bool is) { protected_ = is ? 1 : 0; }
+  // Takes over what belongs to the key rather than to its value: the usage and the protection.
+  void succeed(const Entry& old) {
+    usage_ = old.usage_;
+    protected_ = old.protected_;
+  }
 
   // Of strings. Lifetime of the text: until the entry changes, and that of `scratch`.
   [[nodiscard]] std::string_view text(TextScratch& scratch) const;
@@ -223,7 +231,8 @@ class Entry {
   uint64_t timed_ : 1;
   uint64_t key_size_ : 8;
   uint64_t value_size_ : 8;  // of a number or a short string next to the key
-  uint64_t usage_ : 40;
+  uint64_t protected_ : 1;
+  uint64_t usage_ : 39;
 };
 static_assert(sizeof(Entry) == 8, "the header is paid for by every key");
 

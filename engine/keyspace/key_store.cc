@@ -38,6 +38,7 @@ void Keyspace::move_to(Keyspace& empty) {
   empty.deadlines.swap(deadlines);
   std::swap(entry_bytes, empty.entry_bytes);
   std::swap(expiring, empty.expiring);
+  std::swap(protected_keys, empty.protected_keys);
 }
 
 KeyStore::KeyStore(uint64_t hash_seed) : slots_(kSlotCount), counts_(kSlotCount) { context_.hash_seed = hash_seed; }
@@ -140,7 +141,7 @@ void KeyStore::install(const Key& key, Entry* entry) {
     if (key.db < kDatabaseCount) uses_.note_first(*entry, key.hash, {all_.keys, memory_bytes_});
     return insert(key, entry);
   }
-  entry->set_usage((*place)->usage());
+  entry->succeed(**place);
   Change change(*this, key, keys);
   Entry* old = std::exchange(*place, entry);
   change.forget(old);
@@ -181,6 +182,17 @@ void KeyStore::set_deadline(const Key& key, Millis deadline) {
   change.learn(*place);
 }
 
+void KeyStore::set_protected(const Key& key, bool is) {
+  Entry* const entry = find(key);
+  ASSERT(entry != nullptr, "a key that is there");
+  if (entry->is_protected() == is) return;
+  if (undo_ != nullptr) add_step(Undo::Step::Kind::unprotect, key);
+  Change change(*this, key, keyspace_for_writing(key.slot, key.db));
+  change.forget(entry);
+  entry->set_protected(is);
+  change.learn(entry);
+}
+
 void KeyStore::overwrite(const Key& key, size_t offset, std::string_view text) {
   Keyspace& keys = keyspace_for_writing(key.slot, key.db);
   HashedPointer<Entry>* const place = keys.table.place(key.hash, key.text);
@@ -215,10 +227,10 @@ Status KeyStore::change(const Key& key, OpCode code, std::string_view payload) {
   Entry* entry = *place;
   const Millis due_before = entry->next_deadline();
   Value value = entry->value();
-  keys.entry_bytes -= type.bytes(value);
+  const uint64_t bytes_before = type.bytes(value);
   Status status = type.run(context_, value, code, payload, inverts ? &inverse_ops : nullptr);
   entry->set_value(value);
-  keys.entry_bytes += type.bytes(value);
+  change.resize(entry, type.bytes(value) - bytes_before);
   note_access(entry);
   if (inverts) add_inverse(key, std::move(inverse), long_inverse);
   if (type.next_deadline == nullptr) return status;
@@ -301,6 +313,7 @@ void KeyStore::clear(Slot slot, uint8_t db) {
   Change change(*this, place, *keys);
   if (db == kNotesDatabase) ++note_changes_;
   const uint64_t bytes = keys->entry_bytes + keys->table.memory_bytes();
+  protected_ -= keys->protected_keys;
   if (undo_ != nullptr && keys->table.size() > 0) {
     Undo::Step& step = add_step(Undo::Step::Kind::fill, place);
     step.keyspace = std::make_unique<Keyspace>(context_.hash_seed);
@@ -310,6 +323,7 @@ void KeyStore::clear(Slot slot, uint8_t db) {
   }
   keys->deadlines.clear();
   keys->expiring = 0;
+  keys->protected_keys = {};
   if (keys->table.size() > kFreedAtOnceMax || keys->entry_bytes > kBytesFreedAtOnceMax) {
     auto table = std::make_unique<Table>(context_.hash_seed);
     keys->table.move_to(*table);

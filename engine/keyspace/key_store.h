@@ -53,6 +53,7 @@ struct Keyspace {
   DeadlineIndex deadlines;  // of keys, and of elements that expire
   uint64_t entry_bytes = 0;
   uint64_t expiring = 0;  // keys with a deadline
+  ProtectedKeys protected_keys;
 };
 
 class KeyStore {
@@ -82,6 +83,7 @@ class KeyStore {
   void put(const Key& key, ValueType type, Value value, Millis deadline);
   // REQUIRES of these: the key is there.
   void set_deadline(const Key& key, Millis deadline);
+  void set_protected(const Key& key, bool is);                           // REQUIRES: `is` while changes are recorded
   void overwrite(const Key& key, size_t offset, std::string_view text);  // Entry::with_overwritten
   // One of the type's own ops: TypeOps::run. REQUIRES: is_op_of() the value's type, which is no string.
   [[nodiscard]] Status change(const Key& key, OpCode code, std::string_view payload);
@@ -162,6 +164,9 @@ class KeyStore {
   [[nodiscard]] const Counts& counts(Slot slot) const { return counts_[slot]; }
   [[nodiscard]] uint64_t keys() const { return all_.keys; }
   [[nodiscard]] uint64_t expiring_keys() const { return all_.expiring; }
+  [[nodiscard]] const ProtectedKeys& protected_keys() const { return protected_; }
+  // Whether eviction passes over protected keys now [protected-keys].
+  [[nodiscard]] bool spares_protected() const { return protected_.bytes <= uses_.protected_bytes_max(); }
   // Grows with each change of a note, in whatever slot.
   [[nodiscard]] uint64_t note_changes() const { return note_changes_; }
   // What memory_bytes() counts of keys and elements that are gone.
@@ -217,6 +222,7 @@ class KeyStore {
     uint64_t keys = 0;
     uint64_t expiring = 0;
   } all_;
+  ProtectedKeys protected_;
   uint64_t in_flight_bytes_ = 0;
   uint64_t note_changes_ = 0;
   KeyUses uses_;

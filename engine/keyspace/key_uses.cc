@@ -8,8 +8,8 @@ namespace {
 
 constexpr uint64_t kHasCounter = 1;
 constexpr int kReusesShift = 1, kCounterShift = 3, kCountedTimeShift = 11;
-constexpr int kTimeBits = 37, kCountedTimeBits = 31;  // of milliseconds
-constexpr int kCountedTimeDropped = 2;                // low bits that are not stored
+constexpr int kTimeBits = 36, kCountedTimeBits = 31;  // of milliseconds
+constexpr int kCountedTimeDropped = 3;                // low bits that are not stored
 constexpr uint32_t kIdleSecondsMax = (1U << 24) - 1;  // as in Redis
 
 // The time before `now` with these low bits. A time shortly after `now` comes from a faster clock, and counts as now.
@@ -25,6 +25,7 @@ uint32_t minute_of(Millis time) { return static_cast<uint32_t>(time / 60'000); }
 
 void KeyUses::set(const EvictionSettings& settings) {
   policy_ = settings.policy;
+  protected_bytes_max_ = settings.protected_bytes_max;
   counter_.set(settings.lfu_log_factor, settings.lfu_decay_minutes);
   const bool ranks = uses_recency(policy_) || counts_frequency(policy_);
   if (std::exchange(ranks_, ranks) != ranks) ranking_.reset(now_);

@@ -1,11 +1,11 @@
 // Records how keys are used, for eviction, OBJECT IDLETIME and OBJECT FREQ.
 //
-// An entry has 40 bits for that, Entry::usage(). From the lowest bit on:
+// An entry has 39 bits for that, Entry::usage(). From the lowest bit on:
 //
-//   under an LFU policy:   [1][reuses: 2][Redis' counter: 8][time of the last use, in 4 ms: 29]
-//   under other policies:  [0][reuses: 2][time of the last use, in ms: 37]
+//   under an LFU policy:   [1][reuses: 2][Redis' counter: 8][time of the last use, in 8 ms: 28]
+//   under other policies:  [0][reuses: 2][time of the last use, in ms: 36]
 //
-// So idle times are right for 23 days under an LFU policy, and for four years otherwise. A key keeps its layout until
+// So idle times are right for 23 days under an LFU policy, and for two years otherwise. A key keeps its layout until
 // its next use, and both layouts can be read under every policy.
 //
 // Thread-safety: none.
@@ -25,6 +25,7 @@ class KeyUses {
  public:
   void set(const EvictionSettings& settings);
   [[nodiscard]] EvictionPolicy policy() const { return policy_; }
+  [[nodiscard]] uint64_t protected_bytes_max() const { return protected_bytes_max_; }
   // The time that uses are marked with.
   void set_clock(Millis now) { now_ = now; }
   [[nodiscard]] Millis clock() const { return now_; }
@@ -60,6 +61,7 @@ class KeyUses {
 
   Millis now_ = 0;
   EvictionPolicy policy_ = EvictionPolicy::noeviction;
+  uint64_t protected_bytes_max_ = 0;
   bool ranks_ = false;  // the policy is one of LRU or LFU
   bool at_head_ = true;
   UseCounter counter_;

@@ -39,23 +39,41 @@ class KeyStore::Change {
   // Call these for the key's entry before and after it changes. The table may be changed in any order around them.
   void forget(const Entry* entry) {
     keys_.entry_bytes -= entry->memory_bytes();
+    if (entry->is_protected()) [[unlikely]] {
+      keys_.protected_keys -= as_protected(entry);
+      store_.protected_ -= as_protected(entry);
+    }
     if (!entry->timed()) return;
     keys_.expiring -= entry->has_deadline() ? 1 : 0;
     before_ = entry->next_deadline();
   }
   void learn(const Entry* entry) {
     keys_.entry_bytes += entry->memory_bytes();
+    if (entry->is_protected()) [[unlikely]]
+      add_protected(as_protected(entry));
     if (!entry->timed()) return;
     keys_.expiring += entry->has_deadline() ? 1 : 0;
     after_ = entry->next_deadline();
   }
-  // For a change of elements, which does its own accounting of bytes.
+  // These two are for a change of elements. A decrease of the bytes is a difference that has wrapped around.
+  void resize(const Entry* entry, uint64_t more_bytes) {
+    keys_.entry_bytes += more_bytes;
+    if (entry->is_protected()) [[unlikely]]
+      add_protected({0, 0, more_bytes});
+  }
   void move_deadline(Millis before, Millis after) {
     before_ = before;
     after_ = after;
   }
 
  private:
+  static ProtectedKeys as_protected(const Entry* entry) {
+    return {1, entry->has_deadline() ? 1U : 0U, entry->memory_bytes()};
+  }
+  void add_protected(const ProtectedKeys& more) {
+    keys_.protected_keys += more;
+    store_.protected_ += more;
+  }
   // A decrease is a difference that has wrapped around.
   void count(uint64_t more_keys, uint64_t more_expiring) {
     Counts& counts = store_.counts_[key_.slot];

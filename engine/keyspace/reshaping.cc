@@ -37,7 +37,7 @@ void KeyStore::reshape(const Key& key, Entry* fresh) {
   HashedPointer<Entry>* const place = keys.table.place(key.hash, key.text);
   Change change(*this, key, keys);
   Entry* const old = std::exchange(*place, fresh);
-  fresh->set_usage(old->usage());
+  fresh->succeed(*old);
   change.forget(old);
   change.learn(fresh);
   Entry::destroy(old);

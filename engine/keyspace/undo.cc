@@ -80,7 +80,7 @@ bool KeyStore::keep_copy(const Key& key, const Entry& entry) {
   }
   if (entry.memory_bytes() > kCopiedBytesMax) return false;
   Entry* copied = Entry::make_copy(context_, entry.key(), entry);
-  copied->set_usage(entry.usage());
+  copied->succeed(entry);
   keep(key, copied);
   return true;
 }
@@ -95,6 +95,8 @@ void KeyStore::undo_step(Undo::Step& step) {
       return install(key, step.kept);
     case Kind::deadline:
       return set_deadline(key, step.number);
+    case Kind::unprotect:
+      return set_protected(key, false);
     case Kind::rename:
       return rename(key, key_in(step.slot, step.text, static_cast<uint8_t>(step.number)));
     case Kind::write_back: {
@@ -121,6 +123,7 @@ void KeyStore::undo_step(Undo::Step& step) {
       const Change change(*this, key, keys);
       garbage_bytes_ -= step.keyspace->entry_bytes + step.keyspace->table.memory_bytes();
       step.keyspace->move_to(keys);
+      protected_ += keys.protected_keys;
       return;
     }
   }

@@ -42,6 +42,7 @@ class Undo {
     enum class Kind : uint8_t {
       restore,     // `kept` is the key's entry again; nullptr: the key is absent
       deadline,    // the key's deadline is `number` again
+      unprotect,   // the key is not protected any more
       rename,      // `text` gets its value back from the key
       write_back,  // the string has `text` at `offset` again, and `number` bytes
       run,         // `text` has ops

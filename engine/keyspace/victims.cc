@@ -33,6 +33,20 @@ Coldness coldness_by_policy(const KeyUses& uses, const Entry& entry, uint64_t by
   }
 }
 
+// A sample that has only protected keys is drawn again, larger. Lowers `total` to about the number of evictable keys.
+std::vector<SampledKey> sample_evictable(const KeyStore& store, std::span<const protocol::SlotRange> slots,
+                                         Sampled which, uint64_t& total, uint64_t wanted, Random& random) {
+  for (;; wanted *= 4) {
+    std::vector<SampledKey> sample = sample_keys(store, slots, which, total, wanted, random);
+    if (store.protected_keys().keys == 0 || !store.spares_protected()) return sample;
+    const size_t drawn = sample.size();
+    std::erase_if(sample, [](const SampledKey& key) { return key.entry->is_protected(); });
+    if (sample.empty() && wanted < std::min(total, kSampledKeysMax)) continue;
+    total = total * sample.size() / std::max<size_t>(drawn, 1);
+    return sample;
+  }
+}
+
 }  // namespace
 
 // The sample grows with the bytes that are needed. So it includes large values even when they are few among many keys.
@@ -40,13 +54,14 @@ Victims find_victims(const KeyStore& store, std::span<const protocol::SlotRange>
                      uint32_t samples, Random& random) {
   const Sampled which =
       spares_keys_without_deadline(store.uses().policy()) ? Sampled::expiring_keys : Sampled::all_keys;
-  const uint64_t total = count_keys(store, slots, which);
+  uint64_t total = count_keys(store, slots, which);
   if (total == 0) return {};
   const uint64_t parts = 2 * uint64_t{samples};
   const uint64_t mean_bytes = store.memory_bytes() / store.keys() + 1;
   const uint64_t count = std::max(std::clamp(total / kKeysPerVictim, kVictimsMin, kVictimsMax), bytes / mean_bytes);
   const std::vector<SampledKey> sample =
-      sample_keys(store, slots, which, total, std::min(std::min(count, total) * parts, kSampledKeysMax), random);
+      sample_evictable(store, slots, which, total, std::min(std::min(count, total) * parts, kSampledKeysMax), random);
+  if (sample.empty()) return {};
 
   std::vector<RankedKey> ranked;
   ranked.reserve(sample.size());
@@ -81,9 +96,8 @@ const Entry* entry_of(const KeyStore& store, const Victim& victim) {
   keys->table.for_each_like(victim.hash, [&](const Entry* entry) {
     if (entry->usage() == victim.usage && store.hash_of(entry->key()) == victim.hash) found = entry;
   });
-  const bool is_spared =
-      found != nullptr && spares_keys_without_deadline(store.uses().policy()) && !found->has_deadline();
-  return is_spared ? nullptr : found;
+  if (found == nullptr || (found->is_protected() && store.spares_protected())) return nullptr;
+  return spares_keys_without_deadline(store.uses().policy()) && !found->has_deadline() ? nullptr : found;
 }
 
 }  // namespace chainring::engine

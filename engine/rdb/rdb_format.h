@@ -61,9 +61,10 @@ enum class RdbOpcode : uint8_t {
 };
 
 // Our AUX fields. Their texts are as ByteWriter writes them.
-inline constexpr std::string_view kAuxHead = "chainring-head";  // SlotFileHead
-inline constexpr std::string_view kAuxSlot = "chainring-slot";  // slot u16, then its state
-inline constexpr std::string_view kAuxNote = "chainring-note";  // name, deadline i64, then its text
+inline constexpr std::string_view kAuxHead = "chainring-head";            // SlotFileHead
+inline constexpr std::string_view kAuxSlot = "chainring-slot";            // slot u16, then its state
+inline constexpr std::string_view kAuxNote = "chainring-note";            // name, deadline i64, then its text
+inline constexpr std::string_view kAuxProtected = "chainring-protected";  // no text; the next key is protected
 // Any number of these stand right behind the key that they are of.
 inline constexpr std::string_view kAuxFieldDeadlines = "chainring-field-deadlines";  // (field, deadline i64) ...
 inline constexpr std::string_view kAuxActiveTimes = "chainring-active-times";        // (group, consumer, time i64) ...

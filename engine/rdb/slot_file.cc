@@ -47,6 +47,9 @@ class SlotLoader {
         if (slot_ && !skips_)
           store_.set(store_.key_in(*slot_, record.key, kNotesDatabase), record.text, record.deadline);
         return slot_.has_value();
+      case aux:
+        protects_next_ = record.key == kAuxProtected && !skips_;
+        return true;
       default:
         return record.kind != head;
     }
@@ -73,6 +76,7 @@ class SlotLoader {
     if (record.first) {
       text_bytes_ = 0;
       store_.set(key, text, record.deadline);
+      protect_if_announced(key);
       if (!record.last) store_.overwrite(key, record.value.size, {});  // allocates it once
     } else {
       store_.overwrite(key, text_bytes_, text);
@@ -83,10 +87,15 @@ class SlotLoader {
     steps_.step(copied ? text.size() : kCompressingCost * (RdbSteps::kElement + text.size()));
   }
 
+  void protect_if_announced(const Key& key) {
+    if (std::exchange(protects_next_, false)) store_.set_protected(key, true);
+  }
+
   bool put_value() {
     if (builder_.is_empty()) return false;
     const Key key = store_.key_in(*slot_, key_, db_);
     store_.put(key, builder_.type(), builder_.take(), deadline_);
+    protect_if_announced(key);
     // A full cache may have saved several times its memory.
     if (const Entry& entry = *store_.find(key); store_.compresses_new() && KeyStore::is_compressible(entry)) {
       const uint64_t bytes = entry.memory_bytes();
@@ -102,6 +111,7 @@ class SlotLoader {
   std::bitset<kSlotCount> seen_;
   std::optional<Slot> slot_;
   bool skips_ = false;
+  bool protects_next_ = false;
   size_t text_bytes_ = 0;  // of a long string, so far
   // A value waits here until no more of its AUX fields come.
   ValueBuilder builder_;
@@ -152,6 +162,7 @@ uint64_t SlotFileWriter::add(Slot slot, std::string_view state) {
         if (db == kNotesDatabase) {
           write_note(writer, *entry);
         } else {
+          if (entry->is_protected()) write_aux(writer, kAuxProtected, {}, {});
           write_record(writer, *entry, {});
           ++count;
         }

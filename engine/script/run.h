@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/absent_keys.h"
 #include "engine/call.h"
 #include "engine/pacer.h"
 #include "engine/script/host.h"
@@ -81,6 +82,7 @@ class Run final : public Activity, private Pacer {
   const Script* script_ = nullptr;
   std::shared_ptr<const FunctionLibrary> library_;
 
+  AbsentKeys found_absent_;
   ExecContext context_;  // of the commands that it calls; SELECT changes it
   protocol::RespVersion version_ = protocol::RespVersion::resp2;
   size_t reply_begin_;

@@ -104,6 +104,13 @@ bool condition_holds(const SetOptions& options, const Entry* entry) {
   return entry != nullptr && has_text(*entry, options.expected);
 }
 
+// Whether the key holds this text, and the text is as long as the random values of lock libraries.
+bool holds_token(const Entry& entry, std::string_view text) {
+  constexpr size_t kTokenBytesMin = 16, kTokenBytesMax = 64;
+  return text.size() >= kTokenBytesMin && text.size() <= kTokenBytesMax && entry.type() == ValueType::string &&
+         has_text(entry, text);
+}
+
 void set(Call& call) {
   const auto options = parse_set_options(call, 3);
   if (!options) return;
@@ -122,15 +129,23 @@ void set(Call& call) {
   } else {
     call.reply.ok();
   }
-  if (!holds) return;
+  const bool acquires = options->condition == Condition::absent;
+  if (!holds) {
+    if (acquires && *deadline != kNoDeadline && holds_token(*entry, call.args[2])) ++call.statistics.repeated_acquires;
+    return;
+  }
   if (options->lifetime == Lifetime::keep && entry != nullptr) deadline = entry->deadline();
   call.set(key, call.args[2], *deadline);
+  if (acquires) call.protect(key);
 }
 
 void setnx(Call& call) {
   const Key key = call.key(1);
   const bool absent = call.find(key) == nullptr;
-  if (absent) call.set(key, call.args[2], kNoDeadline);
+  if (absent) {
+    call.set(key, call.args[2], kNoDeadline);
+    call.protect(key);
+  }
   call.reply.integer(absent);
 }
 

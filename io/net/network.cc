@@ -377,6 +377,10 @@ void Network::set_reading(ConnId conn, bool reading) {
   if (reading && connection->input.size() + connection->held_bytes > 0) queue_input_event(*connection);
 }
 
+void Network::probe_after(ConnId conn, int seconds) {
+  if (const Connection* connection = find(conn)) keep_alive(connection->fd.number(), seconds);
+}
+
 void Network::release_input(Connection& connection) {
   const size_t capacity_before = connection.input.capacity();
   connection.input.release_if_empty(pool_);

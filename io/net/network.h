@@ -80,6 +80,7 @@ class Network final : public Transport {
   [[nodiscard]] uint64_t backlog_sent(ConnId conn) const override;
   [[nodiscard]] bool is_surplus(ConnId conn) const override;
   void set_reading(ConnId conn, bool reading) override;
+  void probe_after(ConnId conn, int seconds) override;
   void mark_peer_link(ConnId conn) override;
   void allow_half_close(ConnId conn, bool allowed) override;
   void close(ConnId conn) override;

@@ -29,14 +29,9 @@ void set_option(int fd, int level, int option, int value) {
   static_cast<void>(::setsockopt(fd, level, option, &value, sizeof value));
 }
 
-// As in Redis: the first probe follows after `keepalive_seconds`, and three more follow at a third of that interval.
 void tune(int fd, int keepalive_seconds) {
   set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
-  if (keepalive_seconds == 0) return;
-  set_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
-  set_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, keepalive_seconds);
-  set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, std::max(keepalive_seconds / kKeepAliveProbes, 1));
-  set_option(fd, IPPROTO_TCP, TCP_KEEPCNT, kKeepAliveProbes);
+  if (keepalive_seconds != 0) keep_alive(fd, keepalive_seconds);
 }
 
 // Chooses the first IPv4 address, or else the first address. Servers bind to IPv4 by default, and "localhost" has both.
@@ -157,6 +152,13 @@ Result<Listener> open_listener(const Address& address) {
   socklen_t size = sizeof bound;
   if (::getsockname(fd.number(), &bound.any, &size) != 0) return listen_error(address, errno);
   return Listener{std::move(fd), port_of(bound), bound};
+}
+
+void keep_alive(int fd, int seconds) {
+  set_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
+  set_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, seconds);
+  set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, std::max(seconds / kKeepAliveProbes, 1));
+  set_option(fd, IPPROTO_TCP, TCP_KEEPCNT, kKeepAliveProbes);
 }
 
 std::optional<Accepted> accept_one(int listener, int keepalive_seconds) {

@@ -57,6 +57,9 @@ struct Accepted {
 // `keepalive_seconds`: see NetworkOptions.
 [[nodiscard]] std::optional<Accepted> accept_one(int listener, int keepalive_seconds);
 
+// As in Redis: the first probe follows after so many seconds of silence, and three more at a third of that interval.
+void keep_alive(int fd, int seconds);
+
 // Starts to connect. The attempt has succeeded or
 // failed once the socket becomes writable.
 [[nodiscard]] Result<Fd> begin_connect(const SocketAddress& address);

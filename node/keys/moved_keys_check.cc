@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "engine/keyspace/entry.h"
 #include "node/keys/slot_notes.h"
 #include "protocol/wire/runs.h"
 
@@ -10,6 +11,7 @@ namespace chainring::node {
 namespace {
 
 constexpr size_t kExampleBytesMax = 128;
+constexpr Millis kRecheckInterval = 100;
 
 }  // namespace
 
@@ -26,28 +28,59 @@ void MovedKeysCheck::follow(const ring::Table& table) {
   has_work_ = true;
 }
 
+// Nobody can prolong such a key any more. One that has expired is waited for until the head has removed it, and so is
+// one that only a transaction in flight has.
+void MovedKeysCheck::look_at(const engine::Database& database, const protocol::Placement& placement, Slot slot,
+                             std::string_view key, Millis now) {
+  if (found_ || !placement.would_move(key)) return;
+  Millis expires_at = now + kRecheckInterval;
+  engine::TextScratch scratch;
+  for (uint8_t db = 0; db < engine::kDatabaseCount; ++db) {
+    if (const auto held = database.view(slot, key, db, scratch)) expires_at = std::max(expires_at, held->deadline);
+  }
+  if (placement.would_change_kind(key) && expires_at <= std::max(waits_until_, now + kRecheckInterval)) {
+    checked_[slot].again_at = std::max(checked_[slot].again_at, expires_at);
+    return;
+  }
+  found_ = true;
+  example_ = key.substr(0, kExampleBytesMax);
+}
+
 void MovedKeysCheck::work(const engine::Database* database, const Chains& chains, const protocol::Placement& placement,
-                          size_t keys_max) {
+                          size_t keys_max, Millis now) {
+  if (!has_work_ && now >= again_at_ && !found_) {
+    again_at_ = INT64_MAX;
+    slot_ = 0;
+    has_work_ = true;
+  }
   if (!has_work_ || database == nullptr) return;
+  if (waits_until_ == 0) waits_until_ = now + protocol::kLockPatternWait;
   for (size_t left = keys_max; slot_ < kSlotCount; ++slot_) {
     const auto slot = static_cast<Slot>(slot_);
     if (!chains.heads(slot, 0)) continue;
     const Chains::View view = chains.view(slot);
     if (checked_[slot].epoch == view.epoch) continue;
     const std::pair walked{slot, view.epoch};
-    if (std::exchange(cursor_of_, walked) != walked) cursor_ = {};
+    if (checked_[slot].again_at > now && cursor_of_ != walked) {
+      again_at_ = std::min(again_at_, checked_[slot].again_at);
+      continue;
+    }
+    if (std::exchange(cursor_of_, walked) != walked) {
+      cursor_ = {};
+      checked_[slot].again_at = 0;
+    }
     if (left == 0) return;
-    const auto look_at = [&](std::string_view key) {
-      if (found_ || !placement.would_move(key)) return;
-      found_ = true;
-      example_ = key.substr(0, kExampleBytesMax);
-    };
-    left -= std::min(left, 1 + database->walk(slot, cursor_, left, look_at));
-    if (cursor_.at_end()) for_each_locked_key(*database, slot, look_at);  // [pinned-keys]
+    const auto look = [&](std::string_view key) { look_at(*database, placement, slot, key, now); };
+    left -= std::min(left, 1 + database->walk(slot, cursor_, left, look));
+    if (cursor_.at_end()) for_each_locked_key(*database, slot, look);  // [pinned-keys]
     if (found_) break;
     if (!cursor_.at_end()) return;
-    checked_[slot] = {view.epoch, view.applied};
-    cursor_ = {};
+    cursor_of_ = {};
+    if (checked_[slot].again_at == 0) {
+      checked_[slot] = {view.epoch, view.applied};
+    } else {
+      again_at_ = std::min(again_at_, checked_[slot].again_at);
+    }
   }
   has_work_ = false;
   due_ = true;

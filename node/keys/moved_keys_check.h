@@ -2,7 +2,10 @@
 // docs/design/ring-changes.md).
 //
 // Once this node knows the change, it writes no such key any more. So one walk over a slot finds every such key, and
-// when it finds none, there will be none under this epoch. Pure. Thread-safety: none; one owner.
+// when it finds none, there will be none under this epoch. A key that would become a lock is waited for if it
+// expires soon, and its slot is walked again then [lock-patterns].
+//
+// Pure. Thread-safety: none; one owner.
 #pragma once
 
 #include <utility>
@@ -20,9 +23,10 @@ class MovedKeysCheck {
   // A new table was applied. Begins anew for another change, and checks slots again that have a new epoch.
   void follow(const ring::Table& table);
 
-  // Checks about `keys_max` more keys. `database` is nullptr while there is none.
+  // Checks about `keys_max` more keys. `database` is nullptr while there is none. `now` is the time of keys.
+  // Call it in each turn: only has_work() asks for a turn at once.
   void work(const engine::Database* database, const Chains& chains, const protocol::Placement& placement,
-            size_t keys_max);
+            size_t keys_max, Millis now);
   [[nodiscard]] bool has_work() const { return has_work_; }
 
   [[nodiscard]] bool under_way() const { return change_ != 0; }
@@ -36,9 +40,15 @@ class MovedKeysCheck {
   struct Checked {
     Epoch epoch = 0;
     Sequence through = 0;
+    Millis again_at = 0;  // when the last key that is waited for expires; 0: there is none
   };
 
+  void look_at(const engine::Database& database, const protocol::Placement& placement, Slot slot, std::string_view key,
+               Millis now);
+
   TableVersion change_ = 0;
+  Millis waits_until_ = 0;        // at most, for keys to expire; 0 before the first walk
+  Millis again_at_ = INT64_MAX;   // the earliest of all slots
   std::vector<Checked> checked_;  // by slot; empty when there is no change
   uint32_t slot_ = 0;             // where the walk is
   engine::CopyCursor cursor_;

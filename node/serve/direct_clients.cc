@@ -19,6 +19,7 @@ using session::HoldReason;
 // For a request that has waited too long, or finds too much waiting.
 constexpr std::string_view kBetweenChains =
     "TRYAGAIN the slot is between two chains; the command was not executed, try again";
+constexpr std::string_view kGuardNeedsRouter = "ERR guarded writes need a router, and this is a node";
 constexpr std::string_view kUncertain = "TRYAGAIN the answer has not become certain at this node; try again";
 
 // Whether a member that follows may answer, as far as the command is concerned.
@@ -77,6 +78,10 @@ void DirectClients::request(const session::ClientRequest& asked) {
   if (command.routing == Routing::coordinator) {
     return command.id == CommandId::ring_table ? cluster_.answer_ring_table(asked) : leader_.forward(asked);
   }
+  if (!asked.guard.empty() && protocol::may_write(command) && !protocol::publishes(command) &&
+      (protocol::runs_script(command) || locate(command, asked.args).place != kLocks)) {
+    return clients_.complete(asked.ticket, protocol::error_reply(kGuardNeedsRouter));
+  }
   Request request = request_of(asked);
   request.command = &command;
   request.args = asked.args;
@@ -98,7 +103,7 @@ void DirectClients::request(const session::ClientRequest& asked) {
   if (command.routing == Routing::all_slots || command.routing == Routing::scan) {
     submit_to_all_slots(request);
   } else {
-    if (asked.key_hash && !protocol::is_lock_key(asked.args[1], state_.table.message().lock_prefixes)) {
+    if (asked.key_hash && !state_.table.is_lock(asked.args[1])) {
       request.slot = asked.slot;
       request.key_hash = asked.key_hash;
     }
@@ -109,6 +114,9 @@ void DirectClients::request(const session::ClientRequest& asked) {
 
 void DirectClients::transaction(const session::ClientTransaction& transaction) {
   if (transaction.tracks) clients_.tracking().distrust(transaction.ticket);
+  if (!transaction.guard.empty() && transaction.writes && transaction.place != kLocks) {
+    return clients_.complete(transaction.ticket, protocol::error_reply(kGuardNeedsRouter));
+  }
   if (transaction.place == kLocks) return leader_.forward(transaction);
   Request request = request_of(transaction);
   request.fix_slot(static_cast<Slot>(transaction.place));
@@ -138,6 +146,7 @@ void DirectClients::forget_keys_elsewhere() {
 }
 
 void DirectClients::stop_waiting(session::ClientId client) {
+  leader_.lock_waits().stop(client);
   const auto at = blocked_in_.find(client);
   if (at == blocked_in_.end()) return;
   state_.store.blocking.waiters().remove({kNoConn, client}, at->second);
@@ -149,9 +158,7 @@ session::CommandPlacement DirectClients::locate(const protocol::CommandSpec& com
   key_positions_.clear();
   protocol::key_positions(command, args, key_positions_);
   session::CommandPlacement found;
-  const auto names_lock = [&](size_t position) {
-    return protocol::is_lock_key(args[position], state_.table.message().lock_prefixes);
-  };
+  const auto names_lock = [&](size_t position) { return state_.table.is_lock(args[position]); };
   if (protocol::runs_script(command) && std::any_of(key_positions_.begin(), key_positions_.end(), names_lock)) {
     found.place = kLocks;
     return found;
@@ -180,6 +187,7 @@ session::CommandPlacement DirectClients::placement(const protocol::CommandSpec& 
                                                    std::span<const std::string_view> args) const {
   const bool of_keys = protocol::takes_keys(command) && command.routing != protocol::Routing::coordinator;
   if (protocol::publishes(command)) return {own_slot(), {}, true};
+  if (command.id == protocol::CommandId::lock_guard) return {{}, std::string(kGuardNeedsRouter)};
   if (!of_keys || !Store::executes(command.id)) return {{}, session::not_in_transaction(command)};
   session::CommandPlacement found = locate(command, args);
   if (!found.place || *found.place == kLocks) return found;

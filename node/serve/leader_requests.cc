@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "protocol/command/command.h"
-#include "protocol/wire/messages.h"
+#include "protocol/wire/lock_messages.h"
 
 namespace chainring::node {
 namespace {
@@ -16,6 +16,7 @@ constexpr std::string_view kNoLeader =
 }  // namespace
 
 void LeaderRequests::forward(const session::ClientRequest& request) {
+  if (session::LockWaits::takes(request)) return lock_waits_.add(request);
   const bool writes = protocol::may_write(*request.command);
   if (writes && request.written != nullptr) request.written->add(kLocks);
   if (request.command->id == protocol::CommandId::script_exists) told_scripts_[request.ticket.client] = told(request);
@@ -92,7 +93,18 @@ void LeaderRequests::on_reply(std::string_view payload) {
   auto* const request = static_cast<session::Outstanding*>(in_line ? lane.find(reply.id) : lane.take(reply.id));
   if (request == nullptr) return;  // it was given up
   if (in_line) return dispatcher_.wait_on(*request, state_.now.mono + state_.request_timeout());
+  if (request->place == kLocks) publish_messages(body);
   dispatcher_.on_reply(*request, reply, body, state_.now.mono);
+}
+
+// Publishes the messages before a reply of the leader, and removes them from it [lock-messages].
+void LeaderRequests::publish_messages(std::string_view& reply) {
+  for (const protocol::LockMessage& message : protocol::take_messages(reply)) {
+    const std::string_view args[] = {message.sharded ? "SPUBLISH" : "PUBLISH", message.channel, message.text};
+    std::string receivers;
+    protocol::ReplyWriter writer(receivers, protocol::RespVersion::resp2);
+    static_cast<void>(state_.owner.run_on_channels(*protocol::find_command(args), args, {}, writer));
+  }
 }
 
 void LeaderRequests::tick(session::CoordinatorLink& coordinator) {
@@ -108,6 +120,7 @@ void LeaderRequests::tick(session::CoordinatorLink& coordinator) {
     dispatcher_.on_open(state_.now.mono);
   }
   dispatcher_.tick(state_.now.mono);
+  lock_waits_.tick(state_.now.mono);
 }
 
 }  // namespace chainring::node

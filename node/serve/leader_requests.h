@@ -16,6 +16,7 @@
 #include "node/member/node_state.h"
 #include "session/peer/coordinator_link.h"
 #include "session/sender/dispatcher.h"
+#include "session/sender/lock_waits.h"
 
 namespace chainring::node {
 
@@ -38,7 +39,8 @@ class LeaderRequests final : private session::Dispatcher::Receiver {
   void on_reply(std::string_view payload);
   // Follows the link, and gives up what is late. Call it once in a turn.
   void tick(session::CoordinatorLink& coordinator);
-  [[nodiscard]] Micros next_tick() const { return dispatcher_.next_tick(); }
+  [[nodiscard]] Micros next_tick() const { return std::min(dispatcher_.next_tick(), lock_waits_.next_tick()); }
+  [[nodiscard]] session::LockWaits& lock_waits() { return lock_waits_; }
   void forget(session::ClientId client) { told_scripts_.erase(client); }
 
   // The requests that wait for an answer.
@@ -48,12 +50,17 @@ class LeaderRequests final : private session::Dispatcher::Receiver {
   void submit(const session::Ticket& to, session::Place place, uint8_t db, uint16_t flags, std::string_view bytes);
   void answered(const session::Recipient& recipient, session::Ending ending, std::string_view reply) override;
   void span(const session::Dispatcher::Submission& request) override;
+  [[nodiscard]] std::string address_of(const session::Recipient& to) const override {
+    return clients_.address_of(to.ticket.client);
+  }
+  void publish_messages(std::string_view& reply);
   [[nodiscard]] std::string told(const session::ClientRequest& exists) const;
 
   NodeState& state_;
   session::Clients& clients_;
   session::Lanes lanes_;
   session::Dispatcher dispatcher_;
+  session::LockWaits lock_waits_{lanes_.leader(), clients_};
   std::map<session::ClientId, size_t> sizes_;              // of the requests that wait
   size_t bytes_ = 0;                                       // their sum
   std::optional<Address> told_leader_;                     // by an answer

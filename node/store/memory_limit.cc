@@ -38,8 +38,9 @@ void MemoryLimit::set(uint64_t max, const engine::EvictionSettings& settings) {
   if (settings.policy != eviction_.policy) copy_room_ = {};
   max_ = max;
   eviction_ = settings;
+  eviction_.protected_bytes_max = max == 0 ? UINT64_MAX : max / engine::kProtectedParts;
   if (!evicts()) may_evict_ = false;
-  if (database_) database_->set_eviction(settings);
+  if (database_) database_->set_eviction(eviction_);
 }
 
 void MemoryLimit::set_may_evict(bool may_evict) {

@@ -33,7 +33,7 @@ void ScriptKeys::begin(const Surroundings& surroundings, Slot slot, std::vector<
 }
 
 Status ScriptKeys::admit(std::string_view key, uint8_t /*db*/) {
-  const bool is_lock = protocol::is_lock_key(key, around_->rules.lock_prefixes);
+  const bool is_lock = protocol::is_lock_key(key, around_->rules.lock_prefixes, around_->rules.placement);
   const Slot slot = around_->rules.placement.slot_of(key);
   if (!is_lock && around_->rules.placement.would_move(key)) {
     unsettled_ = true;

@@ -139,7 +139,8 @@ void Store::look_ahead_at(std::span<session::ParsedRequest> requests) const {
     }
     before = key;
     request.slot = keys[count - 1].slot;
-    if (has_one_key(*request.command) && !rules_.placement.changing()) request.key_hash = keys[count - 1].hash;
+    const bool is_settled = !rules_.placement.changing() && !rules_.placement.makes_lock(key);
+    if (has_one_key(*request.command) && is_settled) request.key_hash = keys[count - 1].hash;
   }
   if (count > 1) chains_.look_ahead({keys.data(), count});
 }
@@ -153,6 +154,7 @@ Store::KeysAt Store::find_keys(const protocol::CommandSpec& command, std::span<c
   for (const size_t position : key_positions_) {
     const std::string_view key = args[position];
     if (rules_.placement.would_move(key)) return KeysAt::unsettled;
+    if (rules_.placement.makes_lock(key)) return KeysAt::elsewhere;  // its sender has an older table [lock-patterns]
     const Slot of_key = rules_.placement.slot_of(key);
     if (position == key_positions_.front()) first = of_key;
     if (of_key != first) return KeysAt::apart;

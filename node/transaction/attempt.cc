@@ -35,7 +35,7 @@ void Attempt::give_up(Failure failure) {
 Slot Attempt::locate(std::string_view key) {
   fiber_->pace(cost_of(key.size()) / 4);
   const protocol::Placement& placement = state_.table.placement();
-  const bool is_lock = protocol::is_lock_key(key, state_.table.message().lock_prefixes);
+  const bool is_lock = state_.table.is_lock(key);
   if (!is_lock && placement.would_move(key)) give_up({protocol::Vote::Verdict::moved, {}, true});
   const Slot slot = is_lock ? protocol::kLockPart : placement.slot_of(key);
   const uint64_t hash = is_lock ? protocol::key_hash(key) : state_.store.database()->hash_of(key);

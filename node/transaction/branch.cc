@@ -270,7 +270,9 @@ void Branch::lock_named(const Step& step, const engine::ParsedStep& parsed, Part
   for (const std::string_view key : parsed.keys) {
     hashes.push_back(store_.database()->hash_of(key));
     if (step.db == engine::kGuestDatabase || store_.provisional->is_guest(step.slot, id_, key)) continue;
-    if (placement.would_move(key) || placement.slot_of(key) != step.slot) give_up(Verdict::moved);
+    if (placement.would_move(key) || placement.makes_lock(key) || placement.slot_of(key) != step.slot) {
+      give_up(Verdict::moved);
+    }
     own.push_back(key);
   }
   const bool whole_slot = parsed.command != nullptr && protocol::covers_keyspace(*parsed.command);
@@ -340,6 +342,7 @@ protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep&
   context.slots = here;
   context.scratch = &scratch;
   context.scripts = &patterns;
+  if (step.in_script) context.found_absent = &found_absent_;
   context.guests = change.guests.empty() ? nullptr : &change.guests;
 
   engine::Ops ops;

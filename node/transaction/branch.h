@@ -10,6 +10,7 @@
 #include <map>
 #include <string>
 
+#include "engine/absent_keys.h"
 #include "engine/step.h"
 #include "node/execution/paced_fiber.h"
 #include "node/member/node_state.h"
@@ -82,6 +83,7 @@ class Branch {
   Millis now_ = 0;                 // the attempt's time [transaction-time]
   std::string arguments_;          // of the next step, when they come in pieces
   std::string own_ops_;
+  engine::AbsentKeys found_absent_;  // by the attempt's scripts [protected-keys]
   bool over_ = false;
 };
 

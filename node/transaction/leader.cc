@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "engine/paced_copy.h"
+#include "protocol/command/lock_call.h"
 #include "protocol/reply.h"
 #include "protocol/wire/runs.h"
 
@@ -260,7 +261,7 @@ void TransactionLeader::fail(Running& running, const Attempt::Failure& failure) 
 void TransactionLeader::refuse(Running& running, std::string_view error) {
   constexpr std::string_view kPlainCode = "ERR ";
   std::string text(error);
-  if (!running.single) {
+  if (!running.single && !error.starts_with(protocol::kFenced)) {
     if (error.starts_with(kPlainCode)) error.remove_prefix(kPlainCode.size());
     text = concat(protocol::errors::kExecAbort, error);
   }

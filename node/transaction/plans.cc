@@ -172,6 +172,9 @@ DeferredReply start_command(PlannedCommand command) {
   const protocol::CommandSpec& spec = command.spec;
   if (protocol::covers_keyspace(spec) || spec.id == CommandId::info)
     return known_reply(command.attempt, run_on_keyspace(command));
+  if (spec.id == CommandId::lock_guard) {
+    return reply_of(command.attempt, command.attempt.send(command.step(Kind::guard, protocol::kLockPart)));
+  }
   std::vector<size_t> positions;
   const bool well_formed = !protocol::takes_keys(spec) || protocol::key_positions(spec, command.args, positions);
   bool together = true;

@@ -44,8 +44,7 @@ class FoundKeys {
     std::vector<std::string_view> keys;
     if (reply.starts_with('*')) static_cast<void>(protocol::take_number('*', reply));
     while (const std::optional<std::string_view> key = protocol::take_bulk(reply)) keys.push_back(*key);
-    const bool locks = command_.locks_found && !keys.empty() &&
-                       !protocol::is_lock_key(keys.front(), command_.state.table.message().lock_prefixes);
+    const bool locks = command_.locks_found && !keys.empty() && !command_.state.table.is_lock(keys.front());
     std::vector<Slot> slots;  // all are known before one of them turns out to be locked
     for (size_t at = 0; locks && at < keys.size(); ++at) slots.push_back(attempt.locate(keys[at]));
     std::vector<Attempt::Ticket> tickets;

@@ -20,7 +20,7 @@ namespace chainring::protocol {
 
 // Both ends of a link must have the same one. A change of the messages, or of the entries of the coordinators' log,
 // takes the next number; tests compare recorded bytes of both.
-inline constexpr uint32_t kWireVersion = 22;
+inline constexpr uint32_t kWireVersion = 23;
 
 // Pinned: a number on the wire never changes its meaning.
 enum class FrameType : uint16_t {
@@ -77,6 +77,11 @@ enum class FrameType : uint16_t {
   invalidated = 53,      // node -> router: Invalidated
   between_routers = 54,  // router -> node -> other routers: BetweenRouters
   script_ran = 55,       // node -> router: ScriptRan
+  // Waiting for locks: protocol/wire/lock_messages.h.
+  lock_wait = 60,        // router or node -> coordinator: LockWait, then the command
+  lock_wait_reply = 61,  // the other way: LockWaitReply, then the reply
+  lock_leave = 62,       // router or node -> coordinator: LockLeave
+  lock_give_back = 63,   // router or node -> coordinator: LockGiveBack
 };
 
 // Header: payload length u32, type u16, zero u16; little-endian.

@@ -31,10 +31,14 @@ struct NodeLoad {
   uint64_t hits = 0;    // in a second, like the next two
   uint64_t misses = 0;
   uint64_t evictions = 0;
-  uint64_t fitting_max = 0;  // the greatest maxmemory that fits its cgroup's limit, if memory_max does not; else 0
+  uint64_t fitting_max = 0;     // the greatest maxmemory that fits its cgroup's limit, if memory_max does not; else 0
+  uint64_t protected_keys = 0;  // in all its slots [protected-keys]
+  uint64_t protected_bytes = 0;
+  bool evicts = false;             // by its policy
+  uint64_t repeated_acquires = 0;  // so far; see engine::Database::Statistics
   void fields(auto& a) {
     a(keys, memory, memory_max, refuses_writes, requests, busy_us, hot_slots, writes, hits, misses, evictions,
-      fitting_max);
+      fitting_max, protected_keys, protected_bytes, evicts, repeated_acquires);
   }
 };
 

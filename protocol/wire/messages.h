@@ -334,6 +334,8 @@ enum RequestFlag : uint16_t {
   kRequestTracks = 1u << 11,
   // Some client MONITORs, and is to see what the request's scripts call.
   kRequestMonitored = 1u << 12,
+  // A write to locks: the address of its client stands between the header and the command, for LOCK INFO.
+  kRequestAddressed = 1u << 13,
   // With kRequestTransaction: none of its commands is a script, so the receiver need not look for missing ones.
   kRequestNoScripts = 1u << 15,
 };

@@ -46,6 +46,7 @@ struct Step {
     dismiss = 8,  // all guests of the slot go; no key
     // args[0] is a piece of the next step's long arguments, which then has none: their bytes u64, then the vector.
     arguments = 9,
+    guard = 10,  // LOCK GUARD, in `args`; only for kLockPart [lock-guard]
   };
   // What lack of memory does to the step.
   enum class OnFull : uint8_t {

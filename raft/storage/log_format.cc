@@ -3,7 +3,6 @@
 #include <xxhash.h>
 
 #include <charconv>
-#include <memory>
 
 #include "base/bytes.h"
 #include "base/text.h"
@@ -12,21 +11,13 @@ namespace chainring::raft {
 namespace {
 
 constexpr std::string_view kSegmentMagic = "CRWAL001";
-constexpr std::string_view kSnapshotMagic = "CRSNAP01";
+constexpr std::string_view kSnapshotMagic = "CRSNAP02";
+constexpr std::string_view kFirstSnapshotMagic = "CRSNAP01";
 constexpr size_t kChecksumBytes = 8;
 constexpr size_t kNumberDigits = 16;
 
 uint64_t checksum(std::string_view bytes, uint64_t seed) {
   return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
-}
-
-// The checksum of two strings as if they were one.
-uint64_t checksum_of_two(std::string_view first, std::string_view others) {
-  const std::unique_ptr<XXH3_state_t, decltype(&XXH3_freeState)> state(XXH3_createState(), &XXH3_freeState);
-  XXH3_64bits_reset(state.get());
-  XXH3_64bits_update(state.get(), first.data(), first.size());
-  XXH3_64bits_update(state.get(), others.data(), others.size());
-  return XXH3_64bits_digest(state.get());
 }
 
 uint64_t place_seed(uint64_t number, uint64_t position) { return number * 0x9e3779b97f4a7c15ULL + position; }
@@ -126,22 +117,31 @@ bool was_synced(std::string_view file, uint64_t number, uint64_t position) {
 }
 
 std::string snapshot_file_head(const Snapshot& snapshot) {
-  std::string fields;
-  ByteWriter writer(fields);
-  writer(snapshot.index, snapshot.term, snapshot.configuration);
-  writer.varint(snapshot.data.size());
   std::string head(kSnapshotMagic);
-  ByteWriter{head}(checksum_of_two(fields, snapshot.data));
-  head += fields;
+  ByteWriter{head}(snapshot.index, snapshot.term, snapshot.configuration);
   return head;
 }
 
-std::optional<Snapshot> decode_snapshot_file(std::string_view file) {
-  const size_t header = kSnapshotMagic.size() + kChecksumBytes;
-  if (file.size() < header || !file.starts_with(kSnapshotMagic)) return std::nullopt;
-  const std::string_view body = file.substr(header);
-  if (read_u64(file.substr(kSnapshotMagic.size())) != checksum(body, 0)) return std::nullopt;
-  return decode<Snapshot>(body);
+std::optional<Snapshot> decode_snapshot_file(std::string file) {
+  const std::string_view bytes = file;
+  if (bytes.size() < kSnapshotMagic.size() + kChecksumBytes) return std::nullopt;
+  if (bytes.starts_with(kFirstSnapshotMagic)) {
+    const std::string_view body = bytes.substr(kFirstSnapshotMagic.size() + kChecksumBytes);
+    if (read_u64(bytes.substr(kFirstSnapshotMagic.size())) != checksum(body, 0)) return std::nullopt;
+    return decode<Snapshot>(body);
+  }
+  const std::string_view covered = bytes.substr(0, bytes.size() - kChecksumBytes);
+  if (!covered.starts_with(kSnapshotMagic) || read_u64(bytes.substr(covered.size())) != checksum(covered, 0)) {
+    return std::nullopt;
+  }
+  Snapshot snapshot;
+  ByteReader reader(covered.substr(kSnapshotMagic.size()));
+  reader(snapshot.index, snapshot.term, snapshot.configuration);
+  if (reader.failed()) return std::nullopt;
+  file.resize(covered.size());
+  file.erase(0, covered.size() - reader.rest().size());
+  snapshot.data = std::move(file);
+  return snapshot;
 }
 
 }  // namespace chainring::raft

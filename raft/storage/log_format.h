@@ -24,11 +24,19 @@
 // An entry replaces all entries from its index on. The first record of each segment is the hard state, unless that is
 // still blank. So earlier segments can be deleted.
 //
-// Snapshot "snapshot-<index, 16 hex digits>.snap", written as "snapshot.tmp", synced, then renamed:
+// Snapshot "snapshot-<index, 16 hex digits>.snap". It is written as "snapshot.tmp", or as "received.tmp" if a leader
+// has sent it, then synced and renamed:
+//
+//        0     8  "CRSNAP02"
+//        8     -  index, term and configuration, encoded by base/bytes.h
+//        -     -  the state machine's data
+//        -     8  checksum of all bytes before it
+//
+// Released programs wrote another form, which is still read:
 //
 //        0     8  "CRSNAP01"
 //        8     8  checksum of bytes 16..
-//       16     -  Snapshot, encoded by base/bytes.h; its data comes last
+//       16     -  Snapshot, encoded by base/bytes.h
 //
 // Thread-safety: pure functions.
 #pragma once
@@ -45,6 +53,7 @@ namespace chainring::raft {
 inline constexpr size_t kSegmentHeaderBytes = 40;
 inline constexpr size_t kRecordHeaderBytes = 24;
 inline constexpr std::string_view kSnapshotTemporaryName = "snapshot.tmp";
+inline constexpr std::string_view kReceivedTemporaryName = "received.tmp";
 inline constexpr std::string_view kSegmentTemporaryName = "log.tmp";  // a segment that open() rewrites
 
 enum class RecordType : uint8_t { entry = 1, hard_state = 2 };
@@ -81,9 +90,9 @@ void append_record(std::string& out, uint64_t number, uint64_t position, uint64_
 // damaged later. If not, it is a write that a crash cut off.
 [[nodiscard]] bool was_synced(std::string_view file, uint64_t number, uint64_t position);
 
-// The bytes of a snapshot file before the snapshot's data. The data ends the file and may be hundreds of megabytes
-// long, so it is not copied.
+// The bytes of a snapshot file before the snapshot's data, which is not used. The data follows, then the checksum.
 [[nodiscard]] std::string snapshot_file_head(const Snapshot& snapshot);
-[[nodiscard]] std::optional<Snapshot> decode_snapshot_file(std::string_view file);
+// Takes the bytes of a whole file of either form. They may be hundreds of megabytes, so they are not copied.
+[[nodiscard]] std::optional<Snapshot> decode_snapshot_file(std::string file);
 
 }  // namespace chainring::raft

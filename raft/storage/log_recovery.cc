@@ -42,7 +42,7 @@ Status WriteAheadLog::Recovery::read_names() {
   for (const std::string& name : *names) {
     if (const auto index = parse_snapshot_name(name)) snapshot_indexes_.push_back(*index);
     if (const auto number = parse_segment_name(name)) segment_numbers_.push_back(*number);
-    if (name != kSnapshotTemporaryName && name != kSegmentTemporaryName) continue;
+    if (name != kSnapshotTemporaryName && name != kReceivedTemporaryName && name != kSegmentTemporaryName) continue;
     if (Status status = remove(name); !status) return status;
   }
   std::sort(snapshot_indexes_.begin(), snapshot_indexes_.end());
@@ -63,7 +63,7 @@ Status WriteAheadLog::Recovery::load_snapshot() {
   const std::string name = snapshot_name(snapshot_indexes_.back());
   auto file = disk_.read(name);
   if (!file) return file.status();
-  auto snapshot = decode_snapshot_file(*file);
+  auto snapshot = decode_snapshot_file(*std::move(file));
   if (!snapshot || snapshot->index != snapshot_indexes_.back() || !is_valid(snapshot->configuration)) {
     return damaged(name, "damaged snapshot");
   }

@@ -6,8 +6,34 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "raft/storage/log_recovery.h"
+#include "raft/storage/snapshot_writer.h"
 
 namespace chainring::raft {
+namespace {
+
+Status write_received(Disk& disk, Snapshot snapshot) {
+  ImmediateDisk at_once(disk);
+  SnapshotWriter writer(at_once, snapshot, kReceivedTemporaryName);
+  writer.append(std::move(snapshot.data));
+  writer.finish();
+  static_cast<void>(writer.idle());
+  return writer.status();
+}
+
+// `file` is null when the segment has no file yet.
+Status append_durably(Disk& disk, uint64_t number, std::unique_ptr<DiskFile>& file, std::string_view bytes) {
+  const bool is_new = file == nullptr;
+  if (is_new) {
+    auto opened = disk.open(segment_name(number));
+    if (!opened) return opened.status();
+    file = *std::move(opened);
+  }
+  if (Status status = file->append(bytes); !status) return status;
+  if (Status status = file->sync(); !status) return status;
+  return is_new ? disk.sync_directory() : Status();
+}
+
+}  // namespace
 
 Result<WriteAheadLog::Opened> WriteAheadLog::open(Disk& disk, uint64_t segment_bytes) {
   Recovery recovery(disk);
@@ -16,10 +42,10 @@ Result<WriteAheadLog::Opened> WriteAheadLog::open(Disk& disk, uint64_t segment_b
   for (const SegmentHeader& header : recovery.segments()) {
     log->segments_.push_back(Segment{header.number, header.last_index});
   }
-  log->next_number_ = recovery.next_number();
+  log->next_number_ = log->durable_below_ = recovery.next_number();
   Contents contents = recovery.take_contents();
   log->hard_state_ = contents.hard_state;
-  log->snapshot_index_ = contents.snapshot.index;
+  log->snapshot_index_ = log->durable_snapshot_ = contents.snapshot.index;
   log->last_index_ = contents.entries.empty() ? contents.snapshot.index : contents.entries.back().index;
   log->last_term_ = contents.entries.empty() ? contents.snapshot.term : contents.entries.back().term;
   return Opened{std::move(log), std::move(contents)};
@@ -40,12 +66,21 @@ void WriteAheadLog::put(const Entry& entry) {
   last_term_ = entry.term;
 }
 
+void WriteAheadLog::put(Snapshot snapshot) {
+  ASSERT(batch_.empty() && !received_, "what is put before a snapshot is synced before it");
+  ASSERT(snapshot.index > snapshot_index_, "a snapshot never takes the state back");
+  if (snapshot_index_ != 0) older_snapshots_.push_back(snapshot_index_);
+  last_index_ = snapshot_index_ = snapshot.index;
+  last_term_ = snapshot.term;
+  received_ = std::move(snapshot);
+  file_.reset();  // the next write begins a segment, and its header invalidates the entries that the snapshot replaced
+}
+
 // A segment is begun only here, while the batch is empty, so everything before it is synced.
 void WriteAheadLog::begin_batch() {
   if (!batch_.empty()) return;
   if (file_ && size_ < segment_bytes_) return;
-  file_.reset();
-  fresh_ = true;
+  file_ = std::make_shared<OpenFile>();
   size_ = synced_ = 0;
   segments_.push_back(Segment{next_number_++, last_index_});
   append_segment_header(batch_, SegmentHeader{segments_.back().number, last_index_, last_term_});
@@ -60,70 +95,58 @@ void WriteAheadLog::put_record(RecordType type, std::string_view payload) {
   size_ += batch_.size() - before;
 }
 
-Status WriteAheadLog::sync() {
-  if (batch_.empty()) return {};
-  if (fresh_) {
-    auto opened = disk_.open(segment_name(segments_.back().number));
-    if (!opened) return opened.status();
-    file_ = *std::move(opened);
-  }
-  if (Status status = file_->append(batch_); !status) return status;
-  if (Status status = file_->sync(); !status) return status;
-  if (fresh_) {
-    if (Status status = disk_.sync_directory(); !status) return status;
-  }
-  fresh_ = false;
+WriteAheadLog::Work WriteAheadLog::take_batch() {
+  return [received = std::exchange(received_, std::nullopt), bytes = std::exchange(batch_, {}), file = file_,
+          number = next_number_ - 1](Disk& disk) mutable {
+    if (received) {
+      if (Status status = write_received(disk, *std::move(received)); !status) return status;
+    }
+    return bytes.empty() ? Status() : append_durably(disk, number, *file, bytes);
+  };
+}
+
+void WriteAheadLog::batch_synced() {
   synced_ = size_;
-  batch_.clear();
-  return {};
+  durable_below_ = next_number_;
+  durable_snapshot_ = snapshot_index_;
 }
 
-Status WriteAheadLog::save_snapshot(const Snapshot& snapshot) {
-  ASSERT(batch_.empty(), "a snapshot rests on entries that are on disk");
-  ASSERT(snapshot.index > snapshot_index_, "a snapshot never takes the state back");
-  ASSERT(snapshot.index <= last_index_, "a snapshot of the own state is of an entry of the log");
-  if (Status status = write_snapshot_file(snapshot); !status) return status;
-  return delete_obsolete_segments();
+Status WriteAheadLog::sync() {
+  Status status = take_batch()(disk_);
+  if (status.ok()) batch_synced();
+  return status;
 }
 
-Status WriteAheadLog::install_snapshot(const Snapshot& snapshot) {
-  ASSERT(batch_.empty(), "what is put before a snapshot is synced before it");
-  ASSERT(snapshot.index > snapshot_index_, "a snapshot never takes the state back");
-  if (Status status = write_snapshot_file(snapshot); !status) return status;
-  last_index_ = snapshot.index;
-  last_term_ = snapshot.term;
-  file_.reset();  // the next write begins a segment, and its header invalidates the entries that the snapshot replaced
-  return delete_obsolete_segments();
+void WriteAheadLog::adopt_snapshot(Index index) {
+  ASSERT(index != snapshot_index_ && index <= last_index_, "a snapshot of the own state is of an entry of the log");
+  if (index < snapshot_index_) return older_snapshots_.push_back(index);
+  if (snapshot_index_ != 0) older_snapshots_.push_back(snapshot_index_);
+  snapshot_index_ = durable_snapshot_ = index;
 }
 
-Status WriteAheadLog::write_snapshot_file(const Snapshot& snapshot) {
-  auto file = disk_.open(kSnapshotTemporaryName);
-  if (!file) return file.status();
-  if (Status status = (*file)->truncate(0); !status) return status;
-  if (Status status = (*file)->append(snapshot_file_head(snapshot)); !status) return status;
-  if (Status status = (*file)->append(snapshot.data); !status) return status;
-  if (Status status = (*file)->sync(); !status) return status;
-  const std::string name = snapshot_name(snapshot.index);
-  if (Status status = disk_.rename(kSnapshotTemporaryName, name); !status) return status;
-  if (Status status = disk_.sync_directory(); !status) return status;
-  const Index replaced = std::exchange(snapshot_index_, snapshot.index);
-  return replaced == 0 ? Status() : disk_.remove(snapshot_name(replaced));
-}
-
-// A segment is needless when the next one begins at or before the snapshot.
-Status WriteAheadLog::delete_obsolete_segments() {
-  while (segments_.size() > 1 && segments_[1].last_index <= snapshot_index_) {
-    if (Status status = disk_.remove(segment_name(segments_.front().number)); !status) return status;
+// A segment is needless when the next one is on disk, and begins at or before the snapshot.
+WriteAheadLog::Work WriteAheadLog::take_deletions() {
+  if (durable_snapshot_ != snapshot_index_) return nullptr;
+  std::vector<std::string> names;
+  for (const Index index : std::exchange(older_snapshots_, {})) names.push_back(snapshot_name(index));
+  while (segments_.size() > 1 && segments_[1].number < durable_below_ && segments_[1].last_index <= snapshot_index_) {
+    names.push_back(segment_name(segments_.front().number));
     segments_.erase(segments_.begin());
   }
-  return {};
+  if (names.empty()) return nullptr;
+  return [needless = std::move(names)](Disk& disk) {
+    for (const std::string& name : needless) {
+      if (Status status = disk.remove(name); !status) return status;
+    }
+    return Status();
+  };
 }
 
 Result<Snapshot> WriteAheadLog::read_snapshot() const {
   ASSERT(snapshot_index_ > 0, "there is no snapshot");
   auto file = disk_.read(snapshot_name(snapshot_index_));
   if (!file) return file.status();
-  auto snapshot = decode_snapshot_file(*file);
+  auto snapshot = decode_snapshot_file(*std::move(file));
   if (!snapshot) return Status(ErrorCode::corrupt, "the snapshot's file is damaged");
   return *std::move(snapshot);
 }

@@ -13,11 +13,16 @@
 //     anew and syncs it. No other segment can hold such bytes.
 // Nothing is appended to a segment that open() found: the first write begins a new one.
 //
+// The class decides what is written, and hands it out as work for a disk's thread. So only open(), sync() and
+// read_snapshot() wait for the disk [sync-beside].
+//
 // Thread-safety: none; one owner. Ownership: the disk is not owned and outlives the WriteAheadLog.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -45,19 +50,26 @@ class WriteAheadLog {
   // A segment is full once it has `segment_bytes`.
   [[nodiscard]] static Result<Opened> open(Disk& disk, uint64_t segment_bytes = kSegmentBytesDefault);
 
-  // Buffers a hard state or an entry for the next sync(). An entry replaces all entries from its index on.
-  // REQUIRES: entry.index is at most one above the last one.
+  using Work = std::function<Status(Disk&)>;  // any thread may run it; after an error the process must end
+
+  // These add to the next batch. REQUIRES: no batch is in flight.
   void put(const HardState& hard_state);
+  // It replaces all entries from its index on. REQUIRES: entry.index is at most one above the last one.
   void put(const Entry& entry);
-  // Makes everything put so far durable, with one sync of the file (group commit). After an error the process must end.
+  // A snapshot from the leader, which replaces the log. REQUIRES: it comes first in its batch.
+  void put(Snapshot snapshot);
+  // Returns the work that makes the batch durable, with one sync of the file (group commit). The batch is in flight
+  // until the work has succeeded, and batch_synced() is called.
+  [[nodiscard]] Work take_batch();
+  void batch_synced();
+  // Both at once, on the caller's thread.
   [[nodiscard]] Status sync();
 
-  // Both calls return when the snapshot is durable. They delete the segments that it makes needless.
-  // REQUIRES: everything put is synced.
-  // save_snapshot(): a snapshot of this server's own state. The log continues.
-  [[nodiscard]] Status save_snapshot(const Snapshot& snapshot);
-  // install_snapshot(): a snapshot from the leader. It replaces the log.
-  [[nodiscard]] Status install_snapshot(const Snapshot& snapshot);
+  // A SnapshotWriter has made a snapshot of this server's own state durable. The log continues.
+  // REQUIRES: the entry at `index` is durable, or a newer snapshot was put.
+  void adopt_snapshot(Index index);
+  // Returns the work that deletes the files which snapshots have made needless; nullptr when there are none.
+  [[nodiscard]] Work take_deletions();
   // The newest snapshot. REQUIRES: there is one.
   [[nodiscard]] Result<Snapshot> read_snapshot() const;
 
@@ -67,26 +79,28 @@ class WriteAheadLog {
     Index last_index;  // of the log when the segment was begun
   };
   struct Recovery;
+  using OpenFile = std::unique_ptr<DiskFile>;  // null until the first write
 
   WriteAheadLog(Disk& disk, uint64_t segment_bytes) : disk_(disk), segment_bytes_(segment_bytes) {}
   void begin_batch();
   void put_record(RecordType type, std::string_view payload);
-  [[nodiscard]] Status write_snapshot_file(const Snapshot& snapshot);
-  [[nodiscard]] Status delete_obsolete_segments();
 
   Disk& disk_;
   const uint64_t segment_bytes_;
-  std::vector<Segment> segments_;  // ascending by number; the last one is open for writing when file_ or fresh_ is set
+  std::vector<Segment> segments_;  // ascending by number
   uint64_t next_number_ = 1;
-  std::unique_ptr<DiskFile> file_;  // of the last segment; null until the first write
-  bool fresh_ = false;              // the last segment has no file yet
+  uint64_t durable_below_ = 0;      // the segments with lower numbers have their first records on disk
+  std::shared_ptr<OpenFile> file_;  // of the last segment, for the batches; null: the next write begins a segment
   uint64_t size_ = 0;               // of the last segment, including bytes not written yet
   uint64_t synced_ = 0;
   std::string batch_;
   HardState hard_state_;
   Index last_index_ = 0;
   Term last_term_ = 0;
-  Index snapshot_index_ = 0;
+  Index snapshot_index_ = 0;            // of the newest snapshot that was put or adopted
+  Index durable_snapshot_ = 0;          // of the newest one on disk
+  std::optional<Snapshot> received_;    // in the next batch
+  std::vector<Index> older_snapshots_;  // whose files are still to be deleted
 };
 
 }  // namespace chainring::raft

@@ -19,13 +19,13 @@ namespace chainring::router {
 
 using session::is_slot, session::kLockPlace, session::kPlaceCount, session::kRingPlace, session::Place;
 
-// What decides the place of a key: the lock prefixes first, then the placement rules. Neither is owned.
+// What decides the place of a key: the lock prefixes and patterns first, then the placement rules. Neither is owned.
 struct Placing {
   const std::vector<std::string>& lock_prefixes;
   const protocol::Placement& placement;
 
   [[nodiscard]] Place place_of(std::string_view key) const {
-    return protocol::is_lock_key(key, lock_prefixes) ? kLockPlace : placement.slot_of(key);
+    return protocol::is_lock_key(key, lock_prefixes, placement) ? kLockPlace : placement.slot_of(key);
   }
 };
 

@@ -41,7 +41,7 @@ struct ClientRequest {
   // Not owned. The Backend adds the places that the request writes to, for WAIT. nullptr: they are known already.
   WrittenPlaces* written = nullptr;
   // A blocking command. After a null reply its client waits: the Backend calls BlockedClients::try_again() when there
-  // may be something, unless it must_poll().
+  // may be something, unless it must_poll(). LOCK ACQUIRE with WAIT is sent once, and answered when its wait is over.
   bool blocks = false;
   // The client caches what it reads. The role calls Tracking::invalidate() when that changes, or distrust() when it
   // cannot tell.
@@ -49,6 +49,7 @@ struct ClientRequest {
   bool names_client = false;              // the client tracks keys; its own changes are told behind the replies to them
   std::optional<uint64_t> key_hash = {};  // these two as Backend::look_ahead() has set them
   Slot slot = 0;
+  std::string_view guard = {};  // the name of its connection, if that is guarded [guarded-connection]
 };
 
 // Where keys are. One transaction watches and runs at one place, or where Backend::joins().
@@ -76,6 +77,7 @@ struct ClientTransaction {
   bool alone = false;   // every earlier request of the client has been answered
   bool tracks = false;  // see ClientRequest
   bool names_client = false;
+  std::string_view guard = {};
 };
 
 // Figures that only the system knows and that change. The owner of the event loop keeps them up to date.
@@ -134,7 +136,7 @@ class Backend {
   [[nodiscard]] virtual bool is_out_of_memory(Place /*place*/) const { return false; }
   // Whether clients can listen to channels here. Then the role tells the nodes of them (ListenerLinks).
   [[nodiscard]] virtual bool carries_channels() const { return false; }
-  // The client's blocking command has ended without a reply of the Backend.
+  // The client's blocking command has ended without a reply of the Backend. LOCK ACQUIRE still needs its reply.
   virtual void stop_waiting(ClientId /*client*/) {}
   // The client is gone; its tickets need no reply any more.
   virtual void client_gone(ClientId client) = 0;

@@ -5,6 +5,7 @@
 #include <memory>
 #include <vector>
 
+#include "protocol/command/lock_call.h"
 #include "protocol/resp.h"
 #include "session/client/arrivals.h"
 #include "session/client/backend.h"
@@ -57,7 +58,14 @@ struct Client {
     bool replies_off = false;  // CLIENT REPLY OFF
     bool skip_this = false;    // CLIENT REPLY SKIP came before this request,
     bool skip_next = false;    // or is this request
+    bool guarded = false;      // its name has the form guard/OWNER/NAME [guarded-connection]
     std::string name;
+
+    void set_name(std::string_view given) {
+      name.assign(given);
+      guarded = protocol::parse_guard_name(given).has_value();
+    }
+    [[nodiscard]] std::string_view guard() const { return guarded ? name : std::string_view(); }
   } options;
 
   struct {
@@ -67,6 +75,7 @@ struct Client {
     bool closing = false;          // takes no more requests and closes when its replies have left
     bool dead = false;             // will be removed as soon as no caller works with it
     bool watched_for_end = false;  // it waits in a blocking command, and is read only to see whether it closes
+    bool probed = false;           // it has waited for a lock, so the system probes it soon
     bool stalled = false;          // nothing is read or executed: from its first hold until it is resumed
     bool resuming = false;         // is in the list of clients that will be resumed
   } state;

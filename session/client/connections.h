@@ -55,7 +55,10 @@ class Connections {
                                          std::span<const std::string_view> args, std::string_view bytes) const {
     const bool alone = client.replies.is_first(position);
     const Client::Options& set = client.options;
-    return {{client.id, position}, &command, args, bytes, set.db, set.resp, env_.now.mono, alone, &client.written};
+    ClientRequest request{{client.id, position}, &command, args, bytes, set.db, set.resp, env_.now.mono, alone};
+    request.written = &client.written;
+    request.guard = set.guard();
+    return request;
   }
   void ask(Client& client, const ClientRequest& request) {
     current_ = &client;

@@ -102,7 +102,7 @@ void getname(CommandContext& call) {
 void setname(CommandContext& call) {
   const std::string error = client_name_error("Client names", call.args[2]);
   if (!error.empty()) return call.reply.error(error);
-  call.client.options.name.assign(call.args[2]);
+  call.client.options.set_name(call.args[2]);
   call.reply.ok();
 }
 

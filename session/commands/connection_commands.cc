@@ -90,7 +90,7 @@ void hello(CommandContext& call) {
         "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> "
         "<pass> option can be used to authenticate the client and select the RESP protocol version at the same time");
   }
-  if (hello->name) call.client.options.name.assign(*hello->name);
+  if (hello->name) call.client.options.set_name(*hello->name);
   if (hello->version) call.client.options.resp = *hello->version;
   describe_server(call);
 }

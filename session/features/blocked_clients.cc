@@ -11,6 +11,7 @@ constexpr Micros kFirstPoll = 10 * kMicrosPerMilli;
 constexpr Micros kLastPoll = 200 * kMicrosPerMilli;
 // Of requests that a client sends while it waits. Beyond it, they stay in its socket.
 constexpr size_t kInputWhileBlockedMax = 64 * 1024;
+constexpr int kWaiterProbeSeconds = 10;
 constexpr std::string_view kUnblocked = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
 
 }  // namespace
@@ -22,15 +23,31 @@ void BlockedClients::set_timer(ClientId client, Blocked& blocked, Micros at) {
   if (at != kNever) timers_.insert({at, client});
 }
 
-void BlockedClients::block(Client& client, const protocol::CommandSpec& command, std::span<const std::string_view> args,
-                           const protocol::BlockingCall& call) {
+BlockedClients::Blocked& BlockedClients::add(Client& client, const protocol::CommandSpec& command,
+                                             std::span<const std::string_view> args) {
   const auto [at, added] = clients_.try_emplace(client.id);
   ASSERT(added, "a client waits in one command at most");
-  Blocked& blocked = at->second;
-  blocked.command = &command;
-  blocked.args.assign(args.begin(), args.end());
+  at->second.command = &command;
+  at->second.args.assign(args.begin(), args.end());
+  connections_.wait_for_reply(client, {connections_.open_position(client), Awaited::For::blocking});
+  return at->second;
+}
+
+// [waiter-leaves]: a lock should not be granted to a client whose host has died long ago.
+void BlockedClients::wait_for_lock(Client& client, const protocol::CommandSpec& command,
+                                   std::span<const std::string_view> args) {
+  if (!std::exchange(client.state.probed, true)) env_.transport.probe_after(client.conn, kWaiterProbeSeconds);
+  send_try(client, add(client, command, args));
+  if (has(client.id)) watch_for_end(client);
+}
+
+// On a guarded connection each try is a transaction, which waits in no line [guarded-connection].
+void BlockedClients::block(Client& client, const protocol::CommandSpec& command, std::span<const std::string_view> args,
+                           const protocol::BlockingCall& call) {
+  Blocked& blocked = add(client, command, args);
   blocked.call = call;
-  blocked.poll_after = env_.backend.must_poll(command, args) ? kFirstPoll : 0;
+  const bool is_guarded = client.options.guarded && protocol::may_write(command);
+  blocked.poll_after = is_guarded || env_.backend.must_poll(command, args) ? kFirstPoll : 0;
   if (command.id == CommandId::xread) {
     for (size_t i = call.first_key + call.keys; i < args.size(); ++i) {
       if (args[i] == "$") blocked.unknown_ids.push_back(i);
@@ -38,7 +55,6 @@ void BlockedClients::block(Client& client, const protocol::CommandSpec& command,
   }
   if (call.timeout != kNever) blocked.until = env_.now.mono + call.timeout;
   set_timer(client.id, blocked, blocked.until);
-  connections_.wait_for_reply(client, {connections_.open_position(client), Awaited::For::blocking});
   send_try(client, blocked);
 }
 
@@ -83,6 +99,11 @@ void BlockedClients::on_reply(Client& client, std::string_view reply) {
   Blocked& blocked = clients_.at(client.id);
   ASSERT(blocked.under_way, "a reply answers a request");
   blocked.under_way = false;
+  if (blocked.waits_for_lock()) {
+    client.arrivals.restart(client.awaited->position, env_.now.mono);  // waiting is no work
+    const std::string error = blocked.answer.starts_with('-') ? std::move(blocked.answer) : std::string();
+    return finish(client, !error.empty() && protocol::is_null_reply(reply) ? error : reply);
+  }
   const bool looked_up = !blocked.unknown_ids.empty();
   if (!looked_up && !protocol::is_null_reply(reply)) return finish(client, reply);
   if (!blocked.answer.empty()) {
@@ -126,6 +147,7 @@ bool BlockedClients::unblock(ClientId id, bool with_error) {
   protocol::ReplyWriter reply(answer, client->options.resp);
   with_error ? reply.error(kUnblocked) : reply.null_array();
   if (Blocked& blocked = clients_.at(id); blocked.under_way) {
+    if (blocked.waits_for_lock() && blocked.answer.empty()) gave_up_.push_back(id);
     blocked.answer = std::move(answer);
     set_timer(id, blocked, kNever);
     return true;

@@ -3,6 +3,9 @@
 // something, until there is, its time is up, or CLIENT UNBLOCK ends it. What is under way then still counts
 // [waiter-retries].
 //
+// A client in LOCK ACQUIRE with WAIT is held likewise. But its command is sent once, and only its reply ends the wait
+// [leader-times-out].
+//
 // XREAD's "$" stands for the last id at the beginning, so each is looked up before the first try.
 //
 // Thread-safety: none; owned by the Clients. Limits: one command for each client.
@@ -23,6 +26,7 @@ class BlockedClients {
 
   void block(Client& client, const protocol::CommandSpec& command, std::span<const std::string_view> args,
              const protocol::BlockingCall& call);
+  void wait_for_lock(Client& client, const protocol::CommandSpec& command, std::span<const std::string_view> args);
   void on_reply(Client& client, std::string_view reply);  // to a try
   // There may be something for the client. Returns false when it does not wait. It never calls the Backend.
   bool try_again(ClientId client);
@@ -50,8 +54,11 @@ class BlockedClients {
     bool under_way = false;
     bool woken = false;  // since the last try was sent
     std::string answer;  // of unblock(), unless what is under way finds something
+
+    [[nodiscard]] bool waits_for_lock() const { return command->id == protocol::CommandId::lock_acquire; }
   };
 
+  Blocked& add(Client& client, const protocol::CommandSpec& command, std::span<const std::string_view> args);
   void send_try(Client& client, Blocked& blocked);
   void finish(Client& client, std::string_view reply);
   void set_timer(ClientId client, Blocked& blocked, Micros at);

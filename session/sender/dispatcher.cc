@@ -16,6 +16,15 @@ constexpr uint32_t kHotFrom = 4;
 // Reads leave a silent member only in chains of this length, so that one member has not run them.
 constexpr size_t kSparesOneFrom = 3;
 
+// See protocol::kRequestAddressed.
+struct AddressedRequest : protocol::Request {
+  std::string address;
+  void fields(auto& a) {
+    Request::fields(a);
+    a(address);
+  }
+};
+
 }  // namespace
 
 Dispatcher::Dispatcher(Lanes& lanes, Receiver& receiver, const Quarantine& quarantine, Random& random, Place first)
@@ -101,6 +110,11 @@ void Dispatcher::send(SlotQueue& queue, Outstanding& request, Lane& lane) {
   request.tail = head_answers ? lane.member() : tail.member();
   if (request.is_write() && head_answers) header.flags |= protocol::kRequestHeadAnswers;
   if (!request.is_write()) ++(&lane == lanes_.lane(request.place) ? reads_.at_heads : reads_.at_others);
+  if (request.place == kLockPlace && request.is_write()) {
+    AddressedRequest addressed{header, receiver_.address_of(request.to)};
+    addressed.flags |= protocol::kRequestAddressed;
+    return lane.send(request, protocol::FrameType::request, addressed, request.bytes, request.place);
+  }
   lane.send(request, protocol::FrameType::request, header, request.bytes, request.place);
 }
 

@@ -64,6 +64,8 @@ class Dispatcher {
     virtual void took_long(const Outstanding& /*request*/, Micros /*duration*/) {}
     // Whether all earlier requests of the client have been answered. A wrong "no" is allowed; it costs a search.
     [[nodiscard]] virtual bool is_next(const Recipient&) const { return false; }
+    // "host:port" of the client, for LOCK INFO; empty when it is not known.
+    [[nodiscard]] virtual std::string address_of(const Recipient&) const { return {}; }
   };
 
   // It sends to the places from `first` on. REQUIRES: that is 0 for on_table().

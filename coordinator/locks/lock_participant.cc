@@ -1,8 +1,9 @@
-#include "coordinator/requests/lock_participant.h"
+#include "coordinator/locks/lock_participant.h"
 
 #include <algorithm>
 #include <utility>
 
+#include "base/activity.h"
 #include "base/text.h"
 #include "protocol/lock_keys.h"
 #include "protocol/slot.h"
@@ -16,9 +17,12 @@ using StepKind = protocol::Step::Kind;
 
 // Steps that run together, so that the earlier changes are applied once for all of them.
 constexpr size_t kStepsAtOnceMax = 1024;
+constexpr uint64_t kLooksPerRun = 50;  // beside what its steps look at
+// A batch takes no more parts when theirs have so many bytes.
+constexpr size_t kBatchPartBytes = size_t{1} << 20;
 
 void add_hashes(std::string_view mark, std::vector<uint64_t>& hashes) {
-  for (const std::string& key : watched_keys(mark)) hashes.push_back(protocol::key_hash(key));
+  for (const auto& [db, key] : marked_locks(mark)) hashes.push_back(protocol::key_hash(key));
 }
 
 size_t bytes_of(const LockChanges& changes) {
@@ -34,7 +38,9 @@ bool LockParticipant::handles(FrameType type) {
   return type == FrameType::steps || type == FrameType::prepare || type == FrameType::outcome;
 }
 
-void LockParticipant::vote(ConnId via, const protocol::Vote& vote) { links_.send(via, FrameType::vote, encode(vote)); }
+void LockParticipant::vote(ConnId via, const protocol::Vote& vote) {
+  context_.host.send(via, FrameType::vote, encode(vote));
+}
 
 void LockParticipant::on_frame(ConnId via, const protocol::Frame& frame, bool leads) {
   if (frame.type == FrameType::steps) {
@@ -62,11 +68,13 @@ void LockParticipant::on_frame(ConnId via, const protocol::Frame& frame, bool le
 
 LockParticipant::Attempt* LockParticipant::attempt_of(ConnId via, const TransactionId& id, uint64_t before,
                                                       bool leads) {
+  if (std::ranges::find(fenced_, id, &Fenced::id) != fenced_.end()) return nullptr;  // its vote is on the way
   const auto [at, is_new] = attempts_.try_emplace(id);
   Attempt& attempt = at->second;
   if (is_new) {
     attempt.id = id;
     attempt.arrival = ++arrivals_;
+    attempt.names_version = context_.names_version;
   }
   const bool same_link = std::exchange(attempt.via, via) == via || is_new;
   const bool fits = leads && same_link && before == attempt.steps && !attempt.prepares;  // [late-is-void]
@@ -80,15 +88,20 @@ void LockParticipant::on_steps(Attempt& attempt, ByteReader& steps) {
     std::string_view bytes = steps.rest();
     protocol::Step step;
     steps(step);
-    const std::string refusal =
-        steps.failed() ? "ERR a peer sent a malformed step" : refuse_lock_step(step, state_.ring().lock_prefixes());
+    const std::string refusal = steps.failed() ? "ERR a peer sent a malformed step" : refuse_lock_step(step);
     if (!refusal.empty()) {
       end(attempt, Verdict::refused, refusal);
       return;
     }
+    // Home may have a table with other lock patterns.
+    const auto is_lock = [this](const auto& placed) { return context_.names.contains(placed.key); };
+    if (!std::ranges::all_of(placed_keys(step), is_lock)) {
+      end(attempt, Verdict::moved);
+      return;
+    }
     bytes.remove_suffix(steps.rest().size());
     if (!resize(attempt, attempt.bytes + bytes.size())) return;
-    attempt.queue.push_back({std::string(bytes), requests_.now(), requests_.time(), state_.locks().newest_part()});
+    attempt.queue.push_back({std::string(bytes), context_.now.mono, context_.time(), space_.newest_part()});
     ++attempt.steps;
   }
   if (attempt.awaits == Awaits::home) advance(attempt);
@@ -100,18 +113,16 @@ void LockParticipant::advance(Attempt& attempt) {
   attempt.awaits = Awaits::home;
   attempt.gives_up_at = kNever;
   while (!attempt.queue.empty()) {
-    LockAttempt wanted;
-    wanted.earlier = &attempt.changes;
-    wanted.began = attempt.began;
+    Run wanted;
     if (!take_steps(attempt, wanted) || !run(attempt, wanted)) return;
   }
   if (attempt.prepares) prepare(attempt);
 }
 
 // Finds the steps that run next, and reserves their locks. They stay in the queue.
-bool LockParticipant::take_steps(Attempt& attempt, LockAttempt& wanted) {
-  if (requests_.is_ahead_of_state(attempt.behind)) return wait(attempt, Awaits::entries);
-  if (!requests_.has_looks_left()) return wait(attempt, Awaits::turn);
+bool LockParticipant::take_steps(Attempt& attempt, Run& wanted) {
+  if (is_behind_entry(attempt)) return wait(attempt, Awaits::entries);
+  if (context_.looks.left == 0) return wait(attempt, Awaits::turn);
   bool expires = false;  // its mark would fail as soon as the expiry is committed
   for (const QueuedStep& queued : attempt.queue) {
     protocol::Step step;
@@ -127,24 +138,24 @@ bool LockParticipant::take_steps(Attempt& attempt, LockAttempt& wanted) {
     }
     for (const auto& [db, key] : placed_keys(step)) {
       hashes.push_back(protocol::key_hash(key));
-      expires = expires || state_.locks().rests_on_expiry(db, key, requests_.time());
+      expires = expires || space_.first_deadline(db, key) <= context_.time();
     }
     if (!reserve(attempt, std::move(hashes), step.may_wait)) return false;
     wanted.steps.push_back(std::move(step));
     if (wanted.steps.size() == kStepsAtOnceMax) break;
   }
-  if (expires || requests_.is_ahead_of_state(attempt.behind)) return wait(attempt, Awaits::entries);
+  if (expires || is_behind_entry(attempt)) return wait(attempt, Awaits::entries);
   return true;
 }
 
 // The client of a part that was pinned before the walk came may have its answer already [prepared-hidden].
 bool LockParticipant::may_walk(Attempt& attempt) {
   const QueuedStep& walk = attempt.queue.front();
-  if (const uint64_t oldest = state_.locks().oldest_part(); oldest != 0 && oldest <= walk.newest_part) {
+  if (const uint64_t oldest = space_.oldest_part(); oldest != 0 && oldest <= walk.newest_part) {
     attempt.gives_up_at = walk.came_at + kWalkWaitMax;
     return wait(attempt, Awaits::locks);
   }
-  if (state_.locks().earliest_deadline() <= walk.lock_time) return wait(attempt, Awaits::entries);
+  if (space_.earliest_deadline() <= walk.lock_time) return wait(attempt, Awaits::entries);
   return true;
 }
 
@@ -157,40 +168,90 @@ bool LockParticipant::reserve(Attempt& attempt, std::vector<uint64_t> hashes, bo
     return end(attempt, Verdict::refused, protocol::too_many_lock_keys());
   }
   if (!attempt.reserved) hashes.insert(hashes.end(), attempt.hashes.begin(), attempt.hashes.end());
-  if (requests_.is_reserved_or_pinned(hashes)) {
+  // Requests that wait come first, or a stream of guarded writes would keep their own lock from being renewed.
+  if (std::ranges::any_of(hashes,
+                          [&](uint64_t hash) { return context_.is_claimed(hash) || context_.wanted.contains(hash); })) {
     return may_wait && !attempt.reserved ? wait(attempt, Awaits::locks) : end(attempt, Verdict::busy);
   }
   if (!hashes.empty()) {
-    requests_.reserve(hashes);
+    context_.reserved.insert(hashes.begin(), hashes.end());
     attempt.hashes.insert(hashes.begin(), hashes.end());
     attempt.reserved = true;
-    attempt.behind = requests_.last_proposal();
-    attempt.lapses_at_latest = std::min(attempt.lapses_at_latest, requests_.now() + kReservedMax);
+    attempt.behind = context_.in_flight;
+    attempt.lapses_at_latest = std::min(attempt.lapses_at_latest, context_.now.mono + kReservedMax);
   }
-  attempt.lapses_at = std::min(attempt.lapses_at_latest, requests_.now() + kSilenceMax);
+  attempt.lapses_at = std::min(attempt.lapses_at_latest, context_.now.mono + kSilenceMax);
   return true;
 }
 
-bool LockParticipant::run(Attempt& attempt, const LockAttempt& wanted) {
-  using End = LockAttemptResult::End;
-  LockAttemptResult result = requests_.attempt(wanted);
-  if (result.end == End::refused) return end(attempt, Verdict::refused, result.error);
-  if (result.end != End::ran) return end(attempt, result.end == End::watch_changed ? Verdict::changed : Verdict::moved);
-  size_t bytes = attempt.bytes - bytes_of(attempt.changes) + bytes_of(result.changes);
-  for (size_t left = result.results.size(); left > 0; --left) {
+// Returns `yes` if the steps may run.
+LockParticipant::Verdict LockParticipant::check_marks(const Attempt& attempt, const Run& wanted) const {
+  const auto holds = [this](const std::string& mark) {
+    const auto is_lock = [this](const LockKey& lock) { return context_.names.contains(lock.second); };
+    return space_.is_unchanged(mark, context_.time()) && std::ranges::all_of(marked_locks(mark), is_lock);
+  };
+  if (!std::ranges::all_of(wanted.watched, holds)) return Verdict::changed;
+  const auto is_pinned = [this](const LockKey& lock) { return space_.is_pinned(lock.first, lock.second); };
+  const bool is_intact =
+      std::ranges::none_of(locks_of(attempt.changes), is_pinned) && std::ranges::all_of(attempt.changes.marks, holds);
+  return is_intact ? Verdict::yes : Verdict::moved;
+}
+
+// Returns the changes of the attempt so far. All its marks hold at this moment, so a new one can stand for them.
+LockChanges LockParticipant::run_steps(const Attempt& attempt, const Run& wanted, protocol::StepResults& results) {
+  Millis now = std::min(attempt.began, context_.time());
+  // A walk shows every lock whose expiry is not committed [lock-time].
+  if (wanted.steps.front().kind == StepKind::walk) now = std::min(now, space_.earliest_deadline() - 1);
+  const std::vector<LockKey> earlier = locks_of(attempt.changes);
+  std::set<LockKey> locks(earlier.begin(), earlier.end());
+  context_.looks.take(kLooksPerRun + wanted.steps.size() + 2 * locks.size());
+  LockTrial trial(context_, now);
+  trial.repeat(attempt.changes);
+  for (const protocol::Step& step : wanted.steps) {
+    results.results.push_back(trial.run_step(step));
+    for (const auto& [db, key] : placed_keys(step)) locks.emplace(db, key);
+  }
+  LockTrial::Kept kept = trial.keep();
+  locks.insert(trial.found_by_steps().begin(), trial.found_by_steps().end());
+  for (const std::string& mark : wanted.watched) {
+    for (LockKey& lock : marked_locks(mark)) locks.insert(std::move(lock));
+  }
+  for (const LockChanges::OfSlot& of_slot : kept.effect.ops) {
+    for_each_named_lock(of_slot.ops, [&](uint8_t db, std::string_view key) { locks.emplace(db, key); });
+  }
+  LockChanges changes{{}, kept.added, kept.added_bytes, std::move(kept.effect.ops), std::move(kept.effect.sizes), {}};
+  if (!locks.empty()) changes.marks.push_back(space_.mark_of({locks.begin(), locks.end()}));
+  return changes;
+}
+
+bool LockParticipant::run(Attempt& attempt, const Run& wanted) {
+  if (const Verdict verdict = check_marks(attempt, wanted); verdict != Verdict::yes) return end(attempt, verdict);
+  protocol::StepResults results{attempt.id};
+  LockChanges changes;
+  try {
+    changes = run_steps(attempt, wanted, results);
+  } catch (const LockTrial::Stop& stop) {
+    if (stop.why != LockTrial::Stop::Why::refused) return end(attempt, Verdict::moved);
+    if (!stop.error.starts_with(protocol::kFenced)) return end(attempt, Verdict::refused, stop.error);
+    fenced_.push_back({++context_.last_round, attempt.via, attempt.id, stop.error});
+    forget(attempt);
+    return false;
+  }
+  size_t bytes = attempt.bytes - bytes_of(attempt.changes) + bytes_of(changes);
+  const bool has_command = wanted.steps.back().kind != StepKind::lock;
+  for (size_t left = results.results.size(); left > 0; --left) {
     bytes -= attempt.queue.front().bytes.size();
     attempt.queue.pop_front();
   }
   if (!resize(attempt, bytes)) return false;
-  attempt.changes = std::move(result.changes);
-  if (wanted.steps.back().kind != StepKind::lock) attempt.began = std::min(attempt.began, requests_.time());
-  links_.send(attempt.via, FrameType::step_results,
-              encode(protocol::StepResults{attempt.id, 0, INT64_MAX, std::move(result.results)}));
+  attempt.changes = std::move(changes);
+  if (has_command) attempt.began = std::min(attempt.began, context_.time());
+  context_.host.send(attempt.via, FrameType::step_results, encode(results));
   return true;
 }
 
-// Also what only reads is an entry: its locks have to stay as they were until all parts have voted. They are reserved
-// until it is applied, since a write that is proposed behind it would meet a pinned lock.
+// Also a part that only reads is logged: its locks have to stay as they were until all parts have voted. That is what
+// makes a guard safe [lock-guard].
 void LockParticipant::prepare(Attempt& attempt) {
   if (attempt.changes.marks.empty()) {
     end(attempt, Verdict::yes);
@@ -199,16 +260,24 @@ void LockParticipant::prepare(Attempt& attempt) {
   std::vector<uint64_t> hashes;
   for (const std::string& mark : attempt.changes.marks) add_hashes(mark, hashes);
   if (!reserve(attempt, std::move(hashes), false)) return;
-  const Result<uint64_t> index =
-      proposer_.propose(encode_entry(LockPartEntry{requests_.time(), attempt.id, std::move(attempt.changes)}));
-  if (index.ok()) {
-    bytes_ -= attempt.bytes;
-    proposed_.emplace(*index, std::move(attempts_.extract(attempt.id).mapped()));
-  } else if (index.status().code() == ErrorCode::invalid_argument) {  // no log accepts it
-    end(attempt, Verdict::refused, concat("ERR ", index.status().message()));
-  } else {
-    end(attempt, Verdict::moved);
+  prepared_.push_back(std::move(attempts_.extract(attempt.id).mapped()));
+}
+
+void LockParticipant::fill(LockBatch& batch) {
+  for (size_t bytes = 0; !prepared_.empty() && bytes < kBatchPartBytes; prepared_.pop_front()) {
+    Attempt& part = prepared_.front();
+    bytes += part.bytes;
+    bytes_ -= part.bytes;
+    if (part.names_version != context_.names_version) {  // its locks may be about to become data [lock-patterns]
+      release(part);
+      vote(part.via, {part.id, Verdict::moved});
+      continue;
+    }
+    batch.parts.push_back({part.id, std::move(part.changes)});
+    proposed_.push_back(std::move(part));
   }
+  proposed_endings_ = std::exchange(endings_, {});
+  for (const Ending& ending : proposed_endings_) batch.outcomes.push_back({ending.id, ending.committed});
 }
 
 bool LockParticipant::resize(Attempt& attempt, size_t bytes) {
@@ -238,7 +307,7 @@ void LockParticipant::forget(Attempt& attempt) {
 
 void LockParticipant::release(Attempt& attempt) {
   if (!std::exchange(attempt.reserved, false)) return;
-  requests_.end_reservation(std::vector(attempt.hashes.begin(), attempt.hashes.end()));
+  for (const uint64_t hash : attempt.hashes) context_.reserved.erase(context_.reserved.find(hash));
   freed_ = true;
 }
 
@@ -250,10 +319,9 @@ void LockParticipant::wake(Awaits what) {
   for (const auto& [arrival, attempt] : by_arrival) advance(*attempt);  // which ends no other one
 }
 
-// Single requests go first: attempts would reserve their locks again.
 void LockParticipant::continue_waiting() {
   while (std::exchange(freed_, false)) {
-    requests_.continue_behind_parts();
+    context_.has_news = true;
     wake(Awaits::locks);
   }
 }
@@ -261,33 +329,48 @@ void LockParticipant::continue_waiting() {
 // Only an applied entry proves that the part has ended: what this coordinator does not know, a newer leader may.
 void LockParticipant::on_outcome(ConnId via, const protocol::Outcome& outcome) {
   if (const auto at = attempts_.find(outcome.id); at != attempts_.end()) forget(at->second);
-  const bool under_way = std::any_of(proposed_.begin(), proposed_.end(),
-                                     [&](const auto& proposed) { return proposed.second.id == outcome.id; });
+  const auto is_its = [&](const auto& one) { return one.id == outcome.id; };
+  const bool under_way = std::ranges::any_of(proposed_, is_its) || std::ranges::any_of(prepared_, is_its);
   const bool awaited = outcome.committed && !outcome.slots.empty();
-  if (!awaited && !under_way && !state_.locks().has_part(outcome.id)) return;
-  const Result<uint64_t> index =
-      proposer_.propose(encode_entry(LockOutcomeEntry{requests_.time(), outcome.id, outcome.committed}));
-  if (index.ok()) endings_.emplace(*index, Ending{via, outcome.id, outcome.committed});  // else it is told again
+  if (!awaited && !under_way && !space_.has_part(outcome.id)) return;
+  std::erase_if(endings_, is_its);  // home repeats it
+  endings_.push_back({via, outcome.id, outcome.committed});
 }
 
-void LockParticipant::applied(uint64_t index, const Applied& applied) {
-  if (auto proposed = proposed_.extract(index)) {
-    Attempt& part = proposed.mapped();
+void LockParticipant::applied(const AppliedBatch& applied) {
+  ASSERT(applied.parts_kept.size() == proposed_.size(), "it is the entry that was in flight");
+  auto is_kept = applied.parts_kept.begin();
+  for (Attempt& part : std::exchange(proposed_, {})) {
     release(part);
-    if (applied.part_kept.value_or(false)) {
+    if (*is_kept++ != 0) {
       vote(part.via, {part.id, Verdict::yes, {}, {kLockPart}});
     } else {
       vote(part.via, {part.id, Verdict::moved});
     }
-  } else if (const auto ended = endings_.extract(index)) {
-    const Ending& ending = ended.mapped();
+  }
+  for (const Ending& ending : std::exchange(proposed_endings_, {})) {
     if (ending.committed) {
-      links_.send(ending.via, FrameType::finished, encode(protocol::Finished{ending.id, {kLockPart}}));
+      context_.host.send(ending.via, FrameType::finished, encode(protocol::Finished{ending.id, {kLockPart}}));
     }
     freed_ = true;
   }
   wake(Awaits::entries);
   continue_waiting();
+}
+
+// Home repeats an outcome until it hears `finished`.
+void LockParticipant::refused() {
+  for (Attempt& part : std::exchange(proposed_, {})) {
+    release(part);
+    vote(part.via, {part.id, Verdict::moved});
+  }
+  proposed_endings_.clear();
+}
+
+void LockParticipant::confirmed() {
+  for (; !fenced_.empty() && fenced_.front().round <= context_.confirmed_round; fenced_.pop_front()) {
+    vote(fenced_.front().via, {fenced_.front().id, Verdict::refused, fenced_.front().error});
+  }
 }
 
 void LockParticipant::link_closed(ConnId link) {
@@ -298,12 +381,13 @@ void LockParticipant::link_closed(ConnId link) {
   continue_waiting();
 }
 
-// The links stay, and this coordinator may lead again: so nobody else would tell home that it waits in vain. The
-// LockService drops the reservations itself.
+// The links stay, and this coordinator may lead again: so nobody else would tell home that it waits in vain.
 void LockParticipant::resign() {
-  for (const auto& [index, part] : proposed_) vote(part.via, {part.id, Verdict::moved});
+  refused();
+  for (const Attempt& part : std::exchange(prepared_, {})) vote(part.via, {part.id, Verdict::moved});
+  for (const Fenced& guard : std::exchange(fenced_, {})) vote(guard.via, {guard.id, Verdict::moved});
   for (const auto& [id, attempt] : attempts_) vote(attempt.via, {id, Verdict::moved});
-  proposed_.clear();
+  context_.reserved.clear();
   endings_.clear();
   attempts_.clear();
   bytes_ = 0;
@@ -312,13 +396,13 @@ void LockParticipant::resign() {
 
 // Not while a step waits for earlier entries: it would reserve anew, and wait for the next ones.
 Micros LockParticipant::lapse_time(const Attempt& attempt) const {
-  return attempt.reserved && !requests_.is_ahead_of_state(attempt.behind) ? attempt.lapses_at : kNever;
+  return attempt.reserved && !is_behind_entry(attempt) ? attempt.lapses_at : kNever;
 }
 
 Micros LockParticipant::next_tick() const {
-  Micros next = state_.locks().oldest_part() == 0 ? kNever : ask_at_;
+  Micros next = space_.oldest_part() == 0 ? kNever : ask_at_;
   for (const auto& [id, attempt] : attempts_) {
-    if (attempt.awaits == Awaits::turn) return requests_.now();
+    if (attempt.awaits == Awaits::turn) return context_.now.mono;
     next = std::min({next, lapse_time(attempt), attempt.gives_up_at});
   }
   return next;
@@ -338,12 +422,12 @@ void LockParticipant::tick(Micros now) {
 }
 
 void LockParticipant::ask_for_outcomes() {
-  std::vector<TransactionId> parts = state_.locks().parts();
+  std::vector<TransactionId> parts = space_.parts();
   for (const TransactionId& id : parts) {
     if (std::find(present_.begin(), present_.end(), id) == present_.end()) continue;
-    const ConnId link = links_.link_of_head(id.home);
+    const ConnId link = context_.host.link_of_head(id.home);
     if (link != kNoConn) {
-      links_.send(link, FrameType::ask_outcome, encode(protocol::AskOutcome{id, {kLockPart}}));
+      context_.host.send(link, FrameType::ask_outcome, encode(protocol::AskOutcome{id, {kLockPart}}));
     }
   }
   present_ = std::move(parts);

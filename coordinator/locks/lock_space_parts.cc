@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "coordinator/locks/state_locks.h"
+#include "coordinator/locks/lock_space.h"
 #include "engine/keyspace/entry.h"
 #include "engine/ops.h"
 #include "protocol/slot.h"
@@ -36,16 +36,22 @@ std::vector<LockKey> locks_of(const LockChanges& changes) {
   return locks;
 }
 
+bool LockSpace::still_fits(const LockChanges& changes, uint64_t lock_count_max) {
+  const auto is_taken = [this](const LockKey& lock) { return pinned_.contains(lock); };
+  return std::ranges::none_of(locks_of(changes), is_taken) &&
+         std::ranges::all_of(changes.marks, [this](const std::string& mark) { return settle_and_check(mark); }) &&
+         refuse_more(changes.added, changes.added_bytes, lock_count_max).empty();
+}
+
+Status LockSpace::carry_out(const LockChanges& changes) {
+  Status fits = apply_ops(changes.ops, {});
+  if (fits.ok()) apply_sizes(changes.sizes);
+  return fits;
+}
+
 bool LockSpace::keep_part(const TransactionId& id, const LockChanges& changes, uint64_t lock_count_max) {
-  Part part;
-  part.locks = locks_of(changes);
-  if (pins_any(part.locks) || parts_.contains(id)) return false;
-  for (const std::string& mark : changes.marks) {
-    if (!unchanged(mark)) return false;
-  }
-  if (!refuse_more(changes.added, changes.added_bytes, lock_count_max).empty()) return false;
-  part.changes = changes;
-  pin(id, std::move(part));
+  if (parts_.contains(id) || !still_fits(changes, lock_count_max)) return false;
+  pin(id, {changes, locks_of(changes)});
   return true;
 }
 
@@ -53,7 +59,7 @@ void LockSpace::pin(const TransactionId& id, Part part) {
   part.number = ++last_part_;
   part.bytes = encode(part.changes).size();
   part_bytes_ += part.bytes;
-  for (const Key& key : part.locks) {
+  for (const LockKey& key : part.locks) {
     pinned_.insert(key);
     pinned_hashes_.insert(protocol::key_hash(key.second));
     move_value(*database_, *pinned_values_, key);
@@ -67,12 +73,12 @@ Status LockSpace::end_part(const TransactionId& id, bool committed) {
   const Part part = std::move(at->second);
   parts_.erase(at);
   part_bytes_ -= part.bytes;
-  for (const Key& key : part.locks) {
+  for (const LockKey& key : part.locks) {
     pinned_.erase(key);
     pinned_hashes_.erase(pinned_hashes_.find(protocol::key_hash(key.second)));
     move_value(*pinned_values_, *database_, key);
   }
-  return committed ? apply_changes(part.changes) : Status();
+  return committed ? carry_out(part.changes) : Status();
 }
 
 std::vector<protocol::TransactionId> LockSpace::parts() const {
@@ -87,15 +93,9 @@ uint64_t LockSpace::oldest_part() const {
   return oldest;
 }
 
-bool LockSpace::uses_pinned(const LockCommand& command) const {
-  if (pinned_.empty()) return false;
-  if (command.spec->id == protocol::CommandId::lock_flush) return true;
-  const std::vector<LockCommand::PlacedKey> keys = command.placed_keys();
-  return std::any_of(keys.begin(), keys.end(), [this](const auto& key) { return is_pinned(key.db, key.key); });
-}
-
-bool LockSpace::pins_any(const std::vector<Key>& locks) const {
-  return std::any_of(locks.begin(), locks.end(), [this](const Key& key) { return is_pinned(key.first, key.second); });
+std::vector<LockKey> LockSpace::locks_of_part(const TransactionId& id) const {
+  const auto at = parts_.find(id);
+  return at == parts_.end() ? std::vector<LockKey>() : at->second.locks;
 }
 
 void LockSpace::show_pinned(Millis now) {

@@ -1,19 +1,22 @@
-// How many clients wait for a lock, for the status. Clients wait by asking again, so a waiter is a connection that was
-// refused a lock within the last kPeriod, or two, and has not got one since. What scripts try is not seen.
+// How many clients wait for a lock by asking again and again, for the status. A poller is a connection that was refused
+// a lock within the last kPeriod, or two, and has not got one since. What scripts try is not seen.
 //
-// Volatile, at the leader. Limits: kWaitersMax in a period. Thread-safety: none; one owner.
+// Volatile, at the leader. Limits: kPollersMax in a period. Thread-safety: none; one owner.
 #pragma once
 
+#include <algorithm>
 #include <unordered_set>
 
+#include "base/text.h"
+#include "base/time.h"
 #include "coordinator/locks/lock_commands.h"
 
 namespace chainring::coordinator {
 
-class LockWaiters {
+class LockPollers {
  public:
   static constexpr Micros kPeriod = 1500 * kMicrosPerMilli;
-  static constexpr size_t kWaitersMax = 65536;
+  static constexpr size_t kPollersMax = 65536;
 
   void tick(Micros now) {
     if (now < period_ends_) return;
@@ -22,15 +25,11 @@ class LockWaiters {
     period_ends_ = now + kPeriod;
   }
   // `client`: its id, which each process draws from a range of its own.
-  void note_unchanged(const LockCommand& command, uint64_t client) {
-    if (!takes_lock(command) || present_.size() == kWaitersMax) return;
+  void note(const LockCommand& command, uint64_t client, bool has_changed) {
+    if ((has_changed && count() == 0) || !takes_lock(command)) return;
     earlier_.erase(client);
-    present_.insert(client);
-  }
-  void note_proposed(const LockCommand& command, uint64_t client) {
-    if (count() == 0 || !takes_lock(command)) return;
-    earlier_.erase(client);
-    present_.erase(client);
+    if (has_changed) present_.erase(client);
+    if (!has_changed && present_.size() < kPollersMax) present_.insert(client);
   }
   [[nodiscard]] size_t count() const { return present_.size() + earlier_.size(); }
 
@@ -38,8 +37,9 @@ class LockWaiters {
   static bool takes_lock(const LockCommand& command) {
     using protocol::CommandId;
     const CommandId id = command.spec->id;
+    const auto is_nx = [](std::string_view arg) { return equals_ignoring_case(arg, "nx"); };
     return id == CommandId::lock_acquire || id == CommandId::setnx ||
-           (id == CommandId::set && set_condition(command.args).kind == SetCondition::Kind::absent);
+           (id == CommandId::set && std::ranges::any_of(command.args.subspan(3), is_nx));
   }
 
   std::unordered_set<uint64_t> present_;

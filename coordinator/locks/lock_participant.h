@@ -3,9 +3,9 @@
 // leads the transaction, and sends the same messages as to other parts.
 //
 // The leader runs each step once, on top of what the attempt's earlier steps changed, undoes it all, and keeps the ops
-// and a mark of the locks [leader-runs]. At Prepare it proposes these. Once that entry is applied, the part votes yes,
-// and its locks are pinned. The outcome is an entry too. So every later leader knows the parts that are under way, and
-// asks for outcomes that are overdue. tests/models/lock_steps.py plays these rules.
+// and a mark of the locks [leader-runs]. At Prepare these join the next batch. Once that entry is applied, the part
+// votes yes, and its locks are pinned. The outcome is logged likewise. So every later leader knows the parts that are
+// under way, and asks for outcomes that are overdue. tests/models/lock_steps.py plays these rules.
 //
 // Until the vote only the mark guards what steps have seen. Their locks are also *reserved*, so that a hot lock does
 // not starve the attempt. A reservation lapses, so that a slow home does not starve the lock's owner.
@@ -22,28 +22,13 @@
 #include <string_view>
 #include <vector>
 
-#include "base/bytes.h"
-#include "base/ids.h"
-#include "base/time.h"
-#include "base/world/transport.h"
-#include "coordinator/requests/lock_service.h"
-#include "coordinator/state/state.h"
-#include "protocol/wire/frame.h"
+#include "coordinator/locks/lock_trial.h"
 #include "protocol/wire/transaction_messages.h"
 
 namespace chainring::coordinator {
 
 class LockParticipant {
  public:
-  class Links {
-   public:
-    virtual ~Links() = default;
-    // A message by a link that is closed is lost.
-    virtual void send(ConnId link, protocol::FrameType type, std::string_view payload) = 0;
-    // The link of the node that heads the slot; kNoConn when there is none.
-    [[nodiscard]] virtual ConnId link_of_head(Slot slot) const = 0;
-  };
-
   // How long a part that has voted waits for the outcome before the leader asks.
   static constexpr Micros kAskInterval = 50 * kMicrosPerMilli;
   // A reservation lapses so long after the attempt's last step, and so long after its first one.
@@ -57,18 +42,25 @@ class LockParticipant {
   // Of one attempt, which is refused beyond it. Marks and ops repeat the keys of the commands.
   static constexpr size_t kAttemptBytesMax = 3 * kLockCommandBytesMax;
 
-  LockParticipant(State& state, LockService& requests, LockService::Proposer& log, Links& links)
-      : state_(state), requests_(requests), proposer_(log), links_(links) {}
+  explicit LockParticipant(LockContext& context) : context_(context) {}
 
   [[nodiscard]] static bool handles(protocol::FrameType type);
   // A frame of a node. `leads`: whether this coordinator leads; another one votes `moved`.
   void on_frame(ConnId via, const protocol::Frame& frame, bool leads);
-  // An entry was applied. REQUIRES: the LockService was told.
-  void applied(uint64_t index, const Applied& applied);
   void link_closed(ConnId link);
   void resign();
 
-  // Begins a turn, behind LockService::tick(). Lets reservations lapse, and asks for the outcomes that are overdue.
+  // Whether parts or outcomes wait for a batch.
+  [[nodiscard]] bool has_entries() const { return !prepared_.empty() || !endings_.empty(); }
+  // Adds them to the batch. Then either applied() or refused() follows.
+  void fill(LockBatch& batch);
+  void applied(const AppliedBatch& applied);
+  void refused();
+  void confirmed();  // LockContext::confirmed_round has grown
+  // Waiting requests have had their turn, so attempts may take their locks.
+  void continue_after_requests() { wake(Awaits::locks); }
+
+  // Begins a turn. Lets reservations lapse, and asks for the outcomes that are overdue.
   void tick(Micros now);
   [[nodiscard]] Micros next_tick() const;
 
@@ -93,11 +85,12 @@ class LockParticipant {
     bool prepares = false;  // behind the queue
     Awaits awaits = Awaits::home;
     LockChanges changes;
-    Millis began = INT64_MAX;   // see LockAttempt
-    size_t bytes = 0;           // of the queue and the changes
-    std::set<uint64_t> hashes;  // of its locks
-    bool reserved = false;      // all of them, or none
-    uint64_t behind = 0;        // the last entry that was proposed before they were
+    Millis began = INT64_MAX;    // the lock time of its first command; later ones run at it too [transaction-time]
+    uint64_t names_version = 0;  // of the context, when it came
+    size_t bytes = 0;            // of the queue and the changes
+    std::set<uint64_t> hashes;   // of its locks
+    bool reserved = false;       // all of them, or none
+    uint64_t behind = 0;         // the entry that was in flight when they were
     Micros lapses_at = kNever;
     Micros lapses_at_latest = kNever;
     Micros gives_up_at = kNever;  // while a walk waits
@@ -107,17 +100,35 @@ class LockParticipant {
     TransactionId id;
     bool committed = false;
   };
+  // Steps that run together. Their views are of the attempt's queue.
+  struct Run {
+    std::vector<protocol::Step> steps;  // a walk is alone here
+    std::vector<std::string> watched;   // marks
+  };
+  // A guard that has failed. Only a leader that knows that it still leads may say so.
+  struct Fenced {
+    uint64_t round = 0;
+    ConnId via = kNoConn;
+    TransactionId id;
+    std::string error;
+  };
 
-  // The attempt that a message continues or begins; nullptr after a vote against it.
+  // The attempt that a message continues or begins; nullptr when the vote is against it.
   [[nodiscard]] Attempt* attempt_of(ConnId via, const TransactionId& id, uint64_t before, bool leads);
   void on_steps(Attempt& attempt, ByteReader& steps);
   void on_outcome(ConnId via, const protocol::Outcome& outcome);
   void advance(Attempt& attempt);  // may end it
   void prepare(Attempt& attempt);  // the same
   // These return false when the attempt waits, or has ended.
-  [[nodiscard]] bool take_steps(Attempt& attempt, LockAttempt& wanted);
+  [[nodiscard]] bool take_steps(Attempt& attempt, Run& wanted);
   [[nodiscard]] bool may_walk(Attempt& attempt);
-  [[nodiscard]] bool run(Attempt& attempt, const LockAttempt& wanted);
+  [[nodiscard]] bool run(Attempt& attempt, const Run& wanted);
+  [[nodiscard]] Verdict check_marks(const Attempt& attempt, const Run& wanted) const;
+  // Throws what the trial throws.
+  [[nodiscard]] LockChanges run_steps(const Attempt& attempt, const Run& wanted, protocol::StepResults& results);
+  [[nodiscard]] bool is_behind_entry(const Attempt& attempt) const {
+    return attempt.behind != 0 && attempt.behind == context_.in_flight;
+  }
   [[nodiscard]] bool reserve(Attempt& attempt, std::vector<uint64_t> hashes, bool may_wait);
   [[nodiscard]] bool resize(Attempt& attempt, size_t bytes);
   static bool wait(Attempt& attempt, Awaits what);
@@ -131,17 +142,18 @@ class LockParticipant {
   void ask_for_outcomes();
   void vote(ConnId via, const protocol::Vote& vote);
 
-  State& state_;
-  LockService& requests_;
-  LockService::Proposer& proposer_;
-  Links& links_;
-  std::map<TransactionId, Attempt> attempts_;  // that are not proposed
+  LockContext& context_;
+  LockSpace& space_ = context_.space;
+  std::map<TransactionId, Attempt> attempts_;  // that are not prepared
   size_t bytes_ = 0;                           // of them
   uint64_t arrivals_ = 0;
-  bool freed_ = false;                    // some locks, and who waits for them has not gone on yet
-  std::map<uint64_t, Attempt> proposed_;  // by the index of the entry
-  std::map<uint64_t, Ending> endings_;    // the same
-  std::vector<TransactionId> present_;    // the parts at the last tick
+  bool freed_ = false;            // some locks, and who waits for them has not gone on yet
+  std::deque<Attempt> prepared_;  // these two wait for a batch
+  std::vector<Ending> endings_;
+  std::vector<Attempt> proposed_;  // these two are in the entry in flight
+  std::vector<Ending> proposed_endings_;
+  std::deque<Fenced> fenced_;
+  std::vector<TransactionId> present_;  // the parts at the last tick
   Micros ask_at_ = 0;
 };
 

@@ -1,0 +1,79 @@
+// Collects the outcomes of requests into one batch: the entry for the log, and the answers that wait for it
+// [one-entry]. It also keeps the promise that a numbered write runs once [run-once].
+//
+// A batch that changes nothing needs no entry [free-poll]. Its numbered writes could run again, but not after a later
+// write of their client. So their answers are kept here, and the next entry of the same sender carries them.
+//
+// Volatile. Thread-safety: none; one owner. The replicated table is not owned and outlives it.
+#pragma once
+
+#include <boost/unordered/unordered_flat_set.hpp>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "coordinator/locks/lock_runner.h"
+
+namespace chainring::coordinator {
+
+// An answer that leaves when its entry is applied, or its round of read-index is confirmed.
+struct PendingAnswer {
+  Origin origin;
+  protocol::RespVersion resp = protocol::RespVersion::resp2;
+  protocol::ReplyStatus status = protocol::ReplyStatus::done;
+  LockReply reply = {};
+  std::optional<size_t> applied = {};  // its index in AppliedBatch::requests, if the reply is found there
+  bool is_numbered = false;
+  bool has_written = false;
+  std::unique_ptr<protocol::LockGiveBack> give_back = {};  // of a new grant to a waiter
+  std::unique_ptr<LockRequest> walk = {};                  // it is not answered then, but begins
+  std::string broken = {};                                 // see LockResult
+};
+
+class LockBatcher {
+ public:
+  // A batch takes no more requests when its entry has so many bytes.
+  static constexpr size_t kEntryBytes = size_t{1} << 20;
+
+  explicit LockBatcher(const DeduplicationTable& logged) : logged_(logged) {}
+
+  void set_time(Millis time) { unlogged_.advance(time); }
+  // Whether another copy of the numbered write is in this batch.
+  [[nodiscard]] bool has_copy_of(const RequestTag& tag) const { return numbers_.contains({tag.sender, tag.number}); }
+  // If the request has run before, it adds the answer of that time and returns true.
+  [[nodiscard]] bool add_if_repeated(const LockRequest& request);
+  // A result that ends in a conflict or in a line adds only its effect.
+  void add(const LockRequest& request, LockResult result);
+  void add(PendingAnswer answer);
+
+  [[nodiscard]] bool empty() const { return answers_.empty(); }
+  [[nodiscard]] protocol::ReplyStatus last_status() const { return answers_.back().status; }  // REQUIRES: !empty()
+  [[nodiscard]] bool is_full() const { return entry_bytes_ >= kEntryBytes; }
+  [[nodiscard]] bool has_changes() const { return has_changes_; }
+  [[nodiscard]] size_t reply_bytes() const { return reply_bytes_; }
+
+  // It is needed when the batch has_changes(), and allowed otherwise.
+  [[nodiscard]] LockBatch entry(Millis time);
+  // One of these three ends the batch: its entry was proposed, it needs none, or the log has refused the entry.
+  [[nodiscard]] std::vector<PendingAnswer> end_logged();
+  [[nodiscard]] std::vector<PendingAnswer> end_unlogged();
+  [[nodiscard]] std::vector<PendingAnswer> abandon();
+  void resign() { unlogged_ = DeduplicationTable(); }  // the next leader may answer otherwise
+
+ private:
+  void note_number(const RequestTag& tag);
+
+  const DeduplicationTable& logged_;
+  DeduplicationTable unlogged_;  // answers that no log entry has yet
+  uint64_t unlogged_batches_ = 0;
+  // Of the batch.
+  std::vector<LockBatch::Request> requests_;
+  std::vector<PendingAnswer> answers_;
+  boost::unordered_flat_set<std::pair<Incarnation, uint64_t>> numbers_;
+  std::map<Incarnation, uint64_t> answered_below_;  // by sender
+  size_t entry_bytes_ = 0;
+  size_t reply_bytes_ = 0;
+  bool has_changes_ = false;
+};
+
+}  // namespace chainring::coordinator

@@ -1,0 +1,92 @@
+// The clients that wait in LOCK ACQUIRE, in one line for each lock [lock-line, all-names, shared-locks].
+//
+// All lines have the same order, that of arrival. So the oldest waiter is first in all its lines, and waiters for
+// several names cannot block each other in a circle. Nobody holds a name while waiting for another.
+//
+// Volatile: a new leader begins without waiters, and their routers ask again. Thread-safety: none; one owner. The
+// context is not owned and outlives it.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "coordinator/locks/lock_trial.h"
+
+namespace chainring::coordinator {
+
+class LockLines {
+ public:
+  static constexpr size_t kWaitersMax = 65536;
+  static constexpr size_t kBytesMax = size_t{64} << 20;  // of their requests
+  // A waiter for several names keeps a free one from later waiters for so long. Then one of them may pass.
+  static constexpr Micros kKeepsFor = kMicrosPerSecond;
+  // How often a line is looked at in which waiters of a silent router were passed over.
+  static constexpr Micros kSilenceRecheck = 50 * kMicrosPerMilli;
+
+  explicit LockLines(LockContext& context) : context_(context) {}
+
+  [[nodiscard]] size_t count() const { return waiters_.size(); }
+  [[nodiscard]] size_t count(uint8_t db, std::string_view name) const;
+  [[nodiscard]] bool has_room(const LockRequest& request) const {
+    return count() < kWaitersMax && bytes_ + request.bytes() <= kBytesMax;
+  }
+  // Whether a request that is in no line may be granted before those that are.
+  [[nodiscard]] bool may_go_first(const LockRequest& request, const protocol::LockCall& call) const;
+
+  // REQUIRES: it is a well-formed LOCK ACQUIRE, has_room(), and no waiter has its id.
+  void add(LockRequest request);
+  // Its time is up now. Returns false if it is in no line.
+  bool hurry(const WaiterId& id);
+  // These remove waiters without an answer.
+  void forget(const WaiterId& id);
+  void forget_link(ConnId link);
+  [[nodiscard]] std::vector<LockRequest> take_all();
+
+  // The lock has changed, or any lock may have.
+  void note_change(uint8_t db, std::string_view name);
+  void note_any_change();
+  // Call it at the beginning of each batch.
+  void begin_batch();
+  // Removes and returns a waiter whose turn it is, and whose locks are available in the trial.
+  [[nodiscard]] std::optional<LockRequest> take_granted(LockTrial& trial);
+  [[nodiscard]] std::optional<LockRequest> take_timed_out();
+  [[nodiscard]] Micros next_tick() const;
+
+ private:
+  using Place = std::pair<Micros, uint64_t>;  // since when it waits, and a number that tells equals apart
+  struct Waiter {
+    LockRequest request;
+    protocol::LockCall call;  // its views are of the request
+    Micros until = 0;
+  };
+  struct Line {
+    std::set<Place> places;
+    Micros kept_since = kNever;  // since when the lock is available, and a waiter for several names keeps it so
+    Micros check_at = kNever;
+  };
+  using Lines = std::map<LockKey, Line>;
+
+  [[nodiscard]] bool is_passed_over(const Waiter& waiter) const;
+  [[nodiscard]] bool is_first(Place place, uint8_t db, const protocol::LockCall& call) const;
+  [[nodiscard]] bool has_kept_long(const Line& line) const {
+    return line.kept_since != kNever && context_.now.mono >= line.kept_since + kKeepsFor;
+  }
+  [[nodiscard]] bool wait_for_transactions(const LockKey& key, const Waiter& waiter);
+  [[nodiscard]] std::optional<Place> find_granted(Lines::iterator at, LockTrial& trial);
+  void check_at(Lines::iterator at, Micros time);
+  LockRequest remove(Place place);
+
+  LockContext& context_;
+  std::map<Place, Waiter> waiters_;
+  std::map<WaiterId, Place> by_id_;
+  std::set<std::pair<Micros, Place>> timeouts_;
+  Lines lines_;
+  std::set<std::pair<Micros, LockKey>> checks_;
+  std::set<LockKey> stalled_;  // lines that wait for a transaction over several slots
+  uint64_t arrivals_ = 0;
+  size_t bytes_ = 0;
+};
+
+}  // namespace chainring::coordinator

@@ -1,0 +1,262 @@
+#include "coordinator/locks/lock_runner.h"
+
+#include <algorithm>
+
+#include "base/activity.h"
+#include "base/check.h"
+#include "base/text.h"
+#include "base/utf8.h"
+#include "engine/keyspace/entry.h"
+#include "protocol/slot.h"
+
+namespace chainring::coordinator {
+namespace {
+
+using protocol::CommandId;
+using protocol::ReplyWriter;
+using End = LockResult::End;
+using Stop = LockTrial::Stop;
+
+constexpr uint64_t kLooksPerRequest = 3;
+constexpr uint64_t kLooksPerScript = 50;                // beside its elements
+constexpr Millis kSharedDeadlineMax = Millis{1} << 45;  // fields of hashes have shorter deadlines than keys
+constexpr size_t kLoggedBytesMax = 128;                 // of a name or an owner
+
+constexpr std::string_view kHelp[] = {
+    "LOCK <subcommand>. Subcommands are:",
+    "ACQUIRE <name> <owner> TTL <ms> [WAIT <ms>] [WITH <name> ...] [SHARED [MOST <count>]]",
+    "    Take a lock. Return its fencing token and its validity in milliseconds, or null. WAIT waits in line.",
+    "    WITH takes further names, all or none. SHARED admits other sharers, with MOST up to so many.",
+    "RENEW <name> <owner> TTL <ms> [WITH <name> ...]",
+    "    Give locks that the owner holds a new TTL. Return the token and the validity, or null.",
+    "RELEASE <name> <owner> [WITH <name> ...]",
+    "    Release locks that the owner holds. Return how many.",
+    "GUARD <name> <owner> [TOKEN <token>]",
+    "    After MULTI: run the transaction only while the owner holds the lock. Otherwise EXEC answers FENCED.",
+    "TOKEN <name> <owner>",
+    "    Return the fencing token while the owner holds the lock, else null.",
+    "INFO <name>",
+    "    Return the owner, token, remaining time, client and waiters of a lock.",
+    "LIST [MATCH <pattern>]",
+    "    Return the locks that are held.",
+    "BREAK <name>",
+    "    Free a lock whoever holds it. The leading coordinator logs that.",
+    "FLUSH",
+    "    Drop all locks, for test suites.",
+    "HELP",
+    "    Print this help.",
+};
+
+std::string shown(std::string_view text) { return printable(text.substr(0, kLoggedBytesMax)); }
+
+std::string integer_reply(uint64_t number) { return concat(':', number, "\r\n"); }
+
+}  // namespace
+
+std::string lock_help(protocol::RespVersion resp) {
+  std::string reply;
+  ReplyWriter writer(reply, resp);
+  writer.array(std::size(kHelp));
+  for (const std::string_view line : kHelp) writer.simple(line);
+  return reply;
+}
+
+LockResult LockRunner::run(const LockRequest& request, bool is_next) {
+  const Activity activity(request);
+  context_.looks.take(kLooksPerRequest);
+  result_ = {};
+  try {
+    std::string reply = request.is_transaction() ? run_transaction(request) : run_command(request, is_next);
+    LockTrial::Kept kept = trial_.keep();
+    kept.effect.flushes = request.spec->id == CommandId::lock_flush;
+    result_.effect = std::move(kept.effect);
+    result_.reply = protocol::with_messages(kept.messages, std::move(reply));
+    return std::move(result_);
+  } catch (const Stop& stop) {
+    trial_.discard();
+    if (stop.why == Stop::Why::refused) return {End::answered, protocol::error_reply(stop.error)};
+    return {.end = stop.why == Stop::Why::spans ? End::spans : End::conflict, .key_hash = stop.key_hash};
+  }
+}
+
+// Of a script one lock is enough. It stops when it uses a key that is none.
+std::optional<std::string_view> LockRunner::first_that_is_no_lock(const LockCommand& command) const {
+  const std::vector<std::string_view> keys = command.keys();
+  const auto is_lock = [this](std::string_view key) { return context_.names.contains(key); };
+  const auto other = std::ranges::find_if_not(keys, is_lock);
+  if (other == keys.end() || (protocol::runs_script(*command.spec) && std::ranges::any_of(keys, is_lock))) {
+    return std::nullopt;
+  }
+  return *other;
+}
+
+std::string LockRunner::run_in_engine(const LockCommand& command, size_t reply_bytes_max, bool may_span) {
+  context_.looks.take(protocol::runs_script(*command.spec) ? kLooksPerScript : command.args.size() / 2);
+  return trial_.execute(command, reply_bytes_max, may_span);
+}
+
+std::string LockRunner::run_command(const LockRequest& request, bool is_next) {
+  const LockCommand command = request.command();
+  const CommandId id = command.spec->id;
+  if (const std::optional<std::string_view> key = first_that_is_no_lock(command)) {
+    if (request.of_router && command.spec->group != protocol::Group::lock) result_.end = End::misplaced;
+    return protocol::error_reply(protocol::not_a_lock(*key));
+  }
+  if (id == CommandId::lock_acquire || id == CommandId::lock_renew || id == CommandId::lock_release) {
+    const Result<protocol::LockCall> call = protocol::parse_lock_call(*command.spec, command.args);
+    ASSERT(call.ok(), "it was looked at when it came");
+    if (id == CommandId::lock_acquire) return acquire(request, *call, is_next);
+    return id == CommandId::lock_renew ? renew(request, *call) : release(request, *call);
+  }
+  if (id == CommandId::lock_break) return break_lock(command);
+  if (id == CommandId::lock_token) return token(command);
+  if (id == CommandId::lock_info) return info(command);
+  if (id == CommandId::watch) return watch(command);
+  if (id == CommandId::lock_flush) return {};
+  const size_t bytes_max = command.writes() ? kLockTransactionReplyBytesMax : kLockReplyBytesMax;
+  std::string reply = run_in_engine(command, bytes_max, request.of_router);
+  if (reply.size() > bytes_max) throw Stop{Stop::Why::refused, std::string(protocol::errors::kReplyTooLong)};
+  return reply;
+}
+
+std::string LockRunner::run_transaction(const LockRequest& request) {
+  const Result<protocol::Transaction> transaction = protocol::parse_transaction(request.payload(), request.db);
+  ASSERT(transaction.ok(), "it was looked at when it came");
+  std::string reply;
+  for (const std::string& mark : transaction->marks) {
+    const auto is_stale = [this](const LockKey& lock) {
+      return trial_.has_changed(lock.first, lock.second) || !context_.names.contains(lock.second);
+    };
+    if (context_.space.is_unchanged(mark, trial_.now()) && std::ranges::none_of(marked_locks(mark), is_stale)) continue;
+    ReplyWriter(reply, request.resp).null_array();
+    return reply;
+  }
+  run_queued(*transaction, request.resp, reply, [&](const LockCommand& command, size_t room) -> std::string {
+    if (const std::optional<std::string_view> key = first_that_is_no_lock(command)) {
+      throw Stop{Stop::Why::refused, protocol::not_a_lock(*key)};
+    }
+    if (command.spec->id != CommandId::lock_guard) return run_in_engine(command, room, request.of_router);
+    trial_.check_guard(command);
+    return "+OK\r\n";
+  });
+  return reply;
+}
+
+// ---- LOCK
+
+void LockRunner::grant(uint8_t db, const protocol::LockCall& call, bool is_new, bool has_shared) {
+  if (call.owner.size() > kLockValueBytesMax) throw Stop{Stop::Why::refused, lock_value_too_long(kLockValueBytesMax)};
+  const Millis deadline = std::min(trial_.now() + call.ttl, has_shared ? kSharedDeadlineMax : INT64_MAX);
+  trial_.grant({db, {call.names.begin(), call.names.end()}, std::string(call.owner), deadline, is_new, call.shared});
+}
+
+// An owner that holds all its names passes the line. It may be asking again for a grant whose reply was lost.
+std::string LockRunner::acquire(const LockRequest& request, const protocol::LockCall& call, bool is_next) {
+  const auto held = static_cast<size_t>(std::ranges::count_if(call.names, [&](std::string_view name) {
+    const LockTrial::Holding holding = trial_.look(request.db, name, call.owner);
+    return holding.by_owner && holding.shared == call.shared;
+  }));
+  const bool is_new = held < call.names.size();
+  const auto is_available = [&](std::string_view name) { return trial_.is_available(request.db, name, call); };
+  if (!is_new || (!request.leaves && std::ranges::all_of(call.names, is_available) &&
+                  (is_next || lines_.may_go_first(request, call)))) {
+    grant(request.db, call, is_new, call.shared);
+    result_.is_first_grant = held == 0;
+    return {};
+  }
+  if (!request.origin.waits || request.leaves) return null_reply(request.resp);
+  if (!lines_.has_room(request)) {
+    return protocol::error_reply("TRYAGAIN too many clients wait for locks; the command was not executed");
+  }
+  result_.end = End::joins_line;
+  return {};
+}
+
+std::string LockRunner::renew(const LockRequest& request, const protocol::LockCall& call) {
+  bool has_shared = false;
+  for (const std::string_view name : call.names) {
+    const LockTrial::Holding holding = trial_.look(request.db, name, call.owner);
+    if (!holding.by_owner) return null_reply(request.resp);
+    has_shared = has_shared || holding.shared;
+  }
+  grant(request.db, call, false, has_shared);
+  return {};
+}
+
+std::string LockRunner::release(const LockRequest& request, const protocol::LockCall& call) {
+  if (request.gives_back != 0) {
+    for (const std::string_view name : call.names) {
+      // The changes of one grant have consecutive numbers.
+      const Lock* const lock = trial_.committed(request.db, name);
+      if (lock == nullptr || lock->changed - request.gives_back >= call.names.size()) return integer_reply(0);
+    }
+  }
+  uint64_t released = 0;
+  for (const std::string_view name : call.names) {
+    if (!trial_.look(request.db, name, call.owner).by_owner) continue;
+    trial_.release(request.db, name, call.owner);
+    ++released;
+  }
+  return integer_reply(released);
+}
+
+std::string LockRunner::break_lock(const LockCommand& command) {
+  const Lock* const lock = trial_.committed(command.db, command.args[2]);
+  if (lock == nullptr) return integer_reply(0);
+  engine::TextScratch scratch;
+  const std::string_view owner = context_.space.value(command.db, lock->name, scratch)->text;
+  result_.broken = concat("'", shown(lock->name), "' of the owner '", shown(owner), "' with the token ", lock->token);
+  trial_.remove(command.db, lock->name);
+  return integer_reply(1);
+}
+
+std::string LockRunner::token(const LockCommand& command) {
+  const uint64_t token = trial_.token_of(command.db, command.args[2], command.args[3]);
+  std::string reply;
+  ReplyWriter writer(reply, command.resp);
+  token == 0 ? writer.null() : writer.id(token);
+  return reply;
+}
+
+std::string LockRunner::info(const LockCommand& command) {
+  const Lock* const lock = trial_.committed(command.db, command.args[2]);
+  if (lock == nullptr) return null_reply(command.resp);
+  engine::TextScratch scratch;
+  const engine::KeyView held = *context_.space.value(command.db, lock->name, scratch);
+  std::string reply;
+  ReplyWriter writer(reply, command.resp);
+  const auto number = [&](std::string_view name, auto value) {
+    writer.bulk(name);
+    writer.integer(static_cast<int64_t>(value));
+  };
+  writer.map(8);
+  writer.bulk("owner");
+  writer.bulk(held.text);
+  writer.bulk("token");
+  writer.id(lock->token);
+  number("ttl_ms", held.deadline == INT64_MAX ? -1 : held.deadline - trial_.now());
+  number("held_ms", std::max<Millis>(0, trial_.now() - lock->granted_at));
+  number("client", lock->client);
+  writer.bulk("address");
+  writer.bulk(lock->address);
+  number("waiters", lines_.count(command.db, lock->name));
+  number("holders", trial_.look(command.db, lock->name).holders);
+  return reply;
+}
+
+// A mark is of the committed locks. One that has expired must be removed first, or its removal would count as a change.
+std::string LockRunner::watch(const LockCommand& command) {
+  std::vector<LockKey> locks;
+  for (const std::string_view key : command.keys()) {
+    if (trial_.committed(command.db, key) != context_.space.find(command.db, key)) {
+      result_.end = End::conflict;
+      result_.key_hash = protocol::key_hash(key);
+    }
+    locks.emplace_back(command.db, key);
+  }
+  std::string reply;
+  ReplyWriter(reply, command.resp).bulk(context_.space.mark_of(locks));
+  return reply;
+}
+
+}  // namespace chainring::coordinator

@@ -1,0 +1,129 @@
+// Requests on locks at the leader (docs/design/locks.md).
+//
+// Requests stand in one queue. When no entry is in flight, the leader runs them in their order on the committed state,
+// rolls them back, and proposes what they changed as one entry [one-entry]. Their replies wait for its commit. If they
+// changed nothing, the replies wait for a round of read-index instead [free-poll]. What arrives meanwhile forms the
+// next batch.
+//
+// A request whose lock is claimed by a transaction over several slots stays in the queue, and so do later requests on
+// its locks [client-order]. A batch ends when the work of a turn is used up, because nodes would lose their leases
+// during a long turn [short-turns].
+//
+// Volatile: a new leader begins without requests. Pure: time and randomness are arguments. Thread-safety: none; one
+// owner. What the constructor gets is not owned and outlives it.
+#pragma once
+
+#include <deque>
+#include <list>
+#include <set>
+#include <vector>
+
+#include "coordinator/locks/lock_batcher.h"
+#include "coordinator/locks/lock_participant.h"
+#include "coordinator/locks/lock_pollers.h"
+#include "coordinator/locks/lock_walks.h"
+
+namespace chainring::coordinator {
+
+class LockService {
+ public:
+  static constexpr size_t kRequestsMax = 65536;  // in the queue; further ones are bounced
+  static constexpr size_t kRequestBytesMax = size_t{64} << 20;
+  // Of replies that wait for a round. With more, no further request runs.
+  static constexpr size_t kHeldReplyBytesMax = size_t{128} << 20;
+
+  LockService(LockSpace& space, const DeduplicationTable& answers, LockHost& host, Random& random)
+      : context_{space, host, random}, batcher_(answers) {}
+
+  // Leadership began. The lock time continues from the greatest one that this coordinator knows.
+  void begin(Millis known_time, Now now);
+  // Leadership is lost. Every request is answered: `unsettled` when it is a numbered write whose entry the next leader
+  // may still commit, else `not_leader`.
+  void resign();
+  // The placement rules have changed, or a change of them has begun or ended. Also called while it does not lead.
+  void set_names(LockNames names);
+  [[nodiscard]] const LockNames& names() const { return context_.names; }
+
+  // ---- a turn: tick(), then requests and frames, then end_turn(), then take_round()
+
+  void tick(Now now);
+  void submit(LockRequest request);
+  void leave(const WaiterId& waiter);  // [waiter-leaves]
+  void give_back(const protocol::LockGiveBack& grant);
+  [[nodiscard]] LockParticipant& participant() { return participant_; }
+  void link_closed(ConnId link);
+  void forget_waiters(ConnId link);
+  void end_turn();
+  // Returns the id of a round that answers wait for; 0: there is none. The caller confirms the leadership by a read of
+  // Raft, and passes the id to confirmed(). After lost() the round is asked for again.
+  [[nodiscard]] uint64_t take_round();
+  void confirmed(uint64_t round);
+  void lost() { asked_round_ = context_.confirmed_round; }
+  void applied(uint64_t index, const AppliedBatch& applied);
+  [[nodiscard]] Micros next_tick() const;
+
+  [[nodiscard]] Millis time() const { return context_.time(); }
+  // Clients that stand in a line, and those that poll.
+  [[nodiscard]] size_t waiters() const { return lines_.count() + pollers_.count(); }
+  [[nodiscard]] const PatternVerdict& pattern_verdict() const { return removal_.verdict(); }
+
+ private:
+  struct Queued {
+    LockRequest request;
+    std::vector<uint64_t> key_hashes;
+  };
+  using Queue = std::list<Queued>;
+  struct Unconfirmed {
+    uint64_t round = 0;
+    size_t reply_bytes = 0;
+    std::vector<PendingAnswer> answers;
+  };
+  // One pass over the queue.
+  struct Pass {
+    LockTrial trial;
+    LockRunner runner;
+    bool has_skipped = false;                                    // a request stays in the queue
+    std::set<std::pair<ConnId, session::ClientId>> halted = {};  // origins whose LOCK FLUSH does
+    bool has_flushed = false;
+
+    Pass(LockContext& context, const LockLines& lines)
+        : trial(context, context.time()), runner(context, trial, lines) {}
+  };
+
+  [[nodiscard]] bool is_batch_due() const;
+  [[nodiscard]] bool has_room() const;
+  void run_batch();
+  [[nodiscard]] bool must_wait(const Queued& queued, const Pass& pass) const;
+  // Returns false if the request has to stay in the queue.
+  [[nodiscard]] bool run(Queue::iterator at, Pass& pass);
+  void serve_lines(Pass& pass);
+  void add_to_batch(const LockRequest& request, LockResult result);
+  void propose();
+  [[nodiscard]] Micros next_time_entry() const;
+
+  void answer(PendingAnswer& pending);
+  void bounce_later_on_link(Queue::iterator at);
+  // Removes the request, which has not run. Returns the next one.
+  Queue::iterator turn_away(Queue::iterator at, std::optional<protocol::ReplyStatus> status);
+  void forget_waiter(const WaiterId& waiter);
+
+  LockContext context_;
+  LockBatcher batcher_;
+  LockLines lines_{context_};
+  LockWalks walks_{context_};
+  PatternRemoval removal_{context_};
+  LockParticipant participant_{context_};
+  LockPollers pollers_;
+  Queue queue_;
+  size_t queue_bytes_ = 0;
+  std::map<WaiterId, Queue::iterator> queued_waiters_;
+  std::vector<PendingAnswer> proposed_;  // of the entry in flight
+  std::vector<LockKey> unpinned_;        // by that entry
+  bool flushes_ = false;                 // that entry does
+  Micros proposed_at_ = 0;               // the last entry
+  std::deque<Unconfirmed> unconfirmed_;
+  size_t held_reply_bytes_ = 0;
+  uint64_t asked_round_ = 0;
+};
+
+}  // namespace chainring::coordinator

@@ -1,0 +1,89 @@
+// Work at the leader that looks at many locks, in the order of their places and over as many turns as it takes
+// [short-turns]. Locks may come and go meanwhile. Each lock that is held throughout is met once.
+//
+// Volatile. Thread-safety: none; one owner. The context is not owned and outlives them.
+#pragma once
+
+#include <deque>
+#include <optional>
+#include <string>
+
+#include "coordinator/locks/lock_context.h"
+#include "protocol/glob.h"
+#include "protocol/reply.h"
+
+namespace chainring::coordinator {
+
+// KEYS, LOCK LIST, SCAN, DBSIZE and RANDOMKEY. They wait for each other, and hold up nothing else.
+class LockWalks {
+ public:
+  // Looks that all waiting walks may still need: some seconds of work. Beyond it further walks are refused.
+  static constexpr uint64_t kLooksOwedMax = uint64_t{1} << 24;
+  static constexpr size_t kWalksMax = 65536;
+
+  explicit LockWalks(LockContext& context) : context_(context) {}
+
+  // REQUIRES: the leadership was confirmed after the request came, and the earlier requests are answered.
+  void add(LockRequest request);
+  void work();  // once in a turn
+  [[nodiscard]] bool has_work() const { return !walks_.empty() && may_begin(walks_.front()); }
+  // Whether the first walk waits until expired locks are removed [lock-time].
+  [[nodiscard]] bool awaits_expiry() const {
+    return !walks_.empty() && context_.space.earliest_deadline() <= walks_.front().came_at;
+  }
+  void resign();
+
+ private:
+  struct Walk {
+    LockRequest request;
+    Millis came_at = 0;        // in lock time
+    uint64_t newest_part = 0;  // LockSpace::newest_part() then
+    uint64_t looks = 0;        // that it is expected to need
+    std::optional<protocol::Glob> pattern = {};
+    uint64_t next_place = 0;
+    uint64_t last_place = 0;
+    std::string found = {};  // keys, as bulk strings
+    size_t count = 0;        // of them
+    protocol::ReplySize size{kLockReplyBytesMax};
+  };
+
+  [[nodiscard]] bool may_begin(const Walk& walk) const;
+  // These return nullopt when more locks remain.
+  [[nodiscard]] std::optional<std::string> advance(Walk& walk, LookBudget& looks);
+  [[nodiscard]] std::optional<std::string> list(Walk& walk, LookBudget& looks);
+  [[nodiscard]] std::string scan(const LockCommand& command, LookBudget& looks);
+
+  LockContext& context_;
+  std::deque<Walk> walks_;
+  uint64_t looks_owed_ = 0;
+};
+
+// What the locks say to the change of the rules that is under way [lock-patterns].
+struct PatternVerdict {
+  bool is_open = false;                   // matching locks are looked for, or waited for
+  std::optional<std::string> in_the_way;  // a lock that would become data, and does not expire soon
+  friend bool operator==(const PatternVerdict&, const PatternVerdict&) = default;
+};
+
+// Looks for the locks that only a pattern makes locks which is being removed. No new ones are granted meanwhile.
+class PatternRemoval {
+ public:
+  static constexpr Micros kRecheckInterval = 250 * kMicrosPerMilli;
+
+  explicit PatternRemoval(LockContext& context) : context_(context) {}
+
+  void begin();  // the names have changed, or the leadership has begun
+  void work();   // REQUIRES: no entry is in flight
+  [[nodiscard]] Micros next_tick() const { return verdict_.is_open ? works_at_ : kNever; }
+  [[nodiscard]] const PatternVerdict& verdict() const { return verdict_; }
+
+ private:
+  LockContext& context_;
+  PatternVerdict verdict_;
+  Millis waits_until_ = 0;  // in lock time
+  Micros works_at_ = 0;
+  uint64_t next_place_ = 0;
+  bool met_any_ = false;  // in this walk
+};
+
+}  // namespace chainring::coordinator
