@@ -14,6 +14,8 @@
 #include "cli/config/config_file.h"
 #include "cli/console/suggest.h"
 #include "cli/host/system.h"
+#include "cli/lock/lock_parser.h"
+#include "cli/shared_options.h"
 #include "cli/up/cluster_plan.h"
 #include "protocol/wire/frame.h"
 #include "session/version.h"
@@ -129,34 +131,6 @@ class SettingOptions {
   std::set<Setting> from_environment_;
   std::map<Setting, std::string> values_;  // CLI11 keeps references to the values, and a map does not move them
 };
-
-// The options of every command that asks a running cluster.
-void add_cluster_options(CLI::App& to, ClusterOptions& options) {
-  to.add_option("--host", options.host, "Of a router or a coordinator. [$CHAINRING_HOST; else it is found by itself]")
-      ->envname("CHAINRING_HOST")
-      ->type_name("HOST");
-  to.add_option("--port", options.port, "Of it. [$CHAINRING_PORT; else it is found by itself]")
-      ->envname("CHAINRING_PORT")
-      ->type_name("N")
-      ->check(CLI::Range(1, 65535));
-  to.add_option("--password", options.password, "The cluster's requirepass. [$REDISCLI_AUTH; else as it is found]")
-      ->envname("REDISCLI_AUTH")
-      ->type_name("TEXT");
-  // CLI11 calls this after it has set the options above. Variables of the environment must not redirect a command that
-  // names its cluster [dir-is-binding].
-  const auto set_directory = [&to, &options](const std::string& directory) {
-    const auto was_typed = [&](const char* name) {
-      return std::ranges::count(to.parse_order(), to.get_option(name)) > 0;
-    };
-    if (!was_typed("--host")) options.host.reset();
-    if (!was_typed("--port")) options.port.reset();
-    options.directory = directory;
-    options.directory_given = true;
-  };
-  to.add_option_function<std::string>("--dir", set_directory,
-                                      "Where `chainring up` runs the cluster, if it does. [./chainring-data]")
-      ->type_name("DIR");
-}
 
 // The command line of `chainring reshard VERB`.
 class ReshardParser {
@@ -299,8 +273,6 @@ struct Parser {
   }
 
   void add_rules() {
-    rules->require_subcommand(1);
-    rules->fallthrough();  // options may also follow the verb
     add_cluster_options(*rules, rules_command);
     rules->footer(
         "A rule says which part of a key without a {tag} is its tag: bull:(*):** keeps all keys of one BullMQ queue "
@@ -308,16 +280,11 @@ struct Parser {
         "one slot. * is anything without ':', ** is anything, (the tag) in parentheses. The first rule that matches "
         "wins.\n"
         "A change is refused while there are keys that it would place elsewhere.");
-    const auto add_verb = [&](RulesCommand::Verb verb, const char* name, const char* doc) {
-      CLI::App* added = rules->add_subcommand(name, doc);
-      added->fallthrough();
-      added->callback([this, verb] { rules_command.verb = verb; });
-      if (verb == RulesCommand::Verb::list) return;
-      added->add_option("PATTERN", rules_command.pattern, "As in bull:(*):**, quoted for the shell.")->required();
-    };
-    add_verb(RulesCommand::Verb::list, "list", "Show the rules in force, in their order.");
-    add_verb(RulesCommand::Verb::add, "add", "Add a rule behind the others.");
-    add_verb(RulesCommand::Verb::remove, "remove", "Take a rule away.");
+    add_rules_verbs(*rules, rules_command,
+                    {.list = "Show the rules in force, in their order.",
+                     .add = "Add a rule behind the others.",
+                     .remove = "Take a rule away.",
+                     .pattern = "As in bull:(*):**, quoted for the shell."});
   }
 
   void add_serve_empty() {
@@ -364,6 +331,7 @@ struct Parser {
   CLI::App* status = app.add_subcommand("status", "Show members, leases, slots and what moves.");
   CLI::App* reshard = app.add_subcommand("reshard", "Add, remove and weigh nodes while the cluster serves.");
   CLI::App* rules = app.add_subcommand("rules", "List, add and remove the rules that place keys together.");
+  LockParser lock{app};
   TransferParser transfer{app};
   CLI::App* serve_empty = app.add_subcommand("serve-empty", "Serve slots again whose every copy is lost, empty.");
   CLI::App* password = app.add_subcommand("password", "Change the clients' password at all processes.");
@@ -459,6 +427,7 @@ Result<Invocation> invocation(Parser& parser) {
   if (parser.coordinator->parsed()) return role_invocation(kCoordinatorRole, parser.coordinator_options);
   if (parser.status->parsed()) return Invocation(parser.status_command);
   if (parser.rules->parsed()) return Invocation(parser.rules_command);
+  if (parser.lock.parsed()) return parser.lock.invocation();
   if (parser.serve_empty->parsed()) return Invocation(parser.serve_empty_command);
   if (parser.password->parsed()) return Invocation(parser.password_command);
   if (parser.secret->parsed()) return Invocation(parser.secret_command);
@@ -496,7 +465,8 @@ CommandDoc describe(const CLI::App& app) {
 
 Result<Invocation> parse_command_line(const std::vector<std::string>& arguments) {
   Parser parser;
-  std::vector<std::string> reversed(arguments.rbegin(), arguments.rend());  // as CLI11 takes them
+  const std::vector<std::string> own = parser.lock.take_command(arguments);
+  std::vector<std::string> reversed(own.rbegin(), own.rend());  // as CLI11 takes them
   try {
     parser.app.parse(std::move(reversed));
   } catch (const CLI::Success& success) {  // --help and --version
@@ -504,7 +474,7 @@ Result<Invocation> parse_command_line(const std::vector<std::string>& arguments)
     parser.app.exit(success, text, text);
     return Invocation(ShowText{text.str()});
   } catch (const CLI::ParseError& error) {
-    return usage_error(parser.app, error, arguments);
+    return usage_error(parser.app, error, own);
   }
   return invocation(parser);
 }

@@ -54,7 +54,25 @@ struct ReshardCommand : ClusterOptions {
 struct RulesCommand : ClusterOptions {
   enum class Verb { list, add, remove };
   Verb verb = Verb::list;
-  std::string pattern;  // for add and remove
+  std::string pattern;    // for add and remove
+  bool of_locks = false;  // `chainring lock pattern`
+};
+
+// `chainring lock list`, `info` and `break`.
+struct LockCommand : ClusterOptions {
+  enum class Verb { list, info, break_lock };
+  Verb verb = Verb::list;
+  std::string name = "*";  // for list: a glob pattern
+  int db = 0;
+};
+
+struct LockRunCommand : ClusterOptions {
+  std::string name;
+  int db = 0;
+  bool wait = false;
+  Millis ttl = 10 * kMillisPerSecond;
+  Millis at_least = 0;               // the lock stays held for this long after the grant
+  std::vector<std::string> command;  // the program and its arguments; not empty
 };
 
 struct ServeEmptyCommand : ClusterOptions {
@@ -91,8 +109,9 @@ struct ShowText {  // --help, --version
   std::string text;
 };
 
-using Invocation = std::variant<ShowText, RoleCommand, UpCommand, StatusCommand, ReshardCommand, RulesCommand,
-                                ServeEmptyCommand, SecretCommand, RecoverCommand, ImportCommand, ExportCommand>;
+using Invocation =
+    std::variant<ShowText, RoleCommand, UpCommand, StatusCommand, ReshardCommand, RulesCommand, ServeEmptyCommand,
+                 SecretCommand, RecoverCommand, ImportCommand, ExportCommand, LockCommand, LockRunCommand>;
 
 // `arguments` does not include the program's name. An error says what is wrong and what would be right; the program
 // then exits with kUsedWrongly.

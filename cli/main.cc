@@ -7,6 +7,8 @@
 #include "cli/commands/secret.h"
 #include "cli/commands/serve_empty.h"
 #include "cli/commands/status.h"
+#include "cli/lock/inspect.h"
+#include "cli/lock/run.h"
 #include "cli/role/role_runner.h"
 #include "cli/role/roles.h"
 #include "cli/transfer/export.h"
@@ -31,6 +33,8 @@ struct Runner {
   int operator()(const ReshardCommand& reshard) const { return run_reshard(reshard); }
   int operator()(const ImportCommand& command) const { return run_import(command); }
   int operator()(const ExportCommand& command) const { return run_export(command); }
+  int operator()(const LockCommand& command) const { return run_lock(command); }
+  int operator()(const LockRunCommand& command) const { return run_under_lock(command); }
 };
 
 int run(const std::vector<std::string>& arguments) {

@@ -54,6 +54,8 @@ void add_command(std::string& out, const CommandDoc& command, const std::string&
 
 constexpr std::string_view kAfterCommands = R"(.SH EXIT STATUS
 0: done. 1: failed. 2: used wrongly. A message on standard error says how.
+.B chainring lock run
+has the exit statuses that are listed with it.
 .SH FILES
 .TP
 .I /etc/chainring

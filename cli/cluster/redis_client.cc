@@ -1,5 +1,6 @@
 #include "cli/cluster/redis_client.h"
 
+#include <fcntl.h>
 #include <hiredis/hiredis.h>
 #include <poll.h>
 #include <sys/socket.h>
@@ -34,15 +35,6 @@ Status error_reply(std::string_view text) {
   return Status(code, printable(text));
 }
 
-RedisReply to_list(const redisReply& reply) {
-  RedisReply list{RedisReply::Kind::list, "", static_cast<int64_t>(reply.elements), {}};
-  for (size_t i = 0; i < reply.elements; ++i) {
-    const redisReply& element = *reply.element[i];
-    if (element.type == REDIS_REPLY_STRING) list.elements.emplace_back(element.str, element.len);
-  }
-  return list;
-}
-
 RedisReply to_reply(const redisReply& reply) {
   switch (reply.type) {
     case REDIS_REPLY_STRING:
@@ -50,8 +42,11 @@ RedisReply to_reply(const redisReply& reply) {
       return {RedisReply::Kind::text, std::string(reply.str, reply.len), 0, {}};
     case REDIS_REPLY_INTEGER:
       return {RedisReply::Kind::integer, "", reply.integer, {}};
-    case REDIS_REPLY_ARRAY:
-      return to_list(reply);
+    case REDIS_REPLY_ARRAY: {
+      RedisReply list{RedisReply::Kind::list, "", static_cast<int64_t>(reply.elements), {}};
+      for (size_t i = 0; i < reply.elements; ++i) list.elements.push_back(to_reply(*reply.element[i]));
+      return list;
+    }
     default:
       return {};
   }
@@ -68,12 +63,17 @@ Result<RedisClient> RedisClient::connect(const RedisEndpoint& endpoint, Millis t
   if (context == nullptr) return Status(ErrorCode::resource_exhausted, concat(where, ": out of memory"));
   if (context->err != 0) return Status(ErrorCode::unavailable, concat(where, ": ", context->errstr));
   redisSetTimeout(context.get(), limit);
+  redisEnableKeepAlive(context.get());  // a long wait must notice that the server's machine is gone
+  ::fcntl(context->fd, F_SETFD, FD_CLOEXEC);
   RedisClient client(std::move(context));
   if (!endpoint.password.empty()) {
     const Result<RedisReply> answer = client.command({"AUTH", endpoint.password});
     // A server without a password takes commands all the same.
     const bool needs_none = !answer && answer.status().message().find("without any password") != std::string::npos;
     if (!answer && !needs_none) return answer.status();
+  }
+  if (endpoint.db != 0) {
+    if (const auto selected = client.command({"SELECT", concat(endpoint.db)}); !selected) return selected.status();
   }
   return client;
 }
@@ -86,6 +86,8 @@ Result<RedisClient> RedisClient::connect_local(const std::string& path, Millis t
   redisSetTimeout(context.get(), limit);
   return RedisClient(std::move(context));
 }
+
+void RedisClient::set_timeout(Millis timeout) { redisSetTimeout(context_.get(), to_timeval(timeout)); }
 
 Result<RedisReply> RedisClient::command(const std::vector<std::string>& arguments) {
   // hiredis writes to sockets without MSG_NOSIGNAL. A closed connection must cause an error, not end this process.

@@ -19,6 +19,7 @@ struct RedisEndpoint {
   std::string host;
   uint16_t port = 0;
   std::string password;  // empty: no AUTH is sent
+  int db = 0;
 };
 
 // The message of an error reply without the code ERR, which means nothing to people.
@@ -31,16 +32,20 @@ struct RedisReply {
   enum class Kind { text, integer, nil, list };
   Kind kind = Kind::nil;
   std::string text;
-  int64_t integer = 0;                // for a list: its number of elements
-  std::vector<std::string> elements;  // for a list: the elements that are text
+  int64_t integer = 0;               // for a list: its number of elements
+  std::vector<RedisReply> elements;  // of a list
 };
 
 class RedisClient {
  public:
-  // Connects, and authenticates when there is a password. `timeout` limits this, and each later command.
+  // Connects, authenticates when there is a password, and selects the database. `timeout` limits each of these steps,
+  // and each later command.
   [[nodiscard]] static Result<RedisClient> connect(const RedisEndpoint& endpoint, Millis timeout);
   // Connects to a Unix socket. `path` has at most 107 bytes.
   [[nodiscard]] static Result<RedisClient> connect_local(const std::string& path, Millis timeout);
+
+  // Limits each later command. REQUIRES: timeout > 0.
+  void set_timeout(Millis timeout);
 
   // An error reply becomes an error. Its code is unavailable when the command was not executed and may work later,
   // outcome_unknown when the server does not know the outcome, and otherwise invalid_argument. When the connection is

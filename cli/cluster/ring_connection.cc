@@ -1,13 +1,10 @@
 #include "cli/cluster/ring_connection.h"
 
+#include <algorithm>
+
 #include "base/text.h"
 
 namespace chainring::cli {
-namespace {
-
-constexpr Millis kTimeout = 5000;  // longer than a router waits for the leader
-
-}  // namespace
 
 std::optional<RedisEndpoint> leader_in(std::string_view error, const RedisEndpoint& asked) {
   const size_t space = error.rfind(' ');
@@ -16,7 +13,7 @@ std::optional<RedisEndpoint> leader_in(std::string_view error, const RedisEndpoi
   const std::optional<int64_t> port = parse_int(error.substr(colon + 1));
   if (!port || *port < 1 || *port > 65535 || colon == space + 1) return std::nullopt;
   return RedisEndpoint{std::string(error.substr(space + 1, colon - space - 1)), static_cast<uint16_t>(*port),
-                       asked.password};
+                       asked.password, asked.db};
 }
 
 std::string explain_error(const Status& error) {
@@ -32,38 +29,46 @@ std::string explain_error(const Status& error) {
   return concat(message, "\ngive a router or a coordinator of a running cluster with --host and --port");
 }
 
-Result<std::string> RingConnection::ask(const std::vector<std::string>& words) {
+Result<RedisReply> RingConnection::command(const std::vector<std::string>& words, Millis timeout) {
   if (leader_) {
-    Result<std::string> answer = ask_at(*leader_, words);
+    Result<RedisReply> answer = ask_at(*leader_, words, timeout);
     if (answer || answer.status().code() == ErrorCode::invalid_argument) return answer;
     client_.reset();
     leader_.reset();  // the next call asks `endpoint_` for the current leader
     return answer;
   }
-  Result<std::string> answer = ask_at(endpoint_, words);
+  Result<RedisReply> answer = ask_at(endpoint_, words, timeout);
   if (answer) return answer;
   leader_ = leader_in(answer.status().message(), endpoint_);
   if (!leader_) return answer;
   client_.reset();
-  return ask_at(*leader_, words);
+  return ask_at(*leader_, words, timeout);
 }
 
-Result<std::string> RingConnection::ask_at(const RedisEndpoint& endpoint, const std::vector<std::string>& words) {
+Result<RedisReply> RingConnection::ask_at(const RedisEndpoint& endpoint, const std::vector<std::string>& words,
+                                          Millis timeout) {
   if (!client_) {
-    Result<RedisClient> client = RedisClient::connect(endpoint, kTimeout);
+    Result<RedisClient> client = RedisClient::connect(endpoint, std::min(timeout, kReplyTimeout));
     if (!client) {
       const Status& status = client.status();
       const bool refused = status.code() == ErrorCode::invalid_argument;
       return refused ? status : Status(ErrorCode::unavailable, std::string(status.message()));
     }
     client_ = *std::move(client);
+    has_connected_ = true;
   }
-  std::vector<std::string> command{"RING"};
-  command.insert(command.end(), words.begin(), words.end());
-  Result<RedisReply> reply = client_->command(command);
-  if (reply) return std::move(reply->text);
-  if (reply.status().code() == ErrorCode::outcome_unknown) client_.reset();
-  return reply.status();
+  client_->set_timeout(timeout);
+  Result<RedisReply> reply = client_->command(words);
+  if (!reply && reply.status().code() == ErrorCode::outcome_unknown) client_.reset();
+  return reply;
+}
+
+Result<std::string> RingConnection::ask(const std::vector<std::string>& words) {
+  std::vector<std::string> all{"RING"};
+  all.insert(all.end(), words.begin(), words.end());
+  Result<RedisReply> reply = command(all);
+  if (!reply) return reply.status();
+  return std::move(reply->text);
 }
 
 Result<ReshardReport> RingConnection::reshard() {

@@ -1,6 +1,6 @@
-// Sends commands about the ring to a router or a coordinator. It reconnects after the loss of a connection or a leader.
-// When a coordinator names another one as the leader, it asks the leader.
-// Thread-safety: none; one owner. Every call blocks for a few seconds at most.
+// Sends commands about the ring or locks to a router or a coordinator. It reconnects after the loss of a connection or
+// a leader. When a coordinator names another one as the leader, it asks the leader. Thread-safety: none; one owner.
+// Every call blocks for a few seconds at most, unless it is given a longer time.
 #pragma once
 
 #include <optional>
@@ -14,16 +14,22 @@ namespace chainring::cli {
 
 class RingConnection {
  public:
+  static constexpr Millis kReplyTimeout = 5000;  // longer than a router waits for the leader
+
   // `origin` says how the endpoint was found (FoundCluster).
   explicit RingConnection(RedisEndpoint endpoint, std::string origin = {})
       : endpoint_(std::move(endpoint)), origin_(std::move(origin)) {}
 
-  // Sends `RING` with these words, and returns the reply's text. Errors are those of RedisClient::command(), and
-  // unavailable when no connection could be made. So only outcome_unknown leaves open whether a change was made.
+  // Errors are those of RedisClient::command(), and unavailable when no connection could be made. So only
+  // outcome_unknown leaves open whether a change was made. REQUIRES: timeout > 0.
+  [[nodiscard]] Result<RedisReply> command(const std::vector<std::string>& words, Millis timeout = kReplyTimeout);
+  // Sends `RING` with these words, and returns the reply's text.
   [[nodiscard]] Result<std::string> ask(const std::vector<std::string>& words);
   [[nodiscard]] Result<ReshardReport> reshard();
   [[nodiscard]] Result<StatusReport> status();
 
+  // Whether any connection has been made so far.
+  [[nodiscard]] bool has_connected() const { return has_connected_; }
   // "host:port" of the constructor's endpoint, and how it was found.
   [[nodiscard]] std::string where() const;
   // Explains an error of ask() to an operator: its meaning and the next step, and whom this has asked unless the ring
@@ -31,12 +37,14 @@ class RingConnection {
   [[nodiscard]] std::string explain(const Status& error) const;
 
  private:
-  [[nodiscard]] Result<std::string> ask_at(const RedisEndpoint& endpoint, const std::vector<std::string>& words);
+  [[nodiscard]] Result<RedisReply> ask_at(const RedisEndpoint& endpoint, const std::vector<std::string>& words,
+                                          Millis timeout);
 
   const RedisEndpoint endpoint_;
   const std::string origin_;
   std::optional<RedisEndpoint> leader_;  // as named by the coordinator at `endpoint_`
   std::optional<RedisClient> client_;
+  bool has_connected_ = false;
 };
 
 // The leader in "NOTLEADER this coordinator does not lead; ask 127.0.0.1:7302".

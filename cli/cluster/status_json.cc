@@ -212,6 +212,8 @@ Result<StatusReport> parse_status(std::string_view text) {
   const json::object& locks = object_at(root, "locks");
   take(locks, "count", report.locks);
   take(locks, "token", report.lock_token);
+  take(locks, "without_ttl", report.locks_without_ttl);
+  take(locks, "protected_keys", report.protected_keys);
   take(object_at(root, "reshard"), report.reshard);
   take_all(root, "settings", report.settings);
   const json::object& stop = object_at(root, "stop");

@@ -15,15 +15,16 @@ constexpr int kAttemptsMax = 400;  // while the nodes are still checking their k
 constexpr timespec kPause{0, 250'000'000};
 
 std::vector<std::string> request_of(const RulesCommand& command) {
+  const char* const kind = command.of_locks ? "LOCKS" : "RULES";
   switch (command.verb) {
     case RulesCommand::Verb::add:
-      return {"RING", "RULES", "ADD", command.pattern};
+      return {"RING", kind, "ADD", command.pattern};
     case RulesCommand::Verb::remove:
-      return {"RING", "RULES", "REMOVE", command.pattern};
+      return {"RING", kind, "REMOVE", command.pattern};
     case RulesCommand::Verb::list:
       break;
   }
-  return {"RING", "RULES", "LIST"};
+  return {"RING", kind, "LIST"};
 }
 
 // Repeats the request while the answer is "unavailable". That is safe: a rule is added or removed only once.
@@ -41,13 +42,14 @@ Result<RedisReply> ask(const RulesCommand& command, RedisEndpoint endpoint) {
 }
 
 std::string outcome_text(const RulesCommand& command, const RedisReply& answer) {
+  const char* const noun = command.of_locks ? "pattern" : "rule";
   std::string text;
   if (command.verb == RulesCommand::Verb::list) {
-    for (const std::string& rule : answer.elements) append_text(text, printable(rule), '\n');
+    for (const RedisReply& rule : answer.elements) append_text(text, printable(rule.text), '\n');
   } else if (command.verb == RulesCommand::Verb::add) {
-    text = answer.integer != 0 ? "added\n" : "nothing to do: this rule is in force\n";
+    text = answer.integer != 0 ? "added\n" : concat("nothing to do: this ", noun, " is in force\n");
   } else {
-    text = answer.integer != 0 ? "removed\n" : "nothing to do: there is no such rule\n";
+    text = answer.integer != 0 ? "removed\n" : concat("nothing to do: there is no such ", noun, '\n');
   }
   return text;
 }
@@ -55,15 +57,16 @@ std::string outcome_text(const RulesCommand& command, const RedisReply& answer) 
 }  // namespace
 
 int run_rules(const RulesCommand& command) {
+  const char* const name = command.of_locks ? "chainring lock pattern: " : "chainring rules: ";
   const Result<FoundCluster> found = find_cluster(command);
   if (!found) {
-    std::fputs(concat("chainring rules: ", found.status().message(), '\n').c_str(), stderr);
+    std::fputs(concat(name, found.status().message(), '\n').c_str(), stderr);
     return kFailed;
   }
   const Result<RedisReply> answer = ask(command, found->endpoint);
   if (!answer) {
     const RingConnection asked(found->endpoint, found->origin);
-    std::fputs(concat("chainring rules: ", asked.explain(answer.status()), '\n').c_str(), stderr);
+    std::fputs(concat(name, asked.explain(answer.status()), '\n').c_str(), stderr);
     return kFailed;
   }
   std::fputs(outcome_text(command, *answer).c_str(), stdout);

@@ -1,4 +1,4 @@
-// `chainring rules`: the placement rules, listed and changed.
+// `chainring rules` and `chainring lock pattern` list and change the placement rules and the lock patterns.
 #pragma once
 
 #include "cli/command_line.h"

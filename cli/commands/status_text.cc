@@ -118,6 +118,13 @@ std::string problems_text(const StatusReport& report) {
   return out;
 }
 
+std::string locks_text(const StatusReport& report) {
+  std::string out = concat("locks: ", report.locks, " held, last token ", report.lock_token, '\n');
+  if (report.locks_without_ttl > 0) append_text(out, "locks without a TTL: ", report.locks_without_ttl, '\n');
+  if (report.protected_keys > 0) append_text(out, "protected keys: ", report.protected_keys, '\n');
+  return out;
+}
+
 std::string settings_text(const StatusReport& report) {
   std::string out;
   for (const auto& one : report.settings) {
@@ -158,8 +165,7 @@ std::string to_text(const StatusReport& report) {
   append_text(out, coordinators_text(report), '\n', members_text(report), explanations_text(report), '\n');
   if (!report.routers.empty()) append_text(out, routers_text(report), '\n');
   append_text(out, slots_text(report), problems_text(report), "reshard: ", reshard_text(report.reshard), '\n',
-              moves_text(report), "locks: ", report.locks, " held, last token ", report.lock_token, '\n',
-              settings_text(report));
+              moves_text(report), locks_text(report), settings_text(report));
   if (report.wire_version >= 0) append_text(out, "wire version: ", report.wire_version, '\n');
   return out;
 }

@@ -68,6 +68,16 @@ Result<ImportPosition> find_start(RedisClient& router, const ImportPlan& plan, b
                        "; empty it by FLUSHALL, or give --replace to replace keys of the same names"));
 }
 
+// A cluster of a release without lock patterns does not know the subcommand.
+Result<protocol::PlacementRules> lock_patterns(RedisClient& router) {
+  const Result<RedisReply> listed = router.command({"RING", "LOCKS", "LIST"});
+  if (!listed && listed.status().message().starts_with("ERR unknown subcommand")) return protocol::PlacementRules();
+  if (!listed) return listed.status();
+  std::vector<std::string> rules;
+  for (const RedisReply& pattern : listed->elements) rules.push_back(concat(protocol::kLockRuleMark, pattern.text));
+  return protocol::PlacementRules::compile(rules);
+}
+
 Result<ImportOptions> prepare_import(RedisClient& router, const ImportPlan& plan, bool replace) {
   if (Status alone = be_the_only_import(router); !alone.ok()) return alone;
   const Result<ImportPosition> from = find_start(router, plan, replace);
@@ -79,9 +89,16 @@ Result<ImportOptions> prepare_import(RedisClient& router, const ImportPlan& plan
   if (prefixes->elements.size() != 2 || time->elements.size() != 2) {
     return Status(ErrorCode::corrupt, "the router does not tell its lock-prefixes and its time");
   }
-  const Millis now = parse_int(time->elements[0]).value_or(0) * kMillisPerSecond +
-                     parse_int(time->elements[1]).value_or(0) / kMicrosPerMilli;
-  return ImportOptions{plan.fingerprint, *from, protocol::parse_lock_prefixes(prefixes->elements[1]), now, replace};
+  const Millis now = parse_int(time->elements[0].text).value_or(0) * kMillisPerSecond +
+                     parse_int(time->elements[1].text).value_or(0) / kMicrosPerMilli;
+  Result<protocol::PlacementRules> patterns = lock_patterns(router);
+  if (!patterns) return patterns.status();
+  return ImportOptions{plan.fingerprint,
+                       *from,
+                       protocol::parse_lock_prefixes(prefixes->elements[1].text),
+                       now,
+                       replace,
+                       protocol::Placement(*std::move(patterns))};
 }
 
 // The writing part of an import.

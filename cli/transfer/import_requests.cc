@@ -137,7 +137,7 @@ void ImportRequests::begin_key(const RdbRecord& record) {
   name_ = record.key;
   if (record.deadline <= options_.now) return skip("keys that have expired", name_);
   if (record.db == 0 && name_ == kImportProgressKey) return skip("the progress of another import", name_);
-  if (protocol::is_lock_key(name_, options_.lock_prefixes)) {
+  if (protocol::is_lock_key(name_, options_.lock_prefixes, options_.lock_patterns)) {
     if (!record.last) return skip(kLargeLocks, name_);
     lock_ = record;
     return;

@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "cli/transfer/import_plan.h"
+#include "protocol/placement_rules.h"
 
 namespace chainring::cli {
 
@@ -40,6 +41,7 @@ struct ImportOptions {
   std::vector<std::string> lock_prefixes;
   Millis now = 0;  // the cluster's time of day
   bool replace_functions = false;
+  protocol::Placement lock_patterns{};
 };
 
 class ImportRequests {

@@ -78,7 +78,7 @@ Result<std::string> lock_prefixes_in_force(const ClusterPlan& plan, const std::s
   const auto answer = client->command({"CONFIG", "GET", "lock-prefixes"});
   if (!answer) return answer.status();
   if (answer->elements.size() != 2) return Status(ErrorCode::corrupt, "the router does not report its lock-prefixes");
-  return answer->elements[1];
+  return answer->elements[1].text;
 }
 
 Result<StatusReport> ring_status(const ClusterPlan& plan, const std::string& password, Role asked) {

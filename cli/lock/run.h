@@ -1,0 +1,16 @@
+// `chainring lock run` runs a command while it holds a lock. The command is dead before another client can get that
+// lock [run-kills-first].
+// Thread-safety: none; the call blocks, and changes the signal mask and the environment of the process.
+#pragma once
+
+#include "cli/command_line.h"
+
+namespace chainring::cli {
+
+// Exit statuses. They are EX_UNAVAILABLE, EX_TEMPFAIL and EX_PROTOCOL of sysexits.h.
+inline constexpr int kNoCluster = 69, kLockTaken = 75, kLockLost = 76;
+
+// Returns the exit status: that of the command, one of the above, or kFailed when the cluster refuses the request.
+[[nodiscard]] int run_under_lock(const LockRunCommand& command);
+
+}  // namespace chainring::cli
