@@ -2,6 +2,7 @@
 
 import os
 import platform
+import time
 
 TICK_SECONDS = 1 / os.sysconf("SC_CLK_TCK")
 
@@ -26,6 +27,13 @@ def cpu_nanoseconds(pid):
         with open(f"/proc/{pid}/task/{thread}/schedstat", encoding="ascii") as file:
             total += int(file.read().split()[0])
     return total
+
+
+def age_seconds(pid: int) -> float:
+    """The time since a process started, to within one clock tick."""
+    with open(f"/proc/{pid}/stat", encoding="ascii", errors="replace") as file:
+        started = int(file.read().rsplit(")", 1)[1].split()[19]) * TICK_SECONDS
+    return time.clock_gettime(time.CLOCK_BOOTTIME) - started
 
 
 def resident_bytes(pid):

@@ -4,6 +4,7 @@
 # ./dev bench transactions [--rounds N]: EXEC over several slots beside EXEC in one.
 # ./dev bench several [CASE...]: what touches several slots or takes long, and what others wait, beside redis-server.
 # ./dev bench messages [--rounds N]: PUBLISH to many listeners and BLPOP by many workers, beside redis-server.
+# ./dev bench locks [PART...] [--quick]: locks beside --etcd PATH and --valkey PATH, failover, snapshots; see --help.
 # ./dev bench reads [--rounds N] [--seconds S]: reads from any member beside reads from the head.
 # ./dev bench pipe [--rounds N] [--requests N]: what a reader waits while another client fills the server.
 # ./dev bench commands [COMMAND...]: processor time of a node for each request, beside redis-server.
@@ -49,12 +50,16 @@ if [[ ${1:-} == messages ]]; then
   cmake --build build/release --target messages >&2
   export MESSAGES_BINARY=$PWD/build/release/bench/load/messages
 fi
+if [[ ${1:-} == locks && -z ${LOCK_PAIRS_BINARY:-} ]]; then
+  cmake --build build/release --target lock_pairs >&2
+  export LOCK_PAIRS_BINARY=$PWD/build/release/bench/load/lock_pairs
+fi
 if [[ ${1:-} == several ]]; then
   tests/clients/install_libraries.sh >&2
   export NODE_PATH=$PWD/build/clients/node_modules
 fi
 case ${1:-} in
-  writes | transactions | several | messages | reads | pipe | commands | memory | hits | cache | large | disk)
+  writes | transactions | several | messages | locks | reads | pipe | commands | memory | hits | cache | large | disk)
     exec python3 "bench/$1.py" "${@:2}"
     ;;
 esac
