@@ -1,5 +1,6 @@
 #include "io/disk_thread.h"
 
+#include <cstdlib>
 #include <system_error>
 
 #include "io/blocked_signals.h"
@@ -23,6 +24,10 @@ void DiskThread::enqueue(std::shared_ptr<Job> job) {
 }
 
 void DiskThread::work(const std::stop_token& stop) {
+  // Jobs may only free memory. jemalloc 5.3 deadlocks when it has to set up a thread within the release of a large
+  // block, so this thread allocates first.
+  void* volatile const first = std::malloc(1);
+  std::free(first);
   std::unique_lock lock(mutex_);
   while (has_jobs_.wait(lock, stop, [this] { return !jobs_.empty(); })) {
     const std::shared_ptr<Job> job = std::move(jobs_.front());
