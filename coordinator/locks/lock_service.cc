@@ -237,6 +237,7 @@ void LockService::run_batch() {
       context_.wanted.insert(at->key_hashes.begin(), at->key_hashes.end());
       const Origin& origin = at->request.origin;
       if (at->request.spec->id == CommandId::lock_flush) pass.halted.emplace(origin.link, origin.ticket.client);
+      if (batcher_.has_copy_of(at->request.tag)) context_.has_news = true;  // the next batch knows its answer
       pass.has_skipped = true;
       ++at;
     }

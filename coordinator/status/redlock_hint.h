@@ -5,8 +5,10 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <utility>
 
+#include "base/ids.h"
 #include "base/time.h"
 
 namespace chainring::coordinator {
@@ -17,19 +19,26 @@ class RedlockHint {
   static constexpr uint64_t kRepeatsMin = 10;
   static constexpr Micros kPeriod = 60 * kMicrosPerSecond;
 
-  // `total` is the sum of engine::Database::Statistics::repeated_acquires. It falls when a node restarts.
-  void sample(uint64_t total, Micros now) {
+  // `totals` has engine::Database::Statistics::repeated_acquires by member, and under kNoMember for the locks. A total
+  // falls when its node restarts. The first total of a member is of an unknown time, so it does not count.
+  void sample(std::map<MemberId, uint64_t> totals, Micros now) {
     if (now >= period_ends_) {
-      earlier_ = std::exchange(present_, 0);
+      const bool has_paused = now >= period_ends_ + kPeriod;  // another coordinator has led meanwhile
+      if (has_paused) totals_.clear();
+      earlier_ = has_paused ? 0 : present_;
+      present_ = 0;
       period_ends_ = now + kPeriod;
     }
-    if (total > total_) present_ += total - total_;
-    total_ = total;
+    for (const auto& [member, before] : totals_) {
+      if (const auto at = totals.find(member); at != totals.end() && at->second > before)
+        present_ += at->second - before;
+    }
+    totals_ = std::move(totals);
   }
   [[nodiscard]] bool applies() const { return present_ >= kRepeatsMin || earlier_ >= kRepeatsMin; }
 
  private:
-  uint64_t total_ = 0;
+  std::map<MemberId, uint64_t> totals_;
   uint64_t present_ = 0;
   uint64_t earlier_ = 0;
   Micros period_ends_ = 0;

@@ -134,9 +134,9 @@ void Reporter::tick(Millis lock_time) {
   if (history_.is_due(env_.now.mono)) {
     const StatusFacts facts = status_facts(lock_time);
     history_.sample(ring_, facts, env_.now.mono);
-    uint64_t repeated = state_.locks().database().statistics().repeated_acquires;
-    for (const auto& [member, load] : facts.loads) repeated += load.repeated_acquires;
-    redlock_.sample(repeated, env_.now.mono);
+    std::map<MemberId, uint64_t> repeated = {{kNoMember, state_.locks().database().statistics().repeated_acquires}};
+    for (const auto& [member, load] : facts.loads) repeated[member] = load.repeated_acquires;
+    redlock_.sample(std::move(repeated), env_.now.mono);
   }
   log_stop();
 }
