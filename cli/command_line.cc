@@ -14,8 +14,7 @@
 #include "cli/config/config_file.h"
 #include "cli/console/suggest.h"
 #include "cli/host/system.h"
-#include "cli/lock/lock_parser.h"
-#include "cli/shared_options.h"
+#include "cli/lock/lock_arguments.h"
 #include "cli/up/cluster_plan.h"
 #include "protocol/wire/frame.h"
 #include "session/version.h"
@@ -130,6 +129,120 @@ class SettingOptions {
   std::string secrets_in_file_;  // "requirepass and peer-secret"
   std::set<Setting> from_environment_;
   std::map<Setting, std::string> values_;  // CLI11 keeps references to the values, and a map does not move them
+};
+
+// The options of every command that asks a running cluster.
+void add_cluster_options(CLI::App& to, ClusterOptions& options) {
+  to.add_option("--host", options.host, "Of a router or a coordinator. [$CHAINRING_HOST; else it is found by itself]")
+      ->envname("CHAINRING_HOST")
+      ->type_name("HOST");
+  to.add_option("--port", options.port, "Of it. [$CHAINRING_PORT; else it is found by itself]")
+      ->envname("CHAINRING_PORT")
+      ->type_name("N")
+      ->check(CLI::Range(1, 65535));
+  to.add_option("--password", options.password, "The cluster's requirepass. [$REDISCLI_AUTH; else as it is found]")
+      ->envname("REDISCLI_AUTH")
+      ->type_name("TEXT");
+  // CLI11 calls this after it has set the options above. Variables of the environment must not redirect a command that
+  // names its cluster [dir-is-binding].
+  const auto set_directory = [&to, &options](const std::string& directory) {
+    const auto was_typed = [&](const char* name) {
+      return std::ranges::count(to.parse_order(), to.get_option(name)) > 0;
+    };
+    if (!was_typed("--host")) options.host.reset();
+    if (!was_typed("--port")) options.port.reset();
+    options.directory = directory;
+    options.directory_given = true;
+  };
+  to.add_option_function<std::string>("--dir", set_directory,
+                                      "Where `chainring up` runs the cluster, if it does. [./chainring-data]")
+      ->type_name("DIR");
+}
+
+// What --help says about each verb of `chainring rules` or `chainring lock pattern`, and about their argument.
+struct RulesHelp {
+  const char *list, *add, *remove, *pattern;
+};
+
+void add_rules_verbs(CLI::App& to, RulesCommand& command, const RulesHelp& help) {
+  to.require_subcommand(1);
+  to.fallthrough();  // options may also follow the verb
+  const auto add_verb = [&](RulesCommand::Verb verb, const char* name, const char* doc) {
+    CLI::App* added = to.add_subcommand(name, doc);
+    added->fallthrough();
+    added->callback([&command, verb] { command.verb = verb; });
+    if (verb != RulesCommand::Verb::list) added->add_option("PATTERN", command.pattern, help.pattern)->required();
+  };
+  add_verb(RulesCommand::Verb::list, "list", help.list);
+  add_verb(RulesCommand::Verb::add, "add", help.add);
+  add_verb(RulesCommand::Verb::remove, "remove", help.remove);
+}
+
+// The options of `chainring lock`. LockArguments interprets their values.
+class LockParser {
+ public:
+  LockParser(CLI::App& app, LockArguments& given) : app_(&app), given_(given) {
+    app_->require_subcommand(1);
+    add_cluster_options(*app_, given_.common);
+    app_->footer("These commands work on the locks that the coordinators keep: see docs/locks.md.");
+    add_inspection();
+    add_run();
+    add_pattern();
+  }
+
+ private:
+  CLI::App* add_verb(const char* name, const char* doc) {
+    CLI::App* added = app_->add_subcommand(name, doc);
+    added->fallthrough();  // the cluster options may also follow the verb
+    added->add_option("--db", given_.common.db, "The number of the database. [0]")->type_name("N");
+    return added;
+  }
+
+  void add_inspection() {
+    const auto add = [this](LockCommand::Verb verb, const char* name, const char* doc) {
+      return add_verb(name, doc)->callback([this, verb] { given_.common.verb = verb; });
+    };
+    add(LockCommand::Verb::list, "list", "Show the locks that are held, oldest first.")
+        ->add_option("PATTERN", given_.common.name, "A glob pattern as for KEYS, quoted for the shell. [*]");
+    add(LockCommand::Verb::info, "info", "Show the holder of a lock. The exit status is 1 if the lock is free.")
+        ->add_option("NAME", given_.common.name, "The name of the lock.")
+        ->required();
+    add(LockCommand::Verb::break_lock, "break", "Free a lock, whoever holds it. This does not stop its holder.")
+        ->add_option("NAME", given_.common.name, "The name of the lock.")
+        ->required();
+  }
+
+  void add_run() {
+    CLI::App* run = add_verb("run", "Run a command while holding a lock.");
+    run->callback([this] { given_.runs = true; });
+    run->add_option("NAME", given_.common.name, "The name of the lock.")->required();
+    run->add_option("COMMAND", given_.stray, "The program and its arguments. Put -- before them.");
+    run->add_flag("--wait", given_.run.wait, "Wait for the lock if it is taken.");
+    run->add_option("--ttl", given_.ttl, "How long the lock lasts without a renewal. [10s]")->type_name("DURATION");
+    run->add_option("--at-least", given_.at_least, "Keep the lock for this long, even if the command ends earlier.")
+        ->type_name("DURATION");
+    run->footer(
+        "The lock is renewed after each third of its TTL. If that fails, the command's process group is killed before\n"
+        "another client can get the lock. What is left of the group when the command ends is killed too. The command\n"
+        "finds CHAINRING_LOCK, CHAINRING_LOCK_OWNER and CHAINRING_LOCK_TOKEN in its environment.\n"
+        "Exit status: that of the command, or 75 (the lock is taken), 76 (it was lost), 69 (no cluster answers).");
+  }
+
+  void add_pattern() {
+    CLI::App* pattern = app_->add_subcommand("pattern", "List, add and remove the patterns that make names locks.");
+    pattern->callback([this] { given_.pattern.of_locks = true; });
+    add_rules_verbs(*pattern, given_.pattern,
+                    {.list = "Show the patterns in force.",
+                     .add = "Make the matching names locks.",
+                     .remove = "Make the matching names ordinary keys again.",
+                     .pattern = "As in job-lock:**, quoted for the shell."});
+    pattern->footer(
+        "In a pattern, * matches any text without a colon, and ** matches any text. A change waits until the matching\n"
+        "keys have expired. It is refused if one of them has no TTL, or more than a minute left.");
+  }
+
+  CLI::App* app_;
+  LockArguments& given_;
 };
 
 // The command line of `chainring reshard VERB`.
@@ -331,7 +444,7 @@ struct Parser {
   CLI::App* status = app.add_subcommand("status", "Show members, leases, slots and what moves.");
   CLI::App* reshard = app.add_subcommand("reshard", "Add, remove and weigh nodes while the cluster serves.");
   CLI::App* rules = app.add_subcommand("rules", "List, add and remove the rules that place keys together.");
-  LockParser lock{app};
+  CLI::App* lock = app.add_subcommand("lock", "List and break locks, run a command under one, and make names locks.");
   TransferParser transfer{app};
   CLI::App* serve_empty = app.add_subcommand("serve-empty", "Serve slots again whose every copy is lost, empty.");
   CLI::App* password = app.add_subcommand("password", "Change the clients' password at all processes.");
@@ -352,6 +465,8 @@ struct Parser {
   RecoverCommand recover_command;
   std::string recover_nodes, recover_coordinators;
   ReshardParser reshard_parser{*reshard};
+  LockArguments lock_arguments;
+  LockParser lock_parser{*lock, lock_arguments};
 };
 
 // The innermost subcommand that was given. Error messages name its --help.
@@ -427,7 +542,7 @@ Result<Invocation> invocation(Parser& parser) {
   if (parser.coordinator->parsed()) return role_invocation(kCoordinatorRole, parser.coordinator_options);
   if (parser.status->parsed()) return Invocation(parser.status_command);
   if (parser.rules->parsed()) return Invocation(parser.rules_command);
-  if (parser.lock.parsed()) return parser.lock.invocation();
+  if (parser.lock->parsed()) return parser.lock_arguments.invocation();
   if (parser.serve_empty->parsed()) return Invocation(parser.serve_empty_command);
   if (parser.password->parsed()) return Invocation(parser.password_command);
   if (parser.secret->parsed()) return Invocation(parser.secret_command);
@@ -465,7 +580,7 @@ CommandDoc describe(const CLI::App& app) {
 
 Result<Invocation> parse_command_line(const std::vector<std::string>& arguments) {
   Parser parser;
-  const std::vector<std::string> own = parser.lock.take_command(arguments);
+  const std::vector<std::string> own = parser.lock_arguments.take_command(arguments);
   std::vector<std::string> reversed(own.rbegin(), own.rend());  // as CLI11 takes them
   try {
     parser.app.parse(std::move(reversed));

@@ -12,6 +12,7 @@ namespace {
 
 constexpr Millis kRulesReplyTimeout = 5000;
 constexpr int kAttemptsMax = 400;  // while the nodes are still checking their keys against a change
+constexpr std::string_view kStillChecking = "TRYAGAIN the keys are still being looked through";
 constexpr timespec kPause{0, 250'000'000};
 
 std::vector<std::string> request_of(const RulesCommand& command) {
@@ -33,7 +34,9 @@ Result<RedisReply> ask(const RulesCommand& command, RedisEndpoint endpoint) {
   for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
     Result<RedisClient> client = RedisClient::connect(endpoint, kRulesReplyTimeout);
     if (!client) return client.status();
+    const bool has_begun = answer.status().message().starts_with(kStillChecking);
     answer = client->command(request_of(command));
+    if (answer && has_begun) answer->integer = 1;  // the change may have ended between two attempts
     if (answer || answer.status().code() != ErrorCode::unavailable) break;
     if (auto leader = leader_in(answer.status().message(), endpoint)) endpoint = *std::move(leader);
     ::nanosleep(&kPause, nullptr);

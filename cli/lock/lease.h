@@ -8,6 +8,8 @@
 
 namespace chainring::cli {
 
+enum class RunStep { go_on, renew, kill };
+
 class Lease {
  public:
   static constexpr Millis kTtlMin = 500;
@@ -23,8 +25,10 @@ class Lease {
   // The command has to be killed at this time. The rest of the validity allows for the drift of the clocks, and for
   // the time that the kill takes.
   [[nodiscard]] Micros kill_at() const { return kill_at_; }
-  [[nodiscard]] bool is_over(Micros now) const { return now >= kill_at_; }
-  [[nodiscard]] bool wants_renewal(Micros now) const { return now >= renew_at_; }
+  [[nodiscard]] RunStep step(Micros now) const {
+    if (now >= kill_at_) return RunStep::kill;
+    return now >= renew_at_ ? RunStep::renew : RunStep::go_on;
+  }
   [[nodiscard]] Micros next_event() const { return std::min(renew_at_, kill_at_); }
 
   // How long a renewal may wait for its reply. A connection that hangs leaves time to try another one.

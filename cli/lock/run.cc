@@ -72,6 +72,8 @@ class LockRun {
     return {"LOCK", verb, command_.name, owner_, "TTL", concat(ttl)};
   }
 
+  [[nodiscard]] RunStep due_step() const { return lease_.step(io::read_mono()); }
+
   // Sends an ACQUIRE or a RENEW, and returns whether it was granted. A grant replaces the lease.
   Result<bool> ask_for_lease(const std::vector<std::string>& words, Millis timeout) {
     const Micros sent = io::read_mono();
@@ -90,10 +92,10 @@ class LockRun {
     if (command_.wait) words.insert(words.end(), {"WAIT", concat(wait)});
     Result<bool> held = ask_for_lease(words, wait + RingConnection::kReplyTimeout);
     granted_at_ = io::read_mono();
-    if (held && *held && (command_.wait || lease_.wants_renewal(granted_at_))) {
+    if (held && *held && (command_.wait || due_step() != RunStep::go_on)) {
       held = ask_for_lease(request("RENEW", command_.ttl), RingConnection::kReplyTimeout);
     }
-    if (held && *held && lease_.is_over(io::read_mono())) {
+    if (held && *held && due_step() == RunStep::kill) {
       return Status(ErrorCode::unavailable, "the cluster answers too slowly for this --ttl");
     }
     return held;
@@ -115,10 +117,12 @@ class LockRun {
 
   // Renews the lock until the command ends. Returns false when the lock is lost before that.
   bool supervise(Job& job) {
-    while (!job.wait(lease_.next_event())) {
+    for (;;) {
+      const bool has_ended = job.wait(lease_.next_event());
       const Micros now = io::read_mono();
-      if (lease_.is_over(now)) return false;
-      if (!lease_.wants_renewal(now)) continue;
+      const RunStep step = lease_.step(now);
+      if (has_ended || step == RunStep::kill) return has_ended;
+      if (step == RunStep::go_on) continue;
       const Result<bool> held = ask_for_lease(request("RENEW", command_.ttl), lease_.reply_timeout(now));
       if (!held) {
         trouble_ = concat(cluster_.where(), ": ", without_error_code(held.status().message()));
@@ -131,7 +135,6 @@ class LockRun {
         return false;
       }
     }
-    return true;
   }
 
   // Releases the lock, or leaves it to expire at the end of --at-least. A failure does not change the exit status.

@@ -7,7 +7,7 @@
 
 namespace chainring::cli {
 
-// Exit statuses. They are EX_UNAVAILABLE, EX_TEMPFAIL and EX_PROTOCOL of sysexits.h.
+// Exit statuses. The numbers are those of EX_UNAVAILABLE, EX_TEMPFAIL and EX_PROTOCOL.
 inline constexpr int kNoCluster = 69, kLockTaken = 75, kLockLost = 76;
 
 // Returns the exit status: that of the command, one of the above, or kFailed when the cluster refuses the request.

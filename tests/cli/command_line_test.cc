@@ -45,6 +45,46 @@ TEST_CASE("parse_command_line: import takes paths, and export one file") {
   CHECK(contains(refused({"export", "a.rdb", "b.rdb"}), "try: chainring export --help"));
 }
 
+TEST_CASE("parse_command_line: lock list, info and break take a name, a database and the cluster options") {
+  CHECK(parsed<LockCommand>({"lock", "list"}).name == "*");
+  CHECK(parsed<LockCommand>({"lock", "list", "lock:[ab]*"}).name == "lock:[ab]*");
+  const auto info = parsed<LockCommand>({"lock", "info", "lock:a", "--db", "3", "--port", "7000"});
+  CHECK((info.verb == LockCommand::Verb::info && info.name == "lock:a" && info.db == 3 && info.port == 7000));
+  CHECK(parsed<LockCommand>({"lock", "break", "--", "-a"}).name == "-a");
+  CHECK(parsed<LockCommand>({"lock", "break", "list"}).verb == LockCommand::Verb::break_lock);
+  CHECK(contains(refused({"lock", "break"}), "NAME is required"));
+  CHECK(contains(refused({"lock", "info", "run", "--", "x"}), "takes a command"));
+  CHECK(contains(refused({"lock"}), "try: chainring lock --help"));
+}
+
+TEST_CASE("parse_command_line: lock run passes on all that follows -- unchanged") {
+  const std::vector<std::string> command{"sh", "-c", "[ -f a,b ]", "", "--", "--wait", "--help"};
+  const auto plain = parsed<LockRunCommand>(with({"lock", "run", "lock:a", "--"}, command));
+  CHECK(plain.command == command);
+  CHECK((plain.name == "lock:a" && !plain.wait && plain.ttl == 10'000 && plain.at_least == 0));
+  const auto full = parsed<LockRunCommand>(
+      {"lock", "--port", "7000", "run", "--wait", "lock:a", "--ttl", "3s", "--at-least", "2m", "--db", "1", "--", "x"});
+  CHECK((full.port == 7000 && full.wait && full.ttl == 3000 && full.at_least == 120'000 && full.db == 1));
+}
+
+TEST_CASE("parse_command_line: lock run needs a command after --, and durations with a unit") {
+  const std::vector<std::string> run{"lock", "run", "lock:a"};
+  CHECK(contains(refused(run), "must follow --"));
+  CHECK(contains(refused(with(run, {"--"})), "must follow --"));
+  CHECK(contains(refused(with(run, {"true"})), "must follow --"));
+  CHECK(contains(refused(with(run, {"lock:b", "--", "true"})), "must follow --"));
+  CHECK(contains(refused(with(run, {"--at-least", "50", "--", "true"})), "--at-least: '50' is not a duration"));
+  CHECK(contains(refused(with(run, {"--ttl", "499ms", "--", "true"})), "at least 500ms"));
+}
+
+TEST_CASE("parse_command_line: lock pattern changes the rules that are lock patterns", "[lock-patterns]") {
+  const auto add = parsed<RulesCommand>({"lock", "pattern", "add", "job:**", "--port", "7000"});
+  CHECK((add.of_locks && add.verb == RulesCommand::Verb::add && add.pattern == "job:**" && add.port == 7000));
+  CHECK(parsed<RulesCommand>({"lock", "pattern", "list"}).verb == RulesCommand::Verb::list);
+  CHECK_FALSE(parsed<RulesCommand>({"rules", "list"}).of_locks);
+  CHECK(contains(refused({"lock", "pattern", "remove"}), "try: chainring lock pattern remove --help"));
+}
+
 TEST_CASE("parse_command_line: help and version are texts, for every command") {
   CHECK(contains(parsed<ShowText>({"--help"}).text, "coordinator"));
   CHECK(parsed<ShowText>({"--version"}).text ==

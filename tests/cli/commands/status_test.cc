@@ -94,6 +94,12 @@ TEST_CASE("to_text: an empty cluster is a table too") {
   CHECK_FALSE(contains(text, "changing:"));
 }
 
+TEST_CASE("to_text: locks without a TTL and protected keys have a line each when there are some") {
+  const auto report = parse_status(R"({"locks":{"count":5,"token":17,"without_ttl":2,"protected_keys":30}})");
+  REQUIRE(report.ok());
+  CHECK(contains(to_text(*report), "locks: 5 held, last token 17\nlocks without a TTL: 2\nprotected keys: 30\n"));
+}
+
 TEST_CASE("to_text: every state of a member but up is explained") {
   StatusReport report;
   for (const char* state : {"up", "joining", "absent", "leaving", "gone"}) {

@@ -7,7 +7,9 @@ namespace chainring::cli {
 namespace {
 
 struct Requested {
-  Requested() { record.kind = engine::RdbRecord::Kind::key; }
+  explicit Requested(ImportOptions given = {}) : options(std::move(given)) {
+    record.kind = engine::RdbRecord::Kind::key;
+  }
   void piece(const char* key, engine::ValueType type, engine::Texts elements, bool first, bool last) {
     record.key = key;
     record.value.type = type;
@@ -22,13 +24,26 @@ struct Requested {
 
   engine::RdbRecord record;
   std::string sent;
-  ImportRequests requests{{}, [this](std::span<const std::string_view> words) {
+  ImportOptions options;
+  ImportRequests requests{options, [this](std::span<const std::string_view> words) {
                             for (const std::string_view word : words) append_text(sent, word, ' ');
                             sent.back() = ';';
                           }};
 };
 
 }  // namespace
+
+TEST_CASE("ImportRequests.add: a key that matches a lock pattern does not replace a held lock", "[lock-patterns]") {
+  ImportOptions options;
+  const auto patterns = protocol::PlacementRules::compile({concat(protocol::kLockRuleMark, "job:*")});
+  options.lock_patterns = protocol::Placement(*patterns);
+  Requested run(options);
+  run.piece("job:1", engine::ValueType::list, {"x"}, true, true);
+  run.piece("other", engine::ValueType::list, {"x"}, true, true);
+  CHECK(run.sent.starts_with("RESTORE job:1 "));
+  CHECK_FALSE(contains(run.sent.substr(0, run.sent.find("other")), "REPLACE"));
+  run.answer(1, "-BUSYKEY Target key name already exists.\r\n");
+}
 
 TEST_CASE("ImportRequests.on_reply: a long value is done only when its length is right") {
   Requested run;
