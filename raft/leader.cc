@@ -93,7 +93,7 @@ Status Leader::read(uint64_t context) {
   if (pending_.size() >= options_.limits.reads_pending_max) {
     return {ErrorCode::resource_exhausted, "too many reads are waiting"};
   }
-  // The round that confirms this read begins with the next take_ready(), so after this call.
+  // The round that confirms this read begins with the next take_messages(), so after this call.
   pending_.push_back(PendingRead{context, round_ + 1});
   return {};
 }

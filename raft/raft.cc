@@ -9,6 +9,9 @@
 namespace chainring::raft {
 namespace {
 
+// While the disk hangs, older messages than these are dropped. Raft tolerates the loss of any message.
+constexpr size_t kHeldMessagesMax = 256;
+
 Status not_leading() { return {ErrorCode::unavailable, "this server does not lead the group"}; }
 
 bool is_well_formed(const Message& m) {
@@ -164,8 +167,10 @@ std::vector<Message> Core::take_messages() {
     }
     leaving.push_back(std::move(m));
   };
-  for (Message& m : std::exchange(messages_, {}))
+  for (Message& m : std::exchange(messages_, {})) {
     may_leave(m) ? send_now(std::move(m)) : messages_.push_back(std::move(m));
+  }
+  if (messages_.size() > kHeldMessagesMax) messages_.erase(messages_.begin(), messages_.end() - kHeldMessagesMax);
   if (const Message* const overdue = overdue_acknowledgement()) {
     Message so_far = *overdue;
     so_far.index = stable_;

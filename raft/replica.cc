@@ -51,6 +51,7 @@ struct Replica::State {
     now = start;
     const CoreOptions core_options{options.id, options.heartbeat_us, options.election_us, options.limits};
     core.emplace(core_options, random, hard_state, std::move(entries), start);
+    applied = core->applied();
   }
 
   [[nodiscard]] Status flush();
@@ -76,6 +77,8 @@ struct Replica::State {
   std::unique_ptr<WriteAheadLog> log;
   std::optional<Core> core;  // once the disk holds a group
   Micros now = 0;
+  // The last entry in the machine's state. The core is ahead while a leader's snapshot waits for the batch in flight.
+  Index applied = 0;
   Leadership reported;
   Job syncing;  // the batch in flight
   std::optional<OwnSnapshot> own;
@@ -203,6 +206,7 @@ Status Replica::State::begin_sync() {
   if (ready.snapshot) {
     if (own && own->stage != OwnSnapshot::Stage::finishing) own.reset();
     if (Status status = machine.restore(ready.snapshot->data); !status) return status;
+    applied = ready.snapshot->index;
     log->put(*std::move(ready.snapshot));
   }
   if (ready.hard_state) log->put(*ready.hard_state);
@@ -248,7 +252,8 @@ Status Replica::State::fill_chunk(Message& m) {
 void Replica::State::apply_committed() {
   while (const Entry* entry = core->next_to_apply()) {
     if (entry->kind == EntryKind::data) machine.apply(*entry);
-    core->applied_to(entry->index);
+    applied = entry->index;
+    core->applied_to(applied);
   }
 }
 
@@ -335,7 +340,7 @@ std::vector<Message> Replica::take_messages() {
 bool Replica::leading() const { return state_->reported.leading; }
 Term Replica::term() const { return state_->core ? state_->core->term() : 0; }
 ServerId Replica::leader() const { return state_->core ? state_->core->leader() : kNobody; }
-Index Replica::applied() const { return state_->core ? state_->core->applied() : 0; }
+Index Replica::applied() const { return state_->applied; }
 Index Replica::committed() const { return state_->core ? state_->core->committed() : 0; }
 
 const Configuration& Replica::configuration() const {

@@ -1,5 +1,7 @@
 #include <csignal>
+#include <semaphore>
 
+#include "io/disk_thread.h"
 #include "io/stop_signal.h"
 #include "tests/io/support.h"
 
@@ -70,6 +72,42 @@ TEST_CASE("Loop: each turn is told how long the last one took") {
   world.process.wake = read_mono();
   REQUIRE(world.until([&] { return world.process.turns == 2; }));
   CHECK(world.process.last_turn.worked >= kLength);
+}
+
+// The loop has no socket and no deadline. So a wait that the job does not end lasts until the watchdog's time.
+TEST_CASE("Loop.waker: a DiskThread that has done a job ends the wait", "[sync-beside]") {
+  constexpr Micros kWatchdog = 20 * kMicrosPerSecond;
+  World world;
+  const TempDirectory directory;
+  Result<std::unique_ptr<RealDisk>> disk = RealDisk::open_directory(directory.path());
+  REQUIRE(disk.ok());
+  std::binary_semaphore may_finish(0);
+  DiskThread thread(*std::move(disk), world.loop.waker());
+  world.process.wake = read_mono() + kWatchdog;
+  for (int i = 0; i < 3; ++i) {
+    const auto job = thread.submit([&](Disk& on) {
+      may_finish.acquire();
+      return on.sync_directory();
+    });
+    world.loop.turn(world.process, 0);  // the loop goes on while the job runs
+    CHECK_FALSE(job->done);
+    may_finish.release();
+    do {
+      world.loop.turn(world.process);
+    } while (!job->done);
+    CHECK(job->status.ok());
+    REQUIRE(world.process.turns == 0);
+  }
+}
+
+TEST_CASE("Loop.waker: a call ends one wait, and the next wait lasts until next_wake()") {
+  World world;
+  world.loop.waker()();
+  world.loop.turn(world.process, 20 * kMicrosPerSecond);
+  world.process.wake = read_mono() + 50 * kMicrosPerMilli;
+  int waits = 0;
+  for (; world.process.turns == 0; ++waits) world.loop.turn(world.process);
+  CHECK(waits < 10);
 }
 
 TEST_CASE("Loop.run: starts, turns until finished, and gives the outcome") {

@@ -11,8 +11,9 @@ find_library(RAPIDCHECK rapidcheck REQUIRED)
 add_library(raft_core_group STATIC core_group.cc)
 target_link_libraries(raft_core_group PUBLIC chainring_raft)
 
-chainring_test(raft_test LINK raft_core_group sim_disk ${RAPIDCHECK}
-  SOURCES core_test.cc paper_test.cc quorum_test.cc replica_snapshot_test.cc replica_test.cc transcript.cc
-          transcript_test.cc storage/log_twin_test.cc storage/write_ahead_log_test.cc)
+chainring_test(raft_test LINK raft_core_group raft_simulation sim_disk ${RAPIDCHECK}
+  SOURCES core_test.cc paper_test.cc quorum_test.cc replica_snapshot_test.cc replica_sync_test.cc replica_test.cc
+          send_before_sync_test.cc simulation_checker_test.cc transcript.cc transcript_test.cc
+          storage/log_twin_test.cc storage/write_ahead_log_test.cc)
 set_source_files_properties(transcript_test.cc PROPERTIES COMPILE_DEFINITIONS
   "CHAINRING_RAFT_TESTDATA=\"${CMAKE_CURRENT_SOURCE_DIR}/testdata\"")

@@ -85,6 +85,7 @@ Flushed CoreGroup::flush(ServerId id) {
   const Ready& ready = flushed.ready;
   for (Index i = ready.entries_first; i <= ready.entries_last; ++i) flushed.persisted.push_back(core.log().at(i));
   core.persisted();
+  flushed.messages = core.take_messages();
   server.hard_state = HardState{core.term(), core.vote()};
   server.log = core.log();
   if (ready.snapshot) {
@@ -97,8 +98,8 @@ Flushed CoreGroup::flush(ServerId id) {
     core.applied_to(next->index);
   }
   flushed.reads = core.take_reads();
-  fill_chunks(id, flushed.ready.messages);
-  for (const Message& message : ready.messages) queues_[message.to].push_back(message);
+  fill_chunks(id, flushed.messages);
+  for (const Message& message : flushed.messages) queues_[message.to].push_back(message);
   return flushed;
 }
 

@@ -37,6 +37,7 @@ EntryLog log_of(const Configuration& configuration, const std::vector<Term>& ter
 // The results of one flush.
 struct Flushed {
   Ready ready;
+  std::vector<Message> messages;
   std::vector<Entry> persisted;
   std::vector<Entry> applied;
   Reads reads;

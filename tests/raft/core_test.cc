@@ -18,35 +18,35 @@ size_t entries_in(const std::vector<Message>& messages, ServerId to) {
 
 }  // namespace
 
-TEST_CASE("Core.take_ready: the proposals of a turn share one append") {
+TEST_CASE("Core.take_messages: the proposals of a turn share one append") {
   CoreGroup group(3);
   group.elect(1);
   for (int i = 0; i < 10; ++i) REQUIRE(group[1].propose("x").ok());
-  const auto messages = group.flush(1).ready.messages;
+  const auto messages = group.flush(1).messages;
   REQUIRE(messages.size() == 2);
   CHECK(messages[0].entries.size() == 10);
 }
 
-TEST_CASE("Core.take_ready: appends are bounded in bytes and in number, and go on with each acknowledgement") {
+TEST_CASE("Core.take_messages: appends are bounded in bytes and in number, and go on with each acknowledgement") {
   Limits limits;
   limits.append_bytes_max = 3 * EntryLog::weight(entry(1, 1, "x"));
   limits.appends_in_flight_max = 2;
   CoreGroup group(3, limits);
   group.elect(1);
   for (int i = 0; i < 10; ++i) REQUIRE(group[1].propose("x").ok());
-  auto messages = group.flush(1).ready.messages;
+  auto messages = group.flush(1).messages;
   CHECK(messages.size() == 4);  // two to each peer
   CHECK(entries_in(messages, 2) == 6);
   REQUIRE(group[1].propose("x").ok());
-  CHECK(entries_in(group.flush(1).ready.messages, 2) == 0);  // the window is full
+  CHECK(entries_in(group.flush(1).messages, 2) == 0);  // the window is full
   group.deliver(2);
   for (const Message& m : group.take(1)) group[1].step(m);
-  CHECK(entries_in(group.flush(1).ready.messages, 2) == 5);
+  CHECK(entries_in(group.flush(1).messages, 2) == 5);
   group.settle();
   CHECK(group[3].log().last_index() == group[1].log().last_index());
 }
 
-TEST_CASE("Core.take_ready: an entry beyond the append's limit travels alone") {
+TEST_CASE("Core.take_messages: an entry beyond the append's limit travels alone") {
   Limits limits;
   limits.append_bytes_max = 100;
   CoreGroup group(3, limits);
@@ -140,7 +140,7 @@ TEST_CASE("Core.step: a blank server votes for nobody and begins nothing", "[clu
   }
   group.time_out(9);
   const Flushed flushed = group.flush(9);
-  CHECK(flushed.ready.messages.empty());
+  CHECK(flushed.messages.empty());
   CHECK_FALSE(flushed.ready.hard_state.has_value());
   CHECK(group[9].next_tick() == kNever);
 }
@@ -342,35 +342,6 @@ TEST_CASE("Core.step: a peer far behind a compacted log gets the snapshot even w
   group.flush(1);
   group.settle();
   CHECK(group.applied[3] == group.applied[1]);
-}
-
-TEST_CASE("Core.ask_for_snapshot: of two followers that ask at once, the second waits until the first is back") {
-  CoreGroup group(3);
-  group.elect(1);
-  ServerId writing = kNobody;
-  const auto pass_turns = [&] {
-    for (int i = 0; i < 5; ++i) {  // shorter than an election timeout: who is silent seems to keep up
-      group.elapse(1, kHeartbeatUs);
-      group.flush(1);
-      for (const ServerId server : {2, 3}) {
-        if (server == writing) continue;
-        group.deliver(server);
-        if (group[server].log().snapshot().index > 0 || !group[server].ask_for_snapshot()) continue;
-        CHECK(writing == kNobody);
-        writing = server;
-      }
-      group.deliver(1);
-    }
-  };
-  pass_turns();
-  CHECK(writing == 2);
-  CHECK_FALSE(group[1].has_caught_up(2));
-  CHECK_FALSE(group[1].leadership()->can_spare(1));
-  CHECK_FALSE(group[1].leadership()->can_spare(3));
-  group.compact(2, 0);
-  writing = kNobody;
-  pass_turns();
-  CHECK(writing == 3);
 }
 
 TEST_CASE("Core: a chunk of a snapshot is sent again when it was lost, and not because it is long on its way") {

@@ -55,7 +55,7 @@ TEST_CASE("Core.step: a stale term is refused and told the present one", "[paper
   group.elect(2);
   const Index last = group[1].log().last_index();
   group[1].step(append_of(3, 1, 1, last, 1, {entry(1, last + 1, "old")}));
-  const auto messages = group.flush(1).ready.messages;
+  const auto messages = group.flush(1).messages;
   REQUIRE(messages.size() == 1);
   CHECK(messages[0].refused);
   CHECK(messages[0].term == group[1].term());
@@ -81,7 +81,7 @@ TEST_CASE("Core.tick: a leader sends heartbeats", "[paper]") {
   group.elect(1);
   CHECK(group[1].next_tick() == 2 * kElectionUs + kHeartbeatUs);
   group.elapse(1, kHeartbeatUs);
-  const auto messages = group.flush(1).ready.messages;
+  const auto messages = group.flush(1).messages;
   REQUIRE(messages.size() == 2);
   for (const Message& m : messages) {
     CHECK(m.type == MessageType::append);
@@ -96,7 +96,7 @@ TEST_CASE("Core.tick: an election begins with a pre-vote and then a vote for one
   group.time_out(1);
   const auto before = group.flush(1);
   CHECK_FALSE(before.ready.hard_state.has_value());
-  CHECK(before.ready.messages.size() == 2);
+  CHECK(before.messages.size() == 2);
   CHECK(group[1].role() == Role::pre_candidate);
   group.deliver(2);
   group.take(3);
@@ -104,8 +104,8 @@ TEST_CASE("Core.tick: an election begins with a pre-vote and then a vote for one
   CHECK(group[1].role() == Role::candidate);
   const auto after = group.flush(1);
   CHECK(after.ready.hard_state == HardState{2, 1});
-  REQUIRE(after.ready.messages.size() == 2);
-  CHECK(after.ready.messages[0].type == MessageType::vote);
+  REQUIRE(after.messages.size() == 2);
+  CHECK(after.messages[0].type == MessageType::vote);
 }
 
 // 3.4: "each server will vote for at most one candidate in a given term, on a first-come-first-served basis".
@@ -116,10 +116,10 @@ TEST_CASE("Core.step: one vote a term", "[paper]") {
   group[3].step(vote_request(1, 3, 2, 1, 1));
   const auto flushed = group.flush(3);
   CHECK(flushed.ready.hard_state == HardState{2, 1});
-  REQUIRE(flushed.ready.messages.size() == 3);
-  CHECK_FALSE(flushed.ready.messages[0].refused);
-  CHECK(flushed.ready.messages[1].refused);
-  CHECK_FALSE(flushed.ready.messages[2].refused);  // asked again, it answers the same
+  REQUIRE(flushed.messages.size() == 3);
+  CHECK_FALSE(flushed.messages[0].refused);
+  CHECK(flushed.messages[1].refused);
+  CHECK_FALSE(flushed.messages[2].refused);  // asked again, it answers the same
 }
 
 // 3.8: "each server persists its current term and vote" before it answers: after a restart it still knows.
@@ -129,7 +129,7 @@ TEST_CASE("Core.step: a vote survives a restart", "[paper]") {
   group.flush(3);
   group.restart(3);
   group[3].step(vote_request(2, 3, 2, 1, 1));
-  const auto messages = group.flush(3).ready.messages;
+  const auto messages = group.flush(3).messages;
   REQUIRE(messages.size() == 1);
   CHECK(messages[0].refused);
 }
@@ -167,7 +167,7 @@ TEST_CASE("Core.next_tick: election timeouts lie between the shortest and twice 
   for (int i = 0; i < 200; ++i) {
     const Micros now = core.next_tick();
     core.tick(now);
-    static_cast<void>(core.take_ready());
+    static_cast<void>(core.take_messages());
     const Micros timeout = core.next_tick() - now;
     least = std::min(least, timeout);
     greatest = std::max(greatest, timeout);
@@ -213,7 +213,7 @@ TEST_CASE("Core.step: an append that does not join is refused", "[paper]") {
   group.add(2, HardState{2, kNobody}, log_of(voters({1, 2, 3}), {1, 2, 2}));
   group[2].step(append_of(1, 2, 4, 3, 3, {entry(4, 4)}));
   group[2].step(append_of(1, 2, 4, 7, 3, {entry(4, 8)}));
-  const auto messages = group.flush(2).ready.messages;
+  const auto messages = group.flush(2).messages;
   REQUIRE(messages.size() == 2);
   CHECK(messages[0].refused);
   CHECK(messages[1].refused);
@@ -243,7 +243,7 @@ TEST_CASE("Core.step: conflicting entries are replaced", "[paper]") {
     group.add(2, HardState{2, kNobody}, log_of(voters({1, 2, 3}), {1, 2, 2, 2}));
     group[2].step(append_of(1, 2, 4, c.previous, c.previous_term, c.entries));
     CHECK(terms_of(group[2].log()) == c.after);
-    CHECK_FALSE(group.flush(2).ready.messages.at(0).refused);
+    CHECK_FALSE(group.flush(2).messages.at(0).refused);
   }
 }
 
@@ -289,7 +289,7 @@ TEST_CASE("Core.step: votes go only to logs that are as complete", "[paper]") {
       Message m = vote_request(2, 1, 3, c.last_index, c.last_term);
       m.type = type;
       group[1].step(m);
-      CHECK(group.flush(1).ready.messages.at(0).refused == c.refused);
+      CHECK(group.flush(1).messages.at(0).refused == c.refused);
     }
   }
 }
@@ -312,19 +312,23 @@ TEST_CASE("Core: an older term's entry is not committed by counting", "[paper]")
 }
 
 // 3.8: what is committed survives any minority's restart, because it was on disk before it was acknowledged.
-TEST_CASE("Core.take_ready: an acknowledgement leaves with the entries that must be synced before it", "[paper]") {
+TEST_CASE("Core.take_messages: an acknowledgement leaves after its entries are synced", "[paper][send-before-sync]") {
   CoreGroup group(3);
+  group[2].step(append_of(1, 2, 2, 1, 1));
+  group.flush(2);  // the term is on disk
   group[2].step(append_of(1, 2, 2, 1, 1, {entry(2, 2, "a")}));
   CHECK(group[2].stable() == 1);
   const Ready ready = group[2].take_ready();
   CHECK(ready.must_sync());
   CHECK(ready.entries_first == 2);
   CHECK(ready.entries_last == 2);
-  REQUIRE(ready.messages.size() == 1);
-  CHECK(ready.messages[0].index == 2);
+  CHECK(group[2].take_messages().empty());
   CHECK(group[2].stable() == 1);
   group[2].persisted();
   CHECK(group[2].stable() == 2);
+  const std::vector<Message> messages = group[2].take_messages();
+  REQUIRE(messages.size() == 1);
+  CHECK(messages[0].index == 2);
 }
 
 // 10.2.1: the leader counts itself only once the entry is on its own disk.
@@ -409,7 +413,7 @@ TEST_CASE("Core: a learner neither counts nor campaigns", "[paper]") {
   CHECK(group[1].committed() == index - 1);
   group.time_out(4);
   CHECK(group[4].role() == Role::follower);
-  CHECK(group[4].take_ready().messages.empty());
+  CHECK(group[4].take_messages().empty());
 }
 
 // 4.2.1: a new server becomes a voter only when it has caught up.
@@ -469,7 +473,7 @@ TEST_CASE("Core.step: a leader that is heard is not disturbed", "[paper]") {
   for (const ServerId voter : {ServerId{1}, ServerId{2}}) {
     group[voter].step(vote_request(3, voter, term + 9, 99, term));
     CHECK(group[voter].term() == term);
-    CHECK(group.flush(voter).ready.messages.empty());
+    CHECK(group.flush(voter).messages.empty());
   }
   group.elapse(2, kElectionUs);  // the leader is silent: now it may vote
   group[2].step(vote_request(3, 2, term + 9, 99, term));

@@ -6,6 +6,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "base/random.h"
 #include "base/text.h"
 #include "raft/replica.h"
+#include "tests/raft/slow_disk.h"
 #include "tests/support/sim_disk.h"
 
 #include <catch2/catch.hpp>
@@ -32,32 +34,41 @@ class RecordingMachine final : public StateMachine {
     calls.push_back(concat("apply ", entry.data));
     if (on_apply) on_apply();
   }
-  std::string snapshot() const override {
-    snapshots.push_back({state.size(), leads});
-    return state;
+  void begin_snapshot() override {
+    ++snapshots_begun;
+    unwritten = state;
   }
-  uint64_t snapshot_bytes() const override { return state.size(); }
+  Piece continue_snapshot(std::string& out) override {
+    REQUIRE(unwritten.has_value());
+    if (std::exchange(abandons, false)) {
+      unwritten.reset();
+      return Piece::abandoned;
+    }
+    out += unwritten->substr(0, piece_bytes);
+    unwritten->erase(0, piece_bytes);
+    if (!unwritten->empty()) return Piece::more;
+    unwritten.reset();
+    return Piece::last;
+  }
   Status restore(std::string_view snapshot) override {
     state = snapshot;
+    unwritten.reset();
     calls.push_back(concat("restore ", snapshot));
     return refuses_restore ? Status(ErrorCode::corrupt, "no such state") : Status();
   }
   void read_ready(uint64_t context) override { calls.push_back(concat("ready ", context)); }
   void read_failed(uint64_t context) override { calls.push_back(concat("failed ", context)); }
   void leadership(bool leading, Term term, ServerId leader) override {
-    leads = leading;
     calls.push_back(concat(leading ? "leads" : "follows", " term ", term, " leader ", leader));
   }
   Calls take() { return std::exchange(calls, {}); }
 
-  struct Taken {
-    uint64_t bytes = 0;
-    bool leading = false;
-  };
-  mutable std::vector<Taken> snapshots;
+  size_t piece_bytes = SIZE_MAX;
+  bool abandons = false;  // at the next piece
+  int snapshots_begun = 0;
+  std::optional<std::string> unwritten;  // the rest of the snapshot that was begun
   Calls calls;
   std::string state;
-  bool leads = false;
   bool refuses_restore = false;
   std::function<void()> on_apply;
 };
@@ -69,13 +80,15 @@ struct Server {
   }
   Status open() {
     replica.reset();
+    log_disk.drop_jobs();
+    snapshot_disk.drop_jobs();
     ReplicaOptions options;
     options.id = id;
     options.heartbeat_us = kHeartbeat;
     options.election_us = kElection;
     options.snapshot_entries = snapshot_entries;
     options.limits = limits;
-    auto opened = Replica::open(options, disk, random, machine, now);
+    auto opened = Replica::open(options, {disk, log_disk, snapshot_disk}, random, machine, now);
     if (!opened.ok()) return opened.status();
     replica = *std::move(opened);
     return {};
@@ -84,10 +97,19 @@ struct Server {
     for (; us > kHeartbeat; us -= kHeartbeat) replica->tick(now += kHeartbeat);
     replica->tick(now += us);
   }
+  void flush() { REQUIRE(replica->flush().ok()); }
+  // The power fails, and the server starts again with a new state machine.
+  void crash_and_restart() {
+    disk.crash_keeping(0);
+    machine = RecordingMachine();
+    REQUIRE(open().ok());
+  }
   Status propose(std::string data) { return replica->propose(std::move(data)).status(); }
 
   const ServerId id;
   SimDisk disk;
+  SlowDisk log_disk{disk};
+  SlowDisk snapshot_disk{disk};
   SeededRandom random;
   uint64_t snapshot_entries;
   const Limits limits;
@@ -127,5 +149,33 @@ inline void settle(
     }
   }
 }
+
+// Servers 1 to 3, of which 1 leads.
+struct Trio {
+  explicit Trio(uint64_t snapshots_each = 0, const Limits& limits = {})
+      : one(1, snapshots_each, limits), two(2, snapshots_each, limits), three(3, snapshots_each, limits) {
+    for (Server* server : all) REQUIRE(server->replica->found({{1, 2, 3}, {}}, 0).ok());
+    one.pass(2 * kElection);
+    settle(all);
+    REQUIRE(one.replica->leading());
+  }
+  // Server 1 proposes entries of one byte, one after the other.
+  void add_entries(uint64_t count) {
+    for (; count > 0; --count) {
+      REQUIRE(one.propose("x").ok());
+      settle(up);
+    }
+  }
+  void pass(Micros us) {
+    for (; us > 0; us -= kHeartbeat) {
+      for (Server* server : up) server->pass(kHeartbeat);
+      settle(up);
+    }
+  }
+
+  Server one, two, three;
+  const std::vector<Server*> all = {&one, &two, &three};
+  std::vector<Server*> up = all;  // the others get no messages, and their time stands still
+};
 
 }  // namespace chainring::raft::testing

@@ -24,7 +24,8 @@ void Statistics::add(const Statistics& other) {
   turns += other.turns, messages += other.messages, lost += other.lost, duplicated += other.duplicated;
   late += other.late, partitions += other.partitions, crashes += other.crashes, kills += other.kills;
   disk_faults += other.disk_faults, pauses += other.pauses, changes += other.changes, transfers += other.transfers;
-  hunted += other.hunted;
+  hunted += other.hunted, stalls += other.stalls, syncs_cut_off += other.syncs_cut_off;
+  sent_before_sync += other.sent_before_sync;
   snapshots_installed += other.snapshots_installed, elections += other.elections, committed += other.committed;
   reads_answered += other.reads_answered, reads_failed += other.reads_failed;
 }
@@ -44,6 +45,8 @@ void Simulation::draw_plan() {
   plan_.delay_us = static_cast<Micros>(200 + random_.below(8'000));
   plan_.late_us = static_cast<Micros>(10'000 + random_.below(300'000));
   plan_.turn_us = static_cast<Micros>(random_.below(3'000));
+  plan_.sync_us = random_.percent(15) ? 0 : static_cast<Micros>(100 + random_.below(20'000));
+  plan_.stall_percent = maybe(static_cast<uint32_t>(1 + random_.below(5)));
   plan_.partitions = random_.percent(60);
   plan_.crashes = random_.percent(60);
   plan_.kills = random_.percent(40);
@@ -63,7 +66,6 @@ void Simulation::draw_plan() {
   options_.limits.uncommitted_entries_max = 20 + random_.below(200);
   options_.limits.snapshot_chunk_bytes = 8 + random_.below(200);
   options_.limits.lag_entries_max = 20;
-  if (random_.percent(50)) options_.limits.leader_snapshot_bytes_max = random_.below(400);
 }
 
 void Simulation::add_servers() {
@@ -72,6 +74,7 @@ void Simulation::add_servers() {
   const size_t padding = random_.below(400);
   for (size_t place = 0; place < founders_ + spares; ++place) {
     servers_.push_back(std::make_unique<SimServer>(place + 1, random_.next(), padding));
+    for (SimServer::DiskThread& thread : servers_.back()->threads) thread.jobs.set_slow(plan_.sync_us > 0);
   }
 }
 
@@ -85,6 +88,7 @@ std::string Simulation::run() {
     const bool blank = server->id == founders_ && random_.percent(15);
     const Status status = blank ? server->replica->join_blank(now_) : server->replica->found(configuration, now_);
     if (!status) return std::string(status.message());
+    checker_.turned(server->id, *server->replica->core());
   }
   for (uint32_t place = 0; place < servers_.size(); ++place) schedule_turn(place, now_);
   repeat(EventKind::proposal, kProposalMean);
@@ -147,6 +151,10 @@ void Simulation::handle(const Event& event) {
       server.turn_at = kNever;
       return turn(event.subject);
     }
+    case EventKind::job_done: {
+      const uint32_t place = event.subject / SimServer::kThreads;
+      return servers_[place]->life == event.life ? finish_job(place, event.subject % SimServer::kThreads) : void();
+    }
     case EventKind::deliver:
       return deliver(event.subject);
     case EventKind::restart:
@@ -196,7 +204,7 @@ void Simulation::turn(uint32_t place) {
   server.inbox.clear();
   server.machine->notes.clear();
   server.replica->set_heartbeat_note(now_);
-  if (const Core* core = server.replica->core()) checker_.flushing(server.id, *core);
+  if (const Core* core = server.replica->core()) checker_.turned(server.id, *core);
   if (!server.replica->flush().ok()) {
     if (server.disk_fault == DiskFault::none)
       return checker_.fail(server.id, std::string(server.replica->flush().message()));
@@ -208,19 +216,56 @@ void Simulation::turn(uint32_t place) {
   if (!checker_.ok()) return;
   if (!led && server.leads && hunt(server)) return;
   send(server);
-  if (const Micros next = server.replica->next_tick(); next != kNever) schedule_turn(place, next);
+  begin_jobs(place);
+  schedule_next_tick(place);
+}
+
+// Work that is due at once waits a little too, so that messages arrive between the pieces of a snapshot.
+void Simulation::schedule_next_tick(uint32_t place) {
+  const Micros next = servers_[place]->replica->next_tick();
+  if (next != kNever) schedule_turn(place, next > now_ ? next : now_ + gathering_time());
+}
+
+Micros Simulation::gathering_time() {
+  return plan_.turn_us == 0 ? 0 : static_cast<Micros>(random_.below(static_cast<uint64_t>(plan_.turn_us)));
+}
+
+void Simulation::begin_jobs(uint32_t place) {
+  SimServer& server = *servers_[place];
+  for (uint32_t number = 0; number < SimServer::kThreads; ++number) {
+    SimServer::DiskThread& thread = server.threads[number];
+    if (thread.jobs.waiting() == 0 || std::exchange(thread.busy, true)) continue;
+    Micros duration = static_cast<Micros>(random_.below(static_cast<uint64_t>(plan_.sync_us)));
+    if (faults_ && random_.percent(plan_.stall_percent)) {
+      ++statistics_.stalls;
+      duration += static_cast<Micros>(random_.below(static_cast<uint64_t>(plan_.late_us)));
+    }
+    schedule(duration, EventKind::job_done, place * SimServer::kThreads + number, server.life);
+  }
+}
+
+// As in a real process, the end of a job only makes the loop ask for next_tick().
+void Simulation::finish_job(uint32_t place, uint32_t thread) {
+  SimServer::DiskThread& finished = servers_[place]->threads[thread];
+  finished.jobs.run(1);
+  finished.busy = false;
+  begin_jobs(place);
+  schedule_next_tick(place);
 }
 
 void Simulation::check_turn(SimServer& server) {
   const Core* core = server.replica->core();
   if (core == nullptr) return;
   const NotingMachine::Notes& notes = server.machine->notes;
-  checker_.flushed(server.id, *core);
+  checker_.turned(server.id, *core);
   if (notes.restored) {
     ++statistics_.snapshots_installed;
     checker_.restored(server.id, notes.restored_state, notes.restored_entries);
   }
   for (const auto& applied : notes.applied) checker_.applied(server.id, applied.index, applied.state);
+  if (const Index applied = server.replica->applied(); applied > 0) {
+    checker_.applied(server.id, applied, server.machine->state());
+  }
   if (notes.began_to_lead) checker_.told_leading(server.id, notes.term, *core);
   for (const uint64_t context : notes.reads_ready) {
     checker_.read_answered(server.id, reads_[context], server.replica->applied());
@@ -236,6 +281,9 @@ void Simulation::send(SimServer& from) {
   for (Message& message : from.replica->take_messages()) {
     checker_.sent(message);
     ++statistics_.messages;
+    if (!message.entries.empty() && message.entries.back().index > from.replica->core()->stable()) {
+      ++statistics_.sent_before_sync;
+    }
     if (random_.percent(kCodecPercent)) {
       auto decoded = decode<Message>(encode(message));
       if (!decoded || *decoded != message) return checker_.fail(from.id, "a message does not survive its encoding");
@@ -275,9 +323,7 @@ void Simulation::deliver(uint32_t slot) {
   SimServer* to = server_of(message.to);
   if (to == nullptr || !to->up() || cut_[message.from - 1][message.to - 1]) return;
   to->inbox.push_back(std::move(message));
-  const Micros gathering =
-      plan_.turn_us == 0 ? 0 : static_cast<Micros>(random_.below(static_cast<uint64_t>(plan_.turn_us)));
-  schedule_turn(static_cast<uint32_t>(to->id - 1), now_ + gathering);
+  schedule_turn(static_cast<uint32_t>(to->id - 1), now_ + gathering_time());
 }
 
 SimServer* Simulation::server_of(ServerId id) {

@@ -30,7 +30,9 @@ struct FaultPlan {
   uint32_t late_percent = 0;  // messages that are delayed by up to late_us
   Micros delay_us = 1000;     // the greatest delay of other messages
   Micros late_us = 0;
-  Micros turn_us = 0;  // inputs within this time are handled in one turn
+  Micros turn_us = 0;          // inputs within this time are handled in one turn
+  Micros sync_us = 0;          // the longest time of a job of the disk; 0: jobs are done within the flush
+  uint32_t stall_percent = 0;  // jobs of the disk that take up to late_us longer
   bool partitions = false;
   bool crashes = false;      // of the machine: unsynced data is lost or torn
   bool kills = false;        // of the process: written data can still be read
@@ -45,7 +47,7 @@ struct FaultPlan {
 struct Statistics {
   uint64_t turns = 0, messages = 0, lost = 0, duplicated = 0, late = 0, partitions = 0, crashes = 0, kills = 0;
   uint64_t disk_faults = 0, pauses = 0, changes = 0, transfers = 0, hunted = 0, snapshots_installed = 0;
-  uint64_t elections = 0;
+  uint64_t elections = 0, stalls = 0, syncs_cut_off = 0, sent_before_sync = 0;
   uint64_t committed = 0, reads_answered = 0, reads_failed = 0;
   void add(const Statistics& other);
 };
@@ -62,12 +64,12 @@ class Simulation {
   [[nodiscard]] const Statistics& statistics() const { return statistics_; }
 
  private:
-  enum class EventKind : uint8_t { turn, deliver, restart, proposal, read, fault, member_change, transfer };
+  enum class EventKind : uint8_t { turn, job_done, deliver, restart, proposal, read, fault, member_change, transfer };
   struct Event {
     Micros time;
     uint64_t order;
     EventKind kind;
-    uint32_t subject;  // a server's place or a message's slot
+    uint32_t subject;  // a server's place, a message's slot, or place * kThreads + a thread of the disk
     uint64_t life;     // the server's life; events of an earlier life are ignored
     bool operator>(const Event& other) const { return time != other.time ? time > other.time : order > other.order; }
   };
@@ -83,6 +85,10 @@ class Simulation {
   // A server's turn.
   void turn(uint32_t place);
   void check_turn(SimServer& server);
+  void begin_jobs(uint32_t place);
+  void finish_job(uint32_t place, uint32_t thread);
+  void schedule_next_tick(uint32_t place);
+  [[nodiscard]] Micros gathering_time();
   void send(SimServer& from);
   void transmit(const Message& message);
   void deliver(uint32_t slot);
@@ -97,6 +103,7 @@ class Simulation {
   void cut_links();
   void heal_links();
   void crash(SimServer& server, bool power_loss);
+  void interrupt_jobs(SimServer& server);
   void restart(uint32_t place);
   void arm_disk_fault(SimServer& server);
   void pause(SimServer& server);

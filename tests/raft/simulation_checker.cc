@@ -11,7 +11,7 @@
 namespace chainring::raft::testing {
 namespace {
 
-constexpr uint64_t kFullComparisonEach = 64;  // flushes
+constexpr uint64_t kFullComparisonEach = 64;  // calls of turned()
 
 uint64_t mix(uint64_t a, uint64_t b) {
   uint64_t z = (a ^ (b + 0x9e3779b97f4a7c15ULL + (a << 6) + (a >> 2))) * 0xbf58476d1ce4e5b9ULL;
@@ -36,66 +36,56 @@ void Checker::fail(ServerId id, const std::string& what) {
 
 void Checker::started(ServerId id, const Core& core) {
   Mirror& mirror = mirrors_[id];
-  const std::vector<Term> terms = terms_of(core);
-  const HardState hard_state{core.term(), core.vote()};
-  // Both versions of the log have this prefix, so whatever a crash kept, it must be there.
-  size_t certain = 0;
-  const size_t shorter = std::min(mirror.terms.size(), mirror.core_terms.size());
-  while (certain < shorter && mirror.terms[certain] == mirror.core_terms[certain]) ++certain;
-  for (size_t i = 0; i < certain; ++i) {
-    if (i >= terms.size() || terms[i] != mirror.terms[i]) {
-      return fail(id, concat("durability: entry ", i + 1, " was on disk before the crash"));
+  const EntryLog& log = core.log();
+  if (log.base() > committed_.size()) return fail(id, "a snapshot of entries that nobody committed");
+  const auto term_at = [&](Index i) { return i <= log.base() ? committed_[i - 1].term : log.at(i).term; };
+  for (Index i = 1; i <= mirror.durable; ++i) {
+    if (i > log.last_index() || term_at(i) != mirror.terms[i - 1]) {
+      return fail(id, concat("durability: entry ", i, " was on disk before the crash"));
     }
   }
-  for (size_t i = certain; i < terms.size(); ++i) {
-    const bool before = i < mirror.terms.size() && terms[i] == mirror.terms[i];
-    const bool after = i < mirror.core_terms.size() && terms[i] == mirror.core_terms[i];
-    if (!before && !after) return fail(id, concat("recovery: entry ", i + 1, " was never there"));
-  }
-  if (hard_state.term < mirror.hard_state.term) return fail(id, "durability: the term was forgotten");
-  if (hard_state.term == mirror.hard_state.term && mirror.hard_state.vote != kNobody &&
-      hard_state.vote != mirror.hard_state.vote) {
+  const HardState& before = mirror.durable_hard_state;
+  if (core.term() < before.term) return fail(id, "durability: the term was forgotten");
+  if (core.term() == before.term && before.vote != kNobody && core.vote() != before.vote) {
     return fail(id, "durability: the vote was forgotten");
   }
-  const EntryLog& log = core.log();
-  mirror.terms.assign(terms.begin(), terms.begin() + static_cast<std::ptrdiff_t>(log.base()));
-  for (Index i = log.base() + 1; i <= log.last_index(); ++i) take_entry(id, mirror, known_entry(log, i));
-  mirror.hard_state = hard_state;
+  forget_unsynced_terms(id, core.term());
+  mirror.terms.clear();
+  for (Index i = 1; i <= log.base(); ++i) mirror.terms.push_back(term_at(i));
+  for (Index i = log.base() + 1; i <= log.last_index(); ++i) {
+    if (known(i, term_at(i)) == nullptr) return fail(id, concat("recovery: entry ", i, " was never there"));
+    take_entry(id, mirror, known_entry(log, i));
+  }
+  mirror.durable = core.stable();
+  mirror.term = core.term();
+  mirror.durable_hard_state = core.stable_hard_state();
+  mirror.voters = core.configuration().voters;
   mirror.committed = core.committed();
+  mirror.snapshot = 0;  // the crash may have taken the newest one away
   mirror.was_leader = false;
   mirror.note = {};
-  mirror.core_terms.clear();
 }
 
-void Checker::crashing(ServerId id, const Core& core) {
+// The only voter of a group leads before its term is synced. If a crash takes that term away, no other server has
+// heard of it, and it may be used again.
+void Checker::forget_unsynced_terms(ServerId id, Term kept) {
+  std::erase_if(leader_of_, [&](const auto& led) {
+    if (led.second != id || led.first <= kept) return false;
+    for (auto& versions : known_) {
+      std::erase_if(versions, [&](const KnownEntry& entry) { return entry.term == led.first; });
+    }
+    return true;
+  });
+}
+
+void Checker::turned(ServerId id, const Core& core) {
   Mirror& mirror = mirrors_[id];
-  // A flush that failed after it had applied something had synced before: all of it counts.
-  if (mirror.flushing && core.applied() > mirror.change.applied) flushed(id, core);
-  if (!mirror.flushing) {
-    // It may have ended in the midst of a turn, behind what it had synced and told others.
-    note_change(id, core, core.stable());
-    if (mirror.change.kept == mirror.terms.size()) take_change(id, mirror, core);
-  }
-  mirror.flushing = false;
-  mirror.core_terms = terms_of(core);
-}
-
-std::vector<Term> Checker::terms_of(const Core& core) const {
-  std::vector<Term> terms;
-  const EntryLog& log = core.log();
-  for (Index i = 1; i <= log.last_index(); ++i) {
-    if (i <= log.base() && i > committed_.size()) break;  // reported where the log is taken
-    terms.push_back(i <= log.base() ? committed_[i - 1].term : log.at(i).term);
-  }
-  return terms;
-}
-
-void Checker::flushed(ServerId id, const Core& core) {
-  Mirror& mirror = mirrors_[id];
-  mirror.flushing = false;
-  check_hard_state(id, mirror, core);
-  const bool cut = mirror.change.kept < mirror.terms.size();
-  take_change(id, mirror, core);
+  take_hard_state(id, mirror, core);
+  if (core.stable() < std::min(mirror.durable, mirror.committed)) fail(id, "a committed entry is durable no more");
+  if (core.stable() > core.log().last_index()) fail(id, "calls more entries durable than it has");
+  if (!ok()) return;
+  mirror.durable = core.stable();
+  const bool cut = take_log(id, mirror, core);
   if (!ok()) return;
   check_leader(id, mirror, core);
   take_commits(id, mirror, core);
@@ -104,18 +94,24 @@ void Checker::flushed(ServerId id, const Core& core) {
   if (note < mirror.note) fail(id, "the heartbeat note went back");
   mirror.note = note;
   mirror.was_leader = core.role() == Role::leader;
-  if (++mirror.flushes % kFullComparisonEach == 0) compare_in_full(id, mirror, core);
-  if (cut || mirror.flushes % kFullComparisonEach == 0) check_configuration(id, core);
+  mirror.voters = core.configuration().voters;
+  if (++mirror.turns % kFullComparisonEach == 0) compare_in_full(id, mirror, core);
+  if (cut || mirror.turns % kFullComparisonEach == 0) check_configuration(id, core);
 }
 
-void Checker::check_hard_state(ServerId id, Mirror& mirror, const Core& core) {
-  if (core.term() < mirror.hard_state.term) return fail(id, "the term went back");
-  if (core.vote() != kNobody) {
-    const auto [vote, first] = votes_.try_emplace({id, core.term()}, core.vote());
-    if (vote->second != core.vote()) fail(id, concat("voted twice in term ", core.term()));
-  }
-  if (core.term() > mirror.hard_state.term) mirror.was_leader = false;
-  mirror.hard_state = HardState{core.term(), core.vote()};
+// A vote counts from its sync on. Before that a crash may take it back.
+void Checker::take_hard_state(ServerId id, Mirror& mirror, const Core& core) {
+  const HardState& durable = core.stable_hard_state();
+  if (core.term() < mirror.term || durable.term < mirror.durable_hard_state.term) return fail(id, "the term went back");
+  if (durable != mirror.durable_hard_state && durable.vote != kNobody) take_vote(id, durable.term, durable.vote);
+  if (core.term() > mirror.term) mirror.was_leader = false;
+  mirror.term = core.term();
+  mirror.durable_hard_state = durable;
+}
+
+void Checker::take_vote(ServerId id, Term term, ServerId candidate) {
+  const auto [vote, first] = votes_.try_emplace({id, term}, candidate);
+  if (vote->second != candidate) fail(id, concat("voted twice in term ", term));
 }
 
 // Election safety and leader completeness.
@@ -134,41 +130,26 @@ void Checker::check_leader(ServerId id, const Mirror& mirror, const Core& core) 
   if (core.note() < quorum_note_) fail(id, "was elected without the note that a quorum knew");
 }
 
-void Checker::flushing(ServerId id, const Core& core) { note_change(id, core, core.log().last_index()); }
-
-void Checker::turned(ServerId id, const Core& core) {
-  note_change(id, core, core.stable());
-  if (ok()) flushed(id, core);
-}
-
-void Checker::note_change(ServerId id, const Core& core, Index last) {
-  Mirror& mirror = mirrors_[id];
+bool Checker::take_log(ServerId id, Mirror& mirror, const Core& core) {
   const EntryLog& log = core.log();
-  Change change{log.base(), std::min<Index>(last, mirror.terms.size()), core.applied(), {}};
-  while (change.kept > change.base && mirror.terms[change.kept - 1] != log.at(change.kept).term) --change.kept;
-  change.kept = std::max(change.kept, change.base);
-  for (Index i = change.kept + 1; i <= last; ++i) change.entries.push_back(known_entry(log, i));
   // A server that stood still may commit many entries and replace them by a snapshot in one turn.
-  const Index known_here = std::min<Index>(core.committed(), mirror.terms.size());
-  for (Index i = committed_.size() + 1; i <= std::min(change.base, known_here) && ok(); ++i) commit(id, core, i);
-  if (change.base > committed_.size()) fail(id, "a snapshot of entries that nobody committed");
-  mirror.change = std::move(change);
-  mirror.flushing = true;
-}
+  const Index compacted = std::min<Index>({log.base(), core.committed(), mirror.terms.size()});
+  for (Index i = committed_.size() + 1; i <= compacted && ok(); ++i) commit(id, core, i);
+  if (log.base() > committed_.size()) fail(id, "a snapshot of entries that nobody committed");
 
-void Checker::take_change(ServerId id, Mirror& mirror, const Core& core) {
-  const Change& change = mirror.change;
-  if (core.stable() < change.kept + change.entries.size()) return fail(id, "a flush left entries unsynced");
-  if (change.kept < mirror.terms.size()) {
-    if (mirror.was_leader && core.role() == Role::leader) return fail(id, "leader append-only: a leader cut its log");
-    if (change.kept < mirror.committed) return fail(id, "a committed entry was cut off");
+  Index kept = std::min<Index>(log.last_index(), mirror.terms.size());  // up to here the mirror is still right
+  while (kept > log.base() && mirror.terms[kept - 1] != log.at(kept).term) --kept;
+  kept = std::max(kept, log.base());
+  const bool cut = kept < mirror.terms.size();
+  if (cut && mirror.was_leader && core.role() == Role::leader) fail(id, "leader append-only: a leader cut its log");
+  if (cut && kept < mirror.committed) fail(id, "a committed entry was cut off");
+  if (!ok()) return cut;
+  mirror.terms.resize(kept);
+  if (log.snapshot().index != mirror.snapshot) {  // what a snapshot replaced is as it was committed
+    for (Index i = 1; i <= log.base(); ++i) mirror.terms[i - 1] = committed_[i - 1].term;
   }
-  if (change.kept == change.base) {  // what a snapshot replaced is as it was committed
-    mirror.terms.resize(change.kept);
-    for (Index i = 1; i <= change.kept; ++i) mirror.terms[i - 1] = committed_[i - 1].term;
-  }
-  mirror.terms.resize(change.kept);
-  for (const KnownEntry& entry : change.entries) take_entry(id, mirror, entry);
+  for (Index i = kept + 1; i <= log.last_index(); ++i) take_entry(id, mirror, known_entry(log, i));
+  return cut;
 }
 
 Checker::KnownEntry Checker::known_entry(const EntryLog& log, Index index) {
@@ -224,16 +205,18 @@ void Checker::commit(ServerId id, const Core& core, Index index) {
   check_majority_has(id, core, index);
 }
 
+// The configuration may have changed in this turn, before or after the commit.
 void Checker::check_majority_has(ServerId id, const Core& core, Index index) {
   const Term term = committed_[index - 1].term;
-  const auto& voters = core.configuration().voters;
-  const auto have = std::count_if(voters.begin(), voters.end(), [&](ServerId voter) {
-    const auto& terms = mirrors_[voter].terms;
-    return index <= terms.size() && terms[index - 1] == term;
-  });
-  if (static_cast<size_t>(have) < majority_of(voters.size())) {
-    fail(id, concat("entry ", index, " was committed while only ", have, " of ", voters.size(), " had it on disk"));
-  }
+  const auto has_on_disk = [&](ServerId voter) {
+    const Mirror& mirror = mirrors_[voter];
+    return index <= std::min<Index>(mirror.durable, mirror.terms.size()) && mirror.terms[index - 1] == term;
+  };
+  const auto majority_has = [&](const std::vector<ServerId>& voters) {
+    return static_cast<size_t>(std::ranges::count_if(voters, has_on_disk)) >= majority_of(voters.size());
+  };
+  if (majority_has(core.configuration().voters) || majority_has(mirrors_[id].voters)) return;
+  fail(id, concat("entry ", index, " was committed before a majority had it on disk"));
 }
 
 // 4.1: the newest configuration in the log is the one in use, committed or not.
@@ -270,7 +253,27 @@ void Checker::compare_in_full(ServerId id, const Mirror& mirror, const Core& cor
   }
 }
 
+// [send-before-sync]. A later term on disk is as good as a vote there, because it rules out a second vote too.
+void Checker::check_durable(const Message& m) {
+  const Mirror& mirror = mirrors_[m.from];
+  const HardState& durable = mirror.durable_hard_state;
+  if (m.type == MessageType::pre_vote_reply && !m.refused) return;  // it carries the term that the asker would begin
+  if (m.type == MessageType::vote || (m.type == MessageType::vote_reply && !m.refused)) {
+    const ServerId candidate = m.type == MessageType::vote ? m.from : m.to;
+    if (durable.term <= m.term && durable != HardState{m.term, candidate}) {
+      return fail(m.from, concat("a vote for ", candidate, " in term ", m.term, " left before its sync"));
+    }
+    take_vote(m.from, m.term, candidate);
+  }
+  const Term term = m.type == MessageType::pre_vote ? m.term - 1 : m.term;
+  if (term > durable.term) return fail(m.from, concat("a message of term ", term, " left before the term's sync"));
+  if (m.type != MessageType::append_reply || m.refused || m.index == 0) return;
+  if (m.index > mirror.durable) return fail(m.from, concat("acknowledged entry ", m.index, " before its sync"));
+  if (mirror.terms[m.index - 1] > m.term) fail(m.from, concat("acknowledged entry ", m.index, ", which is replaced"));
+}
+
 void Checker::sent(const Message& message) {
+  check_durable(message);
   if (message.type != MessageType::append && message.type != MessageType::snapshot) return;
   const auto leader = leader_of_.find(message.term);
   if (leader != leader_of_.end() && leader->second == message.from) return;

@@ -1,6 +1,7 @@
 // Checks a simulated Raft group from outside: Raft's five safety properties (figure 3.2 of the dissertation),
-// durability of all state that a server has sent messages about, and linearizability of reads. It keeps its own copy of
-// every log and never asks one server about another.
+// linearizability of reads, and [send-before-sync]. It keeps its own copy of every log and never asks one server about
+// another. A server says how much of its state is durable. Its messages must rest on that part only, and a restart
+// must find that part on the disk.
 //
 // Cost: proportional to the changes of a turn. Now and then a server is compared in full.
 // Thread-safety: none.
@@ -26,19 +27,15 @@ uint64_t next_state(uint64_t state, EntryKind kind, uint64_t digest);
 
 class Checker {
  public:
-  // The server has started. Its log must have everything that was on its disk when it stopped.
+  // The server has restarted. It must have everything that was durable when it stopped.
   void started(ServerId id, const Core& core);
-  // To be called before a flush, and after it if it succeeded. Then the core's state from before the flush is on the
-  // server's disk.
-  void flushing(ServerId id, const Core& core);
-  void flushed(ServerId id, const Core& core);
-  // For callers that see a server only between its turns: everything that the core has persisted by now is on its disk.
+  // To be called after each turn of a server, before others get its messages. More calls in between do no harm.
   void turned(ServerId id, const Core& core);
-  // The server is about to crash. Its disk then has a state between its last flush and `core`.
-  void crashing(ServerId id, const Core& core);
+  // The server is about to crash, perhaps in the middle of a turn.
+  void crashing(ServerId id, const Core& core) { turned(id, core); }
 
+  // These three are to be called after turned(), the last two in the order in which the state machine saw them.
   void sent(const Message& message);
-  // To be called after flushed(), in the order in which the state machine saw them.
   void applied(ServerId id, Index index, uint64_t state);
   void restored(ServerId id, uint64_t state, uint64_t entries);
 
@@ -63,38 +60,33 @@ class Checker {
     EntryKind kind;
     uint64_t digest;
   };
-  // The difference between a log and its mirror.
-  struct Change {
-    Index base = 0;
-    Index kept = 0;  // up to here the mirror is still right
-    Index applied = 0;
-    std::vector<KnownEntry> entries;
-  };
   struct CommittedEntry {
     Term term;
     Term commit_term;        // term of the leader that committed it first
     uint64_t state;          // digest of the state machine after this entry
     uint64_t configuration;  // digest of the newest configuration up to this entry
   };
-  // The state that is certainly on a server's disk, as a whole log from index 1. (A snapshot counts as the committed
-  // entries that it covers.)
+  // A server as of its last turn.
   struct Mirror {
+    // Its log in memory, from index 1. A snapshot counts as the committed entries that it covers.
     std::vector<Term> terms;
-    HardState hard_state;
+    Index durable = 0;  // up to here the disk has the same entries
+    Term term = 0;
+    HardState durable_hard_state;
+    std::vector<ServerId> voters;
     Index committed = 0;
     Index snapshot = 0;
     bool was_leader = false;
     std::pair<Term, int64_t> note;  // with the term of the leader that set it
-    uint64_t flushes = 0;
-    bool flushing = false;
-    Change change;                 // the changes that the current flush will make durable
-    std::vector<Term> core_terms;  // the core's log at the crash
+    uint64_t turns = 0;
   };
 
-  void note_change(ServerId id, const Core& core, Index last);  // records changes of the log up to `last`
-  void check_hard_state(ServerId id, Mirror& mirror, const Core& core);
+  void forget_unsynced_terms(ServerId id, Term kept);
+  void take_hard_state(ServerId id, Mirror& mirror, const Core& core);
+  void take_vote(ServerId id, Term term, ServerId candidate);
+  void check_durable(const Message& message);
   void check_leader(ServerId id, const Mirror& mirror, const Core& core);
-  void take_change(ServerId id, Mirror& mirror, const Core& core);
+  [[nodiscard]] bool take_log(ServerId id, Mirror& mirror, const Core& core);  // returns whether entries were replaced
   void take_entry(ServerId id, Mirror& mirror, const KnownEntry& entry);
   [[nodiscard]] static KnownEntry known_entry(const EntryLog& log, Index index);
   [[nodiscard]] const KnownEntry* known(Index index, Term term) const;
@@ -104,7 +96,6 @@ class Checker {
   void check_configuration(ServerId id, const Core& core);
   void check_snapshot(ServerId id, Mirror& mirror, const Core& core);
   void compare_in_full(ServerId id, const Mirror& mirror, const Core& core);
-  [[nodiscard]] std::vector<Term> terms_of(const Core& core) const;
 
   std::map<ServerId, Mirror> mirrors_;
   std::unordered_map<Term, ServerId> leader_of_;

@@ -89,11 +89,22 @@ void Simulation::crash(SimServer& server, bool power_loss) {
   ++(power_loss ? statistics_.crashes : statistics_.kills);
   if (const Core* core = server.replica->core()) checker_.crashing(server.id, *core);
   checker_.server_forgot_note();
+  interrupt_jobs(server);
   server.stop();
   server.disk.disarm();
   if (power_loss) server.disk.crash(random_);
   const auto down_us = static_cast<Micros>(random_.below(static_cast<uint64_t>(kDownTimeMax)));
   schedule(down_us, EventKind::restart, static_cast<uint32_t>(server.id - 1), server.life);
+}
+
+// The crash finds the jobs of the disk anywhere: not begun, half written, not synced, or done without being noticed.
+void Simulation::interrupt_jobs(SimServer& server) {
+  if (server.threads[SimServer::kLogThread].jobs.waiting() > 0) ++statistics_.syncs_cut_off;
+  if (server.disk_fault != DiskFault::none) return;
+  for (SimServer::DiskThread& thread : server.threads) {
+    server.disk.cut_power_after(random_.below(kDiskFaultWithin));
+    if (random_.percent(60)) thread.jobs.run();
+  }
 }
 
 void Simulation::restart(uint32_t place) {
@@ -130,6 +141,7 @@ void Simulation::change_members() {
   Configuration configuration = leader->replica->configuration();
   if (!edit(configuration)) return;
   if (leader->replica->propose_configuration(configuration).ok()) ++statistics_.changes;
+  checker_.turned(leader->id, *leader->replica->core());  // from here on only the new voters commit
   schedule_turn(static_cast<uint32_t>(leader->id - 1), now_);
 }
 
@@ -160,6 +172,7 @@ bool Simulation::edit(Configuration& configuration) {
 void Simulation::stop_faults() {
   faults_ = false;
   plan_.delay_us = std::min<Micros>(plan_.delay_us, 1'000);
+  plan_.sync_us = std::min<Micros>(plan_.sync_us, 5'000);
   heal_links();
   for (auto& server : servers_) {
     server->paused_until = 0;

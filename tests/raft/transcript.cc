@@ -223,7 +223,7 @@ class Interpreter {
       append_text(out_, id, " saves term ", ready.hard_state->term, " vote ", ready.hard_state->vote, "\n");
     }
     for (const Entry& entry : flushed.persisted) append_text(out_, id, " stores ", show(entry), "\n");
-    for (const Message& m : ready.messages) append_text(out_, show(m), "\n");
+    for (const Message& m : flushed.messages) append_text(out_, show(m), "\n");
     for (const Entry& entry : flushed.applied) append_text(out_, id, " applies ", show(entry), "\n");
     for (const uint64_t read : flushed.reads.confirmed) append_text(out_, id, " may answer read ", read, "\n");
     for (const uint64_t read : flushed.reads.failed) append_text(out_, id, " lost read ", read, "\n");

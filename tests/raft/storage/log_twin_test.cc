@@ -2,6 +2,7 @@
 #include <optional>
 
 #include "raft/storage/write_ahead_log.h"
+#include "tests/raft/storage/snapshot_steps.h"
 #include "tests/support/sim_disk.h"
 
 #include <catch2/catch.hpp>
@@ -83,6 +84,23 @@ class Work {
     reopen(true);
   }
 
+  // Does every kind of work, while the power fails after so many changes of the disk. Returns whether it has failed.
+  bool run_until_power_cut(uint64_t changes) {
+    disk_.cut_power_after(changes);
+    for (int round = 0; round < 2; ++round) {
+      put_hard_state();
+      for (int i = 0; i < 8; ++i) append();
+      sync();
+      overwrite();
+      sync();
+      save_snapshot();
+      install();
+    }
+    const bool failed = restarts_ > 0;
+    reopen(true);
+    return failed;
+  }
+
  private:
   void append() {
     const Term term = std::max<Term>(1, pending_.last_term() + (random_.percent(10) ? 1 : 0));
@@ -106,13 +124,15 @@ class Work {
   void sync() {
     if (!log_->sync().ok()) return reopen(false);
     settle();
+    if (!testing::delete_needless_files(*log_, disk_).ok()) reopen(false);
   }
   void save_snapshot() {
     if (pending_.entries.empty()) return;
     const Index index = pending_.snapshot + 1 + random_.below(pending_.entries.size());
     pending_.take_snapshot(index);
     stages_.push_back(pending_);
-    if (!log_->save_snapshot(Snapshot{index, pending_.snapshot_term, kThree, "state"}).ok()) return reopen(false);
+    const Snapshot snapshot{index, pending_.snapshot_term, kThree, "state"};
+    if (!testing::save_snapshot(*log_, disk_, snapshot).ok()) return reopen(false);
     settle();
   }
   void install() {
@@ -121,14 +141,17 @@ class Work {
     const Term term = pending_.last_term() + 1;
     pending_.install(index, term);
     stages_.push_back(pending_);
-    if (!log_->install_snapshot(Snapshot{index, term, kThree, "installed"}).ok()) return reopen(false);
-    settle();
+    log_->put(Snapshot{index, term, kThree, "installed"});
+    if (random_.percent(50)) put_hard_state();
+    if (random_.percent(50)) append();
+    sync();
   }
   void settle() { stages_ = {pending_}; }
 
   // Ends the process, with the power or without, and compares: the log must be in one of the stages since the last
   // success, that one included.
   void reopen(bool power_loss) {
+    ++restarts_;
     log_.reset();
     if (power_loss || random_.percent(50)) disk_.crash(random_);
     disk_.disarm();
@@ -152,6 +175,7 @@ class Work {
   SeededRandom random_;
   SimDisk disk_;
   std::unique_ptr<WriteAheadLog> log_;
+  int restarts_ = 0;
   Twin pending_;                     // with all that was put
   std::vector<Twin> stages_ = {{}};  // every state since the last success
 };
@@ -162,6 +186,17 @@ TEST_CASE("WriteAheadLog: equals its twin after random work and crashes") {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     INFO("seed " << seed);
     Work(seed).run();
+  }
+}
+
+TEST_CASE("WriteAheadLog: equals its twin after a power cut at every change of the disk") {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    uint64_t changes = 0;
+    for (bool failed = true; failed; ++changes) {
+      INFO("seed " << seed << ", after " << changes << " changes");
+      failed = Work(seed).run_until_power_cut(changes);
+    }
+    CHECK(changes > 40);
   }
 }
 

@@ -5,6 +5,8 @@
 
 #include "base/bytes.h"
 #include "base/text.h"
+#include "raft/checksum.h"
+#include "tests/raft/storage/snapshot_steps.h"
 #include "tests/support/sim_disk.h"
 
 #include <catch2/catch.hpp>
@@ -13,6 +15,8 @@ namespace chainring::raft {
 namespace {
 
 using chainring::testing::SimDisk;
+using testing::install_snapshot;
+using testing::save_snapshot;
 
 const Configuration kVoters{{1, 2, 3}, {}};
 
@@ -175,7 +179,7 @@ TEST_CASE("WriteAheadLog.open: damage to an earlier segment or to the snapshot i
       opened.log->put(entry(1, i));
       REQUIRE(opened.log->sync().ok());
     }
-    REQUIRE(opened.log->save_snapshot(Snapshot{2, 1, kVoters, "state"}).ok());
+    REQUIRE(save_snapshot(*opened.log, disk, Snapshot{2, 1, kVoters, "state"}).ok());
   }
   REQUIRE(segments(disk).size() > 2);
   const auto damage = [](SimDisk& victim, const std::string& name, size_t place) {
@@ -262,10 +266,10 @@ TEST_CASE("WriteAheadLog.put: full segments are followed by new ones, and snapsh
     CHECK(disk.contents(name).size() < 300 + 2 * 100);
     CHECK(disk.contents(name).size() > kSegmentHeaderBytes);
   }
-  REQUIRE(log.save_snapshot(Snapshot{20, 2, kVoters, "twenty"}).ok());
+  REQUIRE(save_snapshot(log, disk, Snapshot{20, 2, kVoters, "twenty"}).ok());
   const size_t after = segments(disk).size();
   CHECK(after < before);
-  REQUIRE(log.save_snapshot(Snapshot{40, 2, kVoters, "forty"}).ok());
+  REQUIRE(save_snapshot(log, disk, Snapshot{40, 2, kVoters, "forty"}).ok());
   CHECK(segments(disk).size() == 1);
   CHECK(log.read_snapshot()->data == "forty");
   disk.crash_keeping(0);
@@ -275,14 +279,14 @@ TEST_CASE("WriteAheadLog.put: full segments are followed by new ones, and snapsh
   CHECK(contents.entries.empty());
 }
 
-TEST_CASE("WriteAheadLog.install_snapshot: replaces a log that contradicts it or ends before it") {
+TEST_CASE("WriteAheadLog.put: a snapshot replaces a log that contradicts it or ends before it") {
   for (const Index own : {Index{3}, Index{30}}) {
     SimDisk disk;
     {
       auto opened = open(disk, 200);
       put_entries(*opened.log, 1, 1, own);
       REQUIRE(opened.log->sync().ok());
-      REQUIRE(opened.log->install_snapshot(Snapshot{10, 2, kVoters, "ten"}).ok());
+      REQUIRE(install_snapshot(*opened.log, disk, Snapshot{10, 2, kVoters, "ten"}).ok());
     }
     disk.crash_keeping(0);
     {
@@ -305,7 +309,7 @@ TEST_CASE("WriteAheadLog.open: entries behind a snapshot of the own log stay") {
     auto opened = open(disk);
     put_entries(*opened.log, 1, 1, 10);
     REQUIRE(opened.log->sync().ok());
-    REQUIRE(opened.log->save_snapshot(Snapshot{6, 1, kVoters, "six"}).ok());
+    REQUIRE(save_snapshot(*opened.log, disk, Snapshot{6, 1, kVoters, "six"}).ok());
   }
   disk.crash_keeping(0);
   const auto contents = open(disk).contents;
@@ -319,15 +323,104 @@ TEST_CASE("WriteAheadLog.open: leftovers of snapshots and segments are removed, 
     auto opened = open(disk);
     put_entries(*opened.log, 1, 1, 4);
     REQUIRE(opened.log->sync().ok());
-    REQUIRE(opened.log->save_snapshot(Snapshot{4, 1, kVoters, "four"}).ok());
+    REQUIRE(save_snapshot(*opened.log, disk, Snapshot{4, 1, kVoters, "four"}).ok());
   }
-  for (const char* name : {"snapshot.tmp", "log.tmp", "server.id", "log-x.wal"}) REQUIRE(disk.open(name).ok());
+  for (const char* name : {"snapshot.tmp", "received.tmp", "log.tmp", "server.id", "log-x.wal"})
+    REQUIRE(disk.open(name).ok());
   REQUIRE(disk.open(snapshot_name(2)).ok());
   disk.replace_contents(snapshot_name(2), concat(snapshot_file_head(Snapshot{2, 1, kVoters, "two"}), "two"));
   CHECK(open(disk).contents.snapshot.data == "four");
   const auto names = *disk.list();
   const std::vector<std::string> expected = {"log-0000000000000001.wal", "log-x.wal", "server.id", snapshot_name(4)};
   CHECK(names == expected);
+}
+
+TEST_CASE("WriteAheadLog.take_batch: only the work touches the disk", "[sync-beside]") {
+  SimDisk disk;
+  auto opened = open(disk);
+  opened.log->put(Snapshot{10, 2, kVoters, "ten"});
+  opened.log->put(HardState{2, 1});
+  put_entries(*opened.log, 2, 11, 12);
+  const WriteAheadLog::Work work = opened.log->take_batch();
+  CHECK(disk.list()->empty());
+  REQUIRE(work(disk).ok());
+  disk.crash_keeping(0);
+  const auto contents = open(disk).contents;
+  CHECK(contents.snapshot.data == "ten");
+  CHECK(contents.hard_state == HardState{2, 1});
+  CHECK(contents.entries.size() == 2);
+}
+
+TEST_CASE("WriteAheadLog.take_deletions: no file is deleted before its replacement is durable", "[sync-beside]") {
+  SimDisk disk;
+  auto opened = open(disk, 100);
+  WriteAheadLog& log = *opened.log;
+  log.put(HardState{1, 3});
+  put_entries(log, 1, 1, 4);
+  REQUIRE(log.sync().ok());
+  SECTION("the next segment is in flight") {
+    log.put(entry(1, 5));
+    const WriteAheadLog::Work batch = log.take_batch();
+    REQUIRE(save_snapshot(log, disk, Snapshot{4, 1, kVoters, "four"}).ok());
+    CHECK(segments(disk) == std::vector<std::string>{segment_name(1)});  // no other file has the vote
+    REQUIRE(batch(disk).ok());
+  }
+  SECTION("a snapshot from the leader is in flight") {
+    REQUIRE(save_snapshot(log, disk, Snapshot{4, 1, kVoters, "four"}).ok());
+    log.put(Snapshot{10, 1, kVoters, "ten"});
+    log.put(entry(1, 11));
+    const WriteAheadLog::Work batch = log.take_batch();
+    CHECK_FALSE(log.take_deletions());
+    REQUIRE(batch(disk).ok());
+  }
+  log.batch_synced();
+  REQUIRE(testing::delete_needless_files(log, disk).ok());
+  CHECK(segments(disk) == std::vector<std::string>{segment_name(2)});
+  CHECK(disk.list()->size() == 2);
+}
+
+TEST_CASE("WriteAheadLog.open: reads a snapshot file of the form CRSNAP01") {
+  const Snapshot snapshot{7, 2, kVoters, "seven"};
+  RunningChecksum checksum;
+  checksum.add(encode(snapshot));
+  const std::string file = concat("CRSNAP01", encode(checksum.value()), encode(snapshot));
+  SimDisk disk;
+  REQUIRE(disk.open(snapshot_name(7)).ok());
+  disk.replace_contents(snapshot_name(7), file);
+  const auto opened = open(disk);
+  CHECK(encode(opened.contents.snapshot) == encode(snapshot));
+  CHECK(opened.log->read_snapshot()->data == "seven");
+  disk.replace_contents(snapshot_name(7), file.substr(0, file.size() - 1) + "?");
+  CHECK(error_of_open(disk) == ErrorCode::corrupt);
+}
+
+TEST_CASE("SnapshotWriter: the pieces make one file, which is refused when torn or damaged", "[snapshot-pieces]") {
+  SimDisk disk;
+  ImmediateDisk at_once(disk);
+  SnapshotWriter writer(at_once, Snapshot{7, 2, kVoters, {}}, kSnapshotTemporaryName);
+  for (const char* piece : {"one,", "", "two,", "three"}) writer.append(piece);
+  CHECK(*disk.list() == std::vector<std::string>{"snapshot.tmp"});
+  writer.finish();
+  REQUIRE(writer.idle());
+  REQUIRE(writer.status().ok());
+  disk.crash_keeping(0);
+  CHECK(open(disk).contents.snapshot.data == "one,two,three");
+
+  const std::string name = snapshot_name(7);
+  const std::string file = disk.contents(name);
+  const std::string covered = concat("CRSNAP02", encode(Index{7}), encode(Term{2}), encode(kVoters), "one,two,three");
+  RunningChecksum checksum;
+  checksum.add(covered);
+  CHECK(file == covered + encode(checksum.value()));
+  for (size_t place = 0; place < file.size(); ++place) {
+    CAPTURE(place);
+    disk.replace_contents(name, file.substr(0, place));
+    CHECK(error_of_open(disk) == ErrorCode::corrupt);
+    std::string damaged = file;
+    damaged[place] = static_cast<char>(damaged[place] ^ 1);
+    disk.replace_contents(name, damaged);
+    CHECK(error_of_open(disk) == ErrorCode::corrupt);
+  }
 }
 
 TEST_CASE("log_format: the bytes on disk are pinned") {
