@@ -268,11 +268,17 @@ size_t Group::new_coordinator() {
   return i;
 }
 
+std::unique_ptr<Process> Group::make_coordinator(Settings settings, Transport& transport, Disk& disk, Random& random) {
+  ImmediateDisk& writer = writers_.emplace_back(disk);
+  return std::make_unique<Coordinator>(std::move(settings), transport, raft::ReplicaDisks{disk, writer, writer}, random,
+                                       log_);
+}
+
 HostId Group::host_for(size_t i) {
   return world.add_host(
       name_of(i), ports_[i],
       [this, i](Transport& transport, Random& random, Log&) {
-        return std::make_unique<Coordinator>(settings_of(i), transport, *disks_[i], random, log_);
+        return make_coordinator(settings_of(i), transport, *disks_[i], random);
       },
       static_cast<int32_t>(i) * 100 - 100);
 }
@@ -430,7 +436,7 @@ HostId Group::second_coordinator(size_t i, testing::SimDisk& disk) {
   return world.add_host(
       concat("second ", name_of(i)), port,
       [this, settings, &disk](Transport& transport, Random& random, Log&) {
-        return std::make_unique<Coordinator>(settings, transport, disk, random, log_);
+        return make_coordinator(settings, transport, disk, random);
       },
       0);
 }

@@ -228,12 +228,17 @@ class Group {
                        [&](const std::string& line) { return line.find(text) != std::string::npos; });
   }
 
+ private:
+  std::deque<ImmediateDisk> writers_;  // one for each start of a coordinator; they outlive the world
+
+ public:
   sim::World world;
 
  private:
   [[nodiscard]] Settings founders() const;
   [[nodiscard]] Settings settings_of(size_t i) const;
   HostId host_for(size_t i);
+  std::unique_ptr<Process> make_coordinator(Settings settings, Transport& transport, Disk& disk, Random& random);
 
   Options options_;
   ErrorLog log_;

@@ -2,7 +2,6 @@
 // token-counter, free-poll].
 
 #include <algorithm>
-#include <array>
 #include <map>
 #include <memory>
 #include <set>
@@ -19,22 +18,12 @@
 namespace chainring::coordinator {
 namespace {
 
-struct Locking : Group {
-  explicit Locking(const Options& options = {}) : Group(options) {
-    start_coordinators();
-    REQUIRE(has_leader());
-  }
-  void kill_leader() {
-    const size_t index = leader_index();
-    kill(index);
-    REQUIRE(has_leader());
-    start(index);
-  }
-};
-
 // A link as a router has it, which sends what the test says and keeps what is answered.
 class FrameClient final : public Process {
  public:
+  static constexpr uint64_t kClient = 4711;  // whose requests it forwards
+  static constexpr std::string_view kAddress = "10.0.0.7:50000";
+
   FrameClient(uint16_t to, Transport& transport, Random& random)
       : identity_{0, session::PeerRole::router, concat("frames", random.next() % 1'000'000), random.next() | 1,
                   session::PeerSecrets("secret")},
@@ -54,18 +43,26 @@ class FrameClient final : public Process {
   [[nodiscard]] bool up() const { return link_.up(); }
   // Returns the id that its reply has.
   uint64_t send(std::string_view line, uint64_t number, uint32_t attempt, uint16_t flags = 0) {
-    const std::vector<std::string> owned = words(line);
-    std::string command;
-    protocol::append_request(command, std::vector<std::string_view>(owned.begin(), owned.end()));
     protocol::Request request;
     request.id = ++last_request_;
-    request.flags = protocol::kRequestWrite | flags;
+    request.flags = protocol::kRequestWrite | protocol::kRequestAddressed | flags;
+    request.client = kClient;
     request.number = number;
     request.attempt = attempt;
     request.epoch = term;
-    link_.send(protocol::FrameType::request, request, command);
+    link_.send(protocol::FrameType::request, request, encode(kAddress) + command_of(line));
     return request.id;
   }
+  // The same for LOCK ACQUIRE with WAIT.
+  uint64_t wait(std::string_view line) {
+    protocol::LockWait wait;
+    wait.id = ++last_request_;
+    wait.term = term;
+    link_.send(protocol::FrameType::lock_wait, wait, command_of(line));
+    return wait.id;
+  }
+  void leave(uint64_t id) { link_.send(protocol::FrameType::lock_leave, protocol::LockLeave{id}, {}); }
+  void give_back() { link_.send(protocol::FrameType::lock_give_back, last_grant_, {}); }
   // As a router that has the table of this version.
   void subscribe(TableVersion has) {
     protocol::Subscribe said;
@@ -98,9 +95,21 @@ class FrameClient final : public Process {
   [[nodiscard]] Status outcome() const override { return {}; }
 
  private:
+  static std::string command_of(std::string_view line) {
+    const std::vector<std::string> owned = words(line);
+    std::string command;
+    protocol::append_request(command, std::vector<std::string_view>(owned.begin(), owned.end()));
+    return command;
+  }
   void on_frame(const protocol::Frame& frame) {
     protocol::Reply reply;
+    protocol::LockWaitReply waited;
     std::string_view body;
+    if (frame.type == protocol::FrameType::lock_wait_reply && protocol::split_payload(frame.payload, waited, body)) {
+      term = waited.term;
+      replies_[waited.id] = concat(static_cast<int>(waited.status), " ", body);
+      if (const auto grant = decode<protocol::LockGiveBack>(waited.give_back)) last_grant_ = *grant;
+    }
     if (frame.type == protocol::FrameType::table) ++tables_;
     if (frame.type != protocol::FrameType::reply || !protocol::split_payload(frame.payload, reply, body)) return;
     const bool has_body = reply.status == protocol::ReplyStatus::done;
@@ -113,7 +122,32 @@ class FrameClient final : public Process {
   Micros now_ = 0;
   uint64_t last_request_ = 0;
   size_t tables_ = 0;
+  protocol::LockGiveBack last_grant_;
   std::map<uint64_t, std::string> replies_;
+};
+
+struct Locking : Group {
+  explicit Locking(const Options& options = {}) : Group(options) {
+    start_coordinators();
+    REQUIRE(has_leader());
+  }
+  void kill_leader() {
+    const size_t index = leader_index();
+    kill(index);
+    REQUIRE(has_leader());
+    start(index);
+  }
+  FrameClient& link_to_leader() {
+    FrameClient& link = FrameClient::connect(world, leader()->port());
+    REQUIRE(within(kMicrosPerSecond, [&] { return link.up(); }));
+    link.term = leader()->replica()->term();
+    return link;
+  }
+  DirectClient& client_of_leader() { return DirectClient::connect(world, leader()->port()); }
+  bool has_waiters(std::string_view name, size_t count) {
+    const std::string part = concat("waiters\r\n:", count, "\r\n");
+    return within(kMicrosPerSecond, [&] { return ask(concat("LOCK INFO ", name)).find(part) != std::string::npos; });
+  }
 };
 
 uint64_t token_of(std::string_view reply) {
@@ -245,6 +279,16 @@ TEST_CASE("Locks in a group: a client that sends at once what changes nothing an
   REQUIRE(client.ask(group.world, "PING") == "+PONG\r\n");
   client.send("SET lock:a me NX\r\nGET lock:a\r\nDEL lock:a\r\nSET lock:a me NX\r\nGET lock:a");
   const std::string expected = "$-1\r\n$5\r\nother\r\n:1\r\n+OK\r\n$2\r\nme\r\n";
+  REQUIRE(group.within(kMicrosPerSecond, [&] { return client.received().size() >= expected.size(); }));
+  REQUIRE(client.received() == expected);
+}
+
+TEST_CASE("Locks in a group: what reads all locks keeps its place among the writes of its client", "[client-order]") {
+  Locking group;
+  group.ask("SET lock:a other");
+  DirectClient& client = group.client_of_leader();
+  client.send("DBSIZE\r\nDEL lock:a\r\nDBSIZE\r\nINCR lock:b");
+  const std::string expected = ":1\r\n:1\r\n:0\r\n:1\r\n";
   REQUIRE(group.within(kMicrosPerSecond, [&] { return client.received().size() >= expected.size(); }));
   REQUIRE(client.received() == expected);
 }
@@ -384,7 +428,7 @@ TEST_CASE("Locks in a group: all coordinators hold the same after it is over") {
     router.call(concat("LOCK ACQUIRE lock:", random.below(20), " o", random.below(5), " TTL ", 1 + random.below(500)));
     router.call(concat("EVAL redis.call('hincrby',KEYS[1],ARGV[1],1)redis.call('pexpire',KEYS[1],ARGV[2]) 1 lock:h",
                        random.below(5), " ", random.below(9), " ", 1 + random.below(500)));
-    if (i % 10 == 0) group.pass(static_cast<Micros>(random.below(30'000)));
+    if (i % 2 == 0) group.pass(static_cast<Micros>(random.below(10'000)));
     if (i % 200 == 100) group.kill_leader();
   }
   const bool quiet = group.within(10 * kMicrosPerSecond, [&] {
@@ -400,45 +444,30 @@ TEST_CASE("Locks in a group: all coordinators hold the same after it is over") {
   }
 }
 
-TEST_CASE("Locks in a group: with so many that a snapshot is long, who leads hands over before it takes one") {
-  Locking group({.settings = {{Setting::snapshot_entries, "300"}}});
+TEST_CASE("Locks in a group: the leader takes long snapshots and goes on leading", "[snapshot-pieces]") {
+  Locking group({.settings = {{Setting::snapshot_entries, "100"}}});
   const std::string owner(60'000, 'o');
   for (int i = 0; i < 40; ++i) REQUIRE(group.ask(concat("SET lock:", i, " ", owner)) == "+OK\r\n");
   FakeNode& node = group.node("n1");
   REQUIRE(group.within(2 * kMicrosPerSecond, [&] { return node.has_lease(group.world.now()); }));
-  std::array<raft::Index, 3> taken{};
-  std::set<size_t> leaders;
-  size_t snapshots = 0;
-  while (snapshots < 7) {
-    REQUIRE(group.ask("SET lock:often me") == "+OK\r\n");
-    group.pass(40 * kMicrosPerMilli);  // leaderships are not to be too short
+  const size_t leader = group.leader_index();
+  const raft::Replica& replica = *group.leader()->replica();
+  const raft::Term term = replica.term();
+  int writes = 0;
+  while (replica.core()->log().snapshot().index == 0) {
+    REQUIRE(++writes < 1000);
+    REQUIRE(group.ask("INCR lock:often") == concat(":", writes, "\r\n"));
     REQUIRE(node.has_lease(group.world.now()));
-    for (size_t i = 0; i < 3; ++i) {
-      const raft::Index newest = group.coordinator(i)->replica()->core()->log().snapshot().index;
-      if (newest == std::exchange(taken[i], newest)) continue;
-      ++snapshots;
-      REQUIRE_FALSE(group.coordinator(i)->leads());
-    }
-    if (group.leader() != nullptr) leaders.insert(group.leader_index());
-    REQUIRE(group.coordinator(0)->replica()->applied() < 1'500);
   }
-  REQUIRE(leaders.size() == 3);
-}
-
-TEST_CASE("Locks in a group: no snapshot ends a leadership before a dead node is found") {
-  Locking group({.settings = {{Setting::snapshot_entries, "300"}}});
-  const std::string owner(60'000, 'o');
-  for (int i = 0; i < 40; ++i) REQUIRE(group.ask(concat("SET lock:", i, " ", owner)) == "+OK\r\n");
-  const auto write = [&](Micros pause) {
-    REQUIRE(group.ask("SET lock:often me") == "+OK\r\n");
-    group.pass(pause);
-    REQUIRE(group.within(kMicrosPerSecond, [&] { return group.leader() != nullptr; }));
-    return group.leader()->replica()->term();
-  };
-  const raft::Term term = group.leader()->replica()->term();
-  REQUIRE(group.within(60 * kMicrosPerSecond, [&] { return write(40 * kMicrosPerMilli) != term; }));
-  const raft::Term next = group.leader()->replica()->term();
-  for (int i = 0; i < 500; ++i) REQUIRE(write(kMicrosPerMilli) == next);
+  REQUIRE(replica.term() == term);
+  group.pass(kMicrosPerSecond);
+  group.kill(leader);
+  group.start(leader);
+  REQUIRE(group.has_leader());
+  REQUIRE(group.within(kMicrosPerSecond, [&] { return group.coordinator(leader)->state().locks().count() == 41; }));
+  REQUIRE(group.ask("INCRBY lock:often 0") == concat(":", writes, "\r\n"));
+  group.pass(kMicrosPerSecond);
+  REQUIRE(group.coordinator(leader)->state().digest() == group.leader()->state().digest());
 }
 
 TEST_CASE("Clients of a coordinator: what it is, who leads, and what it refuses") {
@@ -460,6 +489,87 @@ TEST_CASE("Clients of a coordinator: what it is, who leads, and what it refuses"
   REQUIRE(at_leader.ask(group.world, "LOCK NONSENSE").starts_with("-ERR unknown subcommand"));
   REQUIRE(at_leader.ask(group.world, "SELECT 3") == "+OK\r\n");
   REQUIRE(at_leader.ask(group.world, "GET lock:a") == "$-1\r\n");
+}
+
+TEST_CASE("Clients of a coordinator: they wait in order, and the leader tells them when their time is up",
+          "[lock-line][leader-times-out]") {
+  Locking group;
+  const uint64_t token = token_of(group.ask("LOCK ACQUIRE lock:a me TTL 60000"));
+  DirectClient &first = group.client_of_leader(), &second = group.client_of_leader();
+  first.send("LOCK ACQUIRE lock:a first TTL 60000 WAIT 9000");
+  REQUIRE(group.has_waiters("lock:a", 1));
+  second.send("LOCK ACQUIRE lock:a second TTL 60000 WAIT 2000");
+  REQUIRE(group.has_waiters("lock:a", 2));
+  REQUIRE(group.ask("LOCK RELEASE lock:a me") == ":1\r\n");
+  REQUIRE(group.within(kMicrosPerSecond, [&] { return !first.received().empty(); }));
+  CHECK(token_of(first.received()) == token + 1);
+  CHECK(second.received().empty());
+  REQUIRE(group.within(3 * kMicrosPerSecond, [&] { return second.received() == "$-1\r\n"; }));
+}
+
+TEST_CASE("Coordinator: a wait that was sent to an earlier leader is not granted", "[leader-times-out]") {
+  Locking group;
+  const Epoch earlier = group.leader()->replica()->term();
+  group.kill_leader();
+  FrameClient& link = group.link_to_leader();
+  link.term = earlier;
+  const uint64_t late = link.wait("LOCK ACQUIRE lock:a me TTL 60000 WAIT 9000");
+  REQUIRE(group.within(kMicrosPerSecond, [&] { return !link.reply(late).empty(); }));
+  CHECK(link.reply(late) == "1 ");  // bounced
+  CHECK(group.ask("EXISTS lock:a") == ":0\r\n");
+  const uint64_t again = link.wait("LOCK ACQUIRE lock:a me TTL 60000 WAIT 9000");
+  REQUIRE(group.within(kMicrosPerSecond, [&] { return link.reply(again).starts_with("0 *2\r\n"); }));
+}
+
+TEST_CASE("Coordinator: a router's waiters leave, are passed over while it is silent, and give grants back",
+          "[waiter-leaves]") {
+  Locking group;
+  group.ask("SET lock:a me");
+  FrameClient& link = group.link_to_leader();
+  const uint64_t leaves = link.wait("LOCK ACQUIRE lock:a leaves TTL 60000 WAIT 60000");
+  const uint64_t stays = link.wait("LOCK ACQUIRE lock:a stays TTL 60000 WAIT 60000");
+  REQUIRE(group.has_waiters("lock:a", 2));
+  link.leave(leaves);
+  REQUIRE(group.within(kMicrosPerSecond, [&] { return link.reply(leaves) == "0 $-1\r\n"; }));
+  group.pass(400 * kMicrosPerMilli);
+  group.ask("DEL lock:a");
+  CHECK(group.ask("EXISTS lock:a") == ":0\r\n");
+  link.subscribe(0);
+  REQUIRE(group.within(kMicrosPerSecond, [&] { return link.reply(stays).starts_with("0 *2\r\n"); }));
+  link.give_back();
+  REQUIRE(group.within(kMicrosPerSecond, [&] { return group.ask("EXISTS lock:a") == ":0\r\n"; }));
+}
+
+TEST_CASE("Coordinator: LOCK INFO names the client behind a router, and LOCK BREAK is logged") {
+  Locking group;
+  FrameClient& link = group.link_to_leader();
+  const uint64_t set = link.send("SET lock:a me NX", 1, 0);
+  REQUIRE(group.within(kMicrosPerSecond, [&] { return link.reply(set) == "0 +OK\r\n"; }));
+  group.kill_leader();
+  CHECK_THAT(group.ask("LOCK INFO lock:a"), Catch::Contains(concat(":", FrameClient::kClient, "\r\n")) &&
+                                                Catch::Contains(std::string(FrameClient::kAddress)));
+  CHECK(group.ask("LOCK BREAK lock:a") == ":1\r\n");
+  CHECK(group.warned("the lock 'lock:a' of the owner 'me'"));
+}
+
+TEST_CASE("Locks in a group: a pattern makes names locks under every leader, and stays while a lock matches it",
+          "[lock-patterns]") {
+  Locking group;
+  const bool has_nodes = GENERATE(true, false);
+  CAPTURE(has_nodes);
+  const auto ask = [&](std::string_view line) { return group.client_of_leader().ask(group.world, line); };
+  CHECK(ask("SET job:lock me").starts_with("-ERR 'job:lock' is not a lock key"));
+  REQUIRE(ask("RING LOCKS ADD **:lock") == ":1\r\n");
+  if (has_nodes) {
+    for (const char* name : {"n1", "n2", "n3"}) group.node(name);
+    REQUIRE(group.within(5 * kMicrosPerSecond, [&] { return group.all_served(); }));
+  }
+  group.kill_leader();
+  CHECK(ask("RING LOCKS LIST") == "*1\r\n$7\r\n**:lock\r\n");
+  CHECK(ask("RING RULES LIST") == "*0\r\n");
+  REQUIRE(ask("SET job:lock me") == "+OK\r\n");
+  CHECK_THAT(ask("RING LOCKS REMOVE **:lock"), Catch::StartsWith("-ERR a lock matches the pattern"));
+  CHECK(ask("SET job:lock me PX 100") == "+OK\r\n");
 }
 
 }  // namespace

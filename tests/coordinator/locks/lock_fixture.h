@@ -1,11 +1,18 @@
-// The replicated state with its lock keyspace, used by single commands.
+// The replicated state and the leader's LockService. The test ends the turns, commits the entries and confirms the
+// rounds of read-index, one by one or all together.
+//
+// Thread-safety: none.
 #pragma once
 
+#include <map>
+#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/random.h"
+#include "coordinator/locks/lock_service.h"
 #include "coordinator/state/state.h"
 #include "protocol/wire/transaction.h"
 #include "tests/coordinator/ring/ring_fixture.h"
@@ -25,61 +32,107 @@ inline std::vector<std::string> words(std::string_view line) {
 }
 
 // The payload of an EXEC as a router sends it.
-inline std::string transaction_payload(const std::vector<std::string_view>& lines,
-                                       std::vector<std::string> marks = {}) {
-  protocol::TransactionHead head;
-  head.marks = std::move(marks);
-  head.commands = static_cast<uint32_t>(lines.size());
-  std::string bytes = encode(head);
-  for (const std::string_view line : lines) {
-    const std::vector<std::string> owned = words(line);
-    protocol::append_request(bytes, std::vector<std::string_view>(owned.begin(), owned.end()));
-  }
-  return bytes;
-}
+std::string transaction_payload(const std::vector<std::string_view>& lines, std::vector<std::string> marks = {});
+protocol::ReplyValue parsed(std::string_view reply);
+// The reply to the grant that has the `nth` token of the fixture's cluster.
+std::string granted(uint64_t nth, Millis validity);
+std::string read_testdata(std::string_view name);
 
-struct LockFixture {
-  LockFixture() { founded(1000); }
-  void founded(uint64_t lock_count_max) {
-    state = State();
-    FoundEntry entry = found_entry();
-    entry.settings.lock_count_max = lock_count_max;
-    apply(encode_entry(entry));
-  }
+inline constexpr uint64_t kTokenBase = uint64_t{1} << kTokenGenerationShift;  // the first token is one more
+inline constexpr std::string_view kNil = "$-1\r\n";
+inline constexpr std::string_view kOk = "+OK\r\n";
 
-  Applied apply(const std::string& entry) {
-    return *state.apply(++index, entry);  // tests apply valid entries only
-  }
-  // Runs a command like the leader: reads directly, writes by an entry.
-  std::string run(std::string_view line) {
-    const std::vector<std::string> owned = words(line);
-    const std::vector<std::string_view> args(owned.begin(), owned.end());
-    const protocol::CommandSpec* spec = protocol::find_command(args);
-    if (spec == nullptr) return "-unknown\r\n";
-    const LockCommand command{spec, args, db, resp};
-    if (const std::string refused = refuse_lock_command(command, state.ring().lock_prefixes()); !refused.empty()) {
-      return concat("-", refused, "\r\n");
-    }
-    if (!command.writes()) {
-      if (state.locks().rests_on_expiry(command, now)) apply(encode_entry(LockTimeEntry{now}));
-      return state.locks().read(command, {now, wall(), &random});
-    }
-    LockCommandEntry made;
-    made.time = now;
-    made.db = db;
-    made.resp = static_cast<uint8_t>(resp);
-    made.args = with_durations(command, wall());
-    return apply(encode_entry(made)).lock->reply.render(resp, now);
-  }
-  [[nodiscard]] Millis wall() const { return 1'700'000'000'000 + now; }
-  [[nodiscard]] uint64_t token(std::string_view key) const { return state.locks().find(db, key)->token; }
+struct LockFixture : LockHost {
+  LockFixture();
 
-  State state;
-  uint64_t index = 0;
-  Millis now = 1'000;
+  // ---- requests. Each returns the id of its answer. It runs when a turn ends.
+
+  uint64_t submit(std::string_view line, uint64_t number = 0, uint64_t answered_below = 0);
+  uint64_t submit_words(const std::vector<std::string>& command, uint64_t number = 0, uint64_t answered_below = 0);
+  uint64_t submit_transaction(const std::vector<std::string_view>& lines, std::vector<std::string> marks = {},
+                              uint64_t number = 0);
+  // LOCK ACQUIRE with WAIT, of a client that has waited so long elsewhere. `again`: the id of a wait that is repeated.
+  uint64_t submit_wait(std::string_view line, Millis waited = 0, uint64_t again = 0);
+  // The body of the answer, or the name of its status if that is not `done`, or "none".
+  [[nodiscard]] std::string reply(uint64_t id) const;
+
+  // These settle. The first three return the reply.
+  std::string await(uint64_t id);
+  std::string run(std::string_view line, uint64_t number = 0) { return await(submit(line, number)); }
+  std::string exec(const std::vector<std::string_view>& lines, std::vector<std::string> marks = {}) {
+    return await(submit_transaction(lines, std::move(marks)));
+  }
+  std::string watch(std::string_view keys);  // returns the mark
+  uint64_t wait(std::string_view line);      // returns the id
+
+  // ---- turns, the log and time
+
+  void turn();
+  void commit();  // the entry in flight, if there is one
+  void confirm() { service.confirmed(service.take_round()); }
+  // Commits, confirms and ends turns for as long as the service asks for one without time passing.
+  void settle();
+  void advance(Millis ms);  // only the clocks move
+  void pass(Millis ms) {
+    advance(ms);
+    settle();
+  }
+  // The entry in flight is lost with its leader, unless `commits`.
+  void change_leader(bool commits = false);
+  void restore(std::string_view snapshot);  // and lead at `time()` or later
+  // For entries that the service does not propose. REQUIRES: none is in flight.
+  Applied apply(const std::string& entry);
+  void limit_locks(uint64_t count) { apply(encode_entry(SettingsEntry{count})); }
+
+  [[nodiscard]] Millis time() const { return service.time(); }
+  [[nodiscard]] const LockSpace& locks() const { return state.locks(); }
+  [[nodiscard]] uint64_t token(std::string_view key) const;  // 0: the lock is free
+
+  // ---- LockHost
+
+  Result<uint64_t> propose(LockBatch batch) override;
+  const engine::Catalogue& scripts() const override { return state.scripts().catalogue(); }
+  uint64_t lock_count_max() const override { return state.ring().settings().lock_count_max; }
+  void answer(const Origin& origin, protocol::ReplyStatus status, std::string_view body) override;
+  void hold_back(const Origin& origin) override { held_back.insert(origin.request); }
+  void outcome_unknown(const Origin& origin) override { note_answer(origin, "unknown"); }
+  bool grant(const Origin& origin, std::string_view body, std::string_view give_back) override;
+  bool is_silent(ConnId of) const override { return silent.contains(of); }
+  void send(ConnId, protocol::FrameType, std::string_view) override;  // no frame is expected
+  ConnId link_of_head(Slot) const override { return kNoConn; }
+  void log_broken(std::string_view description) override { broken.emplace_back(description); }
+
+  // Of the next requests.
+  ConnId link = 5;
+  session::ClientId client = 0;
+  std::string address;
+  Incarnation sender = 77;
+  protocol::Sent sent = protocol::Sent::once;
+  bool of_router = false;
   uint8_t db = 0;
   protocol::RespVersion resp = protocol::RespVersion::resp2;
-  SeededRandom random{5};
+  // Of the world around the service.
+  std::optional<ErrorCode> refusal;  // with which the log refuses entries
+  std::set<ConnId> silent;
+  bool client_is_gone = false;  // when a client that is connected here is granted a lock
+
+  State state;
+  SeededRandom random{1};
+  LockService service{state.locks(), state.answers(), *this, random};
+  Now now{10'000'000, 1'700'000'001'000};  // the lock time begins at 1000
+  uint64_t index = 0;                      // of the last applied entry
+  std::vector<std::string> log;            // what the service has proposed
+  bool in_flight = false;                  // the last of these
+  uint64_t requests = 0;                   // so far; also the id of the last one
+  std::map<uint64_t, std::string> answers;
+  std::map<uint64_t, protocol::LockGiveBack> give_backs;
+  std::set<uint64_t> held_back;
+  std::vector<std::string> broken;
+
+ private:
+  uint64_t take_in(LockRequest request, uint64_t number, uint64_t answered_below);
+  Origin next_origin();
+  void note_answer(const Origin& origin, std::string_view text);
 };
 
 }  // namespace chainring::coordinator

@@ -1,7 +1,5 @@
-// Locks: tokens, owners, times, limits [lock-time, token-counter, deterministic-apply, free-poll].
+// Locks: tokens, owners, times, limits [lock-time, token-counter, deterministic-apply].
 
-#include <fstream>
-#include <iterator>
 #include <set>
 
 #include "engine/generic/cursor.h"
@@ -13,41 +11,10 @@
 namespace chainring::coordinator {
 namespace {
 
-std::string visible(std::string_view resp) {
-  std::string text;
-  for (const char c : resp) {
-    if (c == '\r') {
-      text += "\\r";
-    } else if (c == '\n') {
-      text += "\\n";
-    } else {
-      text += c;
-    }
-  }
-  return text;
-}
-
-// testdata/locks.txt: "> command" and the reply behind it; "@ ms" moves the lock time on; "# remark".
-TEST_CASE("Locks: the transcript", "[one-owner]") {
-  const std::string path = std::string(CHAINRING_TESTDATA) + "/locks.txt";
-  std::ifstream file(path);
-  REQUIRE(file.good());
-  LockFixture f;
-  std::string line, played;
-  while (std::getline(file, line)) {
-    if (line.starts_with("> ")) {
-      played += line + "\n" + visible(f.run(line.substr(2))) + "\n";
-    } else if (line.starts_with("@ ")) {
-      f.now += std::stoll(line.substr(2));
-      played += line + "\n";
-    } else if (line.starts_with("#") || line.empty()) {
-      played += line + "\n";
-    }
-  }
-  std::ifstream again(path);
-  const std::string expected((std::istreambuf_iterator<char>(again)), std::istreambuf_iterator<char>());
-  if (played != expected) std::ofstream("locks.txt.played") << played;  // to compare, and to replace it when right
-  REQUIRE(played == expected);
+std::string time_entry(Millis time) {
+  LockBatchEntry entry;
+  entry.time = time;
+  return encode_entry(entry);
 }
 
 TEST_CASE("Locks.token: each grant takes the next one, renewal and re-entry keep theirs",
@@ -66,9 +33,9 @@ TEST_CASE("Locks.token: each grant takes the next one, renewal and re-entry keep
   f.run("DEL lock:a");
   f.run("SET lock:a you NX");
   REQUIRE(f.token("lock:a") == first + 2);
-  f.now += 10;
+  f.advance(10);
   f.run("PEXPIRE lock:a 5");
-  f.now += 5;
+  f.advance(5);
   f.run("SET lock:a you NX");
   REQUIRE(f.token("lock:a") == first + 3);
 }
@@ -77,7 +44,7 @@ TEST_CASE("Locks.token: who holds a lock is known behind a snapshot, too", "[tok
   LockFixture f, restored;
   const std::string owner = GENERATE(std::string("me"), std::string("007"), std::string("7"), std::string(5'000, 'o'));
   f.run(concat("SET lock:a ", owner));
-  REQUIRE(restored.state.restore(f.state.snapshot()).ok());
+  restored.restore(f.state.snapshot());
   restored.index = f.index;
   const uint64_t token = f.token("lock:a");
   for (LockFixture* each : {&f, &restored}) {
@@ -94,7 +61,7 @@ TEST_CASE("Locks.token: who holds a lock is known behind a snapshot, too", "[tok
 TEST_CASE("Locks.read: a lock whose time is changed counts as used") {
   LockFixture f;
   f.run("SET lock:a me");
-  f.now += 10'000;
+  f.advance(10'000);
   REQUIRE(f.run("OBJECT IDLETIME lock:a") == ":10\r\n");
   f.run("PEXPIRE lock:a 60000");
   REQUIRE(f.run("OBJECT IDLETIME lock:a") == ":0\r\n");
@@ -107,8 +74,8 @@ TEST_CASE("Locks.token: one counter for all locks and databases, below 2^53") {
     f.db = static_cast<uint8_t>(i % 16);
     f.run(concat("LOCK ACQUIRE lock:", i % 7, " owner", i, " TTL 1000"));
     f.run(concat("SET redlock:", i, " x"));
-    REQUIRE(f.state.locks().last_token() > last);
-    last = f.state.locks().last_token();
+    REQUIRE(f.locks().last_token() > last);
+    last = f.locks().last_token();
   }
   REQUIRE(last < uint64_t{1} << 53);
 }
@@ -121,82 +88,29 @@ TEST_CASE("Locks.token: several keys of one command are granted in a fixed order
     each->run("COPY lock:a lock:a DB 4");
   }
   REQUIRE(f.state.snapshot() == g.state.snapshot());
-  REQUIRE(f.state.locks().find(0, "{lock:t}c") == nullptr);
-  REQUIRE(f.state.locks().find(0, "{lock:t}d") != nullptr);
-  REQUIRE(f.state.locks().is_held_by(4, "lock:a", "2"));
+  REQUIRE(f.locks().find(0, "{lock:t}c") == nullptr);
+  REQUIRE(f.locks().find(0, "{lock:t}d") != nullptr);
+  REQUIRE(f.locks().is_held_by(4, "lock:a", "2"));
   std::set<uint64_t> tokens;
   for (const char* key : {"lock:a", "lock:b", "{lock:t}d"}) tokens.insert(f.token(key));
-  tokens.insert(f.state.locks().find(4, "lock:a")->token);
+  tokens.insert(f.locks().find(4, "lock:a")->token);
   REQUIRE(tokens.size() == 4);
 }
 
 TEST_CASE("Locks.advance: time never goes back, and what has expired by it is gone", "[lock-time]") {
   LockFixture f;
   f.run("SET lock:a me PX 100");
-  f.apply(encode_entry(LockTimeEntry{f.now + 99}));
-  REQUIRE(f.state.locks().count() == 1);
-  f.apply(encode_entry(LockTimeEntry{f.now - 500}));
-  REQUIRE(f.state.locks().time() == f.now + 99);
-  f.apply(encode_entry(LockTimeEntry{f.now + 100}));
-  REQUIRE(f.state.locks().count() == 0);
-}
-
-TEST_CASE("Locks.rests_on_expiry: a lock whose time is up is there until that is committed") {
-  LockFixture f;
-  f.run("SET lock:a me PX 100");
-  f.run("SET lock:b me");
-  const std::string_view get_a[] = {"get", "lock:a"}, get_b[] = {"get", "lock:b"}, size[] = {"dbsize"};
-  const LockCommand a{protocol::find_command("get"), get_a}, b{protocol::find_command("get"), get_b};
-  const LockCommand all{protocol::find_command("dbsize"), size};
-  const LockSpace& locks = f.state.locks();
-  REQUIRE_FALSE(locks.rests_on_expiry(a, f.now + 99));
-  REQUIRE(locks.rests_on_expiry(a, f.now + 100));
-  REQUIRE(locks.rests_on_expiry(all, f.now + 100));
-  REQUIRE_FALSE(locks.rests_on_expiry(b, f.now + 100));
-  REQUIRE(locks.find(0, "lock:a") != nullptr);
-}
-
-TEST_CASE("Locks.changes_nothing: what is refused as things are needs no entry", "[free-poll]") {
-  LockFixture f;
-  f.run("SET lock:held me PX 10000");
-  const auto nothing = [&](std::string_view line) {
-    const std::vector<std::string> owned = words(line);
-    const std::vector<std::string_view> args(owned.begin(), owned.end());
-    const LockCommand command{protocol::find_command(args), args};
-    const bool expected = f.state.locks().changes_nothing(command);
-    if (expected) {  // then it can be answered, and the state stays as it is
-      const std::string before = f.state.snapshot();
-      (void)f.state.locks().read(command, {f.now, f.wall(), &f.random});
-      REQUIRE(f.state.snapshot() == before);
-    }
-    return expected;
-  };
-  REQUIRE(nothing("SET lock:held x NX PX 5"));
-  REQUIRE(nothing("SET lock:held x PX 5 NX GET"));
-  REQUIRE(nothing("SET lock:free x XX"));
-  REQUIRE(nothing("SET lock:held x IFEQ other"));
-  REQUIRE(nothing("SET lock:held x IFEQ NX NX"));
-  REQUIRE(nothing("SET lock:held x NX nonsense"));
-  REQUIRE(nothing("SET lock:held x EX NX NX"));
-  REQUIRE(nothing("SETNX lock:held x"));
-  REQUIRE(nothing("DELIFEQ lock:held x"));
-  REQUIRE(nothing("LOCK ACQUIRE lock:held x TTL 5"));
-  REQUIRE(nothing("LOCK ACQUIRE lock:held x TTL nonsense"));
-  REQUIRE(nothing("LOCK RENEW lock:held x TTL 5"));
-  REQUIRE(nothing("LOCK RENEW lock:free x TTL 5"));
-  REQUIRE(nothing("LOCK RELEASE lock:held x"));
-  REQUIRE_FALSE(nothing("SET lock:free x NX PX 5"));
-  REQUIRE_FALSE(nothing("SET lock:held x"));
-  REQUIRE_FALSE(nothing("SET lock:held x IFEQ me"));
-  REQUIRE_FALSE(nothing("SET lock:held x PX 5"));
-  REQUIRE_FALSE(nothing("LOCK ACQUIRE lock:held me TTL 5"));
-  REQUIRE_FALSE(nothing("LOCK RELEASE lock:held me"));
-  REQUIRE_FALSE(nothing("DEL lock:held"));
+  f.apply(time_entry(f.time() + 99));
+  REQUIRE(f.locks().count() == 1);
+  f.apply(time_entry(f.time() - 500));
+  REQUIRE(f.locks().time() == f.time() + 99);
+  f.apply(time_entry(f.time() + 100));
+  REQUIRE(f.locks().count() == 0);
 }
 
 TEST_CASE("Locks.run: no more locks than the limit, and those that are held stay") {
   LockFixture f;
-  f.founded(2);
+  f.limit_locks(2);
   REQUIRE(f.run("MSET lock:a 1 lock:b 2") == "+OK\r\n");
   REQUIRE(f.run("SET lock:c 3").starts_with("-OOM"));
   REQUIRE(f.run("LOCK ACQUIRE lock:c me TTL 10").starts_with("-OOM"));
@@ -209,14 +123,14 @@ TEST_CASE("Locks.run: no more locks than the limit, and those that are held stay
 
 TEST_CASE("Locks.run: a copy in another database is one lock more") {
   LockFixture f;
-  f.founded(3);
+  f.limit_locks(3);
   REQUIRE(f.run("MSET lock:{t}a 1 lock:{t}b 2") == "+OK\r\n");
   REQUIRE(f.run("COPY lock:{t}a lock:{t}a DB 1") == ":1\r\n");
   REQUIRE(f.run("COPY lock:{t}a lock:{t}a DB 2").starts_with("-OOM"));
   REQUIRE(f.run("COPY lock:{t}a lock:{t}b db 3 REPLACE").starts_with("-OOM"));
   REQUIRE(f.run("COPY lock:{t}b lock:{t}a REPLACE DB 1") == ":1\r\n");
   REQUIRE(f.run("COPY lock:{t}a lock:{t}b REPLACE") == ":1\r\n");
-  REQUIRE(f.state.locks().count() == 3);
+  REQUIRE(f.locks().count() == 3);
 }
 
 TEST_CASE("Locks.run: a lock holds little") {
@@ -236,7 +150,7 @@ TEST_CASE("Locks.read: MGET is refused when its reply would be too long") {
   std::string line = "MGET";
   for (size_t i = 0; i < kLockReplyBytesMax / kLockValueBytesMax - 1; ++i) line += " lock:a";
   const std::string reply = f.run(line);
-  REQUIRE(reply.starts_with("*1023\r\n$65536\r\n"));
+  REQUIRE_THAT(reply.substr(0, 100), Catch::StartsWith("*1023\r\n$65536\r\n"));
   REQUIRE(reply.size() <= kLockReplyBytesMax);
   REQUIRE(f.run(line + " lock:a") == protocol::error_reply(protocol::errors::kReplyTooLong));
 }
@@ -244,7 +158,7 @@ TEST_CASE("Locks.read: MGET is refused when its reply would be too long") {
 TEST_CASE("Locks.read: KEYS and LOCK LIST are refused when their reply would be too long") {
   LockFixture f;
   constexpr size_t kLocks = kLockReplyBytesMax / kLockKeyBytesMax + 1;
-  f.founded(kLocks);
+  f.limit_locks(kLocks);
   std::string key = "lock:" + std::string(kLockKeyBytesMax - 10, 'k');
   for (size_t i = 0; i < kLocks; ++i) f.run(concat("SET ", key, 10'000 + i, " x"));
   const std::string refused = protocol::error_reply(protocol::errors::kReplyTooLong);
@@ -254,43 +168,44 @@ TEST_CASE("Locks.read: KEYS and LOCK LIST are refused when their reply would be 
 }
 
 // Locks whose time is over, so many that no entry removes them all, and one of those that go last.
-void leave_the_time_behind(LockFixture& f, std::string_view last) {
-  f.founded(100'000);
+void let_very_many_expire(LockFixture& f, std::string_view last) {
+  f.limit_locks(100'000);
   f.run(concat("SET ", last, " me PX 149"));
-  for (size_t i = 0; i < 3 * kExpiredPerEntryMax; ++i) f.run(concat("SET lock:", i, " x PX ", 100 + i % 50));
-  f.now += 500;
+  for (size_t i = 0; i < 3 * kExpiredPerEntryMax; ++i) f.submit(concat("SET lock:", i, " x PX ", 100 + i % 50));
+  f.settle();
+  f.advance(500);
 }
 
-TEST_CASE("Locks.run: what is granted while the time stays behind is held for all of its time", "[lock-time]") {
+TEST_CASE("Locks.run: what is granted while expired locks are left is held for all of its time", "[lock-time]") {
   LockFixture f;
-  leave_the_time_behind(f, "lock:last");
+  let_very_many_expire(f, "lock:last");
   const bool native = GENERATE(false, true);
   CHECK(f.run(native ? "LOCK ACQUIRE lock:new me TTL 1000" : "SET lock:new me NX PX 1000").front() != '-');
-  CHECK(f.state.locks().time() < f.now);
-  const Lock* lock = f.state.locks().find(0, "lock:new");
+  CHECK(f.locks().earliest_deadline() < f.time());
+  const Lock* lock = f.locks().find(0, "lock:new");
   REQUIRE(lock != nullptr);
-  CHECK(f.state.locks().deadline(0, "lock:new") == f.now + 1000);
-  CHECK(lock->granted_at == f.now);
+  CHECK(f.locks().deadline(0, "lock:new") == f.time() + 1000);
+  CHECK(lock->granted_at == f.time());
 }
 
-TEST_CASE("Locks.run: what has expired is gone for who names it, although the time stays behind",
+TEST_CASE("Locks.run: what has expired is gone for who names it, although it is not removed yet",
           "[lock-time][token-counter]") {
   LockFixture f;
-  leave_the_time_behind(f, "lock:last");
+  let_very_many_expire(f, "lock:last");
   const uint64_t token = f.token("lock:last");
   const std::string_view line =
       GENERATE("LOCK ACQUIRE lock:last me TTL 1000", "PSETEX lock:last 1000 me", "SET lock:last me NX PX 1000");
   CAPTURE(line);
-  f.apply(encode_entry(LockTimeEntry{f.now}));
-  REQUIRE(f.state.locks().find(0, "lock:last") != nullptr);
+  f.apply(time_entry(f.time()));
+  REQUIRE(f.locks().find(0, "lock:last") != nullptr);
   LockFixture restored;  // one that begins with a snapshot from in between
-  REQUIRE(restored.state.restore(f.state.snapshot()).ok());
+  restored.advance(500);
+  restored.restore(f.state.snapshot());
   restored.index = f.index;
-  restored.now = f.now;
   const std::string reply = f.run(line);
-  CHECK(f.state.locks().time() < f.now);
+  CHECK(f.locks().earliest_deadline() < f.time());
   CHECK(f.token("lock:last") > token);
-  CHECK(f.state.locks().deadline(0, "lock:last") == f.now + 1000);
+  CHECK(f.locks().deadline(0, "lock:last") == f.time() + 1000);
   CHECK(restored.run(line) == reply);
   CHECK(restored.state.snapshot() == f.state.snapshot());
 }
@@ -298,9 +213,10 @@ TEST_CASE("Locks.run: what has expired is gone for who names it, although the ti
 TEST_CASE("Locks.write: a lock takes no more of a snapshot than is counted of it") {
   LockFixture f;
   const size_t without = f.state.snapshot().size();
-  const std::string key = "lock:" + std::string(1000, 'k'), owner(kLockValueBytesMax, 'o');
-  f.run(concat("SET ", key, " ", owner, " PX 1000"));
-  CHECK(f.state.snapshot().size() - without <= key.size() + owner.size() + kLockOverheadBytes);
+  const uint64_t counted_without = f.state.snapshot_bytes();
+  f.address = std::string(64, 'a');  // the longest that a coordinator takes
+  f.run(concat("SET lock:", std::string(1000, 'k'), " ", std::string(kLockValueBytesMax, 'o'), " PX 1000"));
+  CHECK(f.state.snapshot().size() - without <= f.state.snapshot_bytes() - counted_without);
 }
 
 TEST_CASE("Locks.read: SCAN meets every lock that is held during the whole walk, once") {
@@ -333,29 +249,27 @@ TEST_CASE("Locks.read: SCAN meets every lock that is held during the whole walk,
   REQUIRE(seen.count("lock:elsewhere") == 0);
 }
 
-TEST_CASE("with_durations: times of the wall clock become lengths of time", "[lock-time]") {
-  const auto shortened = [](std::string_view line, Millis wall) {
-    const std::vector<std::string> owned = words(line);
-    const std::vector<std::string_view> args(owned.begin(), owned.end());
-    std::string text;
-    for (const std::string& word : with_durations({protocol::find_command(args), args}, wall)) {
-      append_text(text, text.empty() ? "" : " ", word);
-    }
-    return text;
-  };
-  REQUIRE(shortened("SET k v EXAT 10", 4'000) == "SET k v PX 6000");
-  REQUIRE(shortened("SET k v NX pxat 10000 GET", 4'000) == "SET k v NX PX 6000 GET");
-  REQUIRE(shortened("SET k v PXAT 10", 4'000) == "SET k v PX 1");
-  REQUIRE(shortened("SET k v IFEQ EXAT EX 10", 4'000) == "SET k v IFEQ EXAT EX 10");
-  REQUIRE(shortened("SET EXAT 10 EX 10", 4'000) == "SET EXAT 10 EX 10");
-  REQUIRE(shortened("SET k v EXAT 0", 4'000) == "SET k v EXAT 0");
-  REQUIRE(shortened("SET k v EXAT ten", 4'000) == "SET k v EXAT ten");
-  REQUIRE(shortened("SET k v EXAT 9223372036854775807", 4'000) == "SET k v EXAT 9223372036854775807");
-  REQUIRE(shortened("GETEX k EXAT 10", 4'000) == "GETEX k PX 6000");
-  REQUIRE(shortened("EXPIREAT k 10 GT", 4'000) == "PEXPIRE k 6000 GT");
-  REQUIRE(shortened("PEXPIREAT k 10", 4'000) == "PEXPIRE k -3990");
-  REQUIRE(shortened("PEXPIREAT k -9223372036854775808", 4'000) == "PEXPIREAT k -9223372036854775808");
-  REQUIRE(shortened("PEXPIRE k 10", 4'000) == "PEXPIRE k 10");
+TEST_CASE("Locks.run: the limit counts what the requests before have added and freed in the same batch") {
+  LockFixture f;
+  f.limit_locks(2);
+  f.submit("MSET lock:a 1 lock:b 2");
+  const uint64_t third = f.submit("LOCK ACQUIRE lock:c me TTL 100");
+  CHECK(f.await(third).starts_with("-OOM"));
+  f.submit("DEL lock:a");
+  const uint64_t fits = f.submit("SET lock:c 3"), more = f.submit("SET lock:d 4");
+  CHECK(f.await(fits) == kOk);
+  CHECK(f.reply(more).starts_with("-OOM"));
+}
+
+TEST_CASE("Locks.count_without_ttl: counts the locks that never expire") {
+  LockFixture f;
+  for (const char* line :
+       {"SET lock:a me", "SET lock:b me PX 100", "HSET lock:h field 1", "LOCK ACQUIRE lock:s me TTL 100 SHARED"}) {
+    f.run(line);
+  }
+  CHECK(f.locks().count_without_ttl() == 2);
+  f.run("PERSIST lock:b");
+  CHECK(f.locks().count_without_ttl() == 3);
 }
 
 }  // namespace

@@ -137,6 +137,28 @@ TEST_CASE("RulesCheck.decide: a key that would be moved ends the change, and is 
   CHECK(f.ring.rules().empty());
 }
 
+TEST_CASE("RulesCheck.decide: a lock pattern waits for keys that expire, and is refused for others",
+          "[lock-patterns]") {
+  Fixture f;
+  f.ring.apply(RulesEntry{RulesVerb::add, protocol::kLockRuleMark + std::string("**:lock")});
+  CHECK_FALSE(f.judge().has_value());
+  CHECK(f.check.next_check() == f.now + RulesCheck::kPatience + protocol::kLockPatternWait * kMicrosPerMilli);
+  f.check.on_statement({2, f.ring.rules_change().since, true, "job:lock", {}});
+  CHECK(contains_text(f.judge().value().refusal, "does not expire within a minute: 'job:lock'"));
+}
+
+TEST_CASE("RulesCheck.decide: a lock pattern is removed only when no lock matches it", "[lock-patterns]") {
+  Fixture f(false);
+  const std::string rule = protocol::kLockRuleMark + std::string("**:lock");
+  f.ring.apply(RulesEntry{RulesVerb::add, rule});
+  f.place({1, 2, 3});
+  f.ring.apply(RulesEntry{RulesVerb::remove, rule});
+  f.all_clean();
+  CHECK_FALSE(f.check.decide(f.ring, f.leases, f.now, {true, std::nullopt}).has_value());
+  CHECK(contains_text(f.check.decide(f.ring, f.leases, f.now, {false, "job:lock"}).value().refusal, "'job:lock'"));
+  CHECK(f.judge().value().refusal.empty());
+}
+
 TEST_CASE("RulesCheck.decide: a change that cannot be judged is given up") {
   Fixture f;
   f.ring.apply(kAdd);

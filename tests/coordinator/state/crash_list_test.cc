@@ -10,10 +10,10 @@ namespace {
 
 struct Crashes : LockFixture {
   void add(uint64_t id, uint64_t digest) {
-    apply(encode_entry(plan_quarantine({id, "node n1", "get", digest, protocol::kQuarantineMs}, now)));
+    apply(encode_entry(plan_quarantine({id, "node n1", "get", digest, protocol::kQuarantineMs}, time())));
   }
-  std::string lift(std::string_view which) { return apply(encode_entry(*plan_lift(which, now))).shared->reply.resp; }
-  [[nodiscard]] size_t refused() const { return state.crashes().refused(now).size(); }
+  std::string lift(std::string_view which) { return apply(encode_entry(*plan_lift(which, time()))).shared->reply.resp; }
+  [[nodiscard]] size_t refused() const { return state.crashes().refused(time()).size(); }
 };
 
 }  // namespace
@@ -23,13 +23,13 @@ TEST_CASE("CrashList: a request is refused for ten minutes, also after a snapsho
   const uint64_t revision = f.state.shared_revision();
   f.add(1, 0xa);
   CHECK(f.state.shared_revision() > revision);
-  f.now += 599'999;
+  f.advance(599'999);
   f.add(1, 0xa);  // a late copy of the report does not prolong it
   State restored;
   REQUIRE(restored.restore(f.state.snapshot()).ok());
-  CHECK(restored.crashes().refused(f.now).at(0).left_ms == 1);
-  CHECK_FALSE(restored.crashes().has_expired(f.now));
-  CHECK(restored.crashes().has_expired(f.now + 1));
+  CHECK(restored.crashes().refused(f.time()).at(0).left_ms == 1);
+  CHECK_FALSE(restored.crashes().has_expired(f.time()));
+  CHECK(restored.crashes().has_expired(f.time() + 1));
 }
 
 TEST_CASE("CrashList: an operator lifts one request or all, and only another crash brings it back") {
@@ -45,15 +45,15 @@ TEST_CASE("CrashList: an operator lifts one request or all, and only another cra
   f.add(4, 0xa);
   CHECK(f.lift("all") == ":2\r\n");
   CHECK(f.refused() == 0);
-  CHECK_FALSE(plan_lift("a", f.now).ok());
-  CHECK_FALSE(plan_lift("000000000000000x", f.now).ok());
+  CHECK_FALSE(plan_lift("a", f.time()).ok());
+  CHECK_FALSE(plan_lift("000000000000000x", f.time()).ok());
 }
 
 TEST_CASE("CrashList: one crash too many evicts the oldest") {
   Crashes f;
   for (uint64_t id = 0; id <= protocol::kCrashReportsMax; ++id) f.add(id, id);
   CHECK(f.refused() == protocol::kCrashReportsMax);
-  CHECK(f.state.crashes().reports(f.now).front().id == 1);
+  CHECK(f.state.crashes().reports(f.time()).front().id == 1);
 }
 
 }  // namespace chainring::coordinator

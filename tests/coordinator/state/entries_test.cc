@@ -23,6 +23,19 @@ std::string numbered_entry() {
   return encode_entry(entry).substr(1);  // without the version
 }
 
+// One request has a grant, and the other has none.
+std::string numbered_lock_batch() {
+  LockBatchEntry entry;
+  protocol::testing::Numbering numbers;
+  numbers(entry.time, entry.unlogged, entry.parts, entry.outcomes);
+  entry.requests.resize(2);
+  for (auto& [tag, client, address, effect, reply] : entry.requests) {
+    numbers(tag, client, address, effect.ops, effect.sizes, effect.flushes, reply);
+  }
+  numbers(entry.requests[0].effect.grant.emplace());
+  return encode_entry(entry).substr(1);
+}
+
 // The compiler wants a line for each type. Empty for a number that is none.
 std::string sample(EntryType type) {
   switch (type) {
@@ -76,6 +89,8 @@ std::string sample(EntryType type) {
       return numbered_entry<LockPartEntry>();
     case EntryType::lock_outcome:
       return numbered_entry<LockOutcomeEntry>();
+    case EntryType::lock_batch:
+      return numbered_lock_batch();
     case EntryType::shared:
       return numbered_entry<SharedEntry>();
     case EntryType::quarantine:

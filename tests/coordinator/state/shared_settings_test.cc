@@ -1,8 +1,6 @@
 // What routers set for all processes, in the replicated state [shared-settings]; and snapshots of released programs.
 #include "coordinator/state/shared_settings.h"
 
-#include <fstream>
-#include <iterator>
 #include <string>
 #include <vector>
 
@@ -19,7 +17,7 @@ struct Settled : LockFixture {
   std::string set(std::string_view line) {
     const std::vector<std::string> owned = words(line);
     const std::vector<std::string_view> args(owned.begin(), owned.end());
-    Result<SharedEntry> entry = plan_settings({protocol::find_command(args), args}, now);
+    Result<SharedEntry> entry = plan_settings({protocol::find_command(args), args}, time());
     if (!entry.ok()) return protocol::error_reply(entry.status().message());
     return apply(encode_entry(*entry)).shared->reply.resp;
   }
@@ -27,12 +25,6 @@ struct Settled : LockFixture {
 };
 
 using Pairs = std::vector<protocol::SharedSetting>;
-
-std::string read_file(const std::string& name) {
-  std::ifstream file(std::string(CHAINRING_TESTDATA) + "/" + name, std::ios::binary);
-  REQUIRE(file.good());
-  return {std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
-}
 
 }  // namespace
 
@@ -55,15 +47,15 @@ TEST_CASE("SharedSettings: a second CLIENT PAUSE makes the first no shorter and 
   Settled f;
   f.set("CLIENT PAUSE 1000");
   f.set("CLIENT PAUSE 500 WRITE");
-  CHECK(f.shared().pause_left(f.now) == 1000);
+  CHECK(f.shared().pause_left(f.time()) == 1000);
   CHECK(f.shared().pauses_all());
-  f.now += 1000;
-  CHECK(f.shared().pause_left(f.now) == 0);
+  f.advance(1000);
+  CHECK(f.shared().pause_left(f.time()) == 0);
   f.set("CLIENT PAUSE 500 WRITE");
-  CHECK(f.shared().pause_left(f.now) == 500);
+  CHECK(f.shared().pause_left(f.time()) == 500);
   CHECK_FALSE(f.shared().pauses_all());
   f.set("CLIENT UNPAUSE");
-  CHECK(f.shared().pause_left(f.now) == 0);
+  CHECK(f.shared().pause_left(f.time()) == 0);
 }
 
 TEST_CASE("SharedSettings: a script that is loaded during a pause is news, since it may only read") {
@@ -84,9 +76,9 @@ TEST_CASE("State.restore: opens what the released programs have written, and goe
   const auto format = GENERATE(4, 7);
   CAPTURE(format);
   Settled f;
-  const std::string snapshot = read_file(concat("snapshot-", format, ".bin"));
+  const std::string snapshot = read_testdata(concat("snapshot-", format, ".bin"));
   REQUIRE(ByteReader(snapshot).rest().front() == static_cast<char>(format));
-  REQUIRE(f.state.restore(snapshot).ok());
+  f.restore(snapshot);
   f.index = 100;
   CHECK(f.run("GET lock:a") == "$3\r\none\r\n");
   CHECK(f.run("GET lock:c") == "$1\r\n8\r\n");

@@ -10,7 +10,7 @@
 namespace chainring::coordinator {
 namespace {
 
-// Entries as leaders propose them, drawn at random.
+// Entries of the ring, and lock entries of released programs, drawn at random.
 class EntrySource {
  public:
   explicit EntrySource(uint64_t seed) : random_(seed) {}
@@ -160,7 +160,7 @@ TEST_CASE("State: locks that expire at one moment go in the same order, whether 
 TEST_CASE("State.apply: a write that is sent again gets its reply and does not run again", "[run-once]") {
   LockFixture f;
   LockCommandEntry entry;
-  entry.time = f.now;
+  entry.time = f.time();
   entry.tag.sender = 77;
   entry.tag.number = 1;
   entry.args = {"INCR", "lock:n"};
@@ -178,13 +178,13 @@ TEST_CASE("State.apply: a write that is sent again gets its reply and does not r
 TEST_CASE("State.apply: of more senders than are remembered, none runs anything twice", "[run-once]") {
   LockFixture f;
   LockCommandEntry first;
-  first.time = f.now;
+  first.time = f.time();
   first.tag.sender = 77;
   first.tag.number = 1;
   first.args = words("SET lock:a me NX");
   REQUIRE(f.apply(encode_entry(first)).lock->reply.resp == "+OK\r\n");
   LockTransactionEntry second;
-  second.time = f.now;
+  second.time = f.time();
   second.tag.sender = 77;
   second.tag.number = 2;
   second.payload = transaction_payload({"INCR lock:n"});
@@ -217,7 +217,7 @@ TEST_CASE("State.apply: of more senders than are remembered, none runs anything 
 TEST_CASE("State.apply: marks of forgotten senders end by the time of the entries", "[run-once][deterministic-apply]") {
   LockFixture f;
   LockCommandEntry entry;
-  entry.time = f.now;
+  entry.time = f.time();
   entry.tag.sender = 77;
   entry.tag.number = 1;
   entry.forgotten_below = 5;
@@ -235,7 +235,7 @@ TEST_CASE("State.apply: marks of forgotten senders end by the time of the entrie
 TEST_CASE("State.apply: a write that an entry tells the answer of does not run behind it", "[run-once]") {
   LockFixture f;
   LockCommandEntry entry;
-  entry.time = f.now;
+  entry.time = f.time();
   entry.tag.sender = 77;
   entry.tag.number = 2;
   entry.earlier = {{1, ":0\r\n"}};
@@ -249,7 +249,7 @@ TEST_CASE("State.apply: a write that an entry tells the answer of does not run b
   REQUIRE(f.state.locks().find(0, "lock:a") != nullptr);
 
   LockTransactionEntry transaction;
-  transaction.time = f.now;
+  transaction.time = f.time();
   transaction.tag.sender = 77;
   transaction.tag.number = 4;
   transaction.earlier = {{3, "$-1\r\n"}};
@@ -265,15 +265,16 @@ TEST_CASE("State.apply: a write that an entry tells the answer of does not run b
 TEST_CASE("State.apply: a grant that is asked for again tells its token and what is left of it") {
   LockFixture f;
   LockCommandEntry entry;
-  entry.time = f.now;
+  entry.time = f.time();
   entry.tag.sender = 77;
   entry.tag.number = 1;
   entry.args = {"LOCK", "ACQUIRE", "lock:a", "me", "TTL", "1000"};
   const LockReply first = f.apply(encode_entry(entry)).lock->reply;
-  entry.time = f.now + 300;
+  entry.time = f.time() + 300;
   const LockReply second = f.apply(encode_entry(entry)).lock->reply;
   REQUIRE(second == first);
-  REQUIRE(second.render(protocol::RespVersion::resp2, f.now + 300) == concat("*2\r\n:", first.token, "\r\n:700\r\n"));
+  REQUIRE(second.render(protocol::RespVersion::resp2, f.time() + 300) ==
+          concat("*2\r\n:", first.token, "\r\n:700\r\n"));
 }
 
 TEST_CASE("State.apply: an operator's wish is refused in one line, whatever it names") {
@@ -315,10 +316,13 @@ TEST_CASE("State.apply: entries that this program cannot run are refused, not gu
   for (size_t size = 0; size < whole.size(); ++size) REQUIRE_FALSE(f.state.apply(2, whole.substr(0, size)).ok());
   REQUIRE_FALSE(f.state.apply(2, whole + "x").ok());
   LockCommandEntry entry;
-  for (const std::string_view line : {"GET", "NOSUCH lock:a", "SET cache 1", "FLUSHALL"}) {
+  for (const std::string_view line : {"GET", "NOSUCH lock:a", "FLUSHALL"}) {
     entry.args = words(line);
     REQUIRE_FALSE(f.state.apply(2, encode_entry(entry)).ok());
   }
+  LockBatchEntry batch;
+  batch.requests.emplace_back().effect.grant = LockGrant{0, {}, "me", 5000, true, false};  // of no name
+  REQUIRE_FALSE(f.state.apply(2, encode_entry(batch)).ok());
 }
 
 TEST_CASE("State.apply: whose state has left the path is told by the digest", "[deterministic-apply]") {
@@ -349,7 +353,7 @@ TEST_CASE("State.restore: takes snapshots of format 7, and learns the sizes of t
   const size_t added = encode(twin.state.shared_settings()).size() + encode(ring.place_sizes()).size() +
                        encode(ring.stop()).size() + sizeof(Micros) + sizeof(MemberId) +
                        encode(ring.last_loss()).size() + encode(ring.stop().logs).size() +
-                       encode(twin.state.crashes()).size() + sizeof(uint64_t);
+                       encode(twin.state.crashes()).size() + sizeof(Millis) + sizeof(uint64_t);
   std::string before;
   ByteWriter{before}(uint32_t{7});
   before.append(now, before.size(), now.size() - before.size() - added);

@@ -23,6 +23,7 @@ struct StatusFixture : RingFixture {
     facts.renewed = {true, false, true};
     facts.routers = {{"r1", "127.0.0.1", 7379, ring.version(), 40}};
     facts.lock_count = 2;
+    facts.locks_without_ttl = 1;
     facts.lock_token = 77;
   }
   StatusFacts facts;
@@ -57,7 +58,8 @@ TEST_CASE("status_json: the documented object, word for word") {
       R"("goal":[]}],"reshard":{"state":"moving","change":"","slots_total":0,"slots_left":0,"copying":0,)"
       R"("keys_copied":0,)"
       R"("bytes_copied":0,"running_ms":0,"left_ms":0,"trouble":""},)"
-      R"("locks":{"count":2,"token":77,"waiters":0},"settings":[],"stop":{"state":"none","sealed":0,"saved":0,)"
+      R"("locks":{"count":2,"token":77,"waiters":0,"without_ttl":1,"protected_keys":0},)"
+      R"("settings":[],"stop":{"state":"none","sealed":0,"saved":0,)"
       R"("on_one_disk":0,"missing":0,"keys":0,"bytes":0,"text":""},)"
       R"("pause_ms":0,"quarantine":[],"problems":[{"kind":"coordinator_missing",)"
       R"("what":"coordinator c2 at 127.0.0.1:7302 does not answer: 1 of 2 take part, and 2 are needed",)"
@@ -148,6 +150,37 @@ TEST_CASE("find_problems: lost slots and those without a lease") {
   f.facts.began_empty_slots = 12;
   CHECK(find_problems(f.ring, f.facts).back().what ==
         "every copy of 12 slots was lost, so they began again, empty, 3 s ago");
+}
+
+TEST_CASE("status_json: each protected key counts once, although several nodes hold it", "[protected-keys]") {
+  StatusFixture f;
+  for (const MemberId member : {1u, 2u, 3u}) {
+    f.facts.loads[member].protected_keys = 40;
+    f.facts.loads[member].protected_bytes = 4000;
+  }
+  const std::string json = status_json(f.ring, f.facts);
+  CHECK(mentions(json, R"("protected_keys":40,"protected_bytes":4000,)"));
+  CHECK(mentions(json, R"("without_ttl":1,"protected_keys":40})"));
+}
+
+TEST_CASE("find_problems: protected keys beyond their share where keys are evicted, and a Redlock client",
+          "[protected-keys]") {
+  StatusFixture f;
+  f.facts.lease_ms = {1, 1, 1};
+  f.facts.coordinators.pop_back();
+  for (const MemberId member : {1u, 2u, 3u}) {
+    f.facts.loads[member].memory_max = 1600;
+    f.facts.loads[member].protected_bytes = member == 1 ? 100 : 101;
+    f.facts.loads[member].evicts = member != 3;
+  }
+  f.facts.sees_redlock = true;
+  const std::vector<StatusProblem> problems = find_problems(f.ring, f.facts);
+  REQUIRE(problems.size() == 2);
+  CHECK(problems[0].kind == "protection_exceeded");
+  CHECK(mentions(problems[0].what, "of maxmemory at n2, so"));
+  CHECK(mentions(problems[0].next, "chainring lock pattern add"));
+  CHECK(problems[1].kind == "redlock_on_one_cluster");
+  CHECK(mentions(problems[1].next, "one address"));
 }
 
 TEST_CASE("plan_json: how many copies there will really be") {

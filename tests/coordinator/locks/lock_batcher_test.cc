@@ -1,104 +1,93 @@
-// Writes that changed nothing, and so left no entry, are not run behind later ones when they are sent again [run-once,
-// free-poll].
+// A numbered write runs once, also if it changed nothing and so left no entry [run-once, free-poll].
 
-#include "tests/coordinator/requests/lock_service_fixture.h"
+#include "tests/coordinator/locks/lock_fixture.h"
 
 #include <catch2/catch.hpp>
 
 namespace chainring::coordinator {
 namespace {
 
-using protocol::ReplyStatus;
 using protocol::Sent;
-
-struct RetryFixture : LockServiceFixture {
-  // Somebody else leads now; the state is what was committed.
-  void change_leader() {
-    lock_service.resign();
-    log.resize(committed);
-    answers.clear();
-    lock_service.begin(0, now);
-  }
-};
 
 TEST_CASE("LockService: a write without an entry is settled by the next entry of its sender, for every leader",
           "[run-once]") {
-  RetryFixture f;
+  LockFixture f;
   f.submit("LOCK RELEASE lock:a me", 1);
-  f.confirm();
+  f.settle();
   f.submit("SET lock:a me NX", 2);
-  f.commit();
+  f.settle();
   f.change_leader();
   f.link = 6;
   REQUIRE(f.run("LOCK RELEASE lock:a me", 1) == ":0\r\n");
   REQUIRE(f.run("SET lock:a me NX", 2) == "+OK\r\n");
-  REQUIRE(f.state.locks().is_held_by(0, "lock:a", "me"));
+  REQUIRE(f.locks().is_held_by(0, "lock:a", "me"));
 }
 
 TEST_CASE("LockService: it is settled by a transaction, too", "[run-once]") {
-  RetryFixture f;
+  LockFixture f;
   f.run("DELIFEQ lock:a me", 1);
   f.submit_transaction({"SET lock:a me"}, {}, 2);
-  f.commit();
+  f.settle();
   f.change_leader();
   REQUIRE(f.run("DELIFEQ lock:a me", 1) == ":0\r\n");
-  REQUIRE(f.state.locks().is_held_by(0, "lock:a", "me"));
+  REQUIRE(f.locks().is_held_by(0, "lock:a", "me"));
 }
 
 TEST_CASE("LockService: while its sender has no later entry it may be run again by the next leader") {
-  RetryFixture f;
+  LockFixture f;
   f.run("SET lock:a other");
   REQUIRE(f.run("SET lock:a me NX", 1) == "$-1\r\n");
   f.run("DEL lock:a");
   if (GENERATE(false, true)) f.submit("INCR lock:n", 2);  // is lost with its leader
+  f.turn();
   f.change_leader();
   REQUIRE(f.run("SET lock:a me NX", 1) == "+OK\r\n");
 }
 
 TEST_CASE("LockService: the leader that answered it answers the same on another link, without an entry",
           "[run-once][free-poll]") {
-  RetryFixture f;
+  LockFixture f;
   f.run("SET lock:a other");
   REQUIRE(f.run("SET lock:a me NX", 1) == "$-1\r\n");
   f.run("DEL lock:a");
   const size_t entries = f.log.size();
   f.link = 6;
   const uint64_t again = f.submit("SET lock:a me NX", 1);
+  f.turn();
   REQUIRE_FALSE(f.answers.contains(again));  // nor does it answer before it knows that it still leads
-  f.confirm();
-  REQUIRE(f.answers[again].second == "$-1\r\n");
+  f.settle();
+  REQUIRE(f.reply(again) == "$-1\r\n");
   REQUIRE(f.log.size() == entries);
-  REQUIRE(f.state.locks().find(0, "lock:a") == nullptr);
+  REQUIRE(f.locks().find(0, "lock:a") == nullptr);
 }
 
 TEST_CASE("LockService: sent again while the entry that settles it is under way, it is not run behind that",
           "[run-once]") {
-  RetryFixture f;
+  LockFixture f;
   REQUIRE(f.run("LOCK RELEASE lock:a me", 1) == ":0\r\n");
   f.submit("SET lock:a me NX", 2);
+  f.turn();
   f.link = 6;
   const uint64_t again = f.submit("LOCK RELEASE lock:a me", 1);
-  f.confirm();
-  f.commit();
-  f.commit();
-  REQUIRE(f.answers[again].second == ":0\r\n");
-  REQUIRE(f.state.locks().is_held_by(0, "lock:a", "me"));
+  f.settle();
+  REQUIRE(f.reply(again) == ":0\r\n");
+  REQUIRE(f.locks().is_held_by(0, "lock:a", "me"));
 }
 
 TEST_CASE("LockService: an answer stays noted when the log does not take the entry that would tell it", "[run-once]") {
-  RetryFixture f;
+  LockFixture f;
   f.run("LOCK RELEASE lock:a me", 1);
-  f.accepting = false;
-  f.submit("SET lock:a me NX", 2);
-  f.accepting = true;
+  f.refusal = ErrorCode::resource_exhausted;
+  REQUIRE(f.run("SET lock:a me NX", 2) == "bounced");
+  f.refusal.reset();
   f.run("SET lock:a me NX", 2);
   f.change_leader();
   REQUIRE(f.run("LOCK RELEASE lock:a me", 1) == ":0\r\n");
-  REQUIRE(f.state.locks().is_held_by(0, "lock:a", "me"));
+  REQUIRE(f.locks().is_held_by(0, "lock:a", "me"));
 }
 
 TEST_CASE("LockService: an entry tells each answer once, of its own sender, and none that was called answered") {
-  RetryFixture f;
+  LockFixture f;
   f.run("SET lock:a other");
   f.run("SET lock:a me NX", 1);
   f.run("SET lock:a me NX", 2);
@@ -107,80 +96,79 @@ TEST_CASE("LockService: an entry tells each answer once, of its own sender, and 
   REQUIRE(f.state.answers().find(77, 1, Sent::once).verdict == DeduplicationTable::Verdict::fresh);
   f.sender = 77;
   f.submit("INCR lock:n", 3, 2);
-  f.commit();
+  f.settle();
   REQUIRE(f.state.answers().find(77, 1, Sent::once).verdict == DeduplicationTable::Verdict::expired);
   REQUIRE(f.state.answers().find(77, 2, Sent::once).answer->resp == "$-1\r\n");
   const size_t entry_bytes = f.log.back().size();
   f.submit("INCR lock:n", 4, 2);
+  f.turn();
   REQUIRE(f.log.back().size() < entry_bytes);
 }
 
 TEST_CASE("LockService: a late copy of a write that was called answered is refused, although it left no entry",
           "[run-once]") {
-  RetryFixture f;
+  LockFixture f;
   f.run("SET lock:a other");
   f.run("SET lock:a me NX", 1);
   f.submit("SET lock:a me NX", 2, 2);
-  f.confirm();
+  f.settle();
   f.run("DEL lock:a");
   const uint64_t late = f.submit("SET lock:a me NX", 1);
-  f.confirm();
-  f.commit();
-  REQUIRE(f.answers[late].first == ReplyStatus::expired);
-  REQUIRE(f.state.locks().find(0, "lock:a") == nullptr);
+  f.settle();
+  REQUIRE(f.reply(late) == "expired");
+  REQUIRE(f.locks().find(0, "lock:a") == nullptr);
 }
 
 TEST_CASE("LockService: answers that are too much to be noted are refused by the next leader, not run again",
           "[run-once]") {
-  RetryFixture f;
+  LockFixture f;
   const std::string big(60'000, 'x');
   f.run(concat("SET lock:a ", big));
   f.submit("LOCK RELEASE lock:a me", 1);
   const uint64_t polls = DeduplicationTable::kAnswerBytesMax / big.size() + 1;
   for (uint64_t i = 0; i < polls; ++i) f.submit("SET lock:a me NX GET", 2 + i);
-  f.confirm();
+  f.settle();
   REQUIRE(f.answers.size() == 2 + polls);
   f.run("DEL lock:a", 2 + polls);
   f.run("SET lock:a me NX", 3 + polls);
   f.change_leader();
   const uint64_t forgotten = f.submit("LOCK RELEASE lock:a me", 1);
-  f.confirm();
-  f.commit();
-  REQUIRE(f.answers[forgotten].first == ReplyStatus::expired);
-  REQUIRE(f.state.locks().is_held_by(0, "lock:a", "me"));
+  f.settle();
+  REQUIRE(f.reply(forgotten) == "expired");
+  REQUIRE(f.locks().is_held_by(0, "lock:a", "me"));
 }
 
 TEST_CASE("LockService: of more senders than are noted, the answers that are forgotten are refused by every leader",
           "[run-once]") {
-  RetryFixture f;
+  LockFixture f;
   f.run("SET lock:taken other");
   REQUIRE(f.run("LOCK RELEASE lock:a me", 1) == ":0\r\n");
   for (Incarnation other = 1; other <= DeduplicationTable::kSendersMax; ++other) {
     f.sender = 1'000 + other;
     f.submit("SET lock:taken me NX", 1);
   }
-  f.confirm();
+  f.settle();
   f.sender = 77;
   REQUIRE(f.run("SET lock:a me NX", 2) == "+OK\r\n");
   if (GENERATE(false, true)) f.change_leader();
   f.sent = Sent::again;
   const uint64_t forgotten = f.submit("LOCK RELEASE lock:a me", 1);
-  f.confirm();
-  f.commit();
-  REQUIRE(f.answers[forgotten].first == ReplyStatus::expired);
-  REQUIRE(f.state.locks().is_held_by(0, "lock:a", "me"));
+  f.settle();
+  REQUIRE(f.reply(forgotten) == "expired");
+  REQUIRE(f.locks().is_held_by(0, "lock:a", "me"));
   REQUIRE(f.run("SET lock:a me NX", 2) == "+OK\r\n");  // that is known
   REQUIRE(f.run("DELIFEQ lock:a me", 3) == ":1\r\n");  // so is that it has not run
 }
 
-TEST_CASE("LockService: that senders were forgotten at the desk is told for so long, and not for good", "[run-once]") {
-  RetryFixture f;
+TEST_CASE("LockService: that senders were forgotten at the leader is told for so long, and not for good",
+          "[run-once]") {
+  LockFixture f;
   f.run("SET lock:taken other");
   for (Incarnation other = 0; other <= DeduplicationTable::kSendersMax; ++other) {
     f.sender = 1'000 + other;
     f.submit("SET lock:taken me NX", 1);
   }
-  f.confirm();
+  f.settle();
   f.sender = 1'000 + DeduplicationTable::kForgottenPlaces;  // it shares the mark of the first one
   f.pass(DeduplicationTable::kForgottenFor);
   f.run("SET lock:a me", 3);
@@ -188,21 +176,30 @@ TEST_CASE("LockService: that senders were forgotten at the desk is told for so l
   REQUIRE(f.run("SET lock:b me", 1) == "+OK\r\n");
 }
 
-TEST_CASE("LockService: an answer goes to the newer link, in whatever order the copies of a write are looked at",
-          "[run-once]") {
-  RetryFixture f;
-  f.run("SET lock:a other");
-  const uint64_t old = f.submit("SET lock:a me NX", 1);
-  f.link = 7;
-  f.submit("DEL lock:a");
-  f.commit();
+TEST_CASE("LockService: copies of a write run once and get the same answer, in one batch or in two", "[run-once]") {
+  LockFixture f;
+  const bool changes = GENERATE(true, false), in_one_batch = GENERATE(true, false);
+  CAPTURE(changes, in_one_batch);
+  if (!changes) f.run("SET lock:a other");
+  const uint64_t first = f.submit("SET lock:a me NX", 1);
+  if (!in_one_batch) f.turn();
   f.link = 6;
-  const uint64_t again = f.submit("SET lock:a me NX", 1);  // the lock is free: it is proposed at once
-  REQUIRE(f.log.size() == 3);
-  f.confirm();
-  f.commit();
-  REQUIRE(f.answers[again].second == "+OK\r\n");
-  REQUIRE_FALSE(f.answers.contains(old));
+  const uint64_t again = f.submit("SET lock:a me NX", 1);
+  CHECK(f.await(again) == (changes ? kOk : kNil));
+  CHECK(f.reply(first) == f.reply(again));
+  CHECK(f.run("SET lock:a me NX", 1) == f.reply(first));
+  CHECK(f.run("SET lock:a me NX", 2) == kNil);
+  CHECK(f.log.size() == 1);
+}
+
+TEST_CASE("LockService: a number that was called answered is refused and does not run", "[run-once]") {
+  LockFixture f;
+  f.run("INCR lock:n", 1);
+  f.submit("INCR lock:n", 3, 3);
+  const uint64_t given_up = f.submit("INCR lock:n", 2);
+  CHECK(f.await(given_up) == "expired");
+  CHECK(f.run("INCR lock:n", 1) == "expired");
+  CHECK(f.run("GET lock:n") == "$1\r\n2\r\n");
 }
 
 }  // namespace

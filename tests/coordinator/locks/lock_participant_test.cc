@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "coordinator/requests/lock_participant.h"
+#include "coordinator/locks/lock_participant.h"
 #include "engine/step.h"
 #include "protocol/lock_keys.h"
 #include "protocol/slot.h"
-#include "tests/coordinator/requests/lock_service_fixture.h"
+#include "tests/coordinator/locks/lock_fixture.h"
 
 #include <catch2/catch.hpp>
 
@@ -20,16 +20,15 @@ namespace chainring::coordinator {
 namespace {
 
 using protocol::FrameType;
-using protocol::ReplyStatus;
 using protocol::Step;
 using Kind = Step::Kind;
-using Verdict = protocol::Vote::Verdict;
+using Voted = protocol::Vote::Verdict;
 
 constexpr ConnId kHome = 40;
 
-struct Spanning : LockServiceFixture, LockParticipant::Links {
+struct Spanning : LockFixture {
   struct Heard {
-    std::optional<Verdict> verdict;
+    std::optional<Voted> verdict;
     std::string error;
     std::vector<Slot> recorded;
   };
@@ -79,42 +78,19 @@ struct Spanning : LockServiceFixture, LockParticipant::Links {
   }
   void carry_out(uint64_t number) {
     prepare(number);
-    commit_all();
-    REQUIRE(votes[number].verdict == Verdict::yes);
+    settle();
+    REQUIRE(votes[number].verdict == Voted::yes);
     end(number, true);
-    commit_all();
-  }
-  void turn(Micros later = 0) {
-    pass(later / kMicrosPerMilli);
-    part.tick(now.mono);
+    settle();
   }
   uint64_t from_router(const std::vector<std::string_view>& lines, uint64_t number) {
-    LockRequest request(origin(), transaction_payload(lines));
-    request.may_span = true;
-    return take_in(std::move(request), number, 0);
-  }
-  void commit_all() {
-    for (; committed < log.size(); ++committed) {
-      const uint64_t index = first_index + committed;
-      const Result<Applied> applied = state.apply(index, log[committed]);
-      REQUIRE(applied.ok());
-      lock_service.applied(index, *applied);
-      part.applied(index, *applied);
-    }
-  }
-  std::string answer_to(uint64_t request) {
-    confirm();
-    commit_all();
-    return answers.contains(request) ? answers[request].second : "none";
-  }
-  std::string mark_of(std::string_view lock) {
-    protocol::ReplyValue value;
-    const std::string reply = run(concat("WATCH ", lock));
-    REQUIRE(protocol::parse_reply(reply, value).state == protocol::ReplyExtent::State::ready);
-    return value.text;
+    of_router = true;
+    const uint64_t request = submit_transaction(lines, {}, number);
+    of_router = false;
+    return request;
   }
 
-  LockParticipant part{state, lock_service, *this, *this};
+  LockParticipant& part = service.participant();
   std::map<uint64_t, Heard> votes;  // the first of each attempt
   std::map<uint64_t, uint64_t> steps_sent;
   std::map<uint64_t, std::string> replies;
@@ -129,38 +105,38 @@ TEST_CASE("Locks in a transaction: they change with its outcome, and others wait
           "[durable-vote][pinned-keys]") {
   Spanning f;
   f.run("SET lock:a me NX PX 5000");
-  const uint64_t token = f.state.locks().find(0, "lock:a")->token;
+  const uint64_t token = f.locks().find(0, "lock:a")->token;
   f.prepare(1, {"GET lock:a", "DEL lock:a", "SET lock:b me NX PX 3000"});
   const uint64_t behind_proposal = f.submit("GET lock:a");
-  CHECK(f.answer_to(behind_proposal) == "none");
+  CHECK(f.await(behind_proposal) == "none");
   REQUIRE(f.votes.contains(1));
   CHECK(f.votes[1].recorded == std::vector{protocol::kLockPart});
   CHECK(f.replies[1] == "$2\r\nme\r\n:1\r\n+OK\r\n");
-  CHECK(f.state.locks().is_held_by(0, "lock:a", "me"));
-  CHECK(f.state.locks().find(0, "lock:b") == nullptr);
+  CHECK(f.locks().is_held_by(0, "lock:a", "me"));
+  CHECK(f.locks().find(0, "lock:b") == nullptr);
 
   const uint64_t taker = f.submit("SET lock:b you NX PX 3000");
   const uint64_t elsewhere = f.submit("SET lock:c you NX PX 3000");
   const uint64_t flush = f.submit("LOCK FLUSH");
-  CHECK(f.answer_to(elsewhere) == "+OK\r\n");
-  CHECK(f.answer_to(taker) == "none");
-  CHECK(f.answer_to(flush) == "none");
+  CHECK(f.await(elsewhere) == "+OK\r\n");
+  CHECK(f.await(taker) == "none");
+  CHECK(f.await(flush) == "none");
   f.end(1, true);
-  CHECK(f.answer_to(taker) == "$-1\r\n");
-  CHECK(f.answer_to(behind_proposal) == "$-1\r\n");
+  CHECK(f.await(taker) == "$-1\r\n");
+  CHECK(f.await(behind_proposal) == "$-1\r\n");
   CHECK(f.finished == 1);
-  CHECK(f.answer_to(flush) == ":2\r\n");
-  CHECK(f.state.locks().last_token() > token);
+  CHECK(f.await(flush) == ":2\r\n");
+  CHECK(f.locks().last_token() > token);
 }
 
 TEST_CASE("Locks in a transaction: nothing has happened when it is given up") {
   Spanning f;
   f.run("SET lock:a me NX PX 5000");
   f.prepare(1, {"DEL lock:a"});
-  f.commit_all();
+  f.settle();
   const uint64_t waits = f.submit("GET lock:a");
   f.end(1, false);
-  CHECK(f.answer_to(waits) == "$2\r\nme\r\n");
+  CHECK(f.await(waits) == "$2\r\nme\r\n");
   CHECK(f.run("PTTL lock:a") == ":5000\r\n");
   CHECK(f.finished == 0);
 }
@@ -171,38 +147,37 @@ TEST_CASE("Locks in a transaction: a leader that stops leading tells home that i
   f.prepare(2, {"SET lock:a you"}, {}, true);
   CHECK(f.votes.empty());
   f.part.resign();
-  CHECK(f.votes[1].verdict == Verdict::moved);
-  CHECK(f.votes[2].verdict == Verdict::moved);
+  CHECK(f.votes[1].verdict == Voted::moved);
+  CHECK(f.votes[2].verdict == Voted::moved);
 }
 
 TEST_CASE("Locks in a transaction: none expires before the outcome, and each in time behind it") {
   Spanning f;
   f.run("SET lock:a me NX PX 1000");
   f.prepare(1, {"GET lock:a"});
-  f.commit_all();
+  f.settle();
   f.pass(2000);
-  f.commit_all();
-  CHECK(f.state.locks().find(0, "lock:a") != nullptr);
+  CHECK(f.locks().find(0, "lock:a") != nullptr);
   const uint64_t taker = f.submit("SET lock:a you NX PX 1000");
-  CHECK(f.answer_to(taker) == "none");
+  CHECK(f.await(taker) == "none");
   f.end(1, true);
-  CHECK(f.answer_to(taker) == "+OK\r\n");
+  CHECK(f.await(taker) == "+OK\r\n");
 }
 
 TEST_CASE("Locks in a transaction: a watched lock that has changed, and commands that locks do not know") {
   Spanning f;
   f.run("SET lock:a me NX PX 1000");
-  const std::string mark = f.mark_of("lock:a");
+  const std::string mark = f.watch("lock:a");
   f.prepare(1, {"GET lock:a"}, {mark});
-  f.commit_all();
-  CHECK(f.votes[1].verdict == Verdict::yes);
+  f.settle();
+  CHECK(f.votes[1].verdict == Voted::yes);
   f.end(1, true);
-  f.commit_all();
+  f.settle();
   f.run("SET lock:a you");
   f.prepare(2, {"GET lock:a"}, {mark});
-  CHECK(f.votes[2].verdict == Verdict::changed);
-  f.prepare(3, {"OBJECT ENCODING lock:a"});
-  CHECK(f.votes[3].verdict == Verdict::refused);
+  CHECK(f.votes[2].verdict == Voted::changed);
+  f.prepare(3, {"LCS lock:a lock:b"});
+  CHECK(f.votes[3].verdict == Voted::refused);
 }
 
 TEST_CASE("Locks in a transaction: who holds nothing waits, others are told to come again", "[no-deadlock]") {
@@ -210,23 +185,24 @@ TEST_CASE("Locks in a transaction: who holds nothing waits, others are told to c
   f.prepare(1, {"INCR lock:n"});
   f.prepare(2, {"INCR lock:n"});
   f.prepare(3, {"INCR lock:n"}, {}, true);
-  f.commit_all();
-  CHECK(f.votes[1].verdict == Verdict::yes);
-  CHECK(f.votes[2].verdict == Verdict::busy);
+  f.settle();
+  CHECK(f.votes[1].verdict == Voted::yes);
+  CHECK(f.votes[2].verdict == Voted::busy);
   CHECK_FALSE(f.votes.contains(3));
   f.end(1, true);
-  f.commit_all();
+  f.settle();
   CHECK(f.replies[3] == ":2\r\n");
 }
 
 TEST_CASE("Locks in a transaction: a write that came before is seen") {
   Spanning f;
   const uint64_t write = f.submit("INCR lock:n");
+  f.turn();
   f.prepare(1, {"INCR lock:n"}, {}, true);
   f.prepare(2, {"INCR lock:n"});
-  CHECK(f.answer_to(write) == ":1\r\n");
+  CHECK(f.await(write) == ":1\r\n");
   CHECK(f.replies[1] == ":2\r\n");
-  CHECK(f.votes[2].verdict == Verdict::busy);
+  CHECK(f.votes[2].verdict == Voted::busy);
 }
 
 TEST_CASE("Locks in a transaction: the parts are in snapshots, and a new leader asks for their outcomes",
@@ -235,21 +211,18 @@ TEST_CASE("Locks in a transaction: the parts are in snapshots, and a new leader 
   f.run("SET lock:a me NX PX 1000");
   f.run("HSET lock:h field value");
   f.prepare(1, {"DEL lock:a", "HSET lock:h field other"});
-  f.commit_all();
+  f.settle();
   f.pass(3000);
-  f.commit_all();
 
   Spanning next;
-  REQUIRE(next.state.restore(f.state.snapshot()).ok());
-  next.lock_service.begin(f.lock_service.time(), next.now);
+  next.restore(f.state.snapshot());
   const uint64_t waits = next.submit("HGET lock:h field");
-  CHECK(next.answer_to(waits) == "none");
-  next.part.tick(next.now.mono);
+  CHECK(next.await(waits) == "none");
   CHECK(next.asked == 0);
-  next.part.tick(next.now.mono + LockParticipant::kAskInterval);
+  next.pass(LockParticipant::kAskInterval / kMicrosPerMilli);
   CHECK(next.asked == 1);
   next.end(1, true);
-  CHECK(next.answer_to(waits) == "$5\r\nother\r\n");
+  CHECK(next.await(waits) == "$5\r\nother\r\n");
   CHECK(next.state.locks().find(0, "lock:a") == nullptr);
   CHECK(next.finished == 1);
 }
@@ -257,10 +230,10 @@ TEST_CASE("Locks in a transaction: the parts are in snapshots, and a new leader 
 TEST_CASE("Locks in a transaction: only the leader takes part, and only an entry proves the end", "[decision-kept]") {
   Spanning f;
   f.tell(FrameType::prepare, protocol::Prepare{Spanning::id(1)}, false);
-  CHECK(f.votes[1].verdict == Verdict::moved);
+  CHECK(f.votes[1].verdict == Voted::moved);
   f.end(9, true);  // this coordinator may not know yet what another one has promised
   CHECK(f.finished == 0);
-  f.commit_all();
+  f.settle();
   CHECK(f.finished == 1);
 }
 
@@ -268,13 +241,13 @@ TEST_CASE("Locks in a transaction: walks wait for those that were there, not for
   Spanning f;
   f.run("SET lock:a me NX PX 9000");
   f.prepare(1, {"DEL lock:a"});
-  f.commit_all();
+  f.settle();
   const uint64_t keys = f.submit("KEYS lock:*");
-  CHECK(f.answer_to(keys) == "none");
+  CHECK(f.await(keys) == "none");
   f.prepare(2, {"SET lock:b me"});
-  f.commit_all();
+  f.settle();
   f.end(1, true);
-  CHECK(f.answer_to(keys) == "*0\r\n");
+  CHECK(f.await(keys) == "*0\r\n");
 }
 
 TEST_CASE("Steps on locks: each sees the earlier ones, and none runs again", "[leader-runs]") {
@@ -302,20 +275,20 @@ TEST_CASE("Steps on locks: a reservation lapses, and then the mark guards what w
   const int meanwhile = GENERATE(0, 1, 2);
   if (meanwhile == 0) {
     const uint64_t write = f.submit("DEL lock:a");
-    CHECK(f.answer_to(write) == "none");
-    f.turn(LockParticipant::kSilenceMax);
-    CHECK(f.answer_to(write) == ":1\r\n");
+    CHECK(f.await(write) == "none");
+    f.pass(LockParticipant::kSilenceMax / kMicrosPerMilli);
+    CHECK(f.await(write) == ":1\r\n");
   } else if (meanwhile == 1) {
-    f.turn(2 * kMicrosPerSecond);
+    f.pass(2000);
   } else {
-    f.turn(LockParticipant::kSilenceMax);
+    f.pass(LockParticipant::kSilenceMax / kMicrosPerMilli);
     f.prepare(2, {"GET lock:a"});
-    f.commit_all();
+    f.settle();
   }
   SECTION("at the next step") { f.step(1, "GET lock:b"); }
   SECTION("at the vote") { f.prepare(1); }
-  f.commit_all();
-  CHECK(f.votes[1].verdict == (meanwhile == 2 ? Verdict::busy : Verdict::moved));
+  f.settle();
+  CHECK(f.votes[1].verdict == (meanwhile == 2 ? Voted::busy : Voted::moved));
 }
 
 TEST_CASE("Steps on locks: a long attempt lets others in, and happens when they only read") {
@@ -324,19 +297,19 @@ TEST_CASE("Steps on locks: a long attempt lets others in, and happens when they 
   const uint64_t read = f.submit("GET lock:a");
   constexpr Micros kPause = LockParticipant::kSilenceMax / 2;
   for (Micros passed = 0; passed < LockParticipant::kReservedMax; passed += kPause) {
-    CHECK(f.answer_to(read) == "none");
+    CHECK(f.await(read) == "none");
     f.step(1, "GET lock:a");
-    f.turn(kPause);
+    f.pass(kPause / kMicrosPerMilli);
   }
-  CHECK(f.answer_to(read) == "$-1\r\n");
+  CHECK(f.await(read) == "$-1\r\n");
   f.carry_out(1);
-  CHECK(f.state.locks().is_held_by(0, "lock:a", "me"));
+  CHECK(f.locks().is_held_by(0, "lock:a", "me"));
 }
 
 TEST_CASE("Steps on locks: a lock that an attempt has set does not expire within it", "[transaction-time]") {
   Spanning f;
   CHECK(f.step(1, "SET lock:a 5 PX 100") == "+OK\r\n");
-  f.turn(200 * kMicrosPerMilli);
+  f.pass(200);
   CHECK(f.step(1, "INCR lock:a") == ":6\r\n");
   CHECK(f.step(1, "PTTL lock:a") == ":100\r\n");
   f.carry_out(1);
@@ -346,7 +319,7 @@ TEST_CASE("Steps on locks: a lock that an attempt has set does not expire within
 TEST_CASE("Steps on locks: a step waits until an expiry is committed") {
   Spanning f;
   f.run("SET lock:a me PX 100");
-  f.turn(100 * kMicrosPerMilli);
+  f.advance(100);
   CHECK(f.step(1, "SET lock:a you NX") == "none");
   CHECK(f.step(2, "DBSIZE", {.kind = Kind::walk}) == "none");
   f.carry_out(1);
@@ -358,20 +331,24 @@ TEST_CASE("Steps on locks: what ends an attempt frees its locks, without an entr
   Spanning f;
   CHECK(f.step(1, {.kind = Kind::lock, .hashes = {protocol::key_hash("lock:a")}}).empty());
   const uint64_t read = f.submit("GET lock:a");
-  CHECK(f.answer_to(read) == "none");
+  CHECK(f.await(read) == "none");
   SECTION("a closed link") { f.part.link_closed(kHome); }
   SECTION("an outcome for no slots") { f.tell(FrameType::outcome, protocol::Outcome{Spanning::id(1), {}, true}); }
+  SECTION("a key that is no lock") {
+    f.step(1, "other", {.kind = Kind::look});
+    CHECK(f.votes[1].verdict == Voted::moved);
+  }
   SECTION("a gap") {
     ++f.steps_sent[1];
     f.step(1, "GET lock:a");
-    CHECK(f.votes[1].verdict == Verdict::moved);
+    CHECK(f.votes[1].verdict == Voted::moved);
   }
   SECTION("its vote, when it has only reserved") {
     f.prepare(1);
-    CHECK(f.votes[1].verdict == Verdict::yes);
+    CHECK(f.votes[1].verdict == Voted::yes);
     CHECK(f.votes[1].recorded.empty());
   }
-  CHECK(f.answer_to(read) == "$-1\r\n");
+  CHECK(f.await(read) == "$-1\r\n");
   CHECK(f.log.empty());
   CHECK(f.part.next_tick() == kNever);
 }
@@ -380,7 +357,7 @@ TEST_CASE("Steps on locks: a value that travels becomes a lock, with a token and
   Spanning f;
   f.run(GENERATE("SET lock:a me", "HSET lock:a field value"));
   f.run("PEXPIRE lock:a 5000");
-  const uint64_t token = f.state.locks().last_token();
+  const uint64_t token = f.locks().last_token();
   const std::string read = f.step(1, {.kind = Kind::read, .args = {"lock:a", ""}});
   engine::ValuePiece piece;
   ByteReader{read}(piece);
@@ -388,10 +365,10 @@ TEST_CASE("Steps on locks: a value that travels becomes a lock, with a token and
   f.step(1, {.kind = Kind::write, .args = {"lock:a", ""}});
   CHECK(f.step(1, "lock:a", {.kind = Kind::look}) == encode(engine::KeyLook{}));
   f.carry_out(1);
-  CHECK(f.state.locks().count() == 1);
+  CHECK(f.locks().count() == 1);
   REQUIRE(f.run("PTTL lock:b") == ":5000\r\n");
-  CHECK(f.state.locks().find(0, "lock:b")->token > token);
-  CHECK(f.state.locks().find(0, "lock:b")->value_bytes > 0);
+  CHECK(f.locks().find(0, "lock:b")->token > token);
+  CHECK(f.locks().find(0, "lock:b")->value_bytes > 0);
 }
 
 TEST_CASE("Steps on locks: what is refused leaves nothing") {
@@ -402,7 +379,7 @@ TEST_CASE("Steps on locks: what is refused leaves nothing") {
     f.step(1, {.kind = Kind::write, .args = {"lock:b", encode(engine::Op{engine::OpCode::set, 0, "k", full + "x"})}});
   }
   SECTION("a malformed value") { f.step(1, {.kind = Kind::write, .args = {"lock:b", "?"}}); }
-  SECTION("another key") { f.step(1, "other", {.kind = Kind::look}); }
+  SECTION("a guard that is another command") { f.step(1, "GET lock:a", {.kind = Kind::guard}); }
   SECTION("a step for slots") { f.step(1, {.kind = Kind::lock_all}); }
   SECTION("too many locks") {
     Step many{.kind = Kind::lock};
@@ -415,7 +392,7 @@ TEST_CASE("Steps on locks: what is refused leaves nothing") {
       f.turn();
     }
   }
-  CHECK(f.votes[1].verdict == Verdict::refused);
+  CHECK(f.votes[1].verdict == Voted::refused);
   CHECK(f.votes[1].error.starts_with("ERR "));
   CHECK(f.run("EXISTS lock:a lock:b") == ":0\r\n");
 }
@@ -424,7 +401,7 @@ TEST_CASE("Steps on locks: attempts are bounded, and so is the work of a turn") 
   Spanning f;
   constexpr uint64_t kMost = LockParticipant::kAttemptsMax;
   for (uint64_t number = 0; number <= kMost; ++number) f.step(number, concat("GET lock:", number));
-  CHECK(f.votes[kMost].verdict == Verdict::busy);
+  CHECK(f.votes[kMost].verdict == Voted::busy);
   CHECK(f.replies.size() < kMost);
   while (f.part.next_tick() == f.now.mono) f.turn();
   CHECK(f.replies.size() == kMost);
@@ -434,13 +411,13 @@ TEST_CASE("Steps on locks: a walk waits for earlier parts, and shows its own cha
   Spanning f;
   f.run("MSET lock:a me lock:b me");
   f.prepare(1, {"DEL lock:a"});
-  f.commit_all();
+  f.settle();
   f.step(2, "MSET lock:c me lock:d me");
   CHECK(f.step(2, "DBSIZE", {.kind = Kind::walk}) == "none");
   SECTION("they end") {
     f.prepare(3, {"DEL lock:b"});
     f.end(1, true);
-    f.commit_all();
+    f.settle();
     CHECK(f.last.reply == ":3\r\n");
     CHECK(f.last.last == kSlotCount - 1);
     f.end(3, true);
@@ -448,8 +425,8 @@ TEST_CASE("Steps on locks: a walk waits for earlier parts, and shows its own cha
     CHECK(f.run("EXISTS lock:a lock:b") == ":0\r\n");
   }
   SECTION("they wait for the walk's transaction") {
-    f.turn(LockParticipant::kWalkWaitMax);
-    CHECK(f.votes[2].verdict == Verdict::busy);
+    f.pass(LockParticipant::kWalkWaitMax / kMicrosPerMilli);
+    CHECK(f.votes[2].verdict == Voted::busy);
   }
 }
 
@@ -457,11 +434,11 @@ TEST_CASE("Locks in a transaction: a script waits for a pinned lock that it has 
   Spanning f;
   f.run("SET lock:a me");
   f.prepare(1, {"GET lock:a"});
-  f.commit_all();
+  f.settle();
   const uint64_t script = f.submit("EVAL return(redis.call('get','lock:a')) 1 lock:b");
-  CHECK(f.answer_to(script) == "none");
+  CHECK(f.await(script) == "none");
   f.end(1, true);
-  CHECK(f.answer_to(script) == "$2\r\nme\r\n");
+  CHECK(f.await(script) == "$2\r\nme\r\n");
 }
 
 TEST_CASE("Scripts on locks: one that needs another key leaves nothing, and its router begins it anew") {
@@ -471,9 +448,10 @@ TEST_CASE("Scripts on locks: one that needs another key leaves nothing, and its 
   const std::vector<std::string_view> lines = {"SET lock:b me", kScript, "SET lock:c me"};
   const uint64_t first = f.from_router(lines, 1);
   const uint64_t behind = f.submit("SET lock:a me", 2);
-  f.confirm();
-  CHECK(f.answers[first].first == ReplyStatus::spans);
-  CHECK(f.answers[behind].first == ReplyStatus::bounced);
+  f.settle();
+  CHECK(f.held_back.contains(first));
+  CHECK(f.reply(first) == "spans");
+  CHECK(f.reply(behind) == "bounced");
   CHECK(f.log.empty());
 
   // By now it would stay among the locks. A numbered write carries the answer into the log.
@@ -481,9 +459,127 @@ TEST_CASE("Scripts on locks: one that needs another key leaves nothing, and its 
   const bool carried = GENERATE(false, true);
   if (carried) f.submit("SET lock:d me", 3);
   const uint64_t again = f.from_router(lines, 1);
-  f.answer_to(again);
-  CHECK(f.answers[again].first == ReplyStatus::spans);
+  f.await(again);
+  CHECK(f.reply(again) == "spans");
   CHECK(f.run("EXISTS lock:b lock:c") == ":0\r\n");
+}
+
+TEST_CASE("Guards in a transaction: the lock is pinned until the outcome, also beyond its deadline and its leader",
+          "[lock-guard]") {
+  Spanning f;
+  f.run("LOCK ACQUIRE lock:a me TTL 100");
+  const std::string guard =
+      concat("LOCK GUARD lock:a me", GENERATE(false, true) ? concat(" TOKEN ", kTokenBase + 1) : "");
+  CHECK(f.step(1, guard, {.kind = Kind::guard}) == kOk);
+  f.prepare(1);
+  CHECK(f.votes.empty());
+  f.settle();
+  CHECK(f.votes[1].verdict == Voted::yes);
+  CHECK(f.votes[1].recorded == std::vector{protocol::kLockPart});
+  f.restore(f.state.snapshot());
+  const uint64_t next = f.wait("LOCK ACQUIRE lock:a you TTL 100 WAIT 9000");
+  f.pass(1000);
+  CHECK(f.reply(next) == "none");
+  f.end(1, GENERATE(false, true));
+  CHECK(f.await(next) == granted(2, 100));
+}
+
+TEST_CASE("Guards in a transaction: a grant that is gone is FENCED, once the leader knows that it leads",
+          "[lock-guard]") {
+  Spanning f;
+  f.run("LOCK ACQUIRE lock:a me TTL 100");
+  std::string guard = "LOCK GUARD lock:a me", state = "free";
+  SECTION("it has expired, and that is not committed yet") { f.advance(100); }
+  SECTION("its release is in flight") { f.submit("LOCK RELEASE lock:a me"); }
+  SECTION("another owner has it") {
+    f.submit("SET lock:a you");
+    state = "held by 'you'";
+  }
+  SECTION("the owner has it anew") {
+    f.submit("DEL lock:a");
+    f.submit("SET lock:a me");
+    append_text(guard, " TOKEN ", kTokenBase + 1);
+    state = concat("held with the token ", kTokenBase + 2);
+  }
+  f.turn();
+  f.step(1, guard, {.kind = Kind::guard});
+  f.prepare(1);
+  f.commit();
+  CHECK(f.votes.empty());
+  f.confirm();
+  CHECK(f.votes[1].verdict == Voted::refused);
+  CHECK(f.votes[1].error == concat("FENCED the lock 'lock:a' is ", state, "; nothing was executed"));
+  CHECK(f.locks().parts().empty());
+}
+
+TEST_CASE("Guards in a transaction: a lock that expires between the guard and the vote gets no yes", "[lock-guard]") {
+  Spanning f;
+  f.run("LOCK ACQUIRE lock:a me TTL 100");
+  CHECK(f.step(1, "LOCK GUARD lock:a me", {.kind = Kind::guard}) == kOk);
+  f.advance(100);
+  f.prepare(1);
+  f.settle();
+  CHECK(f.votes[1].verdict == Voted::moved);
+  CHECK(f.run("LOCK ACQUIRE lock:a you TTL 100") == granted(2, 100));
+}
+
+TEST_CASE("Guards in a transaction: a stream of them does not keep the owner from renewing", "[lock-guard]") {
+  Spanning f;
+  f.run("LOCK ACQUIRE lock:a me TTL 100");
+  const Step guard{.kind = Kind::guard, .may_wait = true};
+  f.step(1, "LOCK GUARD lock:a me", guard);
+  f.prepare(1);
+  f.step(2, "LOCK GUARD lock:a me", guard);
+  f.prepare(2);
+  const uint64_t renew = f.submit("LOCK RENEW lock:a me TTL 500");
+  CHECK(f.await(renew) == "none");
+  f.end(1, true);
+  CHECK(f.await(renew) == granted(1, 500));
+  CHECK(f.votes[2].verdict == Voted::yes);
+}
+
+TEST_CASE("Locks in a transaction: a lock that it releases goes to the first in line", "[lock-line]") {
+  Spanning f;
+  f.run("SET lock:a me");
+  const uint64_t waiter = f.wait("LOCK ACQUIRE lock:a you TTL 100 WAIT 9000");
+  f.step(1, "DEL lock:a");
+  const uint64_t newcomer = f.submit("SET lock:a they NX");
+  f.carry_out(1);
+  CHECK(f.reply(waiter) == granted(2, 100));
+  CHECK(f.reply(newcomer) == kNil);
+}
+
+TEST_CASE("Locks in a transaction: one that began under other lock patterns gets no yes", "[lock-patterns]") {
+  Spanning f;
+  f.step(1, "SET lock:a me");
+  f.service.set_names(f.service.names());
+  f.prepare(1);
+  f.settle();
+  CHECK(f.votes[1].verdict == Voted::moved);
+  CHECK(f.locks().parts().empty());
+}
+
+TEST_CASE("Locks in a transaction: a part that begins or ends during a snapshot is in it as it was",
+          "[snapshot-pieces]") {
+  Spanning f;
+  f.run("SET lock:a me PX 100");
+  f.run("HSET lock:h field 1");
+  f.run("HSET lock:i field 1");
+  f.prepare(1, {"GET lock:a", "HINCRBY lock:h field 1"});
+  f.settle();
+  f.pass(200);
+  const std::string expected = f.state.snapshot();
+  f.state.begin_snapshot();
+  f.end(1, true);
+  f.prepare(2, {"DEL lock:i"});
+  f.settle();
+  if (GENERATE(false, true)) f.end(2, true);
+  REQUIRE(f.run("HGET lock:h field") == "$1\r\n2\r\n");
+  std::string written;
+  REQUIRE(f.state.continue_snapshot(written) == raft::StateMachine::Piece::last);
+  State restored;
+  REQUIRE(restored.restore(written).ok());
+  CHECK((restored.snapshot() == expected));
 }
 
 }  // namespace chainring::coordinator
