@@ -10,7 +10,7 @@ add_test(NAME "clients: libraries" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install_l
 set_tests_properties("clients: libraries" PROPERTIES TIMEOUT 300 FIXTURES_SETUP client_libraries)
 chainring_test_needs("clients: libraries" PACKAGES nodejs npm)
 
-foreach(name router nodes tutorial)
+foreach(name router nodes tutorial locks)
   add_test(NAME "clients: ${name}" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   set_tests_properties("clients: ${name}" PROPERTIES TIMEOUT 600 COST 30 FIXTURES_REQUIRED client_libraries
     ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;HIREDIS_BINARY=$<TARGET_FILE:router_hiredis>;\

@@ -2,33 +2,28 @@
 
 import os
 import pathlib
-import re
 import subprocess
 import tempfile
 import unittest
 
 from harness import Cluster
+from pages import blocks
 from programs import DEBIAN_PYTHON, PROGRAM_SECONDS
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "tutorial.md"
-
-
-def blocks(language):
-    """All blocks of this language, as one text."""
-    return "".join(re.findall(rf"(?ms)^```{language}\n(.*?)^```$", PAGE.read_text(encoding="utf-8")))
+PAGE = "tutorial.md"
 
 
 class Tutorial(unittest.TestCase):
     def follow(self, language, interpreter, file):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="chainring-tutorial-")))
-        (folder / file).write_text(blocks(language), encoding="utf-8")
+        (folder / file).write_text(blocks(PAGE, language), encoding="utf-8")
         (folder / "node_modules").symlink_to(os.environ["NODE_PATH"])  # `import` does not look there by itself
         with Cluster(directory=str(folder / "chainring-data")) as cluster:
             victim = cluster.pid("n1")
             run = subprocess.run([interpreter, file], cwd=folder, capture_output=True, text=True, check=False,
                                  env={**os.environ, "CHAINRING_PORT": str(cluster.port)}, timeout=PROGRAM_SECONDS)
             self.assertEqual(run.returncode, 0, run.stderr)
-            self.assertEqual(run.stdout, blocks("text"))
+            self.assertEqual(run.stdout, blocks(PAGE, "text"))
             cluster.new_pid("n1", victim)
 
     def test_python(self):

@@ -1,0 +1,11 @@
+"""Locks on real processes. The modules in locks/ share one cluster with three copies.
+
+One module runs alone with `python3 -m unittest locks.waiting_test` in this folder.
+
+[one-owner]"""
+
+from harness import run_together
+
+# The module that kills processes comes last.
+run_together("locks.waiting_test", "locks.scripts_test", "locks.protocols_test", "locks.guards_test",
+             "locks.patterns_test", "locks.operators_test", "locks.failures_test")
