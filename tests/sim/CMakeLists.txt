@@ -1,14 +1,14 @@
 add_library(histories STATIC)
 chainring_compile_together(histories SOURCES history/engine_model.cc history/history.cc history/history_file.cc
-  history/list_history.cc history/long_value.cc history/queue_history.cc)
+  history/list_history.cc history/lock_history.cc history/long_value.cc history/queue_history.cc)
 target_link_libraries(histories PUBLIC chainring_engine)
 add_executable(judge_histories history/judge_main.cc)
 target_link_libraries(judge_histories PRIVATE histories)
 add_library(cluster_world STATIC
   clients/calls.cc clients/client.cc clients/container_calls.cc clients/listening_client.cc clients/memory_client.cc
   clients/node_client.cc clients/operator.cc clients/queue_client.cc clients/recovery_operator.cc
-  clients/expiry_client.cc clients/router_client.cc clients/spanning_client.cc)
-chainring_compile_together(cluster_world SOURCES cluster.cc hosts.cc invariants.cc world.cc
+  clients/expiry_client.cc clients/router_client.cc clients/spanning_client.cc clients/waiting_client.cc)
+chainring_compile_together(cluster_world SOURCES cluster.cc hosts.cc invariants.cc lock_invariants.cc world.cc
   faults/fault_injector.cc faults/last_words.cc faults/recovery_duties.cc faults/restarts.cc)
 target_link_libraries(cluster_world PUBLIC histories chainring_node chainring_router chainring_coordinator
   raft_simulation sim_disk)
@@ -39,5 +39,5 @@ chainring_test(sim_tests LINK cluster_world
        "Steps: a script runs once or not at all*"
   SOURCES commands_test.cc deaths_test.cc eviction_test.cc history/history_test.cc
   history/history_file_test.cc leases_test.cc history/list_history_test.cc memory_test.cc steps_test.cc
-  history/queue_history_test.cc final_save_test.cc stop_test.cc world_test.cc)
+  history/lock_history_test.cc history/queue_history_test.cc final_save_test.cc stop_test.cc world_test.cc)
 chainring_test(extremes_test LINK cluster_world SLOW "Every role survives*" SOURCES extremes_test.cc)

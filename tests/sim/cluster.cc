@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "tests/sim/clients/expiry_client.h"
+#include "tests/sim/clients/waiting_client.h"
 
 namespace chainring::sim {
 namespace {
@@ -53,9 +54,11 @@ Shape draw_shape(Random& random, Scenario scenario) {
   if (random.percent(40)) shape.listening_clients = 2 + random.below(2);
   if (random.percent(25)) shape.repair_after = 600 + static_cast<Millis>(random.below(1000));
   if (random.percent(40)) shape.expiry_clients = 3;
+  if (random.percent(50)) shape.waiting_clients = 3 + random.below(3);
   if (random.percent(15)) {  // what these clients count on would be gone
     shape.evicts = true;
-    shape.spanning_clients = shape.expiry_clients = shape.queue_clients = shape.listening_clients = 0;
+    shape.spanning_clients = shape.expiry_clients = shape.queue_clients = shape.listening_clients =
+        shape.waiting_clients = 0;
   }
   if (random.percent(30) && shape.long_per_mille == 0 && !shape.slow_commands) shape.piece_bytes = 6;
   if (scenario == Scenario::restart) {
@@ -84,6 +87,7 @@ Cluster::Cluster(const ClusterPlan& plan)
     if (hosts_.is_node(host)) fault_injector_.note_turn(host);
     invariants_.after_turn(host);
     if (!invariants_.violation().empty()) violate(invariants_.violation());
+    violate(lock_invariants_.after_turn(host));
     if (hosts_.is_coordinator(host)) duties_.check_begun_slots();
   };
   world_.after_start = [this](HostId host) {
@@ -122,6 +126,7 @@ void Cluster::violate(std::string what) {
 void Cluster::coordinators_lost() {
   notebook_.lost_locks.push_back({.called = world_time_});
   invariants_.group_lost();
+  lock_invariants_.group_lost();
   hosts_.let_coordinators_recover();
   world_.start(recovery_operator_);
 }
@@ -162,6 +167,7 @@ RunReport Cluster::run() {
   for (const HostId host : hosts_.queue_clients()) world_.start(host);
   for (const HostId host : hosts_.listening_clients()) world_.start(host);
   for (const HostId host : hosts_.memory_clients()) world_.start(host);
+  for (const HostId host : hosts_.waiting_clients()) world_.start(host);
   world_.start(hosts_.operator_host());
   hosts_.the_operator()->follow(duties_);
   if (plan_.scenario != Scenario::all_faults) hosts_.the_operator()->leave_the_rules();
@@ -200,7 +206,7 @@ RunReport Cluster::run() {
   if (violation_.empty()) judge_spanning(report);
   if (violation_.empty()) judge_expiry(report);
   if (violation_.empty()) judge_queues_of_workers(report);
-  if (violation_.empty()) judge_locks();
+  if (violation_.empty()) judge_locks(report);
   if (violation_.empty()) judge_what_was_given_up();
   report.violation = violation_;
   report.operations = notebook_.operations.size();
@@ -235,6 +241,7 @@ void Cluster::finish_with_clients() {
   if (!hosts_.spanning_clients().empty()) make_last_calls(hosts_.spanning_clients().front());
   if (!hosts_.expiry_clients().empty()) make_last_calls(hosts_.expiry_clients().front());
   if (!hosts_.queue_clients().empty()) make_last_calls(hosts_.queue_clients().front());
+  if (!hosts_.waiting_clients().empty()) make_last_calls(hosts_.waiting_clients().front());
   if (!hosts_.listening_clients().empty()) {
     hosts_.listening_client(hosts_.listening_clients().front())->say_last();
     make_last_calls(hosts_.listening_clients().front());
@@ -511,12 +518,17 @@ void Cluster::judge_queues_of_workers(RunReport& report) {
   report.taken = notebook_.queues.taken.size();
 }
 
-void Cluster::judge_locks() {
+void Cluster::judge_locks(RunReport& report) {
   for (const Loss& loss : notebook_.lost_locks) add_loss(loss, notebook_.grants);
   if (const auto wrong = judge_grants(notebook_.grants)) return violate(*wrong);
   const bool any_granted = std::any_of(notebook_.grants.begin(), notebook_.grants.end(),
                                        [&](const Grant& grant) { return grant.called < notebook_.at_rest_from; });
-  if (!any_granted) violate("no lock was granted in all that time");
+  if (!any_granted) return violate("no lock was granted in all that time");
+  const Micros calm_from = plan_.scenario == Scenario::calm ? everybody_knows_at_ : notebook_.at_rest_from;
+  if (const auto wrong = judge_line(notebook_.locks.waits, calm_from, kWaitsWithin)) return violate(*wrong);
+  if (!notebook_.lost_locks.empty() || !losses_of(std::string(kGuardedList), notebook_).empty()) return;
+  if (const auto wrong = judge_guarded_writes(notebook_.locks)) return violate(*wrong);
+  report.guarded_writes = notebook_.locks.guarded.size();
 }
 
 }  // namespace chainring::sim

@@ -13,6 +13,7 @@
 #include "tests/sim/faults/restarts.h"
 #include "tests/sim/hosts.h"
 #include "tests/sim/invariants.h"
+#include "tests/sim/lock_invariants.h"
 #include "tests/sim/world.h"
 
 namespace chainring::sim {
@@ -39,6 +40,7 @@ struct RunReport {
   uint64_t answered = 0;
   uint64_t errors = 0;
   uint64_t grants = 0;
+  uint64_t guarded_writes = 0;
   Operator::Granted ring_changes;
   uint64_t spanning = 0;          // judged transactions over several slots that read something
   uint64_t on_expiring_keys = 0;  // judged calls of clients whose keys expire soon
@@ -78,7 +80,7 @@ class Cluster {
   void judge_spanning(RunReport& report);
   void judge_expiry(RunReport& report);
   void judge_queues_of_workers(RunReport& report);
-  void judge_locks();
+  void judge_locks(RunReport& report);
   void judge_what_was_given_up();
   void judge_waits(RunReport& report);
   void violate(std::string what);
@@ -90,6 +92,7 @@ class Cluster {
   Micros everybody_knows_at_ = 0;  // when all processes knew the first table
   Hosts hosts_;
   Invariants invariants_;
+  LockInvariants lock_invariants_{hosts_, invariants_, notebook_};
   RecoveryDuties duties_;
   FaultInjector fault_injector_;
   Restarts restarts_{world_, hosts_};

@@ -84,6 +84,7 @@ struct Total {
     runs.answered += run.answered;
     runs.errors += run.errors;
     runs.grants += run.grants;
+    runs.guarded_writes += run.guarded_writes;
     runs.spanning += run.spanning;
     runs.on_expiring_keys += run.on_expiring_keys;
     runs.taken += run.taken;
@@ -110,18 +111,19 @@ bool too_much_unjudged(const Total& total) { return total.runs.unjudged_keys > 3
 std::string summary(const Total& total) {
   const sim::RunReport& runs = total.runs;
   const size_t middle = total.cpu.size() / 2;
-  std::string text = concat(
-      total.cpu.size(), " seeds: ", runs.operations, " operations, ", runs.answered, " answers, ", runs.errors,
-      " errors, ", runs.grants, " locks granted, ", runs.spanning, " transactions over slots, ", runs.on_expiring_keys,
-      " calls on expiring keys, ", runs.taken, " elements of queues, ", runs.given_up, " keys given up, ",
-      runs.waiters_in_order, " pairs of waiting clients, ", runs.ring_changes.of_the_ring, " changes of the ring, ",
-      runs.ring_changes.of_placement_rules, " of placement rules, ", runs.ring_changes.of_duty, " after losses, ",
-      runs.unjudged_keys, " keys unjudged; milliseconds of CPU: median ", std::llround(total.cpu[middle]), ", most ",
-      std::llround(total.cpu.back()), "; served again after: median ",
-      total.served_after[middle] / chainring::kMicrosPerMilli, " ms, most ",
-      total.served_after.back() / chainring::kMicrosPerMilli, " ms; longest wait of a client: median ",
-      total.longest_waits[middle] / chainring::kMicrosPerMilli, " ms, most ",
-      total.longest_waits.back() / chainring::kMicrosPerMilli, " ms; faults:");
+  std::string text =
+      concat(total.cpu.size(), " seeds: ", runs.operations, " operations, ", runs.answered, " answers, ", runs.errors,
+             " errors, ", runs.grants, " locks granted, ", runs.guarded_writes, " guarded writes, ", runs.spanning,
+             " transactions over slots, ", runs.on_expiring_keys, " calls on expiring keys, ", runs.taken,
+             " elements of queues, ", runs.given_up, " keys given up, ", runs.waiters_in_order,
+             " pairs of waiting clients, ", runs.ring_changes.of_the_ring, " changes of the ring, ",
+             runs.ring_changes.of_placement_rules, " of placement rules, ", runs.ring_changes.of_duty,
+             " after losses, ", runs.unjudged_keys, " keys unjudged; milliseconds of CPU: median ",
+             std::llround(total.cpu[middle]), ", most ", std::llround(total.cpu.back()),
+             "; served again after: median ", total.served_after[middle] / chainring::kMicrosPerMilli, " ms, most ",
+             total.served_after.back() / chainring::kMicrosPerMilli, " ms; longest wait of a client: median ",
+             total.longest_waits[middle] / chainring::kMicrosPerMilli, " ms, most ",
+             total.longest_waits.back() / chainring::kMicrosPerMilli, " ms; faults:");
   for (size_t kind = 0; kind < sim::kFaultKinds; ++kind) {
     append_text(text, kind == 0 ? " " : ", ", runs.faults.of(kind), " ", sim::kFaultNames[kind]);
   }

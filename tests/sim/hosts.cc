@@ -1,6 +1,7 @@
 #include "tests/sim/hosts.h"
 
 #include <algorithm>
+#include <array>
 
 #include "base/check.h"
 #include "base/text.h"
@@ -8,6 +9,7 @@
 #include "router/router.h"
 #include "tests/sim/clients/expiry_client.h"
 #include "tests/sim/clients/recovery_operator.h"
+#include "tests/sim/clients/waiting_client.h"
 
 namespace chainring::sim {
 namespace {
@@ -32,29 +34,37 @@ std::vector<Address> addresses_from(uint16_t first_port, size_t count) {
   return addresses;
 }
 
-// Each job takes a while. Those of a process that is gone are not done.
+// Each job takes a while. Those of a process that is gone are not done. The disk of a coordinator wakes it after each.
 class SlowDisk final : public BackgroundDisk, public std::enable_shared_from_this<SlowDisk> {
  public:
-  SlowDisk(World& world, Disk& disk) : world_(world), disk_(disk) {}
+  SlowDisk(World& world, Disk& disk, const Micros& job_takes = kDiskJobTakes, std::optional<HostId> coordinator = {})
+      : world_(world), disk_(disk), job_takes_(job_takes), coordinator_(coordinator) {}
 
  private:
   void enqueue(std::shared_ptr<Job> job) override {
-    constexpr uint64_t kJobMicrosMost = 600;
-    free_at_ = std::max(free_at_, world_.now()) + static_cast<Micros>(world_.random().below(kJobMicrosMost));
+    const uint64_t takes = world_.random().below(2 * static_cast<uint64_t>(job_takes_));
+    free_at_ = std::max(free_at_, world_.now()) + static_cast<Micros>(takes);
     world_.at(free_at_, [weak = weak_from_this(), due = std::move(job)] {
-      if (const auto self = weak.lock()) due->run(self->disk_);
+      if (const auto self = weak.lock()) self->run(*due);
     });
+  }
+  void run(Job& job) {
+    if (coordinator_ && !world_.running(*coordinator_)) return;
+    job.run(disk_);
+    if (coordinator_) world_.wake(*coordinator_);
   }
 
   World& world_;
   Disk& disk_;
+  const Micros& job_takes_;
+  const std::optional<HostId> coordinator_;
   Micros free_at_ = 0;
 };
 
 }  // namespace
 
 Hosts::Hosts(World& world, const Shape& shape, Notebook& notebook, const Micros& world_time)
-    : world_(world), shape_(shape) {
+    : world_(world), shape_(shape), disk_times_(shape.coordinators, kDiskJobTakes) {
   for (size_t i = 0; i < shape.coordinators; ++i) {
     append_text(coordinator_list_, i == 0 ? "" : ",", "c", i + 1, "=127.0.0.1:", port_from(kCoordinatorPorts, i));
   }
@@ -93,6 +103,7 @@ Hosts::Hosts(World& world, const Shape& shape, Notebook& notebook, const Micros&
   add_router_clients.operator()<QueueClient>(shape.flushes ? 0 : shape.queue_clients, queue_clients_);
   add_router_clients.operator()<ListeningClient>(shape.listening_clients, listening_clients_);
   add_router_clients.operator()<ExpiryClient>(shape.flushes ? 0 : shape.expiry_clients, expiry_clients_);
+  add_router_clients.operator()<WaitingClient>(shape.flushes ? 0 : shape.waiting_clients, waiting_clients_);
   for (size_t i = 0; i < shape.nodes && shape.evicts; ++i) {
     const size_t before = clients_.size() + node_clients_.size() + router_clients().size();
     const std::vector<HostId> added = add_clients<MemoryClient>(
@@ -135,15 +146,19 @@ std::vector<HostId> Hosts::add(const Row& row, FactoryOf&& factory_of) {
 
 void Hosts::add_coordinators(const Shape& shape) {
   const Row row = {.prefix = "c", .first_port = kCoordinatorPorts, .count = shape.coordinators, .has_own_clock = true};
-  coordinators_ = add(row, [&](size_t, const std::string& name, uint16_t port) {
+  coordinators_ = add(row, [&](HostId host, const std::string& name, uint16_t port) {
     testing::SimDisk* const disk = disks_.emplace_back(std::make_unique<testing::SimDisk>()).get();
     Settings own = settings(kCoordinatorRole, name, port);
     must(own.set(Setting::initial_nodes, concat(shape.founders)));
     must(own.set(Setting::snapshot_entries, "100"));
     must(own.set(Setting::repair_after_ms, concat(shape.repair_after)));
-    return [own, disk, &founding = founding_](Transport& transport, Random& random, Log& log) mutable {
-      must(own.set(Setting::founding, founding));
-      return std::make_unique<coordinator::Coordinator>(own, transport, *disk, random, log);
+    // The factory outlives the process, and keeps its two threads.
+    return [this, own, disk, host, threads = std::array<std::shared_ptr<SlowDisk>, 2>()](
+               Transport& transport, Random& random, Log& log) mutable {
+      must(own.set(Setting::founding, founding_));
+      for (auto& thread : threads) thread = std::make_shared<SlowDisk>(world_, *disk, disk_times_[host], host);
+      return std::make_unique<coordinator::Coordinator>(
+          own, transport, raft::ReplicaDisks{*disk, *threads[0], *threads[1]}, random, log);
     };
   });
 }
@@ -230,6 +245,7 @@ std::vector<RouterClient*> Hosts::router_clients() const {
   for (const HostId host : queue_clients_) all.push_back(static_cast<QueueClient*>(world_.process(host)));
   for (const HostId host : listening_clients_) all.push_back(listening_client(host));
   for (const HostId host : memory_clients_) all.push_back(static_cast<MemoryClient*>(world_.process(host)));
+  for (const HostId host : waiting_clients_) all.push_back(static_cast<WaitingClient*>(world_.process(host)));
   return all;
 }
 

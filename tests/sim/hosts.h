@@ -37,6 +37,7 @@ struct Shape {
   size_t expiry_clients = 0;     // the same, on keys that expire soon
   size_t queue_clients = 0;      // clients of routers that wait in blocking commands
   size_t listening_clients = 0;  // clients of routers that listen to channels, and cache keys
+  size_t waiting_clients = 0;    // clients of routers that wait for locks, and make guarded writes
   bool eager_clients = false;
   uint64_t long_per_mille = 0;  // of a thousand calls, how many have long values
   size_t piece_bytes = 0;       // of changes, so that short ones go in pieces, too; 0: as in production
@@ -50,6 +51,7 @@ struct Shape {
   bool saves = false;            // nodes have disks
 };
 
+inline constexpr Micros kDiskJobTakes = 300;       // usually, on average
 inline constexpr uint16_t kSecondNodePort = 8997;  // of the node that add_second_node() makes
 
 class Hosts {
@@ -67,7 +69,8 @@ class Hosts {
   [[nodiscard]] const std::vector<HostId>& queue_clients() const { return queue_clients_; }
   [[nodiscard]] const std::vector<HostId>& listening_clients() const { return listening_clients_; }
   [[nodiscard]] const std::vector<HostId>& memory_clients() const { return memory_clients_; }
-  // The last four kinds.
+  [[nodiscard]] const std::vector<HostId>& waiting_clients() const { return waiting_clients_; }
+  // The last six kinds.
   [[nodiscard]] std::vector<RouterClient*> router_clients() const;
   [[nodiscard]] HostId operator_host() const { return operator_; }
   [[nodiscard]] HostId end() const { return operator_ + 1; }  // hosts are numbered from 0
@@ -102,6 +105,8 @@ class Hosts {
   // Coordinators that start with an empty disk from now on found no group by themselves: they wait for RING RECOVER.
   void let_coordinators_recover() { founding_ = "recover"; }
   [[nodiscard]] testing::SimDisk& disk_of(HostId host) const { return *disks_[host]; }
+  // How long each job of a coordinator's disk takes from now on, on average.
+  void set_disk_time(HostId coordinator, Micros time = kDiskJobTakes) { disk_times_[coordinator] = time; }
 
  private:
   // Hosts of one kind: "n1", "n2", ... on ports that follow each other.
@@ -126,7 +131,7 @@ class Hosts {
 
   World& world_;
   const Shape shape_;
-  std::vector<HostId> expiry_clients_;
+  std::vector<HostId> expiry_clients_, waiting_clients_;
   std::vector<HostId> coordinators_, nodes_, routers_, clients_, node_clients_, spanning_clients_, queue_clients_,
       listening_clients_, memory_clients_;  // the coordinators have the lowest numbers
   HostId operator_ = 0;
@@ -134,6 +139,7 @@ class Hosts {
   std::string second_name_;
   std::string founding_ = "new";
   std::vector<std::unique_ptr<testing::SimDisk>> disks_;  // by host
+  std::vector<Micros> disk_times_;                        // by coordinator
   std::string coordinator_list_;
 };
 

@@ -20,6 +20,7 @@
 #include "protocol/resp.h"
 #include "tests/sim/history/history.h"
 #include "tests/sim/history/list_history.h"
+#include "tests/sim/history/lock_history.h"
 #include "tests/sim/history/queue_history.h"
 
 namespace chainring::sim {
@@ -73,6 +74,7 @@ struct Notebook {
     uint64_t seen_gone = 0;           // the last lease that a client has seen expired
   };
   Expiry expiry;
+  LockHistory locks;              // waiting_client.h
   QueueHistory queues;            // queue_client.h
   bool last_write_begun = false;  // the last one that is told to listening clients
   std::vector<SlotLoss> lost_slots;

@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "tests/sim/clients/calls.h"
+#include "tests/sim/clients/waiting_client.h"
 
 namespace chainring::sim {
 namespace {
@@ -65,7 +66,8 @@ void Operator::take(const protocol::ReplyValue& reply) {
 std::vector<std::string> Operator::draw_request() {
   if (retired_) return {"RING", "RESUME"};
   const std::string& node = plan_.nodes[random_.below(plan_.nodes.size())];
-  const uint64_t choice = random_.below(leaves_the_rules_ ? 100 : 120);
+  const uint64_t choice = random_.below(leaves_the_rules_ ? 100 : 150);
+  if (choice >= 120) return {"RING", "LOCKS", random_.percent(55) ? "ADD" : "REMOVE", std::string(kLockPattern)};
   if (choice >= 100) return {"RING", "RULES", random_.percent(50) ? "ADD" : "REMOVE", std::string(kPlacementRule)};
   if (choice < 35) return {"RING", "ADD", node};
   if (choice < 55) return {"RING", "REMOVE", node};
@@ -80,7 +82,9 @@ void Operator::ask() {
   std::vector<std::string> words = duties_ == nullptr ? std::vector<std::string>() : duties_->next();
   on_duty_ = !words.empty();
   if (!on_duty_) words = draw_request();
-  asked_ = on_duty_ ? &Granted::of_duty : words[1] == "RULES" ? &Granted::of_placement_rules : &Granted::of_the_ring;
+  asked_ = on_duty_                                     ? &Granted::of_duty
+           : words[1] == "RULES" || words[1] == "LOCKS" ? &Granted::of_placement_rules
+                                                        : &Granted::of_the_ring;
   const std::vector<std::string_view> views(words.begin(), words.end());
   if (std::string* out = transport_.output(conn_)) protocol::append_request(*out, views);
   waits_ = true;

@@ -29,9 +29,9 @@ void RouterClient::end(Micros now) {
   asked_ = false;
 }
 
-void RouterClient::hang_up() {
+void RouterClient::hang_up(bool dials_at_once) {
   transport_.close(conn_);
-  end(call_at_);
+  end(dials_at_once ? call_at_ - kDialAgain : call_at_);
 }
 
 void RouterClient::turn(Now now, std::span<const NetEvent> events) {

@@ -54,7 +54,7 @@ class RouterClient : public Process {
   void send(const Command& command);
   // Sends a command whose reply is skipped.
   void set_up(const Command& command);
-  void hang_up();
+  void hang_up(bool dials_at_once = false);
   // Whether this error may come at this time. Any other one is noted as a complaint.
   [[nodiscard]] bool accepts(const protocol::ReplyValue& error);
   // Whether the call may have happened in spite of the error.

@@ -11,18 +11,18 @@
 namespace chainring::sim {
 
 enum class Fault : uint8_t {
-  stream_broken,       // bytes on their way are lost
-  stream_late,         // bytes of an old connection arrive after the sender has opened a new one
-  node_killed,         // kill -9, and a restart later
-  node_cut_short,      // it dies while it sends: of its last turn's messages some have left, and some have not
-  node_ended,          // SIGTERM
-  node_paused,         // between two turns
-  node_stalled,        // within a turn: its output leaves up to three seconds after it has read the clock
-  node_slowed,         // each turn takes a hundred times as long
-  name_copied,         // a second process with the name of a node that runs
-  slow_command,        // a command that takes three seconds at each member that applies it
-  coordinator_killed,  // unsynced writes are lost or torn
-  coordinator_paused,
+  stream_broken,          // bytes on their way are lost
+  stream_late,            // bytes of an old connection arrive after the sender has opened a new one
+  node_killed,            // kill -9, and a restart later
+  node_cut_short,         // it dies while it sends: of its last turn's messages some have left, and some have not
+  node_ended,             // SIGTERM
+  node_paused,            // between two turns
+  node_stalled,           // within a turn: its output leaves up to three seconds after it has read the clock
+  node_slowed,            // each turn takes a hundred times as long
+  name_copied,            // a second process with the name of a node that runs
+  slow_command,           // a command that takes three seconds at each member that applies it
+  coordinator_killed,     // unsynced writes are lost or torn
+  coordinator_paused,     // between two turns, or within one
   coordinator_disk_lost,  // the disk is replaced by an empty one
   disk_slowed,            // of a coordinator: each sync takes long
   disk_sync_failed,       // of a coordinator, which then has to end

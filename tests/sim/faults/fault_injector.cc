@@ -26,7 +26,6 @@ constexpr Micros kAftermath = 500 * kMicrosPerMilli;
 constexpr Micros kFreshLeaseLeft = 250 * kMicrosPerMilli;  // of a node that renews its lease regularly
 constexpr uint32_t kSlowedBy = 100;
 constexpr int64_t kSlowLinkBytesPerUs = 50;
-constexpr Micros kSyncTakes = 200;  // microseconds
 constexpr Micros kSlowSyncTakes = 60 * kMicrosPerMilli;
 constexpr uint64_t kSyncsBeforeFailure = 3;  // at most
 constexpr Millis kWallStepMost = 250;
@@ -70,12 +69,7 @@ const std::vector<FaultInjector::Kind>& FaultInjector::kinds() {
 }
 
 FaultInjector::FaultInjector(World& world, Hosts& hosts)
-    : world_(world),
-      hosts_(hosts),
-      lease_histories_(hosts.end()),
-      slow_slots_(hosts.end()),
-      syncs_(hosts.coordinators().size()),
-      sync_takes_(hosts.coordinators().size(), kSyncTakes) {
+    : world_(world), hosts_(hosts), lease_histories_(hosts.end()), slow_slots_(hosts.end()) {
   Random& random = world.random();
   if (random.percent(70)) world.faults().breaks_per_100k = static_cast<uint32_t>(random.below(120));
   if (random.percent(50)) world.faults().late_per_100k = static_cast<uint32_t>(random.below(60));
@@ -84,7 +78,6 @@ FaultInjector::FaultInjector(World& world, Hosts& hosts)
     return dies_sending(host, outputs);
   };
   world.turn_cost = [this](HostId host) {
-    if (hosts_.is_coordinator(host)) return disk_time(host);
     return hosts_.is_node(host) && hosts_.shape().slow_commands ? command_time(host) : 0;
   };
 }
@@ -117,8 +110,10 @@ void FaultInjector::end() {
   on_ = false;
   world_.faults().breaks_per_100k = world_.faults().late_per_100k = 0;
   world_.heal_all();
-  std::fill(sync_takes_.begin(), sync_takes_.end(), kSyncTakes);
-  for (const HostId coordinator : hosts_.coordinators()) hosts_.disk_of(coordinator).disarm();
+  for (const HostId coordinator : hosts_.coordinators()) {
+    hosts_.set_disk_time(coordinator);
+    hosts_.disk_of(coordinator).disarm();
+  }
   if (world_.running(hosts_.second_node())) world_.kill(hosts_.second_node());
   for (HostId host = 0; host < hosts_.end(); ++host) {
     world_.slow(host, 1);
@@ -354,7 +349,12 @@ bool FaultInjector::pause(HostId host) {
   return world_.running(host);
 }
 
-bool FaultInjector::pause_coordinator() { return pause(any(hosts_.coordinators())); }
+bool FaultInjector::pause_coordinator() {
+  const HostId coordinator = any(hosts_.coordinators());
+  if (world_.random().percent(70)) return pause(coordinator);
+  world_.stall(coordinator, up_to(kFaultMost));
+  return world_.running(coordinator);
+}
 
 // Only one disk at a time: in a group of three a committed entry may be on two disks only.
 bool FaultInjector::lose_disk() {
@@ -372,8 +372,8 @@ void FaultInjector::lose_disk_of(HostId coordinator) {
 
 bool FaultInjector::slow_disk() {
   const HostId coordinator = any(hosts_.coordinators());
-  sync_takes_[coordinator] = kSlowSyncTakes;
-  world_.at(world_.now() + up_to(2 * kFaultMost), [this, coordinator] { sync_takes_[coordinator] = kSyncTakes; });
+  hosts_.set_disk_time(coordinator, kSlowSyncTakes);
+  world_.at(world_.now() + up_to(2 * kFaultMost), [this, coordinator] { hosts_.set_disk_time(coordinator); });
   return true;
 }
 
@@ -389,12 +389,6 @@ bool FaultInjector::ended_by_its_disk(HostId host) {
   hosts_.disk_of(host).crash(world_.random());
   restart_later(host);
   return true;
-}
-
-// The output of a coordinator's turn leaves when its disk has finished.
-Micros FaultInjector::disk_time(HostId coordinator) {
-  const uint64_t syncs = hosts_.disk_of(coordinator).syncs();
-  return static_cast<Micros>(syncs - std::exchange(syncs_[coordinator], syncs)) * sync_takes_[coordinator];
 }
 
 // ---- the network ---------------------------------------------------------------------------------------------------

@@ -112,7 +112,6 @@ class FaultInjector {
   void kill(HostId node);
   void lose_disk_of(HostId coordinator);
   [[nodiscard]] std::vector<MemberId> alive() const;  // running members
-  [[nodiscard]] Micros disk_time(HostId coordinator);
   [[nodiscard]] Micros command_time(HostId node);
 
   World& world_;
@@ -126,8 +125,6 @@ class FaultInjector {
   std::set<HostId> copied_names_;
   std::vector<LeaseHistory> lease_histories_;   // by host
   std::vector<node::Chains::View> slow_slots_;  // by host: its view of the slot for slow commands after its last turn
-  std::vector<uint64_t> syncs_;                 // by coordinator: syncs whose time is already included in its turns
-  std::vector<Micros> sync_takes_;              // by coordinator: duration of one sync
 };
 
 }  // namespace chainring::sim

@@ -394,12 +394,14 @@ std::optional<std::string> find_two_holders(std::vector<Grant> grants) {
   std::erase_if(grants, [&](const Grant& grant) { return until(grant) <= grant.returned; });
   std::sort(grants.begin(), grants.end(),
             [](const Grant& a, const Grant& b) { return std::tie(a.key, a.returned) < std::tie(b.key, b.returned); });
-  const Grant* longest = nullptr;
+  std::vector<const Grant*> holders;
   for (const Grant& grant : grants) {
-    if (longest && longest->key == grant.key && grant.returned < until(*longest)) {
-      return concat(grant.key, " was held by ", said(*longest), " and by ", said(grant), " at once");
+    std::erase_if(holders,
+                  [&](const Grant* other) { return other->key != grant.key || until(*other) <= grant.returned; });
+    if (!holders.empty() && holders.size() >= std::min(grant.most, holders.front()->most)) {
+      return concat(grant.key, " was held by ", said(*holders.front()), " and by ", said(grant), " at once");
     }
-    if (!longest || longest->key != grant.key || until(grant) > until(*longest)) longest = &grant;
+    holders.push_back(&grant);
   }
   return std::nullopt;
 }

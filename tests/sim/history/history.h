@@ -92,6 +92,7 @@ struct Grant {
   Micros given_back = kNever;  // when the client began to release it
   Micros renewed = 0;          // when the last successful renewal was called; the TTL counts from then
   Micros gone = kNever;        // when the client first learned that it does not hold the lock
+  size_t most = 1;             // how many may hold it at once; more than one: it is shared
 };
 
 // The verdict on the history of one key. `gave_up` is set when the search was cut off after `states_max` states.
@@ -134,9 +135,9 @@ struct Walk {
 // 18 ms during a lease of 450 ms, where 20 ms are allowed.
 inline constexpr int32_t kDriftPpmMost = 20'000;
 
-// Checks the grants of all locks. Returns what is wrong, or nothing. It is wrong when two owners held a lock at once,
-// when an owner lost a lock before its TTL was over, when a token was granted twice, and when a token is not greater
-// than that of a grant that was known before the request. TTLs run by the leader's clock, which may be fast.
+// Checks the grants of all locks. Returns what is wrong, or nothing. It is wrong when too many owners held a lock at
+// once, when an owner lost a lock before its TTL was over, when a token was granted twice, and when a token is not
+// greater than that of a grant that was known before the request. TTLs run by the leader's clock, which may be fast.
 [[nodiscard]] std::optional<std::string> judge_grants(std::vector<Grant> grants);
 // Locks that were requested before the loss are held until the loss at most. Their tokens still count.
 void add_loss(const Loss& loss, std::vector<Grant>& grants);
