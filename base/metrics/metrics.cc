@@ -179,7 +179,8 @@ constexpr MetricSpec kTable[] = {
      "Leases that this coordinator has granted or renewed."},
     {M::coordinator_locks, "chainring_coordinator_locks", gauge, kCoordinator, "", "Locks that are held."},
     {M::coordinator_lock_waiters, "chainring_coordinator_lock_waiters", gauge, kCoordinator, "",
-     "Clients that were refused a lock in the last seconds, and have not got one since; at the leader alone."},
+     "Clients that wait in LOCK ACQUIRE, or were refused a lock in the last seconds and still lack it; "
+     "at the leader alone."},
     {M::coordinator_lock_grants, "chainring_coordinator_lock_grants_total", counter, kCoordinator, "",
      "Grants of locks since the cluster was founded."},
     {M::coordinator_quarantine_left, "chainring_coordinator_quarantine_left_seconds", gauge, kCoordinator,

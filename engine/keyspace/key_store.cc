@@ -293,6 +293,8 @@ void KeyStore::copy(const Key& from, const Key& to) {
   ASSERT(from.slot == to.slot, "a slot is the unit of ordering");
   const Entry* source = find(from);
   ASSERT(source != nullptr, "a key that is there");
+  // The result must not depend on the old target, which a learner may lack [protected-keys].
+  if (const Entry* old = find(to); old != nullptr && old->is_protected()) remove(to);
   install(to, Entry::make_copy(context_, to.text, *source));
 }
 

@@ -14,19 +14,13 @@ namespace {
 
 // K and L are keys of one slot, V a value, D a database.
 constexpr std::string_view kWrites[] = {
-    "set K V",
-    "set K V px 100000",
-    "append K V",
-    "setrange K 5 V",
-    "del K",
-    "incr K",
-    "rename K L",
-    "copy K L replace",
-    "copy K L db D replace",
-    "pexpire K 90000",
-    "persist K",
-    "getdel K",
-    "mset K V L V",
+    "set K V",          "set K V px 100000",
+    "set K V nx",       "append K V",
+    "setrange K 5 V",   "del K",
+    "incr K",           "rename K L",
+    "copy K L replace", "copy K L db D replace",
+    "pexpire K 90000",  "persist K",
+    "getdel K",         "mset K V L V",
     "move K D",
 };
 

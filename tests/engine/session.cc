@@ -64,6 +64,8 @@ std::string payload_text(const Op& op) {
     }
     case OpCode::drop:
       return concat("del ", op.key);
+    case OpCode::protect:
+      return concat("protect ", op.key);
     case OpCode::expire_at:
       reader(deadline);
       return deadline == kNoDeadline ? concat("persist ", op.key) : concat("pexpireat ", op.key, ' ', deadline);

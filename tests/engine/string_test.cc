@@ -73,7 +73,7 @@ TEST_CASE("ops carry results and absolute times, and nothing when nothing change
   };
   Session session;
   for (const auto& [line, ops] : {
-           Case{"set k a nx ex 10", "0 set k a pxat 1000000010000\n"},
+           Case{"set k a nx ex 10", "0 set k a pxat 1000000010000\n0 protect k\n"},
            Case{"set k b nx", ""},
            Case{"set k b xx keepttl get", "0 set k b pxat 1000000010000\n"},
            Case{"getset k 5", "0 set k 5\n"},

@@ -3,6 +3,7 @@
 #include "protocol/wire/chain_messages.h"
 #include "protocol/wire/channel_messages.h"
 #include "protocol/wire/frame.h"
+#include "protocol/wire/lock_messages.h"
 #include "protocol/wire/messages.h"
 #include "protocol/wire/transaction_messages.h"
 #include "tests/fuzz/targets.h"
@@ -65,6 +66,7 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
     case request:
       return check_message<protocol::Request>(payload);
     case reply:
+      check_message<protocol::LockMessage>(payload);
       return check_message<protocol::Reply>(payload);
     case slots_request:
       return check_message<protocol::SlotsRequest>(payload);
@@ -127,6 +129,14 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       return check_message<protocol::BetweenRouters>(payload);
     case script_ran:
       return check_message<protocol::ScriptRan>(payload);
+    case lock_wait:
+      return check_message<protocol::LockWait>(payload);
+    case lock_wait_reply:
+      return check_message<protocol::LockWaitReply>(payload);
+    case lock_leave:
+      return check_message<protocol::LockLeave>(payload);
+    case lock_give_back:
+      return check_message<protocol::LockGiveBack>(payload);
   }
 }
 

@@ -159,5 +159,25 @@ TEST_CASE("PlacementRule.tag_of: patterns that invite trying take no longer than
   CHECK(tag_by(pattern, std::string(kPlacementKeyBytesMax, 'a')) == std::nullopt);
 }
 
+TEST_CASE("PlacementRules: a lock pattern matches the whole key or its tag, and moves no key", "[lock-patterns]") {
+  const PlacementRules rules = rules_of({")**:lock", ")mutex:*", "bull:(*):**"});
+  for (const std::string_view key : {"a:lock", "a:b:lock", "mutex:a", "queue:{a:lock}:waiters"}) {
+    CHECK(rules.makes_lock(key));
+  }
+  for (const std::string_view key : {"", "lock", "a:locks", "mutex:a:b", "bull:q:1", "{a}:x"}) {
+    CHECK_FALSE(rules.makes_lock(key));
+  }
+  CHECK_FALSE(rules.makes_lock(std::string(kPlacementKeyBytesMax, 'x') + ":lock"));
+  CHECK(rules.slot_of("mutex:a") == slot_of("mutex:a"));
+  CHECK(rules.slot_of("bull:q:1") == slot_of("q"));
+}
+
+TEST_CASE("PlacementRule: a lock pattern is not empty, and escapes its parentheses", "[lock-patterns]") {
+  CHECK(contains(complaint(")"), "the lock pattern '' has to have"));
+  CHECK(contains(complaint(")job:(*)"), "the lock pattern 'job:(*)' has parentheses"));
+  CHECK(complaint(kLockRuleMark + std::string(kPlacementPatternBytesMax, 'x')).empty());
+  CHECK(rules_of({")job\\(*\\)"}).makes_lock("job(1)"));
+}
+
 }  // namespace
 }  // namespace chainring::protocol

@@ -203,6 +203,7 @@ void Rig::take_frames(Peer& peer) {
     if (frame.type == protocol::FrameType::request) {
       Arrived& arrived = peer.requests.emplace_back();
       reader(arrived.header);
+      if ((arrived.header.flags & protocol::kRequestAddressed) != 0) reader(arrived.address);
       if ((arrived.header.flags & protocol::kRequestTransaction) != 0) {
         arrived.transaction = reader.rest();
       } else {
@@ -216,6 +217,9 @@ void Rig::take_frames(Peer& peer) {
       protocol::StopWaiting said;
       reader(said);
       peer.stopped.push_back(said.waiter);
+    } else if (frame.type == protocol::FrameType::lock_wait || frame.type == protocol::FrameType::lock_leave ||
+               frame.type == protocol::FrameType::lock_give_back) {
+      peer.lock_frames.push_back({frame.type, std::string(frame.payload)});
     } else if (frame.type == protocol::FrameType::between_routers) {
       Said& said = peer.said.emplace_back();
       reader(said.message);
@@ -317,6 +321,16 @@ void Rig::call(MemberId member, const Arrived& blocked) {
 std::vector<uint64_t> Rig::stopped(MemberId member) {
   Peer* peer = find(member);
   return peer == nullptr ? std::vector<uint64_t>() : std::exchange(peer->stopped, {});
+}
+
+std::vector<LockFrame> Rig::lock_frames() {
+  Peer* peer = find(kNoMember);
+  return peer == nullptr ? std::vector<LockFrame>() : std::exchange(peer->lock_frames, {});
+}
+
+void Rig::answer_wait(const protocol::LockWaitReply& reply, std::string_view body) {
+  send_frame(leader(), protocol::FrameType::lock_wait_reply, reply, body);
+  turn();
 }
 
 std::vector<Rig::Said> Rig::said(MemberId member) {

@@ -16,6 +16,8 @@
 #include "base/settings/settings.h"
 #include "base/world/process.h"
 #include "protocol/reply.h"
+#include "protocol/wire/frame.h"
+#include "protocol/wire/lock_messages.h"
 #include "protocol/wire/messages.h"
 #include "router/router.h"
 #include "tests/session/fake_handshake.h"
@@ -29,6 +31,12 @@ struct Arrived {
   protocol::Request header;
   std::vector<std::string> args;  // when it is a single command
   std::string transaction;        // its payload, when it is a transaction
+  std::string address;            // of its client, when it is a write to locks
+};
+// A frame about a client that waits for a lock, as the leader received it.
+struct LockFrame {
+  protocol::FrameType type;
+  std::string payload;
 };
 struct ArrivedCall {
   protocol::SlotsRequest header;
@@ -101,6 +109,9 @@ class Rig {
   void call(MemberId member, const Arrived& blocked);
   // The waiters that do not wait any more, since the last call.
   [[nodiscard]] std::vector<uint64_t> stopped(MemberId member);
+  // The frames about waiting clients that the leader has got since the last call, and an answer of the leader.
+  [[nodiscard]] std::vector<LockFrame> lock_frames();
+  void answer_wait(const protocol::LockWaitReply& reply, std::string_view body = {});
   // What the router has to say to others, and what follows it, since the last call; and an answer of theirs.
   struct Said {
     protocol::BetweenRouters message;
@@ -140,6 +151,7 @@ class Rig {
     std::vector<Arrived> requests;
     std::vector<ArrivedCall> calls;
     std::vector<uint64_t> stopped;
+    std::vector<LockFrame> lock_frames;
     std::vector<Said> said;
     std::vector<protocol::Subscribe> subscriptions;
   };

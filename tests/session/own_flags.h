@@ -7,9 +7,10 @@
 
 namespace chainring {
 
-// The flags of the request itself, without what its header tells of other requests, and of who answers.
+// The flags of the request itself, without what its header tells of other requests, of its client, and of who answers.
 inline uint16_t own_flags(const protocol::Request& header) {
-  return static_cast<uint16_t>(header.flags & ~(protocol::kRequestAllAnswered | protocol::kRequestHeadAnswers));
+  return static_cast<uint16_t>(
+      header.flags & ~(protocol::kRequestAllAnswered | protocol::kRequestHeadAnswers | protocol::kRequestAddressed));
 }
 
 }  // namespace chainring

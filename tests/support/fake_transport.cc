@@ -125,6 +125,10 @@ void FakeTransport::set_reading(ConnId conn, bool reading) {
   if (connection->ended) events_.push_back({NetEvent::Kind::ended, conn});
 }
 
+void FakeTransport::probe_after(ConnId conn, int seconds) {
+  if (Connection* const connection = alive(conn)) connection->probe_seconds = seconds;
+}
+
 void FakeTransport::allow_half_close(ConnId conn, bool allowed) {
   Connection* connection = alive(conn);
   if (connection == nullptr) return;

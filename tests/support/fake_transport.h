@@ -47,6 +47,8 @@ class FakeTransport final : public Transport {
 
   [[nodiscard]] State state(ConnId conn) const;
   [[nodiscard]] bool reading(ConnId conn) const;
+  // What probe_after() has set; 0 if it was not called.
+  [[nodiscard]] int probe_seconds(ConnId conn) const { return known(conn).probe_seconds; }
   // Bytes that wait in the system because reading is off.
   [[nodiscard]] size_t unread(ConnId conn) const;
   // Every connect(), in order.
@@ -69,6 +71,7 @@ class FakeTransport final : public Transport {
   [[nodiscard]] uint64_t backlog_sent(ConnId conn) const override;
   [[nodiscard]] bool is_surplus(ConnId /*conn*/) const override { return is_full; }
   void set_reading(ConnId conn, bool reading) override;
+  void probe_after(ConnId conn, int seconds) override;
   void allow_half_close(ConnId conn, bool allowed) override;
   void close(ConnId conn) override;
   void close_after_flush(ConnId conn) override;
@@ -87,6 +90,7 @@ class FakeTransport final : public Transport {
     bool awaits_drained = false;
     bool system_is_full = false;  // the system has taken only a part of the output
     uint64_t backlog_sent = 0;
+    int probe_seconds = 0;
   };
   [[nodiscard]] const Connection* alive(ConnId conn) const;
   [[nodiscard]] Connection* alive(ConnId conn);

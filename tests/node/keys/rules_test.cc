@@ -156,10 +156,10 @@ TEST_CASE("MovedKeysCheck.work: no key is passed over when the slot before it st
   };
   apply_table({{0, kSlotCount - 1, 0, {}, 1, {kSelf}, {}}});
   apply_table({{0, kSlotCount - 1, 1, {kSelf}, 0, {}, {}}});
-  check.work(&database, chains, table.placement(), 60);
+  check.work(&database, chains, table.placement(), 60, 0);
   apply_table(
       {{0, 4, 1, {kSelf}, 0, {}, {}}, {5, 5, 1, {kSelf}, 2, {kSelf}, {}}, {6, kSlotCount - 1, 1, {kSelf}, 0, {}, {}}});
-  check.work(&database, chains, table.placement(), 100'000);
+  check.work(&database, chains, table.placement(), 100'000, 0);
   CHECK(check.statement(chains, kSelf).found);
 }
 
@@ -198,6 +198,77 @@ TEST_CASE("Node: does not speak for a slot before the removal of such a key is c
   const auto after = last_statement(scene);
   REQUIRE(after.has_value());
   CHECK(covers_all(*after, 1));
+}
+
+// A node without lock patterns, and the change that adds **:lock.
+struct AddingPattern {
+  AddingPattern() { scene.serve({kSelf}); }
+  void begin() {
+    scene.next_rules = pattern;
+    scene.table(1, {kSelf});
+  }
+  void finish() {
+    scene.rules = *std::exchange(scene.next_rules, std::nullopt);
+    scene.table(1, {kSelf});
+  }
+  Scene scene;
+  ConnId client = scene.client();
+  const std::vector<std::string> pattern = {concat(protocol::kLockRuleMark, "**:lock")};
+};
+
+TEST_CASE_METHOD(AddingPattern, "Node: a lock pattern waits for the matching keys that expire within a minute",
+                 "[lock-patterns]") {
+  CHECK(scene.say(client, "SET job:lock me PX 1000") == "+OK\r\n");
+  scene.say(client, "SELECT 3");
+  CHECK(scene.say(client, "SET job:lock me PX 3000") == "+OK\r\n");
+  begin();
+  scene.pass(2900 * kMicrosPerMilli);
+  const auto waiting = checked(scene);
+  REQUIRE(waiting.has_value());
+  CHECK_FALSE(waiting->found);
+  CHECK(waiting->runs.size() == 2);  // all slots but that of the key
+  scene.pass(500 * kMicrosPerMilli);
+  const auto done = checked(scene);
+  REQUIRE(done.has_value());
+  CHECK_FALSE(done->found);
+  CHECK(covers_all(*done, 1));
+}
+
+TEST_CASE_METHOD(AddingPattern, "Node: a lock pattern is refused for a matching key that lives longer than a minute",
+                 "[lock-patterns]") {
+  CHECK(scene.say(client, GENERATE("SET job:lock me", "SET job:lock me PX 61000")) == "+OK\r\n");
+  begin();
+  const auto statement = checked(scene);
+  REQUIRE(statement.has_value());
+  CHECK(statement->found);
+  CHECK(statement->example == "job:lock");
+}
+
+TEST_CASE_METHOD(AddingPattern, "Node: a placement rule waits for no key to expire") {
+  scene.say(client, "SET bull:q:1 v PX 1000");
+  scene.next_rules = kBull;
+  scene.table(1, {kSelf});
+  CHECK(checked(scene).value().found);
+}
+
+TEST_CASE_METHOD(AddingPattern, "Node: a key that becomes a lock is served neither during the change nor after it",
+                 "[lock-patterns]") {
+  const ConnId early = scene.router(0xa1), late = scene.router(0xa2);
+  const Slot slot = protocol::slot_of("job:lock");
+  begin();
+  CHECK(scene.say(client, "SET job:lock me NX").empty());
+  ask_in(scene, early, 1, slot, {"SET", "job:lock", "other", "NX"});
+  finish();
+  ask_in(scene, late, 1, slot, {"SET", "job:lock", "other", "NX"});
+  for (const ConnId router : {early, late}) CHECK(scene.replies(router) == Said{"1 6 1 "});  // misplaced
+  CHECK(scene.node.store().database()->counts().keys == 0);
+
+  // The client that has waited is answered by the leader.
+  const auto is_request = [](const Frame& frame) { return frame.type == protocol::FrameType::request; };
+  CHECK(std::ranges::count_if(scene.frames(scene.coordinator), is_request) == 1);
+  scene.send(scene.coordinator, protocol::FrameType::reply, protocol::Reply{1, 0, protocol::ReplyStatus::done},
+             "+OK\r\n");
+  CHECK(scene.say(client, "PING") == "+OK\r\n+PONG\r\n");
 }
 
 }  // namespace

@@ -1,6 +1,8 @@
 // A node as a numbered sender. The rules of sending are the router's, and tests/router has more of them.
 #include "node/serve/leader_requests.h"
 
+#include "protocol/wire/channel_messages.h"
+#include "protocol/wire/lock_messages.h"
 #include "tests/node/scene.h"
 
 namespace chainring::node::test {
@@ -131,6 +133,61 @@ TEST_CASE_METHOD(Forwarding, "LeaderRequests: takes no more than its limits") {
   CHECK(scene.say(scene.client(), request).starts_with("-TRYAGAIN too much"));
   reply(1, Status::done, "+OK\r\n");
   ask(request);
+}
+
+TEST_CASE_METHOD(Forwarding, "LeaderRequests: the messages in the leader's reply reach their subscribers",
+                 "[lock-messages]") {
+  const ConnId router = scene.router();
+  scene.send(router, protocol::FrameType::listeners,
+             protocol::Listeners{1, true, 0, {{protocol::ChannelKind::channel, "free", 1}}});
+  scene.frames(router);
+  const ConnId script = ask("EVAL x 1 lock:a");
+  reply(1, Status::done, protocol::with_messages({{false, "free", "a"}}, ":1\r\n"));
+  const std::vector<Frame> told = scene.frames(router);
+  REQUIRE(told.size() == 1);
+  REQUIRE(told[0].type == protocol::FrameType::published);
+  CHECK(decode<protocol::Published>(told[0].payload).value().message == "a");
+  CHECK(read(script) == ":1\r\n");
+}
+
+TEST_CASE_METHOD(Forwarding, "LeaderRequests: a client of a node waits for a lock, also across a change of the link",
+                 "[lock-line][waiter-leaves]") {
+  using protocol::FrameType;
+  const auto count = [&](FrameType type) {
+    return std::ranges::count(scene.frames(scene.coordinator), type, &Frame::type);
+  };
+  const auto grant = [&](uint64_t id) {
+    const std::string give_back = encode(protocol::LockGiveBack{0, 42, "me", {"lock:a"}});
+    scene.send(scene.coordinator, FrameType::lock_wait_reply, protocol::LockWaitReply{id, 1, Status::done, give_back},
+               "*2\r\n:7\r\n:500\r\n");
+  };
+  const ConnId stays = ask("LOCK ACQUIRE lock:a me TTL 500 WAIT 60000");
+  const ConnId goes = ask("LOCK ACQUIRE lock:a other TTL 500 WAIT 60000");
+  CHECK(count(FrameType::lock_wait) == 2);
+  scene.net.disconnect(scene.coordinator);
+  scene.relink();
+  CHECK(count(FrameType::lock_wait) == 2);
+  scene.net.disconnect(goes);
+  scene.turn();
+  CHECK(count(FrameType::lock_leave) == 1);
+  grant(1);
+  CHECK(read(stays) == "*2\r\n:7\r\n:500\r\n");
+  grant(2);
+  CHECK(count(FrameType::lock_give_back) == 1);
+}
+
+TEST_CASE_METHOD(Forwarding, "Node: refuses guarded writes, which need a router", "[guarded-connection][lock-guard]") {
+  const ConnId client = scene.client();
+  const std::string refusal = "-ERR guarded writes need a router, and this is a node\r\n";
+  CHECK(scene.say(client, "MULTI\r\nLOCK GUARD lock:a me\r\nDISCARD") == "+OK\r\n" + refusal + "+OK\r\n");
+  CHECK(scene.say(client, "CLIENT SETNAME guard/me/lock:a") == "+OK\r\n");
+  for (const std::string_view write : {"SET k v", "EVAL x 0", "FLUSHALL", "BLPOP k 0", "MULTI\r\nSET k v\r\nEXEC"}) {
+    CAPTURE(write);
+    CHECK(scene.say(client, write).ends_with(refusal));
+  }
+  CHECK(scene.say(client, "GET k") == "$-1\r\n");
+  CHECK(scene.say(client, "DEL lock:a").empty());
+  CHECK(sent().size() == 1);
 }
 
 }  // namespace chainring::node::test

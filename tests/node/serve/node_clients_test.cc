@@ -21,6 +21,13 @@ std::vector<std::string> forwarded(Scene& scene) {
     protocol::Request header;
     std::string_view body;
     REQUIRE(protocol::split_payload(frame.payload, header, body));
+    if ((header.flags & protocol::kRequestAddressed) != 0) {
+      ByteReader reader(body);
+      std::string address;
+      reader(address);
+      CHECK(address == "client:1");
+      body = reader.rest();
+    }
     protocol::RequestParser parser;
     REQUIRE(parser.parse(body) == protocol::RequestParser::State::ready);
     std::string text = concat(header.id, " ", header.number);

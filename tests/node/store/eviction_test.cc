@@ -193,4 +193,27 @@ TEST_CASE("Node: a member tells the head which keys it answered reads for, and t
   CHECK(told == std::vector<uint64_t>{engine::hash_key("a", kHashSeed)});
 }
 
+TEST_CASE("Node: a full cache keeps its locks, while they take at most a sixteenth of maxmemory", "[protected-keys]") {
+  FullScene scene(GENERATE("allkeys-lru", "volatile-ttl"));
+  scene.limit_memory(100'000);
+  const auto held = [&] { return scene.node.store().database()->protected_keys(); };
+  for (int i = 0; i < 50; ++i) REQUIRE(scene.write(concat("SET {t}held", i, " me NX EX 100")) == "+OK\r\n");
+  for (int i = 0; i < 5000; ++i) {
+    scene.advance(100);
+    REQUIRE(scene.write(concat("SET {t}", i, " some-value EX 900")) == "+OK\r\n");
+  }
+  CHECK(scene.evicted() > 1000);
+  CHECK(held().keys == 50);
+  CHECK(scene.say(scene.user, "INFO memory").find("protected_keys:50\r\n") != std::string::npos);
+
+  // A cache that is filled by SET NX goes on taking writes.
+  for (int i = 0; i < 5000; ++i) {
+    scene.advance(100);
+    REQUIRE(scene.write(concat("SET {t}new", i, " some-value NX EX 900")) == "+OK\r\n");
+  }
+  CHECK(held().keys < 5000);
+  CHECK(held().bytes > scene.max / engine::kProtectedParts);
+  CHECK(scene.node.store().memory.used_bytes() <= scene.max);
+}
+
 }  // namespace chainring::node::test

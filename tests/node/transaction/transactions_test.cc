@@ -446,4 +446,24 @@ TEST_CASE("Store: a long change of one slot goes in pieces, and is seen whole or
   CHECK(scene.node.store().database()->keys_in(slot, engine::kNotesDatabase, 1).empty());
 }
 
+TEST_CASE("Participant: a script over several slots protects the key that it found absent", "[protected-keys]") {
+  Part part;
+  for (const Words& command : {Words{"EXISTS", "a"}, Words{"HSET", "a", "me", "1"}}) {
+    protocol::Step step{protocol::Step::Kind::run, protocol::slot_of("a"), 0, command};
+    step.in_script = true;
+    CHECK(part.send_step(1, step).starts_with(':'));
+  }
+  CHECK(part.prepare(1) == "yes");
+  const bool committed = GENERATE(true, false);
+  part.end(1, "a", committed);
+  CHECK(part.scene.node.store().database()->protected_keys().keys == (committed ? 1 : 0));
+}
+
+TEST_CASE("Participant: a key that a lock pattern has made a lock is not written as data", "[lock-patterns]") {
+  Part part;
+  part.scene.rules = {concat(protocol::kLockRuleMark, "**:lock")};
+  part.scene.table(1, {kSelf});
+  CHECK(part.step(1, {"SET", "job:lock", "me"}) == "moved");
+}
+
 }  // namespace chainring::node::test

@@ -9,6 +9,7 @@
 #include "protocol/wire/chain_messages.h"
 #include "protocol/wire/channel_messages.h"
 #include "protocol/wire/frame.h"
+#include "protocol/wire/lock_messages.h"
 #include "protocol/wire/messages.h"
 #include "protocol/wire/transaction.h"
 #include "protocol/wire/transaction_messages.h"
@@ -68,6 +69,11 @@ void for_each_message(Visit visit) {
   visit("Invalidated", FrameType::invalidated, Invalidated{});
   visit("BetweenRouters", FrameType::between_routers, BetweenRouters{});
   visit("ScriptRan", FrameType::script_ran, ScriptRan{});
+  visit("LockWait", FrameType::lock_wait, LockWait{});
+  visit("LockWaitReply", FrameType::lock_wait_reply, LockWaitReply{});
+  visit("LockLeave", FrameType::lock_leave, LockLeave{});
+  visit("LockGiveBack", FrameType::lock_give_back, LockGiveBack{});
+  visit("LockMessage", FrameType::reply, LockMessage{});
 }
 
 inline std::string hex(std::string_view bytes) {
