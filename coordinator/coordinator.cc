@@ -17,7 +17,6 @@ constexpr size_t kPeerUnsentBytesMax = size_t{256} << 20;
 constexpr size_t kStatusBacklogBytesMax = size_t{2} << 20;
 // How long a coordinator that the majority needs waits for nodes that may be asked to end, too.
 constexpr Micros kWaitForNodes = 5 * kMicrosPerSecond;
-constexpr size_t kAddressBytesMax = 64;         // of a client
 constexpr size_t kFreedLocksPerTurnMax = 1000;  // of those that LOCK FLUSH dropped
 // Locks and answers, whose size clients decide, leave room for the ring in a snapshot.
 static_assert(kLockBytesMax + DeduplicationTable::kAllAnswerBytesMax <= raft::Limits().snapshot_bytes_max / 4 * 3);
@@ -433,6 +432,14 @@ void Coordinator::follow_rules() {
                             std::ranges::count_if(ring.rules(), protocol::is_lock_rule);
   }
   locks_.set_names(std::move(names));
+}
+
+void Coordinator::begin_snapshot() {
+  if (state_.snapshot_bytes() > raft::Limits().snapshot_bytes_max) {
+    env_.log.error(concat("the snapshot of the coordinators' state has ", state_.snapshot_bytes(),
+                          " bytes: no coordinator that ", "has lost its own or lags behind takes so many"));
+  }
+  state_.begin_snapshot();
 }
 
 Status Coordinator::restore(std::string_view snapshot) {

@@ -62,7 +62,7 @@ class Coordinator final : public Process, private raft::StateMachine, private se
 
   // raft::StateMachine, called from within RaftGroup::flush()
   void apply(const raft::Entry& entry) override;
-  void begin_snapshot() override { state_.begin_snapshot(); }
+  void begin_snapshot() override;
   [[nodiscard]] Piece continue_snapshot(std::string& out) override { return state_.continue_snapshot(out); }
   [[nodiscard]] Status restore(std::string_view snapshot) override;
   void read_ready(uint64_t context) override { grants_.end_round(context, group_.leading()); }

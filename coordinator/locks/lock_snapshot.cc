@@ -1,5 +1,6 @@
 // The locks in a snapshot: a head with their number, then one record for each lock, in any order.
 
+#include <algorithm>
 #include <array>
 
 #include "base/check.h"
@@ -82,8 +83,10 @@ bool LockSpace::continue_snapshot(std::string& out, size_t locks_max) {
 }
 
 uint64_t LockSpace::snapshot_bytes() const {
-  constexpr uint64_t kNumbers = 8;  // besides the removals
-  return (kNumbers + kRemovalPlaces) * sizeof(uint64_t) + bytes_ + part_bytes_;
+  constexpr uint64_t kNumbers = 8;       // besides the removals
+  constexpr uint64_t kClientBytes = 10;  // of each lock, without the address
+  return (kNumbers + kRemovalPlaces) * sizeof(uint64_t) + bytes_ + part_bytes_ + count() * kClientBytes +
+         std::min(count(), kAddressedLocksMax) * kAddressBytesMax;
 }
 
 void LockSpace::read(ByteReader& in, LockSnapshotForm form) {

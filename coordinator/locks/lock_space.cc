@@ -99,6 +99,14 @@ Result<AppliedBatch> LockSpace::apply(uint64_t index, const LockBatch& batch, ui
 Status LockSpace::apply(const LockBatch::Request& request, AppliedBatch::Request& applied) {
   const LockEffect& effect = request.effect;
   const Grantee grantee{request.client, request.address};
+  if (earliest_deadline() <= now_) {
+    // SET replaces an expired value without removing it first. That is a new grant, even to the same owner.
+    for (const LockChanges::OfSlot& of_slot : effect.ops) {
+      for_each_named_lock(of_slot.ops, [this](uint8_t db, std::string_view key) {
+        if (Lock* const lock = locks_->find(db, key); lock != nullptr && deadline(db, key) <= now_) ++lock->owner_hash;
+      });
+    }
+  }
   if (Status fits = apply_ops(effect.ops, grantee); !fits.ok()) return fits;
   if (effect.grant) {
     if (effect.grant->db >= engine::kDatabaseCount || effect.grant->names.empty() || effect.grant->deadline <= now_) {
@@ -191,8 +199,7 @@ void LockSpace::apply_grant(const LockGrant& grant, Grantee grantee, AppliedBatc
     if (!grant.is_new) continue;
     lock->token = grantee.token;
     lock->shared = grant.shared;
-    lock->client = grantee.client;
-    lock->address = grantee.address;
+    note_client(*lock, grantee);
   }
   const Lock& first = *find(grant.db, grant.names.front());
   const uint64_t token = first.shared ? shared_token(grant.db, first.name, grant.owner, now_) : first.token;
@@ -249,11 +256,15 @@ Lock* LockSpace::follow(uint8_t db, std::string_view key, uint64_t element_bytes
   if (std::exchange(lock->owner_hash, hash) != hash || is_new) {
     lock->token = grantee.token != 0 ? grantee.token : ++token_;
     lock->granted_at = now_;
-    lock->client = grantee.client;
-    lock->address = grantee.address;
+    note_client(*lock, grantee);
     lock->shared = false;
   }
   return lock;
+}
+
+void LockSpace::note_client(Lock& lock, const Grantee& grantee) const {
+  lock.client = grantee.client;
+  lock.address = count() <= kAddressedLocksMax ? grantee.address : std::string_view();
 }
 
 void LockSpace::erase(Lock& lock) {

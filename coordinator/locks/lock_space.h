@@ -32,6 +32,9 @@ namespace chainring::coordinator {
 
 inline constexpr uint64_t kLockBytesMax = uint64_t{512} << 20;  // of all locks
 inline constexpr uint64_t kLockOverheadBytes = 48;              // of one, beside its key and value
+inline constexpr size_t kAddressBytesMax = 64;                  // of a client
+// Further locks do not keep the address of their client, so that addresses cannot make a snapshot too large.
+inline constexpr uint64_t kAddressedLocksMax = 1'000'000;
 inline constexpr size_t kExpiredPerEntryMax = 2'000;  // approximately: all locks of one millisecond expire together
 inline constexpr size_t kRemovalPlaces = 4096;
 inline constexpr int kTokenGenerationShift = 40;  // tokens stay below 2^53 up to generation 8191 [token-counter]
@@ -176,6 +179,7 @@ class LockSpace {
   // These update the locks after the database has changed.
   void follow_ops(std::string_view ops, const Grantee& grantee);
   Lock* follow(uint8_t db, std::string_view key, uint64_t element_bytes, const Grantee& grantee);
+  void note_client(Lock& lock, const Grantee& grantee) const;
   void erase(Lock& lock);
   [[nodiscard]] uint64_t owner_hash(engine::ValueType type, std::string_view owner) const;
   [[nodiscard]] static uint64_t counted_bytes(const Lock& lock) {

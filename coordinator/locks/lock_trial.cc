@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "engine/keyspace/entry.h"
 #include "engine/step.h"
+#include "protocol/resp.h"
 #include "protocol/slot.h"
 
 namespace chainring::coordinator {
@@ -103,7 +104,9 @@ std::string LockTrial::execute(const LockCommand& command, size_t reply_bytes_ma
   may_span_ = may_span;
   std::string reply;
   protocol::ReplyWriter writer(reply, command.resp);
-  database_.execute(*command.spec, command.args, context_for(command.db, reply_bytes_max), writer, ops_);
+  engine::ExecContext context = context_for(command.db, reply_bytes_max);
+  if (command.spec->id == CommandId::mget) context.pacer = nullptr;  // the limit on its reply bounds its work
+  database_.execute(*command.spec, command.args, context, writer, ops_);
   if (stop_) throw Stop(*stop_);
   return reply;
 }
@@ -192,8 +195,17 @@ LockTrial::Holding LockTrial::look(uint8_t db, std::string_view name, std::strin
   if (held->type != engine::ValueType::hash || !before_unit(db, name).shared) {
     return {true, false, held->type == engine::ValueType::string && held->text == owner, 1};
   }
-  return {true, true, space_.shared_token(db, name, owner, now_) != 0,
-          database_.elements_of(protocol::slot_of(name), name, db, held->type)};
+  return {true, true, space_.shared_token(db, name, owner, now_) != 0, count_holders(db, name)};
+}
+
+uint64_t LockTrial::count_holders(uint8_t db, std::string_view name) {
+  if (space_.first_deadline(db, name) > now_) {
+    return database_.elements_of(protocol::slot_of(name), name, db, engine::ValueType::hash);
+  }
+  const std::string_view count[] = {"HLEN", name};  // it leaves out owners that have expired
+  const std::string holders = execute({&protocol::command(CommandId::hlen), count, db}, kLockReplyBytesMax);
+  std::string_view reply = holders;
+  return static_cast<uint64_t>(protocol::take_number(':', reply).value_or(0));
 }
 
 bool LockTrial::is_available(uint8_t db, std::string_view name, const protocol::LockCall& call) {

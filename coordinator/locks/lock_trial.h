@@ -103,6 +103,7 @@ class LockTrial final : private engine::ScriptHost, private engine::Pacer, priva
   [[nodiscard]] engine::ExecContext context_for(uint8_t db, size_t reply_bytes_max);
   void run(protocol::CommandId id, uint8_t db, std::span<const std::string_view> args);
   [[nodiscard]] Changed before_unit(uint8_t db, std::string_view name) const;
+  [[nodiscard]] uint64_t count_holders(uint8_t db, std::string_view name);  // of a shared lock
   [[nodiscard]] Changes collect(Kept& kept);
   void measure(const LockKey& key, Changed& lock, LockEffect& effect);
   void begin_unit();

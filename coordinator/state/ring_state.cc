@@ -392,7 +392,9 @@ void RingState::apply(const RulesEntry& entry) {
   std::vector<std::string> after = rules_after(entry);
   if (after == rules_) return;
   ++version_;
-  if (ranges_.empty()) {  // there are no keys yet
+  const bool frees_locks =
+      std::ranges::count_if(after, protocol::is_lock_rule) < std::ranges::count_if(rules_, protocol::is_lock_rule);
+  if (ranges_.empty() && !frees_locks) {  // there are no keys yet, but there may be locks
     rules_ = std::move(after);
     return;
   }
