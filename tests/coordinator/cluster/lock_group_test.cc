@@ -570,6 +570,10 @@ TEST_CASE("Locks in a group: a pattern makes names locks under every leader, and
   REQUIRE(ask("SET job:lock me") == "+OK\r\n");
   CHECK_THAT(ask("RING LOCKS REMOVE **:lock"), Catch::StartsWith("-ERR a lock matches the pattern"));
   CHECK(ask("SET job:lock me PX 100") == "+OK\r\n");
+  if (has_nodes) return;  // fake nodes do not look through their keys
+  CHECK(ask("RING LOCKS REMOVE **:lock") == ":1\r\n");
+  CHECK(group.leader()->state().locks().count() == 0);
+  CHECK(ask("SET job:lock me").starts_with("-ERR 'job:lock' is not a lock key"));
 }
 
 }  // namespace
