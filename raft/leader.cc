@@ -181,8 +181,10 @@ void Leader::advance_commit() {
   const Index reached = quorum_of(&Progress::match, stable_);
   if (reached <= committed_ || log_.term_at(reached) != term_) return;
   for (Index i = committed_ + 1; i <= reached; ++i) uncommitted_bytes_ -= EntryLog::weight(log_.at(i));
+  // A server that is removed has to hear of that before it is forgotten.
+  const Micros delay = log_.configuration_index() > committed_ ? 0 : options_.commit_notice_us;
+  commit_notice_due_ = std::min(commit_notice_due_, now_ + delay);
   committed_ = reached;
-  commit_advanced_ = true;
 }
 
 void Leader::confirm_reads() {
@@ -204,13 +206,17 @@ bool Leader::send_to_peers() {
   // A peer that answers a round sent after a chunk has received the chunk, or will never receive it.
   const bool new_round = reads_need_round() || (heartbeat && sending_snapshot());
   if (new_round) ++round_;
-  const bool commit_advanced = std::exchange(commit_advanced_, false);
+  const auto lacks_commit = [this](const Progress& peer) {
+    return peer.state == Progress::State::replicate && peer.commit_sent < committed_;
+  };
+  const bool is_notice_due = commit_notice_due_ <= now_;
+  bool all_know = true;
   for (auto& [id, peer] : peers_) {
     if (heartbeat) peer.probe_sent = false;
-    const bool owes_commit =
-        commit_advanced && peer.state == Progress::State::replicate && peer.commit_sent < committed_;
-    send_next(id, peer, heartbeat || new_round || owes_commit);
+    send_next(id, peer, heartbeat || new_round || (is_notice_due && lacks_commit(peer)));
+    all_know = all_know && !lacks_commit(peer);
   }
+  if (all_know) commit_notice_due_ = kNever;
   if (new_round) confirm_reads();
   if (heartbeat) continue_transfer();
   return finish_removals();

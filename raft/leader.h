@@ -4,6 +4,7 @@
 // Thread-safety: none; belongs to one Core, which owns what the constructor gets by reference.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <map>
 
@@ -20,6 +21,8 @@ struct CoreOptions {
   Micros heartbeat_us = 0;
   Micros election_us = 0;  // timeouts are drawn from [election_us, 2 * election_us)
   Limits limits;
+  // Followers learn of a commit with the next entry. Without one, they get a message of its own after so long.
+  Micros commit_notice_us = 0;
 };
 
 struct Reads {
@@ -106,8 +109,8 @@ class Leader {
   void fail_reads();
 
   [[nodiscard]] Index first_index() const { return first_index_; }  // of the no-op that opens the term
-  [[nodiscard]] Micros next_tick() const { return heartbeat_due_; }
-  [[nodiscard]] bool has_work() const { return commit_advanced_ || reads_need_round(); }
+  [[nodiscard]] Micros next_tick() const { return std::min(heartbeat_due_, commit_notice_due_); }
+  [[nodiscard]] bool has_work() const { return commit_notice_due_ <= now_ || reads_need_round(); }
   [[nodiscard]] int64_t quorum_note(int64_t own) const { return quorum_of(&Progress::note, own); }
   [[nodiscard]] const Progress* progress(ServerId peer) const;  // nullptr for a server that is no peer
   // Whether a snapshot is being sent to a peer that answers. A newer snapshot would make the transfer begin again.
@@ -165,7 +168,7 @@ class Leader {
   uint64_t round_ = 0;               // the newest round that was begun
   Micros heartbeat_due_ = now_ + options_.heartbeat_us;
   bool heartbeat_now_ = false;
-  bool commit_advanced_ = false;
+  Micros commit_notice_due_ = kNever;
   uint64_t uncommitted_bytes_ = log_.bytes_after(committed_);
   Transfer transfer_;
 };

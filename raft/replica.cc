@@ -49,7 +49,8 @@ struct Replica::State {
 
   void start_core(const HardState& hard_state, EntryLog entries, Micros start) {
     now = start;
-    const CoreOptions core_options{options.id, options.heartbeat_us, options.election_us, options.limits};
+    const CoreOptions core_options{options.id, options.heartbeat_us, options.election_us, options.limits,
+                                   options.commit_notice_us};
     core.emplace(core_options, random, hard_state, std::move(entries), start);
     applied = core->applied();
   }

@@ -49,7 +49,8 @@ class StateMachine {
 struct ReplicaOptions {
   ServerId id = kNobody;
   Micros heartbeat_us = 0;
-  Micros election_us = 0;  // timeouts are drawn from [election_us, 2 * election_us)
+  Micros election_us = 0;       // timeouts are drawn from [election_us, 2 * election_us)
+  Micros commit_notice_us = 0;  // as in CoreOptions
   // A snapshot is due whenever this many entries are applied. 0: only when the entries take too many bytes.
   uint64_t snapshot_entries = 0;
   Limits limits = {};

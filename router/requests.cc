@@ -328,9 +328,11 @@ void Requests::find_misplaced() {
 void Requests::reroute(const Dispatcher::Submission& request) {
   const protocol::CommandSpec& command = route_again(request.bytes);
   if (request.to.operation == nullptr) {
-    return start({request.to.ticket, &command, parser_.args(), request.bytes, request.db,
-                  protocol::resp_of(request.flags), now_.mono},
-                 request.deadline);
+    session::ClientRequest again{request.to.ticket, &command,   parser_.args(),
+                                 request.bytes,     request.db, protocol::resp_of(request.flags),
+                                 now_.mono};
+    again.guard = services_.clients.guard_of(again.ticket.client);  // its lock may have become data
+    return start(again, request.deadline);
   }
   if (plan_.kind != Plan::Kind::one_place) {  // a leg gets one reply, so it cannot be split
     return answered(request.to, Ending::not_run, protocol::error_reply(protocol::errors::kClusterDown));

@@ -109,6 +109,10 @@ std::string Clients::address_of(ClientId client) const {
   const Client* const found = connections_->find(client);
   return found == nullptr ? std::string() : env_.transport.peer_name(found->conn);
 }
+std::string_view Clients::guard_of(ClientId client) const {
+  const Client* const found = connections_->find(client);
+  return found == nullptr ? std::string_view() : found->options.guard();
+}
 size_t Clients::count() const { return connections_->by_id().size(); }
 
 void Clients::accepted(ConnId conn, Now now) {

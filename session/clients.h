@@ -105,6 +105,7 @@ class Clients {
   [[nodiscard]] bool has(ClientId client) const;
   // "host:port" of the client; empty when it is gone.
   [[nodiscard]] std::string address_of(ClientId client) const;
+  [[nodiscard]] std::string_view guard_of(ClientId client) const;  // as ClientRequest::guard; empty when it is gone
   // Whether all earlier tickets of the client have been answered, or the client is gone.
   [[nodiscard]] bool is_next(Ticket ticket) const;
 

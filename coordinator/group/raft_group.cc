@@ -55,6 +55,7 @@ Status RaftGroup::open_replica(raft::StateMachine& machine) {
   options.id = identity_.disk_id;
   options.heartbeat_us = env_.micros(Setting::raft_heartbeat_ms);
   options.election_us = env_.micros(Setting::election_ms);
+  options.commit_notice_us = 2 * kMicrosPerMilli;  // a busy client sends its next request sooner
   options.snapshot_entries = static_cast<uint64_t>(env_.settings.number(Setting::snapshot_entries));
   Result<std::unique_ptr<raft::Replica>> replica =
       raft::Replica::open(options, {env_.disk, env_.log_disk, env_.snapshot_disk}, env_.random, machine, env_.now.mono);

@@ -18,7 +18,7 @@ constexpr uint32_t kFormatOfStrings = 5;        // locks had no elements yet
 constexpr uint32_t kFormatWithoutScripts = 4;   // nor were there scripts
 
 // About a millisecond of work.
-constexpr size_t kLocksPerPiece = 4096;
+constexpr size_t kLocksPerPiece = 1024;
 
 Status corrupt(uint64_t index, std::string_view why) {
   return {ErrorCode::corrupt, concat("log entry ", index, ": ", why)};

@@ -2,7 +2,8 @@
 
 One module runs alone with `python3 -m unittest locks.waiting_test` in this folder.
 
-[one-owner]"""
+[one-owner][lock-line][waiter-leaves][all-names][shared-locks][lock-messages]
+[lock-guard][guarded-connection][lock-patterns]"""
 
 from harness import run_together
 

@@ -1,4 +1,6 @@
-"""A full cache spares the ordinary keys that are used as locks, whatever happens to their copies."""
+"""A full cache spares the ordinary keys that are used as locks, whatever happens to their copies.
+
+[protected-keys]"""
 
 import os
 import random

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A model of locks as parts of transactions (coordinator/requests/lock_participant.h; [leader-runs, no-deadlock]).
+"""A model of locks as parts of transactions (coordinator/locks/lock_participant.h; [leader-runs, no-deadlock]).
 
 Random schedules of transactions over locks and one slot, with single writes, expiry, lapsing reservations and leaders
 that lose the end of their log. Each lock holds a set, and `pop` draws from it by chance. Checks that all transactions

@@ -44,7 +44,8 @@ EntryLog log_of(const Configuration& configuration, const std::vector<Term>& ter
   return log;
 }
 
-CoreGroup::CoreGroup(size_t size, const Limits& limits) : limits_(limits) {
+CoreGroup::CoreGroup(size_t size, const Limits& limits, Micros commit_notice_us)
+    : limits_(limits), commit_notice_us_(commit_notice_us) {
   Configuration configuration;
   for (ServerId id = 1; id <= size; ++id) configuration.voters.push_back(id);
   for (const ServerId id : configuration.voters) add(id, HardState{1, kNobody}, log_of(configuration, {1}));
@@ -54,7 +55,7 @@ void CoreGroup::add(ServerId id, const HardState& hard_state, EntryLog log) {
   Server& server = servers_[id];
   server.hard_state = hard_state;
   server.log = std::move(log);
-  const CoreOptions options{id, kHeartbeatUs, kElectionUs, limits_};
+  const CoreOptions options{id, kHeartbeatUs, kElectionUs, limits_, commit_notice_us_};
   server.core = std::make_unique<Core>(options, *server.random, server.hard_state, server.log, server.now);
   queues_[id];
 }

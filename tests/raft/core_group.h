@@ -46,7 +46,7 @@ struct Flushed {
 class CoreGroup {
  public:
   // A group founded by servers 1 .. size.
-  explicit CoreGroup(size_t size, const Limits& limits = {});
+  explicit CoreGroup(size_t size, const Limits& limits = {}, Micros commit_notice_us = 0);
 
   Core& operator[](ServerId id) { return *servers_.at(id).core; }
   [[nodiscard]] const std::map<ServerId, std::deque<Message>>& queues() const { return queues_; }
@@ -90,6 +90,7 @@ class CoreGroup {
   void fill_chunks(ServerId id, std::vector<Message>& messages);
 
   const Limits limits_;
+  const Micros commit_notice_us_;
   std::map<ServerId, Server> servers_;
   std::map<ServerId, std::deque<Message>> queues_;
 };

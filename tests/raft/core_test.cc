@@ -27,6 +27,23 @@ TEST_CASE("Core.take_messages: the proposals of a turn share one append") {
   CHECK(messages[0].entries.size() == 10);
 }
 
+TEST_CASE("Core.take_messages: followers learn of a commit with the next entry, or a moment later") {
+  constexpr Micros kNotice = 1000;
+  CoreGroup group(3, {}, kNotice);
+  group.elect(1);
+  for (const char* data : {"x", "y"}) {
+    REQUIRE(group[1].propose(data).ok());
+    group.flush(1);
+    group.settle();
+  }
+  CHECK(group.applied[1] == std::vector<std::string>{"x", "y"});
+  CHECK(group.applied[2] == std::vector<std::string>{"x"});
+  group.stall(1, kNotice);
+  group.flush(1);
+  group.settle();
+  CHECK(group.applied[2] == group.applied[1]);
+}
+
 TEST_CASE("Core.take_messages: appends are bounded in bytes and in number, and go on with each acknowledgement") {
   Limits limits;
   limits.append_bytes_max = 3 * EntryLog::weight(entry(1, 1, "x"));

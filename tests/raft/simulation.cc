@@ -59,6 +59,7 @@ void Simulation::draw_plan() {
 
   options_.heartbeat_us = kHeartbeat;
   options_.election_us = kElection;
+  options_.commit_notice_us = kHeartbeat / 10;
   options_.snapshot_entries = random_.percent(30) ? 0 : 5 + random_.below(120);
   options_.segment_bytes = 200 + random_.below(4'000);
   options_.limits.append_bytes_max = 50 + random_.below(600);

@@ -189,4 +189,16 @@ TEST_CASE_METHOD(RoutingLocks, "Router.guarded: no write leaves when the guard n
   CHECK(rig.requests(1).empty());
 }
 
+TEST_CASE_METHOD(RoutingLocks, "Router.guarded: a write to a lock gets the guard when its name becomes data",
+                 "[guarded-connection]") {
+  set_rules({ends_in_lock});
+  name_guard();
+  say("SET job:lock me NX");
+  CHECK(got(kNoMember) == Lines{"SET job:lock me NX"});
+  set_rules({});
+  rig.reply(kNoMember, last.header.id, {}, 1, protocol::ReplyStatus::misplaced);
+  rig.advance(5);
+  CHECK(got(1) == Lines{guard, "SET job:lock me NX"});
+}
+
 }  // namespace chainring::router

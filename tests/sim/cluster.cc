@@ -30,7 +30,7 @@ constexpr Micros kAllSlotsMost = 60 * kMicrosPerMilli;
 constexpr Micros kFailureWaitMost = 600 * kMicrosPerMilli;
 constexpr Micros kLookEvery = 10 * kMicrosPerMilli;
 constexpr Millis kRepairLate = 10'000;  // longer than any node is away
-constexpr size_t kJudgeStatesMax = 200'000;
+constexpr size_t kJudgeStatesMax = 2'000'000;
 constexpr uint64_t kUnjudgedKeysMost = 3;  // of a run
 
 bool is_pair(const std::string& key) {
