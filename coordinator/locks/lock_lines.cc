@@ -79,10 +79,11 @@ bool LockLines::is_passed_over(const Waiter& waiter) const {
   return waiter.request.leaves || (link != kNoConn && context_.host.is_silent(link));
 }
 
-bool LockLines::is_first(Place place, uint8_t db, const protocol::LockCall& call) const {
+// An owner does not queue for a name that it holds, because those before it wait for that very owner.
+bool LockLines::is_first(Place place, uint8_t db, const protocol::LockCall& call, LockTrial& trial) const {
   return std::ranges::all_of(call.names, [&](std::string_view name) {
     const auto at = lines_.find(LockKey(db, name));
-    if (at == lines_.end()) return true;
+    if (at == lines_.end() || trial.look(db, name, call.owner).by_owner) return true;
     const Line& line = at->second;
     return std::all_of(line.places.begin(), line.places.lower_bound(place), [&](Place earlier) {
       context_.looks.take(1);
@@ -92,8 +93,8 @@ bool LockLines::is_first(Place place, uint8_t db, const protocol::LockCall& call
   });
 }
 
-bool LockLines::may_go_first(const LockRequest& request, const protocol::LockCall& call) const {
-  return lines_.empty() || is_first({request.waits_since, UINT64_MAX}, request.db, call);
+bool LockLines::may_go_first(const LockRequest& request, const protocol::LockCall& call, LockTrial& trial) const {
+  return lines_.empty() || is_first({request.waits_since, UINT64_MAX}, request.db, call, trial);
 }
 
 // Whether a transaction over several slots uses one of the waiter's locks. The line comes before the next one then.
@@ -127,7 +128,7 @@ std::optional<LockLines::Place> LockLines::find_granted(Lines::iterator at, Lock
       return trial.is_available(waiter.request.db, one, waiter.call);
     };
     if (!is_available(name)) break;
-    if (std::ranges::all_of(waiter.call.names, is_available) && is_first(place, db, waiter.call)) return place;
+    if (std::ranges::all_of(waiter.call.names, is_available) && is_first(place, db, waiter.call, trial)) return place;
     is_kept = true;
     line.kept_since = std::min(line.kept_since, now);
     if (!has_kept_long(line)) again = std::min(again, line.kept_since + kKeepsFor);

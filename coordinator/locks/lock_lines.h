@@ -33,7 +33,7 @@ class LockLines {
     return count() < kWaitersMax && bytes_ + request.bytes() <= kBytesMax;
   }
   // Whether a request that is in no line may be granted before those that are.
-  [[nodiscard]] bool may_go_first(const LockRequest& request, const protocol::LockCall& call) const;
+  [[nodiscard]] bool may_go_first(const LockRequest& request, const protocol::LockCall& call, LockTrial& trial) const;
 
   // REQUIRES: it is a well-formed LOCK ACQUIRE, has_room(), and no waiter has its id.
   void add(LockRequest request);
@@ -69,7 +69,7 @@ class LockLines {
   using Lines = std::map<LockKey, Line>;
 
   [[nodiscard]] bool is_passed_over(const Waiter& waiter) const;
-  [[nodiscard]] bool is_first(Place place, uint8_t db, const protocol::LockCall& call) const;
+  [[nodiscard]] bool is_first(Place place, uint8_t db, const protocol::LockCall& call, LockTrial& trial) const;
   [[nodiscard]] bool has_kept_long(const Line& line) const {
     return line.kept_since != kNever && context_.now.mono >= line.kept_since + kKeepsFor;
   }

@@ -159,7 +159,7 @@ std::string LockRunner::acquire(const LockRequest& request, const protocol::Lock
   const bool is_new = held < call.names.size();
   const auto is_available = [&](std::string_view name) { return trial_.is_available(request.db, name, call); };
   if (!is_new || (!request.leaves && std::ranges::all_of(call.names, is_available) &&
-                  (is_next || lines_.may_go_first(request, call)))) {
+                  (is_next || lines_.may_go_first(request, call, trial_)))) {
     grant(request.db, call, is_new, call.shared);
     result_.is_first_grant = held == 0;
     return {};

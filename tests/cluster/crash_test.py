@@ -196,8 +196,9 @@ class Coordinators(CrashCase):
         self.assert_refused(self.ask(*self.SCRIPT, at=self.status()["leader"]), digest)
         self.crash([("GET", "lock:crash-assert")], "get", role="coordinator")
         self.crash([("MULTI",), ("SET", "{a}1", 1), ("GET", "lock:crash-segv"), ("EXEC",)], "exec", role="coordinator")
+        self.crash([("SET", "lock:crash-segv", 1)], "set", role="coordinator")
         self.assertEqual(self.ask("GET", "lock:held"), b"me")
-        self.assertEqual(self.ask("RING", "LIFT", "ALL"), 3)
+        self.assertEqual(self.ask("RING", "LIFT", "ALL"), 4)
 
     def test_the_only_one_hears_of_its_own_crash_after_its_restart(self):
         self.start("--coordinators", 1)
@@ -246,7 +247,7 @@ class NoRequestIsBlamed(CrashCase):
     def test_a_crash_while_applying_a_log_entry_is_only_logged(self):
         self.start("--coordinators", 1, "--no-restart")
         with self.cluster.client() as client:
-            client.send(client.encode(("SET", "lock:crash-segv", 1)))
+            client.send(client.encode(("SET", "lock:a", "crash-replica")))
             wait_for("the crash", self.crashes)
         self.assertIn("crashed with SIGSEGV while applying a log entry; no request is blamed", self.log("c1"))
 

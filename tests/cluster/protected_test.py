@@ -21,6 +21,7 @@ EACH = 20  # keys of each kind
 # The owners are as long as the cached values, because eviction prefers large keys to small ones.
 VALUE_BYTES = 2000
 OWNER = random.randbytes(VALUE_BYTES)
+UNCOMPRESSED = ("--compress-strings", "no")  # A dictionary would shrink the equal owners to a few bytes.
 TAKE = "return redis.call('EXISTS', KEYS[1]) == 0 and redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])"
 OVERWRITE = "return redis.call('GET', KEYS[1]) == ARGV[1] and redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])"
 # For each kind of lock: the commands that take it, and the command that renews it.
@@ -103,12 +104,12 @@ class ProtectedKeys(unittest.TestCase):
     def test_locks_are_not_evicted(self):
         """The later floods run under volatile-ttl, whose first victims would be the locks."""
         directory = self.enterContext(tempfile.TemporaryDirectory(prefix="chainring-test-"))
-        with cache(MAXMEMORY, directory=directory) as cluster, cluster.client() as client:
+        with cache(MAXMEMORY, POLICIES[0], *UNCOMPRESSED, directory=directory) as cluster, cluster.client() as client:
             send_all(client, [command for take, _ in LOCKS.values() for command in take])
             self.check_every_policy(cluster, client)
             self.check_figures(cluster)
             self.check_a_killed_node_and_a_move(cluster)
-        with cache(MAXMEMORY, "volatile-ttl", directory=directory, port=cluster.port) as cluster:
+        with cache(MAXMEMORY, "volatile-ttl", *UNCOMPRESSED, directory=directory, port=cluster.port) as cluster:
             self.check_locks_survive_a_flood(cluster, "after a restart")
             with cluster.client() as client:
                 self.check_keys_beyond_the_share_are_evicted(cluster, client)

@@ -1,5 +1,7 @@
 // raft_sim [--seeds N] [--first S] | [--seed S]: runs simulated Raft groups. A failure prints `seed S`, which is all
 // that is needed to see it again. Exit status: 0 nothing was violated, 1 something was, 2 used wrongly.
+//
+// [send-before-sync]
 #include <cstdio>
 #include <cstdlib>
 #include <string>

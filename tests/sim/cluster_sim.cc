@@ -10,6 +10,7 @@
 // [only-a-pause] [one-record] [stop-promise] [one-barrier] [copy-stream] [tail-answers] [head-owes] [decision-record]
 // [durable-vote] [presumed-abort] [decision-kept] [transaction-once] [key-isolation] [pinned-keys] [readers-vote]
 // [prepared-hidden] [no-deadlock] [transaction-time]
+// [lock-line] [waiter-leaves] [leader-times-out] [all-names] [shared-locks] [lock-guard] [lock-patterns]
 
 #include <algorithm>
 #include <cmath>

@@ -1,6 +1,7 @@
 #include "tests/coordinator/cluster/group.h"
 
 #include <algorithm>
+#include <set>
 
 #include "base/text.h"
 #include "protocol/command/command.h"
@@ -458,11 +459,17 @@ std::string Group::ask(std::string_view line) {
 }
 
 bool Group::all_served() {
-  for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
+  std::set<Slot> firsts = {0};  // between these slots nothing changes in any node's table
+  for (const auto& [name, host] : nodes_) {
+    const auto* node = dynamic_cast<FakeNode*>(world.process(host));
+    if (node == nullptr) continue;
+    for (const protocol::TableRange& range : node->table().message().ranges) firsts.insert(range.first);
+  }
+  for (const Slot slot : firsts) {
     size_t servers = 0;
     for (const auto& [name, host] : nodes_) {
       auto* node = dynamic_cast<FakeNode*>(world.process(host));
-      if (node != nullptr && node->serves(static_cast<Slot>(slot), world.local_now(host).mono)) ++servers;
+      if (node != nullptr && node->serves(slot, world.local_now(host).mono)) ++servers;
     }
     if (servers != 1) return false;
   }

@@ -272,6 +272,18 @@ TEST_CASE("LockLines: a waiter for several names holds none until it gets all", 
   CHECK(f.token("lock:a") == f.token("lock:b"));
 }
 
+TEST_CASE("LockLines: a holder that asks for one more name does not queue behind its own waiters", "[all-names]") {
+  LockFixture f;
+  f.run("LOCK ACQUIRE lock:a me TTL 60000");
+  f.run("SET lock:c other");
+  const uint64_t rival = f.wait(waits_for("lock:a", "rival"));
+  CHECK(f.run("LOCK ACQUIRE lock:a me TTL 60000 WITH lock:b") == granted(3, 60000));
+  const uint64_t more = f.wait(waits_for("lock:a", "me", "WITH lock:c"));
+  f.run("DEL lock:c");
+  CHECK(f.reply(more) == granted(4, 60000));
+  CHECK(f.reply(rival) == "none");
+}
+
 TEST_CASE("LockLines: a waiter keeps a free name from later ones for a second, and then one may pass", "[all-names]") {
   Contended f;
   const uint64_t both = f.wait(waits_for("lock:a", "me", "WITH lock:b"));
