@@ -30,7 +30,7 @@ void RouterClient::end(Micros now) {
 }
 
 void RouterClient::hang_up(bool dials_at_once) {
-  transport_.close(conn_);
+  transport_.close_after_flush(conn_);
   end(dials_at_once ? call_at_ - kDialAgain : call_at_);
 }
 
