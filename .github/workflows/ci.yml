@@ -1,0 +1,39 @@
+# Runs .ci/run, which CONTRIBUTING.md describes. Add new checks to that script, so that they also run locally.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+jobs:
+  checks:
+    runs-on: ubuntu-latest
+    # The script must finish within 45 minutes on two cores. The rest is a margin for slow downloads.
+    timeout-minutes: 75
+    container:
+      image: debian:12
+      # --privileged: the torture and package tests create namespaces, mount file systems and set firewall rules.
+      # --init: some tests leave orphaned processes on purpose, and an init process has to reap them.
+      options: --privileged --init
+    steps:
+      # Without git, the checkout would download an archive that has no history. ./dev installs all other packages.
+      - name: Install git
+        run: |
+          apt-get update -q
+          DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends ca-certificates git
+
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0  # the linters compare with earlier commits
+          persist-credentials: false
+
+      # The runner's user owns the checkout, but the container runs as root.
+      - name: Let root use the checkout
+        run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
+
+      - name: Run the checks
+        run: bash .ci/run
