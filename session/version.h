@@ -7,7 +7,7 @@
 
 namespace chainring::session {
 
-inline constexpr std::string_view kChainringVersion = "0.1.0";
+inline constexpr std::string_view kChainringVersion = "0.2.0";
 using protocol::kRedisVersion;
 
 }  // namespace chainring::session

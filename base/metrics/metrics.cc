@@ -350,7 +350,7 @@ std::string metrics_markdown() {
       "answers\n"
       "HTTP at its `http-port`, by default its own port + 1000, at the address that it binds to:\n\n"
       "| path | answer |\n| --- | --- |\n"
-      "| `/` | the [page](operations.md#the-page) of the whole cluster |\n"
+      "| `/` | the [dashboard](operations/monitoring.md#the-dashboard) of the whole cluster |\n"
       "| `/status.json`, `/history.json` | what [feeds it](status.md#by-http) |\n"
       "| `/metrics` | the metrics below, in Prometheus' text format |\n"
       "| `/healthz` | 200 when the process can serve, otherwise 503 and the reason in one line |\n\n"

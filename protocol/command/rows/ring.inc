@@ -19,7 +19,7 @@
  Group::ring, "0.1.0", "O(1)", "Lifts the quarantine of a request that crashed a process, or of all such requests."},
 {CommandId::ring_locks, "ring|locks",
  "<LIST | ADD pattern | REMOVE pattern>", -3, kAdmin | kNoScript, 0, 0, 0, Routing::coordinator,
- Group::ring, "0.1.0", "O(N) where N is the number of keys for changes, of patterns for LIST",
+ Group::ring, "0.2.0", "O(N) where N is the number of keys for changes, of patterns for LIST",
  "Lists, adds and removes patterns of names that are locks."},
 {CommandId::ring_lost, "ring|lost", "", 2, kAdmin | kNoScript, 0, 0, 0, Routing::coordinator,
  Group::ring, "0.1.0", "O(N) where N is the number of slots",

@@ -183,7 +183,7 @@ TEST_CASE("command_table: our own commands are marked by their version") {
     if (redis.contains(std::string(row.name))) continue;
     INFO(row.name);
     const bool newer_redis = std::find(newer.begin(), newer.end(), row.name) != newer.end();
-    CHECK((newer_redis || row.since == "0.1.0"));
+    CHECK((newer_redis || row.since == "0.1.0" || row.since == "0.2.0"));
   }
 }
 
