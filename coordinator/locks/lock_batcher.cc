@@ -9,6 +9,7 @@ namespace chainring::coordinator {
 namespace {
 
 using protocol::ReplyStatus;
+using End = LockResult::End;
 using Verdict = DeduplicationTable::Verdict;
 
 constexpr size_t kRequestOverheadBytes = 64;  // in an entry
@@ -51,7 +52,6 @@ void LockBatcher::note_number(const RequestTag& tag) {
 }
 
 void LockBatcher::add(const LockRequest& request, LockResult result) {
-  using End = LockResult::End;
   const bool has_changed = !result.effect.empty();
   const bool is_decided = result.end == End::answered || result.end == End::spans;
   const bool is_numbered = is_decided && request.tag.numbered();

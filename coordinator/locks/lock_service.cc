@@ -12,6 +12,7 @@ namespace {
 
 using protocol::CommandId;
 using protocol::ReplyStatus;
+using End = LockResult::End;
 
 // The shortest interval between an entry and the next one that only removes expired locks.
 constexpr Micros kExpiryInterval = 20 * kMicrosPerMilli;
@@ -265,7 +266,6 @@ bool LockService::must_wait(const Queued& queued, const Pass& pass) const {
 }
 
 bool LockService::run(Queue::iterator at, Pass& pass) {
-  using End = LockResult::End;
   LockRequest& request = at->request;
   context_.looks.take(at->key_hashes.size());
   if (batcher_.add_if_repeated(request)) {
@@ -296,7 +296,7 @@ void LockService::serve_lines(Pass& pass) {
     const std::optional<LockRequest> waiter = lines_.take_granted(pass.trial);
     if (!waiter) return;
     LockResult result = pass.runner.run(*waiter, true);
-    ASSERT(result.end == LockResult::End::answered, "its locks were available a moment ago");
+    ASSERT(result.end == End::answered, "its locks were available a moment ago");
     add_to_batch(*waiter, std::move(result));
   }
 }

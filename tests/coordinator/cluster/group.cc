@@ -269,10 +269,10 @@ size_t Group::new_coordinator() {
   return i;
 }
 
-std::unique_ptr<Process> Group::make_coordinator(Settings settings, Transport& transport, Disk& disk, Random& random) {
+std::unique_ptr<Process> Group::make_coordinator(const Settings& settings, Transport& transport, Disk& disk,
+                                                 Random& random) {
   ImmediateDisk& writer = writers_.emplace_back(disk);
-  return std::make_unique<Coordinator>(std::move(settings), transport, raft::ReplicaDisks{disk, writer, writer}, random,
-                                       log_);
+  return std::make_unique<Coordinator>(settings, transport, raft::ReplicaDisks{disk, writer, writer}, random, log_);
 }
 
 HostId Group::host_for(size_t i) {

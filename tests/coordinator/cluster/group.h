@@ -238,7 +238,7 @@ class Group {
   [[nodiscard]] Settings founders() const;
   [[nodiscard]] Settings settings_of(size_t i) const;
   HostId host_for(size_t i);
-  std::unique_ptr<Process> make_coordinator(Settings settings, Transport& transport, Disk& disk, Random& random);
+  std::unique_ptr<Process> make_coordinator(const Settings& settings, Transport& transport, Disk& disk, Random& random);
 
   Options options_;
   ErrorLog log_;
