@@ -33,7 +33,9 @@ elseif(CHAINRING_PROFILE STREQUAL use)
   add_link_options(-Wno-stringop-overflow -Wno-stringop-overread)  # the same
 endif()
 
-add_compile_options(-Wall -Wextra -Wshadow -Wnon-virtual-dtor -Werror=unused-result -Werror=return-type -Werror
+# A compiler that we have not tried may have new warnings, and these must not keep anybody from building.
+option(CHAINRING_WERROR "treat warnings as errors, as the presets do" OFF)
+add_compile_options(-Wall -Wextra -Wshadow -Wnon-virtual-dtor $<$<BOOL:${CHAINRING_WERROR}>:-Werror>
                     # g++ 12 warns of overlaps in std::string that cannot be (GCC bug 105651), and its std::stable_sort
                     # uses what its own headers call deprecated.
                     $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict> $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>)

@@ -3,10 +3,18 @@
 #
 #   declared         the other labels are complete; a test without this label gets all targets and all packages
 #   target:<name>    a CMake target
-#   package:<name>   a Debian package that the build does not need, as <name> or <name>=<version>
+#   package:<name>   a Debian package that the build does not need
 #   quick            `./dev test quick` runs the test
 #
 # Tests run side by side, those with the greatest COST first. Give a long test its approximate seconds as its COST.
+
+# The tests work with version 2 of Catch2 (Debian 12) and with version 3 (Debian 13).
+if(Catch2_VERSION VERSION_LESS 3)
+  set(CHAINRING_FAIL_WITHOUT_CASES --warn NoTests)
+else()
+  set(CHAINRING_FAIL_WITHOUT_CASES --warn UnmatchedTestSpec)
+  include_directories(SYSTEM ${PROJECT_SOURCE_DIR}/tests/support/catch3)
+endif()
 
 # chainring_test_needs(<test>... [TARGETS <targets>] [PACKAGES <packages>] [QUICK]): declares what tests of add_test()
 # need. A target that the test's ENVIRONMENT names as $<TARGET_FILE:...> counts without being listed. Calls add up.
@@ -66,7 +74,7 @@ function(chainring_add_cases program prefix)
     list(APPEND arg_PROPERTIES LABELS ${label})  # ctest adds them up; a list would not survive the discovery
   endforeach()
   # A name that matches no case (CMake splits names at ';') must not pass for a test.
-  catch_discover_tests(${program} TEST_PREFIX "${prefix}" TEST_SPEC ${arg_SPEC} EXTRA_ARGS --warn NoTests
+  catch_discover_tests(${program} TEST_PREFIX "${prefix}" TEST_SPEC ${arg_SPEC} EXTRA_ARGS ${CHAINRING_FAIL_WITHOUT_CASES}
     PROPERTIES TIMEOUT 600 ${arg_PROPERTIES})
 
   get_property(sources TARGET ${program} PROPERTY CHAINRING_SOURCES)

@@ -18,4 +18,4 @@ NODE_PATH=${PROJECT_SOURCE_DIR}/build/clients/node_modules;\
 PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster;PYTHONDONTWRITEBYTECODE=1")
   chainring_test_needs("clients: ${name}" PACKAGES python3-redis)
 endforeach()
-chainring_test_needs("clients: nodes" PACKAGES php-cli=2:8.2* php-redis=5.3.* ruby-redis)
+chainring_test_needs("clients: nodes" PACKAGES php-cli php-redis ruby-redis)

@@ -44,7 +44,7 @@ class Needs(unittest.TestCase):
     def test_a_test_without_a_declaration_gets_everything(self):
         targets, packages = self.needs("-R", "^without a declaration$")
         self.assertEqual(targets, ["all"])
-        self.assertLessEqual({"chromium", "iptables", "php-cli=2:8.2*"}, set(packages))
+        self.assertLessEqual({"chromium", "iptables", "php-cli"}, set(packages))
 
     def test_cases_have_the_same_names_before_and_after_their_program_is_built(self):
         listing = subprocess.run(["ctest", "--test-dir", self.listing_folder(), "-N", "-R", "^base_test:"],

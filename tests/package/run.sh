@@ -13,16 +13,17 @@ if [[ $(id -u) -ne 0 ]]; then  # with this user's compiler cache, which root onl
     "CCACHE_DIR=$(ccache --get-config cache_dir)" "$0" "$@"
 fi
 
-# With the registries that this machine uses.
+# It has this machine's release, for which the package is built, and uses the same package registries.
 make_bare_debian() {
   if [[ -d $BARE ]]; then return; fi
-  local sources=() file
+  local sources=() file release
+  release=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
   for file in /etc/apt/sources.list /etc/apt/sources.list.d/debian.sources; do
     if [[ -s $file ]]; then sources+=("$file"); fi
   done
   rm -rf "$BARE.new"
   mmdebstrap --quiet --variant=minbase --dpkgopt=force-unsafe-io --aptopt='APT::Install-Recommends "false"' \
-    --aptopt=<(apt-config dump | grep -E '^Acquire::(Check-|http|https)') bookworm "$BARE.new" "${sources[@]}"
+    --aptopt=<(apt-config dump | grep -E '^Acquire::(Check-|http|https)') "$release" "$BARE.new" "${sources[@]}"
   mv "$BARE.new" "$BARE"
 }
 

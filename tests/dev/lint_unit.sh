@@ -1,0 +1,24 @@
+#!/usr/bin/env bash
+# Runs clang-tidy on one translation unit for `./dev lint`, from the top of the tree.
+#
+# The script remembers in build/lint-passed which units have passed, by a hash of their sources and of the linter's
+# version and settings. So after one finding is fixed, the next run checks only the units that the fix has changed.
+set -euo pipefail
+
+readonly UNIT=$1 PASSED=build/lint-passed
+
+# The unit and all headers of this project that it includes.
+sources() {
+  local file
+  for file in $(g++ -std=c++20 -x c++ -I. -MM -MG "$UNIT" | tr -d \\\\); do
+    if [[ -f $file ]]; then echo "$file"; fi
+  done
+}
+
+mapfile -t inputs < <(sources && git ls-files '.clang-tidy' '*/.clang-tidy')
+key=$({ echo "$UNIT" && clang-tidy-19 --version && sha256sum "$UNIT" "${inputs[@]}"; } | sha256sum | cut -d' ' -f1)
+if [[ -e $PASSED/$key ]]; then exit; fi
+
+clang-tidy-19 -p build/lint --quiet --warnings-as-errors='*' "$UNIT"
+mkdir -p "$PASSED"
+touch "$PASSED/$key"
