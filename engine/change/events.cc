@@ -14,16 +14,16 @@ namespace {
 
 using protocol::CommandId;
 using protocol::CommandSpec;
+using protocol::DataType;
 using Args = std::span<const std::string_view>;
 
 uint32_t class_of(const CommandSpec& command) {
-  const protocol::Group group = command.group;
-  if (group == protocol::Group::list || command.id == CommandId::sort) return kListEvent;
-  if (group == protocol::Group::set) return kSetEvent;
-  if (group == protocol::Group::hash) return kHashEvent;
-  if (group == protocol::Group::sorted_set || group == protocol::Group::geo) return kZsetEvent;
-  if (group == protocol::Group::stream) return kStreamEvent;
-  return group == protocol::Group::generic ? kGenericEvent : kStringEvent;
+  if (command.type == DataType::list || command.id == CommandId::sort) return kListEvent;
+  if (command.type == DataType::set) return kSetEvent;
+  if (command.type == DataType::hash) return kHashEvent;
+  if (command.type == DataType::sorted_set) return kZsetEvent;
+  if (command.type == DataType::stream) return kStreamEvent;
+  return command.type == DataType::string ? kStringEvent : kGenericEvent;
 }
 
 bool has(Args args, size_t from, std::string_view word) {
@@ -31,11 +31,11 @@ bool has(Args args, size_t from, std::string_view word) {
                      [word](std::string_view arg) { return equals_ignoring_case(arg, word); });
 }
 
-// Whether the command takes elements away, so that a key that is gone has lost its last one.
+// Whether a key that the command has deleted was deleted because the command removed its last element.
 bool removes_elements(const CommandSpec& command) {
-  const bool has_elements = class_of(command) == kListEvent || class_of(command) == kSetEvent ||
-                            class_of(command) == kHashEvent || class_of(command) == kZsetEvent;
-  return has_elements && !command.name.ends_with("store") && command.id != CommandId::sort;
+  const bool has_elements = command.type == DataType::list || command.type == DataType::set ||
+                            command.type == DataType::hash || command.type == DataType::sorted_set;
+  return has_elements && !command.has(protocol::kStoresResult);
 }
 
 // The event's name for a key that the command has changed; empty for none.

@@ -1,7 +1,13 @@
-// The command table: one declaration for each command. COMMAND, COMMAND DOCS, arity checks, routing, key extraction and
-// docs/commands.md all come from it. The engine and the roles attach handlers to its ids.
+// The command table. Each command has one row in protocol/command/rows/, and that row is its only declaration:
 //
-// Rows are in protocol/command/rows/, one file for each group.
+//   COMMAND(id, name, syntax, arity, flags, routing, .field = value, ...)
+//
+// The arguments are the fields of CommandSpec. The named ones must be in the order of that struct, and a row leaves out
+// those that it does not need. The arity check, the routing, the search for keys, the replies of COMMAND and
+// docs/commands.md all come from the rows. The engine and the roles register their handlers by CommandId.
+//
+// Code that treats some commands specially tests a flag, the type or the id. It never inspects the name or the
+// documentation, so that editing a help text cannot change how a command runs.
 //
 // Thread-safety: constant data.
 #pragma once
@@ -18,12 +24,12 @@
 
 namespace chainring::protocol {
 
-// There is one id for each row, also for containers ("CLIENT") and subcommands ("CLIENT ID").
-// protocol/command/command_ids.inc lists the ids: get, set, client, client_id ...
+// Each row has an id, including containers (`client`) and subcommands (`client_id`). The numeric values follow the
+// order of the rows and change when a row is added, so they must never be stored or sent.
 enum class CommandId : uint16_t {
-#define CHAINRING_COMMAND(id) id,
-#include "protocol/command/command_ids.inc"
-#undef CHAINRING_COMMAND
+#define COMMAND(ID, ...) ID,
+#include "protocol/command/rows/all.inc"
+#undef COMMAND
   count_  // not a command
 };
 inline constexpr size_t kCommandCount = static_cast<size_t>(CommandId::count_);
@@ -41,7 +47,7 @@ enum class Routing : uint8_t {
   coordinator,   // the Raft group's leader: LOCK, RING (lock keys of `slot` and `split_*` commands go there too)
 };
 
-// Flags as COMMAND reports them, and some of our own. Combined by |.
+// The flags of Redis, which COMMAND reports, and internal flags of our own, which it does not. Combine them with |.
 enum CommandFlag : uint64_t {
   kWrite = 1u << 0,
   kReadonly = 1u << 1,
@@ -78,9 +84,26 @@ enum CommandFlag : uint64_t {
   kInScripts = 1u << 29,       // scripts may call it, although it has no keys
   kOnLocks = 1u << 30,         // covers the lock keyspace, although it has no keys
   kNotOnLocks = 1u << 31,      // refused on locks: it would cost the coordinators too much
+  // Ours: when the command may run for long. A node then runs it on a fiber, so that it can yield to the event loop.
+  // Without these flags, a command must take little time whatever its keys hold.
+  kLongRunning = 1ull << 32,     // always
+  kLongWithCount = 1ull << 33,   // if it has more arguments than its key: LPOP key count
+  kLongWithString = 1ull << 34,  // if its first key holds a long string: GET
+  // Ours: other facts.
+  kStoresResult = 1ull << 35,   // replaces its destination key, so an empty result causes only the keyspace event `del`
+  kScoreRange = 1ull << 36,     // its arguments `min` and `max` are scores
+  kNamesChannels = 1ull << 37,  // the arguments at its key positions are sharded channels
+  kLockCommand = 1ull << 38,    // LOCK and its subcommands
+  kRingCommand = 1ull << 39,    // a subcommand of RING
+  // Ours: the table derives these from the other fields, so a row does not state them.
+  kSubcommand = 1ull << 40,  // is declared as "container|name"
+  kTakesKeys = 1ull << 41,   // has key positions or a key search, and not kNamesChannels
 };
 
-// As COMMAND DOCS names them; `lock` and `ring` are our own.
+// The type of value that a command works on. Bitmaps and HyperLogLogs are strings, and geo indexes are sorted sets.
+enum class DataType : uint8_t { any, string, list, set, sorted_set, hash, stream };
+
+// The chapters of the documentation, as COMMAND DOCS names them. `lock` and `ring` are our own.
 enum class Group : uint8_t {
   string,
   generic,
@@ -118,34 +141,33 @@ struct KeySearch {
 
 struct CommandSpec {
   CommandId id;
-  std::string_view name;  // lower case; of a subcommand: "client|id"
-  std::string_view
-      syntax;      // arguments as protocol/command/syntax.h reads them: "key value [NX | XX] [GET] [EX seconds]"
-  int arity;       // Redis': counts the name(s), negative for "at least"
-  uint64_t flags;  // of CommandFlag
-  int first_key, last_key, step;  // Redis'; 0 0 0 for none, or when a search alone finds the keys
+  std::string_view name;    // in lower case; a subcommand is named like "client|id"
+  std::string_view syntax;  // for the documentation (protocol/command/syntax.h): "key value [NX | XX] [EX seconds]"
+  int arity;                // as in Redis: includes the name and the subcommand, and is negative for "at least"
+  uint64_t flags;           // of CommandFlag
   Routing routing;
+  int first_key = 0, last_key = 0, step = 0;  // as in Redis; all 0 if no key has a fixed position
+  KeySearch search = {};                      // finds more keys, after those at fixed positions
+  DataType type = DataType::any;
+
+  // The remaining fields are documentation. Only COMMAND, ACL CAT, the HELP subcommands and docs/commands.md use them.
   Group group;
-  std::string_view since;  // version of Redis, or of Chainring for our own
+  std::string_view since;  // the version of Redis, or of Chainring for our own commands
   std::string_view complexity;
   std::string_view summary;
-  // ACL categories that do not follow from the flags: "keyspace dangerous".
-  std::string_view categories = {};
-  // How the command uses its keys, as the key specifications of COMMAND INFO report it: "RW access update". Several
-  // parts, "RO access; OW update", are specifications of their own: of one key each, the last one of all further keys
-  // (COPY, BITOP). Empty for commands without keys.
+  std::string_view categories = {};  // ACL categories that do not follow from the flags: "keyspace dangerous"
+  // The flags of the key specifications in COMMAND INFO: "RW access update". Semicolons separate several
+  // specifications, as in "RO access; OW update". Each then covers one key, and the last covers all remaining keys
+  // (COPY, BITOP).
   std::string_view key_use = {};
   std::string_view tips = {};        // COMMAND INFO's tips: "request_policy:multi_shard response_policy:agg_sum"
   std::string_view deprecated = {};  // since which version, and the replacement: "6.2.0 GET with the PERSIST option"
-  KeySearch search = {};             // finds more keys, behind those at fixed positions
 
   // Whether it has any of these flags.
   [[nodiscard]] constexpr bool has(uint64_t any) const { return (flags & any) != 0; }
 };
 
-[[nodiscard]] inline bool takes_keys(const CommandSpec& command) {
-  return !command.key_use.empty() && command.key_use != "not_key";
-}
+[[nodiscard]] inline bool takes_keys(const CommandSpec& command) { return command.has(kTakesKeys); }
 [[nodiscard]] inline bool publishes(const CommandSpec& command) {
   return command.id == CommandId::publish || command.id == CommandId::spublish;
 }
@@ -164,8 +186,9 @@ struct CommandSpec {
   return command.has(kInScripts) || covers_keyspace(command) ||
          (!command.has(kNoScript) && takes_keys(command) && command.routing != Routing::coordinator);
 }
-// FCALL and its form that only reads.
-[[nodiscard]] inline bool is_function(const CommandSpec& command) { return command.name.starts_with("fcall"); }
+[[nodiscard]] inline bool is_function(const CommandSpec& command) {
+  return command.id == CommandId::fcall || command.id == CommandId::fcall_ro;
+}
 // Whether the command only reads, and only the keys that key_positions() finds. Members that follow may then answer it.
 [[nodiscard]] bool reads_named_keys(const CommandSpec& command);
 // Whether the command may touch keys that no argument names: scripts, and patterns of SORT.

@@ -45,8 +45,6 @@ constexpr std::string_view kCategories[] = {
     "string",   "bitmap", "hyperloglog", "geo",       "stream",     "pubsub",      "admin",
     "fast",     "slow",   "blocking",    "dangerous", "connection", "transaction", "scripting"};
 
-bool is_subcommand(const CommandSpec& command) { return command.name.find('|') != std::string_view::npos; }
-
 // The rows of a container's subcommands. The table is sorted, so they follow the container: "name|...".
 std::span<const CommandSpec> subcommands(const CommandSpec& container) {
   const std::span<const CommandSpec> table = command_table();
@@ -60,7 +58,7 @@ std::span<const CommandSpec> subcommands(const CommandSpec& container) {
 std::vector<const CommandSpec*> top_level_commands() {
   std::vector<const CommandSpec*> commands;
   for (const CommandSpec& row : command_table()) {
-    if (!is_subcommand(row)) commands.push_back(&row);
+    if (!row.has(kSubcommand)) commands.push_back(&row);
   }
   return commands;
 }

@@ -10,32 +10,25 @@ namespace {
 using Search = KeySearch::Kind;
 
 constexpr CommandSpec kRows[] = {
-#include "protocol/command/rows/backup.inc"
-#include "protocol/command/rows/bitmap.inc"
-#include "protocol/command/rows/cluster.inc"
-#include "protocol/command/rows/connection.inc"
-#include "protocol/command/rows/generic.inc"
-#include "protocol/command/rows/geo.inc"
-#include "protocol/command/rows/hash.inc"
-#include "protocol/command/rows/hyperloglog.inc"
-#include "protocol/command/rows/list.inc"
-#include "protocol/command/rows/lock.inc"
-#include "protocol/command/rows/operations.inc"
-#include "protocol/command/rows/pubsub.inc"
-#include "protocol/command/rows/ring.inc"
-#include "protocol/command/rows/scripting.inc"
-#include "protocol/command/rows/server.inc"
-#include "protocol/command/rows/set.inc"
-#include "protocol/command/rows/sorted_set.inc"
-#include "protocol/command/rows/stream.inc"
-#include "protocol/command/rows/string.inc"
-#include "protocol/command/rows/transactions.inc"
+#define COMMAND(ID, NAME, SYNTAX, ARITY, FLAGS, ROUTING, ...) \
+  {.id = CommandId::ID,                                       \
+   .name = (NAME),                                            \
+   .syntax = (SYNTAX),                                        \
+   .arity = (ARITY),                                          \
+   .flags = (FLAGS),                                          \
+   .routing = (ROUTING),                                      \
+   __VA_ARGS__},
+#include "protocol/command/rows/all.inc"
+#undef COMMAND
 };
-static_assert(std::size(kRows) == kCommandCount,
-              "protocol/command/command_ids.inc and the rows have the same commands");
 
+// The rows with their derived flags, sorted by name.
 constexpr std::array<CommandSpec, kCommandCount> sorted_rows() {
   std::array<CommandSpec, kCommandCount> table = std::to_array(kRows);
+  for (CommandSpec& row : table) {
+    if (std::count(row.name.begin(), row.name.end(), '|') > 0) row.flags |= kSubcommand;
+    if ((row.first_key != 0 || row.search.kind != Search::none) && !row.has(kNamesChannels)) row.flags |= kTakesKeys;
+  }
   std::sort(table.begin(), table.end(), [](const CommandSpec& a, const CommandSpec& b) { return a.name < b.name; });
   return table;
 }
@@ -48,14 +41,8 @@ constexpr std::array<uint16_t, kCommandCount> positions_by_id() {
 }
 constexpr std::array<uint16_t, kCommandCount> kPositionOf = positions_by_id();
 
-constexpr bool each_id_and_name_once() {
-  for (uint16_t i = 0; i < kCommandCount; ++i) {
-    if (kPositionOf[static_cast<size_t>(kTable[i].id)] != i) return false;
-    if (i > 0 && kTable[i - 1].name == kTable[i].name) return false;
-  }
-  return true;
-}
-static_assert(each_id_and_name_once());
+constexpr bool same_name(const CommandSpec& a, const CommandSpec& b) { return a.name == b.name; }
+static_assert(std::adjacent_find(kTable.begin(), kTable.end(), same_name) == kTable.end(), "two rows have one name");
 
 constexpr char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c; }
 
@@ -118,7 +105,7 @@ const CommandSpec* find_command(std::span<const std::string_view> args) {
   const std::string_view name = args.front();
   const uint32_t hash = hash_more(kHashBasis, name);
   const CommandSpec* found = lookup(hash, {}, name);
-  if (found == nullptr || found->name.find('|') != std::string_view::npos) return nullptr;
+  if (found == nullptr || found->has(kSubcommand)) return nullptr;
   if (!found->has(kContainer) || args.size() == 1) return found;
   const CommandSpec* sub = lookup(hash_more(hash_more(hash, "|"), args[1]), found->name, args[1]);
   return sub != nullptr ? sub : found;

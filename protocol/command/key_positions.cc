@@ -82,9 +82,10 @@ std::vector<std::string_view> key_patterns(const CommandSpec& command, Args args
   return patterns;
 }
 
-// PFCOUNT may write, as its specification says.
+// PFCOUNT is marked as read-only, but it may cache its result in the value.
 bool reads_named_keys(const CommandSpec& command) {
-  return command.has(kReadonly) && command.key_use.starts_with("RO") && !touches_other_keys(command);
+  return command.has(kReadonly) && takes_keys(command) && command.id != CommandId::pfcount &&
+         !touches_other_keys(command);
 }
 
 }  // namespace chainring::protocol

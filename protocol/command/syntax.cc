@@ -201,14 +201,14 @@ class SyntaxParser {
   [[nodiscard]] Type type_of(std::string_view word) const {
     if (word.starts_with("unix-time")) return Type::unix_time;
     if (word == "pattern") return Type::pattern;
-    const bool of_ids = command_.group == Group::stream || command_.id == CommandId::zrange;
+    const CommandId id = command_.id;
+    const bool of_ids = command_.type == DataType::stream || id == CommandId::zrange;
     if (of_ids && (word == "start" || word == "end" || word == "stop")) return Type::string;
-    if (word == "value" && command_.group == Group::bitmap) return Type::integer;
-    if (word == "timeout" && (command_.group == Group::list || command_.group == Group::sorted_set))
+    if (word == "value" && (id == CommandId::setbit || id == CommandId::bitfield)) return Type::integer;
+    if (word == "timeout" && (command_.type == DataType::list || command_.type == DataType::sorted_set))
       return Type::floating;
-    if (word == "increment" && command_.name.ends_with("byfloat")) return Type::floating;
-    const bool by_score = command_.name.ends_with("byscore") || command_.id == CommandId::zcount;
-    if (by_score && (word == "min" || word == "max")) return Type::floating;
+    if (word == "increment" && (id == CommandId::incrbyfloat || id == CommandId::hincrbyfloat)) return Type::floating;
+    if (command_.has(kScoreRange) && (word == "min" || word == "max")) return Type::floating;
     if (contains(kFloatingNames, word)) return Type::floating;
     return contains(kIntegerNames, word) ? Type::integer : Type::string;
   }

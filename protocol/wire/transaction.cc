@@ -12,8 +12,8 @@ Status malformed(std::string_view why) { return {ErrorCode::corrupt, std::string
 
 }  // namespace
 
-uint32_t Transaction::flags() const {
-  uint32_t flags = 0;
+uint64_t Transaction::flags() const {
+  uint64_t flags = 0;
   for (const QueuedCommand& command : commands) flags |= command.spec->flags;
   return flags;
 }
@@ -22,7 +22,7 @@ Result<Transaction> parse_transaction(std::string_view payload, uint8_t db, cons
   TransactionHead head;
   ByteReader reader(payload);
   reader(head);
-  if (reader.failed()) return malformed("its head is malformed");
+  if (reader.failed()) return malformed("its header is malformed");
   if (head.commands > kTransactionCommandsMax) return malformed("it has too many commands");
   Transaction transaction;
   transaction.marks = std::move(head.marks);
@@ -33,17 +33,18 @@ Result<Transaction> parse_transaction(std::string_view payload, uint8_t db, cons
   for (uint32_t index = 0; index < head.commands; ++index) {
     for (; change != head.databases.end() && change->from <= index; ++change) db = change->db;
     if (parser.parse(bytes) != RequestParser::State::ready || parser.args().empty() || bytes.front() != '*') {
-      return malformed("a command of it is cut short");
+      return malformed("one of its commands is truncated");
     }
     const auto args = parser.args();
     const CommandSpec* spec = find_command(args);
-    if (spec == nullptr || !arity_fits(*spec, args.size())) return malformed("it has a command that nobody knows");
+    if (spec == nullptr || !arity_fits(*spec, args.size()))
+      return malformed("it has an unknown command, or one with a wrong number of arguments");
     transaction.commands.push_back({spec, {args.begin(), args.end()}, db});
     bytes.remove_prefix(parser.size());
     parser.next();
     if (pace) pace();
   }
-  if (!bytes.empty()) return malformed("there is more than its commands");
+  if (!bytes.empty()) return malformed("it has extra bytes after its commands");
   return transaction;
 }
 

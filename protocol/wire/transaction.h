@@ -46,7 +46,7 @@ struct Transaction {
   std::vector<std::string> marks;
   std::vector<QueuedCommand> commands;
 
-  [[nodiscard]] uint32_t flags() const;  // the flags of all commands, combined
+  [[nodiscard]] uint64_t flags() const;  // the flags of all commands, combined
 };
 
 // `db` is the request's database. All commands in the result are in the command table and their arity fits. The error

@@ -1,16 +1,18 @@
-// All data as one RDB file. Columns: struct CommandSpec in protocol/command/command.h.
-{CommandId::bgsave, "bgsave", "[SCHEDULE]", -1, kAdmin | kNoScript, 0, 0, 0, Routing::session,
- Group::server, "1.0.0", "O(1)", "Begins to write all data into the router's dump.rdb."},
-{CommandId::lastsave, "lastsave", "", 1, kLoading | kStale | kFast, 0, 0, 0, Routing::session,
- Group::server, "1.0.0", "O(1)", "Returns when this router has last written dump.rdb.", "admin dangerous", "",
- "nondeterministic_output"},
-{CommandId::replconf, "replconf", "[option value [option value ...]]", -1,
- kAdmin | kNoScript | kLoading | kStale | kAllowBusy, 0, 0, 0, Routing::session,
- Group::server, "3.0.0", "O(1)", "Says how SYNC is to answer."},
-{CommandId::ring_export, "ring|export", "slot cursor", 4, kAdmin | kNoScript | kReadonly | kHeadOnly, 0, 0, 0,
- Routing::slot,
- Group::ring, "0.1.0", "O(N) where N is the size of the keys returned", "Returns the next keys of a slot as RDB."},
-{CommandId::save, "save", "", 1, kAdmin | kNoScript | kNoMulti, 0, 0, 0, Routing::session,
- Group::server, "1.0.0", "O(N) where N is the number of keys", "Writes all data into the router's dump.rdb."},
-{CommandId::sync, "sync", "", 1, kAdmin | kNoScript | kNoMulti, 0, 0, 0, Routing::session,
- Group::server, "1.0.0", "O(N) where N is the number of keys", "Sends all data as an RDB file, for redis-cli --rdb."},
+// Commands that export all data as one RDB file. protocol/command/command.h explains the fields.
+COMMAND(bgsave, "bgsave", "[SCHEDULE]", -1, kAdmin | kNoScript, Routing::session, .group = Group::server,
+  .since = "1.0.0", .complexity = "O(1)",
+  .summary = "Starts writing all data to the router's dump.rdb in the background.")
+COMMAND(lastsave, "lastsave", "", 1, kLoading | kStale | kFast, Routing::session, .group = Group::server,
+  .since = "1.0.0", .complexity = "O(1)", .summary = "Returns the Unix time at which this router last wrote dump.rdb.",
+  .categories = "admin dangerous", .tips = "nondeterministic_output")
+COMMAND(replconf, "replconf", "[option value [option value ...]]", -1,
+  kAdmin | kNoScript | kLoading | kStale | kAllowBusy, Routing::session, .group = Group::server, .since = "3.0.0",
+  .complexity = "O(1)", .summary = "Sets options for a following SYNC.")
+COMMAND(ring_export, "ring|export", "slot cursor", 4,
+  kAdmin | kNoScript | kReadonly | kHeadOnly | kLongRunning | kRingCommand, Routing::slot, .group = Group::ring,
+  .since = "0.1.0", .complexity = "O(N) where N is the size of the keys returned",
+  .summary = "Returns the next batch of a slot's keys in RDB format.")
+COMMAND(save, "save", "", 1, kAdmin | kNoScript | kNoMulti, Routing::session, .group = Group::server, .since = "1.0.0",
+  .complexity = "O(N) where N is the number of keys", .summary = "Writes all data into the router's dump.rdb.")
+COMMAND(sync, "sync", "", 1, kAdmin | kNoScript | kNoMulti, Routing::session, .group = Group::server, .since = "1.0.0",
+  .complexity = "O(N) where N is the number of keys", .summary = "Sends all data as an RDB file, for redis-cli --rdb.")

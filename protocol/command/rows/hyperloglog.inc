@@ -1,10 +1,15 @@
-// Commands about HyperLogLogs, which are strings. Columns: struct CommandSpec in protocol/command/command.h.
-{CommandId::pfadd, "pfadd", "key [element [element ...]]", -2, kWrite | kDenyOom | kFast, 1, 1, 1, Routing::slot,
- Group::hyperloglog, "2.8.9", "O(1) for each element",
- "Adds elements to a HyperLogLog. Creates the key when it is missing.", "hyperloglog", "RW insert"},
-{CommandId::pfcount, "pfcount", "key [key ...]", -2, kReadonly, 1, -1, 1, Routing::slot,
- Group::hyperloglog, "2.8.9", "O(N) where N is the number of keys",
- "Estimates how many different elements were added to HyperLogLogs.", "hyperloglog", "RW access"},
-{CommandId::pfmerge, "pfmerge", "destkey [sourcekey [sourcekey ...]]", -2, kWrite | kDenyOom, 1, -1, 1, Routing::slot,
- Group::hyperloglog, "2.8.9", "O(N) where N is the number of keys", "Merges HyperLogLogs into one.", "hyperloglog",
- "RW access insert; RO access"},
+// Commands about HyperLogLogs, which are strings. protocol/command/command.h explains the fields.
+COMMAND(pfadd, "pfadd", "key [element [element ...]]", -2, kWrite | kDenyOom | kFast, Routing::slot, .first_key = 1,
+  .last_key = 1, .step = 1, .type = DataType::string, .group = Group::hyperloglog, .since = "2.8.9",
+  .complexity = "O(1) for each element",
+  .summary = "Adds elements to a HyperLogLog. Creates the key when it is missing.", .categories = "hyperloglog",
+  .key_use = "RW insert")
+COMMAND(pfcount, "pfcount", "key [key ...]", -2, kReadonly | kLongRunning, Routing::slot, .first_key = 1,
+  .last_key = -1, .step = 1, .type = DataType::string, .group = Group::hyperloglog, .since = "2.8.9",
+  .complexity = "O(N) where N is the number of keys",
+  .summary = "Estimates how many different elements were added to HyperLogLogs.", .categories = "hyperloglog",
+  .key_use = "RW access")
+COMMAND(pfmerge, "pfmerge", "destkey [sourcekey [sourcekey ...]]", -2, kWrite | kDenyOom | kLongRunning, Routing::slot,
+  .first_key = 1, .last_key = -1, .step = 1, .type = DataType::string, .group = Group::hyperloglog, .since = "2.8.9",
+  .complexity = "O(N) where N is the number of keys", .summary = "Merges HyperLogLogs into one.",
+  .categories = "hyperloglog", .key_use = "RW access insert; RO access")

@@ -1,41 +1,42 @@
-// Commands about locks. Columns: struct CommandSpec in protocol/command/command.h.
-{CommandId::lock, "lock", "", -2, kContainer, 0, 0, 0, Routing::coordinator,
- Group::lock, "0.1.0", "Depends on subcommand.", "Locks with fencing tokens, held in the Raft group."},
-{CommandId::lock_acquire, "lock|acquire",
- "key owner TTL milliseconds [WAIT timeout] [WITH name [name ...]] [SHARED [MOST count]]",
- -6, kWrite | kNoScript, 2, 2, 1, Routing::coordinator,
- Group::lock, "0.1.0", "O(1)",
- "Takes a lock, or waits for it; returns its fencing token and its validity in milliseconds, or null when another "
- "holds it.",
- "", "RW access insert"},
-{CommandId::lock_break, "lock|break", "key", 3, kWrite | kNoScript, 2, 2, 1, Routing::coordinator,
- Group::lock, "0.2.0", "O(1)", "Frees a lock whoever holds it, and logs that; returns 1, or 0 when it was free.",
- "dangerous", "RW delete"},
-{CommandId::lock_flush, "lock|flush", "", 2, kWrite | kNoScript | kOnLocks, 0, 0, 0, Routing::coordinator,
- Group::lock, "0.1.0", "O(1)",
- "Drops all locks of all databases, whoever holds them, for test suites; returns how many there were. Tokens go on "
- "growing.", "dangerous"},
-{CommandId::lock_guard, "lock|guard", "key owner [TOKEN token]", -4, kReadonly | kNoScript, 2, 2, 1,
- Routing::coordinator,
- Group::lock, "0.2.0", "O(1)", "In a transaction: lets it run only while the owner holds the lock; else EXEC fails.",
- "", "RO access"},
-{CommandId::lock_help, "lock|help", "", 2, kLoading | kStale, 0, 0, 0, Routing::coordinator,
- Group::lock, "0.2.0", "O(1)", "Lists the subcommands."},
-{CommandId::lock_info, "lock|info", "key", 3, kReadonly | kNoScript, 2, 2, 1, Routing::coordinator,
- Group::lock, "0.1.0", "O(1)", "Returns the owner, token, remaining time, client and waiters of a lock.", "",
- "RO access"},
-{CommandId::lock_list, "lock|list", "[MATCH pattern]", -2, kReadonly | kNoScript | kOnLocks, 0, 0, 0,
- Routing::coordinator,
- Group::lock, "0.1.0", "O(N) where N is the number of locks", "Returns the locks that are held."},
-{CommandId::lock_release, "lock|release", "key owner [WITH name [name ...]]", -4, kWrite | kNoScript, 2, 2, 1,
- Routing::coordinator,
- Group::lock, "0.1.0", "O(1)", "Releases locks that their owner holds; returns how many.", "",
- "RW delete"},
-{CommandId::lock_renew, "lock|renew",
- "key owner TTL milliseconds [WITH name [name ...]]",
- -6, kWrite | kNoScript, 2, 2, 1, Routing::coordinator,
- Group::lock, "0.1.0", "O(1)",
- "Prolongs a lock that its owner holds; returns token and validity, or null when it does not.",
- "", "RW access update"},
-{CommandId::lock_token, "lock|token", "key owner", 4, kReadonly | kNoScript, 2, 2, 1, Routing::coordinator,
- Group::lock, "0.1.0", "O(1)", "Returns the fencing token while the owner holds the lock, else null.", "", "RO access"},
+// Commands about locks. protocol/command/command.h explains the fields.
+COMMAND(lock, "lock", "", -2, kContainer | kLockCommand, Routing::coordinator, .group = Group::lock, .since = "0.1.0",
+  .complexity = "Depends on subcommand.",
+  .summary = "Commands for locks with fencing tokens, which the coordinators replicate with Raft.")
+COMMAND(lock_acquire, "lock|acquire",
+  "key owner TTL milliseconds [WAIT timeout] [WITH name [name ...]] [SHARED [MOST count]]", -6,
+  kWrite | kNoScript | kLockCommand, Routing::coordinator, .first_key = 2, .last_key = 2, .step = 1,
+  .group = Group::lock, .since = "0.1.0", .complexity = "O(1)",
+  .summary = "Acquires a lock, and with WAIT waits for it. Returns the fencing token and the validity in milliseconds, "
+    "or null if another owner holds the lock.", .key_use = "RW access insert")
+COMMAND(lock_break, "lock|break", "key", 3, kWrite | kNoScript | kLockCommand, Routing::coordinator, .first_key = 2,
+  .last_key = 2, .step = 1, .group = Group::lock, .since = "0.2.0", .complexity = "O(1)",
+  .summary = "Releases a lock by force, whoever holds it, and logs this. Returns 1, or 0 if the lock was free.",
+  .categories = "dangerous", .key_use = "RW delete")
+COMMAND(lock_flush, "lock|flush", "", 2, kWrite | kNoScript | kOnLocks | kLockCommand, Routing::coordinator,
+  .group = Group::lock, .since = "0.1.0", .complexity = "O(1)",
+  .summary = "Deletes all locks of all databases, whoever holds them, and returns their number. Meant for test suites. "
+    "Fencing tokens are not reset.", .categories = "dangerous")
+COMMAND(lock_guard, "lock|guard", "key owner [TOKEN token]", -4, kReadonly | kNoScript | kLockCommand,
+  Routing::coordinator, .first_key = 2, .last_key = 2, .step = 1, .group = Group::lock, .since = "0.2.0",
+  .complexity = "O(1)", .summary = "Inside MULTI, makes EXEC fail unless the owner still holds the lock.",
+  .key_use = "RO access")
+COMMAND(lock_help, "lock|help", "", 2, kLoading | kStale | kLockCommand, Routing::coordinator, .group = Group::lock,
+  .since = "0.2.0", .complexity = "O(1)", .summary = "Lists the subcommands.")
+COMMAND(lock_info, "lock|info", "key", 3, kReadonly | kNoScript | kLockCommand, Routing::coordinator, .first_key = 2,
+  .last_key = 2, .step = 1, .group = Group::lock, .since = "0.1.0", .complexity = "O(1)",
+  .summary = "Returns the owner, token, remaining time, client and waiters of a lock.", .key_use = "RO access")
+COMMAND(lock_list, "lock|list", "[MATCH pattern]", -2, kReadonly | kNoScript | kOnLocks | kLockCommand,
+  Routing::coordinator, .group = Group::lock, .since = "0.1.0", .complexity = "O(N) where N is the number of locks",
+  .summary = "Returns the locks that are held.")
+COMMAND(lock_release, "lock|release", "key owner [WITH name [name ...]]", -4, kWrite | kNoScript | kLockCommand,
+  Routing::coordinator, .first_key = 2, .last_key = 2, .step = 1, .group = Group::lock, .since = "0.1.0",
+  .complexity = "O(1)", .summary = "Releases locks that the given owner holds, and returns their number.",
+  .key_use = "RW delete")
+COMMAND(lock_renew, "lock|renew", "key owner TTL milliseconds [WITH name [name ...]]", -6,
+  kWrite | kNoScript | kLockCommand, Routing::coordinator, .first_key = 2, .last_key = 2, .step = 1,
+  .group = Group::lock, .since = "0.1.0", .complexity = "O(1)",
+  .summary = "Extends the TTL of a lock. Returns the fencing token and the validity, or null if the owner does not "
+    "hold the lock.", .key_use = "RW access update")
+COMMAND(lock_token, "lock|token", "key owner", 4, kReadonly | kNoScript | kLockCommand, Routing::coordinator,
+  .first_key = 2, .last_key = 2, .step = 1, .group = Group::lock, .since = "0.1.0", .complexity = "O(1)",
+  .summary = "Returns the fencing token of a lock, or null if the owner does not hold it.", .key_use = "RO access")

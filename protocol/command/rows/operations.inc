@@ -1,64 +1,63 @@
-// What operators and test suites ask of a server. Columns: struct CommandSpec in protocol/command/command.h.
-{CommandId::acl, "acl", "", -2, kContainer, 0, 0, 0, Routing::session,
- Group::server, "6.0.0", "Depends on subcommand.", "Commands about users and their rights."},
-{CommandId::acl_cat, "acl|cat", "[category]", -2, kNoScript | kLoading | kStale, 0, 0, 0, Routing::session,
- Group::server, "6.0.0", "O(N) where N is the number of commands",
- "Lists the categories of commands, or those of one."},
-{CommandId::acl_getuser, "acl|getuser", "username", 3, kAdmin | kNoScript | kLoading | kStale, 0, 0, 0,
- Routing::session,
- Group::server, "6.0.0", "O(1)", "Describes a user."},
-{CommandId::acl_help, "acl|help", "", 2, kLoading | kStale, 0, 0, 0, Routing::session,
- Group::server, "6.0.0", "O(1)", "Lists the subcommands."},
-{CommandId::acl_list, "acl|list", "", 2, kAdmin | kNoScript | kLoading | kStale, 0, 0, 0, Routing::session,
- Group::server, "6.0.0", "O(1)", "Lists the users with their rights."},
-{CommandId::acl_users, "acl|users", "", 2, kAdmin | kNoScript | kLoading | kStale, 0, 0, 0, Routing::session,
- Group::server, "6.0.0", "O(1)", "Lists the users' names."},
-{CommandId::acl_whoami, "acl|whoami", "", 2, kNoScript | kLoading | kStale, 0, 0, 0, Routing::session,
- Group::server, "6.0.0", "O(1)", "Returns the name of this connection's user."},
-{CommandId::debug, "debug", "subcommand [arg [arg ...]]", -2, kAdmin | kNoScript | kLoading | kStale, 0, 0, 0,
- Routing::session,
- Group::server, "1.0.0", "O(1)", "Helps to test clients: SLEEP, PROTOCOL, ERROR, LOG, SET-ACTIVE-EXPIRE."},
-{CommandId::explain, "explain", "name", 2, kNoScript | kLoading | kStale, 0, 0, 0, Routing::session,
- Group::server, "0.1.0", "O(1)", "Tells where a key is and why: its slot, rule, chain and node."},
-{CommandId::latency, "latency", "", -2, kContainer, 0, 0, 0, Routing::session,
- Group::server, "2.8.13", "Depends on subcommand.", "Commands about durations."},
-{CommandId::latency_doctor, "latency|doctor", "", 2, kAdmin | kNoScript | kLoading | kStale, 0, 0, 0, Routing::session,
- Group::server, "2.8.13", "O(1)", "Says where to look for what is slow.", "", "",
- "nondeterministic_output request_policy:all_nodes response_policy:special"},
-{CommandId::latency_graph, "latency|graph", "event", 3, kAdmin | kNoScript | kLoading | kStale, 0, 0, 0,
- Routing::session,
- Group::server, "2.8.13", "O(1)", "Draws the samples of an event; there are none.", "", "",
- "nondeterministic_output request_policy:all_nodes response_policy:special"},
-{CommandId::latency_help, "latency|help", "", 2, kLoading | kStale, 0, 0, 0, Routing::session,
- Group::server, "2.8.13", "O(1)", "Lists the subcommands."},
-{CommandId::latency_histogram, "latency|histogram", "[command-name [command-name ...]]", -2,
- kAdmin | kNoScript | kLoading | kStale, 0, 0, 0, Routing::session,
- Group::server, "7.0.0", "O(N) where N is the number of commands", "Returns how long commands have taken.", "", "",
- "nondeterministic_output request_policy:all_nodes response_policy:special"},
-{CommandId::latency_history, "latency|history", "event", 3, kAdmin | kNoScript | kLoading | kStale, 0, 0, 0,
- Routing::session,
- Group::server, "2.8.13", "O(1)", "Returns the samples of an event; there are none.", "", "",
- "nondeterministic_output request_policy:all_nodes response_policy:special"},
-{CommandId::latency_latest, "latency|latest", "", 2, kAdmin | kNoScript | kLoading | kStale, 0, 0, 0, Routing::session,
- Group::server, "2.8.13", "O(1)", "Returns the last sample of each event; there are none.", "", "",
- "nondeterministic_output request_policy:all_nodes response_policy:special"},
-{CommandId::latency_reset, "latency|reset", "[event [event ...]]", -2, kAdmin | kNoScript | kLoading | kStale, 0, 0, 0,
- Routing::session,
- Group::server, "2.8.13", "O(1)", "Forgets the samples of events.", "", "",
- "request_policy:all_nodes response_policy:all_succeeded"},
-{CommandId::monitor, "monitor", "", 1, kAdmin | kNoScript | kLoading | kStale, 0, 0, 0, Routing::session,
- Group::server, "1.0.0", "O(1)", "Shows the commands of all clients of this process as they come."},
-{CommandId::slowlog, "slowlog", "", -2, kContainer, 0, 0, 0, Routing::session,
- Group::server, "2.2.12", "Depends on subcommand.", "Commands about the slowest commands."},
-{CommandId::slowlog_get, "slowlog|get", "[count]", -2, kAdmin | kLoading | kStale | kAllRouters, 0, 0, 0,
- Routing::session,
- Group::server, "2.2.12", "O(N) where N is the number of entries", "Returns the slowest commands of late.", "", "",
- "request_policy:all_nodes nondeterministic_output"},
-{CommandId::slowlog_help, "slowlog|help", "", 2, kLoading | kStale, 0, 0, 0, Routing::session,
- Group::server, "6.2.0", "O(1)", "Lists the subcommands."},
-{CommandId::slowlog_len, "slowlog|len", "", 2, kAdmin | kLoading | kStale | kAllRouters, 0, 0, 0, Routing::session,
- Group::server, "2.2.12", "O(1)", "Returns the number of entries.", "", "",
- "request_policy:all_nodes response_policy:agg_sum nondeterministic_output"},
-{CommandId::slowlog_reset, "slowlog|reset", "", 2, kAdmin | kLoading | kStale | kAllRouters, 0, 0, 0, Routing::session,
- Group::server, "2.2.12", "O(N) where N is the number of entries", "Forgets all entries.", "", "",
- "request_policy:all_nodes response_policy:all_succeeded"},
+// Commands for operators and test suites. protocol/command/command.h explains the fields.
+COMMAND(acl, "acl", "", -2, kContainer, Routing::session, .group = Group::server, .since = "6.0.0",
+  .complexity = "Depends on subcommand.", .summary = "Commands about users and their permissions.")
+COMMAND(acl_cat, "acl|cat", "[category]", -2, kNoScript | kLoading | kStale, Routing::session, .group = Group::server,
+  .since = "6.0.0", .complexity = "O(N) where N is the number of commands",
+  .summary = "Lists the ACL categories, or the commands in one category.")
+COMMAND(acl_getuser, "acl|getuser", "username", 3, kAdmin | kNoScript | kLoading | kStale, Routing::session,
+  .group = Group::server, .since = "6.0.0", .complexity = "O(1)", .summary = "Describes a user.")
+COMMAND(acl_help, "acl|help", "", 2, kLoading | kStale, Routing::session, .group = Group::server, .since = "6.0.0",
+  .complexity = "O(1)", .summary = "Lists the subcommands.")
+COMMAND(acl_list, "acl|list", "", 2, kAdmin | kNoScript | kLoading | kStale, Routing::session, .group = Group::server,
+  .since = "6.0.0", .complexity = "O(1)", .summary = "Lists the users with their permissions.")
+COMMAND(acl_users, "acl|users", "", 2, kAdmin | kNoScript | kLoading | kStale, Routing::session, .group = Group::server,
+  .since = "6.0.0", .complexity = "O(1)", .summary = "Lists the users' names.")
+COMMAND(acl_whoami, "acl|whoami", "", 2, kNoScript | kLoading | kStale, Routing::session, .group = Group::server,
+  .since = "6.0.0", .complexity = "O(1)", .summary = "Returns the name of this connection's user.")
+COMMAND(debug, "debug", "subcommand [arg [arg ...]]", -2, kAdmin | kNoScript | kLoading | kStale, Routing::session,
+  .group = Group::server, .since = "1.0.0", .complexity = "O(1)",
+  .summary = "Helps to test clients: SLEEP, PROTOCOL, ERROR, LOG, SET-ACTIVE-EXPIRE.")
+COMMAND(explain, "explain", "name", 2, kNoScript | kLoading | kStale, Routing::session, .group = Group::server,
+  .since = "0.1.0", .complexity = "O(1)",
+  .summary = "Shows where a key is stored and why: its slot, placement rule, chain and node.")
+COMMAND(latency, "latency", "", -2, kContainer, Routing::session, .group = Group::server, .since = "2.8.13",
+  .complexity = "Depends on subcommand.", .summary = "Commands for latency monitoring.")
+COMMAND(latency_doctor, "latency|doctor", "", 2, kAdmin | kNoScript | kLoading | kStale, Routing::session,
+  .group = Group::server, .since = "2.8.13", .complexity = "O(1)", .summary = "Returns a readable report on latency.",
+  .tips = "nondeterministic_output request_policy:all_nodes response_policy:special")
+COMMAND(latency_graph, "latency|graph", "event", 3, kAdmin | kNoScript | kLoading | kStale, Routing::session,
+  .group = Group::server, .since = "2.8.13", .complexity = "O(1)", .summary = "Draws the latency samples of an event.",
+  .tips = "nondeterministic_output request_policy:all_nodes response_policy:special")
+COMMAND(latency_help, "latency|help", "", 2, kLoading | kStale, Routing::session, .group = Group::server,
+  .since = "2.8.13", .complexity = "O(1)", .summary = "Lists the subcommands.")
+COMMAND(latency_histogram, "latency|histogram", "[command-name [command-name ...]]", -2,
+  kAdmin | kNoScript | kLoading | kStale, Routing::session, .group = Group::server, .since = "7.0.0",
+  .complexity = "O(N) where N is the number of commands", .summary = "Returns how long commands have taken.",
+  .tips = "nondeterministic_output request_policy:all_nodes response_policy:special")
+COMMAND(latency_history, "latency|history", "event", 3, kAdmin | kNoScript | kLoading | kStale, Routing::session,
+  .group = Group::server, .since = "2.8.13", .complexity = "O(1)",
+  .summary = "Returns the latency samples of an event.",
+  .tips = "nondeterministic_output request_policy:all_nodes response_policy:special")
+COMMAND(latency_latest, "latency|latest", "", 2, kAdmin | kNoScript | kLoading | kStale, Routing::session,
+  .group = Group::server, .since = "2.8.13", .complexity = "O(1)",
+  .summary = "Returns the latest latency sample of each event.",
+  .tips = "nondeterministic_output request_policy:all_nodes response_policy:special")
+COMMAND(latency_reset, "latency|reset", "[event [event ...]]", -2, kAdmin | kNoScript | kLoading | kStale,
+  Routing::session, .group = Group::server, .since = "2.8.13", .complexity = "O(1)",
+  .summary = "Deletes the latency samples of events.", .tips = "request_policy:all_nodes response_policy:all_succeeded")
+COMMAND(monitor, "monitor", "", 1, kAdmin | kNoScript | kLoading | kStale, Routing::session, .group = Group::server,
+  .since = "1.0.0", .complexity = "O(1)", .summary = "Streams the commands that clients send, as they arrive.")
+COMMAND(slowlog, "slowlog", "", -2, kContainer, Routing::session, .group = Group::server, .since = "2.2.12",
+  .complexity = "Depends on subcommand.", .summary = "Commands for the slow log.")
+COMMAND(slowlog_get, "slowlog|get", "[count]", -2, kAdmin | kLoading | kStale | kAllRouters, Routing::session,
+  .group = Group::server, .since = "2.2.12", .complexity = "O(N) where N is the number of entries",
+  .summary = "Returns the latest entries of the slow log.", .tips = "request_policy:all_nodes nondeterministic_output")
+COMMAND(slowlog_help, "slowlog|help", "", 2, kLoading | kStale, Routing::session, .group = Group::server,
+  .since = "6.2.0", .complexity = "O(1)", .summary = "Lists the subcommands.")
+COMMAND(slowlog_len, "slowlog|len", "", 2, kAdmin | kLoading | kStale | kAllRouters, Routing::session,
+  .group = Group::server, .since = "2.2.12", .complexity = "O(1)",
+  .summary = "Returns the number of entries in the slow log.",
+  .tips = "request_policy:all_nodes response_policy:agg_sum nondeterministic_output")
+COMMAND(slowlog_reset, "slowlog|reset", "", 2, kAdmin | kLoading | kStale | kAllRouters, Routing::session,
+  .group = Group::server, .since = "2.2.12", .complexity = "O(N) where N is the number of entries",
+  .summary = "Clears the slow log.", .tips = "request_policy:all_nodes response_policy:all_succeeded")

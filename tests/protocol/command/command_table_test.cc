@@ -94,6 +94,20 @@ std::vector<size_t> keys_of(const Args& args) {
   return positions;
 }
 
+// The names of the rows for which `wanted` is true, separated by spaces.
+template <class Predicate>
+std::string names_if(Predicate wanted) {
+  std::string names;
+  for (const CommandSpec& row : command_table()) {
+    if (wanted(row)) append_text(names, names.empty() ? "" : " ", row.name);
+  }
+  return names;
+}
+
+std::string names_with(uint64_t flag) {
+  return names_if([flag](const CommandSpec& row) { return row.has(flag); });
+}
+
 }  // namespace
 
 TEST_CASE("command_table: says of Redis' commands what Redis says of them") {
@@ -206,6 +220,42 @@ TEST_CASE("command_table: rows are sorted and consistent") {
     if ((row.flags & kContainer) != 0) CHECK(row.name.find('|') == std::string_view::npos);
     CHECK_FALSE(row.summary.empty());
     CHECK(row.summary.back() == '.');
+  }
+}
+
+TEST_CASE("command_table: a command in one slot is fast, is flagged as long, or is listed here as short") {
+  // A new command that fails this test needs kLongRunning, unless it takes little time whatever its keys hold.
+  const auto is_unflagged = [](const CommandSpec& row) {
+    return row.routing == Routing::slot && !row.has(kFast | kLongRunning | kLongWithCount | kLongWithString);
+  };
+  CHECK(names_if(is_unflagged) ==
+        "blmove brpoplpush geodist lmove msetnx object|encoding object|freq object|idletime object|refcount psetex "
+        "rename rpoplpush set setbit setex setrange substr xgroup|create xgroup|createconsumer xgroup|setid");
+  CHECK(names_if([](const CommandSpec& row) { return row.has(kFast) && row.has(kLongRunning); }) == "xautoclaim");
+  CHECK(names_with(kLongWithCount) == "lpop rpop spop zpopmax zpopmin");
+  CHECK(names_with(kLongWithString) == "get getdel getex getrange getset mget");
+}
+
+TEST_CASE("command_table: the internal flags are on the commands that need them") {
+  CHECK(names_with(kStoresResult) ==
+        "geosearchstore sdiffstore sinterstore sunionstore zdiffstore zinterstore zrangestore zunionstore");
+  CHECK(names_with(kScoreRange) == "zcount zrangebyscore zremrangebyscore zrevrangebyscore");
+  CHECK(names_with(kNamesChannels) == "spublish ssubscribe sunsubscribe");
+  CHECK(names_if(is_function) == "fcall fcall_ro");
+}
+
+TEST_CASE("command_table: flags and types agree with the documentation") {
+  const std::map<Group, DataType> types = {
+      {Group::string, DataType::string},  {Group::bitmap, DataType::string}, {Group::hyperloglog, DataType::string},
+      {Group::list, DataType::list},      {Group::set, DataType::set},       {Group::sorted_set, DataType::sorted_set},
+      {Group::geo, DataType::sorted_set}, {Group::hash, DataType::hash},     {Group::stream, DataType::stream}};
+  for (const CommandSpec& row : command_table()) {
+    INFO(row.name);
+    CHECK(row.type == (types.contains(row.group) ? types.at(row.group) : DataType::any));
+    CHECK(row.has(kLockCommand) == (row.group == Group::lock));
+    CHECK(row.has(kRingCommand) == row.name.starts_with("ring|"));
+    CHECK(takes_keys(row) == (!row.key_use.empty() && row.key_use != "not_key"));
+    if (reads_named_keys(row)) CHECK(row.key_use.starts_with("RO"));
   }
 }
 
