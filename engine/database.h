@@ -1,7 +1,10 @@
-// The database: 16 numbered databases over 16384 slots, with a table of keys for each slot and database in use.
-// Deterministic: time and randomness come in as arguments. Knows no network and no replication.
+// Database is the interface of the engine. It stores keys and executes commands on them. It has 16 numbered databases,
+// as Redis does, and 16384 slots. Each combination of slot and database that is in use has its own hash table.
 //
-// Thread-safety: none; one worker owns it. Ownership: owns all keys and values.
+// The engine is deterministic, because the caller passes in the time and the random numbers. It does no networking and
+// no replication. A write returns its changes as ops (engine/ops.h), which the caller sends to the other replicas.
+//
+// Thread-safety: none; only one thread may use a Database. Ownership: it owns all keys and values.
 #pragma once
 
 #include <cstddef>

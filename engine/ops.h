@@ -1,9 +1,11 @@
-// Ops: the changes that a command made. They are assignments without conditions, with absolute times. Records carry
-// them down a chain; applied to the same state they give the same state on every member, and never fail
-// [ops-never-fail].
+// An op describes one change that a command has made, such as "this key now holds this string". The head of a chain
+// executes the command, and sends the resulting ops down the chain in a record. The other members only apply the ops.
 //
-// An op is encoded as: code u8, database u8, key and payload, each as a varint length and its bytes. Numbers in
-// payloads are as ByteWriter writes them.
+// An op has no conditions, and its times are absolute. Members that start from the same state therefore reach the same
+// state, and applying an op never fails [ops-never-fail].
+//
+// An op is encoded as its code (u8), its database (u8), its key and its payload. The key and the payload are each a
+// varint length followed by the bytes. Numbers in a payload are encoded by ByteWriter.
 //
 // Thread-safety: value types.
 #pragma once

@@ -23,7 +23,7 @@ Result<PlacementRule> PlacementRule::compile(std::string_view pattern) {
   const bool of_locks = is_lock_rule(pattern);
   const size_t begin = of_locks ? 1 : 0;
   if (pattern.size() == begin || pattern.size() - begin > kPlacementPatternBytesMax) {
-    return refused(pattern, concat("has to have 1 to ", kPlacementPatternBytesMax, " bytes"));
+    return refused(pattern, concat("must be 1 to ", kPlacementPatternBytesMax, " bytes long"));
   }
   PlacementRule rule;
   size_t opened = 0, closed = 0;
@@ -33,7 +33,7 @@ Result<PlacementRule> PlacementRule::compile(std::string_view pattern) {
     }
     switch (pattern[i]) {
       case '\\':
-        if (++i == pattern.size()) return refused(pattern, "ends with a backslash that has nothing to act on");
+        if (++i == pattern.size()) return refused(pattern, "ends with a backslash that escapes nothing");
         rule.parts_.push_back({Kind::literal, pattern[i]});
         break;
       case '*': {

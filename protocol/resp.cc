@@ -150,7 +150,7 @@ RequestParser::State RequestParser::parse_multibulk(std::string_view input) {
     const size_t end = position_ + size + kLineEndBytes;
     if (input.size() < end) return need(end);
     if (input[end - 2] != '\r' || input[end - 1] != '\n') {
-      return fail("Protocol error: expected the end of a line behind a bulk string");
+      return fail("Protocol error: expected CRLF after a bulk string");
     }
     ranges_.push_back({position_, size});
     position_ = end;

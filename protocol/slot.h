@@ -1,4 +1,8 @@
-// Slots of keys: CRC16 (XMODEM) of the key or of its {hash tag}, as the Redis Cluster specification has it.
+// The slot of a key is the CRC16 (XMODEM) of the key or of its {hash tag}, as in the Redis Cluster specification.
+//
+// We compute the CRC ourselves, because every request needs it. This code takes four bytes per step, where Boost.CRC
+// takes one.
+//
 // Thread-safety: pure functions.
 #pragma once
 

@@ -48,11 +48,12 @@ class RdbFileReader::Parser {
     const std::string_view header = reader_.raw(kMagic.size() + kVersionDigits);
     const std::string_view digits = header.substr(std::min(header.size(), kMagic.size()));
     const bool of_redis = header.starts_with(kMagic) && digits.find_first_not_of("0123456789") == std::string::npos;
-    if (!of_redis && !header.starts_with("VALKEY")) return reader_.fail("this is no RDB file: its header is wrong");
+    if (!of_redis && !header.starts_with("VALKEY")) return reader_.fail("not an RDB file: invalid header");
     for (const char digit : of_redis ? digits : "") version_ = static_cast<uint16_t>(version_ * 10 + digit - '0');
     if (version_ > 0 && version_ <= kRdbVersionMax) return;
-    reader_.fail(concat("the version ", quoted_key(header), " is none of Redis up to 7.4 or Valkey up to 8"),
-                 ErrorCode::invalid_argument);
+    reader_.fail(
+        concat("unsupported RDB version ", quoted_key(header), " (supported: Redis up to 7.4 and Valkey up to 8)"),
+        ErrorCode::invalid_argument);
   }
 
   // Returns false after what is no record for the caller.
@@ -197,13 +198,13 @@ class RdbFileReader::Parser {
       const uint64_t computed = reader_.checksum();
       const uint64_t told = reader_.little_endian(8);
       const bool has_none = told == 0 && !of_slots_;  // Redis with `rdbchecksum no`
-      if (told != computed && !has_none) reader_.fail("the file is damaged: it does not fit its checksum");
+      if (told != computed && !has_none) reader_.fail("the file is damaged: its checksum does not match");
     }
     // An append-only file may begin like this, and its later writes must not get lost silently.
     if (reader_.at_end()) return;
     const uint64_t end = reader_.offset();
     const bool is_mark = reader_.has(kEndMarkBytes) && !reader_.has(kEndMarkBytes + 1) && reader_.byte() != '*';
-    if (!is_mark) reader_.fail(concat("the file goes on behind its ", end, " bytes of RDB"));
+    if (!is_mark) reader_.fail(concat("the file has extra data after its ", end, " bytes of RDB"));
   }
 
   RdbReader reader_;
@@ -243,7 +244,8 @@ Result<bool> RdbFileWriter::key(uint8_t db, std::string_view name, Millis deadli
   const bool is_value = verify_payload(payload) && read_payload(payload, kStringBytesMax, value) == RdbFault::none;
   const OwnedEntry entry = is_value ? build_entry(name, value, deadline) : nullptr;
   if (entry == nullptr) {
-    return Status(ErrorCode::corrupt, concat("the value of the key ", quoted_key(name), " is not what DUMP gives"));
+    return Status(ErrorCode::corrupt,
+                  concat("the value of the key ", quoted_key(name), " is not a valid DUMP payload"));
   }
   RdbWriter writer(out_);
   write_select(writer, db);

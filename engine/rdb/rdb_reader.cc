@@ -17,7 +17,8 @@ enum : uint64_t { kInt8 = 0, kInt16 = 1, kInt32 = 2, kLzf = 3 };
 
 constexpr std::string_view kLongerThanAllowed = "a string is longer than allowed";
 
-// Undoes LZF compression. Returns false when the bytes do not give a text of exactly this size.
+// Decompresses LZF. Returns false unless the result has exactly `size` bytes. We do not use liblzf, because it cannot
+// yield to the event loop within a long string, and because we need only this small decoder.
 bool inflate_lzf(std::string_view compressed, size_t size, std::string& out, RdbSteps& steps) {
   constexpr size_t kLiteralsMax = 32;  // a smaller control byte counts literals
   // A reference takes three bytes and gives 264 at most. So no room is made for what cannot come.
@@ -56,7 +57,7 @@ void RdbReader::fail(std::string_view why, ErrorCode code) {
 
 std::string_view RdbReader::cut_short() {
   rest_ = {};
-  fail("the file is cut short");
+  fail("the file is truncated");
   return {};
 }
 

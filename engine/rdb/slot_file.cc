@@ -186,7 +186,7 @@ Status load_slot_file(Database& database, Pacer& pacer, const RdbSource& source,
     return Status(ErrorCode::corrupt, concat(why, ", at byte ", record.offset));
   };
   if (Status read = reader.next(); !read) return read;
-  if (record.kind != RdbRecord::Kind::head) return fault("this is no file of slots: its head is missing");
+  if (record.kind != RdbRecord::Kind::head) return fault("not a file of saved slots: its header record is missing");
   if (Status accepted = on_head(record.head); !accepted) return accepted;
   SlotLoader loader(database.store(), pacer, on_slot);
   while (record.kind != RdbRecord::Kind::end) {

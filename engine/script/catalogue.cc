@@ -10,7 +10,8 @@
 namespace chainring::engine {
 namespace {
 
-constexpr std::string_view kCatalogueFull = "ERR no room for more scripts and functions; flush those not in use";
+constexpr std::string_view kCatalogueFull =
+    "ERR the cache of scripts and functions is full; use SCRIPT FLUSH or FUNCTION DELETE";
 
 }  // namespace
 

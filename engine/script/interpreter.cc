@@ -186,7 +186,7 @@ int Interpreter::note_failure(lua_State* lua) {
     lua_pushliteral(lua, "err");
     lua_rawget(lua, 1);
     const char* message = lua_tostring(lua, -1);
-    failure.message = message == nullptr ? "ERR the script raised a table without an error" : message;
+    failure.message = message == nullptr ? "ERR the script raised a table that has no 'err' field" : message;
     return 1;
   }
   const char* message = lua_tostring(lua, 1);

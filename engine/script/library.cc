@@ -215,7 +215,7 @@ void push_library_function(lua_State* lua, const std::shared_ptr<const FunctionL
     loaded.library = library;
   }
   const auto at = loaded.functions.find(std::string(function));
-  if (at == loaded.functions.end()) luaL_error(lua, "the library has not registered this function again");
+  if (at == loaded.functions.end()) luaL_error(lua, "the library did not register this function when it was reloaded");
   lua_rawgeti(lua, LUA_REGISTRYINDEX, at->second);
 }
 

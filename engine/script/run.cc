@@ -19,11 +19,11 @@
 namespace chainring::engine {
 namespace {
 
-constexpr std::string_view kTookTooLong = "ERR the script ran too long; all that it did was undone";
-constexpr std::string_view kResultTooLong = "ERR the script's result is too long; all that it did was undone";
+constexpr std::string_view kTookTooLong = "ERR the script ran too long; rolled back";
+constexpr std::string_view kResultTooLong = "ERR the script's result is too long; rolled back";
 constexpr std::string_view kKilled = "ERR Script killed by user with SCRIPT KILL... script: ";
 constexpr std::string_view kOtherSlot =
-    "ERR Script attempted to access keys that do not hash to the same slot; all that it did was undone";
+    "ERR Script attempted to access keys that do not hash to the same slot; rolled back";
 constexpr std::string_view kWriteInReadOnly = "ERR Write commands are not allowed from read-only scripts.";
 
 constexpr std::string_view kNotAllowed = "ERR This Redis command is not allowed from script";
@@ -194,7 +194,7 @@ int Run::call(lua_State* lua, bool raises) {
       refuse(kOtherSlot);
       return interpreter_.end(lua);
     }
-    if (context_.slots.empty()) error = "ERR This command covers all slots, and a script has one";
+    if (context_.slots.empty()) error = "ERR This command needs all slots, but the script runs in one slot";
     if (!Database::runs(command->id)) error = kNotAllowed;
   }
   if (error.empty()) {

@@ -11,7 +11,7 @@ namespace chainring::protocol {
 
 inline constexpr std::array kBackupCommands = {CommandId::bgsave, CommandId::lastsave, CommandId::replconf,
                                                CommandId::save, CommandId::sync};
-inline constexpr std::string_view kAskRouter = "ERR backups are made of the whole cluster: ask a router";
+inline constexpr std::string_view kAskRouter = "ERR a backup covers the whole cluster, so ask a router for it";
 
 [[nodiscard]] inline bool is_backup(CommandId id) { return std::ranges::count(kBackupCommands, id) > 0; }
 

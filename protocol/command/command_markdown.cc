@@ -23,15 +23,15 @@ constexpr Chapter kChapters[] = {{Group::string, "Strings"},
                                  {Group::stream, "Streams"},
                                  {Group::bitmap, "Bitmaps"},
                                  {Group::hyperloglog, "HyperLogLogs"},
-                                 {Group::geo, "Positions"},
+                                 {Group::geo, "Geospatial indexes"},
                                  {Group::scripting, "Scripts"},
                                  {Group::transactions, "Transactions"},
-                                 {Group::pubsub, "Channels"},
+                                 {Group::pubsub, "Pub/sub"},
                                  {Group::lock, "Locks"},
                                  {Group::connection, "Connection"},
                                  {Group::server, "Server"},
                                  {Group::cluster, "Cluster clients"},
-                                 {Group::ring, "This cluster"}};
+                                 {Group::ring, "Cluster administration"}};
 
 std::string_view answered_by(Routing routing) {
   switch (routing) {
@@ -40,9 +40,9 @@ std::string_view answered_by(Routing routing) {
     case Routing::slot:
       return "the slot of its keys";
     case Routing::split_sum:
-      return "the slots of its keys, replies added";
+      return "the slots of its keys; the replies are summed";
     case Routing::split_values:
-      return "the slots of its keys, replies put together";
+      return "the slots of its keys; the replies are merged";
     case Routing::split_ok:
       return "the slots of its keys";
     case Routing::all_slots:
@@ -50,9 +50,9 @@ std::string_view answered_by(Routing routing) {
     case Routing::scan:
       return "one slot after the other";
     case Routing::channel:
-      return "any node, or the one for the channel";
+      return "any node, or the node of the channel's slot";
     case Routing::coordinator:
-      return "the leader of the coordinators";
+      return "the leading coordinator";
   }
   return {};
 }
@@ -105,14 +105,17 @@ void append_list(std::string& out, std::string_view head, std::span<const Differ
 std::string commands_markdown() {
   std::string out =
       "# Commands\n\n"
-      "Made from the command table (`protocol/command/rows/`); `COMMAND DOCS` tells clients the same. Commands of "
-      "Redis\n"
-      "answer as in Redis 7.2, whose documentation describes them in full; *since* is the version of Redis that\n"
-      "brought them (of Valkey for DELIFEQ), or of Chainring for PEER and the groups *Locks* and *This cluster*. A\n"
-      "command whose keys are in several slots runs as a transaction over them, unless its row says how it is split. "
-      "At a\n"
-      "node it is refused with CROSSSLOT.\n\n"
-      "*works*: N at a node, R through a router, L on lock keys, S in scripts.\n";
+      "This page lists every command that Chainring supports. It is generated from the command table in\n"
+      "`protocol/command/rows/`, and `COMMAND DOCS` returns the same descriptions. Redis commands behave as in\n"
+      "Redis 7.2, whose documentation describes them in full. The end of this page lists the\n"
+      "[differences](#different-from-redis-72) and the [unsupported commands](#unsupported-commands-of-redis-72).\n\n"
+      "If the keys of a command are in several slots, a router runs it as a transaction over those slots. The\n"
+      "exceptions are the commands that are answered by \"the slots of its keys\", which a router splits by slot.\n"
+      "A node refuses keys of several slots with CROSSSLOT.\n\n"
+      "The column *works* says where you can use a command: directly at a node (N), through a router (R), on lock\n"
+      "keys (L) and in scripts (S).\n\n"
+      "The column *since* gives the version of Redis that introduced the command. For DELIFEQ it is a version of\n"
+      "Valkey. For Chainring's own commands (LOCK, RING, EXPLAIN and PEER) it is a version of Chainring.\n";
   for (const Chapter& chapter : kChapters) {
     append_text(out, "\n## ", chapter.title, "\n\n");
     out.append("| command | what it does | answered by | works | since |\n| --- | --- | --- | --- | --- |\n");
@@ -122,8 +125,8 @@ std::string commands_markdown() {
   }
   out.append("\n## Different from Redis 7.2\n");
   append_list(out, "difference", differences());
-  out.append("\n## Commands of Redis 7.2 that are not here\n");
-  append_list(out, "why", absent_commands());
+  out.append("\n## Unsupported commands of Redis 7.2\n");
+  append_list(out, "reason or alternative", absent_commands());
   return out;
 }
 

@@ -1,9 +1,11 @@
-// The payloads of frames. Fields are on the wire in the order in which they stand here. docs/wire.md has the encoding,
-// frame.h which process sends which frame. Views in decoded messages point into the frame.
+// The messages that routers, nodes and coordinators exchange. Each message is the payload of one frame, and its fields
+// are encoded in the order of their declaration. docs/wire.md describes the encoding, and frame.h says which process
+// sends which frame.
 //
-// Those of chains are in protocol/wire/chain_messages.h, load and latency in protocol/wire/load_messages.h.
+// The other headers of this directory hold the messages of single subjects. For example, chain replication is in
+// protocol/wire/chain_messages.h, and load and latency reports are in protocol/wire/load_messages.h.
 //
-// Thread-safety: plain values.
+// Thread-safety: plain values. Lifetime: the views in a decoded message point into its frame.
 #pragma once
 
 #include <array>

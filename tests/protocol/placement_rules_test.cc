@@ -173,7 +173,7 @@ TEST_CASE("PlacementRules: a lock pattern matches the whole key or its tag, and 
 }
 
 TEST_CASE("PlacementRule: a lock pattern is not empty, and escapes its parentheses", "[lock-patterns]") {
-  CHECK(contains(complaint(")"), "the lock pattern '' has to have"));
+  CHECK(contains(complaint(")"), "the lock pattern '' must be 1 to"));
   CHECK(contains(complaint(")job:(*)"), "the lock pattern 'job:(*)' has parentheses"));
   CHECK(complaint(kLockRuleMark + std::string(kPlacementPatternBytesMax, 'x')).empty());
   CHECK(rules_of({")job\\(*\\)"}).makes_lock("job(1)"));

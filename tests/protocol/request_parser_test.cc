@@ -143,7 +143,7 @@ TEST_CASE("RequestParser.parse: Redis' errors, word for word") {
       {"*2\r\n$3\r\nGET\r\n$00\r\n", "Protocol error: invalid bulk length"},
       {"*1\r\n$2147483648\r\n", "Protocol error: invalid bulk length"},
       {"*1\r\n$536870913\r\n", "Protocol error: invalid bulk length"},
-      {"*1\r\n$4\r\nPINGxx", "Protocol error: expected the end of a line behind a bulk string"},
+      {"*1\r\n$4\r\nPINGxx", "Protocol error: expected CRLF after a bulk string"},
   };
   for (const auto& [input, error] : cases) CHECK(error_of(std::string(input)) == error);
 }

@@ -1,5 +1,7 @@
-// JSON with the results and the errors of lua-cjson 2.1.0, which Redis' scripts have. That library itself cannot give
-// way, keeps its texts outside of a script's bounded memory, and loses them when an error passes through it.
+// The `cjson` library of scripts. It gives the same results and errors as lua-cjson 2.1.0, which Redis uses.
+//
+// We do not use lua-cjson itself, because it cannot yield to the event loop. It also allocates its buffers outside the
+// script's memory limit, and leaks them when a Lua error unwinds through it.
 //
 // Thread-safety: none. Errors: Lua's. REQUIRES: within Interpreter::run().
 #pragma once

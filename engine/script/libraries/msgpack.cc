@@ -1,4 +1,7 @@
-// The library "cmsgpack": MessagePack as Redis' scripts know it.
+// The `cmsgpack` library of scripts: MessagePack with the same results and errors as in Redis.
+//
+// We do not use lua-cmsgpack itself, because it cannot yield to the event loop, and scripts have used it to overflow
+// Redis' stack and heap (docs/scripts.md). This version checks the Lua stack and the script's memory limit.
 #include <bit>
 #include <cmath>
 #include <cstdint>

@@ -1,5 +1,7 @@
-// Lua's patterns, as string.find() and the like take them. Lua's own search can take for ever on a short text, or use
-// up the stack; this one is counted and bounded.
+// Lua's pattern matching, for string.find() and related functions.
+//
+// We do not use Lua's own matcher, because it can run almost forever on a short string, or overflow the stack. This one
+// limits its recursion and counts its work, so the script can yield to the event loop and can be killed.
 //
 // Thread-safety: none. Lifetime: the text's and the pattern's. All functions may raise Lua errors.
 #pragma once

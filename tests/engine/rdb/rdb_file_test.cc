@@ -174,8 +174,8 @@ TEST_CASE("RdbFileReader: says what it cannot read") {
   CHECK_THAT(fault_of("REDIS0009\x63\x01k"), Contains("unknown type 99"));
   CHECK_THAT(fault_of("REDIS0013"), Contains("version 'REDIS0013'"));
   CHECK_THAT(fault_of(test_file("valkey-9.1.rdb")), Contains("version 'VALKEY080'"));
-  CHECK_THAT(fault_of("some other text"), Contains("no RDB file"));
-  CHECK_THAT(fault_of(test_file("redis-7.0.rdb") + "*1\r\n$8\r\nFLUSHALL\r\n"), Contains("goes on behind"));
+  CHECK_THAT(fault_of("some other text"), Contains("not an RDB file"));
+  CHECK_THAT(fault_of(test_file("redis-7.0.rdb") + "*1\r\n$8\r\nFLUSHALL\r\n"), Contains("has extra data after"));
   CHECK(fault_of(test_file("redis-7.0.rdb") + std::string(40, 'a')).empty());
   RdbFileReader reader([] { return Result<std::string>(ErrorCode::io_error, "the disk is gone"); });
   CHECK(reader.next().code() == ErrorCode::io_error);
@@ -190,7 +190,7 @@ TEST_CASE("RdbFileReader: a file that is cut or damaged at any byte is refused w
   for (const std::string& file : {ours, test_file("redis-6.2.rdb"), test_file("redis-7.4.rdb")}) {
     for (size_t at = 0; at < file.size(); ++at) {
       CAPTURE(at);
-      REQUIRE_THAT(fault_of(file.substr(0, at)), Contains(concat("cut short, at byte ", at)));
+      REQUIRE_THAT(fault_of(file.substr(0, at)), Contains(concat("truncated, at byte ", at)));
       for (const int bits : {0x01, 0x08, 0x80, 0xff}) {
         std::string damaged = file;
         damaged[at] = static_cast<char>(damaged[at] ^ bits);

@@ -131,7 +131,7 @@ TEST_CASE("a script that is killed is undone wholly, and its killer's exception 
 TEST_CASE("nobody paces a script: it ends after its limit of steps, and is undone") {
   ScriptSession session;
   fill(session);
-  CHECK(session.eval(kWriteThenLoop) == "-ERR the script ran too long; all that it did was undone\r\n");
+  CHECK(session.eval(kWriteThenLoop) == "-ERR the script ran too long; rolled back\r\n");
   CHECK(session.ops.empty());
   check_filled(session);
 }
@@ -178,7 +178,7 @@ TEST_CASE("a script's memory, result and changes are bounded", "[short-records]"
   CHECK(session.eval("return #('x'):rep(1000000)") == ":1000000\r\n");
   session.reply_bytes_max = 1000;
   CHECK(session.eval("redis.call('set', 'k', 1) local s = ('x'):rep(100) return {s, s, s, s, s, s, s, s, s, s, s}") ==
-        "-ERR the script's result is too long; all that it did was undone\r\n");
+        "-ERR the script's result is too long; rolled back\r\n");
   CHECK(session.ask({"exists", "k"}) == ":0\r\n");
   session.reply_bytes_max = protocol::kReplyBytesMax;
   CHECK(session.eval("local s = ('x'):rep(1000000) for i = 1, 100 do redis.call('set', 'k' .. i, s) end")
@@ -276,7 +276,7 @@ TEST_CASE("what a script leaves behind is freed bit by bit") {
 TEST_CASE("searches that would take for ever, or all of the stack, end") {
   ScriptSession session;
   CHECK(session.eval("return string.find(('a'):rep(3000), ('.-'):rep(30) .. 'b')") ==
-        "-ERR the script ran too long; all that it did was undone\r\n");
+        "-ERR the script ran too long; rolled back\r\n");
   CHECK(session.eval("return string.match(('a'):rep(10), ('a-'):rep(100000))").find("pattern too complex") !=
         std::string::npos);
   CHECK(session.eval("return cmsgpack.unpack(('\\145'):rep(1000000))").find("Bad data format") != std::string::npos);
