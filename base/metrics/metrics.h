@@ -1,9 +1,8 @@
-// Metrics. Each is declared once, in the table in base/metrics/metrics.cc. It also makes the page /metrics and
-// docs/metrics.md.
+// Metrics. Each is declared once, in base/metrics/metric_rows.inc. That table drives /metrics and docs/metrics.md.
 //
-// This file does not use prometheus-cpp. Our figures are plain members of single-threaded processes. That library would
-// need a copy of each in a registry of atomics behind mutexes, or in a MetricFamily with a string for every label. It
-// would save only the hundred lines that write the text.
+// We do not use prometheus-cpp, because our counters are plain members of single-threaded objects. That library would
+// need a second copy of each, either in a registry of atomics and mutexes or in a MetricFamily with a string for every
+// label. It would replace only the hundred lines that write the text format.
 //
 // Format: Prometheus' text format, version 0.0.4. Names end with their unit: _seconds, _bytes, and _total for counters.
 #pragma once
@@ -20,9 +19,9 @@
 namespace chainring {
 
 enum class Metric : uint8_t {
-#define CHAINRING_METRIC(id) id,
-#include "base/metrics/metric_ids.inc"
-#undef CHAINRING_METRIC
+#define METRIC(id, ...) id,
+#include "base/metrics/metric_rows.inc"
+#undef METRIC
   count_
 };
 inline constexpr size_t kMetricCount = static_cast<size_t>(Metric::count_);
@@ -33,9 +32,9 @@ struct MetricSpec {
   Metric id;
   std::string_view name;  // "chainring_commands_total"
   MetricType type;
-  uint8_t roles;            // the roles that have it: a set of Role (base/settings/settings.h)
-  std::string_view labels;  // names, separated by spaces
-  std::string_view doc;     // one sentence
+  uint8_t roles;                 // the roles that have it: a set of Role (base/settings/settings.h)
+  std::string_view labels = {};  // names, separated by spaces
+  std::string_view doc;          // the HELP text
 };
 
 [[nodiscard]] std::span<const MetricSpec> metric_table();

@@ -1,5 +1,5 @@
-// Settings. Each is declared once, in the table in base/settings/settings.cc. --help, the configuration file, CONFIG
-// GET/SET and docs/settings.md are made from it.
+// The settings of a process. Each is declared once, in base/settings/setting_rows.inc. That table drives --help, the
+// configuration file, CONFIG GET, CONFIG SET and docs/settings.md.
 //
 // Thread-safety: one process owns a Settings; copy it for another thread.
 #pragma once
@@ -21,9 +21,9 @@ namespace chainring {
 enum Role : uint8_t { kNodeRole = 1, kRouterRole = 2, kCoordinatorRole = 4, kUpCommand = 8 };
 
 enum class Setting : uint8_t {
-#define CHAINRING_SETTING(id) id,
-#include "base/settings/setting_ids.inc"
-#undef CHAINRING_SETTING
+#define SETTING(id, ...) id,
+#include "base/settings/setting_rows.inc"
+#undef SETTING
   count_
 };
 inline constexpr size_t kSettingCount = static_cast<size_t>(Setting::count_);
@@ -46,15 +46,16 @@ struct SettingSpec {
   Setting id;
   std::string_view name;  // "lease-ms": as an option --lease-ms, in TOML, in CONFIG GET
   SettingType type;
-  uint8_t roles;             // the roles that have it: a set of Role
-  std::string_view initial;  // the default, as text
-  int64_t least, greatest;   // of numbers
-  bool live;                 // CONFIG SET may change it
-  bool fixed;                // always the default; exists because clients ask for it with CONFIG GET
-  std::string_view choices;  // "empty|wait"
-  std::string_view doc;      // one sentence, with unit
-  bool shared = false;       // CONFIG SET at a router changes it in the whole cluster [shared-settings]
-  bool idle = false;         // changes nothing, and exists because clients set it
+  uint8_t roles = kNodeRole | kRouterRole | kCoordinatorRole | kUpCommand;  // the roles that have the setting
+
+  std::string_view initial = {};            // the default value, as text
+  int64_t least = 0, greatest = INT64_MAX;  // the range of a number
+  std::string_view choices = {};            // "empty|wait"
+  bool live = false;                        // CONFIG SET may change it
+  bool shared = false;                      // CONFIG SET on a router changes it in the whole cluster [shared-settings]
+  bool fixed = false;                       // always has its default; exists because clients ask for it with CONFIG GET
+  bool idle = false;                        // has no effect; exists because clients set it
+  std::string_view doc;                     // the description, with the unit
 };
 
 // CONFIG SET NAME default, at a router: each process has the value of its own again. No shared setting takes this text.

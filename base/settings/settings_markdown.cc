@@ -8,7 +8,30 @@
 namespace chainring {
 namespace {
 
-using S = Setting;
+constexpr std::string_view kIntroduction = R"(# Settings
+
+You can give a setting as a command-line option (`--lease-ms 450`), or in a TOML file (`lease-ms = 450`) that you pass
+with `--config FILE`. Options override the file. `CONFIG GET` shows the current value. `chainring up` passes its
+settings on to the processes that it starts. Sizes accept the units b, k, kb, m, mb, g and gb, as in Redis.
+
+Do not put `requirepass` or `peer-secret` on the command line, where every user of the host can see them with `ps`. Use
+a file that only the process can read, or the environment variables `CHAINRING_REQUIREPASS` and `CHAINRING_PEER_SECRET`.
+The environment overrides the file.
+
+The column `CONFIG SET` says whether you can change a setting at run time:
+
+- *live*: `CONFIG SET` changes it in the process that receives the command.
+- *cluster*: `CONFIG SET` on a router changes it in all processes, including those that start later, and overrides their
+  files. `CONFIG SET NAME default` on a router removes the override. `chainring status` lists the overrides.
+- An empty cell means that the setting is read only when the process starts.
+
+A *fixed* setting cannot be changed. It exists because Redis clients ask for it.
+
+This page is generated from `base/settings/setting_rows.inc`.
+
+| setting | default | allowed values | roles | `CONFIG SET` | description |
+| --- | --- | --- | --- | --- | --- |
+)";
 
 std::string role_names(uint8_t roles) {
   std::string names;
@@ -32,31 +55,14 @@ std::string default_values(const SettingSpec& spec) {
     if (value != spec.initial)
       append_text(values, values.empty() ? "" : ", ", shown(value), " (", role_names(role), ")");
   }
-  if (spec.id == S::port) return values;
+  if (spec.id == Setting::port) return values;
   return values.empty() ? shown(spec.initial) : concat(shown(spec.initial), "; ", values);
 }
 
 }  // namespace
 
 std::string settings_markdown() {
-  std::string out =
-      "# Settings\n\n"
-      "Every setting is declared once, in base/settings/settings.cc, and a test keeps this page equal to it. A setting "
-      "is an\n"
-      "option (`--lease-ms 450`), a key of the configuration file (`lease-ms = 450`, TOML, `--config FILE`) and a "
-      "name\n"
-      "for `CONFIG GET`. Options override the file. `up` hands what it is given to its children. Sizes take the units\n"
-      "b, k, kb, m, mb, g and gb as in Redis. *live*: `CONFIG SET` changes it while the process runs. *cluster*: at a\n"
-      "router it does so for all processes, those that start later included, and overrides their files. `CONFIG SET "
-      "NAME\n"
-      "default` at a router takes that back; `chainring status` lists what is set so. *fixed*: only told, because "
-      "clients\n"
-      "ask for it.\n\n"
-      "Secrets (requirepass, peer-secret) do not belong into a command line, which every user of the machine sees in "
-      "`ps`:\n"
-      "give them in a configuration file that only the process can read, or in the environment, as\n"
-      "`CHAINRING_REQUIREPASS` and `CHAINRING_PEER_SECRET`. The environment overrides the file.\n\n"
-      "| setting | default | allowed | of | live | what it is |\n| --- | --- | --- | --- | --- | --- |\n";
+  std::string out(kIntroduction);
   std::string idle;
   for (const SettingSpec& spec : setting_table()) {
     if (spec.idle) append_text(idle, idle.empty() ? "" : ", ", '`', spec.name, '`');
@@ -68,10 +74,8 @@ std::string settings_markdown() {
                             : "",
                 " | ", spec.doc, " |\n");
   }
-  append_text(
-      out,
-      "\nClients may set these settings of Redis for the whole cluster, and are told what they have set. They change\n",
-      "nothing here: ", idle, ".\n");
+  append_text(out, "\nThe following Redis settings have no effect. ",
+              "Clients may set them for the whole cluster and read them back:\n", idle, ".\n");
   return out;
 }
 

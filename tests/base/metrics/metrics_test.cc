@@ -38,19 +38,18 @@ TEST_CASE("MetricsWriter: one header for all samples of a metric, labels escaped
   out.value(Metric::error_replies, 1, {"a\"b\\c\nd"});
   out.seconds(Metric::uptime, 1'000'001);
   out.seconds(Metric::coordinator_clock_ahead, -5);
-  CHECK(
-      out.text() ==
-      "# HELP chainring_error_replies_total Error replies to clients, by their first word.\n"
-      "# TYPE chainring_error_replies_total counter\n"
-      "chainring_error_replies_total{code=\"ERR\"} 3\n"
-      "chainring_error_replies_total{code=\"a\\\"b\\\\c\\nd\"} 1\n"
-      "# HELP chainring_uptime_seconds Time since the process started.\n"
-      "# TYPE chainring_uptime_seconds gauge\n"
-      "chainring_uptime_seconds 1.000001\n"
-      "# HELP chainring_coordinator_clock_ahead_seconds By how much the wall clock here is ahead of the time of keys, "
-      "the median of the coordinators' clocks.\n"
-      "# TYPE chainring_coordinator_clock_ahead_seconds gauge\n"
-      "chainring_coordinator_clock_ahead_seconds -0.000005\n");
+  CHECK(out.text() ==
+        "# HELP chainring_error_replies_total Error replies to clients, by their first word.\n"
+        "# TYPE chainring_error_replies_total counter\n"
+        "chainring_error_replies_total{code=\"ERR\"} 3\n"
+        "chainring_error_replies_total{code=\"a\\\"b\\\\c\\nd\"} 1\n"
+        "# HELP chainring_uptime_seconds Time since the process started.\n"
+        "# TYPE chainring_uptime_seconds gauge\n"
+        "chainring_uptime_seconds 1.000001\n"
+        "# HELP chainring_coordinator_clock_ahead_seconds How far this wall clock is ahead of the clock by which keys "
+        "expire, the median of the coordinators' clocks.\n"
+        "# TYPE chainring_coordinator_clock_ahead_seconds gauge\n"
+        "chainring_coordinator_clock_ahead_seconds -0.000005\n");
 }
 
 TEST_CASE("MetricsWriter: several labels stand in the order of their declaration") {

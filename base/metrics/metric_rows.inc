@@ -1,0 +1,188 @@
+// All metrics, in the order of docs/metrics.md. A row is METRIC(id, name, type, roles, fields...). It names the other
+// fields of MetricSpec (base/metrics/metrics.h).
+METRIC(build_info, "chainring_build_info", gauge, kRoles, .labels = "version role name",
+    .doc = "Always 1. The labels give the release, the role and the name of the process.")
+METRIC(wire_version, "chainring_wire_version", gauge, kRoles,
+    .doc = "The version of the peer protocol. Processes with the same one work together, whatever their release.")
+METRIC(uptime, "chainring_uptime_seconds", gauge, kRoles,
+    .doc = "Time since the process started.")
+METRIC(longest_turn, "chainring_longest_turn_seconds", gauge, kRoles,
+    .doc = "The longest event-loop iteration since the start or CONFIG RESETSTAT. All clients of the process wait "
+           "during an iteration.")
+METRIC(process_cpu, "chainring_process_cpu_seconds_total", counter, kRoles, .labels = "mode",
+    .doc = "CPU time used by the process, by mode: user, system.")
+METRIC(process_memory, "chainring_process_resident_memory_bytes", gauge, kRoles,
+    .doc = "Resident memory (RSS) of the process.")
+METRIC(open_files, "chainring_open_files", gauge, kRoles,
+    .doc = "Files and sockets that the process has open.")
+METRIC(open_files_max, "chainring_open_files_max", gauge, kRoles,
+    .doc = "The limit on open files (ulimit -n, LimitNOFILE).")
+METRIC(clients, "chainring_clients", gauge, kRoles,
+    .doc = "Connected clients.")
+METRIC(clients_max, "chainring_clients_max", gauge, kRoles,
+    .doc = "The limit on connected clients (maxclients).")
+METRIC(client_memory, "chainring_client_memory_bytes", gauge, kRoles,
+    .doc = "Memory used by clients' incomplete requests and unread replies.")
+METRIC(connections, "chainring_connections_total", counter, kRoles,
+    .doc = "Client connections accepted.")
+METRIC(connections_refused, "chainring_connections_refused_total", counter, kRoles,
+    .doc = "Client connections refused because of maxclients.")
+METRIC(clients_closed, "chainring_clients_closed_total", counter, kRoles, .labels = "reason",
+    .doc = "Clients disconnected because of a limit, by reason: idle, output, query, memory, login.")
+METRIC(failed_logins, "chainring_failed_logins_total", counter, kRoles,
+    .doc = "Failed authentication attempts. A high rate suggests that someone is guessing passwords.")
+METRIC(client_input, "chainring_client_input_bytes_total", counter, kRoles,
+    .doc = "Bytes of requests received from clients.")
+METRIC(client_output, "chainring_client_output_bytes_total", counter, kRoles,
+    .doc = "Bytes of replies sent to clients.")
+METRIC(commands, "chainring_commands_total", counter, kRoles, .labels = "command",
+    .doc = "Client commands that this process executed or forwarded, by command.")
+METRIC(commands_refused, "chainring_commands_refused_total", counter, kRoles, .labels = "command",
+    .doc = "Client commands that were rejected before execution, by command.")
+METRIC(error_replies, "chainring_error_replies_total", counter, kRoles, .labels = "code",
+    .doc = "Error replies to clients, by their first word.")
+METRIC(command_duration, "chainring_command_duration_seconds", histogram, kRoles,
+    .doc = "Time from reading a request to queuing its reply.")
+METRIC(duration_by_command, "chainring_duration_by_command_seconds", histogram, kRoles, .labels = "command",
+    .doc = "Time from reading a request to queuing its reply, by command.")
+METRIC(table_version, "chainring_table_version", gauge, kRoles,
+    .doc = "The version of the cluster map that this process uses.")
+METRIC(node_requests, "chainring_node_requests_total", counter, kNode, .labels = "command",
+    .doc = "Single-slot requests from routers that this node executed, by command.")
+METRIC(node_request_duration, "chainring_node_request_duration_seconds", histogram, kNode,
+    .doc = "Time from reading a router's request to answering it. Most of it is spent waiting for replication.")
+METRIC(node_execution, "chainring_node_execution_seconds_total", counter, kNode, .labels = "command",
+    .doc = "Execution time by command, without waiting. Each command gets its share of the node's busy time.")
+METRIC(node_requests_bounced, "chainring_node_requests_bounced_total", counter, kNode,
+    .doc = "Requests returned to routers because this node did not serve their slot.")
+METRIC(node_member_reads, "chainring_node_member_reads_total", counter, kNode,
+    .doc = "Reads that this node answered as a replica other than the head.")
+METRIC(node_reads_referred, "chainring_node_reads_referred_total", counter, kNode,
+    .doc = "Reads returned to routers because the head has to answer them.")
+METRIC(node_lease_left, "chainring_node_lease_left_seconds", gauge, kNode,
+    .doc = "Time left on the node's lease. At 0, the node does not serve.")
+METRIC(node_slots, "chainring_node_slots", gauge, kNode, .labels = "place",
+    .doc = "Slots that the node serves, by its position in their chains: head, follower.")
+METRIC(node_keys, "chainring_node_keys", gauge, kNode,
+    .doc = "Keys in the slots of which this node is the head.")
+METRIC(node_data, "chainring_node_data_bytes", gauge, kNode,
+    .doc = "Memory that counts against maxmemory: the keys and values of all slots on the node, with their overhead.")
+METRIC(node_data_max, "chainring_node_data_max_bytes", gauge, kNode,
+    .doc = "The node's maxmemory. 0 means no limit.")
+METRIC(node_evicts, "chainring_node_evicts", gauge, kNode,
+    .doc = "1 if maxmemory-policy evicts keys, so that a full cache is normal. 0 with noeviction.")
+METRIC(node_writes_refused, "chainring_node_writes_refused_total", counter, kNode, .labels = "reason",
+    .doc = "Refused writes, by reason: memory (this node is at maxmemory), chain_memory (another replica of the slot "
+           "is near its maxmemory), size (the command would change too much at once).")
+METRIC(node_hits, "chainring_node_keyspace_hits_total", counter, kNode,
+    .doc = "Key lookups that found the key.")
+METRIC(node_misses, "chainring_node_keyspace_misses_total", counter, kNode,
+    .doc = "Key lookups that did not find the key.")
+METRIC(node_evicted, "chainring_node_evicted_keys_total", counter, kNode,
+    .doc = "Keys evicted because of maxmemory.")
+METRIC(node_compressed, "chainring_node_compressed_strings_total", counter, kNode,
+    .doc = "Strings compressed to free memory.")
+METRIC(node_expired, "chainring_node_expired_keys_total", counter, kNode,
+    .doc = "Keys deleted because their TTL expired.")
+METRIC(node_records_sent, "chainring_node_records_sent_total", counter, kNode,
+    .doc = "Replication records sent, including retransmissions.")
+METRIC(node_records_applied, "chainring_node_records_applied_total", counter, kNode,
+    .doc = "Replication records received from other nodes and applied.")
+METRIC(node_uncommitted, "chainring_node_uncommitted_bytes", gauge, kNode,
+    .doc = "Bytes of replication records that not all replicas have acknowledged yet.")
+METRIC(node_held_replies, "chainring_node_held_replies", gauge, kNode,
+    .doc = "Replies that wait for the writes that they depend on to commit.")
+METRIC(node_held_bytes, "chainring_node_held_bytes", gauge, kNode,
+    .doc = "Memory used by replies that wait for a commit.")
+METRIC(node_remembered, "chainring_node_remembered_bytes", gauge, kNode,
+    .doc = "Memory used to deduplicate retried writes, and by records that joining replicas have not acknowledged.")
+METRIC(node_backpressure, "chainring_node_door_closed", gauge, kNode,
+    .doc = "1 while the node accepts no requests because its replication backlog is too large.")
+METRIC(node_links, "chainring_node_links", gauge, kNode, .labels = "peer",
+    .doc = "Open links, by the kind of peer: predecessor, successor, router.")
+METRIC(node_transactions, "chainring_node_transactions_total", counter, kNode,
+    .doc = "Multi-slot transactions that this node has led and that changed data.")
+METRIC(node_transaction_attempts, "chainring_node_transaction_attempts_total", counter, kNode,
+    .doc = "Attempts at multi-slot transactions. A transaction needs more than one if it conflicts with another or if "
+           "its slots move.")
+METRIC(node_transactions_under_way, "chainring_node_transactions_under_way", gauge, kNode,
+    .doc = "Multi-slot transactions in flight that this node leads.")
+METRIC(node_transactions_yielded, "chainring_node_transactions_yielded_total", counter, kNode, .labels = "reason",
+    .doc = "Transactions and scripts that were aborted in favor of an older one and retried, by reason: keys (a lock "
+           "conflict), memory (maxmemory-transactions).")
+METRIC(node_transaction_memory, "chainring_node_transaction_memory_bytes", gauge, kNode,
+    .doc = "Memory that counts against maxmemory-transactions.")
+METRIC(node_locked_key_waiters, "chainring_node_locked_key_waiters", gauge, kNode,
+    .doc = "Requests and transactions that wait for keys that a transaction has locked.")
+METRIC(router_outstanding, "chainring_router_outstanding_requests", gauge, kRouter,
+    .doc = "Requests that have no reply yet, including those queued for unavailable slots.")
+METRIC(router_parked, "chainring_router_parked_slots", gauge, kRouter,
+    .doc = "Unavailable slots for which this router has queued requests. All locks together count as one slot.")
+METRIC(router_parked_bytes, "chainring_router_parked_bytes", gauge, kRouter,
+    .doc = "Memory used by queued requests. At parked-bytes-max, the router stops reading from clients.")
+METRIC(router_reads, "chainring_router_reads_total", counter, kRouter, .labels = "member",
+    .doc = "Read-only requests, by the replica that they were sent to: head, other.")
+METRIC(router_reads_referred, "chainring_router_reads_referred_total", counter, kRouter,
+    .doc = "Reads that a replica returned because the head has to answer them.")
+METRIC(router_retries, "chainring_router_retries_total", counter, kRouter,
+    .doc = "Requests that had to be retried because they were returned or lost.")
+METRIC(router_timeouts, "chainring_router_timeouts_total", counter, kRouter,
+    .doc = "Requests that timed out after request-timeout-ms.")
+METRIC(router_wide, "chainring_router_wide_operations", gauge, kRouter,
+    .doc = "Commands in flight that run on all slots.")
+METRIC(router_slots_served, "chainring_router_slots_served", gauge, kRouter,
+    .doc = "Slots whose head this router is connected to. The healthy value is 16384.")
+METRIC(router_leader_link, "chainring_router_leader_link_up", gauge, kRouter,
+    .doc = "1 while the router is connected to the leading coordinator.")
+METRIC(router_node_link, "chainring_router_node_link_up", gauge, kRouter, .labels = "node",
+    .doc = "1 while the router is connected to the node, for each node that holds slots.")
+METRIC(router_node_backlog, "chainring_router_node_backlog_bytes", gauge, kRouter, .labels = "node",
+    .doc = "Bytes waiting to be sent to the node.")
+METRIC(router_node_duration, "chainring_router_node_duration_seconds", histogram, kRouter, .labels = "node kind",
+    .doc = "Time from sending a request to the node until its reply, by kind: read measures the node alone, and write "
+           "includes replication.")
+METRIC(coordinator_leads, "chainring_coordinator_leads", gauge, kCoordinator,
+    .doc = "1 on the leading coordinator. The sum over all coordinators is 1, except during elections.")
+METRIC(coordinator_term, "chainring_coordinator_term", gauge, kCoordinator,
+    .doc = "The Raft term, which grows with every election.")
+METRIC(coordinator_applied, "chainring_coordinator_applied_index", gauge, kCoordinator,
+    .doc = "The index of the last Raft log entry that was applied.")
+METRIC(coordinator_committed, "chainring_coordinator_committed_index", gauge, kCoordinator,
+    .doc = "The index of the last Raft log entry that is known to be committed.")
+METRIC(coordinator_leaderships, "chainring_coordinator_leaderships_total", counter, kCoordinator,
+    .doc = "How often this coordinator has become the leader.")
+METRIC(coordinator_members, "chainring_coordinator_members", gauge, kCoordinator, .labels = "state",
+    .doc = "Nodes in the cluster map, by state: joining, up, absent, leaving, gone.")
+METRIC(coordinator_slots, "chainring_coordinator_slots", gauge, kCoordinator, .labels = "state",
+    .doc = "Slots by state: served, changing, short (too few copies), lost, standing (unavailable, because no replica "
+           "has a lease), unassigned. Leader only.")
+METRIC(coordinator_copies, "chainring_coordinator_copies", gauge, kCoordinator,
+    .doc = "The configured number of copies of each slot.")
+METRIC(coordinator_stopped, "chainring_coordinator_stopped", gauge, kCoordinator,
+    .doc = "1 from RING SHUTDOWN until the restarted cluster has a cluster map.")
+METRIC(coordinator_routers, "chainring_coordinator_routers", gauge, kCoordinator,
+    .doc = "Routers that are in contact with the leader. Leader only.")
+METRIC(coordinator_reshard_slots, "chainring_coordinator_reshard_slots", gauge, kCoordinator, .labels = "state",
+    .doc = "Slots of the resharding in progress, by state: total, left (still to move), copying. Leader only.")
+METRIC(coordinator_reshard_copied, "chainring_coordinator_reshard_copied_bytes", gauge, kCoordinator,
+    .doc = "Bytes copied since the current resharding began. Leader only.")
+METRIC(coordinator_lease_grants, "chainring_coordinator_lease_grants_total", counter, kCoordinator,
+    .doc = "Leases that this coordinator has granted or renewed.")
+METRIC(coordinator_locks, "chainring_coordinator_locks", gauge, kCoordinator,
+    .doc = "Locks that are held.")
+METRIC(coordinator_lock_waiters, "chainring_coordinator_lock_waiters", gauge, kCoordinator,
+    .doc = "Clients that wait in LOCK ACQUIRE, or that were refused a lock in the last few seconds and still do not "
+           "hold it. Leader only.")
+METRIC(coordinator_lock_grants, "chainring_coordinator_lock_grants_total", counter, kCoordinator,
+    .doc = "Locks granted since the cluster was bootstrapped.")
+METRIC(coordinator_quarantine_left, "chainring_coordinator_quarantine_left_seconds", gauge, kCoordinator,
+    .labels = "command digest",
+    .doc = "Time left in the quarantine of a request that crashed a process, with one series for each request. Leader "
+           "only.")
+METRIC(coordinator_clock_ahead, "chainring_coordinator_clock_ahead_seconds", gauge, kCoordinator,
+    .doc = "How far this wall clock is ahead of the clock by which keys expire, the median of the coordinators' "
+           "clocks.")
+METRIC(coordinator_disk_syncs, "chainring_coordinator_disk_sync_duration_seconds", histogram, kCoordinator,
+    .doc = "Time that the disk took to make writes durable.")
+METRIC(coordinator_disk_free, "chainring_coordinator_disk_free_bytes", gauge, kCoordinator,
+    .doc = "Free disk space in the coordinator's directory.")

@@ -1,0 +1,257 @@
+// All settings, in the order of docs/settings.md. A row is SETTING(id, name, type, fields...). It names the fields of
+// SettingSpec (base/settings/settings.h) that differ from their defaults.
+SETTING(name, "name", text, .roles = kRoles,
+    .doc = "The name of this process, unique within its role: up to 64 characters of [A-Za-z0-9_.-].")
+SETTING(bind, "bind", text, .initial = "127.0.0.1",
+    .doc = "The address to listen on, also for HTTP. A non-loopback address requires requirepass and peer-secret.")
+SETTING(port, "port", integer, .initial = "0", .greatest = 65535,
+    .doc = "The port for clients and peers. With 0, the system chooses one.")
+SETTING(http_port, "http-port", derived_port, .roles = kRoles, .initial = "auto", .greatest = 65535,
+    .doc = "The HTTP port for the dashboard, /metrics and /healthz. auto is port + 1000, and none disables HTTP.")
+SETTING(replica_port_offset, "replica-port-offset", integer, .roles = kNode | kUpCommand, .initial = "0",
+    .greatest = 65534,
+    .doc = "Makes a node also listen on port + this offset, which CLUSTER SLOTS lists as its replica. It is for "
+           "clients that read only from replicas. Use the same value on all nodes; 0 disables it.")
+SETTING(announce_host, "announce-host", text,
+    .doc = "The address at which peers and clients reach this process. Empty means the bind address.")
+SETTING(coordinators, "coordinators", address_list, .roles = kRoles,
+    .doc = "The coordinators that bootstrap the cluster, and through which other processes find it: a comma-separated "
+           "list of name=host:port.")
+SETTING(dir, "dir", text, .initial = ".",
+    .doc = "The directory for a coordinator's log, a node's saved slots or a router's backup. Each process needs its "
+           "own.")
+SETTING(requirepass, "requirepass", secret, .live = true,
+    .doc = "The password that clients send with AUTH. Empty means that none is required.")
+SETTING(requirepass_previous, "requirepass-previous", secret, .live = true,
+    .doc = "A second password that is accepted while you rotate requirepass.")
+SETTING(peer_secret, "peer-secret", secret, .live = true,
+    .doc = "The secret with which the processes of the cluster authenticate each other. Use the same value on all of "
+           "them. If it is empty, it is derived from requirepass.")
+SETTING(peer_secret_previous, "peer-secret-previous", secret, .live = true,
+    .doc = "A second peer secret that is accepted while you rotate peer-secret.")
+SETTING(failure_host, "failure-host", text, .roles = kNode,
+    .doc = "The host that this node counts as when copies of a slot are spread over different hosts. Empty means the "
+           "announced host.")
+SETTING(failure_zone, "failure-zone", text, .roles = kNode,
+    .doc = "The zone of this node. Copies of a slot go to different zones if there are enough zones.")
+SETTING(weight, "weight", integer, .roles = kNode, .initial = "100", .least = 1, .greatest = kNodeWeightMax,
+    .doc = "The node's share of the slots, relative to the weights of the other nodes.")
+SETTING(copies, "copies", integer, .roles = kCoordinator | kUpCommand, .initial = "3", .least = 1,
+    .greatest = kCopiesMax, .doc = "The number of nodes that hold each slot, if the cluster has that many.")
+SETTING(initial_nodes, "initial-nodes", integer, .roles = kCoordinator, .initial = "0", .greatest = 1000,
+    .doc = "The number of nodes that must register before the first slots are assigned. With 0, the cluster waits for "
+           "RING ADD.")
+SETTING(on_loss, "on-loss", choice, .roles = kCoordinator | kUpCommand, .initial = "wait", .choices = "wait|empty",
+    .doc = "What happens when every copy of a slot is lost: wait for an operator, or serve the slot again, empty. A "
+           "cluster that has lost all slots always restarts empty.")
+SETTING(founding, "founding", choice, .roles = kCoordinator, .initial = "new", .choices = "new|recover",
+    .doc = "What coordinators with empty directories do: bootstrap a new cluster, or wait for chainring recover.")
+SETTING(lock_prefixes, "lock-prefixes", text, .initial = "lock:,redlock:",
+    .doc = "Comma-separated prefixes of the keys that are locks. Use the same value on all processes.")
+SETTING(heartbeat_ms, "heartbeat-ms", milliseconds, .initial = "100", .least = 5, .greatest = 60000,
+    .doc = "How often a node renews its lease, in milliseconds.")
+SETTING(raft_heartbeat_ms, "raft-heartbeat-ms", milliseconds, .roles = kCoordinator | kUpCommand, .initial = "40",
+    .least = 1, .greatest = 10000,
+    .doc = "How often the leading coordinator sends a heartbeat to the others, in milliseconds.")
+SETTING(election_ms, "election-ms", milliseconds, .initial = "150", .least = 10, .greatest = 60000,
+    .doc = "The election timeout of the coordinators, in milliseconds. Each wait is random, between one and two times "
+           "this value.")
+SETTING(lease_ms, "lease-ms", milliseconds, .initial = "450", .least = 20, .greatest = kHourMs,
+    .doc = "How long a node may serve after its lease was renewed, in milliseconds.")
+SETTING(drift_margin_ms, "drift-margin-ms", milliseconds, .initial = "20", .least = 1, .greatest = 60000,
+    .doc = "How far two clocks may drift apart during one lease, in milliseconds.")
+SETTING(request_timeout_ms, "request-timeout-ms", milliseconds, .initial = "3000", .least = 10,
+    .greatest = kRequestTimeoutMsMax, .live = true,
+    .doc = "How long a request may wait while its slot is unavailable, in milliseconds.")
+SETTING(busy_reply_threshold, "busy-reply-threshold", milliseconds, .roles = kDataPath, .initial = "5000",
+    .greatest = kHourMs, .live = true, .shared = true,
+    .doc = "How long a script may run, in milliseconds, before other requests for its keys get an error. With 0, they "
+           "never do.")
+SETTING(maxmemory_transactions, "maxmemory-transactions", bytes, .roles = kDataPath, .initial = "2147483648",
+    .least = kMiB, .greatest = 1024 * kGiB, .live = true, .shared = true,
+    .doc = "A node's memory limit for running scripts and for changes that may still be rolled back, in addition to "
+           "maxmemory. Above three quarters of it, new transactions wait. Above the limit, the youngest is retried "
+           "later, or refused if it is the only one.")
+SETTING(repair_after_ms, "repair-after-ms", milliseconds, .roles = kCoordinator | kUpCommand, .initial = "60000",
+    .least = 100, .greatest = 24 * kHourMs,
+    .doc = "How long a node may be absent, in milliseconds, before its slots are copied to other nodes.")
+SETTING(drain_timeout_ms, "drain-timeout-ms", milliseconds, .roles = kDataPath, .initial = "25000", .greatest = kHourMs,
+    .live = true, .shared = true,
+    .doc = "The time limit for draining in a graceful shutdown, in milliseconds. A node serves until others have taken "
+           "over its slots, and a router until the requests in flight are answered.")
+SETTING(save_on_stop, "save-on-stop", boolean, .roles = kDataPath, .initial = "yes", .live = true, .shared = true,
+    .doc = "Whether nodes save their slots in dir during a graceful shutdown of the cluster, for the next start.")
+SETTING(dbfilename, "dbfilename", text, .roles = kRouter | kUpCommand, .initial = "dump.rdb",
+    .doc = "The file in a router's dir that SAVE and BGSAVE write.")
+SETTING(copy_rate, "copy-rate", bytes, .roles = kDataPath, .initial = "0", .live = true, .shared = true,
+    .doc = "The bytes per second at which a node copies slots to other nodes. 0 means no limit.")
+SETTING(maxclients, "maxclients", integer, .initial = "10000", .least = 1, .greatest = 1000000, .live = true,
+    .doc = "The maximum number of clients that are connected to one process.")
+SETTING(maxmemory, "maxmemory", bytes_or_percent, .roles = kDataPath, .initial = "0", .choices = "auto", .live = true,
+    .shared = true,
+    .doc = "A node's memory limit for data, in bytes; 0 means no limit. A percentage refers to the memory available to "
+           "the node. auto is the most that leaves enough for its buffers.")
+SETTING(memory_share, "memory-share", integer, .roles = kNode | kRouter, .initial = "100", .least = 1, .greatest = 100,
+    .live = true,
+    .doc = "The percentage of the cgroup's or machine's memory that this process may use. Lower it if other processes "
+           "share that memory.")
+SETTING(cgroup_dir, "cgroup-dir", text, .initial = "/sys/fs/cgroup",
+    .doc = "Where cgroups are mounted. The process reads its memory limit there when it starts.")
+SETTING(activedefrag, "activedefrag", boolean, .initial = "yes", .live = true, .shared = true,
+    .doc = "Whether a node defragments its memory in the background, by moving keys out of sparse pages.")
+SETTING(maxmemory_policy, "maxmemory-policy", choice, .initial = "noeviction",
+    .choices = "noeviction|allkeys-lru|volatile-lru|allkeys-lfu|volatile-lfu|"
+               "allkeys-random|volatile-random|volatile-ttl",
+    .live = true, .shared = true,
+    .doc = "Which keys are evicted at maxmemory. With noeviction, writes that need memory are refused instead.")
+SETTING(maxmemory_samples, "maxmemory-samples", integer, .roles = kDataPath, .initial = "5", .least = 1, .greatest = 64,
+    .live = true, .shared = true,
+    .doc = "The precision of eviction. A node samples twice this number of keys for each key that it evicts.")
+SETTING(lfu_log_factor, "lfu-log-factor", integer, .roles = kDataPath, .initial = "10", .greatest = INT32_MAX,
+    .live = true, .shared = true,
+    .doc = "How slowly OBJECT FREQ grows as a key is accessed. It does not affect eviction.")
+SETTING(lfu_decay_time, "lfu-decay-time", integer, .roles = kDataPath, .initial = "1", .greatest = INT32_MAX,
+    .live = true, .shared = true,
+    .doc = "The idle minutes after which OBJECT FREQ drops by one. With 0, it never drops.")
+SETTING(compress_strings, "compress-strings", boolean, .roles = kDataPath, .initial = "yes", .live = true,
+    .shared = true,
+    .doc = "Whether a full cache compresses strings, small hashes and small lists, so that it evicts fewer keys.")
+SETTING(timeout, "timeout", integer, .initial = "0", .greatest = 31536000, .live = true,
+    .doc = "The idle seconds after which a client is disconnected. 0 disables the timeout.")
+SETTING(databases, "databases", integer, .roles = kRoles, .initial = "16", .least = 16, .greatest = 16, .fixed = true,
+    .doc = "The number of databases.")
+SETTING(hash_max_listpack_entries, "hash-max-listpack-entries", integer, .roles = kDataPath, .initial = "512",
+    .live = true, .shared = true, .doc = "The maximum number of fields of a hash that is stored as a listpack.")
+SETTING(hash_max_listpack_value, "hash-max-listpack-value", bytes, .roles = kDataPath, .initial = "64", .live = true,
+    .shared = true, .doc = "The maximum length of a field or value of a hash that is stored as a listpack, in bytes.")
+SETTING(list_max_listpack_size, "list-max-listpack-size", integer, .roles = kDataPath, .initial = "-2",
+    .least = INT32_MIN, .greatest = INT32_MAX, .live = true, .shared = true,
+    .doc = "The size of each listpack of a list: a number of elements, or -1 to -5 for 4, 8, 16, 32 or 64 KiB.")
+SETTING(list_compress_depth, "list-compress-depth", integer, .roles = kDataPath, .initial = "0", .greatest = INT32_MAX,
+    .live = true, .shared = true, .doc = "Accepted for compatibility with Redis. Long lists are not compressed.")
+SETTING(set_max_intset_entries, "set-max-intset-entries", integer, .roles = kDataPath, .initial = "512", .live = true,
+    .shared = true, .doc = "The maximum number of integers in a set that is stored as an intset.")
+SETTING(set_max_listpack_entries, "set-max-listpack-entries", integer, .roles = kDataPath, .initial = "128",
+    .live = true, .shared = true, .doc = "The maximum number of members of a set that is stored as a listpack.")
+SETTING(set_max_listpack_value, "set-max-listpack-value", bytes, .roles = kDataPath, .initial = "64", .live = true,
+    .shared = true, .doc = "The maximum length of a member of a set that is stored as a listpack, in bytes.")
+SETTING(zset_max_listpack_entries, "zset-max-listpack-entries", integer, .roles = kDataPath, .initial = "128",
+    .live = true, .shared = true, .doc = "The maximum number of members of a sorted set that is stored as a listpack.")
+SETTING(zset_max_listpack_value, "zset-max-listpack-value", bytes, .roles = kDataPath, .initial = "64", .live = true,
+    .shared = true, .doc = "The maximum length of a member of a sorted set that is stored as a listpack, in bytes.")
+SETTING(stream_node_max_bytes, "stream-node-max-bytes", bytes, .roles = kDataPath, .initial = "4096", .live = true,
+    .shared = true, .doc = "The maximum size of one block of a stream, in bytes. 0 means no limit.")
+SETTING(stream_node_max_entries, "stream-node-max-entries", integer, .roles = kDataPath, .initial = "100", .live = true,
+    .shared = true, .doc = "The maximum number of entries in one block of a stream. 0 means no limit.")
+SETTING(hll_sparse_max_bytes, "hll-sparse-max-bytes", bytes, .roles = kDataPath, .initial = "3000", .live = true,
+    .shared = true, .doc = "The maximum size of a HyperLogLog in the sparse encoding, in bytes.")
+SETTING(proto_max_bulk_len, "proto-max-bulk-len", bytes, .initial = "536870912", .least = kMiB, .greatest = 512 * kMiB,
+    .live = true, .doc = "The maximum length of one argument of a request, in bytes.")
+SETTING(client_query_buffer_limit, "client-query-buffer-limit", bytes, .initial = "1073741824", .least = kMiB,
+    .greatest = kGiB, .live = true,
+    .doc = "The maximum length of a request, in bytes. A client that exceeds it is disconnected.")
+SETTING(client_output_buffer_limit, "client-output-buffer-limit", output_limits, .initial = kDefaultOutputLimits,
+    .live = true,
+    .doc = "Limits on a client's unread replies. Give the class (normal, replica or pubsub), the hard and the soft "
+           "limit in bytes, and the seconds for which the soft limit may be exceeded. 0 means no limit.")
+SETTING(maxmemory_clients, "maxmemory-clients", bytes_or_percent, .initial = "0", .live = true,
+    .doc = "The memory limit for all clients together, in bytes or as a percentage of maxmemory (5%). Above it, the "
+           "largest clients are disconnected. 0 means no limit, unless maxmemory is auto or a percentage.")
+SETTING(tcp_keepalive, "tcp-keepalive", integer, .initial = "300", .greatest = 32767, .live = true, .shared = true,
+    .doc = "The idle seconds after which TCP keepalive probes check that the other end is alive. 0 disables them.")
+SETTING(io_uring, "io-uring", boolean, .initial = "yes",
+    .doc = "Whether to use io_uring where the system allows it (Linux 6.1 or later). It takes less CPU time than "
+           "epoll, but Linux reports the idle time of the process as iowait. multiplexing_api in INFO shows which one "
+           "is in use.")
+SETTING(local_sockets, "local-sockets", boolean, .initial = "yes",
+    .doc = "Whether processes of the same user on the same host connect through Unix sockets, which take less CPU time "
+           "than TCP. Both ends must enable it. Firewall rules do not apply to these sockets.")
+SETTING(parked_bytes_max, "parked-bytes-max", bytes, .roles = kRouter | kUpCommand, .initial = "67108864",
+    .least = kMiB, .greatest = 64 * kGiB, .live = true,
+    .doc = "How many bytes of requests for unavailable slots a router queues before it stops reading from clients.")
+SETTING(read_from, "read-from", choice, .roles = kRouter | kUpCommand, .initial = "any", .choices = "head|any",
+    .live = true,
+    .doc = "Where a router sends reads: to any replica of the slot, depending on load, or only to the head of its "
+           "chain. Reads are linearizable either way.")
+SETTING(read_locality, "read-locality", integer, .roles = kRouter | kUpCommand, .initial = "64", .greatest = 1000000,
+    .live = true,
+    .doc = "With read-from any, a router prefers the head until it has this many more requests in flight than another "
+           "replica. With 0, reads are spread at any load. Reads of a slot with several requests in flight are always "
+           "spread.")
+SETTING(lock_count_max, "lock-count-max", integer, .roles = kCoordinator | kUpCommand, .initial = "1000000", .least = 1,
+    .greatest = 100000000, .doc = "The maximum number of locks. Use the same value on all coordinators.")
+SETTING(loglevel, "loglevel", choice, .initial = "info", .choices = "debug|info|warning|error|verbose|notice",
+    .live = true, .shared = true,
+    .doc = "The lowest level that is logged. verbose and notice are Redis' names for info.")
+SETTING(logfile, "logfile", text, .roles = kRoles,
+    .doc = "The log file, which is rotated automatically. Empty means standard error.")
+SETTING(save, "save", text, .roles = kRoles, .fixed = true,
+    .doc = "Periodic snapshots are not supported. See save-on-stop and BGSAVE.")
+SETTING(appendonly, "appendonly", boolean, .roles = kRoles, .initial = "no", .fixed = true,
+    .doc = "An append-only file is not supported.")
+SETTING(notify_keyspace_events, "notify-keyspace-events", text, .roles = kRoles, .live = true, .shared = true,
+    .doc = "Which keyspace notifications the nodes publish, in Redis' letters: `Ex` for expired keys, `AKE` for nearly "
+           "all events.")
+SETTING(slowlog_log_slower_than, "slowlog-log-slower-than", integer, .roles = kRoles, .initial = "10000", .least = -1,
+    .greatest = 3600000000, .live = true, .shared = true,
+    .doc = "SLOWLOG records commands that take at least this many microseconds. -1 disables it.")
+SETTING(slowlog_max_len, "slowlog-max-len", integer, .roles = kRoles, .initial = "128", .greatest = 100000,
+    .live = true, .shared = true, .doc = "The number of commands that SLOWLOG keeps.")
+SETTING(latency_monitor_threshold, "latency-monitor-threshold", integer, .roles = kRoles, .initial = "0",
+    .greatest = 3600000, .live = true,
+    .doc = "LATENCY LATEST, HISTORY, GRAPH and DOCTOR report commands that take at least this many milliseconds. 0 "
+           "disables them.")
+SETTING(replica_read_only, "replica-read-only", boolean, .roles = kRoles, .initial = "yes", .fixed = true,
+    .doc = "Replicas always refuse writes from clients. Only the head of a chain accepts them.")
+SETTING(cluster_enabled, "cluster-enabled", boolean, .roles = kRoles, .initial = "no", .fixed = true,
+    .doc = "Whether this process speaks the Redis Cluster protocol. Only nodes do.")
+SETTING(snapshot_entries, "snapshot-entries", integer, .roles = kCoordinator | kUpCommand, .initial = "20000",
+    .least = 100, .greatest = 100000000,
+    .doc = "The number of Raft log entries after which a coordinator writes a snapshot and truncates its log.")
+
+// Redis settings that have no effect here. Clients may set them and read them back.
+#define IGNORED(id, name, type, ...) \
+  SETTING(id, name, type, .roles = kRoles, __VA_ARGS__, .live = true, .shared = true, .idle = true, .doc = "No effect.")
+IGNORED(active_defrag_cycle_max, "active-defrag-cycle-max", integer, .initial = "25", .least = 1, .greatest = 99)
+IGNORED(active_defrag_cycle_min, "active-defrag-cycle-min", integer, .initial = "1", .least = 1, .greatest = 99)
+IGNORED(active_defrag_ignore_bytes, "active-defrag-ignore-bytes", bytes, .initial = "104857600", .least = 1)
+IGNORED(active_defrag_max_scan_fields, "active-defrag-max-scan-fields", integer, .initial = "1000", .least = 1)
+IGNORED(active_defrag_threshold_lower, "active-defrag-threshold-lower", integer, .initial = "10", .greatest = 1000)
+IGNORED(active_defrag_threshold_upper, "active-defrag-threshold-upper", integer, .initial = "100", .greatest = 1000)
+IGNORED(active_expire_effort, "active-expire-effort", integer, .initial = "1", .least = 1, .greatest = 10)
+IGNORED(activerehashing, "activerehashing", boolean, .initial = "yes")
+IGNORED(aof_load_truncated, "aof-load-truncated", boolean, .initial = "yes")
+IGNORED(aof_rewrite_incremental_fsync, "aof-rewrite-incremental-fsync", boolean, .initial = "yes")
+IGNORED(aof_use_rdb_preamble, "aof-use-rdb-preamble", boolean, .initial = "yes")
+IGNORED(appendfsync, "appendfsync", choice, .initial = "everysec", .choices = "always|everysec|no")
+IGNORED(auto_aof_rewrite_min_size, "auto-aof-rewrite-min-size", bytes, .initial = "67108864")
+IGNORED(auto_aof_rewrite_percentage, "auto-aof-rewrite-percentage", integer, .initial = "100", .greatest = INT32_MAX)
+IGNORED(cluster_node_timeout, "cluster-node-timeout", integer, .initial = "15000")
+IGNORED(cluster_require_full_coverage, "cluster-require-full-coverage", boolean, .initial = "yes")
+IGNORED(dynamic_hz, "dynamic-hz", boolean, .initial = "yes")
+IGNORED(hz, "hz", integer, .initial = "10", .least = 1, .greatest = 500)
+IGNORED(lazyfree_lazy_eviction, "lazyfree-lazy-eviction", boolean, .initial = "no")
+IGNORED(lazyfree_lazy_expire, "lazyfree-lazy-expire", boolean, .initial = "no")
+IGNORED(lazyfree_lazy_server_del, "lazyfree-lazy-server-del", boolean, .initial = "no")
+IGNORED(lazyfree_lazy_user_del, "lazyfree-lazy-user-del", boolean, .initial = "no")
+IGNORED(lazyfree_lazy_user_flush, "lazyfree-lazy-user-flush", boolean, .initial = "no")
+IGNORED(maxmemory_eviction_tenacity, "maxmemory-eviction-tenacity", integer, .initial = "10", .greatest = 100)
+IGNORED(no_appendfsync_on_rewrite, "no-appendfsync-on-rewrite", boolean, .initial = "no")
+IGNORED(protected_mode, "protected-mode", boolean, .initial = "yes")
+IGNORED(rdb_save_incremental_fsync, "rdb-save-incremental-fsync", boolean, .initial = "yes")
+IGNORED(rdbchecksum, "rdbchecksum", boolean, .initial = "yes")
+IGNORED(rdbcompression, "rdbcompression", boolean, .initial = "yes")
+IGNORED(repl_backlog_size, "repl-backlog-size", bytes, .initial = "1048576", .least = 1)
+IGNORED(repl_backlog_ttl, "repl-backlog-ttl", integer, .initial = "3600")
+IGNORED(repl_disable_tcp_nodelay, "repl-disable-tcp-nodelay", boolean, .initial = "no")
+IGNORED(repl_diskless_sync, "repl-diskless-sync", boolean, .initial = "yes")
+IGNORED(repl_diskless_sync_delay, "repl-diskless-sync-delay", integer, .initial = "5", .greatest = INT32_MAX)
+IGNORED(repl_ping_replica_period, "repl-ping-replica-period", integer, .initial = "10", .least = 1,
+    .greatest = INT32_MAX)
+IGNORED(repl_timeout, "repl-timeout", integer, .initial = "60", .least = 1, .greatest = INT32_MAX)
+IGNORED(replica_lazy_flush, "replica-lazy-flush", boolean, .initial = "no")
+IGNORED(replica_priority, "replica-priority", integer, .initial = "100", .greatest = INT32_MAX)
+IGNORED(replica_serve_stale_data, "replica-serve-stale-data", boolean, .initial = "yes")
+IGNORED(stop_writes_on_bgsave_error, "stop-writes-on-bgsave-error", boolean, .initial = "yes")
+IGNORED(tracking_table_max_keys, "tracking-table-max-keys", integer, .initial = "1000000")
+#undef IGNORED
