@@ -18,20 +18,22 @@ constexpr Micros kWaitMax = 3600 * kMicrosPerSecond;  // even when there is noth
 
 }  // namespace
 
-Loop::HttpEndpoint::HttpEndpoint(Poller& poller, Log& log, int accepts_below, HttpServer::Pages pages)
-    : network(poller, log, {.input_bytes_max = kHttpInputBytesMax, .ring = false, .accepts_below = accepts_below}),
-      server(network, std::move(pages)) {}
+Loop::HttpEndpoint::HttpEndpoint(Poller& poller, Log& log, const NetworkOptions& options, HttpServer::Pages pages)
+    : network(poller, log, options), server(network, std::move(pages)) {}
 
 Loop::Loop(Log& log, const NetworkOptions& options)
     : log_(log),
-      http_accepts_below_(options.accepts_below + kOpenForHttp),
+      http_options_{.input_bytes_max = kHttpInputBytesMax,
+                    .ring = false,
+                    .local_sockets = options.local_sockets,
+                    .accepts_below = options.accepts_below + kOpenForHttp},
       network_(std::make_unique<Network>(poller_, log, options)) {}
 
 Loop::~Loop() = default;
 
 Result<uint16_t> Loop::serve_http(const Address& address, HttpServer::Pages pages) {
   ASSERT(http_ == nullptr, "HTTP is served at one address");
-  http_ = std::make_unique<HttpEndpoint>(poller_, log_, http_accepts_below_, std::move(pages));
+  http_ = std::make_unique<HttpEndpoint>(poller_, log_, http_options_, std::move(pages));
   return http_->network.listen(address);
 }
 

@@ -52,7 +52,7 @@ class Loop {
  private:
   // Monitoring has a Network of its own, so that it does not mix with the process' connections or use their memory.
   struct HttpEndpoint {
-    HttpEndpoint(Poller& poller, Log& log, int accepts_below, HttpServer::Pages pages);
+    HttpEndpoint(Poller& poller, Log& log, const NetworkOptions& options, HttpServer::Pages pages);
     Network network;
     HttpServer server;
   };
@@ -63,7 +63,7 @@ class Loop {
 
   Poller poller_;
   Log& log_;
-  const int http_accepts_below_;
+  const NetworkOptions http_options_;
   std::unique_ptr<Network> network_;
   std::unique_ptr<HttpEndpoint> http_;  // nullptr: HTTP is off
   std::list<Watch> signals_;

@@ -46,6 +46,14 @@ TEST_CASE("Local sockets: without them, and where nobody listens by one, it is T
   CHECK(world.net().peer_name(world.process.accepted[0]) != "127.0.0.1:0");
 }
 
+TEST_CASE("Local sockets: the HTTP port has one only if they are enabled") {
+  const bool enabled = GENERATE(true, false);
+  World world({.local_sockets = enabled});
+  const auto port = world.loop.serve_http({"127.0.0.1", 0}, [](std::string_view, Now) { return HttpResponse{}; });
+  REQUIRE(port.ok());
+  CHECK(connect_locally(address("127.0.0.1", *port)).is_open() == enabled);
+}
+
 TEST_CASE("Local sockets: nobody else's process stands for an address") {
   World world;
   const uint16_t port = world.listen();
