@@ -1,12 +1,14 @@
-// Serialization of wire frames, disk records and snapshots.
+// Binary encoding and decoding of wire frames, disk records and snapshots. docs/wire.md describes the format.
 //
-// Fixed-width integers are little-endian. Counts and lengths are LEB128 varints. A serializable struct declares
+// Fixed-width integers are little-endian. Counts and lengths are LEB128 varints. To make a struct serializable, list
+// its fields in a member function. They are encoded and decoded in that order:
 //   template <class A> void fields(A& a) { a(x, y, z); }
-// The two archives below encode and decode its fields in that order; docs/wire.md has the encoding.
 //
-// A decoder does not trust its input. After an overrun it stays failed() and yields zeros and empty views. It never
-// allocates more memory than the remaining bytes could describe.
-// Thread-safety: value types.
+// Decoding is safe on untrusted input. Once a read runs past the end, failed() stays true and all further reads return
+// zeros and empty views, so the caller can check once at the end. A forged count cannot cause a huge allocation,
+// because counts are checked against the bytes that remain.
+//
+// Thread-safety: none; use each object from one thread.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,8 @@
-// Errors as values. No exception crosses a folder.
+// Status and Result<T> report errors as return values. A Status is either ok, or an error code with a message. A
+// Result<T> holds either a T or an error Status. Code that calls a library that throws must catch the exception and
+// return one of these.
 //
-// Thread-safety: value types, as safe as a std::string.
+// Thread-safety: like std::string. Several threads may read an object, but a writer needs exclusive access.
 #pragma once
 
 #include <optional>

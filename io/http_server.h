@@ -1,8 +1,9 @@
-// An HTTP server for monitoring: GET and HEAD of a few pages, one request for each connection.
+// A minimal HTTP server for monitoring. It serves GET and HEAD, with one request for each connection. It does no I/O
+// itself, and needs a Transport of its own.
 //
-// It is pure, over a Transport that serves no other purpose. libevent's evhttp (2.1) is not used, because it cannot
-// limit the number of its connections. These pages need little of HTTP/1.1 (RFC 9112): a request line, headers that are
-// skipped, and a response that ends with the connection.
+// We do not use libevent's evhttp (2.1), because it cannot limit the number of connections. Anyone who reaches the HTTP
+// port could then use up the file descriptors of the process. The pages need little of HTTP/1.1 (RFC 9112): the server
+// parses the request line, skips the headers, and closes the connection after the response.
 //
 // Limits: 32 requests at once that are unfinished, wait for their page, or have much of it left to read; one more
 // closes the oldest of them. 8 KiB and 5 s for a request, 30 s for a long response. The Transport gives up short ones

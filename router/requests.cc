@@ -392,9 +392,4 @@ int64_t Requests::replicas(std::span<const session::Place> written) const {
                                               : services_.table.replicas_of(written));
 }
 
-bool Requests::gathers(protocol::CommandId command) const {
-  return protocol::command(command).has(protocol::kAllNodes | protocol::kAllRouters | protocol::kSetsForAll) ||
-         protocol::is_backup(command);
-}
-
 }  // namespace chainring::router

@@ -1,7 +1,11 @@
-// The requests and transactions of clients. Finds the place of each (route/route.h), gives it to the Dispatcher or
-// makes an Operation of it, and returns the reply. What turns out to belong elsewhere, or to span slots, begins again.
+// The router's session::Backend: it receives the requests and transactions of clients, and returns their replies.
 //
-// Thread-safety: none. What the constructor gets is not owned and outlives it; the constructor reads only the settings.
+// Each request is routed first (route/route.h). A simple request for one place goes straight to the Dispatcher, which
+// sends and retries it. A request that takes several steps, such as MGET across slots, becomes an Operation. A request
+// is routed again if it turns out that its keys belong to another slot or span several slots.
+//
+// Thread-safety: none. The constructor's arguments are not owned and must outlive this object. The constructor reads
+// only the settings, so the other arguments need not be constructed yet.
 #pragma once
 
 #include <unordered_map>
@@ -55,17 +59,11 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
     waiting_keys_.remove(client);
     lock_waits_.stop(client);
   }
-  [[nodiscard]] bool carries_channels() const override { return true; }
-  [[nodiscard]] bool sets_for_all(protocol::CommandId command) const override {
-    return protocol::command(command).has(protocol::kSetsForAll);
-  }
   [[nodiscard]] const std::string* script_text(std::string_view sha1) override { return eval_texts_.text_of(sha1); }
   [[nodiscard]] bool is_out_of_memory(session::Place place) const override;
   void info(std::string_view section, session::InfoWriter& out) override {
     section == "saves" ? exports_.info(out) : diagnostics_.info(section, out);
   }
-  [[nodiscard]] bool gathers(protocol::CommandId command) const override;
-  [[nodiscard]] bool notes_all_requests() const override { return true; }
   [[nodiscard]] int64_t memory_limit() const override { return diagnostics_.memory_limit(); }
   [[nodiscard]] int64_t replicas(std::span<const session::Place> written) const override;
 

@@ -9,8 +9,7 @@ namespace chainring::router {
 namespace {
 
 session::RoleFacts router_facts(session::RoleFacts facts, Random& random) {
-  facts.mode = "standalone";
-  facts.role_name = "router";
+  facts.role = session::kRouterTraits;
   if (facts.run_id.empty()) facts.run_id = draw_hex_id(random);
   facts.client_ids_from = session::draw_client_ids(random);
   return facts;

@@ -1,5 +1,6 @@
 #include "session/clients.h"
 
+#include "protocol/command/backup.h"
 #include "protocol/command/differences.h"
 #include "protocol/wire/frame.h"
 #include "session/client/limits.h"
@@ -35,11 +36,17 @@ bool may_run_while_listening(CommandId id) {
          id == CommandId::reset;
 }
 
+// Whether a router involves other processes in a command that the session would otherwise answer by itself.
+bool concerns_whole_cluster(const CommandSpec& command) {
+  return command.has(protocol::kAllNodes | protocol::kAllRouters | protocol::kSetsForAll) ||
+         protocol::is_backup(command.id);
+}
+
 // The error that the request gets instead of being executed; empty for none.
 std::string refusal(const Environment& env, const Client& client, const CommandSpec* command,
                     std::span<const std::string_view> args) {
   if (command == nullptr) return protocol::unknown_command(args);
-  const bool cluster_disabled = !env.speaks_cluster && command->has(protocol::kClusterOnly) && args.size() > 1;
+  const bool cluster_disabled = !env.role.speaks_cluster && command->has(protocol::kClusterOnly) && args.size() > 1;
   const bool is_container = command->has(protocol::kContainer);
   if (is_container && args.size() > 1 && !cluster_disabled) return protocol::unknown_command(args);
   if (!cluster_disabled && !protocol::arity_fits(*command, args.size())) {
@@ -47,7 +54,7 @@ std::string refusal(const Environment& env, const Client& client, const CommandS
   }
   const bool needs_auth = !command->has(protocol::kNoAuth);
   if (needs_auth && !client.login.authenticated && env.password_needed()) return std::string(protocol::errors::kNoAuth);
-  if (!env.speaks_cluster && command->has(protocol::kClusterOnly)) {
+  if (!env.role.speaks_cluster && command->has(protocol::kClusterOnly)) {
     return "ERR This instance has cluster support disabled";
   }
   if (client.listens && client.options.resp == protocol::RespVersion::resp2 && !may_run_while_listening(command->id)) {
@@ -79,7 +86,7 @@ Handler find_handler(protocol::CommandId id) {
 }
 
 Clients::Clients(Settings& settings, Transport& transport, Random& random, Log& log, Backend& backend, RoleFacts facts)
-    : env_{settings, transport, log, backend, now_, facts.mode == "cluster"},
+    : env_{settings, transport, log, backend, now_, facts.role},
       random_(random),
       facts_(std::move(facts)),
       port_(static_cast<uint16_t>(settings.number(Setting::port))),
@@ -326,13 +333,12 @@ void Clients::dispatch(Client& client, const ParsedRequest& request) {
       return ask_backend(client, {{}, describe_value(args[2]), &protocol::command(CommandId::eval_ro)});
     }
   }
-  const bool gathered = env_.backend.gathers(command.id);
+  const bool gathered = env_.role.fronts_cluster && concerns_whole_cluster(command);
   const Handler handler = gathered ? nullptr : find_handler(command.id);
   if (handler == nullptr) {
     ask_backend(client, request);
-    // What takes long is noted by the Backend, which holds the client meanwhile.
-    const bool backend_notes = env_.backend.notes_all_requests() && !gathered;
-    if (backend_notes || (!gathered && client.holds.any() && !client.awaited)) return;
+    // The Backend writes the SLOWLOG entry if it forwards the request, or if it holds the client while it works on it.
+    if (!gathered && (env_.role.fronts_cluster || (client.holds.any() && !client.awaited))) return;
     return slow_log_->note_answered_at_once(client.id, args);
   }
   scratch_.clear();
@@ -505,7 +511,7 @@ void Clients::reset_statistics() {
 }
 
 void Clients::metrics(Now now, MetricsWriter& out) const {
-  out.value(Metric::build_info, 1, {kChainringVersion, facts_.role_name, env_.settings.text(Setting::name)});
+  out.value(Metric::build_info, 1, {kChainringVersion, env_.role.name, env_.settings.text(Setting::name)});
   out.value(Metric::wire_version, protocol::kWireVersion);
   out.seconds(Metric::uptime, now.mono - facts_.started_at);
   out.seconds(Metric::longest_turn, connections_->counters().longest_turn);

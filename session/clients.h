@@ -36,9 +36,8 @@ class Transactions;
 
 // Facts of the role and its process. The views and `figures` outlive the Clients.
 struct RoleFacts {
-  std::string_view mode;       // "standalone" (router), "cluster" (node), "coordinator"
-  std::string_view role_name;  // "router", "node", "coordinator"
-  std::string run_id;          // 40 hex digits
+  RoleTraits role;
+  std::string run_id;  // 40 hex digits
   // Ids of clients are greater. Each process has others, so that CLIENT UNBLOCK at one router meets no client of
   // another.
   uint64_t client_ids_from = 0;

@@ -1,8 +1,10 @@
-// A process of the cluster as its event loop sees it: a node, a router or a coordinator.
+// The interface between an event loop and the node, router or coordinator that it runs.
 //
-// The real loop (io/loop.h) and the simulator (tests/sim) drive the same objects. One turn of the loop reads all
-// sockets, reads the clock once, calls turn(), and writes all output [lease-check]. A Process owns no socket, file or
-// thread.
+// A Process is a state machine that owns no socket, file or thread. That lets the real event loop (io/loop.h) and the
+// simulator (tests/sim) run the same code.
+//
+// One iteration of the event loop is called a turn. In each turn, the loop reads all sockets, reads the clock once,
+// calls turn(), and then writes all output. Leases depend on this order [lease-check].
 //
 // Thread-safety: none; all calls come from one thread.
 #pragma once

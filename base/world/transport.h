@@ -1,10 +1,13 @@
-// The network as a process sees it: byte streams that either deliver in order or break.
+// The network interface of a Process (base/world/process.h). io/net/network.h implements it with real sockets, and the
+// tests with simulated ones.
 //
-// A process never blocks on the network. It gets the events since its last turn as NetEvents (base/world/process.h).
-// Its output is sent after the turn, with one write for each connection. A broken stream may have lost any suffix of
-// the bytes that were sent. The two ends notice the break at different times, or only by their own timers.
+// A connection is a byte stream that delivers in order until it breaks, like TCP. When it breaks, any suffix of the
+// bytes that were sent may be lost. The two ends notice at different times, and perhaps only through a timeout.
 //
-// Thread-safety: none; belongs to one process (one event loop).
+// No call blocks. In each event-loop iteration, the process receives a list of NetEvents and appends to output buffers.
+// The loop sends the buffers afterwards, with one write for each connection.
+//
+// Thread-safety: none; it belongs to one event loop.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,10 @@
-// Decides where a request goes, from the command table, its keys, the lock prefixes and the placement rules alone.
+// Decides where a router sends a request: to one slot, to several, to all of them, or to the coordinators. A "place" is
+// one such destination (session/client/place.h).
 //
-// Thread-safety: pure functions over the caller's values.
+// The decision depends only on the command, its keys, the lock prefixes and the placement rules. Which node serves a
+// slot is looked up later, when the request is sent.
+//
+// Thread-safety: these are pure functions.
 #pragma once
 
 #include <cstdint>

@@ -12,7 +12,7 @@ namespace {
 // EVALSHA as EVAL with the script's text.
 void append_with_text(std::string& out, std::span<const std::string_view> evalsha, std::string_view text) {
   std::vector<std::string_view> args(evalsha.begin(), evalsha.end());
-  args[0] = equals_ignoring_case(args[0], "evalsha") ? "EVAL" : "EVAL_RO";
+  args[0] = protocol::find_command(evalsha)->id == protocol::CommandId::evalsha ? "EVAL" : "EVAL_RO";
   args[1] = text;
   protocol::append_request(out, args);
 }

@@ -106,6 +106,19 @@ class InfoWriter {
   std::string out_;
 };
 
+// How the roles differ in what they offer to clients.
+struct RoleTraits {
+  std::string_view name;
+  bool speaks_cluster = false;  // the Redis Cluster protocol
+  bool has_pubsub = false;  // clients can subscribe and track keys; the role tells the nodes about them (ListenerLinks)
+  // The role answers for the whole cluster. Its Backend receives commands such as INFO and CONFIG SET as requests, and
+  // runs the local part with Clients::run(). It also writes the SLOWLOG entries of the requests that it forwards.
+  bool fronts_cluster = false;
+};
+inline constexpr RoleTraits kRouterTraits{.name = "router", .has_pubsub = true, .fronts_cluster = true};
+inline constexpr RoleTraits kNodeTraits{.name = "node", .speaks_cluster = true, .has_pubsub = true};
+inline constexpr RoleTraits kCoordinatorTraits{.name = "coordinator"};
+
 // What a role supplies.
 class Backend {
  public:
@@ -134,8 +147,6 @@ class Backend {
   // Whether commands that need memory are refused at this place, as far as is known. Then a transaction with them is
   // refused when they are queued.
   [[nodiscard]] virtual bool is_out_of_memory(Place /*place*/) const { return false; }
-  // Whether clients can listen to channels here. Then the role tells the nodes of them (ListenerLinks).
-  [[nodiscard]] virtual bool carries_channels() const { return false; }
   // The client's blocking command has ended without a reply of the Backend. LOCK ACQUIRE still needs its reply.
   virtual void stop_waiting(ClientId /*client*/) {}
   // The client is gone; its tickets need no reply any more.
@@ -150,15 +161,8 @@ class Backend {
   virtual void reset_stats() {}
   // CONFIG SET has changed settings, here or for all processes.
   virtual void settings_changed() {}
-  // Whether a command with protocol::kSetsForAll does so here (routers). Then the Backend gets it as a request.
-  [[nodiscard]] virtual bool sets_for_all(protocol::CommandId /*command*/) const { return false; }
   // The text of a script, if it is known here; else nullptr.
   [[nodiscard]] virtual const std::string* script_text(std::string_view /*sha1*/) { return nullptr; }
-  // Whether other processes have a part in the reply to this command, which is the session's own. Then the Backend gets
-  // it as a request, and runs this process's part by Clients::run() (routers).
-  [[nodiscard]] virtual bool gathers(protocol::CommandId /*command*/) const { return false; }
-  // Whether the Backend notes requests for SLOWLOG that were answered within a turn.
-  [[nodiscard]] virtual bool notes_all_requests() const { return false; }
   // How many bytes the data may take of which info("memory") tells; 0: without limit.
   [[nodiscard]] virtual int64_t memory_limit() const { return 0; }
   // How many members beside the head have all acknowledged writes to these places. An empty list stands for all places
@@ -173,7 +177,7 @@ struct Environment {
   Log& log;
   Backend& backend;
   const Now& now;  // of the present turn
-  bool speaks_cluster;
+  RoleTraits role;
 
   [[nodiscard]] bool password_needed() const { return !settings.text(Setting::requirepass).empty(); }
 };

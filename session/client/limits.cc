@@ -49,8 +49,8 @@ void Limits::withdraw(Client& client) {
 std::string_view Limits::turn_away() {
   ++connections_.counters().rejected_connections;
   full_until_ = env_.now.mono + kFullFor;
-  return env_.speaks_cluster ? "ERR max number of clients + cluster connections reached"
-                             : "ERR max number of clients reached";
+  return env_.role.speaks_cluster ? "ERR max number of clients + cluster connections reached"
+                                  : "ERR max number of clients reached";
 }
 
 Status Limits::health(Now now) const {

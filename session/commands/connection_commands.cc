@@ -72,7 +72,7 @@ void describe_server(CommandContext& call) {
   reply.bulk("id");
   reply.id(call.client.id);
   reply.bulk("mode");
-  reply.bulk(call.clients.env().speaks_cluster ? "cluster" : "standalone");
+  reply.bulk(call.clients.env().role.speaks_cluster ? "cluster" : "standalone");
   reply.bulk("role");
   reply.bulk("master");
   reply.bulk("modules");

@@ -49,7 +49,7 @@ void server(Clients& clients, InfoWriter& out) {
   const Now now = clients.env().now;
   const int64_t uptime = std::max<Micros>(now.mono - facts.started_at, 0) / kMicrosPerSecond;
   out.field("redis_version", kRedisVersion);
-  out.field("redis_mode", clients.env().speaks_cluster ? "cluster" : "standalone");
+  out.field("redis_mode", clients.env().role.speaks_cluster ? "cluster" : "standalone");
   out.field("os", facts.os);
   out.field("arch_bits", 64);
   out.field("multiplexing_api", facts.multiplexing_api);
@@ -66,7 +66,7 @@ void server(Clients& clients, InfoWriter& out) {
   out.field("config_file", facts.config_file);
   out.field("io_threads_active", 0);
   out.field("chainring_version", kChainringVersion);
-  out.field("chainring_role", facts.role_name);
+  out.field("chainring_role", facts.role.name);
   if (!facts.from_environment.empty()) out.field("chainring_from_environment", facts.from_environment);
 }
 
@@ -210,7 +210,9 @@ void latency_stats(Clients& clients, InfoWriter& out) {
   }
 }
 
-void cluster(Clients& clients, InfoWriter& out) { out.field("cluster_enabled", clients.env().speaks_cluster ? 1 : 0); }
+void cluster(Clients& clients, InfoWriter& out) {
+  out.field("cluster_enabled", clients.env().role.speaks_cluster ? 1 : 0);
+}
 
 void nothing(Clients&, InfoWriter&) {}
 

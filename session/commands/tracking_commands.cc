@@ -26,8 +26,7 @@ std::string parse_options(Clients& clients, std::span<const std::string_view> op
       if (!id) return std::string(protocol::errors::kNotInteger);
       mode.redirect = static_cast<ClientId>(*id);
       mode.elsewhere = !clients.has(mode.redirect);
-      if (mode.elsewhere && !clients.env().backend.gathers(CommandId::client_list))
-        return std::string(Tracking::kNoSuchClient);
+      if (mode.elsewhere && !clients.env().role.fronts_cluster) return std::string(Tracking::kNoSuchClient);
     } else if (equals_ignoring_case(option, "bcast")) {
       mode.broadcasts = true;
     } else if (equals_ignoring_case(option, "optin")) {
@@ -131,7 +130,7 @@ void client_tracking(Clients& clients, Client& client, std::span<const std::stri
   Connections& connections = clients.connections();
   const bool on = equals_ignoring_case(args[2], "on");
   if (!on && !equals_ignoring_case(args[2], "off")) return connections.answer_error(client, protocol::errors::kSyntax);
-  if (!clients.env().backend.carries_channels()) {
+  if (!clients.env().role.has_pubsub) {
     return connections.answer_error(client, "ERR clients track keys at routers and nodes, not at coordinators");
   }
   Mode mode;

@@ -16,8 +16,9 @@ constexpr std::string_view kAbortedBecause = "EXECABORT Transaction discarded be
 constexpr std::string_view kNotAllowed = "ERR Command not allowed inside a transaction";
 
 // Whether the Backend answers one of the session's commands for the whole cluster, also in a transaction.
-bool asks_cluster(const Backend& backend, CommandId id) {
-  return backend.sets_for_all(id) || ((id == CommandId::info || protocol::is_backup(id)) && backend.gathers(id));
+bool asks_cluster(const RoleTraits& role, const CommandSpec& command) {
+  return role.fronts_cluster &&
+         (command.has(protocol::kSetsForAll) || command.id == CommandId::info || protocol::is_backup(command.id));
 }
 
 void multi(CommandContext& call) {
@@ -82,7 +83,7 @@ void Transactions::queue(Client& client, const CommandSpec& command, std::span<c
     transaction.fail();
     connections_.answer_error(client, error);
   };
-  const bool asks = asks_cluster(env_.backend, command.id);
+  const bool asks = asks_cluster(env_.role, command);
   const bool own = !asks && find_handler(command.id) != nullptr;
   const bool wide = asks || command.has(protocol::kManagesScripts);
   // Its confirmation comes later than the others' replies.
@@ -181,7 +182,7 @@ void Transactions::run_queued(Client& client, uint64_t position) {
 void Transactions::finish_exec(Client& client, uint64_t position, std::string_view reply) {
   size_t wide = 0;
   const std::string merged = client.transaction.merge(reply, [&](const CommandSpec& command, auto args) {
-    const bool own = !asks_cluster(env_.backend, command.id) && find_handler(command.id) != nullptr;
+    const bool own = !asks_cluster(env_.role, command) && find_handler(command.id) != nullptr;
     return own ? run_own_(client, args) : client.transaction.wide_replies()[wide++];
   });
   client.transaction = {};

@@ -21,7 +21,7 @@ Kind kind_of(CommandId id) {
 // The confirmations wait until all nodes know of the subscriptions.
 void Subscriptions::subscribe(Client& client, const protocol::CommandSpec& command,
                               std::span<const std::string_view> args) {
-  if (!env_.backend.carries_channels()) {
+  if (!env_.role.has_pubsub) {
     return connections_.answer_error(client,
                                      "ERR clients listen to channels at routers and nodes, not at coordinators");
   }

@@ -9,12 +9,11 @@
 namespace chainring::session {
 namespace {
 
-RoleFacts facts_of(std::string_view mode, const ProcessFigures& figures,
+RoleFacts facts_of(const RoleTraits& role, const ProcessFigures& figures,
                    std::function<Status(const Settings&)> rewrite_config) {
   RoleFacts facts;
   facts.rewrite_config = std::move(rewrite_config);
-  facts.mode = mode;
-  facts.role_name = mode == "cluster" ? "node" : "router";
+  facts.role = role;
   facts.run_id = std::string(40, 'a');
   facts.pid = 4711;
   facts.os = "Linux 6.1 x86_64";
@@ -79,8 +78,8 @@ void FakeBackend::info(std::string_view section, InfoWriter& out) {
   if (section == "keyspace") out.field("db0", "keys=1,expires=0,avg_ttl=0");
 }
 
-Rig::Rig(std::string_view mode, std::function<Status(const Settings&)> rewrite_config)
-    : clients(settings, transport, random, log, backend, facts_of(mode, figures, std::move(rewrite_config))) {
+Rig::Rig(const RoleTraits& role, std::function<Status(const Settings&)> rewrite_config)
+    : clients(settings, transport, random, log, backend, facts_of(role, figures, std::move(rewrite_config))) {
   backend.clients = &clients;
 }
 

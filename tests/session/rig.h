@@ -46,13 +46,8 @@ class FakeBackend final : public Backend {
     return polls;
   }
   void stop_waiting(ClientId client) override { stopped.push_back(client); }
-  [[nodiscard]] bool carries_channels() const override { return true; }
   void info(std::string_view section, InfoWriter& out) override;
   void reset_stats() override { ++resets; }
-  [[nodiscard]] bool gathers(protocol::CommandId command) const override {
-    return (takes_info && command == protocol::CommandId::info) ||
-           (finds_clients && command == protocol::CommandId::client_list);
-  }
   [[nodiscard]] int64_t replicas(std::span<const Place> written) const override {
     if (reached.empty()) return 2;
     if (written.empty()) return *std::min_element(reached.begin(), reached.end());
@@ -71,8 +66,6 @@ class FakeBackend final : public Backend {
 
   Clients* clients = nullptr;
   bool at_once = true;
-  bool takes_info = false;
-  bool finds_clients = false;
   int resets = 0;
   std::vector<int64_t> reached;  // how many members a write reaches, by place: the place of a key is its first digit
   std::function<std::string(const ClientRequest&)> answer;  // instead of the last argument
@@ -84,8 +77,11 @@ class FakeBackend final : public Backend {
   std::vector<ClientId> stopped;
 };
 
+// A router that asks no other process, so that the session itself answers INFO, CONFIG SET and the like.
+inline constexpr RoleTraits kLoneRouter{.name = "router", .has_pubsub = true};
+
 struct Rig {
-  explicit Rig(std::string_view mode = "standalone", std::function<Status(const Settings&)> rewrite_config = {});
+  explicit Rig(const RoleTraits& role = kLoneRouter, std::function<Status(const Settings&)> rewrite_config = {});
 
   ConnId connect();
   // Delivers the bytes and runs a turn. Returns the replies that came.

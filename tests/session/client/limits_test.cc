@@ -237,7 +237,7 @@ TEST_CASE("INFO clients: the greatest buffers of the last seconds, the memory of
 }
 
 TEST_CASE("Clients: a node's error beyond maxclients is that of a Redis Cluster") {
-  Rig rig("cluster");
+  Rig rig(kNodeTraits);
   rig.set(Setting::maxclients, "1");
   rig.connect();
   CHECK(rig.ask(rig.connect(), "PING") == "-ERR max number of clients + cluster connections reached\r\n");

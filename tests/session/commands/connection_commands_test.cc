@@ -31,12 +31,12 @@ TEST_CASE("HELLO: tells who answers, in the version that was asked for") {
 }
 
 TEST_CASE("HELLO: a node says that it speaks cluster") {
-  Rig rig("cluster");
+  Rig rig(kNodeTraits);
   CHECK(rig.ask(rig.connect(), "HELLO") == concat("*14\r\n", hello_fields("1", "cluster", 2)));
 }
 
 TEST_CASE("HELLO: a coordinator looks like a server of its own") {
-  Rig rig("coordinator");
+  Rig rig(kCoordinatorTraits);
   CHECK(rig.ask(rig.connect(), "HELLO") == concat("*14\r\n", hello_fields("1", "standalone", 2)));
 }
 
@@ -197,7 +197,7 @@ TEST_CASE("CLUSTER: a router is no cluster to its clients") {
 }
 
 TEST_CASE("CLUSTER: a node's role answers it") {
-  Rig rig("cluster");
+  Rig rig(kNodeTraits);
   const ConnId conn = rig.connect();
   CHECK(rig.ask(conn, "CLUSTER SLOTS") == bulk("SLOTS"));
   CHECK(rig.ask(conn, "ASKING") == kOkReply);
@@ -206,7 +206,7 @@ TEST_CASE("CLUSTER: a node's role answers it") {
 }
 
 TEST_CASE("READONLY: is kept until READWRITE or RESET") {
-  Rig rig("cluster");
+  Rig rig(kNodeTraits);
   const ConnId conn = rig.connect();
   const auto is_set = [&] { return rig.ask(conn, "CLIENT INFO").find(" flags=r ") != std::string::npos; };
   CHECK_FALSE(is_set());

@@ -141,7 +141,7 @@ TEST_CASE("MEMORY STATS: names and figures") {
 }
 
 TEST_CASE("INFO: a node speaks cluster") {
-  Rig rig("cluster");
+  Rig rig(kNodeTraits);
   const std::string text = info(rig, rig.connect());
   CHECK(field(text, "redis_mode") == "cluster");
   CHECK(field(text, "cluster_enabled") == "1");
@@ -192,8 +192,7 @@ TEST_CASE("INFO: refused connections are counted") {
 }
 
 TEST_CASE("INFO: a role that merges the figures of others gets it as a request") {
-  Rig rig;
-  rig.backend.takes_info = true;
+  Rig rig(kRouterTraits);
   CHECK(rig.ask(rig.connect(), "INFO memory") == bulk("memory"));
   REQUIRE(rig.backend.seen.size() == 1);
   CHECK(rig.backend.seen[0].args[0] == "INFO");

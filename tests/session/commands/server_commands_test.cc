@@ -152,7 +152,7 @@ TEST_CASE("CONFIG REWRITE, RESETSTAT") {
 
 TEST_CASE("CONFIG REWRITE: writes the settings in force, and tells why it cannot") {
   std::string written;
-  Rig rig("standalone", [&](const Settings& settings) {
+  Rig rig(kLoneRouter, [&](const Settings& settings) {
     if (settings.number(Setting::timeout) == 0) return Status(ErrorCode::io_error, "cannot write n.toml: disk full");
     written = settings.text(Setting::timeout);
     return Status();
@@ -179,7 +179,7 @@ TEST_CASE("TIME, ROLE, WAIT") {
 }
 
 TEST_CASE("Commands of Redis that are not here: the error names what there is instead") {
-  Rig rig("cluster");
+  Rig rig(kNodeTraits);
   const ConnId conn = rig.connect();
   CHECK(rig.ask(conn, "SHUTDOWN NOSAVE") ==
         "-ERR unknown command 'SHUTDOWN', with args beginning with: 'NOSAVE' (Processes end on SIGTERM, and a whole "

@@ -14,7 +14,7 @@ namespace chainring::session {
 namespace {
 
 struct CachingScene : Rig {
-  CachingScene() {
+  explicit CachingScene(const RoleTraits& role = kLoneRouter) : Rig(role) {
     client = connect();
     ask(client, "HELLO 3");
   }
@@ -216,8 +216,7 @@ TEST_CASE("Clients: each key is told in a message of its own, or all with one pr
 }
 
 TEST_CASE("Clients: a client of another router is told instead, once it was found there") {
-  CachingScene scene;
-  scene.backend.finds_clients = true;
+  CachingScene scene(kRouterTraits);
   const std::string missing = "-ERR The client ID you want redirect to does not exist\r\n";
   scene.backend.answer = [](const ClientRequest&) { return "$0\r\n\r\n"; };
   CHECK(scene.ask(scene.client, "CLIENT TRACKING ON REDIRECT 777") == missing);
