@@ -49,7 +49,7 @@ Result<DirectoryLock> DirectoryLock::take(const std::string& directory, std::str
   if (Status made = make_directory(directory); !made.ok()) return made;
   const std::string path = concat(directory, '/', file_name);
   Fd file(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
-  if (!file.is_open()) return directory_error(directory, "write in", errno);
+  if (!file.is_open()) return directory_error(directory, "write to", errno);
   if (::flock(file.number(), LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK) return directory_error(directory, "lock", errno);
     const int64_t holder = holder_of(file.number());
@@ -61,7 +61,7 @@ Result<DirectoryLock> DirectoryLock::take(const std::string& directory, std::str
   const std::string pid = std::to_string(::getpid());
   // The number in the file serves only the message above; the lock is what excludes others.
   if (::ftruncate(file.number(), 0) != 0 || ::pwrite(file.number(), pid.data(), pid.size(), 0) < 0) {
-    return directory_error(directory, "write in", errno);
+    return directory_error(directory, "write to", errno);
   }
   return DirectoryLock(std::move(file));
 }

@@ -100,7 +100,7 @@ void HttpServer::read(ConnId conn, Now now) {
     return;
   }
   const RequestLine line = parse_request_line(input.substr(0, input.find("\r\n")));
-  if (line.method.empty()) return answer(conn, {400, kText, "this is no HTTP/1.1 request\n"}, true);
+  if (line.method.empty()) return answer(conn, {400, kText, "not an HTTP/1.1 request\n"}, true);
   const bool head = line.method == "HEAD";
   if (!head && line.method != "GET") return answer(conn, {405, kText, "only GET and HEAD\n"}, true);
   if (const std::optional<HttpResponse> page = pages_(line.target, now)) return answer(conn, *page, !head);

@@ -55,7 +55,7 @@ class SpdLogger final : public Logger {
     if (file_.empty()) return {};
     Result<SinkPtr> sink = open_sink(file_);
     if (!sink) {
-      return Status(sink.status().code(), concat(sink.status().message(), "; the log goes on in the old file"));
+      return Status(sink.status().code(), concat(sink.status().message(), "; logging continues in the old file"));
     }
     (*sink)->set_pattern(kPattern);
     logger_.sinks().front() = *std::move(sink);

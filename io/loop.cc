@@ -77,7 +77,8 @@ Status Loop::run(Process& process) {
   }
   network_->wait(0);  // the last turn's output may still have to leave
   if (!cut_short) return process.outcome();
-  return Status(ErrorCode::outcome_unknown, "a second signal ended the process before its orderly stop was done");
+  return Status(ErrorCode::outcome_unknown,
+                "a second signal ended the process before its graceful shutdown was complete");
 }
 
 void Loop::turn(Process& process, Micros wait_max) {

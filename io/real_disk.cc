@@ -92,7 +92,7 @@ Result<std::unique_ptr<RealDisk>> RealDisk::open_directory(const std::string& di
 
 Result<std::unique_ptr<RealDisk>> RealDisk::open_shared(const std::string& directory) {
   if (Status made = make_directory(directory); !made.ok()) return made;
-  if (::access(directory.c_str(), W_OK) != 0) return disk_error("write in", directory, errno);
+  if (::access(directory.c_str(), W_OK) != 0) return disk_error("write to", directory, errno);
   Fd fd(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!fd.is_open()) return disk_error("open", directory, errno);
   return std::unique_ptr<RealDisk>(new RealDisk(directory, std::move(fd)));

@@ -48,7 +48,7 @@ void Diagnostics::metrics(const Operations& operations, MetricsWriter& out) cons
 Status Diagnostics::health(Now now) const {
   const auto unhealthy = [](std::string why) { return Status(ErrorCode::unavailable, std::move(why)); };
   if (!services_.table.has_ranges())
-    return unhealthy("this router knows no table yet: no coordinator leads, or nodes are missing");
+    return unhealthy("this router has no cluster map yet: the coordinators have no leader, or nodes are missing");
   if (!services_.links.leader().open()) return unhealthy("this router has no link to a leading coordinator");
   const uint64_t served = served_slots(services_.links);
   if (served < kSlotCount) return unhealthy(concat(kSlotCount - served, " of ", kSlotCount, " slots are not served"));

@@ -83,7 +83,7 @@ Micros Router::next_wake() const {
 void Router::request_stop(Now now) {
   now_ = now;
   if (std::exchange(stopping_, true)) return;
-  log_.info("stopping: what is under way is answered, and new clients are refused");
+  log_.info("stopping: finishing the requests in flight and refusing new clients");
   transport_.stop_listening();
   requests_.exports().request_stop(now.mono);
   clients_.end_by(now.mono + settings_.number(Setting::drain_timeout_ms) * kMicrosPerMilli);
@@ -113,7 +113,7 @@ void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
       return on_slots_reply(lane, frame.payload);
     case protocol::FrameType::try_again:
       if (const auto turns = decode<protocol::TryAgain>(frame.payload)) return waiting_keys_.on_turns(lane, *turns);
-      return log_.warning("a peer sent turns that are cut short");
+      return log_.warning("a peer sent a truncated wake-up for blocked clients");
     case protocol::FrameType::script_ran:
     case protocol::FrameType::invalidated:
     case protocol::FrameType::listeners_known:
@@ -248,15 +248,15 @@ void Router::on_leader_frame(const protocol::Frame& frame) {
 
 void Router::apply_table(std::string_view payload) {
   const auto message = decode<protocol::TableMessage>(payload);
-  if (!message) return log_.warning("the leader sent a table that is cut short");
+  if (!message) return log_.warning("the leader sent a truncated cluster map");
   const protocol::TableMessage& present = table_.message();
   const bool anew = message->generation != present.generation;
   if (anew ? message->generation < present.generation : message->version <= present.version) return;
   if (identity_.cluster_id != 0 && identity_.cluster_id != message->cluster_id) {
-    return log_.error("the leader sent the table of another cluster; it is not used");
+    return log_.error("ignored a cluster map from the leader: it belongs to another cluster");
   }
   Result<ring::Table> table = ring::Table::from_message(*message);
-  if (!table.ok()) return log_.error(concat("the leader sent a table that is not used: ", table.status().message()));
+  if (!table.ok()) return log_.error(concat("ignored a cluster map from the leader: ", table.status().message()));
   const bool other_rules = message->rules != present.rules || message->lock_prefixes != present.lock_prefixes;
   table_ = *std::move(table);
   identity_.cluster_id = message->cluster_id;
@@ -266,7 +266,7 @@ void Router::apply_table(std::string_view payload) {
   if (other_rules) requests_.find_misplaced();
   dispatcher_.on_table(table_.message(), anew, now_.mono);
   retry_operations();
-  log_.debug(concat("table ", table_.version(), " is in use"));
+  log_.debug(concat("applied cluster map ", table_.version()));
 }
 
 // A router that has a table is known by its name already.

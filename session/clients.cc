@@ -288,8 +288,9 @@ Clients::Verdict Clients::execute(Client& client, const ParsedRequest& request) 
     if (!limits_->admit(client)) return Verdict::executed;
   }
   if (command == nullptr && is_http(args[0])) {
-    env_.log.stranger_warning(concat("closed ", env_.transport.peer_name(client.conn),
-                                     ": it speaks HTTP, as a browser does that a page has sent here"));
+    env_.log.stranger_warning(
+        concat("closed ", env_.transport.peer_name(client.conn),
+               ": it sent an HTTP request to the Redis port, possibly a cross-protocol attack from a web page"));
     connections_->kill(client);
     return Verdict::executed;
   }

@@ -200,12 +200,13 @@ Status Settings::set(Setting id, std::string_view value) {
     case SettingType::secret:
     case SettingType::text:
       if (value.size() > kTextBytesMax) return refuse(spec, "...", "at most ", kTextBytesMax, " bytes");
-      if (value.find('\0') != std::string_view::npos) return refuse(spec, "...", "it holds a zero byte");
+      if (value.find('\0') != std::string_view::npos) return refuse(spec, "...", "it contains a zero byte");
       if (is_shown_elsewhere(id) && has_control_characters(value)) {
-        return refuse(spec, value, "it holds control characters");
+        return refuse(spec, value, "it contains control characters");
       }
       if (id == S::dbfilename && !is_file_name(value)) {
-        return refuse(spec, value, "expected a file's name of at most ", kFileNameBytesMax, " bytes; dir says where");
+        return refuse(spec, value, "expected a file name of at most ", kFileNameBytesMax,
+                      " bytes, without a directory (see dir)");
       }
       if (id == S::notify_keyspace_events) {
         const auto events = parse_keyspace_events(value);

@@ -60,19 +60,19 @@ void check_identity(const Settings& settings, Violations& violations) {
 void check_secrets(const Settings& settings, Violations& violations) {
   const auto is_set = [&settings](Setting id) { return !settings.text(id).empty(); };
   violations.require(is_set(S::requirepass) || !is_set(S::requirepass_previous),
-                     "requirepass-previous: is of no use without requirepass");
+                     "requirepass-previous: requires requirepass");
 }
 
 void check_exposure(const Settings& settings, Violations& violations) {
   const std::string_view bind = settings.text(S::bind);
   violations.require(
       settings.text(S::http_port) != kDerived || settings.number(S::port) + kHttpPortOffset <= kGreatestPort,
-      "http-port: port + ", kHttpPortOffset, " is no port; give a port, or none");
+      "http-port: port + ", kHttpPortOffset, " is not a valid port; give a port, or none");
   if (is_loopback(bind)) return;
   violations.require(!settings.text(S::requirepass).empty(), "bind: refusing to listen on ", bind,
                      ", which others can reach, without a password: set requirepass, or bind to 127.0.0.1");
   violations.require(!settings.text(S::peer_secret).empty(), "bind: refusing to listen on ", bind,
-                     ", which others can reach, without a secret among peers: set peer-secret to the same text at "
+                     ", which others can reach, without a peer secret: set peer-secret to the same text at "
                      "every process of the cluster, or bind to 127.0.0.1");
   violations.require(!is_wildcard(bind) || !settings.text(S::announce_host).empty(),
                      "announce-host: is missing; with bind ", bind,
@@ -88,12 +88,12 @@ void check_times(const Settings& settings, Violations& violations) {
                      "drift-margin-ms: ", settings.number(S::drift_margin_ms), " must be less than lease-ms, ", lease);
   violations.require(lease > heartbeat + 2 * election + kTwoFsyncsMs, "lease-ms: ", lease,
                      " must be more than heartbeat-ms (", heartbeat, ") + 2 x election-ms (", 2 * election, ") + ",
-                     kTwoFsyncsMs, " ms for the coordinators' disks, or nodes lose their leases when a leader does");
+                     kTwoFsyncsMs, " ms for the coordinators' disks, or nodes lose their leases when the leader fails");
   const int64_t pause = 2 * election + lease + settings.number(S::drift_margin_ms);
   violations.require(settings.number(S::request_timeout_ms) > pause,
                      "request-timeout-ms: ", settings.number(S::request_timeout_ms),
                      " must be more than 2 x election-ms + lease-ms + drift-margin-ms (", pause,
-                     "), or the loss of a node is an error and not a pause");
+                     "), or requests time out during a failover");
 }
 
 void check_coordination(const Settings& settings, Violations& violations) {

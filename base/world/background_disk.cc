@@ -28,7 +28,8 @@ FileWriter::FileWriter(BackgroundDisk& disk, std::string name, std::string unfin
 }
 
 FileWriter::~FileWriter() {
-  if (!finished_) submit(0, [](Disk&, File&) { return Status(ErrorCode::unavailable, "the file was given up"); });
+  if (!finished_)
+    submit(0, [](Disk&, File&) { return Status(ErrorCode::unavailable, "writing the file was aborted"); });
 }
 
 // Syncs on the way keep the last one short, and those of a coordinator on the same disk, too.

@@ -159,8 +159,8 @@ void Network::leave_ring() {
   to_cancel_.clear();
   ring_.reset();
   open_ring();
-  log_.warning(concat("the system had no memory to tell what sockets received or sent: ", ended,
-                      " connections are closed with an error, and may come again"));
+  log_.warning(
+      concat("io_uring lost socket completions because the kernel was out of memory; connections closed: ", ended));
 }
 
 void Network::on_ring_received(SocketRing::Received& received) {
@@ -243,7 +243,7 @@ void Network::take_resolved() {
   for (const Resolver::Answer& answer : resolver_.take_answers()) {
     if (hosts_.on_answer(answer.host, answer.address, now_)) {
       if (answer.address) {
-        log_.info(concat("the host '", answer.host, "' is found again"));
+        log_.info(concat("the host '", answer.host, "' resolves again"));
       } else {
         log_.warning(answer.address.status().message());
       }

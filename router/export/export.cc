@@ -17,7 +17,7 @@ std::string subject_of(const ExportRead& read) {
 }
 
 std::string_view error_text(std::string_view reply) {
-  return reply.starts_with('-') ? reply.substr(1, reply.find('\r') - 1) : "the reply makes no sense";
+  return reply.starts_with('-') ? reply.substr(1, reply.find('\r') - 1) : "unexpected reply";
 }
 
 }  // namespace
@@ -33,10 +33,10 @@ Export::Export(Services& services, const session::ClientRequest& request, Micros
 std::string Export::refusal() const {
   if (command_ != protocol::CommandId::sync) {
     if (state_.history.running_since) return "ERR Background save already in progress";
-    if (services_.clients.facts().disk == nullptr) return "ERR this router cannot write in its dir; its log says why";
+    if (services_.clients.facts().disk == nullptr) return "ERR this router cannot write to its dir; its log says why";
   }
   if (state_.running < kRunningMax) return {};
-  return concat("ERR ", kRunningMax, " exports run at this router already; try again later");
+  return concat("ERR ", kRunningMax, " exports are already running on this router; try again later");
 }
 
 void Export::start(Micros now) {
@@ -70,8 +70,8 @@ void Export::try_again(Micros /*now*/) {
     walk_.set_origin({table.cluster_id, table.version, table.last_loss});
   }
   // A key that was read, deleted, and made again under other rules could be read again in another slot.
-  if (table.rules != *rules_) return fail("the placement rules have changed meanwhile; export again");
-  if (table.generation != generation_) return fail("the cluster was recovered meanwhile; export again");
+  if (table.rules != *rules_) return fail("the placement rules changed during the export; export again");
+  if (table.generation != generation_) return fail("the cluster was recovered during the export; export again");
   // The file would claim to be from before the loss, and would replace a backup that has the keys [backup-kept].
   if (table.last_loss > version_) fail("slots lost their keys during the export; export again");
 }
@@ -93,10 +93,10 @@ void Export::time_passed(Micros now) {
 }
 
 void Export::step(Micros now) {
-  if (round_.missing > 0) return fail("the cluster has not answered for too long; see RING STATUS");
+  if (round_.missing > 0) return fail("timed out waiting for the cluster; see RING STATUS");
   const Result<bool> ready = sink_->ready();
   if (!ready.ok()) return end(ready.status());
-  if (!*ready && now >= sink_deadline_) return fail(concat(sink_->name(), " has taken no data for too long"));
+  if (!*ready && now >= sink_deadline_) return fail(concat(sink_->name(), " has accepted no data for too long"));
   if (!*ready || (pause_ && pause_->pending())) {
     step_at_ = now + BackgroundDisk::kPollInterval;
     return;
@@ -169,9 +169,10 @@ void Export::end_round(Micros now) {
 void Export::end(const Status& outcome) {
   const session::Environment& env = services_.clients.env();
   if (outcome.ok()) {
-    env.log.info(concat("the export to ", sink_->name(), " is whole after ",
-                        (env.now.mono - started_at_) / kMicrosPerMilli, " ms: ", walk_.keys(), " keys, of which ",
-                        walk_.hashes_with_deadlines(), " are hashes whose fields' deadlines Redis will not load"));
+    env.log.info(concat("the export to ", sink_->name(), " finished after ",
+                        (env.now.mono - started_at_) / kMicrosPerMilli, " ms: ", walk_.keys(),
+                        walk_.keys() == 1 ? " key" : " keys", ", including ", walk_.hashes_with_deadlines(),
+                        " with hash field TTLs, which Redis will not load"));
   } else {
     env.log.warning(concat("the export to ", sink_->name(), " has failed: ", outcome.message()));
   }

@@ -8,8 +8,8 @@ namespace chainring::router {
 namespace {
 
 constexpr std::string_view kNoReplicas =
-    "ERR Chainring feeds no replicas. SYNC sends one RDB file, after REPLCONF capa eof rdb-only 1: use redis-cli --rdb "
-    "FILE or chainring export FILE";
+    "ERR Chainring does not support Redis replicas. SYNC sends one RDB file, after REPLCONF capa eof rdb-only 1: use "
+    "redis-cli --rdb FILE or chainring export FILE";
 
 }  // namespace
 

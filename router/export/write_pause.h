@@ -52,7 +52,7 @@ class WritePause {
   [[nodiscard]] Status check(Micros now) const {
     if (now >= holds_until_) return broken("it was not renewed in time");
     if (stage_ == Stage::confirmed || pauses_.interruptions() == interruptions_) return {};
-    return broken("CLIENT UNPAUSE has ended it, or may have while this router heard no coordinator");
+    return broken("CLIENT UNPAUSE ended it, or may have done so while this router could not reach a coordinator");
   }
 
  private:
@@ -60,7 +60,7 @@ class WritePause {
   enum class Stage : uint8_t { beginning, holding, released, confirming, confirmed };
 
   static Status broken(std::string_view why) {
-    return {ErrorCode::unavailable, concat("the pause of writes did not last: ", why)};
+    return {ErrorCode::unavailable, concat("the write pause ended early: ", why)};
   }
 
   const session::Pauses& pauses_;

@@ -12,7 +12,7 @@
 namespace chainring::router {
 namespace {
 
-constexpr std::string_view kSenseless = "-ERR a node's reply does not fit the command\r\n";
+constexpr std::string_view kSenseless = "-ERR unexpected reply from a node\r\n";
 
 std::string too_long() { return protocol::error_reply(protocol::errors::kReplyTooLong); }
 

@@ -13,7 +13,7 @@ namespace {
 
 using engine::Cursor;
 
-constexpr std::string_view kMalformedScanReply = "ERR a node's reply to SCAN makes no sense";
+constexpr std::string_view kMalformedScanReply = "ERR invalid reply to SCAN from a node";
 
 uint64_t begin_of(uint32_t slot) { return Cursor{static_cast<Slot>(slot), 0}.pack(); }
 

@@ -48,7 +48,7 @@ std::string OtherRouters::execute(std::string_view request) {
   const protocol::CommandSpec* const command = whole ? protocol::find_command(parser.args()) : nullptr;
   const bool fits =
       command != nullptr && protocol::arity_fits(*command, parser.args().size()) && command->has(protocol::kAllRouters);
-  if (!fits) return protocol::error_reply("ERR another version of the router has sent this");
+  if (!fits) return protocol::error_reply("ERR unsupported request from a router of another version");
   std::string reply = clients_.run(0, parser.args(), protocol::RespVersion::resp2);
   return reply.size() <= kAnswerBytesMax ? reply : protocol::error_reply("ERR the answer is too long");
 }

@@ -16,7 +16,7 @@ void LeaderLink::tick(Micros now) {
   if (!links_.leader().open()) return heard(now);
   if (now >= subscribe_at_) subscribe(now);
   if (now - heard_at_ <= kSilentHeartbeatsMax * heartbeat()) return;
-  log_.info("the leading coordinator is silent; another one is asked");
+  log_.info("the leading coordinator does not respond; trying another one");
   heard_at_ = now;
   links_.suspect_leader(now);
 }
@@ -29,13 +29,14 @@ void LeaderLink::log_outage(Micros now) {
     case Outage::Change::none:
       return;
     case Outage::Change::ended:
-      return log_.info(concat("a coordinator leads again, after ", outage_.length(), ": requests go on"));
+      return log_.info(concat("a coordinator leads again, after ", outage_.length(), ": requests resume"));
     case Outage::Change::began:
       break;
   }
   const Address& asked = links_.leader_address();
   log_.warning(concat("no leading coordinator has answered for ", outage_.length(),
-                      ": until one does, locks wait, and with the nodes' leases all reads and writes. Asked last: ",
+                      ": until one does, lock commands wait, and so do all reads and writes once the nodes' leases "
+                      "expire. Asked last: ",
                       asked.host, ":", asked.port, "; `chainring status` shows which coordinators run"));
 }
 

@@ -117,7 +117,7 @@ void Connections::check_output(Client& client) {
   if (must_log_in(client) && reaches(kOutputBeforeLoginMax)) {
     client.memory.output_bytes = env_.transport.unsent(client.conn);
     if (reaches(kOutputBeforeLoginMax) && !client.state.dead)
-      return close_before_login(client, "does not read its replies");
+      return close_before_login(client, "it does not read its replies");
   }
   if (reaches(limit.hard_bytes) || reaches(limit.soft_bytes) || reaches(kOutputBytesSoftMax)) {
     client.memory.output_bytes = env_.transport.unsent(client.conn);
@@ -131,9 +131,8 @@ void Connections::check_output(Client& client) {
   const bool too_long =
       over_soft && env_.now.mono - client.memory.over_soft_since > limit.soft_seconds * kMicrosPerSecond;
   if (client.state.dead || !(too_long || reaches(limit.hard_bytes))) return;
-  env_.log.stranger_warning(concat("closed client ", client.id, " at ", env_.transport.peer_name(client.conn),
-                                   ": it left ", waiting(),
-                                   " bytes of replies unread, beyond client-output-buffer-limit"));
+  env_.log.stranger_warning(concat("closed client ", client.id, " at ", env_.transport.peer_name(client.conn), ": its ",
+                                   waiting(), " bytes of unread replies exceed client-output-buffer-limit"));
   ++counters_.output_limit_closed;
   kill(client);
 }
@@ -167,7 +166,7 @@ void Connections::close_after_replies(Client& client) {
 
 void Connections::close_before_login(Client& client, std::string_view why) {
   env_.log.stranger_warning(concat("closed client ", client.id, " at ", env_.transport.peer_name(client.conn),
-                                   ": it has not logged in, and ", why));
+                                   ": it has not authenticated, and ", why));
   ++counters_.login_closed;
   kill(client);
 }

@@ -89,7 +89,7 @@ void Limits::evict_clients() {
     if (connections_.counted_memory() <= limit) return;
     env_.log.stranger_warning(concat("closed client ", client->id, " at ", env_.transport.peer_name(client->conn),
                                      ": it used ", client->memory.counted_bytes,
-                                     " bytes, and all clients together more than maxmemory-clients"));
+                                     " bytes, and the total of all clients exceeded maxmemory-clients"));
     ++connections_.counters().evicted_clients;
     connections_.discount(*client);
     connections_.kill(*client);
@@ -112,7 +112,7 @@ void Limits::check_timeouts() {
     if (client->memory.over_soft_since != kNever) connections_.check_output(*client);
     const bool unadmitted = !client->state.admitted && (!client->state.asked || client->peer_words != nullptr);
     if (connections_.must_log_in(*client) && env_.now.mono >= client->login.deadline) {
-      connections_.close_before_login(*client, "its time for that is over");
+      connections_.close_before_login(*client, "the time limit for AUTH has passed");
       continue;
     }
     const bool waits = client->replies.pending() > 0 || client->holds.has(HoldReason::pause) || client->listens;

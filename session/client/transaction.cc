@@ -67,7 +67,7 @@ void Transaction::queue_wide(const protocol::CommandSpec& command, std::span<con
 std::string Transaction::refuse_wide(const protocol::CommandSpec& command) const {
   // To know one script more does no harm.
   if (!protocol::may_write(command) || command.id == CommandId::script_load) return {};
-  if (runs_scripts_) return concat("ERR '", command.name, "' cannot stand behind scripts in a transaction");
+  if (runs_scripts_) return concat("ERR '", command.name, "' cannot follow a script in a transaction");
   if (watched_ > 0) return concat("ERR '", command.name, "' cannot be part of a transaction that watches keys");
   return {};
 }
@@ -124,7 +124,7 @@ std::string Transaction::merge(std::string_view reply, const Run& run) const {
       parser.next();
     } else {
       const std::optional<std::string_view> one = protocol::take_reply(*theirs);
-      if (!one) return "-ERR a transaction was answered in part\r\n";
+      if (!one) return "-ERR incomplete reply to a transaction\r\n";
       merged += *one;
     }
     rest.remove_prefix(command.size);

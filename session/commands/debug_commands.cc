@@ -87,8 +87,7 @@ void debug(CommandContext& call) {
   const bool takes_none = is("reload") || is("loadaof") || is("change-repl-id");
   if ((takes_one && count == 3) || (takes_none && count >= 2)) return call.reply.ok();
   call.reply.error(
-      "ERR DEBUG takes OBJECT, SLEEP, PROTOCOL, ERROR, LOG or SET-ACTIVE-EXPIRE here, and one argument of it, or "
-      "RELOAD");
+      "ERR DEBUG supports RELOAD, and OBJECT, SLEEP, PROTOCOL, ERROR, LOG or SET-ACTIVE-EXPIRE with one argument");
 }
 
 }  // namespace

@@ -358,7 +358,7 @@ std::string memory_advice(Clients& clients) {
   constexpr int64_t kLittle = int64_t{5} << 20;
   InfoWriter figures;
   clients.env().backend.info("memory", figures);
-  if (!figures.number("used_memory")) return "There are no figures: no node has answered.\n";
+  if (!figures.number("used_memory")) return "No memory statistics are available: no node has answered.\n";
   const int64_t used = *figures.number("used_memory");
   const int64_t peak = figures.number("used_memory_peak").value_or(used);
   const int64_t most = clients.env().backend.memory_limit();
@@ -368,17 +368,17 @@ std::string memory_advice(Clients& clients) {
   if (most > 0 && used > most / 10 * 9 && clients.env().settings.text(Setting::maxmemory_policy) == "noeviction") {
     advise(concat("Nearly full: ", human_bytes(used), " of ", human_bytes(most),
                   " are used, and with maxmemory-policy noeviction writes will soon be refused. Raise maxmemory, add "
-                  "nodes, or let keys go by another policy."));
+                  "nodes, or choose a policy that evicts keys."));
   }
   if (used > kLittle && peak > used / 2 * 3) {
-    advise(concat("High peak: ", human_bytes(peak), " were used once, and now ", human_bytes(used),
-                  " are. The process may keep some of the difference."));
+    advise(concat("High peak: ", human_bytes(peak), " were used at the peak, and ", human_bytes(used),
+                  " are used now. The process may not have returned all of the difference to the system."));
   }
   if (buffers > kLittle && buffers > used / 2) {
     advise(concat("Big clients: their buffers take ", human_bytes(buffers),
-                  ". CLIENT LIST shows whose (tot-mem); maxmemory-clients limits them."));
+                  ". See tot-mem in CLIENT LIST to find them, and set maxmemory-clients to limit them."));
   }
-  if (!advice.empty()) return concat("There is something to look at:\n\n", advice);
+  if (!advice.empty()) return concat("Possible memory problems:\n\n", advice);
   if (used < kLittle) return "There is very little data here, so there is nothing to say about its memory.\n";
   return concat("Nothing is wrong with the memory: ", human_bytes(used), " are used.\n");
 }

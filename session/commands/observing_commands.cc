@@ -144,8 +144,8 @@ void doctor(CommandContext& call) {
   std::string text;
   if (threshold == 0 && events.empty()) {
     text =
-        "Nothing is watched here: CONFIG SET latency-monitor-threshold MILLISECONDS says from when on a command is "
-        "noted. LATENCY HISTOGRAM has the durations of all commands in any case.\n";
+        "Latency monitoring is disabled. Enable it with CONFIG SET latency-monitor-threshold MILLISECONDS. LATENCY "
+        "HISTOGRAM always shows the durations of all commands.\n";
   } else if (events.empty()) {
     text = concat("No command has taken ", threshold, " ms or longer.\n");
   }
@@ -160,11 +160,10 @@ void doctor(CommandContext& call) {
   }
   if (!events.empty()) {
     text.append(
-        "\nThe time of a command is spent on what the other events name: `execution` is this process at work, `wait-` "
-        "is waiting for others. SLOWLOG GET names the slow commands, and at a router the nodes that answered them. "
-        "INFO commandstats has how long each command takes, INFO chainring at a router how long each node does. "
-        "`wait-slot` "
-        "means that a slot had no head: `chainring status` tells whether one has none now.\n");
+        "\nThe other events show where commands spent their time: `execution` is work in this process, and the `wait-` "
+        "events are waits for others. SLOWLOG GET lists the slow commands and, on a router, the nodes that answered "
+        "them. INFO commandstats shows the time per command, and INFO chainring on a router the time per node. "
+        "`wait-slot` means that a slot was unavailable; `chainring status` shows whether any slot still is.\n");
   }
   call.reply.verbatim(text);
 }

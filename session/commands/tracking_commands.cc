@@ -131,7 +131,8 @@ void client_tracking(Clients& clients, Client& client, std::span<const std::stri
   const bool on = equals_ignoring_case(args[2], "on");
   if (!on && !equals_ignoring_case(args[2], "off")) return connections.answer_error(client, protocol::errors::kSyntax);
   if (!clients.env().role.has_pubsub) {
-    return connections.answer_error(client, "ERR clients track keys at routers and nodes, not at coordinators");
+    return connections.answer_error(client,
+                                    "ERR coordinators do not support CLIENT TRACKING; connect to a router or a node");
   }
   Mode mode;
   std::string error = parse_options(clients, args.subspan(3), mode);

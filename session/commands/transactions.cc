@@ -51,7 +51,7 @@ std::optional<std::string> bulk_of(std::string_view reply) {
 }  // namespace
 
 std::string not_in_transaction(const CommandSpec& command) {
-  return concat("ERR '", command.name, "' cannot be part of a transaction: it is not about keys of one slot");
+  return concat("ERR '", command.name, "' cannot be part of a transaction: it does not operate on keys of one slot");
 }
 
 void add_transaction_commands(HandlerTable& table) {

@@ -23,7 +23,7 @@ void Subscriptions::subscribe(Client& client, const protocol::CommandSpec& comma
                               std::span<const std::string_view> args) {
   if (!env_.role.has_pubsub) {
     return connections_.answer_error(client,
-                                     "ERR clients listen to channels at routers and nodes, not at coordinators");
+                                     "ERR coordinators do not support subscriptions; connect to a router or a node");
   }
   std::string text;
   ReplyWriter reply(text, client.options.resp);
@@ -31,7 +31,7 @@ void Subscriptions::subscribe(Client& client, const protocol::CommandSpec& comma
     if (add(client, kind_of(command.id), name)) {
       confirm(client, command, name, reply);
     } else {
-      reply.error(concat("ERR a client may listen to at most ", kNamesMax, " channels"));
+      reply.error(concat("ERR a client may subscribe to at most ", kNamesMax, " channels"));
     }
   }
   confirm_later({client.id, connections_.open_position(client)}, std::move(text));

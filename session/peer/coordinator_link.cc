@@ -24,7 +24,7 @@ constexpr Micros kFirstPatience = 100 * kMicrosPerMilli;
 constexpr Micros kLeaderBackOffMax = 120 * kMicrosPerMilli;
 
 constexpr std::string_view kReplaced =
-    " is of an earlier generation of the cluster and is not obeyed (told once): stop it, and do not start it again";
+    " is from an earlier generation of the cluster and is ignored (logged once): stop it, and do not start it again";
 
 constexpr std::string_view kUnequalTimes =
     " here: give all processes the same lease-ms, heartbeat-ms, election-ms and drift-margin-ms, or nodes may lose "
@@ -159,7 +159,7 @@ void CoordinatorLink::lost(Micros now) {
   const bool is_stranger = trouble.starts_with(kStrangerTrouble);
   if ((is_stranger || trouble.starts_with(kRefusedTrouble)) && logged_refusals_.is_new(at, trouble)) {
     log_.warning(is_stranger ? no_coordinator(link_.address(), trouble)
-                             : concat("coordinator ", at, " refuses this process (told once): ", trouble));
+                             : concat("coordinator ", at, " refuses this process (logged once): ", trouble));
   }
   refusals_ = link_.timed_out() ? 0 : refusals_ + 1;
   avoid(now, link_.timed_out(), link_.failed_relayed());

@@ -48,7 +48,7 @@ bool is_peer_id(std::string_view text) {
 Status check_version(std::string_view theirs) {
   if (theirs == concat(protocol::kWireVersion)) return {};
   return refused_peer(ErrorCode::invalid_argument,
-                      concat("wire version ", protocol::kWireVersion, " is spoken here, not '", theirs.substr(0, 16),
+                      concat("this process uses wire version ", protocol::kWireVersion, ", not '", theirs.substr(0, 16),
                              "'; run the same release everywhere"));
 }
 
@@ -59,7 +59,7 @@ Result<PeerIdentity> parse_identity(std::span<const std::string_view> words) {
   const auto cluster_id = parse_hex(words[1]);
   if (!cluster_id) return refused_peer(ErrorCode::invalid_argument, "the cluster id is not a hexadecimal number");
   const auto role = parse_role(words[2]);
-  if (!role) return refused_peer(ErrorCode::invalid_argument, "the role is none of node, router, coordinator");
+  if (!role) return refused_peer(ErrorCode::invalid_argument, "the role must be node, router or coordinator");
   if (!is_peer_id(words[3])) {
     return refused_peer(ErrorCode::invalid_argument, "the id must be 1 to 128 printable characters without spaces");
   }
@@ -153,7 +153,8 @@ Status not_a_peer(std::string_view answer) {
 }
 
 std::string no_coordinator(const Address& at, std::string_view trouble) {
-  return concat("no coordinator is at ", at.host, ':', at.port, " (told once): ", trouble, "; correct coordinators");
+  return concat("no coordinator is at ", at.host, ':', at.port, " (logged once): ", trouble,
+                "; check the setting coordinators");
 }
 
 // ---- the dialler's part ---------------------------------------------------------------------------------------------
@@ -196,7 +197,7 @@ Result<std::string> DialHandshake::on_line(std::string_view line, const PeerIden
   });
   if (!proved) {
     return Status(ErrorCode::permission_denied,
-                  concat(kRefusedTrouble, "it has not proved that it knows the peers' secret"));
+                  concat(kRefusedTrouble, "it has not proved that it knows the peer secret"));
   }
   theirs_ = *std::move(theirs);
   step_ = Step::done;
@@ -241,7 +242,7 @@ Result<std::string> accept_peer(const PeerIdentity& ours, std::span<const std::s
   }
   if (clusters_differ(ours, *theirs)) {
     return refused_peer(ErrorCode::permission_denied,
-                        concat("this is cluster ", hex(ours.cluster_id), ", you said ", hex(theirs->cluster_id)));
+                        concat("this is cluster ", hex(ours.cluster_id), ", not ", hex(theirs->cluster_id)));
   }
   const std::string identity = identity_text(ours);
   return concat("+PEER ", identity, ' ', acceptor_proof(*proved, words.first(kNonceWord + 1), identity), "\r\n");

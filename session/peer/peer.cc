@@ -57,7 +57,7 @@ std::optional<PeerIdentity> answer_peer(Transport& transport, Log& log, LoggedRe
   const std::string address = transport.peer_name(conn);
   const std::string who = theirs.ok() ? concat(role_name(theirs->role), ' ', theirs->id) : host_of(address);
   if (logged.is_new(who, why))
-    log.stranger_warning(concat("refused ", who, " at ", address, ": ", why, " (told once)"));
+    log.stranger_warning(concat("refused ", who, " at ", address, ": ", why, " (logged once)"));
   transport.close_after_flush(conn);
   return std::nullopt;
 }
@@ -227,9 +227,9 @@ void PeerLink::continue_handshake(Micros now, const PeerIdentity& ours) {
     if (!handshake_.done()) {
       if (std::string* out = transport_.output(conn_)) out->append(*next);
     } else if (clusters_differ(ours, theirs())) {
-      return fail(
-          concat(kRefusedTrouble, "it is of cluster ", hex(theirs().cluster_id), ", this is of ", hex(ours.cluster_id)),
-          now);
+      return fail(concat(kRefusedTrouble, "it belongs to cluster ", hex(theirs().cluster_id), ", and this process to ",
+                         hex(ours.cluster_id)),
+                  now);
     } else if (asks_relay_) {
       begin_handshake(ours, nullptr);
       give_up_at_ = now + handshake_within_;

@@ -20,9 +20,9 @@ void Relays::answer(Log& log, LoggedRefusals& logged, ConnId near, std::span<con
   ASSERT(to.has_value(), "the dialler names the process that it wants to reach");
   const bool can_relay = known && !to->host.empty();
   const std::optional<PeerIdentity> who = answer_peer(transport_, log, logged, near, words, ours, count(), kCircuitsMax,
-                                                      can_relay ? "" : "who is to be reached is not of this cluster");
+                                                      can_relay ? "" : "the relay target is not part of this cluster");
   if (!who) return;
-  log.debug(concat("relays the link of ", role_name(who->role), ' ', who->id, " to ", to->host, ':', to->port));
+  log.debug(concat("relaying the link of ", role_name(who->role), ' ', who->id, " to ", to->host, ':', to->port));
   open(near, *to, now);
 }
 

@@ -81,14 +81,14 @@ const Quarantine::Entry* Quarantine::hash_and_find(const RawRequest& request) co
 
 std::string Quarantine::refusal(const Entry& entry) const {
   const Micros seconds = (entry.until - now_ + kMicrosPerSecond - 1) / kMicrosPerSecond;
-  return concat("QUARANTINED an equal request crashed ", entry.report.process, ", so this one was not executed (",
+  return concat("QUARANTINED an identical request crashed ", entry.report.process, ", so this one was not executed (",
                 describe_request(entry.report), "). It is refused for another ", seconds,
                 " s, or until an operator sends RING LIFT ", digest_text(entry.report.digest));
 }
 
 std::string Quarantine::unknown_outcome(const Entry& entry) {
-  return concat("TIMEOUT the outcome of this command is unknown: it or an equal request crashed ", entry.report.process,
-                ", so it is not retried (", describe_request(entry.report), ")");
+  return concat("TIMEOUT the outcome of this command is unknown: it or an identical request crashed ",
+                entry.report.process, ", so it is not retried (", describe_request(entry.report), ")");
 }
 
 std::string describe_request(const protocol::CrashReport& report) {

@@ -19,7 +19,7 @@ bool SettingOverrides::apply(const std::vector<protocol::SharedSetting>& told, S
     known.told = one.value;
     if (settings.text(spec->id) == one.value) continue;
     if (Status set = settings.set(spec->id, one.value); !set.ok()) {
-      log.warning(concat("a setting of the cluster is not taken over: ", set.message()));
+      log.warning(concat("cannot apply a cluster-wide setting: ", set.message()));
       continue;
     }
     changed = true;
@@ -51,8 +51,8 @@ void SettingOverrides::adopt_lock_prefixes(const std::vector<std::string>& prefi
   std::string in_force;
   for (const std::string& prefix : prefixes) append_text(in_force, in_force.empty() ? "" : ",", prefix);
   if (!adopt(Setting::lock_prefixes, in_force, settings)) return;
-  log.warning(concat("lock-prefixes differ from those that the cluster was founded with, which stay in force: '",
-                     in_force, "' counts, and '", own, "' is ignored"));
+  log.warning(concat("lock-prefixes differs from the value that the cluster was bootstrapped with: '", in_force,
+                     "' is used, and '", own, "' is ignored"));
 }
 
 void SettingOverrides::set_early(Setting id, std::string_view value, Settings& settings) {

@@ -274,7 +274,7 @@ TEST_CASE("Settings.http_port: port + 1000 unless told, or none") {
 
   Settings high = valid(kNodeRole);
   REQUIRE(high.set(Setting::port, "64536").ok());
-  CHECK(mentions(high.validate(), "http-port: port + 1000 is no port"));
+  CHECK(mentions(high.validate(), "http-port: port + 1000 is not a valid port"));
   REQUIRE(high.set(Setting::http_port, "none").ok());
   CHECK(high.validate().ok());
 }
@@ -292,7 +292,7 @@ TEST_CASE("Settings.set: control characters do not reach other processes") {
   for (const Setting id : {Setting::announce_host, Setting::failure_host, Setting::failure_zone, Setting::bind}) {
     const Status refused = settings.set(id, "z1\n\x1b[2Jn9");
     REQUIRE_FALSE(refused.ok());
-    CHECK(refused.message().ends_with("'z1\\n\\x1b[2Jn9' is not allowed: it holds control characters"));
+    CHECK(refused.message().ends_with("'z1\\n\\x1b[2Jn9' is not allowed: it contains control characters"));
     CHECK(settings.set(id, "zür-1").ok());
   }
   CHECK_FALSE(settings.set(Setting::coordinators, "c1=a\nb:7301").ok());

@@ -46,7 +46,7 @@ TEST_CASE("SocketRing: when completions are lost, connections end with an error,
   CHECK(world.net().output(conn) == nullptr);
   CHECK_FALSE(client.receive());
   REQUIRE(world.log.lines.size() == 1);
-  CHECK(world.log.lines[0].ends_with("1 connections are closed with an error, and may come again"));
+  CHECK(world.log.lines[0].ends_with("connections closed: 1"));
   CHECK(world.net().has_ring());
 
   auto [next, next_conn] = world.accept(port);

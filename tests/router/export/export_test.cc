@@ -126,7 +126,7 @@ TEST_CASE_METHOD(Exporting, "Export: a failure ends the stream with its cause an
   SECTION("a slot stays busy") {}
   SECTION("a reply is cut") {
     replies["RING EXPORT 7 0"] = "*4\r\n$1\r\n0\r\n$90\r\nab\r\n";
-    cause = "slot 7 could not be read: the reply makes no sense";
+    cause = "slot 7 could not be read: unexpected reply";
   }
   SECTION("a slot has no head") {
     rig.publish(rig.table({kNoMember}, 2));
@@ -140,7 +140,7 @@ TEST_CASE_METHOD(Exporting, "Export: a failure ends the stream with its cause an
     protocol::TableMessage table = rig.table({1});
     table.rules = {"a:(*):**"};
     rig.publish(table);
-    cause = "the placement rules have changed";
+    cause = "the placement rules changed";
   }
   serve(8000);  // its patience counts from when the last other slot was read
   const std::string sent = rig.read(client);
@@ -159,7 +159,7 @@ TEST_CASE_METHOD(Exporting, "Export: nothing more is read while the client or th
   disk_works = true;
   serve(5100);
   CHECK(disk.contents("dump.rdb").size() > size_t{9} << 20);
-  const bool given_up = rig.read(client).ends_with("has taken no data for too long\r\n");
+  const bool given_up = rig.read(client).ends_with("has accepted no data for too long\r\n");
   CHECK(given_up);
 }
 
@@ -167,7 +167,7 @@ TEST_CASE_METHOD(Exporting, "Export: few run at once, and one whose client is go
   replies["RING EXPORT 0 0"] = "-TRYAGAIN later\r\n";
   const ConnId first = sync();
   for (size_t i = 1; i < Export::kRunningMax; ++i) sync();
-  CHECK_THAT(rig.read(sync()), StartsWith("-ERR 4 exports run"));
+  CHECK_THAT(rig.read(sync()), StartsWith("-ERR 4 exports are already running"));
   rig.transport.disconnect(first);
   serve();
   CHECK(ask("BGSAVE SCHEDULE") == "+Background saving started\r\n");
@@ -176,7 +176,7 @@ TEST_CASE_METHOD(Exporting, "Export: few run at once, and one whose client is go
 
 TEST_CASE_METHOD(Exporting, "Exports: replicas and wrong requests are refused") {
   for (const char* line : {"SYNC", "REPLCONF listening-port 1", "REPLCONF capa eof capa psync2\r\nSYNC"}) {
-    CHECK_THAT(ask(line), Contains("-ERR Chainring feeds no replicas"));
+    CHECK_THAT(ask(line), Contains("-ERR Chainring does not support Redis replicas"));
   }
   for (const char* line : {"REPLCONF still", "REPLCONF still 2", "REPLCONF a b", "REPLCONF rdb-filter-only a",
                            "BGSAVE now", "RING EXPORT 16384 0"}) {
@@ -251,7 +251,7 @@ TEST_CASE_METHOD(Exporting, "Export: a still one soon lets writes go on when its
   seen.clear();
   serve(600);
   CHECK(seen.empty());
-  const bool given_up = rig.read(client).ends_with("has taken no data for too long\r\n");
+  const bool given_up = rig.read(client).ends_with("has accepted no data for too long\r\n");
   CHECK(given_up);
 }
 
@@ -275,7 +275,7 @@ TEST_CASE_METHOD(Exporting, "Export: a still one fails when its pause may have h
   SECTION("CLIENT UNPAUSE") { rig.share({.revision = ++revision}); }
   SECTION("a change is missed") { ++revision; }
   serve(1900);
-  CHECK_THAT(rig.read(client), Contains("\r\n-ERR the pause of writes did not last"));
+  CHECK_THAT(rig.read(client), Contains("\r\n-ERR the write pause ended early"));
 }
 
 }  // namespace

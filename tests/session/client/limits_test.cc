@@ -414,7 +414,7 @@ TEST_CASE("Clients: before AUTH a client is closed when it leaves some KB unread
   rig.set(Setting::requirepass, "secret");
   const ConnId closed = flood();
   REQUIRE_FALSE(rig.open(closed));
-  CHECK(rig.log.warnings.back().ends_with("it has not logged in, and does not read its replies"));
+  CHECK(rig.log.warnings.back().ends_with("it has not authenticated, and it does not read its replies"));
 
   std::string request = "*10\r\n";
   for (int i = 0; i < 5; ++i) request += bulk(std::string(16'000, 'x'));

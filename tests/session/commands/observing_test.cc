@@ -91,7 +91,7 @@ TEST_CASE("DEBUG: replies of all types, and a sleep that stops its own client al
   rig.pass(500'000);
   CHECK(rig.transport.take_output(client) == "+OK\r\n");
   CHECK(rig.ask(client, "DEBUG RELOAD") == "+OK\r\n");
-  CHECK(rig.ask(client, "DEBUG SEGFAULT").starts_with("-ERR DEBUG takes OBJECT"));
+  CHECK(rig.ask(client, "DEBUG SEGFAULT").starts_with("-ERR DEBUG supports RELOAD"));
 }
 
 TEST_CASE("DEBUG OBJECT: a script describes the value, wherever its key is") {

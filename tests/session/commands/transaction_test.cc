@@ -303,7 +303,7 @@ TEST_CASE("Transaction: SCRIPT and FUNCTION commands are asked before the others
 TEST_CASE("Transaction: what is loaded is not changed before scripts that stand in front, nor when keys are watched") {
   TransactionRig rig;
   CHECK(rig.ask_all({"MULTI", "FCALL f 1 k", "SCRIPT LOAD x", "FUNCTION FLUSH", "EXEC"}) ==
-        concat(kAccepted, kQueued, kQueued, "-ERR 'function|flush' cannot stand behind scripts in a transaction\r\n",
+        concat(kAccepted, kQueued, kQueued, "-ERR 'function|flush' cannot follow a script in a transaction\r\n",
                kAborted));
   rig.ask(rig.conn, "WATCH k");
   CHECK(rig.ask_all({"MULTI", "FUNCTION DELETE x", "EXEC"}) ==

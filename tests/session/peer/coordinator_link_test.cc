@@ -335,7 +335,8 @@ TEST_CASE("CoordinatorLink: a Redis in the list of coordinators is told of once,
   REQUIRE(group.log.warnings.size() == 3);
   for (const std::string& warning : group.log.warnings) {
     CHECK(warning.starts_with("no coordinator is at 10.0.0."));
-    CHECK(warning.ends_with(":7301 (told once): what answers there is a Redis server; correct coordinators"));
+    CHECK(
+        warning.ends_with(":7301 (logged once): what answers there is a Redis server; check the setting coordinators"));
   }
 }
 
@@ -347,7 +348,7 @@ TEST_CASE("CoordinatorLink: who grants for an earlier generation is left, told o
   group.run(kMicrosPerSecond);
   CHECK(group.frames.empty());
   REQUIRE(group.log.warnings.size() == 1);
-  CHECK(group.log.warnings[0].find("is of an earlier generation of the cluster") != std::string::npos);
+  CHECK(group.log.warnings[0].find("is from an earlier generation of the cluster") != std::string::npos);
   group.generation = 2;
   group.leader = group.named = kSecond;
   group.run(kMicrosPerSecond);

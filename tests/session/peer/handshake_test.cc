@@ -104,15 +104,15 @@ TEST_CASE("parse_peer_request: who it is") {
 TEST_CASE("parse_peer_request: refusals say what is wrong") {
   CHECK(refusal({"PEER"}).starts_with("ERR peer refused: expected PEER <wire version>"));
   // An older release sends fewer words.
-  CHECK(
-      refusal({"PEER", "8", "0", "node", "n", "1", ""}) ==
-      concat("ERR peer refused: wire version ", kVersion, " is spoken here, not '8'; run the same release everywhere"));
+  CHECK(refusal({"PEER", "8", "0", "node", "n", "1", ""}) == concat("ERR peer refused: this process uses wire version ",
+                                                                    kVersion,
+                                                                    ", not '8'; run the same release everywhere"));
   CHECK(refusal({"PEER", kVersion, "xyz", "node", "n", "1", "7", "node", ""}) ==
         "ERR peer refused: the cluster id is not a hexadecimal number");
   CHECK(refusal({"PEER", kVersion, "11112222333344445", "node", "n", "1", "7", "node", ""}) ==
         "ERR peer refused: the cluster id is not a hexadecimal number");
   CHECK(refusal({"PEER", kVersion, "0", "boss", "n", "1", "7", "node", ""}) ==
-        "ERR peer refused: the role is none of node, router, coordinator");
+        "ERR peer refused: the role must be node, router or coordinator");
   const std::string long_id(129, 'n');
   for (const std::string_view id :
        {std::string_view(""), std::string_view("a b"), std::string_view("a\r\nb"), std::string_view(long_id)}) {
@@ -159,7 +159,7 @@ TEST_CASE("Handshake: a listener that does not know the secret is left") {
   // It sends back the proof that it was given.
   const Result<std::string> end = dialling.on_line(
       concat("+PEER ", protocol::kWireVersion, " c1 coordinator x 33 ", words_of(*proof).at(1)), dialler);
-  CHECK(end.status().message() == "refused: it has not proved that it knows the peers' secret");
+  CHECK(end.status().message() == "refused: it has not proved that it knows the peer secret");
   CHECK_FALSE(dialling.done());
 }
 
@@ -191,7 +191,7 @@ TEST_CASE("Handshake: only processes of one cluster talk, but for one that does 
   };
   CHECK(meets(0xabc).empty());
   CHECK(meets(0).empty());
-  CHECK(meets(0xdef) == "ERR peer refused: this is cluster def, you said abc");
+  CHECK(meets(0xdef) == "ERR peer refused: this is cluster def, not abc");
 }
 
 TEST_CASE("PeerSecrets: without a peers' secret the password decides") {

@@ -142,8 +142,8 @@ TEST_CASE("PeerLink: who refuses, answers nonsense or is of another cluster is l
       Case{"-NOAUTH Authentication required.\r\n", "what answers there is a Redis server"},
       Case{"-ERR max number of clients reached\r\n", "refused: ERR max number of clients reached"},
       Case{std::string(600, 'x'), "what answers there is not a peer"},
-      Case{"+PEER 8 5eed\r\n", concat("ERR peer refused: wire version ", protocol::kWireVersion,
-                                      " is spoken here, not '8'; run the same release everywhere")},
+      Case{"+PEER 8 5eed\r\n", concat("ERR peer refused: this process uses wire version ", protocol::kWireVersion,
+                                      ", not '8'; run the same release everywhere")},
       Case{concat("+PEER ", protocol::kWireVersion, " c1 node n2 5 77\r\n"), "what answers there is not a peer"});
   LinkRig rig;
   const ConnId conn = rig.dialled();
@@ -390,7 +390,7 @@ TEST_CASE("answer_peer: a refusal is logged once for each peer, never with a sec
   REQUIRE(log.warnings.size() == 1);
   CHECK(log.warnings[0] ==
         "refused router r1 at 10.0.0.9:1234: ERR peer refused: wrong peer secret; peer-secret must be the same "
-        "everywhere (told once)");
+        "everywhere (logged once)");
   CHECK_FALSE(dial("r2", "a-guess"));
   CHECK(log.warnings.size() == 2);
   CHECK(dial("r1", "the-secret"));

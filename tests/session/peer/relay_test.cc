@@ -69,10 +69,10 @@ TEST_CASE("Relays: who does not know the secret, or wants to go elsewhere, is re
   CHECK(carrier.transport.take_output(near).starts_with("-ERR peer refused: wrong peer secret"));
   CHECK(carrier.transport.state(near) == State::closed);
   near = carrier.ask(false);
-  CHECK(carrier.transport.take_output(near) == "-ERR peer refused: who is to be reached is not of this cluster\r\n");
+  CHECK(carrier.transport.take_output(near) == "-ERR peer refused: the relay target is not part of this cluster\r\n");
   CHECK(carrier.transport.state(near) == State::closed);
   near = carrier.ask(true, "s", "no address");
-  CHECK(carrier.transport.take_output(near).starts_with("-ERR peer refused: who is to be reached"));
+  CHECK(carrier.transport.take_output(near).starts_with("-ERR peer refused: the relay target"));
   CHECK(carrier.transport.dials().empty());
   CHECK(carrier.relays.count() == 0);
 }
