@@ -237,7 +237,7 @@ TEST_CASE("INFO clients: the greatest buffers of the last seconds, the memory of
 }
 
 TEST_CASE("Clients: a node's error beyond maxclients is that of a Redis Cluster") {
-  Rig rig("cluster");
+  Rig rig(kNodeTraits);
   rig.set(Setting::maxclients, "1");
   rig.connect();
   CHECK(rig.ask(rig.connect(), "PING") == "-ERR max number of clients + cluster connections reached\r\n");
@@ -414,7 +414,7 @@ TEST_CASE("Clients: before AUTH a client is closed when it leaves some KB unread
   rig.set(Setting::requirepass, "secret");
   const ConnId closed = flood();
   REQUIRE_FALSE(rig.open(closed));
-  CHECK(rig.log.warnings.back().ends_with("it has not logged in, and does not read its replies"));
+  CHECK(rig.log.warnings.back().ends_with("it has not authenticated, and it does not read its replies"));
 
   std::string request = "*10\r\n";
   for (int i = 0; i < 5; ++i) request += bulk(std::string(16'000, 'x'));
