@@ -248,10 +248,13 @@ class LockParser {
 // The command line of `chainring reshard VERB`.
 class ReshardParser {
  public:
-  explicit ReshardParser(CLI::App& app) : app_(&app) {
+  explicit ReshardParser(CLI::App& app) {
     app.require_subcommand(1);
     app.fallthrough();  // options may also follow the verb
-    add_options();
+    add_cluster_options(app, command_);
+    app.add_flag("--no-wait", command_.no_wait, "Exit as soon as the change has begun, without showing progress.");
+    app.add_flag("--watch", command_.watch, "With status: keep showing the progress until the change is complete.");
+    app.add_flag("--json", command_.json, "With plan or status: print JSON (see docs/status.md).");
     add_changes(app, ReshardCommand::Verb::change);
     CLI::App* plan = add_verb(app, "plan", ReshardCommand::Verb::plan, "Show what a change would move; moves nothing.");
     plan->require_subcommand(0, 1);
@@ -281,29 +284,16 @@ class ReshardParser {
  private:
   using Kind = RingChange::Kind;
 
-  void add_options() {
-    add_cluster_options(*app_, command_);
-    app_->add_flag("--no-wait", command_.no_wait, "End when the change has begun; show no progress.");
-    app_->add_flag("--watch", command_.watch, "With status: until nothing moves any more.");
-    app_->add_flag("--json", command_.json, "With plan and status: the JSON of docs/status.md, for programs.");
-  }
-
   CLI::App* add_verb(CLI::App& app, const char* name, ReshardCommand::Verb verb, const char* doc) {
-    CLI::App* added = app.add_subcommand(name, doc);
-    added->fallthrough();
-    added->callback([this, verb] { command_.verb = verb; });
-    return added;
+    return app.add_subcommand(name, doc)->fallthrough()->callback([this, verb] { command_.verb = verb; });
   }
 
   void add_changes(CLI::App& app, ReshardCommand::Verb verb) {
     const auto add = [&](Kind kind, const char* name, const char* doc) {
-      CLI::App* added = app.add_subcommand(name, doc);
-      added->fallthrough();
-      added->callback([this, kind, verb] {
+      return app.add_subcommand(name, doc)->fallthrough()->callback([this, kind, verb] {
         command_.verb = verb;
         command_.change = RingChange{kind, name_, number_};
       });
-      return added;
     };
     CLI::App* added = add(Kind::add, "add", "Give slots to a node that has registered.");
     CLI::Option* name = added->add_option("NAME", name_, "Of the node. [`chainring up` starts one more]");
@@ -320,7 +310,6 @@ class ReshardParser {
         ->check(CLI::Range(1u, kCopiesMax));
   }
 
-  CLI::App* app_;
   ReshardCommand command_;
   std::string name_;
   int64_t number_ = 0;

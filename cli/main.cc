@@ -7,6 +7,7 @@
 #include "cli/commands/secret.h"
 #include "cli/commands/serve_empty.h"
 #include "cli/commands/status.h"
+#include "cli/console/print.h"
 #include "cli/lock/inspect.h"
 #include "cli/lock/run.h"
 #include "cli/role/role_runner.h"
@@ -20,7 +21,7 @@ namespace {
 
 struct Runner {
   int operator()(const ShowText& show) const {
-    std::fputs(show.text.c_str(), stdout);
+    print_now(show.text);
     return kDone;
   }
   int operator()(const RoleCommand& role) const { return run_role(role, factory_of(role.settings.role())); }

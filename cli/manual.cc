@@ -6,6 +6,7 @@
 #include <set>
 
 #include "base/text.h"
+#include "cli/console/phrases.h"
 
 namespace chainring::cli {
 namespace {
@@ -104,13 +105,6 @@ std::string offer_values(const OptionDoc& option) {
   return concat("mapfile -t COMPREPLY < <(compgen -W '", choices, "' -- \"$current\")");
 }
 
-template <class Names>
-std::string join(const Names& names, std::string_view between) {
-  std::string out;
-  for (const std::string& name : names) out += concat(out.empty() ? "" : between, name);
-  return out;
-}
-
 void add_place(Completions& completions, const CommandDoc& command, const std::string& place,
                const std::set<std::string>& options_of_parent) {
   std::set<std::string> options, commands;
@@ -123,7 +117,7 @@ void add_place(Completions& completions, const CommandDoc& command, const std::s
   for (const OptionDoc& argument : command.arguments) {
     if (argument.value == "FILE") completions.take_files.insert(place);
   }
-  completions.words.emplace_back(place, concat(join(commands, " "), ' ', join(options, " ")));
+  completions.words.emplace_back(place, concat(join_with(" ", commands), ' ', join_with(" ", options)));
   for (const CommandDoc& inner : command.commands) {
     add_place(completions, inner, concat(place, ' ', inner.name), options);
   }
@@ -152,7 +146,7 @@ _chainring() {
   for ((index = 1; index < COMP_CWORD; ++index)); do
     case "$place ${COMP_WORDS[index]}" in
     )",
-                           join(places, " | "), R"()
+                           join_with(" | ", places), R"()
       place+=" ${COMP_WORDS[index]}"
       ;;
     esac
@@ -166,7 +160,7 @@ _chainring() {
   case "$before" in
 )");
   for (const auto& [offer, options] : completions.options) {
-    out += concat("    ", join(options, " | "), ")\n      ", offer, "\n      return\n      ;;\n");
+    out += concat("    ", join_with(" | ", options), ")\n      ", offer, "\n      return\n      ;;\n");
   }
   out += "  esac\n  case \"$place\" in\n";
   for (const auto& [place, words] : completions.words) {

@@ -1,11 +1,10 @@
 #include "cli/commands/recover.h"
 
-#include <cstdio>
-
 #include "base/text.h"
 #include "cli/cluster/coordinator_survey.h"
 #include "cli/cluster/recovery_report.h"
 #include "cli/cluster/ring_connection.h"
+#include "cli/command_error.h"
 #include "cli/console/confirm.h"
 #include "cli/console/interrupt.h"
 #include "cli/console/print.h"
@@ -19,10 +18,7 @@ constexpr Micros kRecoverPollInterval = kMicrosPerSecond / 4;
 constexpr Micros kLeaderTimeout = 20 * kMicrosPerSecond;   // until the new coordinators have a leader
 constexpr Micros kFoundedTimeout = 30 * kMicrosPerSecond;  // in addition to one lease
 
-int recover_failed(std::string_view why) {
-  std::fputs(concat("chainring recover: ", without_error_code(why), '\n').c_str(), stderr);
-  return kFailed;
-}
+int recover_failed(std::string_view why) { return fail_command("recover", why); }
 
 std::vector<std::string> recover_words(std::string_view verb, const std::vector<std::string>& statements) {
   std::vector<std::string> words{"RECOVER", std::string(verb)};
@@ -49,8 +45,7 @@ class Recover {
     if (plan->uncovered_slots > 0 && !command_.accept_loss) {
       return recover_failed(
           "ask the nodes that hold these slots, too; or say --accept-loss: the slots are served when one of their "
-          "nodes "
-          "comes with what it holds, or by chainring serve-empty");
+          "nodes comes with what it holds, or by chainring serve-empty");
     }
     print_now("All coordinators of the last generation must have ended for good, also those that are only cut off.\n");
     if (!command_.yes && !confirm("Found this generation?")) return recover_failed("nothing was done");

@@ -1,15 +1,16 @@
 #include "cli/commands/reshard.h"
 
 #include <algorithm>
-#include <cstdio>
 #include <utility>
 
 #include "base/text.h"
 #include "cli/cluster/control_socket.h"
 #include "cli/cluster/ring_connection.h"
 #include "cli/cluster/up_report.h"
+#include "cli/command_error.h"
 #include "cli/commands/reshard_text.h"
 #include "cli/console/interrupt.h"
+#include "cli/console/phrases.h"
 #include "cli/console/print.h"
 #include "cli/console/progress_display.h"
 #include "io/real_clock.h"
@@ -24,12 +25,8 @@ constexpr Micros kSilenceMax = 60 * kMicrosPerSecond;  // while watching
 constexpr Micros kRegisterTimeout = 30 * kMicrosPerSecond;
 constexpr Micros kNodeRemovalTimeout = 20 * kMicrosPerSecond;
 
-void print_note(std::string_view text) { std::fputs(concat("chainring reshard: ", text, '\n').c_str(), stderr); }
-
-int fail(std::string_view text) {
-  print_note(text);
-  return kFailed;
-}
+void print_note(std::string_view text) { print_error("reshard", text); }
+int fail(std::string_view text) { return fail_command("reshard", text); }
 
 bool contains(const auto& list, const auto& item) { return std::find(list.begin(), list.end(), item) != list.end(); }
 
@@ -52,7 +49,7 @@ std::string outcome_text(const RingChange& change, int64_t held) {
       break;
   }
   const int64_t copies = held > 0 ? std::min<int64_t>(held, change.number) : change.number;
-  return concat("the ring keeps ", copies, copies == 1 ? " copy" : " copies", " of each slot");
+  return concat("the ring keeps ", quantity(copies, "copy", "copies"), " of each slot");
 }
 
 class Reshard {
@@ -80,7 +77,7 @@ class Reshard {
 
  private:
   // Why follow() returned.
-  enum class End { idle, ended, unseen, interrupted, silent, failed };
+  enum class End { idle, ended, unseen, interrupted, failed };
 
   int change(RingChange change) {
     if (change.kind == RingChange::Kind::add && change.name.empty()) {
@@ -249,7 +246,12 @@ class Reshard {
       if (!report) {
         if (report.status().code() == ErrorCode::invalid_argument)
           return end_with_note(display, report.status().message());
-        if (now - last_answer_at > kSilenceMax) return end_unanswered(display);
+        if (now - last_answer_at > kSilenceMax) {
+          return end_with_note(
+              display,
+              concat("no answer from ", ring_.where(), " for ", duration_text(kSilenceMax),
+                     "; the change goes on as soon as the coordinators do: see `chainring reshard status --watch`"));
+        }
         display.show(concat(label, "  no answer (", without_error_code(report.status().message()), "); asking again"),
                      now);
         continue;
@@ -282,16 +284,8 @@ class Reshard {
 
   static End end_with_note(ProgressDisplay& display, std::string_view message, End end = End::failed) {
     display.end();
-    print_note(without_error_code(message));
+    print_note(message);
     return end;
-  }
-
-  End end_unanswered(ProgressDisplay& display) const {
-    return end_with_note(
-        display,
-        concat("no answer from ", ring_.where(), " for ", duration_text(kSilenceMax),
-               "; the change goes on as soon as the coordinators do: see `chainring reshard status --watch`"),
-        End::silent);
   }
 
   int fail_asking(const Status& status) const { return fail(ring_.explain(status)); }

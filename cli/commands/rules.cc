@@ -1,11 +1,12 @@
 #include "cli/commands/rules.h"
 
-#include <cstdio>
 #include <ctime>
 
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/cluster/ring_connection.h"
+#include "cli/command_error.h"
+#include "cli/console/print.h"
 
 namespace chainring::cli {
 namespace {
@@ -60,19 +61,12 @@ std::string outcome_text(const RulesCommand& command, const RedisReply& answer) 
 }  // namespace
 
 int run_rules(const RulesCommand& command) {
-  const char* const name = command.of_locks ? "chainring lock pattern: " : "chainring rules: ";
+  const char* const name = command.of_locks ? "lock pattern" : "rules";
   const Result<FoundCluster> found = find_cluster(command);
-  if (!found) {
-    std::fputs(concat(name, found.status().message(), '\n').c_str(), stderr);
-    return kFailed;
-  }
+  if (!found) return fail_command(name, found.status().message());
   const Result<RedisReply> answer = ask(command, found->endpoint);
-  if (!answer) {
-    const RingConnection asked(found->endpoint, found->origin);
-    std::fputs(concat(name, asked.explain(answer.status()), '\n').c_str(), stderr);
-    return kFailed;
-  }
-  std::fputs(outcome_text(command, *answer).c_str(), stdout);
+  if (!answer) return fail_command(name, RingConnection(found->endpoint, found->origin).explain(answer.status()));
+  print_now(outcome_text(command, *answer));
   return kDone;
 }
 

@@ -10,7 +10,9 @@
 #include "cli/cluster/control_socket.h"
 #include "cli/cluster/coordinator_survey.h"
 #include "cli/cluster/ring_connection.h"
+#include "cli/command_error.h"
 #include "cli/console/confirm.h"
+#include "cli/console/phrases.h"
 #include "cli/console/print.h"
 #include "cli/console/secret_input.h"
 #include "cli/host/system.h"
@@ -29,25 +31,18 @@ struct Process {
   [[nodiscard]] std::string where() const { return concat(name, " at ", host, ':', port); }
 };
 
-// Always in the same order: of a change that broke off, the first ones are ahead. So what they refuse is refused before
-// anything is changed.
-std::vector<Process> processes_of(const StatusReport& report) {
+// Returns the processes always in the same order. After an interrupted change, the first ones are therefore the
+// furthest ahead, and a value that they refuse is refused before any process has changed.
+std::vector<Process> processes_of(StatusReport report) {
+  std::erase_if(report.members, [](const auto& member) { return member.state == "gone"; });
   std::vector<Process> all;
-  const auto add = [&all](const auto& one) { all.push_back({one.name, one.host, static_cast<uint16_t>(one.port)}); };
-  const auto sort_from = [&all](size_t first) {
-    std::sort(all.begin() + static_cast<ptrdiff_t>(first), all.end(),
-              [](const Process& a, const Process& b) { return a.name < b.name; });
+  const auto add_by_name = [&all](auto& group) {
+    std::ranges::sort(group, {}, [](const auto& one) { return std::string_view(one.name); });
+    for (const auto& one : group) all.push_back({one.name, one.host, static_cast<uint16_t>(one.port)});
   };
-  for (const auto& coordinator : report.coordinators) add(coordinator);
-  sort_from(0);
-  const size_t coordinators = all.size();
-  for (const auto& member : report.members) {
-    if (member.state != "gone") add(member);
-  }
-  sort_from(coordinators);
-  const size_t nodes = all.size();
-  for (const auto& router : report.routers) add(router);
-  sort_from(nodes);
+  add_by_name(report.coordinators);
+  add_by_name(report.members);
+  add_by_name(report.routers);
   return all;
 }
 
@@ -56,8 +51,7 @@ bool is_refused_secret(const Status& status) {
 }
 
 int secret_failed(const SecretCommand& command, std::string_view why) {
-  std::fputs(concat(command.of_peers ? "chainring secret: " : "chainring password: ", why, '\n').c_str(), stderr);
-  return kFailed;
+  return fail_command(command.of_peers ? "secret" : "password", why);
 }
 
 class SecretChange {
@@ -81,10 +75,10 @@ class SecretChange {
     bool all = everywhere([this](const Process& at) { return accept_both(at); });
     all = tell_up(accepting()) && all;
     if (!all) {
-      return fail(concat("the processes above do not have the new ", title_,
-                         ", and the others accept both, so all goes on. Start these again, or take them out of the "
-                         "cluster (chainring reshard remove, RING COORDINATOR REMOVE). Then run this again with the "
-                         "same new one"));
+      return fail(
+          concat("the processes above do not have the new ", title_,
+                 ", and the others accept both, so all goes on. Start these again, or take them out of the cluster "
+                 "(chainring reshard remove, RING COORDINATOR REMOVE). Then run this again with the same new one"));
     }
     print_now(concat(processes_.size(), " processes accept the new ", title_, "\n", places_text()));
     const bool is_kept = command_.of_peers && read_file(peer_secret_path(command_.directory)).ok();
@@ -182,9 +176,9 @@ class SecretChange {
     Status done = set(at, {accepting()});
     if (!command_.of_peers || !is_refused_secret(done)) return done;
     if (!is_at_terminal()) {
-      return Status(done.code(),
-                    "it has another peers' secret: give the present one in CHAINRING_PEER_SECRET "
-                    "(give the present peer-secret)");
+      return Status(
+          done.code(),
+          "it has another peers' secret: give the present one in CHAINRING_PEER_SECRET (give the present peer-secret)");
     }
     const Result<std::string> typed = read_secret("The peers' secret of before");
     if (!typed) return typed.status();
@@ -236,9 +230,7 @@ class SecretChange {
     if (places_.empty()) return "";
     std::string text = "For their next start, write it into\n";
     for (const auto& [place, processes] : places_) {
-      append_text(text, "  ", place, ": for ");
-      for (size_t i = 0; i < processes.size(); ++i) append_text(text, i == 0 ? "" : ", ", processes[i]);
-      append_text(text, '\n');
+      append_text(text, "  ", place, ": for ", join_with(", ", processes), '\n');
     }
     return text;
   }

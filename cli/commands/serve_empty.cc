@@ -1,25 +1,17 @@
 #include "cli/commands/serve_empty.h"
 
-#include <cstdio>
-
 #include "base/text.h"
 #include "cli/cluster/lost_report.h"
 #include "cli/cluster/ring_connection.h"
+#include "cli/command_error.h"
 #include "cli/console/confirm.h"
+#include "cli/console/phrases.h"
+#include "cli/console/print.h"
 
 namespace chainring::cli {
 namespace {
 
-int serve_empty_failed(std::string_view why) {
-  std::fputs(concat("chainring serve-empty: ", without_error_code(why), '\n').c_str(), stderr);
-  return kFailed;
-}
-
-std::string joined_by_spaces(const std::vector<std::string>& words) {
-  std::string text;
-  for (const std::string& word : words) append_text(text, text.empty() ? "" : " ", word);
-  return text;
-}
+int serve_empty_failed(std::string_view why) { return fail_command("serve-empty", why); }
 
 std::string consequences(const SlotsToEmpty& given) {
   std::string text;
@@ -28,7 +20,7 @@ std::string consequences(const SlotsToEmpty& given) {
   if (given.saved == given.count) return text;
   return concat(text, "\n", given.count - given.saved,
                 " slots are to be served again, EMPTY: ", given.saved > 0 ? "the others of " : "",
-                joined_by_spaces(given.slots),
+                join_with(" ", given.slots),
                 "\nAll that they held is lost for good then, also when one of these nodes comes back.\n");
 }
 
@@ -43,10 +35,10 @@ int run_serve_empty(const ServeEmptyCommand& command) {
   const Result<LostReport> report = parse_lost(*json);
   if (!report) return serve_empty_failed(report.status().message());
   if (report->slots == 0) {
-    std::fputs("nothing is lost: somebody is there for every slot\n", stdout);
+    print_now("nothing is lost: somebody is there for every slot\n");
     return kDone;
   }
-  std::fputs(to_text(*report).c_str(), stdout);
+  print_now(to_text(*report));
   if (const std::string_view unknown = first_unknown_name(command.gone, *report); !unknown.empty()) {
     return serve_empty_failed(concat("--gone ", unknown, ": no node of this name held any of these slots"));
   }
@@ -56,7 +48,7 @@ int run_serve_empty(const ServeEmptyCommand& command) {
         "those who are absent may come back with what they held: wait for them, or start their processes again under "
         "their names, which says that the old ones are gone. Of nodes that will never run again say so: --gone NAME");
   }
-  std::fputs(consequences(given).c_str(), stdout);
+  print_now(consequences(given));
   const int64_t emptied = given.count - given.saved;
   if (!command.yes && !confirm(emptied > 0 ? "Serve them empty?" : "Go on without these nodes?"))
     return serve_empty_failed("nothing was done");
@@ -66,10 +58,8 @@ int run_serve_empty(const ServeEmptyCommand& command) {
   words.insert(words.end(), command.gone.begin(), command.gone.end());
   const Result<std::string> answer = ring.ask(words);
   if (!answer) return serve_empty_failed(ring.explain(answer.status()));
-  std::fputs(concat(emptied > 0 ? concat(emptied, " slots begin again, empty") : "the saved slots are loaded",
-                    "; `chainring status` shows when they are served\n")
-                 .c_str(),
-             stdout);
+  print_now(concat(emptied > 0 ? concat(emptied, " slots begin again, empty") : "the saved slots are loaded",
+                   "; `chainring status` shows when they are served\n"));
   return kDone;
 }
 

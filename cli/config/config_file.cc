@@ -7,6 +7,7 @@
 #include "base/utf8.h"
 #include "cli/config/config_hint.h"
 #include "cli/config/toml_text.h"
+#include "cli/console/phrases.h"
 #include "cli/console/suggest.h"
 #include "cli/host/system.h"
 
@@ -48,12 +49,6 @@ std::string_view expected_type(SettingType type) {
   return "a text in quotes";
 }
 
-std::string joined(const std::vector<std::string>& parts) {
-  std::string text;
-  for (const std::string& part : parts) append_text(text, text.empty() ? "" : ",", part);
-  return text;
-}
-
 // The value as text for Settings::set(); nullopt when it has the wrong type.
 std::optional<std::string> value_text(const TomlEntry::Value& value, SettingType type) {
   if (const auto* number = std::get_if<int64_t>(&value); number != nullptr && takes_number(type)) {
@@ -64,7 +59,7 @@ std::optional<std::string> value_text(const TomlEntry::Value& value, SettingType
     return *flag ? "yes" : "no";
   }
   const auto* list = std::get_if<std::vector<std::string>>(&value);
-  if (list != nullptr && type == SettingType::address_list) return joined(*list);
+  if (list != nullptr && type == SettingType::address_list) return join_with(",", *list);
   return std::nullopt;
 }
 

@@ -1,4 +1,7 @@
 // Parses TOML into a flat list of keys, so that only one file includes toml++. Thread-safety: pure functions.
+//
+// toml++ does all the parsing, but not the writing: its writer drops comments and reorders keys, and CONFIG REWRITE has
+// to keep both. So with_toml_value() replaces just the bytes at which toml++ found the old value.
 #pragma once
 
 #include <cstdint>

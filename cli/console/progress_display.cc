@@ -6,6 +6,7 @@
 #include <cstdio>
 
 #include "base/text.h"
+#include "io/real_clock.h"
 
 namespace chainring::cli {
 namespace {
@@ -19,7 +20,8 @@ size_t columns() {
 
 }  // namespace
 
-ProgressDisplay::ProgressDisplay() : in_place_(::isatty(STDERR_FILENO) == 1) {}
+ProgressDisplay::ProgressDisplay(Start start)
+    : in_place_(::isatty(STDERR_FILENO) == 1), write_at_(start == Start::delayed ? io::read_mono() + kWriteEvery : 0) {}
 
 void ProgressDisplay::show(std::string_view line, Micros now) {
   if (in_place_) {

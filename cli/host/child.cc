@@ -45,23 +45,22 @@ struct Prepared {
   ::_exit(1);
 }
 
-// As exec() takes a list of texts. They must outlive the pointers.
-std::vector<char*> pointers(const std::vector<std::string>& texts) {
-  std::vector<char*> list;
-  for (const std::string& text : texts) list.push_back(const_cast<char*>(text.c_str()));
-  list.push_back(nullptr);
-  return list;
-}
-
 ChildExit child_exit_of(int status) {
   return WIFSIGNALED(status) ? ChildExit{true, WTERMSIG(status)} : ChildExit{false, WEXITSTATUS(status)};
 }
 
 }  // namespace
 
+std::vector<char*> exec_list(const std::vector<std::string>& strings) {
+  std::vector<char*> list;
+  for (const std::string& text : strings) list.push_back(const_cast<char*>(text.c_str()));
+  list.push_back(nullptr);
+  return list;
+}
+
 Result<pid_t> start_child(const ChildCommand& command) {
-  const std::vector<char*> arguments = pointers(command.arguments);
-  const std::vector<char*> environment = pointers(command.environment);
+  const std::vector<char*> arguments = exec_list(command.arguments);
+  const std::vector<char*> environment = exec_list(command.environment);
   const io::Fd input(::open("/dev/null", O_RDONLY | O_CLOEXEC));
   const io::Fd output(::open(command.output_file.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600));
   int ends[2];

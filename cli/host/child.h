@@ -19,6 +19,9 @@ struct ChildCommand {
   std::string output_file;               // standard output and error are appended here
 };
 
+// The null-terminated list of pointers that exec() takes. The strings must outlive it.
+[[nodiscard]] std::vector<char*> exec_list(const std::vector<std::string>& strings);
+
 // The child has its own process group. So a Ctrl-C in the terminal reaches only this process, which then stops its
 // children in order. When this process dies, the kernel sends the child io::kStopSignal [one-shutdown].
 [[nodiscard]] Result<pid_t> start_child(const ChildCommand& command);

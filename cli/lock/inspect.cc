@@ -1,10 +1,9 @@
 #include "cli/lock/inspect.h"
 
-#include <cstdio>
-
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/cluster/ring_connection.h"
+#include "cli/command_error.h"
 #include "cli/console/print.h"
 #include "cli/lock/lock_text.h"
 
@@ -44,20 +43,15 @@ Result<std::string> lock_output(RingConnection& cluster, const LockCommand& comm
   return break_lock(cluster, command.name);
 }
 
-int lock_failure(std::string_view why) {
-  std::fputs(concat("chainring lock: ", why, '\n').c_str(), stderr);
-  return kFailed;
-}
-
 }  // namespace
 
 int run_lock(const LockCommand& command) {
   Result<FoundCluster> found = find_cluster(command);
-  if (!found) return lock_failure(found.status().message());
+  if (!found) return fail_command("lock", found.status().message());
   found->endpoint.db = command.db;
   RingConnection cluster(found->endpoint, found->origin);
   const Result<std::string> output = lock_output(cluster, command);
-  if (!output) return lock_failure(cluster.explain(output.status()));
+  if (!output) return fail_command("lock", cluster.explain(output.status()));
   print_now(*output);
   return kDone;
 }

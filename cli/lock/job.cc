@@ -9,11 +9,11 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
 
 #include "base/text.h"
 #include "base/utf8.h"
+#include "cli/command_error.h"
 #include "cli/host/child.h"
 #include "io/real_clock.h"
 
@@ -69,13 +69,10 @@ bool send_order(const io::Fd& to_watchdog, const KillOrder& order) {
   if (io::read_mono() >= deadline) ::raise(SIGKILL);
   std::signal(SIGPIPE, SIG_DFL);
   sigprocmask(SIG_SETMASK, &mask, nullptr);
-  std::vector<char*> arguments;
-  for (const std::string& word : command) arguments.push_back(const_cast<char*>(word.c_str()));
-  arguments.push_back(nullptr);
+  const std::vector<char*> arguments = exec_list(command);
   ::execvp(arguments[0], arguments.data());
   const int error = errno;
-  std::fputs(concat("chainring lock run: cannot run ", printable(command[0]), ": ", std::strerror(error), '\n').c_str(),
-             stderr);
+  print_error("lock run", concat("cannot run ", printable(command[0]), ": ", std::strerror(error)));
   ::_exit(error == ENOENT ? kNoSuchProgram : kCannotRun);
 }
 

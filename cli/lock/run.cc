@@ -3,13 +3,13 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include <cstdio>
 #include <cstdlib>
 #include <optional>
 
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/cluster/ring_connection.h"
+#include "cli/command_error.h"
 #include "cli/lock/job.h"
 #include "cli/lock/lease.h"
 #include "io/entropy.h"
@@ -22,10 +22,7 @@ namespace {
 constexpr Millis kWaitPerRequest = 24 * 3600 * kMillisPerSecond;
 constexpr Micros kOutageMax = 10 * kMicrosPerSecond;  // before the command starts and after it has ended
 
-int report_run(int status, std::string_view what) {
-  std::fputs(concat("chainring lock run: ", what, '\n').c_str(), stderr);
-  return status;
-}
+int report_run(int status, std::string_view what) { return fail_command("lock run", what, status); }
 
 // "host:pid:random". The first two parts tell an operator where the holder runs.
 std::string unique_owner() {

@@ -223,8 +223,8 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   Settings settings = command.settings;
   settings.set_system_memory(own_system_memory(std::string(settings.text(Setting::cgroup_dir))));
   const std::string log_file(settings.text(Setting::logfile));
-  const auto logger = io::open_logger(
-      {std::string(settings.text(Setting::name)), log_file, io::log_level(settings.text(Setting::loglevel))});
+  const std::string name(settings.text(Setting::name));
+  const auto logger = io::open_logger({name, log_file, io::log_level(settings.text(Setting::loglevel))});
   if (!logger) return fail(logger.status(), nullptr);
   io::Logger& log = **logger;
   Log* const log_beside_stderr = log_file.empty() ? nullptr : &log;
@@ -239,7 +239,6 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   const std::string bind(settings.text(Setting::bind));
   network.lookup = io::look_up_beside(bind);
   io::Loop loop(log, network);
-  const std::string name(settings.text(Setting::name));
   session::CrashFrame crash_frame(io::read_entropy(), concat(role_name(settings.role()), ' ', name));
   const io::CrashHandler crash_handler(name, log_file,
                                        [&](const RequestDigest& request) { return crash_frame.build(request); });
@@ -247,9 +246,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   loop.watch_hangup([&] { reopen_log(log, settings); });
   log.info(introduction(settings));
   for (const std::string& warning : command.warnings) log.warning(warning);
-  if (io::is_private_name(bind)) {
-    log.warning(concat("bind: '", bind, kPrivateName));
-  }
+  if (io::is_private_name(bind)) log.warning(concat("bind: '", bind, kPrivateName));
   if (Status fits = fit_clients(settings, files, log); !fits.ok()) return fail(fits, log_beside_stderr);
   log_sockets(loop.transport(), settings, log);
 
@@ -269,7 +266,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
     log.set_min_level(io::log_level(now.text(Setting::loglevel)));
     loop.transport().set_keepalive(static_cast<int>(now.number(Setting::tcp_keepalive)));
   };
-  Pages pages(std::string(role_name(settings.role())), std::string(settings.text(Setting::name)));
+  Pages pages(std::string(role_name(settings.role())), name);
   facts.on_status = [&](std::string_view payload, Micros now) { pages.on_status(payload, now); };
   const auto role =
       make(RoleParts{settings, loop.transport(), random, log, std::move(facts), [&] { return loop.waker(); }});

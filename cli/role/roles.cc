@@ -11,25 +11,17 @@
 namespace chainring::cli {
 namespace {
 
-// A process serves without a directory, too.
-void open_disk(RoleParts& parts) {
-  auto disk = io::RealDisk::open_shared(std::string(parts.settings.text(Setting::dir)));
-  if (!disk) return parts.log.warning(concat("this process saves no data: ", disk.status().message()));
-  parts.facts.disk = std::make_shared<io::DiskThread>(*std::move(disk));
-}
-
-Result<std::unique_ptr<Process>> make_node(RoleParts parts) {
-  open_disk(parts);
+// A node or a router also serves when it cannot open its directory.
+template <class NodeOrRouter>
+Result<std::unique_ptr<Process>> make_server(RoleParts parts) {
+  if (auto disk = io::RealDisk::open_shared(std::string(parts.settings.text(Setting::dir)))) {
+    parts.facts.disk = std::make_shared<io::DiskThread>(*std::move(disk));
+  } else {
+    parts.log.warning(concat("this process saves no data: ", disk.status().message()));
+  }
   parts.facts.allocator = program_allocator();
   return std::unique_ptr<Process>(
-      new node::Node(parts.settings, parts.transport, parts.random, parts.log, std::move(parts.facts)));
-}
-
-Result<std::unique_ptr<Process>> make_router(RoleParts parts) {
-  open_disk(parts);
-  parts.facts.allocator = program_allocator();
-  return std::unique_ptr<Process>(
-      new router::Router(parts.settings, parts.transport, parts.random, parts.log, std::move(parts.facts)));
+      new NodeOrRouter(parts.settings, parts.transport, parts.random, parts.log, std::move(parts.facts)));
 }
 
 // A coordinator together with its directory, and the two threads that write there.
@@ -76,9 +68,9 @@ Result<std::unique_ptr<Process>> make_coordinator(RoleParts parts) {
 RoleFactory factory_of(Role role) {
   switch (role) {
     case kNodeRole:
-      return make_node;
+      return make_server<node::Node>;
     case kRouterRole:
-      return make_router;
+      return make_server<router::Router>;
     default:
       ASSERT(role == kCoordinatorRole, "`up` is a command, not a role");
       return make_coordinator;

@@ -5,8 +5,10 @@
 #include <filesystem>
 
 #include "base/text.h"
+#include "cli/command_error.h"
 #include "cli/commands/reshard_text.h"
 #include "cli/console/interrupt.h"
+#include "cli/console/phrases.h"
 #include "cli/console/print.h"
 #include "cli/console/progress_display.h"
 #include "cli/transfer/router_client.h"
@@ -45,7 +47,7 @@ Status configure_sync(RedisClient& router, bool still) {
 
 // Returns the file's size.
 Result<int64_t> receive_file(RedisClient router, SyncStream& stream, DiskFile& file, Interrupts& interrupts) {
-  ProgressDisplay display;
+  ProgressDisplay display(ProgressDisplay::Start::delayed);
   std::string_view request = "*1\r\n$4\r\nSYNC\r\n";
   int64_t size = 0;
   Micros heard_at = io::read_mono();
@@ -81,11 +83,9 @@ Status publish_file(Disk& disk, const std::string& unfinished, const std::filesy
   const Result<std::string> kept = engine::keep_old_backup(disk, name, unfinished, concat(::getpid()));
   if (!kept) return kept.status();
   if (!kept->empty()) {
-    std::fputs(concat("chainring export: the previous ", name,
-                      " may hold keys that this cluster does not have; it was kept as ",
-                      (path.parent_path() / *kept).string(), '\n')
-                   .c_str(),
-               stderr);
+    print_error("export",
+                concat("the previous ", name, " may hold keys that this cluster does not have; it was kept as ",
+                       (path.parent_path() / *kept).string()));
   }
   return disk.rename(unfinished, name);
 }
@@ -122,9 +122,7 @@ Status export_file(const ExportCommand& command) {
 
 int run_export(const ExportCommand& command) {
   const Status status = export_file(command);
-  if (!status.ok())
-    std::fputs(concat("chainring export: ", without_error_code(status.message()), '\n').c_str(), stderr);
-  return status.ok() ? kDone : kFailed;
+  return status.ok() ? kDone : fail_command("export", status.message());
 }
 
 }  // namespace chainring::cli

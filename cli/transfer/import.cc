@@ -4,7 +4,9 @@
 #include <sstream>
 
 #include "base/text.h"
+#include "cli/command_error.h"
 #include "cli/commands/reshard_text.h"
+#include "cli/console/phrases.h"
 #include "cli/console/print.h"
 #include "cli/console/progress_display.h"
 #include "cli/transfer/import_requests.h"
@@ -21,10 +23,10 @@ constexpr std::string_view kEvictedLabel = "\nevicted_keys:";
 constexpr uint64_t kNoteEveryKeys = 10'000;
 constexpr Micros kNoteEvery = 100 * kMicrosPerMilli;
 
-void import_says(std::string_view text) { std::fputs(concat("chainring import: ", text, '\n').c_str(), stderr); }
+void import_warns(std::string_view text) { print_error("import", concat("warning: ", text)); }
 
 Result<ImportPlan> check_files(const std::vector<std::string>& paths) {
-  ProgressDisplay display;
+  ProgressDisplay display(ProgressDisplay::Start::delayed);
   return plan_import(paths, [&](uint64_t bytes) {
     const Micros now = io::read_mono();
     if (display.due(now)) display.show(concat("checking  ", bytes_text(static_cast<int64_t>(bytes))), now);
@@ -154,7 +156,7 @@ class ImportRun {
   const ImportPlan& plan_;
   Pipeline pipeline_;
   ImportRequests requests_;
-  ProgressDisplay display_;
+  ProgressDisplay display_{ProgressDisplay::Start::delayed};
   const uint64_t from_;  // acknowledged keys: at the start, in the last note, at the last look
   uint64_t noted_, seen_ = 0;
   const Micros begun_ = io::read_mono();
@@ -163,17 +165,16 @@ class ImportRun {
 
 void warn_of_evictions(RedisClient& router, uint64_t before) {
   const Result<uint64_t> after = info_sum(router, "stats", kEvictedLabel);
-  if (!after)
-    return import_says(concat("warning: it is unknown whether keys were evicted: ", after.status().message()));
+  if (!after) return import_warns(concat("it is unknown whether keys were evicted: ", after.status().message()));
   if (*after > before)
-    import_says(concat("warning: ", *after - before, " keys were evicted meanwhile; raise maxmemory, or add nodes"));
+    import_warns(concat(*after - before, " keys were evicted meanwhile; raise maxmemory, or add nodes"));
 }
 
 Status import_files(const ImportCommand& command) {
   const Micros begun = io::read_mono();
   const Result<ImportPlan> plan = check_files(command.paths);
   if (!plan) return {plan.status().code(), concat(plan.status().message(), "\nnothing was written")};
-  for (const std::string& warning : plan->warnings) import_says(concat("warning: ", warning));
+  for (const std::string& warning : plan->warnings) import_warns(warning);
   Result<RedisClient> router = connect_to_router(command);
   if (!router) return router.status();
   const Result<ImportOptions> options = prepare_import(*router, *plan, command.replace);
@@ -198,8 +199,7 @@ Status import_files(const ImportCommand& command) {
 
 int run_import(const ImportCommand& command) {
   const Status status = import_files(command);
-  if (!status.ok()) import_says(without_error_code(status.message()));
-  return status.ok() ? kDone : kFailed;
+  return status.ok() ? kDone : fail_command("import", status.message());
 }
 
 }  // namespace chainring::cli

@@ -1,12 +1,14 @@
 #include "cli/up/cluster_plan.h"
 
+#include <algorithm>
+#include <cstdlib>
 #include <numeric>
-#include <set>
 
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/config/config_file.h"
 #include "cli/config/toml_text.h"
+#include "cli/console/phrases.h"
 #include "cli/host/system_memory.h"
 
 namespace chainring::cli {
@@ -89,27 +91,15 @@ std::string_view how_to_change(std::string_view field) {
   return "; leave the option out,";
 }
 
-class Planner {
- public:
-  Planner(ClusterPlan& plan, const std::string& directory) : plan_(plan), directory_(directory) {}
-
-  // `count` processes of a role from `port` on, with ports that go up or down by `step`.
-  void add(Role role, std::string_view letter, int count, int port, int step) {
-    for (int i = 0; i < count; ++i, port += step) add(role, concat(letter, i + 1), port);
-  }
-  void add(Role role, const std::string& name, int port) {
-    ok_ = ok_ && port > 0 && port + kHttpPortOffset <= 65535 && taken_.insert(port).second &&
-          taken_.insert(port + kHttpPortOffset).second;
-    plan_.processes.push_back({role, name, static_cast<uint16_t>(port), concat(directory_, '/', name)});
-  }
-  [[nodiscard]] bool ok() const { return ok_; }
-
- private:
-  ClusterPlan& plan_;
-  const std::string& directory_;
-  std::set<int> taken_;
-  bool ok_ = true;
-};
+// Adds a process to the plan. Returns false when its port or its HTTP port is invalid or already taken.
+bool add_process(ClusterPlan& plan, Role role, const std::string& name, int port, const std::string& directory) {
+  const auto collides = [port](const PlannedProcess& other) {
+    return other.port == port || std::abs(other.port - port) == kHttpPortOffset;
+  };
+  if (port <= 0 || port + kHttpPortOffset > 65535 || std::ranges::any_of(plan.processes, collides)) return false;
+  plan.processes.push_back({role, name, static_cast<uint16_t>(port), concat(directory, '/', name)});
+  return true;
+}
 
 std::string coordinator_list(const ClusterPlan& plan) {
   const bool v6 = plan.host.find(':') != std::string::npos;
@@ -151,9 +141,9 @@ Result<ClusterShape> shape_from_toml(std::string_view text, const std::string& f
   ClusterShape shape;
   for (const TomlEntry& entry : *entries) {
     if (apply_entry(entry, shape)) continue;
-    return Status(ErrorCode::corrupt, concat(file, ':', entry.line, ": '", entry.key,
-                                             "' is not what `chainring up` wrote here; put it back, or give another "
-                                             "directory with --dir"));
+    return Status(ErrorCode::corrupt,
+                  concat(file, ':', entry.line, ": '", entry.key,
+                         "' is not what `chainring up` wrote here; put it back, or give another directory with --dir"));
   }
   if (entries->size() != std::size(kShapeFields) + 1) {  // TOML has each key once
     return Status(ErrorCode::corrupt,
@@ -218,13 +208,17 @@ Result<ClusterPlan> plan_cluster(const ClusterShape& shape, const Settings& up, 
   plan.shape = shape;
   plan.bind = up.text(Setting::bind);
   plan.host = up.announced_host();
-  Planner planner(plan, directory);
-  planner.add(kCoordinatorRole, "c", shape.coordinators, shape.port + kCoordinatorPortOffset, 1);
-  for (const int number : shape.nodes) {
-    planner.add(kNodeRole, node_name(number), shape.port + kNodePortOffset + number);
+  bool fits = true;
+  for (int i = 0; i < shape.coordinators; ++i) {
+    fits &= add_process(plan, kCoordinatorRole, concat('c', i + 1), shape.port + kCoordinatorPortOffset + i, directory);
   }
-  planner.add(kRouterRole, "r", shape.routers, shape.port, -1);
-  if (!planner.ok()) {
+  for (const int number : shape.nodes) {
+    fits &= add_process(plan, kNodeRole, node_name(number), shape.port + kNodePortOffset + number, directory);
+  }
+  for (int i = 0; i < shape.routers; ++i) {
+    fits &= add_process(plan, kRouterRole, concat('r', i + 1), shape.port - i, directory);
+  }
+  if (!fits) {
     return Status(ErrorCode::invalid_argument,
                   concat("--port ", shape.port, ": ", shape.nodes.size(), " nodes from port + ", kNodePortOffset + 1,
                          ", ", shape.coordinators, " coordinators from port - ", -kCoordinatorPortOffset, " and ",

@@ -57,13 +57,8 @@ LocalCluster::LocalCluster(ClusterPlan plan, bool restart, LinePrinter print)
   for (const PlannedProcess& process : plan_.processes) members_.push_back({process});
 }
 
-LocalCluster::~LocalCluster() { kill_all(); }
-
-Status LocalCluster::check_ports() const {
-  for (const PlannedProcess& process : plan_.processes) {
-    if (Status free = check_ports(process); !free.ok()) return free;
-  }
-  return {};
+LocalCluster::~LocalCluster() {
+  for (const Role role : {kRouterRole, kNodeRole, kCoordinatorRole}) kill_all(role);
 }
 
 Status LocalCluster::check_ports(const PlannedProcess& process) const {
@@ -77,6 +72,9 @@ Status LocalCluster::check_ports(const PlannedProcess& process) const {
 }
 
 Status LocalCluster::prepare(const UpCommand& up) {
+  for (const PlannedProcess& process : plan_.processes) {
+    if (Status free = check_ports(process); !free.ok()) return free;
+  }
   for (Member& member : members_) {
     if (Status prepared = prepare(member, up); !prepared.ok()) return prepared;
   }
@@ -259,10 +257,6 @@ void LocalCluster::kill_all(Role role) {
   for (Member& member : members_) {
     if (member.pid != 0 && member.process.role == role) note_exit(member, await_child(member.pid));
   }
-}
-
-void LocalCluster::kill_all() {
-  for (const Role role : {kRouterRole, kNodeRole, kCoordinatorRole}) kill_all(role);
 }
 
 std::set<std::string> LocalCluster::running(Role role) const {

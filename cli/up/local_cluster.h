@@ -28,10 +28,9 @@ class LocalCluster {
 
   [[nodiscard]] const ClusterPlan& plan() const { return plan_; }
 
-  // Whether all ports are free at the moment; the error names the first that is not.
-  [[nodiscard]] Status check_ports() const;
+  // Returns an error if one of the two ports of this process is in use.
   [[nodiscard]] Status check_ports(const PlannedProcess& process) const;
-  // Creates directories and configuration files.
+  // Checks that all ports are free, and then creates the directories and configuration files.
   [[nodiscard]] Status prepare(const UpCommand& up);
   void start_all(Micros now);
 
@@ -54,7 +53,6 @@ class LocalCluster {
   // How many children of this role run. Children that have ended are noticed, and nothing is printed about them.
   [[nodiscard]] int count_running(Role role);
   void kill_all(Role role);  // and waits until they have ended
-  void kill_all();
 
   // The next three describe the children as of the last call that noticed exits.
   [[nodiscard]] std::set<std::string> running(Role role) const;  // their names

@@ -18,6 +18,13 @@ RedisEndpoint endpoint(const ClusterPlan& plan, const PlannedProcess& process, c
   return {plan.host, process.port, password};
 }
 
+// Sends one command over a connection of its own.
+Result<RedisReply> ask_once(const RedisEndpoint& process, const std::vector<std::string>& words) {
+  Result<RedisClient> client = RedisClient::connect(process, kProbeTimeout);
+  if (!client) return client.status();
+  return client->command(words);
+}
+
 std::string first_line(std::string_view text) { return std::string(text.substr(0, text.find('\n'))); }
 
 // Writes, reads and removes a key that nobody else uses. It is the same each time, so a try that gave up leaves none.
@@ -73,9 +80,7 @@ Probe probe_cluster(const ClusterPlan& plan, const std::string& password) {
 Result<std::string> lock_prefixes_in_force(const ClusterPlan& plan, const std::string& password) {
   const auto router = std::ranges::find(plan.processes, kRouterRole, &PlannedProcess::role);
   if (router == plan.processes.end()) return Status(ErrorCode::not_found, "there is no router");
-  Result<RedisClient> client = RedisClient::connect(endpoint(plan, *router, password), kProbeTimeout);
-  if (!client) return client.status();
-  const auto answer = client->command({"CONFIG", "GET", "lock-prefixes"});
+  const auto answer = ask_once(endpoint(plan, *router, password), {"CONFIG", "GET", "lock-prefixes"});
   if (!answer) return answer.status();
   if (answer->elements.size() != 2) return Status(ErrorCode::corrupt, "the router does not report its lock-prefixes");
   return answer->elements[1].text;
@@ -99,8 +104,7 @@ void share_memory(const ClusterPlan& plan, const Settings& settings) {
   for (const PlannedProcess& process : plan.processes) {
     if (process.role != kNodeRole) continue;
     // A node that does not answer reads its share from its file when it starts.
-    Result<RedisClient> client = RedisClient::connect(endpoint(plan, process, password), kProbeTimeout);
-    if (client) static_cast<void>(client->command({"CONFIG", "SET", "memory-share", share}));
+    static_cast<void>(ask_once(endpoint(plan, process, password), {"CONFIG", "SET", "memory-share", share}));
   }
 }
 
@@ -108,9 +112,7 @@ std::vector<protocol::TableStatement> node_statements(const ClusterPlan& plan, c
   std::vector<protocol::TableStatement> statements;
   for (const PlannedProcess& process : plan.processes) {
     if (process.role != kNodeRole) continue;
-    Result<RedisClient> client = RedisClient::connect(endpoint(plan, process, password), kProbeTimeout);
-    if (!client) continue;
-    const Result<RedisReply> answer = client->command({"RING", "TABLE"});
+    const Result<RedisReply> answer = ask_once(endpoint(plan, process, password), {"RING", "TABLE"});
     if (!answer) continue;
     if (auto statement = decode<protocol::TableStatement>(answer->text)) statements.push_back(*std::move(statement));
   }

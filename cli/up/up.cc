@@ -9,6 +9,9 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/cluster/control_socket.h"
+#include "cli/command_error.h"
+#include "cli/console/phrases.h"
+#include "cli/console/print.h"
 #include "cli/console/secret_input.h"
 #include "cli/host/service_manager.h"
 #include "cli/host/system.h"
@@ -38,20 +41,10 @@ constexpr char kChildrenLockName[] = ".children.lock";
 // Prints progress to standard error, so that standard output has only the endpoints.
 void print_progress(const std::string& line) { std::fprintf(stderr, "%s\n", line.c_str()); }
 
-void print_line(const std::string& line) {
-  std::puts(line.c_str());
-  std::fflush(stdout);
-}
+void print_line(const std::string& line) { print_now(concat(line, '\n')); }
 
-int usage(const Status& status) {
-  print_progress(concat("chainring up: ", status.message()));
-  return kUsedWrongly;
-}
-
-int fail(const Status& status) {
-  print_progress(concat("chainring up: ", status.message()));
-  return kFailed;
-}
+int usage(const Status& status) { return fail_command("up", status.message(), kUsedWrongly); }
+int fail(const Status& status) { return fail_command("up", status.message()); }
 
 Result<std::optional<ClusterShape>> load_shape(const std::string& path) {
   const Result<std::string> text = read_file(path);
@@ -87,22 +80,13 @@ std::string try_it_line(const ClusterPlan& plan, bool has_password) {
 void print_endpoints(const ClusterPlan& plan, bool has_password) {
   for (const Role role : {kRouterRole, kNodeRole, kCoordinatorRole}) {
     for (const PlannedProcess& process : plan.processes) {
-      if (process.role != role) continue;
-      std::puts(endpoint_line(plan, process).c_str());
+      if (process.role == role) print_line(endpoint_line(plan, process));
     }
   }
-  std::fflush(stdout);
   const std::string host = plan.host.find(':') == std::string::npos ? plan.host : concat('[', plan.host, ']');
   print_progress(concat("look at it: http://", host, ':', plan.shape.port + kHttpPortOffset, '/'));
-  std::puts(try_it_line(plan, has_password).c_str());
-  std::puts("ready");
-  std::fflush(stdout);
-}
-
-std::string comma_separated(const std::set<std::string>& names) {
-  std::string text;
-  for (const std::string& name : names) append_text(text, text.empty() ? "" : ", ", name);
-  return text;
+  print_line(try_it_line(plan, has_password));
+  print_line("ready");
 }
 
 // Runs the child processes from their start to their exit. It answers at the control socket whenever it waits.
@@ -254,7 +238,7 @@ class ClusterRun {
     Micros ask_at = role == kNodeRole ? began_at + kProgressEvery : kNever;
     while (cluster_.count_running(role) > 0 && !signals_.forced()) {
       if (io::read_mono() - began_at >= timeout) {
-        print_progress(concat("killing ", comma_separated(cluster_.running(role)), ": still running after ",
+        print_progress(concat("killing ", join_with(", ", cluster_.running(role)), ": still running after ",
                               timeout / kMicrosPerSecond, " s"));
         break;
       }
@@ -270,7 +254,7 @@ class ClusterRun {
   void tell_saving() {
     const std::optional<StatusReport> report = leader_status();
     const bool saves = report && report->stop_state == "saving";
-    tell(saves ? report->stop_text : concat("waiting for ", comma_separated(cluster_.running(kNodeRole)), " to exit"),
+    tell(saves ? report->stop_text : concat("waiting for ", join_with(", ", cluster_.running(kNodeRole)), " to exit"),
          false);
   }
 
@@ -333,7 +317,7 @@ int run_up(UpCommand command) {
   auto plan = plan_cluster(*shape, command.settings, directory);
   if (!plan) return usage(plan.status());
 
-  for (const std::string& warning : command.warnings) print_progress(concat("chainring up: ", warning));
+  for (const std::string& warning : command.warnings) print_error("up", warning);
   if (Status chosen = choose_peer_secret(command, directory); !chosen.ok()) return fail(chosen);
 
   Signals signals;
@@ -349,7 +333,6 @@ int run_up(UpCommand command) {
     return kDone;
   }
   (*children_lock)->share_with_children();
-  if (Status free = cluster.check_ports(); !free.ok()) return fail(free);
   if (Status prepared = cluster.prepare(command); !prepared.ok()) return fail(prepared);
   if (!*remembered) {  // written only now, so that a failed start leaves no cluster.toml that the next one contradicts
     if (Status written = write_file(shape_file, to_toml(*shape)); !written.ok()) return fail(written);
