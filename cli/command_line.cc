@@ -55,7 +55,7 @@ std::string value_name(const SettingSpec& spec) {
 class SettingOptions {
  public:
   SettingOptions(CLI::App& app, Role role) : app_(&app) {
-    app.add_option("--config", config_file_, "A TOML file with settings by the same names; options override it.")
+    app.add_option("--config", config_file_, "Read settings from this TOML file. Options override the file.")
         ->type_name("FILE");
     for (const SettingSpec& spec : setting_table()) {
       if ((spec.roles & role) == 0 || spec.fixed || spec.idle) continue;
@@ -103,8 +103,8 @@ class SettingOptions {
       if (value == nullptr) continue;
       if (*value == '\0' && !settings.text(spec.id).empty()) {
         return Status(ErrorCode::invalid_argument,
-                      concat(name, ": is empty, and would remove the ", spec.name, " that ", config_file_,
-                             " gives; unset the variable, or remove the line from the file"));
+                      concat(name, ": is empty, and would remove the ", spec.name, " that is set in ", config_file_,
+                             "; unset the variable, or remove the line from the file"));
       }
       if (Status set = settings.set(spec.id, value); !set.ok()) {
         return Status(ErrorCode::invalid_argument, concat(name, ": ", set.message()));
@@ -133,14 +133,15 @@ class SettingOptions {
 
 // The options of every command that asks a running cluster.
 void add_cluster_options(CLI::App& to, ClusterOptions& options) {
-  to.add_option("--host", options.host, "Of a router or a coordinator. [$CHAINRING_HOST; else it is found by itself]")
+  to.add_option("--host", options.host,
+                "The host of a router or a coordinator. [$CHAINRING_HOST, or the local cluster]")
       ->envname("CHAINRING_HOST")
       ->type_name("HOST");
-  to.add_option("--port", options.port, "Of it. [$CHAINRING_PORT; else it is found by itself]")
+  to.add_option("--port", options.port, "The port of that process. [$CHAINRING_PORT, or the local cluster]")
       ->envname("CHAINRING_PORT")
       ->type_name("N")
       ->check(CLI::Range(1, 65535));
-  to.add_option("--password", options.password, "The cluster's requirepass. [$REDISCLI_AUTH; else as it is found]")
+  to.add_option("--password", options.password, "The cluster's password. [$REDISCLI_AUTH, or the local configuration]")
       ->envname("REDISCLI_AUTH")
       ->type_name("TEXT");
   // CLI11 calls this after it has set the options above. Variables of the environment must not redirect a command that
@@ -155,7 +156,7 @@ void add_cluster_options(CLI::App& to, ClusterOptions& options) {
     options.directory_given = true;
   };
   to.add_option_function<std::string>("--dir", set_directory,
-                                      "Where `chainring up` runs the cluster, if it does. [./chainring-data]")
+                                      "The directory of a cluster that `chainring up` runs. [./chainring-data]")
       ->type_name("DIR");
 }
 
@@ -184,7 +185,7 @@ class LockParser {
   LockParser(CLI::App& app, LockArguments& given) : app_(&app), given_(given) {
     app_->require_subcommand(1);
     add_cluster_options(*app_, given_.common);
-    app_->footer("These commands work on the locks that the coordinators keep: see docs/locks.md.");
+    app_->footer("These commands work on Raft locks, which the coordinators store. See docs/locks.md.");
     add_inspection();
     add_run();
     add_pattern();
@@ -207,7 +208,7 @@ class LockParser {
     add(LockCommand::Verb::info, "info", "Show the holder of a lock. The exit status is 1 if the lock is free.")
         ->add_option("NAME", given_.common.name, "The name of the lock.")
         ->required();
-    add(LockCommand::Verb::break_lock, "break", "Free a lock, whoever holds it. This does not stop its holder.")
+    add(LockCommand::Verb::break_lock, "break", "Release a lock, whoever holds it. This does not stop its holder.")
         ->add_option("NAME", given_.common.name, "The name of the lock.")
         ->required();
   }
@@ -219,23 +220,24 @@ class LockParser {
     run->add_option("COMMAND", given_.stray, "The program and its arguments. Put -- before them.");
     run->add_flag("--wait", given_.run.wait, "Wait for the lock if it is taken.");
     run->add_option("--ttl", given_.ttl, "How long the lock lasts without a renewal. [10s]")->type_name("DURATION");
-    run->add_option("--at-least", given_.at_least, "Keep the lock for this long, even if the command ends earlier.")
+    run->add_option("--at-least", given_.at_least, "Keep the lock for this long, even if the command exits earlier.")
         ->type_name("DURATION");
     run->footer(
         "The lock is renewed after each third of its TTL. If that fails, the command's process group is killed before\n"
-        "another client can get the lock. What is left of the group when the command ends is killed too. The command\n"
+        "another client can get the lock. When the command exits, the rest of its group is killed too. The command\n"
         "finds CHAINRING_LOCK, CHAINRING_LOCK_OWNER and CHAINRING_LOCK_TOKEN in its environment.\n"
         "Exit status: that of the command, or 75 (the lock is taken), 76 (it was lost), 69 (no cluster answers).");
   }
 
   void add_pattern() {
-    CLI::App* pattern = app_->add_subcommand("pattern", "List, add and remove the patterns that make names locks.");
+    CLI::App* pattern =
+        app_->add_subcommand("pattern", "List, add and remove the patterns of key names that are Raft locks.");
     pattern->callback([this] { given_.pattern.of_locks = true; });
     add_rules_verbs(*pattern, given_.pattern,
-                    {.list = "Show the patterns in force.",
-                     .add = "Make the matching names locks.",
-                     .remove = "Make the matching names ordinary keys again.",
-                     .pattern = "As in job-lock:**, quoted for the shell."});
+                    {.list = "Show the current patterns.",
+                     .add = "Treat matching keys as Raft locks.",
+                     .remove = "Treat matching keys as ordinary keys again.",
+                     .pattern = "A pattern such as job-lock:**, quoted for the shell."});
     pattern->footer(
         "In a pattern, * matches any text without a colon, and ** matches any text. A change waits until the matching\n"
         "keys have expired. It is refused if one of them has no TTL, or more than a minute left.");
@@ -256,24 +258,27 @@ class ReshardParser {
     app.add_flag("--watch", command_.watch, "With status: keep showing the progress until the change is complete.");
     app.add_flag("--json", command_.json, "With plan or status: print JSON (see docs/status.md).");
     add_changes(app, ReshardCommand::Verb::change);
-    CLI::App* plan = add_verb(app, "plan", ReshardCommand::Verb::plan, "Show what a change would move; moves nothing.");
+    CLI::App* plan =
+        add_verb(app, "plan", ReshardCommand::Verb::plan, "Show which slots a change would move, without moving them.");
     plan->require_subcommand(0, 1);
-    plan->footer("Without a change: of the one that is under way, or would come next.");
+    plan->footer("Without a subcommand, this shows the plan of the change that is in progress or would come next.");
     add_changes(*plan, ReshardCommand::Verb::plan);
-    add_verb(app, "pause", ReshardCommand::Verb::pause, "Begin no more moves; those of a few slots come to their end.");
-    add_verb(app, "resume", ReshardCommand::Verb::resume, "Go on after a pause.");
-    add_verb(app, "cancel", ReshardCommand::Verb::cancel, "Undo the change that is under way: slots move back.");
-    add_verb(app, "status", ReshardCommand::Verb::status, "Show how far the change is.");
+    add_verb(app, "pause", ReshardCommand::Verb::pause,
+             "Pause resharding and repairs. A few slots that are already moving still finish.");
+    add_verb(app, "resume", ReshardCommand::Verb::resume, "Continue after a pause.");
+    add_verb(app, "cancel", ReshardCommand::Verb::cancel,
+             "Roll back the change in progress. Its slots return to their old nodes.");
+    add_verb(app, "status", ReshardCommand::Verb::status, "Show the progress of the current change.");
     app.footer(
-        "A change goes on in the coordinators, whatever becomes of this command: Ctrl-C ends the watching only.\n"
-        "Exit status: 0 the ring is in place, 1 it is not, 2 used wrongly.");
+        "The coordinators carry out the change. Ctrl-C only stops the display, and the change continues.\n"
+        "Exit status: 0 on success, 1 if the change failed or is not complete, 2 for a usage error.");
   }
   [[nodiscard]] Result<Invocation> invocation() const {
     using Verb = ReshardCommand::Verb;
     const Verb verb = command_.verb;
     const auto misplaced = [](const char* option) {
       return Status(ErrorCode::invalid_argument,
-                    concat(option, " does not go with this\ntry: chainring reshard --help"));
+                    concat(option, " cannot be used with this subcommand\ntry: chainring reshard --help"));
     };
     if (command_.json && verb != Verb::plan && verb != Verb::status) return misplaced("--json");
     if (command_.watch && (verb != Verb::status || command_.json)) return misplaced("--watch");
@@ -296,16 +301,19 @@ class ReshardParser {
       });
     };
     CLI::App* added = add(Kind::add, "add", "Give slots to a node that has registered.");
-    CLI::Option* name = added->add_option("NAME", name_, "Of the node. [`chainring up` starts one more]");
+    CLI::Option* name =
+        added->add_option("NAME", name_, "The name of the node. [a new node, which `chainring up` starts]");
     if (verb == ReshardCommand::Verb::plan) name->required();
-    add(Kind::remove, "remove", "Move all slots of a node away; `chainring up` stops it then.")
-        ->add_option("NAME", name_, "Of the node.")
+    add(Kind::remove, "remove", "Move all slots off a node. Under `chainring up`, the node is then stopped.")
+        ->add_option("NAME", name_, "The name of the node.")
         ->required();
-    CLI::App* weight = add(Kind::weight, "weight", "Change how many slots a node has beside the others.");
-    weight->add_option("NAME", name_, "Of the node.")->required();
-    weight->add_option("N", number_, "Its weight; 100 is usual.")->required()->check(CLI::Range(1u, kNodeWeightMax));
+    CLI::App* weight = add(Kind::weight, "weight", "Change a node's share of the slots.");
+    weight->add_option("NAME", name_, "The name of the node.")->required();
+    weight->add_option("N", number_, "The new weight. Nodes have the weight 100 by default.")
+        ->required()
+        ->check(CLI::Range(1u, kNodeWeightMax));
     add(Kind::copies, "copies", "Change how many copies of each slot there are.")
-        ->add_option("N", number_, "The length of a chain.")
+        ->add_option("N", number_, "The new number of copies.")
         ->required()
         ->check(CLI::Range(1u, kCopiesMax));
   }
@@ -318,26 +326,28 @@ class ReshardParser {
 // The command lines of `chainring import` and `chainring export`.
 struct TransferParser {
   explicit TransferParser(CLI::App& app)
-      : in(app.add_subcommand("import", "Write the keys of an RDB file, or of stopped nodes, into the cluster.")),
+      : in(app.add_subcommand("import", "Load keys from an RDB file, or from the directories of stopped nodes.")),
         out(app.add_subcommand("export", "Write all keys, locks and functions to an RDB file.")) {
     in->add_option("PATH", import_command.paths, "One RDB file, or the directories of nodes.")
         ->type_name("FILE")
         ->required();
     add_cluster_options(*in, import_command);
     in->add_flag("--replace", import_command.replace,
-                 "Into a cluster that has keys: replaces keys and functions of the same names.");
+                 "Import into a cluster that has keys, and overwrite keys and functions of the same names.");
     in->footer(
-        "Reads files of Redis up to 7.4, Valkey 8 and Chainring, and checks them before it writes. Of directories it\n"
-        "takes the newest file of each slot. Locks that are held stay. An import that broke off goes on when it is\n"
-        "run again.");
-    out->add_option("FILE", export_command.file, "Is replaced when the new one is whole and synced.")
+        "The command reads files of Redis up to 7.4, Valkey 8 and Chainring, and checks them before it writes.\n"
+        "From directories it takes the newest file of each slot. It never overwrites a lock that is held.\n"
+        "To resume an interrupted import, run the same command again.");
+    out->add_option("FILE", export_command.file,
+                    "The file to write. An old file is replaced only when the new one is complete.")
         ->type_name("FILE")
         ->required();
     add_cluster_options(*out, export_command);
-    out->add_flag("--still", export_command.still, "Pause all writes meanwhile, so that the file shows one moment.");
+    out->add_flag("--still", export_command.still,
+                  "Pause all writes during the export, to get a point-in-time backup.");
     out->footer(
-        "The cluster serves on, and each key is whole. Without --still, a transaction over several slots may be in\n"
-        "the file by half. `chainring import` and redis-server 7.0 or later load it.");
+        "The cluster keeps serving during the export. Without --still, the file may contain only a part of a\n"
+        "transaction that spans several slots. `chainring import` and redis-server 7.0 or later can load the file.");
   }
 
   CLI::App* in;
@@ -351,11 +361,12 @@ struct Parser {
     app.require_subcommand(1);
     app.set_version_flag("--version",
                          concat("chainring ", session::kChainringVersion, "\nwire version ", protocol::kWireVersion));
-    app.footer("Every command tells its options with --help. Settings are described in docs/settings.md.");
+    app.footer(
+        "Run `chainring COMMAND --help` for the options of a command. Settings are described in docs/settings.md.");
     add_up();
     add_cluster_options(*status, status_command);
-    status->add_flag("--json", status_command.json, "The JSON of docs/status.md instead of tables.");
-    status->add_flag("--watch", status_command.watch, "Again each second, until Ctrl-C.");
+    status->add_flag("--json", status_command.json, "Print JSON instead of tables (see docs/status.md).");
+    status->add_flag("--watch", status_command.watch, "Refresh every second, until Ctrl-C.");
     add_rules();
     add_serve_empty();
     add_secret(*password, password_command);
@@ -368,80 +379,88 @@ struct Parser {
     const auto count = [&](const char* name, std::optional<int>& value, int least, int greatest, const char* doc) {
       up->add_option(name, value, doc)->type_name("N")->check(CLI::Range(least, greatest));
     };
-    count("--nodes", up_command.nodes, 1, kNodesMax, "How many nodes a new cluster begins with. [3]");
-    count("--coordinators", up_command.coordinators, 1, kCoordinatorsMax, "How many coordinators: 1, 3 or 5. [3]");
-    count("--routers", up_command.routers, 1, kRoutersMax, "How many routers; the second has port - 1, and so on. [1]");
-    up->add_flag("--no-restart", up_command.no_restart, "Leave processes that end by themselves ended.");
+    count("--nodes", up_command.nodes, 1, kNodesMax, "The number of nodes in a new cluster. [3]");
+    count("--coordinators", up_command.coordinators, 1, kCoordinatorsMax, "The number of coordinators: 1, 3 or 5. [3]");
+    count("--routers", up_command.routers, 1, kRoutersMax,
+          "The number of routers. Their ports count down from --port. [1]");
+    up->add_flag("--no-restart", up_command.no_restart, "Do not restart processes that exit or crash.");
   }
 
   void add_rules() {
     add_cluster_options(*rules, rules_command);
     rules->footer(
-        "A rule says which part of a key without a {tag} is its tag: bull:(*):** keeps all keys of one BullMQ queue "
-        "in\n"
-        "one slot. * is anything without ':', ** is anything, (the tag) in parentheses. The first rule that matches "
-        "wins.\n"
-        "A change is refused while there are keys that it would place elsewhere.");
+        "For a key without a {hash tag}, the part that a rule matches in parentheses chooses the slot.\n"
+        "For example, bull:(*):** keeps all keys of one BullMQ queue in one slot.\n"
+        "* matches any text without a colon, and ** matches any text. The first rule that matches is used.\n"
+        "A change is refused if it would put existing keys into other slots.");
     add_rules_verbs(*rules, rules_command,
-                    {.list = "Show the rules in force, in their order.",
-                     .add = "Add a rule behind the others.",
-                     .remove = "Take a rule away.",
-                     .pattern = "As in bull:(*):**, quoted for the shell."});
+                    {.list = "Show the current rules, in order.",
+                     .add = "Add a rule after the existing ones.",
+                     .remove = "Remove a rule.",
+                     .pattern = "A pattern such as bull:(*):**, quoted for the shell."});
   }
 
   void add_serve_empty() {
     add_cluster_options(*serve_empty, serve_empty_command);
     serve_empty
         ->add_option("--gone", serve_empty_command.gone,
-                     "An absent node that will never run again; may be given several times.")
+                     "Declare that this absent node will never run again. Can be repeated.")
         ->type_name("NAME");
-    serve_empty->add_flag("--yes", serve_empty_command.yes, "Do not ask.");
+    serve_empty->add_flag("--yes", serve_empty_command.yes, "Do not ask for confirmation.");
     serve_empty->footer(
-        "A slot is lost when nobody of its chain is left. It is served again, empty, by this command alone, once, and\n"
-        "for good. Who is only absent may be frozen or cut off and goes on when it is back: see docs/operations.md.");
+        "A slot is lost when all nodes that held it are gone. This command accepts the loss, and cannot be undone.\n"
+        "It applies only to the slots that are lost when you run it. It skips those of a node that is only absent,\n"
+        "because that node may come back with its data. See docs/operations/recovery.md.");
   }
 
   static void add_secret(CLI::App& to, SecretCommand& command) {
     add_cluster_options(to, command);
-    to.add_flag("--generate", command.generate, "Draw the new one, and print it.");
-    to.add_flag("--yes", command.yes, "Do not ask, and forget the old one at once.");
+    to.add_flag("--generate", command.generate, "Generate a random value and print it.");
+    to.add_flag("--yes", command.yes, "Do not ask for confirmation, and stop accepting the old value at once.");
     to.footer(
-        "The new one is read without echo, or is the first line of standard input. First every process accepts both.\n"
-        "The old one is forgotten when you say that it is not needed any more. Whatever was interrupted is done by\n"
-        "running the command again with the same new one.");
+        "Type the new value when asked, or pass it as the first line of standard input. All processes then accept\n"
+        "both the old and the new value, until you confirm that the old one is no longer needed. If the command is\n"
+        "interrupted, run it again with the same new value. See docs/operations/changes.md.");
   }
 
   void add_recover() {
-    recover->add_option("--nodes", recover_nodes, "All nodes that live.")->type_name("HOST:PORT,...")->required();
-    recover->add_option("--coordinators", recover_coordinators, "The new coordinators.")
+    recover->add_option("--nodes", recover_nodes, "The addresses of all nodes that are running.")
+        ->type_name("HOST:PORT,...")
+        ->required();
+    recover->add_option("--coordinators", recover_coordinators, "The names and addresses of the new coordinators.")
         ->type_name("NAME=HOST:PORT,...")
         ->required();
-    recover->add_option("--password", recover_command.password, "The cluster's requirepass. [$REDISCLI_AUTH]")
+    recover->add_option("--password", recover_command.password, "The cluster's password. [$REDISCLI_AUTH]")
         ->envname("REDISCLI_AUTH")
         ->type_name("TEXT");
-    recover->add_flag("--accept-loss", recover_command.accept_loss, "Also when none of the nodes holds some slots.");
-    recover->add_flag("--yes", recover_command.yes, "Do not ask.");
+    recover->add_flag("--accept-loss", recover_command.accept_loss,
+                      "Recover even if some slots are on none of these nodes.");
+    recover->add_flag("--yes", recover_command.yes, "Do not ask for confirmation.");
     recover->footer(
-        "For a cluster that has lost all its coordinators for good while its nodes live. Start new coordinators at "
-        "the\n"
-        "old addresses, with empty directories and --founding recover, then run this: docs/operations.md.");
+        "Use this when a majority of the coordinators has lost its disks, but the nodes are still running. Do not\n"
+        "restart the nodes. Stop all old coordinators, start new ones at the old addresses with empty directories and\n"
+        "--founding recover, and then run this command. All Raft locks are lost. See docs/operations/recovery.md.");
   }
 
   CLI::App app{"Chainring: a strongly consistent, self-resharding distributed cache that speaks the Redis protocol.",
                "chainring"};
   CLI::App* up = app.add_subcommand("up", "Start a whole cluster on this machine; Ctrl-C stops it.");
-  CLI::App* status = app.add_subcommand("status", "Show members, leases, slots and what moves.");
-  CLI::App* reshard = app.add_subcommand("reshard", "Add, remove and weigh nodes while the cluster serves.");
-  CLI::App* rules = app.add_subcommand("rules", "List, add and remove the rules that place keys together.");
-  CLI::App* lock = app.add_subcommand("lock", "List and break locks, run a command under one, and make names locks.");
+  CLI::App* status = app.add_subcommand("status", "Show the state of the processes and slots, and any problems.");
+  CLI::App* reshard = app.add_subcommand("reshard", "Add or remove nodes, or change weights or the number of copies.");
+  CLI::App* rules = app.add_subcommand("rules", "List, add and remove the rules that keep related keys in one slot.");
+  CLI::App* lock =
+      app.add_subcommand("lock", "List and break locks, run a command under one, and manage lock patterns.");
   TransferParser transfer{app};
-  CLI::App* serve_empty = app.add_subcommand("serve-empty", "Serve slots again whose every copy is lost, empty.");
-  CLI::App* password = app.add_subcommand("password", "Change the clients' password at all processes.");
-  CLI::App* secret = app.add_subcommand("secret", "Change the peers' secret at all processes.");
-  CLI::App* recover = app.add_subcommand("recover", "Go on with the nodes after the loss of all coordinators.");
-  CLI::App* node = app.add_subcommand("node", "Run one node: it holds data.");
-  CLI::App* router = app.add_subcommand("router", "Run one router: clients use it like one Redis.");
-  CLI::App* coordinator = app.add_subcommand("coordinator", "Run one member of the Raft group.");
+  CLI::App* serve_empty =
+      app.add_subcommand("serve-empty", "Accept the loss of slots that have no copy left, and serve them empty.");
+  CLI::App* password = app.add_subcommand("password", "Change the clients' password without a restart.");
+  CLI::App* secret = app.add_subcommand("secret", "Change the peer secret without a restart.");
+  CLI::App* recover =
+      app.add_subcommand("recover", "Bootstrap new coordinators from the running nodes, after the old ones are lost.");
+  CLI::App* node = app.add_subcommand("node", "Run a node, which stores data.");
+  CLI::App* router = app.add_subcommand("router", "Run a router, which looks like a single Redis server to clients.");
+  CLI::App* coordinator =
+      app.add_subcommand("coordinator", "Run a coordinator, which manages the cluster and stores locks.");
   SettingOptions up_options{*up, kUpCommand};
   SettingOptions node_options{*node, kNodeRole};
   SettingOptions router_options{*router, kRouterRole};

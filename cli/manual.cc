@@ -54,17 +54,17 @@ void add_command(std::string& out, const CommandDoc& command, const std::string&
 }
 
 constexpr std::string_view kAfterCommands = R"(.SH EXIT STATUS
-0: done. 1: failed. 2: used wrongly. A message on standard error says how.
+0 on success, 1 on failure, and 2 for a usage error. A message on standard error gives the reason.
 .B chainring lock run
 has the exit statuses that are listed with it.
 .SH FILES
 .TP
 .I /etc/chainring
-Settings of the processes that systemd starts, and their secrets. A program that was built from its sources has them in
+Settings of the processes that systemd starts, and their secrets. An installation from source has them in
 .IR PREFIX /etc/chainring.
 .TP
 .I /var/lib/chainring
-What these processes keep on disk.
+The data directories of these processes.
 .SH SEE ALSO
 .BR redis\-cli (1),
 .BR systemctl (1),

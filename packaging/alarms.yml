@@ -1,15 +1,14 @@
-# Alarms of a Chainring cluster, for `rule_files` of Prometheus. severity=critical is to be woken for, severity=warning
-# to look at in the morning.
+# Alerting rules for a Chainring cluster. List this file under `rule_files` in Prometheus. An alert with severity=critical
+# should page someone, and one with severity=warning can wait until the morning.
 #
 # The rules expect scrape jobs named chainring-coordinator, chainring-node and chainring-router, each with all processes
-# of its role as targets. Where one Prometheus watches several clusters, their targets carry a label `cluster`.
+# of its role as targets. If one Prometheus watches several clusters, give their targets a label `cluster`.
 #
-# A process that is dead has no metrics, and a comparison with nothing is never true. Where that matters, the rule goes on
-# with `up`, which Prometheus itself keeps for every target.
+# A dead process has no metrics, and a comparison with a missing value is never true. Where that matters, a rule falls
+# back on the metric `up`, which Prometheus itself keeps for every target.
 #
-# What is so by design rings no alarm: a full cache that gives up keys, fewer nodes than copies, a node that was removed, a
-# cluster that was stopped in order (RING SHUTDOWN). What is known of processes that have ended is recorded: each of the
-# first two rules goes on with its own last value.
+# Expected states fire no alert: a full cache that evicts keys, fewer nodes than copies, a node that was removed, and a
+# graceful shutdown (RING SHUTDOWN). The two recording rules keep their last value after a process has exited.
 groups:
   - name: chainring
     rules:
@@ -27,7 +26,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: No majority of coordinators
-          description: Nothing can change, leases lapse, data and locks stand still. Start the coordinators again.
+          description: Leases expire, so neither keys nor locks are served. Start the coordinators again.
 
       - alert: ChainringSlotsLost
         expr: >-
@@ -36,7 +35,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Every copy of {{ $value }} slots is gone
-          description: These slots are not served until an operator decides, by `chainring serve-empty`.
+          description: These slots are not served until you accept the loss with `chainring serve-empty`.
 
       - alert: ChainringSlotsStanding
         expr: >-
@@ -45,8 +44,8 @@ groups:
         for: 5s
         labels: { severity: critical }
         annotations:
-          summary: No node of {{ $value }} slots is there
-          description: They go on when one of their nodes is back with what it holds. Do not restart nodes that are cut off.
+          summary: All nodes of {{ $value }} slots are unreachable
+          description: The slots are served again when one of their nodes comes back. Do not restart nodes that are cut off.
 
       - alert: ChainringRouterNotServing
         expr: >-
@@ -56,7 +55,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Router {{ $labels.instance }} serves {{ $value }} of 16384 slots
-          description: Requests for the others wait or fail there. At 0 it is dead, or cut off from the coordinators.
+          description: Requests for the other slots wait or fail. At 0, the router is down or cut off from the coordinators.
 
       - alert: ChainringRequestsGivenUp
         expr: increase(chainring_router_timeouts_total[5m]) > 0 unless on (cluster) cluster:stopped_in_order == 1
@@ -71,7 +70,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Coordinator {{ $labels.instance }} does not answer
-          description: The group goes on while a majority lives. Start it again before another one fails.
+          description: The cluster serves while a majority of the coordinators runs. Restart this one before another fails.
 
       - alert: ChainringNodeNotServing
         expr: >-
@@ -82,7 +81,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Node {{ $labels.instance }} is dead, or has no lease
-          description: Others serve its slots. Without a lease it is cut off from the coordinators.
+          description: Other nodes serve its slots. If it is running, it is cut off from the coordinators.
 
       - alert: ChainringCopiesMissing
         expr: >-
@@ -94,7 +93,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} slots have fewer copies than wanted"
-          description: There are enough nodes, but a repair does not end. `chainring status` tells why.
+          description: There are enough nodes, but a repair has not finished. `chainring status` shows why.
 
       - alert: ChainringNodeMemoryNearlyFull
         expr: >-
@@ -112,7 +111,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Node {{ $labels.instance }} refuses writes for lack of memory
-          description: Raise maxmemory, add a node, or let keys go by another maxmemory-policy.
+          description: Raise maxmemory, add a node, or choose a maxmemory-policy that evicts keys.
 
       - alert: ChainringRequestQuarantined
         expr: max without (instance) (chainring_coordinator_quarantine_left_seconds) > 0
@@ -135,15 +134,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Coordinator {{ $labels.instance }} has {{ $value | humanize1024 }}B of disk left
-          description: Without room for its log it ends. Make room, or give it a disk of its own.
+          description: It exits when it cannot write its Raft log. Free some space, or give it a disk of its own.
 
       - alert: ChainringNodeBackpressure
         expr: chainring_node_door_closed == 1
         for: 10s
         labels: { severity: warning }
         annotations:
-          summary: Node {{ $labels.instance }} takes no requests
-          description: Too much waits for acknowledgements of its successors. Look at their hosts and links.
+          summary: Node {{ $labels.instance }} has stopped accepting requests
+          description: Too many writes are waiting for the next nodes in its chains. Check their hosts and the network.
 
       - alert: ChainringCoordinatorDiskSlow
         expr: >-
@@ -153,14 +152,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The disk of coordinator {{ $labels.instance }} takes {{ $value | humanizeDuration }} to sync
-          description: Above election-ms leaders change. Do not share the disk with other writers.
+          description: A sync that takes longer than election-ms causes an election. Do not share the disk with other writers.
 
       - alert: ChainringLeaderChanges
         expr: sum by (cluster) (increase(chainring_coordinator_leaderships_total[10m])) > 3
         labels: { severity: warning }
         annotations:
           summary: The leading coordinator has changed {{ $value | humanize }} times in ten minutes
-          description: Slow disks, busy hosts or a bad network. Raise election-ms and lease-ms together.
+          description: Look for slow disks, busy hosts or a bad network, or raise election-ms and lease-ms together.
 
       - alert: ChainringClockOdd
         expr: abs(chainring_coordinator_clock_ahead_seconds) > 2
@@ -168,21 +167,21 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The clock of coordinator {{ $labels.instance }} is {{ $value | humanizeDuration }} off
-          description: Keys go by the other coordinators' clocks. Set it right before a second one fails.
+          description: TTLs follow the clocks of the other coordinators. Correct this clock before a second one goes wrong.
 
       - alert: ChainringClientsNearlyFull
         expr: chainring_clients > 0.9 * chainring_clients_max
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has nearly as many clients as it takes"
-          description: More will be refused. Raise maxclients, or look for clients that leave connections open.
+          summary: "{{ $labels.instance }} has nearly reached maxclients"
+          description: Further clients will be refused. Raise maxclients, or look for clients that leave connections open.
 
       - alert: ChainringClientsClosed
         expr: increase(chainring_clients_closed_total{reason!~"idle|login"}[10m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has closed clients that broke a limit ({{ $labels.reason }})"
+          summary: "{{ $labels.instance }} has disconnected clients that exceeded a limit ({{ $labels.reason }})"
           description: Its log names them.
 
       - alert: ChainringWrongPasswords
@@ -190,8 +189,8 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} is given {{ $value | humanize }} wrong passwords a second"
-          description: Somebody guesses over many connections, or clients have an old password.
+          summary: "{{ $labels.instance }} receives {{ $value | humanize }} wrong passwords per second"
+          description: Either clients have an old password, or somebody is guessing it over many connections.
 
       - alert: ChainringNotWatched
         expr: >-
@@ -201,4 +200,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Prometheus has no targets of the job {{ $labels.job }}
-          description: The other alarms cannot notice what happens there.
+          description: The other alerts cannot detect failures of these processes.

@@ -5,11 +5,11 @@ set(CPACK_PACKAGE_VENDOR "Chainring")
 set(CPACK_PACKAGE_CONTACT "The Chainring authors <chainring@example.org>")
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "distributed cache that speaks the Redis protocol")
 set(CPACK_DEBIAN_PACKAGE_DESCRIPTION
-  "Chainring keeps every write on a chain of replicas, moves its data while it
-serves, and has locks with fencing tokens. Any Redis client works with it.
+  "Chainring replicates every write synchronously, reshards while it serves, and
+has locks with fencing tokens. Any Redis client works with it.
 .
-`chainring up` starts a cluster on one machine. Units of systemd and settings
-for several machines are included; they start nothing until they are enabled.")
+`chainring up` starts a cluster on one machine. The package includes systemd
+units and configuration files for several machines. It enables no unit.")
 set(CPACK_SET_DESTDIR ON)  # so that units name the places where the files will be
 set(CPACK_INSTALL_PREFIX /usr)
 set(CPACK_STRIP_FILES ON)

@@ -44,11 +44,12 @@ class Recover {
     print_now(to_text(*plan));
     if (plan->uncovered_slots > 0 && !command_.accept_loss) {
       return recover_failed(
-          "ask the nodes that hold these slots, too; or say --accept-loss: the slots are served when one of their "
-          "nodes comes with what it holds, or by chainring serve-empty");
+          "add the nodes that hold these slots to --nodes, or recover anyway with --accept-loss; the slots then wait "
+          "for one of their nodes, or for `chainring serve-empty`");
     }
-    print_now("All coordinators of the last generation must have ended for good, also those that are only cut off.\n");
-    if (!command_.yes && !confirm("Found this generation?")) return recover_failed("nothing was done");
+    print_now(
+        "All old coordinators must be stopped permanently, including any that are only cut off from the network.\n");
+    if (!command_.yes && !confirm("Bootstrap the new coordinators?")) return recover_failed("nothing was done");
     return found_generation(*plan);
   }
 
@@ -80,7 +81,7 @@ class Recover {
       }
       if (std::string waits = awaited_founders(); waits != awaited) print_now(awaited = std::move(waits));
     } while (io::read_mono() < end && interrupts_.wait(kRecoverPollInterval));
-    if (!awaited.empty()) return Status(last.code(), "the new coordinators have not founded their group yet");
+    if (!awaited.empty()) return Status(last.code(), "the new coordinators have not formed their Raft group yet");
     return Status(last.code(), concat("the new coordinators have no leader; have they all been started, with empty ",
                                       "directories and --founding recover? ", last.message()));
   }
@@ -103,11 +104,11 @@ class Recover {
     const Micros end = io::read_mono() + plan.lease_ms * kMicrosPerMilli + kFoundedTimeout;
     while (!is_founded(plan)) {
       if (io::read_mono() > end || !interrupts_.wait(kRecoverPollInterval)) {
-        return recover_failed("it is not known whether the generation was founded; see `chainring status`");
+        return recover_failed("it is not known whether the recovery succeeded; see `chainring status`");
       }
     }
-    print_now(
-        concat("generation ", plan.generation, " is founded; `chainring status` shows when all slots are served\n"));
+    print_now(concat("generation ", plan.generation,
+                     " is bootstrapped; `chainring status` shows when all slots are served\n"));
     return kDone;
   }
 

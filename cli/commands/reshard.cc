@@ -49,7 +49,7 @@ std::string outcome_text(const RingChange& change, int64_t held) {
       break;
   }
   const int64_t copies = held > 0 ? std::min<int64_t>(held, change.number) : change.number;
-  return concat("the ring keeps ", quantity(copies, "copy", "copies"), " of each slot");
+  return concat("the ring keeps ", quantity_text(copies, "copy", "copies"), " of each slot");
 }
 
 class Reshard {
@@ -66,7 +66,7 @@ class Reshard {
       case ReshardCommand::Verb::pause:
         return send_and_print("PAUSE", "paused: nothing more moves until `chainring reshard resume`");
       case ReshardCommand::Verb::resume:
-        return send_and_print("RESUME", "moves go on; `chainring reshard status --watch` shows them");
+        return send_and_print("RESUME", "resumed; `chainring reshard status --watch` shows the progress");
       case ReshardCommand::Verb::cancel:
         return cancel();
       case ReshardCommand::Verb::status:
@@ -97,7 +97,7 @@ class Reshard {
       if (Status retired = retire(change.name); !retired.ok()) print_note(retired.message());
     }
     if (command_.no_wait) {
-      print_now(concat(change.text(), " has begun; `chainring reshard status --watch` shows how far it is\n"));
+      print_now(concat(change.text(), " has begun; `chainring reshard status --watch` shows the progress\n"));
       return kDone;
     }
     return finish(change, stops);
@@ -110,7 +110,7 @@ class Reshard {
       case End::idle:
         break;
       case End::unseen:
-        return fail(concat(change.text(), " was accepted, but nothing of it is seen; see `chainring status`"));
+        return fail(concat(change.text(), " was accepted, but does not appear in the status; see `chainring status`"));
       default:
         return kFailed;  // follow() has printed the reason
     }
@@ -118,7 +118,7 @@ class Reshard {
     if (!done) return fail_asking(done.status());
     if (!*done) {
       return fail(
-          concat(change.text(), " was taken back, or gave way to another change; see `chainring reshard status`"));
+          concat(change.text(), " was rolled back, or replaced by another change; see `chainring reshard status`"));
     }
     // A leader that was elected during the change does not know its totals.
     const bool known = is_part_of(change, last_.change);
@@ -127,7 +127,7 @@ class Reshard {
     print_now(concat(outcome_text(change, held), known ? concat(": ", totals_text(last_)) : "", '\n'));
     if (held > 0 && held < report->copies) print_now(concat(few_copies_text(held, report->copies), '\n'));
     if (stops) return await_stop(change.name);
-    if (change.kind == RingChange::Kind::remove) print_now("its process may be stopped now\n");
+    if (change.kind == RingChange::Kind::remove) print_now("you can stop its process now\n");
     return kDone;
   }
 
@@ -137,9 +137,9 @@ class Reshard {
   int choose_node_to_add(RingChange& change) {
     if (!up_) {
       print_note(
-          concat("which node? Give the NAME of one that has registered (`chainring status` lists them), or --dir, the "
-                 "directory of a running `chainring up`, which starts one more; none that serves ",
-                 ring_.where(), " runs in ", command_.directory));
+          concat("which node? Give the NAME of a node that has registered (`chainring status` lists them). To start a "
+                 "new node, give the directory of a running `chainring up` with --dir; the cluster at ",
+                 ring_.where(), " does not run in ", command_.directory));
       return kUsedWrongly;
     }
     const Result<StatusReport> report = ring_.status();
@@ -160,7 +160,7 @@ class Reshard {
         return fail(concat(name, " did not register within ", duration_text(kRegisterTimeout), "; its log is ",
                            command_.directory, '/', name, "/log"));
       }
-      if (!interrupts_.wait(kAskEvery)) return fail(concat(name, " runs, and was not added"));
+      if (!interrupts_.wait(kAskEvery)) return fail(concat(name, " is running, but was not added to the ring"));
     }
     return kDone;
   }
@@ -176,12 +176,12 @@ class Reshard {
       const Result<std::string> answer = ask_up({"CLUSTER"});
       const Result<UpReport> report = answer ? parse_up(*answer) : Result<UpReport>(answer.status());
       if (report && !contains(report->nodes, name)) {
-        print_now(concat(name, " was stopped; the next `chainring up` here is without it\n"));
+        print_now(concat(name, " was stopped; the next `chainring up` will not start it\n"));
         return kDone;
       }
       if (io::read_mono() > end)
         return fail(concat(name, " is out of the ring, but `chainring up` has not stopped it"));
-      if (!interrupts_.wait(kAskEvery)) return fail(concat("`chainring up` stops ", name, " when it can"));
+      if (!interrupts_.wait(kAskEvery)) return fail(concat("interrupted; `chainring up` will still stop ", name));
     }
   }
 
@@ -250,10 +250,9 @@ class Reshard {
           return end_with_note(
               display,
               concat("no answer from ", ring_.where(), " for ", duration_text(kSilenceMax),
-                     "; the change goes on as soon as the coordinators do: see `chainring reshard status --watch`"));
+                     "; the change continues when the coordinators are back; see `chainring reshard status --watch`"));
         }
-        display.show(concat(label, "  no answer (", without_error_code(report.status().message()), "); asking again"),
-                     now);
+        display.show(concat(label, "  no answer (", without_error_code(report.status().message()), "); retrying"), now);
         continue;
       }
       last_answer_at = now;
@@ -271,14 +270,14 @@ class Reshard {
       }
       if (report->state == "paused" && !std::exchange(pause_reported, true)) {
         display.end();
-        print_note("moving is paused: this waits for `chainring reshard resume`, or `cancel`");
+        print_note("resharding is paused; waiting for `chainring reshard resume` or `chainring reshard cancel`");
       }
       meter.add(*report, now);
       display.show(progress_line(label.empty() ? report->change : label, *report, meter), now);
     } while (interrupts_.wait(kAskEvery));
     return end_with_note(display,
-                         "the change goes on without this command: `chainring reshard status --watch` shows it again, "
-                         "`pause` stops it for a while, `cancel` undoes it",
+                         "the change continues in the background; `chainring reshard status --watch` shows its "
+                         "progress, `pause` pauses it, and `cancel` rolls it back",
                          End::interrupted);
   }
 
@@ -300,11 +299,11 @@ class Reshard {
   int cancel() {
     const Result<ReshardReport> before = ring_.reshard();
     if (!before) return fail_asking(before.status());
-    if (before->idle()) return fail("there is no change under way");
+    if (before->idle()) return fail("no change is in progress");
     const Result<std::string> answer = ring_.ask({"CANCEL"});
     if (!answer) return fail_asking(answer.status());
-    if (!command_.no_wait && follow(concat("undoing ", before->change), nullptr) != End::idle) return kFailed;
-    print_now(concat(before->change, command_.no_wait ? " is being undone\n" : " was undone\n"));
+    if (!command_.no_wait && follow(concat("rolling back ", before->change), nullptr) != End::idle) return kFailed;
+    print_now(concat(before->change, command_.no_wait ? " is being rolled back\n" : " was rolled back\n"));
     return kDone;
   }
 
@@ -325,7 +324,7 @@ class Reshard {
   int status() {
     if (command_.watch) {
       const End end = follow("", nullptr);
-      if (end == End::idle) print_now("nothing moves\n");
+      if (end == End::idle) print_now("no slots are moving\n");
       return end == End::idle || end == End::interrupted ? kDone : kFailed;
     }
     const Result<std::string> json = ring_.ask({"RESHARD"});

@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
+#include "cli/console/phrases.h"
 #include "cli/console/text_table.h"
 
 namespace chainring::cli {
@@ -108,8 +109,9 @@ std::string progress_line(std::string_view label, const ReshardReport& report, c
 
 std::string totals_text(const ReshardReport::Last& totals) {
   const bool counted = totals.bytes_copied >= 0;
-  return concat(totals.slots, " slots changed", counted ? concat(", ", bytes_text(totals.bytes_copied), " copied") : "",
-                " in ", duration_text(totals.took_ms * kMicrosPerMilli));
+  return concat(quantity_text(totals.slots, "slot"), " changed",
+                counted ? concat(", ", bytes_text(totals.bytes_copied), " copied") : "", " in ",
+                duration_text(totals.took_ms * kMicrosPerMilli));
 }
 
 std::string reshard_text(const ReshardReport& report) {
@@ -123,8 +125,8 @@ std::string reshard_text(const ReshardReport& report) {
 }
 
 std::string few_copies_text(int64_t held, int64_t wanted) {
-  return concat("each slot has only ", held, held == 1 ? " copy" : " copies", ", not ", wanted,
-                ": the ring has no more nodes. `chainring reshard add` gives it another one");
+  return concat("each slot has only ", quantity_text(held, "copy", "copies"), ", not ", wanted,
+                ": the ring has too few nodes. Add one with `chainring reshard add`");
 }
 
 std::string to_text(const PlanReport& plan) {
@@ -137,10 +139,11 @@ std::string to_text(const PlanReport& plan) {
   if (plan.slots == 0 && plan.moves == 0) {
     append_text(out, "\nnothing would change\n");
   } else {
-    append_text(out, "\n", plan.moves, " copies of slots to be made, ", plan.least, " at the least; the chains of ",
-                plan.slots, " slots change, ", plan.heads, " of them get another head\n");
+    append_text(out, "\n", quantity_text(plan.moves, "slot copy", "slot copies"), " to make (the minimum is ",
+                plan.least, "); ", quantity_text(plan.slots, "slot"), " with a new chain, ", plan.heads,
+                " with a new head\n");
     if (plan.copies_before != plan.copies_after) {
-      append_text(out, "copies: ", plan.copies_before, ", then ", plan.copies_after, '\n');
+      append_text(out, "copies: from ", plan.copies_before, " to ", plan.copies_after, '\n');
     }
   }
   if (plan.copies_held_after >= 0 && plan.copies_held_after < plan.copies_after) {

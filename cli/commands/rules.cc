@@ -51,7 +51,7 @@ std::string outcome_text(const RulesCommand& command, const RedisReply& answer) 
   if (command.verb == RulesCommand::Verb::list) {
     for (const RedisReply& rule : answer.elements) append_text(text, printable(rule.text), '\n');
   } else if (command.verb == RulesCommand::Verb::add) {
-    text = answer.integer != 0 ? "added\n" : concat("nothing to do: this ", noun, " is in force\n");
+    text = answer.integer != 0 ? "added\n" : concat("nothing to do: this ", noun, " already exists\n");
   } else {
     text = answer.integer != 0 ? "removed\n" : concat("nothing to do: there is no such ", noun, '\n');
   }

@@ -60,7 +60,7 @@ class SecretChange {
       : command_(command),
         found_(std::move(found)),
         setting_(command.of_peers ? "peer-secret" : "requirepass"),
-        title_(command.of_peers ? "peers' secret" : "password"),
+        title_(command.of_peers ? "peer secret" : "password"),
         present_(command.of_peers ? found_.peer_secret : found_.endpoint.password) {}
 
   int run() {
@@ -70,33 +70,38 @@ class SecretChange {
     processes_ = processes_of(*report);
     const bool is_first = !command_.of_peers && present_.empty();
     const bool asks = is_at_terminal() && !command_.yes;
-    if (is_first) print_now("There is no password yet. From now on clients that give none are refused.\n");
-    if (is_first && asks && !confirm("Go on?")) return fail("nothing was changed");
+    if (is_first) print_now("There is no password yet. Once it is set, clients that do not send it are refused.\n");
+    if (is_first && asks && !confirm("Continue?")) return fail("nothing was changed");
     bool all = everywhere([this](const Process& at) { return accept_both(at); });
     all = tell_up(accepting()) && all;
     if (!all) {
-      return fail(
-          concat("the processes above do not have the new ", title_,
-                 ", and the others accept both, so all goes on. Start these again, or take them out of the cluster "
-                 "(chainring reshard remove, RING COORDINATOR REMOVE). Then run this again with the same new one"));
+      return fail(concat("the processes above do not have the new ", title_,
+                         ". The others accept both values, so the cluster keeps working. Restart the listed processes, "
+                         "or remove them from the cluster (chainring reshard remove, RING COORDINATOR REMOVE). Then "
+                         "run this command again with the same new value"));
     }
-    print_now(concat(processes_.size(), " processes accept the new ", title_, "\n", places_text()));
+    print_now(concat(quantity_text(processes_.size(), "process accepts", "processes accept"), " the new ", title_, "\n",
+                     places_text()));
     const bool is_kept = command_.of_peers && read_file(peer_secret_path(command_.directory)).ok();
-    if (found_.up && !is_kept) print_now("Give it to `chainring up`, too, when you start that again.\n");
+    if (found_.up && !is_kept) {
+      print_now(concat("Pass the new ", title_, " to `chainring up` the next time you start it.\n"));
+    }
     if (is_first) return kDone;
     if (!may_forget()) {
-      print_now("The old one is accepted, too, until you run this again with the same new one and say yes.\n");
+      print_now(
+          concat("The old ", title_,
+                 " is still accepted. To drop it, run this command again with --yes and enter the same new value.\n"));
       return kDone;
     }
-    // Who accepts a secret in either way takes it by both names, and what lets nobody in is always taken.
+    // A process that accepts the new value under either name lets us set both to it. Clearing one is always allowed.
     const std::vector<std::string> alone = {setting_, new_, previous(), new_}, forget = {previous(), ""};
     all = everywhere([&](const Process& at) { return set(at, {alone, forget}); });
     all = tell_up(alone) && tell_up(forget) && all;
     if (!all) {
       return fail(concat("the processes above may still accept the old ", title_,
-                         ". Run this again with the same new one when they answer"));
+                         ". When they are reachable, run this command again with the same new value"));
     }
-    print_now(concat("the old ", title_, " is forgotten everywhere\n"));
+    print_now(concat("done: no process accepts the old ", title_, " any more\n"));
     return kDone;
   }
 
@@ -114,8 +119,8 @@ class SecretChange {
     const Result<std::string> typed = read_secret(concat("New ", title_));
     if (!typed) return typed.status();
     if (is_at_terminal()) {
-      const Result<std::string> again = read_secret("The same again");
-      if (!again || *again != *typed) return Status(ErrorCode::invalid_argument, "these are two different ones");
+      const Result<std::string> again = read_secret("Type it again");
+      if (!again || *again != *typed) return Status(ErrorCode::invalid_argument, "the two values do not match");
     }
     new_ = *typed;
     return {};
@@ -176,11 +181,9 @@ class SecretChange {
     Status done = set(at, {accepting()});
     if (!command_.of_peers || !is_refused_secret(done)) return done;
     if (!is_at_terminal()) {
-      return Status(
-          done.code(),
-          "it has another peers' secret: give the present one in CHAINRING_PEER_SECRET (give the present peer-secret)");
+      return Status(done.code(), "permission denied; give the present peer-secret in CHAINRING_PEER_SECRET");
     }
-    const Result<std::string> typed = read_secret("The peers' secret of before");
+    const Result<std::string> typed = read_secret("Current peer secret");
     if (!typed) return typed.status();
     present_ = *typed;
     return set(at, {accepting()});
@@ -228,7 +231,7 @@ class SecretChange {
 
   [[nodiscard]] std::string places_text() const {
     if (places_.empty()) return "";
-    std::string text = "For their next start, write it into\n";
+    std::string text = concat("Before any of these processes restarts, write the new ", title_, " to:\n");
     for (const auto& [place, processes] : places_) {
       append_text(text, "  ", place, ": for ", join_with(", ", processes), '\n');
     }
@@ -238,8 +241,8 @@ class SecretChange {
   [[nodiscard]] bool may_forget() const {
     if (command_.yes || (command_.of_peers && places_.empty())) return true;
     return is_at_terminal() &&
-           confirm(command_.of_peers ? "Is it written there? Then the old one is forgotten."
-                                     : "Do all clients and files have it? Then the old one is forgotten.");
+           confirm(command_.of_peers ? "Have you updated these files? The old peer secret will stop working."
+                                     : "Have you updated all clients and files? The old password will stop working.");
   }
 
   const SecretCommand& command_;

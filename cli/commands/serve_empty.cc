@@ -16,12 +16,12 @@ int serve_empty_failed(std::string_view why) { return fail_command("serve-empty"
 std::string consequences(const SlotsToEmpty& given) {
   std::string text;
   if (given.saved > 0)
-    append_text(text, "\n", given.saved, " slots are saved: they are loaded, and keep their keys.\n");
+    append_text(text, "\n", quantity_text(given.saved, "slot"), " will be loaded from disk, without losing keys.\n");
   if (given.saved == given.count) return text;
-  return concat(text, "\n", given.count - given.saved,
-                " slots are to be served again, EMPTY: ", given.saved > 0 ? "the others of " : "",
+  return concat(text, "\n", quantity_text(given.count - given.saved, "slot"),
+                " will be served again, EMPTY: ", given.saved > 0 ? "the unsaved ones among " : "",
                 join_with(" ", given.slots),
-                "\nAll that they held is lost for good then, also when one of these nodes comes back.\n");
+                "\nTheir keys are then lost permanently, even if one of these nodes comes back.\n");
 }
 
 }  // namespace
@@ -35,7 +35,7 @@ int run_serve_empty(const ServeEmptyCommand& command) {
   const Result<LostReport> report = parse_lost(*json);
   if (!report) return serve_empty_failed(report.status().message());
   if (report->slots == 0) {
-    print_now("nothing is lost: somebody is there for every slot\n");
+    print_now("nothing is lost: every slot has a running node\n");
     return kDone;
   }
   print_now(to_text(*report));
@@ -45,12 +45,13 @@ int run_serve_empty(const ServeEmptyCommand& command) {
   const SlotsToEmpty given = slots_to_empty(*report, command.gone);
   if (given.count == 0) {
     return serve_empty_failed(
-        "those who are absent may come back with what they held: wait for them, or start their processes again under "
-        "their names, which says that the old ones are gone. Of nodes that will never run again say so: --gone NAME");
+        "the absent nodes may still come back with their data. Wait for them, or restart them under their old names, "
+        "which tells the cluster that the old processes are gone. If a node will never run again, name it with --gone "
+        "NAME");
   }
   print_now(consequences(given));
   const int64_t emptied = given.count - given.saved;
-  if (!command.yes && !confirm(emptied > 0 ? "Serve them empty?" : "Go on without these nodes?"))
+  if (!command.yes && !confirm(emptied > 0 ? "Serve them empty?" : "Continue without these nodes?"))
     return serve_empty_failed("nothing was done");
   std::vector<std::string> words{"SERVE-EMPTY"};
   words.insert(words.end(), given.slots.begin(), given.slots.end());
@@ -58,8 +59,9 @@ int run_serve_empty(const ServeEmptyCommand& command) {
   words.insert(words.end(), command.gone.begin(), command.gone.end());
   const Result<std::string> answer = ring.ask(words);
   if (!answer) return serve_empty_failed(ring.explain(answer.status()));
-  print_now(concat(emptied > 0 ? concat(emptied, " slots begin again, empty") : "the saved slots are loaded",
-                   "; `chainring status` shows when they are served\n"));
+  print_now(concat(
+      emptied > 0 ? concat(quantity_text(emptied, "slot"), " will start empty") : "the saved slots are being loaded",
+      "; `chainring status` shows when they are served\n"));
   return kDone;
 }
 

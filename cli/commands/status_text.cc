@@ -5,6 +5,7 @@
 #include "cli/cluster/status_report.h"
 #include "cli/commands/reshard_text.h"
 #include "cli/config/toml_text.h"
+#include "cli/console/phrases.h"
 #include "cli/console/text_table.h"
 
 namespace chainring::cli {
@@ -171,7 +172,7 @@ std::string to_text(const StatusReport& report) {
 }
 
 WaitReason startup_wait_reason(const StatusReport& report, int nodes) {
-  if (report.leader.empty()) return {"the coordinators elect a leader"};
+  if (report.leader.empty()) return {"the coordinators are electing a leader"};
   const auto count = [&](auto&&... states) {
     return std::count_if(report.members.begin(), report.members.end(),
                          [&](const auto& member) { return ((member.state == states) || ...); });
@@ -179,14 +180,15 @@ WaitReason startup_wait_reason(const StatusReport& report, int nodes) {
   // All nodes run by now. A node that still had the lost data would have its old place in the ring.
   // When all slots are lost, the cluster begins again by itself.
   if (report.slots_lost > 0 && report.slots_lost < kSlotCount && count("joining", "up") >= nodes) {
-    return {concat("every copy of ", report.slots_lost,
-                   " slots is lost, because the nodes that held them did not stop in order; to begin again with those "
-                   "slots empty (locks are kept), start with --on-loss empty"),
+    return {concat("every copy of ", quantity_text(report.slots_lost, "slot"),
+                   " is lost, because the nodes did not shut down gracefully; to continue without those keys (locks "
+                   "are kept), start with --on-loss empty"),
             true};
   }
   if (report.stop_state == "loading" || report.stop_state == "waiting") {
     const bool stuck = report.slots_missing > 0 && count("joining", "up", "leaving") >= nodes;
-    return {concat(printable(report.stop_text), stuck ? "; `chainring serve-empty` gives them up" : ""), false, true};
+    return {concat(printable(report.stop_text), stuck ? "; `chainring serve-empty` accepts the loss" : ""), false,
+            true};
   }
   // A node that was being removed at the stop has brought its slots back, and has no place.
   // While moving is paused, a node that has no slots does not get any.

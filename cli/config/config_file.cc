@@ -31,22 +31,22 @@ std::string_view expected_type(SettingType type) {
     case SettingType::milliseconds:
       return "a whole number";
     case SettingType::bytes:
-      return "a whole number, or a text such as \"64mb\"";
+      return "a whole number, or a string such as \"64mb\"";
     case SettingType::boolean:
       return "true or false";
     case SettingType::bytes_or_percent:
-      return "a whole number, or a text such as \"64mb\" or \"5%\"";
+      return "a whole number, or a string such as \"64mb\" or \"5%\"";
     case SettingType::derived_port:
       return "a whole number, \"auto\" or \"none\"";
     case SettingType::address_list:
-      return "a text in quotes, or a list of texts";
+      return "a string in quotes, or a list of strings";
     case SettingType::text:
     case SettingType::secret:
     case SettingType::choice:
     case SettingType::output_limits:
       break;
   }
-  return "a text in quotes";
+  return "a string in quotes";
 }
 
 // The value as text for Settings::set(); nullopt when it has the wrong type.
@@ -105,7 +105,8 @@ Status apply_config_file(const std::string& file, Settings& settings, std::set<S
     return Status(ErrorCode::invalid_argument, concat(text.status().message(), "; check the name given with --config"));
   }
   if (text->size() > kFileBytesMax) {
-    return Status(ErrorCode::invalid_argument, concat(file, " is longer than 1 MiB, so no configuration file"));
+    return Status(ErrorCode::invalid_argument,
+                  concat(file, " is longer than 1 MiB, which is the limit for a configuration file"));
   }
   return apply_config(config_text(*text), file, settings, given);
 }

@@ -47,7 +47,7 @@ const SettingSpec* setting_of(const Line& line, Role role) {
 Result<std::string> as_toml(const SettingSpec& spec, const std::string& value, Role role, size_t number) {
   Settings settings(role);
   if (Status set = settings.set(spec.id, value); !set.ok()) return set;
-  if (spec.type == SettingType::secret) return concat(spec.name, " = \"...\"  # what line ", number, " says");
+  if (spec.type == SettingType::secret) return concat(spec.name, " = \"...\"  # the value from line ", number);
   return concat(spec.name, " = ", toml_value(spec, value));
 }
 
@@ -89,9 +89,10 @@ std::string explain_redis_file(const std::vector<Line>& lines, const std::string
   for (size_t i = 0; i < std::min(unknown.size(), kNamesShownMax); ++i)
     append_text(names, i == 0 ? "" : ", ", unknown[i]);
   if (unknown.size() > kNamesShownMax) append_text(names, " and ", unknown.size() - kNamesShownMax, " more");
-  return concat(file, " is a configuration file of Redis, and this program reads TOML. ",
-                same.empty() ? "All that it sets is the default here." : "In TOML the same is:", same,
-                names.empty() ? "" : concat("\nNot taken over: ", names));
+  return concat(file, " is a Redis configuration file, but Chainring reads TOML. ",
+                same.empty() ? "The settings that Chainring supports all have their default values."
+                             : "The same settings in TOML:",
+                same, names.empty() ? "" : concat("\nNot converted: ", names));
 }
 
 // Whether TOML itself could read the value.
@@ -106,7 +107,7 @@ std::string explain_bare_texts(const std::vector<Line>& lines, const std::string
     const std::string value(trimmed(line.value.substr(0, line.value.find(" #"))));
     const Result<std::string> toml = as_toml(*spec, value, role, line.number);
     append_text(out, out.empty() ? "" : "\n", file, ':', line.number, ": ",
-                toml ? concat("not in the notation of TOML; write: ", *toml) : std::string(toml.status().message()));
+                toml ? concat("not valid TOML; write: ", *toml) : std::string(toml.status().message()));
   }
   return out;
 }

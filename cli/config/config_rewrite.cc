@@ -61,7 +61,7 @@ Result<std::string> rewritten_config(std::string_view text, const std::string& f
     const std::string_view value = now.text(spec.id);
     if (!is_utf8(value)) {
       return Status(ErrorCode::invalid_argument,
-                    concat(spec.name, " is not UTF-8, and a TOML file holds nothing else; ", file, " stays as it is"));
+                    concat(spec.name, " is not UTF-8, which TOML requires; ", file, " was not changed"));
     }
     const Result<std::vector<TomlEntry>> entries = parse_toml(rewritten, file);
     if (!entries) return entries.status();

@@ -71,7 +71,7 @@ Result<std::string> read_secret(std::string_view question) {
     std::getline(std::cin, secret);
   }
   if (secret.ends_with('\r')) secret.pop_back();
-  if (secret.empty()) return Status(ErrorCode::invalid_argument, "an empty line is no secret; nothing was changed");
+  if (secret.empty()) return Status(ErrorCode::invalid_argument, "the value must not be empty; nothing was changed");
   return secret;
 }
 

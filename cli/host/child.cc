@@ -87,7 +87,7 @@ Result<pid_t> start_child(const ChildCommand& command) {
 }
 
 std::string ChildExit::text() const {
-  return concat(by_signal ? "was ended by signal " : "ended with status ", number);
+  return concat(by_signal ? "was killed by signal " : "exited with status ", number);
 }
 
 std::optional<ChildExit> reap_child(pid_t pid) {

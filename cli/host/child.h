@@ -26,7 +26,7 @@ struct ChildCommand {
 // children in order. When this process dies, the kernel sends the child io::kStopSignal [one-shutdown].
 [[nodiscard]] Result<pid_t> start_child(const ChildCommand& command);
 
-// How a child ended. text() is "was ended by signal 9" or "ended with status 1".
+// How a child ended. text() is "was killed by signal 9" or "exited with status 1".
 struct ChildExit {
   bool by_signal;
   int number;

@@ -143,8 +143,8 @@ class LockRun {
       const Result<RedisReply> reply = cluster_.command(ttl > 0 ? request("RENEW", ttl) : release);
       if (reply) return;
       if (may_pass(reply.status()) && io::read_mono() < gives_up_at) continue;
-      report_run(kFailed, concat("the command has ended, and the lock is left to expire: ", cluster_.where(), ": ",
-                                 without_error_code(reply.status().message())));
+      report_run(kFailed, concat("the command has exited, but the lock could not be released and is left to expire: ",
+                                 cluster_.where(), ": ", without_error_code(reply.status().message())));
       return;
     }
   }

@@ -90,12 +90,12 @@ class Lines {
 
 function drawCharts(lines, name, load) {
   show(byId('charts'), [
-    ['Requests a second', ['requests'], 'without locks'],
-    ['Writes a second', ['writes']],
-    ['Answer time, p99', ['p99', 'p50'], load.p99_us ? `p50 ${figure('p50', load)}, dashed` : 'no router asks'],
+    ['Requests per second', ['requests'], 'without locks'],
+    ['Writes per second', ['writes']],
+    ['Latency, p99', ['p99', 'p50'], load.p99_us ? `p50 ${figure('p50', load)}, dashed` : 'no requests from routers'],
     ['Memory', ['memory', 'limit'], limitText(load)],
-    ['Hits of lookups', ['hits']],
-    ['Evictions a second', ['evictions']],
+    ['Hit ratio', ['hits']],
+    ['Evictions per second', ['evictions']],
   ].map(([title, kinds, note]) => {
     const {top, picture} = lines.chart(name, kinds, 120);
     return el('div', {}, el('h3', {}, title),

@@ -22,11 +22,11 @@ const withCommands = text => [text].flat().map(part =>
   part.split?.(COMMAND).map((words, i) => i % 2 ? el('code', {}, words) : words) ?? part);
 
 function stateOf(member) {
-  if (!member.placed && member.slots === 0) return ['warn', 'not in the ring', isAlive(member) ? 'runs' : 'has ended'];
+  if (!member.placed && member.slots === 0) return ['warn', 'not in the ring', isAlive(member) ? 'running' : 'stopped'];
   if (!isAlive(member)) return ['bad', member.state === 'gone' ? 'gone' : 'absent', 'does not answer'];
   if (member.refuses_writes) return ['bad', 'full', 'refuses writes'];
-  if (member.state === 'leaving') return ['warn', 'leaving', 'gives its slots away'];
-  if (member.state === 'joining') return ['warn', 'joining', 'gets its slots'];
+  if (member.state === 'leaving') return ['warn', 'leaving', 'handing over its slots'];
+  if (member.state === 'joining') return ['warn', 'joining', 'receiving its slots'];
   return ['good', 'up'];
 }
 
@@ -52,7 +52,7 @@ function findProblems(down) {
     ...status.problems,
     down.length > 0 && stop.state === 'none' && {
       what: [namesOf(down), down.length > 1 ? ' do not answer' : ' does not answer'],
-      next: ring.counts.unserved > 0 ? 'do not end a node that only hangs or is cut off: it may have the last copy' :
+      next: ring.counts.unserved > 0 ? 'do not kill a node that only hangs or is cut off: it may have the last copy' :
         `start ${down.length > 1 ? 'them' : 'it'} again${
         placed >= copies ? ', or wait until the others make the missing copies' : ', or add another node'}`,
     },
@@ -62,13 +62,13 @@ function findProblems(down) {
     },
     idle.length > 0 && stop.state === 'none' && status.slots.assigned > 0 &&
       {what: ['Running, but not in the ring: ', namesOf(idle)],
-        next: 'stop what was removed; chainring reshard add takes a new node in'},
-    routers.length === 0 && {what: 'No router runs', next: 'start one, unless all clients connect to nodes'},
-    routers.some(isSilent) && {what: ['Silent routers: ', namesOf(routers.filter(isSilent))], next: 'start them again'},
-    reshard.state === 'paused' && {what: 'Moving is paused', next: 'chainring reshard resume'},
+        next: 'stop a node that was removed, or add a new one with chainring reshard add'},
+    routers.length === 0 && {what: 'No router is running', next: 'start one, unless all clients connect to nodes'},
+    routers.some(isSilent) && {what: ['Routers that do not answer: ', namesOf(routers.filter(isSilent))], next: 'start them again'},
+    reshard.state === 'paused' && {what: 'Resharding is paused', next: 'chainring reshard resume'},
     stop.text && stop.missing === 0 &&
       {what: stop.text, next: stop.state === 'saved' &&
-        'end the processes, or the cluster serves again in half a minute'},
+        'stop the processes, or the cluster serves again in half a minute'},
     pause_ms > 0 &&
       {what: `Clients are paused for ${duration(pause_ms)} more`, next: 'CLIENT UNPAUSE at a router ends that'},
     process.trouble && {what: [`At ${process.role} `, named(process.name), ': ', process.trouble]},
@@ -77,10 +77,10 @@ function findProblems(down) {
 
 // It has no figures that change all the time, since screen readers say each new one.
 function findVerdict(down) {
-  if (status.slots.assigned === 0) return ['warn', 'The cluster waits for its first nodes'];
-  if (status.stop.state === 'saving') return ['warn', 'The nodes save their data'];
-  if (status.stop.state === 'saved') return ['warn', 'The cluster is stopped in order'];
-  if (status.stop.state === 'loading') return ['warn', 'The nodes load their data'];
+  if (status.slots.assigned === 0) return ['warn', 'The cluster is waiting for its first nodes'];
+  if (status.stop.state === 'saving') return ['warn', 'The nodes are saving their data'];
+  if (status.stop.state === 'saved') return ['warn', 'The cluster has shut down gracefully'];
+  if (status.stop.state === 'loading') return ['warn', 'The nodes are loading their data'];
   if (servedSlots() < SLOTS) return ['bad', servedSlots() === 0 ? 'No keys are served' : 'Some keys are not served'];
   if (status.problems.some(({kind}) => kind === 'writes_refused')) return ['bad', 'Memory is full: writes are refused'];
   if (status.routers.every(isSilent)) return ['warn', 'The nodes serve all keys, but no router answers'];
@@ -90,7 +90,7 @@ function findVerdict(down) {
   }
   if (ring.counts.missing > 0) return ['warn', 'All keys are served, but copies are missing'];
   if (status.problems.length > 0 || status.process.trouble || status.routers.some(isSilent)) {
-    return ['warn', 'All keys are served, but something needs care'];
+    return ['warn', 'All keys are served, but something needs attention'];
   }
   return ['good', `All keys are served, with ${plural(status.copies, 'copy', 'copies')}`];
 }
@@ -110,7 +110,7 @@ function drawReshard({state, change, slots_total, slots_left, left_ms, bytes_cop
 function drawOutage(verdict, problems) {
   byId('cluster').className = 'stale';
   show(byId('reshard'));
-  drawHealth('bad', verdict, [...problems, ...status ? [{what: `What follows is from ${clock(statusAt)}`}] : []]);
+  drawHealth('bad', verdict, [...problems, ...status ? [{what: `The data below is from ${clock(statusAt)}`}] : []]);
 }
 
 // A node that is started again at once may never be seen absent.
@@ -124,17 +124,17 @@ function logChanges(before, nodesBefore) {
   for (const [name, member] of nodes) {
     const earlier = nodesBefore.get(name), state = stateOf(member)[1];
     if (!earlier) log(named(name), ' has registered');
-    else if (earlier.id !== member.id) log(named(name), ' had ended, and runs again');
+    else if (earlier.id !== member.id) log(named(name), ' has restarted');
     else if (stateOf(earlier)[1] !== state) log(named(name), ` is ${state}`);
   }
   for (const [name, earlier] of nodesBefore) {
-    if (!nodes.has(name)) log(named(name), isDown(earlier) ? ' stayed away, and was given up' : ' has left');
+    if (!nodes.has(name)) log(named(name), isDown(earlier) ? ' did not come back, and was removed' : ' has left');
   }
-  for (const [these, those, text] of [[before, status, ' is gone'], [status, before, ' has come']]) {
+  for (const [these, those, text] of [[before, status, ' is gone'], [status, before, ' has registered']]) {
     const known = new Set(those.routers.map(router => router.name));
     for (const {name} of these.routers) if (!known.has(name)) log('Router ', named(name), text);
   }
-  if (before.leader !== status.leader) log(named(status.leader), ' leads now');
+  if (before.leader !== status.leader) log(named(status.leader), ' is the new leader');
   if (before.slots.short > 0 && status.slots.short === 0) log('All slots have their copies');
   const {last} = status.reshard;
   if (last && JSON.stringify(last) !== JSON.stringify(before.reshard.last)) {
@@ -148,14 +148,14 @@ const servedSlots = () => SLOTS - Math.max(ring.counts.unserved, status.stop.sea
 
 function drawSlots() {
   show(byId('hub'), el('text', {y: -10}, percent(servedSlots() / SLOTS)), el('text', {y: 17}, 'of slots served'));
-  const legend = Object.entries({unserved: 'not served', missing: 'short of copies', moving: 'on the way'});
+  const legend = Object.entries({unserved: 'not served', missing: 'short of copies', moving: 'moving'});
   show(byId('slots'), el('li', {}, `${count(SLOTS)} slots`), legend.map(([kind, text]) =>
     ring.counts[kind] > 0 && el('li', {}, el('i', {class: kind}), `${count(ring.counts[kind])} ${text}`)),
   status.members.length > CROWD && el('li', {class: 'faint'}, 'Choose a node below to see its copies among the grey.'));
   const {chain, next} = ring.chainsOf(byId('slot').valueAsNumber);
   const text = members => listed(members.map(one => [named(one.name), !isAlive(one) && ' (down)']), ' → ');
-  show(byId('chain'), chain.length > 0 ? ['is at ', text(chain)] : 'is nowhere', next.length > 0 &&
-    [', on its way to ', text(next)]);
+  show(byId('chain'), chain.length > 0 ? ['is at ', text(chain)] : 'is on no node', next.length > 0 &&
+    [', moving to ', text(next)]);
 }
 
 // ---- load and processes
@@ -283,8 +283,8 @@ async function update() {
   if (fresh?.leader) return take(fresh);
   if (fresh) return drawOutage('No leading coordinator answers', fresh.problems);
   drawOutage('This process does not answer', [{
-    what: `No answer from ${location.host}; the page tries again every second`,
-    next: 'the cluster may be well: every other process has this page at its HTTP port',
+    what: `No answer from ${location.host}; retrying every second`,
+    next: 'the cluster may be healthy: every other process serves this dashboard on its HTTP port',
   }]);
 }
 

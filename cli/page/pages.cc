@@ -10,7 +10,7 @@ extern const std::string_view kPageHtml;
 
 constexpr std::string_view kWithoutLeader =
     R"({"leader":"","problems":[{"kind":"no_leader","what":"no leading coordinator answers this process",)"
-    R"("next":"chainring status shows which coordinators run; a majority of them has to"}]})";
+    R"("next":"chainring status shows which coordinators run; a majority of them must be running"}]})";
 
 std::optional<io::HttpResponse> Pages::get(std::string_view target, const Process& process, Now now) {
   constexpr std::string_view kText = "text/plain; charset=utf-8";
@@ -29,7 +29,7 @@ std::optional<io::HttpResponse> Pages::get(std::string_view target, const Proces
     return health.ok() ? io::HttpResponse{200, kText, "ok\n"}
                        : io::HttpResponse{503, kText, concat(health.message(), '\n')};
   }
-  return io::HttpResponse{404, kText, "there are /metrics and /healthz, /status.json, and a page at /\n"};
+  return io::HttpResponse{404, kText, "not found; try /metrics, /healthz, /status.json, or the dashboard at /\n"};
 }
 
 std::optional<io::HttpResponse> Pages::status(StatusKind kind, const Process& process, Now now) {

@@ -38,8 +38,8 @@ constexpr rlim_t kOwnFilesMin = 40;
 constexpr rlim_t kFreeFiles = 12;  // of these, so many never go to those who connect
 
 constexpr std::string_view kPrivateName =
-    "' stands for a loopback address in this machine's /etc/hosts, so that no other host reaches this process; correct "
-    "that line, or bind to an address";
+    "' resolves to a loopback address in /etc/hosts, so other hosts cannot reach this process; correct that line, or "
+    "bind to an IP address";
 
 Micros micros(const timeval& time) { return time.tv_sec * kMicrosPerSecond + time.tv_usec; }
 
@@ -179,9 +179,9 @@ Status fit_clients(Settings& settings, rlim_t files, Log& log) {
 
 // Which way sockets go.
 void log_sockets(const io::Network& network, const Settings& settings, Log& log) {
-  if (network.has_ring()) return log.info("sockets go by io_uring");
+  if (network.has_ring()) return log.info("network I/O uses io_uring");
   const bool unwanted = settings.number(Setting::io_uring) == 0;
-  log.info(concat("sockets go by epoll: ", unwanted ? "io-uring is no" : network.ring_trouble()));
+  log.info(concat("network I/O uses epoll: ", unwanted ? "io-uring is set to no" : network.ring_trouble()));
 }
 
 // Serves HTTP about `process`, unless the settings switch it off.
@@ -208,7 +208,7 @@ std::string introduction(const Settings& settings) {
 void reopen_log(io::Logger& log, const Settings& settings) {
   const Status reopened = log.reopen();
   if (!reopened.ok()) return log.warning(reopened.message());
-  log.info(concat(introduction(settings), "; the log was opened anew"));
+  log.info(concat(introduction(settings), "; log file reopened"));
 }
 
 int fail(const Status& status, Log* log) {
@@ -275,7 +275,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   const Status outcome = loop.run(process);
   log.write_counts();
   if (!outcome.ok()) return fail(outcome, log_beside_stderr);
-  log.info("stopped in order");
+  log.info("graceful shutdown complete");
   return kDone;
 }
 

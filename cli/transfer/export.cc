@@ -33,7 +33,7 @@ Result<std::filesystem::path> export_target(const std::string& file) {
     return Status(ErrorCode::not_found, concat("there is no directory ", path.parent_path().string()));
   }
   if (fs::exists(path, error) && !fs::is_regular_file(path, error)) {
-    return Status(ErrorCode::invalid_argument, concat(file, " is no regular file"));
+    return Status(ErrorCode::invalid_argument, concat(file, " is not a regular file"));
   }
   return path;
 }
@@ -69,11 +69,11 @@ Result<int64_t> receive_file(RedisClient router, SyncStream& stream, DiskFile& f
 
 void report_export(const SyncStream& stream, const std::string& file, int64_t size, Micros took) {
   const std::optional<uint64_t> keys = stream.closing_number("chainring-keys");
-  print_now(concat("exported ", keys ? concat(*keys) : "all", " keys to ", file, ": ", bytes_text(size), " in ",
-                   duration_text(took), '\n'));
+  print_now(concat("exported ", keys ? quantity_text(*keys, "key") : "all keys", " to ", file, ": ", bytes_text(size),
+                   " in ", duration_text(took), '\n'));
   if (const uint64_t hashes = stream.closing_number("chainring-hashes-with-deadlines").value_or(0); hashes > 0) {
-    print_now(concat("hashes with deadlines of fields: ", hashes,
-                     "; `chainring import` keeps these, Redis loads the hashes without them\n"));
+    print_now(concat("hashes with field TTLs: ", hashes,
+                     "; `chainring import` restores these TTLs, but Redis loads the hashes without them\n"));
   }
 }
 

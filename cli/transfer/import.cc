@@ -45,7 +45,8 @@ Status be_the_only_import(RedisClient& router) {
     if (!line.starts_with("id=") || line.find(concat(" name=", kImportClientName, ' ')) == std::string::npos) continue;
     const std::string id = line.substr(3, line.find(' ') - 3);
     if (id == concat(own->integer)) continue;
-    return {ErrorCode::already_exists, concat("another import is connected; let it end, or say CLIENT KILL ID ", id)};
+    return {ErrorCode::already_exists,
+            concat("another import is connected; wait until it finishes, or send CLIENT KILL ID ", id)};
   }
   return {};
 }
@@ -59,15 +60,15 @@ Result<ImportPosition> find_start(RedisClient& router, const ImportPlan& plan, b
   if (!progress) return progress.status();
   const std::optional<ImportPosition> position = parse_import_progress(progress->text, plan.fingerprint);
   if (position && position->keys <= plan.keys && *present > position->lasting) {
-    print_now(concat("going on after ", position->keys, " of ", plan.keys, " keys\n"));
+    print_now(concat("resuming after ", position->keys, " of ", quantity_text(plan.keys, "key"), '\n'));
     return *position;
   }
-  if (position) print_now("beginning again: keys of the import that broke off are gone\n");
+  if (position) print_now("starting over: keys of the interrupted import are gone\n");
   if (position || replace || *present == 0) return ImportPosition();
   return Status(ErrorCode::already_exists,
-                concat("the cluster has ", *present, " keys",
-                       progress->text.empty() ? "" : ", and an import of other files broke off",
-                       "; empty it by FLUSHALL, or give --replace to replace keys of the same names"));
+                concat("the cluster has ", quantity_text(*present, "key"),
+                       progress->text.empty() ? "" : ", and an import of other files was interrupted",
+                       "; empty it with FLUSHALL, or add --replace to overwrite keys of the same names"));
 }
 
 // A cluster of a release without lock patterns does not know the subcommand.
@@ -89,7 +90,7 @@ Result<ImportOptions> prepare_import(RedisClient& router, const ImportPlan& plan
   const Result<RedisReply> time = router.command({"TIME"});
   if (!time) return time.status();
   if (prefixes->elements.size() != 2 || time->elements.size() != 2) {
-    return Status(ErrorCode::corrupt, "the router does not tell its lock-prefixes and its time");
+    return Status(ErrorCode::corrupt, "the router does not report its lock-prefixes and its time");
   }
   const Millis now = parse_int(time->elements[0].text).value_or(0) * kMillisPerSecond +
                      parse_int(time->elements[1].text).value_or(0) / kMicrosPerMilli;
@@ -116,8 +117,9 @@ class ImportRun {
   Result<ImportRequests::Totals> run() {
     const Status status = write_all();
     if (status.ok()) return requests_.totals();
-    return Status(status.code(), concat(status.message(), '\n', requests_.acknowledged().keys, " of ", plan_.keys,
-                                        " keys are done; the same command goes on"));
+    return Status(status.code(),
+                  concat(status.message(), '\n', requests_.acknowledged().keys, " of ",
+                         quantity_text(plan_.keys, "key"), " imported; run the same command again to resume"));
   }
 
  private:
@@ -150,7 +152,7 @@ class ImportRun {
     const auto rate = static_cast<int64_t>(seen_ - from_) * kMicrosPerSecond / std::max<Micros>(now - begun_, 1);
     const std::string bar =
         progress_bar(static_cast<int64_t>(std::min(seen_, plan_.keys)), static_cast<int64_t>(plan_.keys));
-    display_.show(concat(bar, "  ", seen_, " of ", plan_.keys, " keys  ", rate, "/s"), now);
+    display_.show(concat(bar, "  ", seen_, " of ", quantity_text(plan_.keys, "key"), "  ", rate, "/s"), now);
   }
 
   const ImportPlan& plan_;
@@ -167,7 +169,8 @@ void warn_of_evictions(RedisClient& router, uint64_t before) {
   const Result<uint64_t> after = info_sum(router, "stats", kEvictedLabel);
   if (!after) return import_warns(concat("it is unknown whether keys were evicted: ", after.status().message()));
   if (*after > before)
-    import_warns(concat(*after - before, " keys were evicted meanwhile; raise maxmemory, or add nodes"));
+    import_warns(concat(quantity_text(*after - before, "key was", "keys were"),
+                        " evicted during the import; raise maxmemory, or add nodes"));
 }
 
 Status import_files(const ImportCommand& command) {
@@ -184,15 +187,15 @@ Status import_files(const ImportCommand& command) {
 
   const Result<ImportRequests::Totals> totals = ImportRun(*router, *plan, *options).run();
   if (!totals) return totals.status();
-  print_now(concat("imported ", totals->keys, " keys, ", totals->locks, " locks and ", totals->libraries,
-                   " libraries of functions in ", duration_text(io::read_mono() - begun), '\n'));
+  print_now(concat("imported ", quantity_text(totals->keys, "key"), ", ", quantity_text(totals->locks, "lock"), " and ",
+                   quantity_text(totals->libraries, "function library", "function libraries"), " in ",
+                   duration_text(io::read_mono() - begun), '\n'));
   for (const auto& [what, skipped] : totals->skipped)
     print_now(concat("skipped ", what, ": ", skipped.count, " (", skipped.names, ")\n"));
   warn_of_evictions(*router, *evicted);
   if (plan->missing_slots == 0) return {};
-  return {ErrorCode::not_found,
-          concat("the keys of ", plan->missing_slots,
-                 " slots are missing; import again with --replace and the directories of all nodes")};
+  return {ErrorCode::not_found, concat("the keys of ", quantity_text(plan->missing_slots, "slot"),
+                                       " are missing; import again with --replace and the directories of all nodes")};
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
+#include "cli/console/phrases.h"
 #include "cli/host/system.h"
 #include "engine/ops.h"
 
@@ -26,7 +27,8 @@ Result<ImportFile> describe_file(const std::string& path) {
   file.path = path;
   std::error_code error;
   if (!fs::is_regular_file(path, error) && !error) {
-    return in_file(path, {ErrorCode::invalid_argument, "no regular file, and it has to be read twice"});
+    return in_file(path, {ErrorCode::invalid_argument,
+                          "not a regular file; the import has to read it twice, so it cannot be a pipe"});
   }
   if (!error) file.bytes = fs::file_size(path, error);
   if (!error) file.written = fs::last_write_time(path, error);
@@ -67,7 +69,7 @@ struct FileSurvey {
     if (record.db >= engine::kDatabaseCount) {
       return in_file(file.path, {ErrorCode::invalid_argument,
                                  concat("the key at byte ", record.offset, " is in database ", record.db,
-                                        ", and the last one here is ", engine::kDatabaseCount - 1)});
+                                        ", but the highest database of Chainring is ", engine::kDatabaseCount - 1)});
     }
     if (record.first) ++keys;
     if (record.value.type == engine::ValueType::stream && !(record.first && record.last)) {
@@ -125,13 +127,13 @@ class ImportPlanner {
     for (const Candidate& other : candidates_) {
       if (other.head.cluster_id == candidates_.front().head.cluster_id) continue;
       return {ErrorCode::invalid_argument,
-              printable(concat(candidates_.front().path, " and ", other.path, " are of different clusters"))};
+              printable(concat(candidates_.front().path, " and ", other.path, " come from different clusters"))};
     }
     return add_newest();
   }
 
   ImportPlan finish() && {
-    warn_of(noted_, "have notes of open transactions, which may be there by half");
+    warn_of(noted_, "that may contain only a part of a transaction");
     return std::move(plan_);
   }
 
@@ -166,7 +168,7 @@ class ImportPlanner {
     if (reader.record().kind == RecordKind::head) {
       candidates_.push_back({path, reader.record().head});
     } else {
-      plan_.warnings.push_back(concat("skipped ", printable(path), ": it is no node's file of slots"));
+      plan_.warnings.push_back(concat("skipped ", printable(path), ": it is not a file that a node has saved"));
     }
     return {};
   }
@@ -189,13 +191,14 @@ class ImportPlanner {
       plan_.warnings.push_back(concat("skipped ", fault.message(), "; all slots are in other files"));
     }
     plan_.missing_slots = kSlotCount - covered_.count();
-    warn_of(~covered_, "have no file");
-    warn_of(covered_ & ~of_newest, "are from an earlier stop than the others");
+    warn_of(~covered_, "without a file");
+    warn_of(covered_ & ~of_newest, "from an earlier shutdown than the others");
     return {};
   }
 
   void warn_of(const ImportSlots& slots, std::string_view what) {
-    if (slots.any()) plan_.warnings.push_back(concat(slots.count(), " slots ", what, ": ", slot_runs_text(slots)));
+    if (slots.any())
+      plan_.warnings.push_back(concat(quantity_text(slots.count(), "slot"), ' ', what, ": ", slot_runs_text(slots)));
   }
 
   const CheckProgress& on_progress_;

@@ -346,7 +346,7 @@ Status ImportRequests::on_reply(std::string_view reply) {
     return {ErrorCode::unavailable, concat(quoted_name(name), ": ", printable(reply.substr(1)))};
   } else if (check == Check::length && protocol::take_number(':', reply) != static_cast<int64_t>(length)) {
     return {ErrorCode::unavailable,
-            concat(quoted_name(name), " is not whole: it was evicted or changed between its pieces")};
+            concat(quoted_name(name), " is incomplete: it was evicted or changed while it was being imported")};
   } else if (check == Check::lock) {
     ++totals_.locks;
   } else if (check == Check::library) {

@@ -30,7 +30,7 @@ Status Pipeline::take_replies() {
   std::string_view rest = in_;
   for (auto reply = scanner_.scan(rest); reply.state != State::need_more; reply = scanner_.scan(rest)) {
     if (reply.state == State::error || unanswered_.empty())
-      return {ErrorCode::corrupt, "the router sent what is no reply"};
+      return {ErrorCode::corrupt, "the router sent an invalid reply"};
     if (Status taken = on_reply_(rest.substr(0, reply.size)); !taken.ok()) return taken;
     unanswered_bytes_ -= unanswered_.front();
     unanswered_.pop_front();

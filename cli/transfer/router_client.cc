@@ -14,7 +14,7 @@ constexpr Millis kRouterCommandTimeout = 15'000;
 
 Status router_is_silent() {
   return {ErrorCode::outcome_unknown,
-          concat("the router has said nothing for ", kRouterSilenceMax / kMillisPerSecond, " s")};
+          concat("the router has not responded for ", kRouterSilenceMax / kMillisPerSecond, " s")};
 }
 
 Result<RedisClient> connect_to_router(const ClusterOptions& options) {
@@ -29,7 +29,7 @@ Result<RedisClient> connect_to_router(const ClusterOptions& options) {
   if (!info) return explained(info.status());
   if (info->text.find("chainring_role:router") != std::string::npos) return client;
   if (info->text.find("chainring_role:") == std::string::npos) {
-    return Status(ErrorCode::invalid_argument, concat(ring.where(), " is no process of Chainring"));
+    return Status(ErrorCode::invalid_argument, concat(ring.where(), " is not a Chainring process"));
   }
   const Result<StatusReport> status = ring.status();
   if (!status) return explained(status.status());

@@ -8,7 +8,6 @@
 #include "base/utf8.h"
 #include "cli/config/config_file.h"
 #include "cli/config/toml_text.h"
-#include "cli/console/phrases.h"
 #include "cli/host/system_memory.h"
 
 namespace chainring::cli {
@@ -141,13 +140,14 @@ Result<ClusterShape> shape_from_toml(std::string_view text, const std::string& f
   ClusterShape shape;
   for (const TomlEntry& entry : *entries) {
     if (apply_entry(entry, shape)) continue;
-    return Status(ErrorCode::corrupt,
-                  concat(file, ':', entry.line, ": '", entry.key,
-                         "' is not what `chainring up` wrote here; put it back, or give another directory with --dir"));
+    return Status(
+        ErrorCode::corrupt,
+        concat(file, ':', entry.line, ": '", entry.key,
+               "' is not what `chainring up` wrote here; restore the line, or give another directory with --dir"));
   }
   if (entries->size() != std::size(kShapeFields) + 1) {  // TOML has each key once
     return Status(ErrorCode::corrupt,
-                  concat(file, ":1: lines are missing; put them back, or give another directory with --dir"));
+                  concat(file, ":1: lines are missing; restore them, or give another directory with --dir"));
   }
   return shape;
 }
@@ -220,9 +220,10 @@ Result<ClusterPlan> plan_cluster(const ClusterShape& shape, const Settings& up, 
   }
   if (!fits) {
     return Status(ErrorCode::invalid_argument,
-                  concat("--port ", shape.port, ": ", shape.nodes.size(), " nodes from port + ", kNodePortOffset + 1,
-                         ", ", shape.coordinators, " coordinators from port - ", -kCoordinatorPortOffset, " and ",
-                         shape.routers, " routers down from port do not fit; choose another port or fewer processes"));
+                  concat("--port ", shape.port,
+                         ": the ports of the processes overlap or are out of range (nodes count up from port + ",
+                         kNodePortOffset + 1, ", coordinators up from port - ", -kCoordinatorPortOffset,
+                         ", routers down from port); choose another port or fewer processes"));
   }
   return plan;
 }

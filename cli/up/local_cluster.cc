@@ -178,7 +178,7 @@ void LocalCluster::start_later(Member& member, std::string_view why, Micros now)
 void LocalCluster::note_pid(Member& member) {
   const Status noted = write_file(pid_path(member.process), concat(member.pid, '\n'));
   const bool was_told = std::exchange(member.lacks_pid_file, !noted.ok());
-  if (!noted.ok() && !was_told) print_(concat(noted.message(), "; it is tried again"));
+  if (!noted.ok() && !was_told) print_(concat(noted.message(), "; retrying"));
 }
 
 Status LocalCluster::check_children(Micros now) {

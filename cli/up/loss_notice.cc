@@ -8,6 +8,7 @@
 
 #include "base/ids.h"
 #include "base/text.h"
+#include "cli/console/phrases.h"
 #include "cli/up/probe.h"
 #include "cli/up/stop_outcome.h"
 #include "engine/rdb/backup_file.h"
@@ -64,7 +65,8 @@ void LossNotice::warn_of_single_copies(const StatusReport& report) const {
   if (report.copies < 2 || cluster_.running(kNodeRole).size() < 2) return;
   const int64_t slots = slots_with_one_copy(report);
   if (slots == 0) return;
-  print_(concat(slots, " slots have only one copy until the other nodes have copied them; see `chainring status`"));
+  print_(concat(quantity_text(slots, "slot has", "slots have"),
+                " only one copy until the other nodes have copied them; see `chainring status`"));
 }
 
 void LossNotice::check_running(Micros now) {

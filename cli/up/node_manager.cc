@@ -76,7 +76,7 @@ Result<ClusterShape> NodeManager::one_more() const {
     return shape;
   }
   return Status(ErrorCode::resource_exhausted,
-                concat("there is no free name and port for one more of at most ", kNodesMax, " nodes"));
+                concat("there is no free name and port for another node; the limit is ", kNodesMax, " nodes"));
 }
 
 Result<std::string> NodeManager::add_node(Micros now) {
@@ -99,7 +99,7 @@ Status NodeManager::retire(std::string_view name) {
   const std::set<std::string> retired{std::string(name)};
   const ClusterShape rest = shape_without(retired);
   if (rest.nodes.size() == shape_.nodes.size()) {
-    return Status(ErrorCode::not_found, concat("'", name, "' is no node that runs here"));
+    return Status(ErrorCode::not_found, concat("'", name, "' is not a node of this `chainring up`"));
   }
   if (rest.nodes.empty()) return Status(ErrorCode::invalid_argument, concat(name, " is the last node"));
   leaving_.insert(std::string(name));
@@ -121,7 +121,7 @@ Status NodeManager::set_secrets(std::span<const std::string_view> pairs) {
   for (size_t i = 0; i < pairs.size(); i += 2) {
     const SettingSpec* spec = find_setting(pairs[i]);
     if (spec == nullptr || spec->type != SettingType::secret) {
-      return Status(ErrorCode::invalid_argument, concat("'", pairs[i], "' is no secret"));
+      return Status(ErrorCode::invalid_argument, concat("'", pairs[i], "' is not a password or secret setting"));
     }
     if (Status set = changed.settings.set(spec->id, pairs[i + 1]); !set.ok()) return set;
     changed.given.insert(spec->id);
@@ -194,7 +194,7 @@ void NodeManager::save_for_next_start() {
   if (report && report->copies > 0) shape.copies = static_cast<int>(report->copies);
   if (shape == shape_) return;
   if (Status saved = save_shape(std::move(shape)); !saved.ok()) {
-    print_(concat("the change of the cluster's shape is forgotten: ", saved.message()));
+    print_(concat("cannot save the changed nodes and copies for the next start: ", saved.message()));
   }
 }
 

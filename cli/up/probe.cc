@@ -36,7 +36,7 @@ Status try_key(RedisClient& client) {
   }
   const auto got = client.command({"GET", key});
   if (!got) return got.status();
-  if (got->text != key) return Status(ErrorCode::corrupt, "a key that was written reads back otherwise");
+  if (got->text != key) return Status(ErrorCode::corrupt, "a test key was read back with a different value");
   return client.command({"DEL", key}).status();
 }
 
@@ -87,7 +87,7 @@ Result<std::string> lock_prefixes_in_force(const ClusterPlan& plan, const std::s
 }
 
 Result<StatusReport> ring_status(const ClusterPlan& plan, const std::string& password, Role asked) {
-  Status last(ErrorCode::unavailable, "nobody was there to ask");
+  Status last(ErrorCode::unavailable, "there is no process to ask");
   for (const PlannedProcess& process : plan.processes) {
     if (process.role != asked) continue;
     Result<RedisClient> client = RedisClient::connect(endpoint(plan, process, password), kProbeTimeout);
@@ -121,7 +121,7 @@ std::vector<protocol::TableStatement> node_statements(const ClusterPlan& plan, c
 
 Shutdown announce_shutdown(const ClusterPlan& plan, const std::string& password) {
   using enum Shutdown::State;
-  Status last(ErrorCode::unavailable, "nobody was there to tell");
+  Status last(ErrorCode::unavailable, "there is no coordinator to notify");
   for (const PlannedProcess& process : plan.processes) {
     if (process.role != kCoordinatorRole) continue;
     Result<RedisClient> client = RedisClient::connect(endpoint(plan, process, password), kShutdownTimeout);

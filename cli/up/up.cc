@@ -55,7 +55,7 @@ Result<std::optional<ClusterShape>> load_shape(const std::string& path) {
   return std::optional(*shape);
 }
 
-// Gives the cluster a peers' secret of its own when the operator has set neither a secret nor a password. It stays in
+// Gives the cluster a peer secret of its own when the operator has set neither a secret nor a password. It stays in
 // the cluster's directory, for later starts and for processes that are started by hand beside these.
 Status choose_peer_secret(UpCommand& up, const std::string& directory) {
   const auto is_set = [&up](Setting id) { return !up.settings.text(id).empty(); };
@@ -84,7 +84,7 @@ void print_endpoints(const ClusterPlan& plan, bool has_password) {
     }
   }
   const std::string host = plan.host.find(':') == std::string::npos ? plan.host : concat('[', plan.host, ']');
-  print_progress(concat("look at it: http://", host, ':', plan.shape.port + kHttpPortOffset, '/'));
+  print_progress(concat("dashboard: http://", host, ':', plan.shape.port + kHttpPortOffset, '/'));
   print_line(try_it_line(plan, has_password));
   print_line("ready");
 }
@@ -126,7 +126,7 @@ class ClusterRun {
     if (!stop.refusal.empty() && signals_.only_interrupted() && is_worth_refusing()) {
       signals_.forget_interrupts();
       phase_ = UpPhase::serving;
-      print_progress("not stopped: mend that first; the next Ctrl-C stops the cluster in any case");
+      print_progress("not stopped: fix that first; the next Ctrl-C stops the cluster in any case");
       cluster_.start_again(kRouterRole, io::read_mono());
       status = serve();
       stop = begin_stop(status);
@@ -160,7 +160,7 @@ class ClusterRun {
       if (reason.has_no_limit) give_up_at = io::read_mono() + kReadyTimeout;
       if (io::read_mono() > give_up_at) {
         return Status(ErrorCode::unavailable,
-                      concat("the cluster did not come to serve within ", kReadyTimeout / kMicrosPerSecond, " s (",
+                      concat("the cluster did not become ready within ", kReadyTimeout / kMicrosPerSecond, " s (",
                              reason.what, "); the logs are in its directory"));
       }
       wait(kProbeEvery);
@@ -171,8 +171,8 @@ class ClusterRun {
   void warn_of_ignored_prefixes() const {
     const Result<std::string> in_force = lock_prefixes_in_force(cluster_.plan(), password());
     if (!in_force || *in_force == settings_.text(Setting::lock_prefixes)) return;
-    print_progress(
-        concat("the cluster was founded with the lock-prefixes '", printable(*in_force), "', which stay in force"));
+    print_progress(concat("the cluster was bootstrapped with the lock-prefixes '", printable(*in_force),
+                          "', which stay in force"));
   }
 
   Status serve() {
@@ -329,7 +329,7 @@ int run_up(UpCommand command) {
   auto children_lock = run.await_earlier_children();
   if (!children_lock) return fail(children_lock.status());
   if (!*children_lock) {
-    print_progress("not started; the earlier shutdown goes on");
+    print_progress("not started; the earlier shutdown continues");
     return kDone;
   }
   (*children_lock)->share_with_children();

@@ -135,7 +135,7 @@ TEST_CASE("parse_command_line: an empty variable does not remove the password of
   std::ofstream(file) << "requirepass = \"secret\"\n";
   const EnvironmentVariable empty("CHAINRING_REQUIREPASS", "");
   CHECK(contains(refused(with(kNode, {"--config", file})),
-                 "CHAINRING_REQUIREPASS: is empty, and would remove the requirepass that " + file + " gives"));
+                 "CHAINRING_REQUIREPASS: is empty, and would remove the requirepass that is set in " + file + ";"));
   CHECK(parsed<RoleCommand>(kNode).settings.text(Setting::requirepass).empty());  // there is nothing to remove
 }
 

@@ -135,7 +135,7 @@ TEST_CASE("chainring node: SIGTERM stops it in order, status 0") {
   REQUIRE(node.until([&] { return std::ifstream(directory.path() + "/data").good(); }));
   node.signal(SIGTERM);
   CHECK(node.wait() == 0);
-  CHECK(contains(node.err, "info n1: stopped in order"));
+  CHECK(contains(node.err, "info n1: graceful shutdown complete"));
 }
 
 TEST_CASE("chainring node: its log begins with what runs, says that it serves, and SIGHUP opens it anew") {
@@ -155,12 +155,12 @@ TEST_CASE("chainring node: its log begins with what runs, says that it serves, a
                             ": node n1 at 127.0.0.1, at a port that the system chooses"));
   std::filesystem::rename(log, log + ".old");
   node.signal(SIGHUP);
-  REQUIRE(eventually([&] { return contains(text(log), "the log was opened anew"); }));
+  REQUIRE(eventually([&] { return contains(text(log), "log file reopened"); }));
   CHECK(contains(text(log).substr(0, text(log).find('\n')), "node n1 at 127.0.0.1"));
   node.signal(SIGTERM);
   CHECK(node.wait() == 0);
-  CHECK(contains(text(log), "stopped in order"));
-  CHECK_FALSE(contains(text(log + ".old"), "stopped"));
+  CHECK(contains(text(log), "graceful shutdown complete"));
+  CHECK_FALSE(contains(text(log + ".old"), "shutdown"));
 }
 
 TEST_CASE("chainring status: nobody there is status 1, and the message says what to give") {

@@ -101,7 +101,7 @@ TEST_CASE("chainring reshard remove: a removal that was taken back leaves the no
   CHECK(contains(status.out, "remove n1 [....................] 0 %  0 of 100 slots  0 B  paused"));
   const Finished cancelled = cluster.reshard({"cancel"});
   CHECK(cancelled.status == 0);
-  CHECK(contains(cancelled.out, "remove n1 was undone"));
+  CHECK(contains(cancelled.out, "remove n1 was rolled back"));
   CHECK(contains(cluster.reshard({"status", "--json"}).out, R"("state":"idle")"));
   CHECK(cluster.reshard({"weight", "n1", "150"}).status == 0);  // it is still there
   CHECK(runs(cluster.pid("n1")));
@@ -120,15 +120,15 @@ TEST_CASE("chainring reshard: Ctrl-C ends the watching, not the change") {
   CHECK(cluster.reshard({"pause"}).status == 0);
   Program watching(cluster.arguments({"copies", "2"}));
   REQUIRE(watching.until([&] { return contains(watching.err, "copies 2 ["); }));
-  CHECK(contains(watching.err, "paused: this waits for `chainring reshard resume`"));
+  CHECK(contains(watching.err, "paused; waiting for `chainring reshard resume`"));
   watching.signal(SIGINT);
   CHECK(watching.wait() == 1);
-  CHECK(contains(watching.err, "the change goes on without this command"));
+  CHECK(contains(watching.err, "the change continues in the background"));
   CHECK(cluster.reshard({"resume"}).status == 0);
   const Finished watched = cluster.reshard({"status", "--watch"});
   CHECK(watched.status == 0);
   CHECK(contains(watched.err, "copies 2 ["));
-  CHECK(watched.out == "nothing moves\n");
+  CHECK(watched.out == "no slots are moving\n");
   cluster.stop();
   CHECK(contains(cluster.remembered(), "copies = 2"));
 }
@@ -155,7 +155,7 @@ TEST_CASE("chainring reshard remove: a node that up started and that is not in t
   const Finished removed = cluster.reshard({"remove", "n4"});
   INFO("said: " << removed.err);
   CHECK(removed.status == 0);
-  CHECK(removed.out == "n4 was stopped; the next `chainring up` here is without it\n");
+  CHECK(removed.out == "n4 was stopped; the next `chainring up` will not start it\n");
   CHECK(cluster.pid("n4") == 0);
 }
 

@@ -167,9 +167,8 @@ TEST_CASE("to_text: a plan is a table and a sentence") {
         "n1    100     12288 (-4096)  4096 (-1366)  0         4096\n"
         "n2    50      7              3 (+1)        12        12\n"
         "\n"
-        "12288 copies of slots to be made, 12200 at the least; the chains of 16384 slots change, 4096 of them get "
-        "another head\n"
-        "copies: 3, then 2\n");
+        "12288 slot copies to make (the minimum is 12200); 16384 slots with a new chain, 4096 with a new head\n"
+        "copies: from 3 to 2\n");
   CHECK(contains(to_text(PlanReport{}), "nothing would change"));
   CHECK(parse_plan("7").status().code() == ErrorCode::corrupt);
 }

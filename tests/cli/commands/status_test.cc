@@ -144,7 +144,7 @@ TEST_CASE("startup_wait_reason: leader, then nodes, then slots, then nothing") {
   report.slots_served = 16384;
   CHECK(startup_wait_reason(report, 3).what.empty());
   report.leader.clear();
-  CHECK(startup_wait_reason(report, 3).what == "the coordinators elect a leader");
+  CHECK(startup_wait_reason(report, 3).what == "the coordinators are electing a leader");
   CHECK_FALSE(startup_wait_reason(report, 3).needs_operator);
 }
 
@@ -153,7 +153,7 @@ TEST_CASE("startup_wait_reason: slots that are lost need the operator once all n
   CHECK(startup_wait_reason(report, 3).what == "2 of 3 nodes are up");
   report.members[1].state = "joining";
   CHECK(startup_wait_reason(report, 3).needs_operator);
-  CHECK(contains(startup_wait_reason(report, 3).what, "every copy of 1 slots is lost"));
+  CHECK(contains(startup_wait_reason(report, 3).what, "every copy of 1 slot is lost"));
   CHECK(contains(startup_wait_reason(report, 3).what, "start with --on-loss empty"));
   CHECK_FALSE(contains(startup_wait_reason(report, 3).what, "serve-empty"));  // `up` ends, and nobody is left to ask
 }

@@ -56,12 +56,12 @@ TEST_CASE("apply_config: a typo names its line and what was meant") {
 TEST_CASE("apply_config: a wrong type or value names its line and what is expected") {
   CHECK(apply("\nport = \"7401\"").mistakes == "n.toml:2: port: expected a whole number");
   CHECK(apply("port = 7401.5").mistakes == "n.toml:1: port: expected a whole number");
-  CHECK(apply("name = 1").mistakes == "n.toml:1: name: expected a text in quotes");
+  CHECK(apply("name = 1").mistakes == "n.toml:1: name: expected a string in quotes");
   CHECK(apply("maxmemory = true").mistakes ==
-        "n.toml:1: maxmemory: expected a whole number, or a text such as \"64mb\" or \"5%\"");
+        "n.toml:1: maxmemory: expected a whole number, or a string such as \"64mb\" or \"5%\"");
   CHECK(apply("coordinators = [1, 2]").mistakes ==
-        "n.toml:1: coordinators: expected a text in quotes, or a list of texts");
-  CHECK(apply("[name]\nx = 1").mistakes == "n.toml:1: name: expected a text in quotes");
+        "n.toml:1: coordinators: expected a string in quotes, or a list of strings");
+  CHECK(apply("[name]\nx = 1").mistakes == "n.toml:1: name: expected a string in quotes");
   CHECK(apply("port = 70000").mistakes ==
         "n.toml:1: port: '70000' is not allowed: expected a whole number from 0 to 65535");
 }
@@ -69,7 +69,7 @@ TEST_CASE("apply_config: a wrong type or value names its line and what is expect
 TEST_CASE("apply_config: all mistakes are told, in the order of the lines") {
   CHECK(apply("weight = 0\nname = 1\nx = 2\nport = 7402\n").mistakes ==
         "n.toml:1: weight: '0' is not allowed: expected a whole number from 1 to 10000\n"
-        "n.toml:2: name: expected a text in quotes\n"
+        "n.toml:2: name: expected a string in quotes\n"
         "n.toml:3: unknown setting 'x'");
 }
 
@@ -109,10 +109,10 @@ TEST_CASE("apply_config_file: a file that a program of Windows has saved is read
 
 TEST_CASE("apply_config: texts without quotation marks, with the lines that are right") {
   CHECK(apply("name = n1\nport = 7401\nmaxmemory = 8GiB  # of 16\nio-uring = no\nrequirepass = hidden\n").mistakes ==
-        "n.toml:1: not in the notation of TOML; write: name = \"n1\"\n"
-        "n.toml:3: not in the notation of TOML; write: maxmemory = \"8GiB\"\n"
-        "n.toml:4: not in the notation of TOML; write: io-uring = false\n"
-        "n.toml:5: not in the notation of TOML; write: requirepass = \"...\"  # what line 5 says");
+        "n.toml:1: not valid TOML; write: name = \"n1\"\n"
+        "n.toml:3: not valid TOML; write: maxmemory = \"8GiB\"\n"
+        "n.toml:4: not valid TOML; write: io-uring = false\n"
+        "n.toml:5: not valid TOML; write: requirepass = \"...\"  # the value from line 5");
   CHECK(apply("maxmemory = \"8GiB\"").settings.number(Setting::maxmemory) == int64_t{8} << 30);
   CHECK(contains(apply("name = n1\nport = many\n").mistakes, "n.toml:2: port: 'many' is not allowed"));
 }
@@ -124,12 +124,12 @@ TEST_CASE("apply_config: a file of Redis is called that, with the TOML that says
           "maxmemory 2gb\nmaxmemory-policy allkeys-lru\ntimeout 0\nrequirepass \"hidden\"\nsave 300 10\n")
           .mistakes;
   CHECK(contains(mistakes,
-                 "n.toml is a configuration file of Redis, and this program reads TOML. In TOML the same is:\n"));
+                 "n.toml is a Redis configuration file, but Chainring reads TOML. The same settings in TOML:\n"));
   CHECK(contains(mistakes, "\nport = 6379\n"));
   CHECK(contains(mistakes, "\nmaxmemory = \"2gb\"\n"));
   CHECK(contains(mistakes, "\nmaxmemory-policy = \"allkeys-lru\""));
-  CHECK(contains(mistakes, "\nrequirepass = \"...\"  # what line 10 says"));
-  CHECK(contains(mistakes, "\nNot taken over: "));
+  CHECK(contains(mistakes, "\nrequirepass = \"...\"  # the value from line 10"));
+  CHECK(contains(mistakes, "\nNot converted: "));
   CHECK_FALSE(contains(mistakes, "timeout"));  // it is the default
   CHECK_FALSE(contains(mistakes, "hidden"));
 }

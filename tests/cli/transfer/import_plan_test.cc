@@ -65,9 +65,9 @@ TEST_CASE("plan_import: takes each slot once, from its newest file, and names th
   saved.save("e-note", 10, 31, 39, engine::kNotesDatabase);
   const auto plan = saved.plan();
   CHECK(keys_of(plan) == Lines{"b-new", "d-old"});
-  CHECK(plan->warnings == Lines{"16345 slots have no file: 30 40-16383",
-                                "20 slots are from an earlier stop than the others: 10-29",
-                                "1 slots have notes of open transactions, which may be there by half: 31"});
+  CHECK(plan->warnings == Lines{"16345 slots without a file: 30 40-16383",
+                                "20 slots from an earlier shutdown than the others: 10-29",
+                                "1 slot that may contain only a part of a transaction: 31"});
 }
 
 TEST_CASE("plan_import: a damaged file gives way to a copy, but not to an older one") {
@@ -89,10 +89,10 @@ TEST_CASE("plan_import: refuses directories without slots, and with those of two
   REQUIRE(write_file(saved.directory.path() + "/dump.rdb", dump.take()).ok());
   CHECK(contains(saved.plan().status().message(), "no node has saved slots there"));
   saved.save("a", 10, 0, 9);
-  CHECK(contains(saved.plan()->warnings.at(0), "dump.rdb: it is no node's file"));
+  CHECK(contains(saved.plan()->warnings.at(0), "dump.rdb: it is not a file that a node has saved"));
   saved.cluster = 2;
   saved.save("b", 10, 10, 19);
-  CHECK(contains(saved.plan().status().message(), "are of different clusters"));
+  CHECK(contains(saved.plan().status().message(), "come from different clusters"));
 }
 
 TEST_CASE("read_planned: refuses a file that has changed since it was checked") {

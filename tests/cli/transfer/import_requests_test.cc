@@ -55,7 +55,7 @@ TEST_CASE("ImportRequests.on_reply: a long value is done only when its length is
   run.answer(3, ":1\r\n");
   CHECK(run.requests.acknowledged().keys == 0);
   run.answer(4, ":2\r\n");
-  CHECK(contains(run.requests.on_reply(":1\r\n").message(), "'b' is not whole"));
+  CHECK(contains(run.requests.on_reply(":1\r\n").message(), "'b' is incomplete"));
   CHECK(run.requests.acknowledged().keys == 1);
 }
 

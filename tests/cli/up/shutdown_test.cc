@@ -23,7 +23,7 @@ struct SteeredUp {
   [[nodiscard]] std::string path(const std::string& file) const { return concat(data, '/', file); }
   [[nodiscard]] bool stopped_gracefully(const std::string& name) const {
     const auto log = read_file(path(name + "/log"));
-    return log && contains(*log, "stopped in order");
+    return log && contains(*log, "graceful shutdown complete");
   }
   void answer_shutdown(std::string_view reply) const {
     for (const char* name : {"c1", "c2", "c3"}) put(concat(name, "/data/shutdown-reply"), reply);
@@ -168,7 +168,7 @@ TEST_CASE_METHOD(SteeredUp, "chainring up: without a confirmation, the nodes' ex
     put("n2/data/failing-stop");
     end_slow_stop();
     CHECK(up->wait() == 1);
-    CHECK(contains(last_line(), "LOST (n1 was ended by signal 9, n2 ended with status 1;"));
+    CHECK(contains(last_line(), "LOST (n1 was killed by signal 9, n2 exited with status 1;"));
   }
 }
 

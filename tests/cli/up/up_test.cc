@@ -75,7 +75,7 @@ TEST_CASE("chainring up: a child that is killed is started again") {
   const pid_t before = pid_of(directory, "n2");
   ::kill(before, SIGKILL);
   REQUIRE(up.until([&] { return contains(up.err, "node n2 was started again, pid "); }));
-  CHECK(contains(up.err, "node n2 (pid " + std::to_string(before) + ") was ended by signal 9\n"));
+  CHECK(contains(up.err, "node n2 (pid " + std::to_string(before) + ") was killed by signal 9\n"));
   const pid_t after = pid_of(directory, "n2");
   CHECK(after != before);
   CHECK(runs(after));
@@ -113,13 +113,13 @@ TEST_CASE("chainring up: a pid file that cannot be written for a while is writte
   std::filesystem::create_directory(in_the_way);
   ::kill(pid_of(directory, "n2"), SIGKILL);
   REQUIRE(up.until([&] { return contains(up.err, "node n2 was started again, pid "); }));
-  CHECK(contains(up.err, "cannot write " + in_the_way + ": Is a directory; it is tried again\n"));
+  CHECK(contains(up.err, "cannot write " + in_the_way + ": Is a directory; retrying\n"));
   CHECK(pid_of(directory, "n2") == 0);
   std::filesystem::remove(in_the_way);
   CHECK(eventually([&] { return runs(pid_of(directory, "n2")); }));
   up.signal(SIGTERM);
   CHECK(up.wait() == 0);
-  CHECK(up.err.find("it is tried again") == up.err.rfind("it is tried again"));
+  CHECK(up.err.find("retrying") == up.err.rfind("retrying"));
 }
 
 TEST_CASE("chainring up --no-restart: a child that is killed stays away, and the stop is as orderly") {
@@ -129,7 +129,7 @@ TEST_CASE("chainring up --no-restart: a child that is killed stays away, and the
   Program up(arguments);
   REQUIRE(until_ready(up));
   ::kill(pid_of(directory, "n2"), SIGKILL);
-  REQUIRE(up.until([&] { return contains(up.err, "was ended by signal 9"); }));
+  REQUIRE(up.until([&] { return contains(up.err, "was killed by signal 9"); }));
   CHECK(pid_of(directory, "n2") == 0);
   up.signal(SIGTERM);
   CHECK(up.wait() == 0);
@@ -254,7 +254,7 @@ TEST_CASE("chainring up: SIGHUP reaches the children, which open their logs anew
   up.signal(SIGHUP);
   REQUIRE(up.until([&] {
     const auto text = read_file(log);
-    return text && contains(*text, "the log was opened anew");
+    return text && contains(*text, "log file reopened");
   }));
   CHECK(std::all_of(pids.begin(), pids.end(), runs));
   up.signal(SIGTERM);
