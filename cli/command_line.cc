@@ -12,6 +12,7 @@
 #include "base/ids.h"
 #include "base/text.h"
 #include "cli/config/config_file.h"
+#include "cli/console/phrases.h"
 #include "cli/console/suggest.h"
 #include "cli/host/system.h"
 #include "cli/lock/lock_arguments.h"
@@ -71,11 +72,13 @@ class SettingOptions {
   [[nodiscard]] Status resolve(Settings& settings, std::set<Setting>& given) {
     if (!config_file_.empty()) {
       if (Status read = apply_config_file(config_file_, settings, given); !read.ok()) return read;
-      secrets_in_file_ = secrets_among(given);
+      for (const Setting id : given) {
+        if (spec_of(id).type == SettingType::secret) secrets_in_file_.push_back(spec_of(id).name);
+      }
     }
     if (Status read = apply_environment(settings, given); !read.ok()) return read;
     for (const auto& [id, value] : values_) {
-      if (app_->count(concat("--", spec_name(id))) == 0) continue;
+      if (app_->count(concat("--", spec_of(id).name)) == 0) continue;
       if (Status set = settings.set(id, value); !set.ok()) {
         return Status(ErrorCode::invalid_argument, concat("--", set.message()));
       }
@@ -90,8 +93,8 @@ class SettingOptions {
   // What the operator should know of the settings that resolve() has read.
   [[nodiscard]] std::vector<std::string> warnings() const {
     if (secrets_in_file_.empty() || !all_can_read(config_file_)) return {};
-    return {concat("every user of this machine can read ", secrets_in_file_, " in ", config_file_, ": chmod o-r ",
-                   config_file_)};
+    return {concat("every user of this machine can read ", join_with(" and ", secrets_in_file_), " in ", config_file_,
+                   ": chmod o-r ", config_file_)};
   }
 
  private:
@@ -114,19 +117,11 @@ class SettingOptions {
     }
     return {};
   }
-  static std::string secrets_among(const std::set<Setting>& given) {
-    std::string names;
-    for (const Setting id : given) {
-      const SettingSpec& spec = setting_table()[static_cast<size_t>(id)];
-      if (spec.type == SettingType::secret) append_text(names, names.empty() ? "" : " and ", spec.name);
-    }
-    return names;
-  }
-  static std::string_view spec_name(Setting id) { return setting_table()[static_cast<size_t>(id)].name; }
+  static const SettingSpec& spec_of(Setting id) { return setting_table()[static_cast<size_t>(id)]; }
 
   const CLI::App* app_;
   std::string config_file_;
-  std::string secrets_in_file_;  // "requirepass and peer-secret"
+  std::vector<std::string_view> secrets_in_file_;  // the names of the settings
   std::set<Setting> from_environment_;
   std::map<Setting, std::string> values_;  // CLI11 keeps references to the values, and a map does not move them
 };
@@ -169,9 +164,7 @@ void add_rules_verbs(CLI::App& to, RulesCommand& command, const RulesHelp& help)
   to.require_subcommand(1);
   to.fallthrough();  // options may also follow the verb
   const auto add_verb = [&](RulesCommand::Verb verb, const char* name, const char* doc) {
-    CLI::App* added = to.add_subcommand(name, doc);
-    added->fallthrough();
-    added->callback([&command, verb] { command.verb = verb; });
+    CLI::App* added = to.add_subcommand(name, doc)->fallthrough()->callback([&command, verb] { command.verb = verb; });
     if (verb != RulesCommand::Verb::list) added->add_option("PATTERN", command.pattern, help.pattern)->required();
   };
   add_verb(RulesCommand::Verb::list, "list", help.list);
@@ -193,8 +186,7 @@ class LockParser {
 
  private:
   CLI::App* add_verb(const char* name, const char* doc) {
-    CLI::App* added = app_->add_subcommand(name, doc);
-    added->fallthrough();  // the cluster options may also follow the verb
+    CLI::App* added = app_->add_subcommand(name, doc)->fallthrough();  // the cluster options may also follow the verb
     added->add_option("--db", given_.common.db, "The number of the database. [0]")->type_name("N");
     return added;
   }
