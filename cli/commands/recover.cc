@@ -1,11 +1,10 @@
 #include "cli/commands/recover.h"
 
-#include <cstdio>
-
 #include "base/text.h"
 #include "cli/cluster/coordinator_survey.h"
 #include "cli/cluster/recovery_report.h"
 #include "cli/cluster/ring_connection.h"
+#include "cli/command_error.h"
 #include "cli/console/confirm.h"
 #include "cli/console/interrupt.h"
 #include "cli/console/print.h"
@@ -19,10 +18,7 @@ constexpr Micros kRecoverPollInterval = kMicrosPerSecond / 4;
 constexpr Micros kLeaderTimeout = 20 * kMicrosPerSecond;   // until the new coordinators have a leader
 constexpr Micros kFoundedTimeout = 30 * kMicrosPerSecond;  // in addition to one lease
 
-int recover_failed(std::string_view why) {
-  std::fputs(concat("chainring recover: ", without_error_code(why), '\n').c_str(), stderr);
-  return kFailed;
-}
+int recover_failed(std::string_view why) { return fail_command("recover", why); }
 
 std::vector<std::string> recover_words(std::string_view verb, const std::vector<std::string>& statements) {
   std::vector<std::string> words{"RECOVER", std::string(verb)};
@@ -48,12 +44,12 @@ class Recover {
     print_now(to_text(*plan));
     if (plan->uncovered_slots > 0 && !command_.accept_loss) {
       return recover_failed(
-          "ask the nodes that hold these slots, too; or say --accept-loss: the slots are served when one of their "
-          "nodes "
-          "comes with what it holds, or by chainring serve-empty");
+          "add the nodes that hold these slots to --nodes, or recover anyway with --accept-loss; the slots then wait "
+          "for one of their nodes, or for `chainring serve-empty`");
     }
-    print_now("All coordinators of the last generation must have ended for good, also those that are only cut off.\n");
-    if (!command_.yes && !confirm("Found this generation?")) return recover_failed("nothing was done");
+    print_now(
+        "All old coordinators must be stopped permanently, including any that are only cut off from the network.\n");
+    if (!command_.yes && !confirm("Bootstrap the new coordinators?")) return recover_failed("nothing was done");
     return found_generation(*plan);
   }
 
@@ -85,7 +81,7 @@ class Recover {
       }
       if (std::string waits = awaited_founders(); waits != awaited) print_now(awaited = std::move(waits));
     } while (io::read_mono() < end && interrupts_.wait(kRecoverPollInterval));
-    if (!awaited.empty()) return Status(last.code(), "the new coordinators have not founded their group yet");
+    if (!awaited.empty()) return Status(last.code(), "the new coordinators have not formed their Raft group yet");
     return Status(last.code(), concat("the new coordinators have no leader; have they all been started, with empty ",
                                       "directories and --founding recover? ", last.message()));
   }
@@ -108,11 +104,11 @@ class Recover {
     const Micros end = io::read_mono() + plan.lease_ms * kMicrosPerMilli + kFoundedTimeout;
     while (!is_founded(plan)) {
       if (io::read_mono() > end || !interrupts_.wait(kRecoverPollInterval)) {
-        return recover_failed("it is not known whether the generation was founded; see `chainring status`");
+        return recover_failed("it is not known whether the recovery succeeded; see `chainring status`");
       }
     }
-    print_now(
-        concat("generation ", plan.generation, " is founded; `chainring status` shows when all slots are served\n"));
+    print_now(concat("generation ", plan.generation,
+                     " is bootstrapped; `chainring status` shows when all slots are served\n"));
     return kDone;
   }
 

@@ -1,11 +1,12 @@
 #include "cli/commands/rules.h"
 
-#include <cstdio>
 #include <ctime>
 
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/cluster/ring_connection.h"
+#include "cli/command_error.h"
+#include "cli/console/print.h"
 
 namespace chainring::cli {
 namespace {
@@ -50,7 +51,7 @@ std::string outcome_text(const RulesCommand& command, const RedisReply& answer) 
   if (command.verb == RulesCommand::Verb::list) {
     for (const RedisReply& rule : answer.elements) append_text(text, printable(rule.text), '\n');
   } else if (command.verb == RulesCommand::Verb::add) {
-    text = answer.integer != 0 ? "added\n" : concat("nothing to do: this ", noun, " is in force\n");
+    text = answer.integer != 0 ? "added\n" : concat("nothing to do: this ", noun, " already exists\n");
   } else {
     text = answer.integer != 0 ? "removed\n" : concat("nothing to do: there is no such ", noun, '\n');
   }
@@ -60,19 +61,12 @@ std::string outcome_text(const RulesCommand& command, const RedisReply& answer) 
 }  // namespace
 
 int run_rules(const RulesCommand& command) {
-  const char* const name = command.of_locks ? "chainring lock pattern: " : "chainring rules: ";
+  const char* const name = command.of_locks ? "lock pattern" : "rules";
   const Result<FoundCluster> found = find_cluster(command);
-  if (!found) {
-    std::fputs(concat(name, found.status().message(), '\n').c_str(), stderr);
-    return kFailed;
-  }
+  if (!found) return fail_command(name, found.status().message());
   const Result<RedisReply> answer = ask(command, found->endpoint);
-  if (!answer) {
-    const RingConnection asked(found->endpoint, found->origin);
-    std::fputs(concat(name, asked.explain(answer.status()), '\n').c_str(), stderr);
-    return kFailed;
-  }
-  std::fputs(outcome_text(command, *answer).c_str(), stdout);
+  if (!answer) return fail_command(name, RingConnection(found->endpoint, found->origin).explain(answer.status()));
+  print_now(outcome_text(command, *answer));
   return kDone;
 }
 

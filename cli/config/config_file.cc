@@ -7,6 +7,7 @@
 #include "base/utf8.h"
 #include "cli/config/config_hint.h"
 #include "cli/config/toml_text.h"
+#include "cli/console/phrases.h"
 #include "cli/console/suggest.h"
 #include "cli/host/system.h"
 
@@ -30,28 +31,22 @@ std::string_view expected_type(SettingType type) {
     case SettingType::milliseconds:
       return "a whole number";
     case SettingType::bytes:
-      return "a whole number, or a text such as \"64mb\"";
+      return "a whole number, or a string such as \"64mb\"";
     case SettingType::boolean:
       return "true or false";
     case SettingType::bytes_or_percent:
-      return "a whole number, or a text such as \"64mb\" or \"5%\"";
+      return "a whole number, or a string such as \"64mb\" or \"5%\"";
     case SettingType::derived_port:
       return "a whole number, \"auto\" or \"none\"";
     case SettingType::address_list:
-      return "a text in quotes, or a list of texts";
+      return "a string in quotes, or a list of strings";
     case SettingType::text:
     case SettingType::secret:
     case SettingType::choice:
     case SettingType::output_limits:
       break;
   }
-  return "a text in quotes";
-}
-
-std::string joined(const std::vector<std::string>& parts) {
-  std::string text;
-  for (const std::string& part : parts) append_text(text, text.empty() ? "" : ",", part);
-  return text;
+  return "a string in quotes";
 }
 
 // The value as text for Settings::set(); nullopt when it has the wrong type.
@@ -64,7 +59,7 @@ std::optional<std::string> value_text(const TomlEntry::Value& value, SettingType
     return *flag ? "yes" : "no";
   }
   const auto* list = std::get_if<std::vector<std::string>>(&value);
-  if (list != nullptr && type == SettingType::address_list) return joined(*list);
+  if (list != nullptr && type == SettingType::address_list) return join_with(",", *list);
   return std::nullopt;
 }
 
@@ -110,7 +105,8 @@ Status apply_config_file(const std::string& file, Settings& settings, std::set<S
     return Status(ErrorCode::invalid_argument, concat(text.status().message(), "; check the name given with --config"));
   }
   if (text->size() > kFileBytesMax) {
-    return Status(ErrorCode::invalid_argument, concat(file, " is longer than 1 MiB, so no configuration file"));
+    return Status(ErrorCode::invalid_argument,
+                  concat(file, " is longer than 1 MiB, which is the limit for a configuration file"));
   }
   return apply_config(config_text(*text), file, settings, given);
 }

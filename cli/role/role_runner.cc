@@ -38,8 +38,8 @@ constexpr rlim_t kOwnFilesMin = 40;
 constexpr rlim_t kFreeFiles = 12;  // of these, so many never go to those who connect
 
 constexpr std::string_view kPrivateName =
-    "' stands for a loopback address in this machine's /etc/hosts, so that no other host reaches this process; correct "
-    "that line, or bind to an address";
+    "' resolves to a loopback address in /etc/hosts, so other hosts cannot reach this process; correct that line, or "
+    "bind to an IP address";
 
 Micros micros(const timeval& time) { return time.tv_sec * kMicrosPerSecond + time.tv_usec; }
 
@@ -179,9 +179,9 @@ Status fit_clients(Settings& settings, rlim_t files, Log& log) {
 
 // Which way sockets go.
 void log_sockets(const io::Network& network, const Settings& settings, Log& log) {
-  if (network.has_ring()) return log.info("sockets go by io_uring");
+  if (network.has_ring()) return log.info("network I/O uses io_uring");
   const bool unwanted = settings.number(Setting::io_uring) == 0;
-  log.info(concat("sockets go by epoll: ", unwanted ? "io-uring is no" : network.ring_trouble()));
+  log.info(concat("network I/O uses epoll: ", unwanted ? "io-uring is set to no" : network.ring_trouble()));
 }
 
 // Serves HTTP about `process`, unless the settings switch it off.
@@ -208,7 +208,7 @@ std::string introduction(const Settings& settings) {
 void reopen_log(io::Logger& log, const Settings& settings) {
   const Status reopened = log.reopen();
   if (!reopened.ok()) return log.warning(reopened.message());
-  log.info(concat(introduction(settings), "; the log was opened anew"));
+  log.info(concat(introduction(settings), "; log file reopened"));
 }
 
 int fail(const Status& status, Log* log) {
@@ -223,8 +223,8 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   Settings settings = command.settings;
   settings.set_system_memory(own_system_memory(std::string(settings.text(Setting::cgroup_dir))));
   const std::string log_file(settings.text(Setting::logfile));
-  const auto logger = io::open_logger(
-      {std::string(settings.text(Setting::name)), log_file, io::log_level(settings.text(Setting::loglevel))});
+  const std::string name(settings.text(Setting::name));
+  const auto logger = io::open_logger({name, log_file, io::log_level(settings.text(Setting::loglevel))});
   if (!logger) return fail(logger.status(), nullptr);
   io::Logger& log = **logger;
   Log* const log_beside_stderr = log_file.empty() ? nullptr : &log;
@@ -239,7 +239,6 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   const std::string bind(settings.text(Setting::bind));
   network.lookup = io::look_up_beside(bind);
   io::Loop loop(log, network);
-  const std::string name(settings.text(Setting::name));
   session::CrashFrame crash_frame(io::read_entropy(), concat(role_name(settings.role()), ' ', name));
   const io::CrashHandler crash_handler(name, log_file,
                                        [&](const RequestDigest& request) { return crash_frame.build(request); });
@@ -247,9 +246,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   loop.watch_hangup([&] { reopen_log(log, settings); });
   log.info(introduction(settings));
   for (const std::string& warning : command.warnings) log.warning(warning);
-  if (io::is_private_name(bind)) {
-    log.warning(concat("bind: '", bind, kPrivateName));
-  }
+  if (io::is_private_name(bind)) log.warning(concat("bind: '", bind, kPrivateName));
   if (Status fits = fit_clients(settings, files, log); !fits.ok()) return fail(fits, log_beside_stderr);
   log_sockets(loop.transport(), settings, log);
 
@@ -269,7 +266,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
     log.set_min_level(io::log_level(now.text(Setting::loglevel)));
     loop.transport().set_keepalive(static_cast<int>(now.number(Setting::tcp_keepalive)));
   };
-  Pages pages(std::string(role_name(settings.role())), std::string(settings.text(Setting::name)));
+  Pages pages(std::string(role_name(settings.role())), name);
   facts.on_status = [&](std::string_view payload, Micros now) { pages.on_status(payload, now); };
   const auto role =
       make(RoleParts{settings, loop.transport(), random, log, std::move(facts), [&] { return loop.waker(); }});
@@ -278,7 +275,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   const Status outcome = loop.run(process);
   log.write_counts();
   if (!outcome.ok()) return fail(outcome, log_beside_stderr);
-  log.info("stopped in order");
+  log.info("graceful shutdown complete");
   return kDone;
 }
 

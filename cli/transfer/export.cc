@@ -5,8 +5,10 @@
 #include <filesystem>
 
 #include "base/text.h"
+#include "cli/command_error.h"
 #include "cli/commands/reshard_text.h"
 #include "cli/console/interrupt.h"
+#include "cli/console/phrases.h"
 #include "cli/console/print.h"
 #include "cli/console/progress_display.h"
 #include "cli/transfer/router_client.h"
@@ -31,7 +33,7 @@ Result<std::filesystem::path> export_target(const std::string& file) {
     return Status(ErrorCode::not_found, concat("there is no directory ", path.parent_path().string()));
   }
   if (fs::exists(path, error) && !fs::is_regular_file(path, error)) {
-    return Status(ErrorCode::invalid_argument, concat(file, " is no regular file"));
+    return Status(ErrorCode::invalid_argument, concat(file, " is not a regular file"));
   }
   return path;
 }
@@ -45,7 +47,7 @@ Status configure_sync(RedisClient& router, bool still) {
 
 // Returns the file's size.
 Result<int64_t> receive_file(RedisClient router, SyncStream& stream, DiskFile& file, Interrupts& interrupts) {
-  ProgressDisplay display;
+  ProgressDisplay display(ProgressDisplay::Start::delayed);
   std::string_view request = "*1\r\n$4\r\nSYNC\r\n";
   int64_t size = 0;
   Micros heard_at = io::read_mono();
@@ -67,11 +69,11 @@ Result<int64_t> receive_file(RedisClient router, SyncStream& stream, DiskFile& f
 
 void report_export(const SyncStream& stream, const std::string& file, int64_t size, Micros took) {
   const std::optional<uint64_t> keys = stream.closing_number("chainring-keys");
-  print_now(concat("exported ", keys ? concat(*keys) : "all", " keys to ", file, ": ", bytes_text(size), " in ",
-                   duration_text(took), '\n'));
+  print_now(concat("exported ", keys ? quantity_text(*keys, "key") : "all keys", " to ", file, ": ", bytes_text(size),
+                   " in ", duration_text(took), '\n'));
   if (const uint64_t hashes = stream.closing_number("chainring-hashes-with-deadlines").value_or(0); hashes > 0) {
-    print_now(concat("hashes with deadlines of fields: ", hashes,
-                     "; `chainring import` keeps these, Redis loads the hashes without them\n"));
+    print_now(concat("hashes with field TTLs: ", hashes,
+                     "; `chainring import` restores these TTLs, but Redis loads the hashes without them\n"));
   }
 }
 
@@ -81,11 +83,9 @@ Status publish_file(Disk& disk, const std::string& unfinished, const std::filesy
   const Result<std::string> kept = engine::keep_old_backup(disk, name, unfinished, concat(::getpid()));
   if (!kept) return kept.status();
   if (!kept->empty()) {
-    std::fputs(concat("chainring export: the previous ", name,
-                      " may hold keys that this cluster does not have; it was kept as ",
-                      (path.parent_path() / *kept).string(), '\n')
-                   .c_str(),
-               stderr);
+    print_error("export",
+                concat("the previous ", name, " may hold keys that this cluster does not have; it was kept as ",
+                       (path.parent_path() / *kept).string()));
   }
   return disk.rename(unfinished, name);
 }
@@ -122,9 +122,7 @@ Status export_file(const ExportCommand& command) {
 
 int run_export(const ExportCommand& command) {
   const Status status = export_file(command);
-  if (!status.ok())
-    std::fputs(concat("chainring export: ", without_error_code(status.message()), '\n').c_str(), stderr);
-  return status.ok() ? kDone : kFailed;
+  return status.ok() ? kDone : fail_command("export", status.message());
 }
 
 }  // namespace chainring::cli

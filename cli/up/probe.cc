@@ -18,6 +18,13 @@ RedisEndpoint endpoint(const ClusterPlan& plan, const PlannedProcess& process, c
   return {plan.host, process.port, password};
 }
 
+// Sends one command over a connection of its own.
+Result<RedisReply> ask_once(const RedisEndpoint& process, const std::vector<std::string>& words) {
+  Result<RedisClient> client = RedisClient::connect(process, kProbeTimeout);
+  if (!client) return client.status();
+  return client->command(words);
+}
+
 std::string first_line(std::string_view text) { return std::string(text.substr(0, text.find('\n'))); }
 
 // Writes, reads and removes a key that nobody else uses. It is the same each time, so a try that gave up leaves none.
@@ -29,7 +36,7 @@ Status try_key(RedisClient& client) {
   }
   const auto got = client.command({"GET", key});
   if (!got) return got.status();
-  if (got->text != key) return Status(ErrorCode::corrupt, "a key that was written reads back otherwise");
+  if (got->text != key) return Status(ErrorCode::corrupt, "a test key was read back with a different value");
   return client.command({"DEL", key}).status();
 }
 
@@ -73,16 +80,14 @@ Probe probe_cluster(const ClusterPlan& plan, const std::string& password) {
 Result<std::string> lock_prefixes_in_force(const ClusterPlan& plan, const std::string& password) {
   const auto router = std::ranges::find(plan.processes, kRouterRole, &PlannedProcess::role);
   if (router == plan.processes.end()) return Status(ErrorCode::not_found, "there is no router");
-  Result<RedisClient> client = RedisClient::connect(endpoint(plan, *router, password), kProbeTimeout);
-  if (!client) return client.status();
-  const auto answer = client->command({"CONFIG", "GET", "lock-prefixes"});
+  const auto answer = ask_once(endpoint(plan, *router, password), {"CONFIG", "GET", "lock-prefixes"});
   if (!answer) return answer.status();
   if (answer->elements.size() != 2) return Status(ErrorCode::corrupt, "the router does not report its lock-prefixes");
   return answer->elements[1].text;
 }
 
 Result<StatusReport> ring_status(const ClusterPlan& plan, const std::string& password, Role asked) {
-  Status last(ErrorCode::unavailable, "nobody was there to ask");
+  Status last(ErrorCode::unavailable, "there is no process to ask");
   for (const PlannedProcess& process : plan.processes) {
     if (process.role != asked) continue;
     Result<RedisClient> client = RedisClient::connect(endpoint(plan, process, password), kProbeTimeout);
@@ -99,8 +104,7 @@ void share_memory(const ClusterPlan& plan, const Settings& settings) {
   for (const PlannedProcess& process : plan.processes) {
     if (process.role != kNodeRole) continue;
     // A node that does not answer reads its share from its file when it starts.
-    Result<RedisClient> client = RedisClient::connect(endpoint(plan, process, password), kProbeTimeout);
-    if (client) static_cast<void>(client->command({"CONFIG", "SET", "memory-share", share}));
+    static_cast<void>(ask_once(endpoint(plan, process, password), {"CONFIG", "SET", "memory-share", share}));
   }
 }
 
@@ -108,9 +112,7 @@ std::vector<protocol::TableStatement> node_statements(const ClusterPlan& plan, c
   std::vector<protocol::TableStatement> statements;
   for (const PlannedProcess& process : plan.processes) {
     if (process.role != kNodeRole) continue;
-    Result<RedisClient> client = RedisClient::connect(endpoint(plan, process, password), kProbeTimeout);
-    if (!client) continue;
-    const Result<RedisReply> answer = client->command({"RING", "TABLE"});
+    const Result<RedisReply> answer = ask_once(endpoint(plan, process, password), {"RING", "TABLE"});
     if (!answer) continue;
     if (auto statement = decode<protocol::TableStatement>(answer->text)) statements.push_back(*std::move(statement));
   }
@@ -119,7 +121,7 @@ std::vector<protocol::TableStatement> node_statements(const ClusterPlan& plan, c
 
 Shutdown announce_shutdown(const ClusterPlan& plan, const std::string& password) {
   using enum Shutdown::State;
-  Status last(ErrorCode::unavailable, "nobody was there to tell");
+  Status last(ErrorCode::unavailable, "there is no coordinator to notify");
   for (const PlannedProcess& process : plan.processes) {
     if (process.role != kCoordinatorRole) continue;
     Result<RedisClient> client = RedisClient::connect(endpoint(plan, process, password), kShutdownTimeout);
