@@ -1,30 +1,24 @@
-// A data node: one thread, one event loop, one member of the ring. It connects the store (database and chains) with the
-// coordinators (leases, tables), the other members (records, acknowledgements), routers and clients.
+// A data node: one member of the ring, run by one event loop on one thread.
 //
-// Each of these has a class of its own, but for the coordinators. This one has the order of a turn, what the
-// coordinators say and are told, memory, and the end of the process.
+// Node constructs the components and connects them; the list of its members shows which component uses which. It passes
+// each network event to the component that handles it, and turn() fixes the order of the work in one iteration of the
+// loop. It also drives the background work (expiry, eviction and copies for new replicas) and the shutdown.
 //
-// It owns no socket, file, clock or thread: Transport, Random and the turn's `now` stand for them. Thread-safety: none;
-// all calls come from one event loop. Transport, Random and Log are not owned and outlive it.
+// It uses no socket, file, clock or thread directly, so the simulator can run it. Thread-safety: none; all calls come
+// from the event loop. Transport, Random and Log are not owned and outlive it.
 #pragma once
 
-#include <optional>
 #include <span>
 #include <string>
-#include <string_view>
 
-#include "base/outage.h"
-#include "node/channels/channels.h"
-#include "node/keys/moved_keys_check.h"
+#include "node/coordinator_client.h"
 #include "node/limits/copy_pace.h"
 #include "node/limits/copy_rate.h"
 #include "node/node_metrics.h"
-#include "node/serve/router_requests.h"
-#include "node/stop/drain.h"
 
 namespace chainring::node {
 
-class Node final : public Process, private NodeState::Owner {
+class Node final : public Process, private PeerFrameHandler {
  public:
   Node(Settings settings, Transport& transport, Random& random, Log& log, session::RoleFacts facts = {});
 
@@ -33,29 +27,32 @@ class Node final : public Process, private NodeState::Owner {
   [[nodiscard]] Micros next_wake() const override;
   void request_stop(Now now) override;
   [[nodiscard]] uint64_t stop_progress() const override {
-    return files_.bytes_moved() + state_.store.chains().copies().bytes_sent();
+    return files_.bytes_moved() + store_.chains().copies().bytes_sent();
   }
   [[nodiscard]] bool finished() const override { return finished_; }
   [[nodiscard]] Status outcome() const override { return outcome_; }
   void metrics(Now now, MetricsWriter& out) const override { metrics_.write(now, out); }
   [[nodiscard]] Status health(Now now) const override;
   void ask_status(StatusKind kind) override {
-    coordinator_.link().send(protocol::FrameType::status_wanted, protocol::StatusHead{kind});
+    coordinator_link_.link().send(protocol::FrameType::status_wanted, protocol::StatusHead{kind});
   }
 
   // For simulations, whose values are small: changes go in pieces of this size [short-records].
-  void set_piece_bytes(size_t bytes) { state_.store.parts.set_piece_bytes(bytes); }
+  void set_piece_bytes(size_t bytes) { store_.prepared.set_piece_bytes(bytes); }
 
   // For checkers.
-  [[nodiscard]] const Store& store() const { return state_.store; }
-  [[nodiscard]] const NodeLease& lease() const { return state_.lease; }
-  [[nodiscard]] MemberId self() const { return state_.self; }
-  [[nodiscard]] uint16_t port() const { return state_.port; }
-  [[nodiscard]] const ring::Table& table() const { return state_.table; }
+  [[nodiscard]] const Store& store() const { return store_; }
+  [[nodiscard]] const NodeLease& lease() const { return view_.lease; }
+  [[nodiscard]] MemberId self() const { return view_.self; }
+  [[nodiscard]] uint16_t port() const { return view_.port; }
+  [[nodiscard]] const ring::Table& table() const { return view_.table; }
 
  private:
   // ---- life
+  [[nodiscard]] InfoSource info_source() const;
   void on_event(const NetEvent& event);
+  void on_peer_frame(const session::PeerIdentity& peer, MemberId from, ConnId via,
+                     const protocol::Frame& frame) override;
   void continue_runs();
   void call_waiters();
   void check_drain();
@@ -67,10 +64,6 @@ class Node final : public Process, private NodeState::Owner {
   void apply_table(const protocol::TableMessage& message);
   [[nodiscard]] std::string why_gone() const;
   void on_shared(const protocol::Shared& said);
-  void talk_to_coordinator();
-  void send_heartbeat();
-  void log_outage();
-  [[nodiscard]] const protocol::NodeLoad& load();
 
   // ---- keys and memory
   void expire();
@@ -80,52 +73,31 @@ class Node final : public Process, private NodeState::Owner {
   void check_rules();
   void check_memory();
 
-  // ---- NodeState::Owner
-  void update_backpressure() override;
-  void info(std::string_view section, session::InfoWriter& out) const override { metrics_.info(section, out); }
-  size_t kill_scripts(std::span<const protocol::SlotRange> slots, bool functions) override {
-    return state_.store.runs.kill_scripts(slots, functions) + transactions_.leader().kill_scripts(slots, functions);
-  }
-  [[nodiscard]] bool pause_holds(const protocol::CommandSpec& command,
-                                 std::span<const std::string_view> args) const override;
-  void release(Slot slot, const Destination& to, std::string_view reply) override;
-  void unsettled(Slot slot, const Destination& to) override;
-  void release_all(const Destination& to, std::span<const protocol::SlotRange> slots, std::string_view reply) override;
-  void resumed(Slot slot, const Destination& to) override;
-  void undone(Slot slot, const Destination& to, std::optional<Slot> wanted) override;
-  [[nodiscard]] std::string run_in_session(std::span<const std::string_view> args) override {
-    return direct_clients_.sessions().run(0, args, protocol::RespVersion::resp2);
-  }
-  [[nodiscard]] Micros run_on_channels(const protocol::CommandSpec& command, std::span<const std::string_view> args,
-                                       const protocol::Published& origin, protocol::ReplyWriter& reply) override {
-    return channels_.run(command, args, origin, reply);
-  }
-  void answer_at(Micros at, Slot slot, const Destination& to, std::string reply) override {
-    channels_.answer_at(at, slot, to, std::move(reply));
-  }
-  [[nodiscard]] bool take_channel_frame(Incarnation from, ConnId via, const protocol::Frame& frame) override;
-  [[nodiscard]] bool take_transaction_frame(MemberId from, ConnId via, const protocol::Frame& frame) override;
-
-  NodeState state_;
+  Transport& transport_;
+  Random& random_;
+  Log& log_;
+  NodeView view_;
+  Store store_{random_};
+  ReplyFrames reply_frames_{transport_};
   SlotFiles files_;
-  Requests requests_;
   DirectClients direct_clients_;
-  session::CoordinatorLink coordinator_;
-  MemberLinks member_links_;
-  Channels channels_;
-  Transactions transactions_;
-  RouterRequests router_requests_;
-  AcceptedLinks accepted_links_;
+  session::CoordinatorLink coordinator_link_{transport_, random_, log_, view_.settings};
+  MemberLinks member_links_{view_, store_, *this, transport_, random_};
+  session::Clients& sessions_ = direct_clients_.sessions();
+  ChannelBroker channels_{view_, store_, transport_, reply_frames_, member_links_, sessions_};
+  TransactionManager transactions_{view_,         view_.lease, store_,
+                                   member_links_, transport_,  {view_.table, random_, channels_, sessions_}};
+  RequestScheduler requests_{view_, store_, transactions_.leader(), channels_, sessions_};
+  RouterRequests router_requests_{view_,         store_,    requests_,     member_links_,
+                                  reply_frames_, sessions_, info_source(), transport_};
+  AcceptedLinks accepted_links_{view_, store_, member_links_, router_requests_, reply_frames_, *this, transport_, log_};
   MovedKeysCheck moved_keys_check_;
-  Drain drain_{state_, coordinator_, files_};
-  NodeMetrics metrics_{state_,        requests_,     direct_clients_, router_requests_,
+  Drain drain_{view_, store_, log_, coordinator_link_, files_};
+  CoordinatorClient coordinator_{view_,  store_, coordinator_link_, member_links_, accepted_links_,
+                                 files_, drain_, moved_keys_check_, log_};
+  NodeMetrics metrics_{view_,         store_,        requests_,      direct_clients_, router_requests_,
                        transactions_, member_links_, accepted_links_};
 
-  Micros heartbeat_at_ = 0;
-  protocol::NodeLoad load_;  // as of a second before load_until_
-  Micros load_until_ = 0;
-  Micros coordinator_heard_ = 0;
-  Outage lease_outage_{kMicrosPerSecond, 5 * kMicrosPerSecond};
   Micros expire_at_ = 0;
   CopyRate copy_rate_;
   CopyPace copy_pace_;

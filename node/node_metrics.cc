@@ -32,11 +32,11 @@ void slots_and_keys(const Store& store, MetricsWriter& out) {
 }  // namespace
 
 void NodeMetrics::info(std::string_view section, session::InfoWriter& out) const {
-  const engine::Database* database = state_.store.database();
-  const Chains& chains = state_.store.chains();
+  const engine::Database* database = store_.database();
+  const Chains& chains = store_.chains();
   if (equals_ignoring_case(section, "memory")) {
-    out.bytes("used_memory", static_cast<int64_t>(state_.store.memory.used_bytes()));
-    out.bytes("used_memory_peak", static_cast<int64_t>(std::max(memory_peak_, state_.store.memory.used_bytes())));
+    out.bytes("used_memory", static_cast<int64_t>(store_.memory.used_bytes()));
+    out.bytes("used_memory_peak", static_cast<int64_t>(std::max(memory_peak_, store_.memory.used_bytes())));
     if (database != nullptr) {
       out.field("protected_keys", static_cast<int64_t>(database->protected_keys().keys));
       out.field("protected_bytes", static_cast<int64_t>(database->protected_keys().bytes));
@@ -45,12 +45,12 @@ void NodeMetrics::info(std::string_view section, session::InfoWriter& out) const
       out.process_memory(*direct_clients_.sessions().facts().figures);
     const engine::Database::ScriptFigures run =
         database == nullptr ? engine::Database::ScriptFigures() : database->script_figures();
-    const engine::Catalogue& loaded = state_.scripts.catalogue();
+    const engine::Catalogue& loaded = store_.scripts.catalogue();
     size_t functions = 0;
     for (const auto& [name, library] : loaded.libraries()) functions += library->functions.size();
     out.bytes("used_memory_dataset", database == nullptr ? 0 : static_cast<int64_t>(database->memory_bytes()));
-    out.field("allocator_frag_bytes", static_cast<int64_t>(state_.store.defragmenter.sparse_bytes()));
-    out.field("active_defrag_running", state_.store.defragmenter.is_running() ? 1 : 0);
+    out.field("allocator_frag_bytes", static_cast<int64_t>(store_.defragmenter.sparse_bytes()));
+    out.field("active_defrag_running", store_.defragmenter.is_running() ? 1 : 0);
     out.bytes("used_memory_lua", static_cast<int64_t>(run.bytes));
     out.field("number_of_cached_scripts", static_cast<int64_t>(std::max<uint64_t>(run.scripts, loaded.script_count())));
     out.field("number_of_functions", static_cast<int64_t>(functions));
@@ -66,28 +66,28 @@ void NodeMetrics::info(std::string_view section, session::InfoWriter& out) const
     for (uint8_t db = 0; db < engine::kDatabaseCount; ++db) {
       const engine::KeyCounts counts = database->counts(headed, db);
       if (counts.keys == 0) continue;
-      const Millis mean_ttl = database->mean_ttl(headed, db, state_.lease.wall(state_.now.mono));
+      const Millis mean_ttl = database->mean_ttl(headed, db, view_.key_time());
       out.field(concat("db", int{db}),
                 concat("keys=", counts.keys, ",expires=", counts.expires, ",avg_ttl=", mean_ttl));
     }
   } else if (equals_ignoring_case(section, "chainring")) {
-    out.field("chainring_member", state_.self);
+    out.field("chainring_member", view_.self);
     out.field(session::kCoordinatorsField,
-              session::coordinator_list(state_.table.message().coordinators, state_.settings));
+              session::coordinator_list(view_.table.message().coordinators, view_.settings));
     out.field("chainring_table_version", static_cast<int64_t>(chains.membership().table_version()));
-    out.field("chainring_lease_left_ms", state_.lease.left(state_.now.mono) / kMicrosPerMilli);
+    out.field("chainring_lease_left_ms", view_.lease.left(view_.now.mono) / kMicrosPerMilli);
     out.field("chainring_uncommitted_bytes", static_cast<int64_t>(chains.uncommitted_bytes()));
     out.field("chainring_parked_requests", static_cast<int64_t>(requests_.count_parked()));
     out.field("chainring_forwarded_requests", static_cast<int64_t>(direct_clients_.leader_requests().count()));
-    out.field("chainring_held_replies", static_cast<int64_t>(state_.store.committer.outbox().count()));
-    out.field("chainring_held_bytes", static_cast<int64_t>(state_.store.committer.outbox().bytes()));
+    out.field("chainring_held_replies", static_cast<int64_t>(store_.committer.outbox().count()));
+    out.field("chainring_held_bytes", static_cast<int64_t>(store_.committer.outbox().bytes()));
     out.field("chainring_remembered_bytes", static_cast<int64_t>(chains.remembered_bytes()));
   }
 }
 
 void NodeMetrics::write(Now now, MetricsWriter& out) const {
   direct_clients_.sessions().metrics(now, out);
-  out.value(Metric::table_version, state_.table.version());
+  out.value(Metric::table_version, view_.table.version());
   const RouterRequests::Counts& routed = router_requests_.counts();
   for (const protocol::CommandSpec& command : protocol::command_table()) {
     const uint64_t count = routed.requests[static_cast<size_t>(command.id)];
@@ -95,27 +95,27 @@ void NodeMetrics::write(Now now, MetricsWriter& out) const {
   }
   out.histogram(Metric::node_request_duration, routed.durations);
   for (const protocol::CommandSpec& command : protocol::command_table()) {
-    const uint64_t nanos = state_.store.uses.cpu_ns(command.id);
+    const uint64_t nanos = store_.statistics.cpu_ns(command.id);
     if (nanos > 0) out.seconds(Metric::node_execution, static_cast<Micros>(nanos / 1000), {command.name});
   }
   out.value(Metric::node_requests_bounced, routed.bounced);
-  out.value(Metric::node_member_reads, state_.store.member_reads());
+  out.value(Metric::node_member_reads, store_.member_reads());
   out.value(Metric::node_reads_referred, routed.referred);
-  out.seconds(Metric::node_lease_left, state_.lease.left(now.mono));
-  slots_and_keys(state_.store, out);
-  out.value(Metric::node_data_max, state_.memory_max());
-  out.value(Metric::node_evicts, state_.settings.text(Setting::maxmemory_policy) == "noeviction" ? 0 : 1);
-  out.value(Metric::node_writes_refused, state_.store.memory.refused().memory, {"memory"});
-  out.value(Metric::node_writes_refused, state_.store.memory.refused().chain_memory, {"chain_memory"});
-  out.value(Metric::node_writes_refused, state_.store.memory.refused().size, {"size"});
-  const Chains& chains = state_.store.chains();
+  out.seconds(Metric::node_lease_left, view_.lease.left(now.mono));
+  slots_and_keys(store_, out);
+  out.value(Metric::node_data_max, store_.memory.max());
+  out.value(Metric::node_evicts, view_.settings.text(Setting::maxmemory_policy) == "noeviction" ? 0 : 1);
+  out.value(Metric::node_writes_refused, store_.memory.refused().memory, {"memory"});
+  out.value(Metric::node_writes_refused, store_.memory.refused().chain_memory, {"chain_memory"});
+  out.value(Metric::node_writes_refused, store_.memory.refused().size, {"size"});
+  const Chains& chains = store_.chains();
   out.value(Metric::node_records_sent, chains.records_sent());
   out.value(Metric::node_records_applied, chains.records_applied());
   out.value(Metric::node_uncommitted, chains.uncommitted_bytes());
-  out.value(Metric::node_held_replies, state_.store.committer.outbox().count());
-  out.value(Metric::node_held_bytes, state_.store.committer.outbox().bytes());
+  out.value(Metric::node_held_replies, store_.committer.outbox().count());
+  out.value(Metric::node_held_bytes, store_.committer.outbox().bytes());
   out.value(Metric::node_remembered, chains.remembered_bytes());
-  out.value(Metric::node_backpressure, state_.backpressure ? 1 : 0);
+  out.value(Metric::node_backpressure, store_.memory.backpressure() ? 1 : 0);
   const TransactionLeader& leader = transactions_.leader();
   out.value(Metric::node_transactions, leader.counts().committed);
   out.value(Metric::node_transaction_attempts, leader.counts().attempts);
@@ -123,7 +123,7 @@ void NodeMetrics::write(Now now, MetricsWriter& out) const {
   out.value(Metric::node_transactions_yielded, leader.counts().met_locks, {"keys"});
   out.value(Metric::node_transactions_yielded, transactions_.yielded_for_memory(), {"memory"});
   out.value(Metric::node_transaction_memory, transactions_.memory_bytes());
-  out.value(Metric::node_locked_key_waiters, state_.store.locks().waiting());
+  out.value(Metric::node_locked_key_waiters, store_.locks().waiting());
   const size_t routers = accepted_links_.count_routers();
   out.value(Metric::node_links, accepted_links_.count() - routers, {"predecessor"});
   out.value(Metric::node_links, member_links_.count_up(), {"successor"});

@@ -5,16 +5,18 @@
 
 #include "node/serve/accepted_links.h"
 #include "node/serve/direct_clients.h"
-#include "node/transaction/transactions.h"
+#include "node/transaction/transaction_manager.h"
 
 namespace chainring::node {
 
 class NodeMetrics {
  public:
-  NodeMetrics(const NodeState& state, const Requests& requests, const DirectClients& direct_clients,
-              const RouterRequests& router_requests, const Transactions& transactions, const MemberLinks& member_links,
+  NodeMetrics(const NodeView& view, const Store& store, const RequestScheduler& requests,
+              const DirectClients& direct_clients, const RouterRequests& router_requests,
+              const TransactionManager& transactions, const MemberLinks& member_links,
               const AcceptedLinks& accepted_links)
-      : state_(state),
+      : view_(view),
+        store_(store),
         requests_(requests),
         direct_clients_(direct_clients),
         router_requests_(router_requests),
@@ -23,16 +25,17 @@ class NodeMetrics {
         accepted_links_(accepted_links) {}
 
   // Call it at the end of each turn.
-  void note_memory() { memory_peak_ = std::max(memory_peak_, state_.store.memory.used_bytes()); }
+  void note_memory() { memory_peak_ = std::max(memory_peak_, store_.memory.used_bytes()); }
   void info(std::string_view section, session::InfoWriter& out) const;
   void write(Now now, MetricsWriter& out) const;
 
  private:
-  const NodeState& state_;
-  const Requests& requests_;
+  const NodeView& view_;
+  const Store& store_;
+  const RequestScheduler& requests_;
   const DirectClients& direct_clients_;
   const RouterRequests& router_requests_;
-  const Transactions& transactions_;
+  const TransactionManager& transactions_;
   const MemberLinks& member_links_;
   const AcceptedLinks& accepted_links_;
   uint64_t memory_peak_ = 0;  // bytes

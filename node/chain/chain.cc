@@ -14,7 +14,7 @@ constexpr size_t kCopyBytesPerTurn = size_t{4} << 10;
 
 // What the longest record holds beside its ops: hashes of its keys, its reply, earlier replies, numbers.
 constexpr size_t kAroundOpsBytesMax = protocol::kRequestArgsMax * sizeof(uint64_t) +
-                                      2 * DeduplicationTable::kRepliesBytesMax + DeduplicationTable::kAnswersMax * 16 +
+                                      2 * SlotDeduplication::kRepliesBytesMax + SlotDeduplication::kAnswersMax * 16 +
                                       1024;
 static_assert(Outgoing::kBatchBytes + kOpsBytesMax + kAroundOpsBytesMax <= protocol::kFramePayloadMax);
 
@@ -68,7 +68,7 @@ Sequence Chains::append(const LocalRecord& record) {
   state.applied = head.sequence;
 
   RecordBody body;
-  body.reply = DeduplicationTable::kept(record.reply);
+  body.reply = SlotDeduplication::kept(record.reply);
   body.ops = record.ops;
   // These answers are views into the table, so the table changes only when they are written.
   if (head.sender != 0) {

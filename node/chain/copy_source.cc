@@ -4,13 +4,13 @@
 #include <utility>
 
 #include "engine/change/copying.h"
-#include "node/deduplication/deduplication_table.h"
+#include "node/deduplication/slot_deduplication.h"
 
 namespace chainring::node {
 
 // The end of a stream fits a frame: each answer is a number, a sequence and the length of its reply beside that.
-static_assert(DeduplicationTable::kSendersMax *
-                  (DeduplicationTable::kRepliesBytesMax + DeduplicationTable::kAnswersMax * 32 + 64) <
+static_assert(SlotDeduplication::kSendersMax *
+                  (SlotDeduplication::kRepliesBytesMax + SlotDeduplication::kAnswersMax * 32 + 64) <
               protocol::kFramePayloadMax);
 
 void CopySource::begin(Stream& stream) {

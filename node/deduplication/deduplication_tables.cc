@@ -4,23 +4,23 @@ namespace chainring::node {
 
 template <class Change>
 void DeduplicationTables::change(Slot slot, Change&& change) {
-  DeduplicationTable& table = tables_[slot];
+  SlotDeduplication& table = tables_[slot];
   bytes_ -= table.bytes();
   change(table);
   bytes_ += table.bytes();
 }
 
 void DeduplicationTables::record(const protocol::RecordHead& head, uint64_t number, std::string_view reply) {
-  change(head.slot, [&](DeduplicationTable& table) {
+  change(head.slot, [&](SlotDeduplication& table) {
     table.record(head.sender, number, head.answered_below, head.sequence, reply, now_);
   });
-  limit_long_replies({head.slot, head.sender, number, DeduplicationTable::kept(reply).size()});
+  limit_long_replies({head.slot, head.sender, number, SlotDeduplication::kept(reply).size()});
 }
 
 void DeduplicationTables::note(Slot slot, Incarnation sender, uint64_t number, uint64_t answered_below, Sequence needs,
                                std::string_view reply) {
-  change(slot, [&](DeduplicationTable& table) { table.note(sender, number, answered_below, needs, reply, now_); });
-  limit_long_replies({slot, sender, number, DeduplicationTable::kept(reply).size()});
+  change(slot, [&](SlotDeduplication& table) { table.note(sender, number, answered_below, needs, reply, now_); });
+  limit_long_replies({slot, sender, number, SlotDeduplication::kept(reply).size()});
 }
 
 void DeduplicationTables::limit_long_replies(const LongReplies::Reply& added) {
@@ -28,13 +28,13 @@ void DeduplicationTables::limit_long_replies(const LongReplies::Reply& added) {
     return tables_[reply.slot].keeps_reply(reply.sender, reply.number);
   };
   const auto forget = [this](const LongReplies::Reply& reply) {
-    change(reply.slot, [&](DeduplicationTable& table) { table.forget_reply(reply.sender, reply.number); });
+    change(reply.slot, [&](SlotDeduplication& table) { table.forget_reply(reply.sender, reply.number); });
   };
   long_replies_.add(added, is_known, forget);
 }
 
 void DeduplicationTables::restore(Slot slot, const std::vector<protocol::SenderRecord>& records, Micros forgotten_for) {
-  change(slot, [&](DeduplicationTable& table) { table.restore(records, forgotten_for, now_); });
+  change(slot, [&](SlotDeduplication& table) { table.restore(records, forgotten_for, now_); });
   for (const protocol::SenderRecord& sender : records) {
     for (const protocol::SenderAnswer& answer : sender.answers) {
       limit_long_replies({slot, sender.sender, answer.number, answer.reply.size()});
@@ -43,12 +43,12 @@ void DeduplicationTables::restore(Slot slot, const std::vector<protocol::SenderR
 }
 
 void DeduplicationTables::clear(Slot slot) {
-  change(slot, [](DeduplicationTable& table) { table.clear(); });
+  change(slot, [](SlotDeduplication& table) { table.clear(); });
 }
 
 void DeduplicationTables::drop_silent(size_t slots_max) {
   for (size_t swept = 0; swept < slots_max; ++swept) {
-    change(next_swept_, [this](DeduplicationTable& table) { table.drop_silent(now_); });
+    change(next_swept_, [this](SlotDeduplication& table) { table.drop_silent(now_); });
     next_swept_ = static_cast<Slot>((next_swept_ + 1) % kSlotCount);
   }
 }

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "node/deduplication/deduplication_table.h"
 #include "node/deduplication/long_replies.h"
+#include "node/deduplication/slot_deduplication.h"
 
 namespace chainring::node {
 
@@ -18,9 +18,9 @@ class DeduplicationTables {
   // See Chains::note_time().
   void note_time(Micros now) { now_ = now; }
 
-  [[nodiscard]] const DeduplicationTable& of(Slot slot) const { return tables_[slot]; }
-  [[nodiscard]] DeduplicationTable::Found find(Slot slot, Incarnation sender, uint64_t number,
-                                               DeduplicationTable::Sent sent) const {
+  [[nodiscard]] const SlotDeduplication& of(Slot slot) const { return tables_[slot]; }
+  [[nodiscard]] SlotDeduplication::Found find(Slot slot, Incarnation sender, uint64_t number,
+                                              SlotDeduplication::Sent sent) const {
     return tables_[slot].find(sender, number, sent, now_);
   }
 
@@ -34,7 +34,7 @@ class DeduplicationTables {
   // may be sent when record `needs` is committed.
   void note(Slot slot, Incarnation sender, uint64_t number, uint64_t answered_below, Sequence needs,
             std::string_view reply);
-  // See DeduplicationTable::take_unrecorded().
+  // See SlotDeduplication::take_unrecorded().
   [[nodiscard]] std::vector<protocol::EarlierAnswer> take_unrecorded(Slot slot, Incarnation sender,
                                                                      uint64_t answered_below) {
     return tables_[slot].take_unrecorded(sender, answered_below, now_);
@@ -46,7 +46,7 @@ class DeduplicationTables {
   void restore(Slot slot, const std::vector<protocol::SenderRecord>& records, Micros forgotten_for);
   void clear(Slot slot);
 
-  // Forgets silent senders (DeduplicationTable::kSenderSilence) in the next `slots_max` slots. Later calls go on behind
+  // Forgets silent senders (SlotDeduplication::kSenderSilence) in the next `slots_max` slots. Later calls go on behind
   // them.
   void drop_silent(size_t slots_max);
   [[nodiscard]] size_t bytes() const { return bytes_; }
@@ -57,7 +57,7 @@ class DeduplicationTables {
   void change(Slot slot, Change&& change);
   void limit_long_replies(const LongReplies::Reply& added);
 
-  std::vector<DeduplicationTable> tables_;
+  std::vector<SlotDeduplication> tables_;
   size_t bytes_ = 0;
   LongReplies long_replies_;
   Slot next_swept_ = 0;  // where drop_silent() goes on

@@ -13,7 +13,7 @@ namespace chainring::node {
 
 class LongReplies {
  public:
-  static constexpr size_t kLongFrom = 1024;  // bytes; for shorter replies DeduplicationTable's limits are enough
+  static constexpr size_t kLongFrom = 1024;  // bytes; for shorter replies SlotDeduplication's limits are enough
   static constexpr size_t kBytesMax = size_t{128} << 20;  // the newest reply stays, however long it is
 
   struct Reply {

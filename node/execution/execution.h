@@ -15,7 +15,6 @@
 #include "protocol/command/command.h"
 #include "protocol/placement_rules.h"
 #include "protocol/wire/channel_messages.h"
-#include "protocol/wire/frame.h"
 #include "session/clients.h"
 
 namespace chainring::node {
@@ -31,26 +30,19 @@ struct KeyRules {
   std::vector<std::string> lock_prefixes;
 };
 
-// Where a reply is sent: to a peer, as the answer to a request on its link, or to a client of this node.
-struct Destination {
-  ConnId link = kNoConn;    // kNoConn: a client
-  uint64_t request = 0;     // of the link
-  session::Ticket ticket;   // of the client
-  Micros came_at = 0;       // the turn that read the request
-  bool reads = false;       // a client's request that changes nothing, so that only its reply can be lost
-  bool any_member = false;  // a router's read that any member may answer
-  uint32_t attempt = 0;     // of a router's request [client-order]
-  bool pushed = false;      // to ticket.client, and no answer: it is dropped when the slot is lost
-  // The reply is a message of this type, by the link; without a link to this node itself. It is dropped as well.
-  protocol::FrameType message{};
+class ReplyReceiver;
 
-  [[nodiscard]] static Destination of_message(ConnId link, protocol::FrameType type) {
-    Destination to;
-    to.link = link;
-    to.pushed = true;
-    to.message = type;
-    return to;
-  }
+// Where a reply goes. The receiver sends it, and the other fields tell the receiver which request it answers.
+struct Destination {
+  ReplyReceiver* receiver = nullptr;  // not owned; it outlives the request
+  ConnId link = kNoConn;              // of a router or another node; kNoConn for a direct client and for this node
+  uint64_t request = 0;               // the id of a router's request
+  session::Ticket ticket = {};        // of a direct client's request
+  Micros came_at = 0;                 // the time of the turn that read the request
+  uint32_t attempt = 0;               // of a router's request [client-order]
+  bool reads = false;                 // a direct client's request that changes nothing
+  bool any_member = false;            // a router's read that any member of the chain may answer
+  bool is_message = false;            // it answers no request, so it is dropped when its slot is lost
 };
 
 // A request for one slot: its sender and its context.
@@ -67,26 +59,40 @@ struct RequestContext {
   Millis now = 0;
 
   bool scan_ends = false;  // see engine::ExecContext
-  bool anywhere = false;   // it names no keys, and may run in another slot (StoreSink::undone)
+  bool anywhere = false;   // it names no keys, and may run in another slot (ReplyReceiver::undone)
   bool tracks = false;     // its client caches what it reads (KeyObserver)
   bool monitored = false;  // some client sees what its scripts call (KeyObserver)
   uint64_t client = 0;     // see Origin
   uint64_t waiter = 0;     // a blocking command of this client, see KeyWaiters; 0: it does not wait
   bool looks = false;      // it takes nothing, and its client keeps its turn until it says that it does not wait
   bool stays = false;      // it is kept when it comes before its client's turn (BlockingCommands)
-  bool may_span = false;   // its sender leads it over several slots when a script needs that (StoreSink::undone)
+  bool may_span = false;   // its sender leads it over several slots when a script needs that (ReplyReceiver::undone)
   Destination to;
 };
 
-// The connection of a request, for a reply that is written straight into its output.
-class ReplyTarget {
+// Takes the outcome of a request from the store. A receiver of messages (Destination::is_message) needs only release().
+class ReplyReceiver {
  public:
-  virtual ~ReplyTarget() = default;
-  // Where to append the reply; nullptr when it could not leave now. Else end_reply() follows, before any other use of
-  // the transport.
-  [[nodiscard]] virtual std::string* begin_reply(const RequestContext& requested) = 0;
-  // The reply is in `out` from `begin` on. Unless it `leaves`, the output is cut back.
-  virtual void end_reply(const RequestContext& requested, std::string& out, size_t begin, bool leaves) = 0;
+  virtual ~ReplyReceiver() = default;
+  // Sends the reply. The records that it depends on are committed.
+  virtual void release(Slot slot, const Destination& to, std::string_view reply) = 0;
+  // Sends a reply that covers `slots`. If one of them was lost, a router gets no slots and no reply, and asks again.
+  virtual void release_all(const Destination& /*to*/, std::span<const protocol::SlotRange> /*slots*/,
+                           std::string_view /*reply*/) {}
+  // The outcome is unknown: the slot left this node before the commit, or the client has waited too long.
+  virtual void unsettled(Slot /*slot*/, const Destination& /*to*/) {}
+  // A suspended execution has finished. Either release() or undone() follows.
+  virtual void resumed(const Destination& /*to*/) {}
+  // The execution was rolled back and has no reply, so the request may run again. `wanted` is the slot of the keys that
+  // it turned out to use, or kNoSlot if they are in several slots.
+  virtual void undone(Slot /*slot*/, const Destination& /*to*/, std::optional<Slot> /*wanted*/) {}
+
+  // The output buffer of the connection, so that a read can write its reply without a copy. Returns nullptr if the
+  // reply cannot be sent now. Otherwise call end_reply() before any other use of the transport.
+  [[nodiscard]] virtual std::string* begin_reply(const RequestContext& /*requested*/) { return nullptr; }
+  // The reply is in `out` from `begin` on. Unless it `leaves`, it is removed from the buffer again.
+  virtual void end_reply(const RequestContext& /*requested*/, std::string& /*out*/, size_t /*begin*/, bool /*leaves*/) {
+  }
 };
 
 // One command. Views live until execute() returns.
@@ -94,7 +100,6 @@ struct Execution : RequestContext {
   const protocol::CommandSpec* command = nullptr;
   std::span<const std::string_view> args;
   std::optional<uint64_t> key_hash = {};  // the command has_one_key(), which is served in `slot` and has this hash
-  ReplyTarget* target = nullptr;          // not owned; may be nullptr
 };
 
 // Who has sent a request: a router's link, or kNoConn for this node's own clients. `client`: which of them, when it
@@ -105,9 +110,9 @@ struct Origin {
 };
 
 // Hears at the head which keys are read by clients that cache them, which keys change, and what scripts do.
-class KeyObserver {
+// Its release() gets the messages that scripts and transactions publish, as an encoded protocol::Published.
+class KeyObserver : public ReplyReceiver {
  public:
-  virtual ~KeyObserver() = default;
   // Whether it wants to hear of changes.
   [[nodiscard]] virtual bool observes() const = 0;
   // `hashes`: of the keys, by engine::Database::hash_of().

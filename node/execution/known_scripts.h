@@ -48,14 +48,16 @@ class KnownScripts {
     return absent != absent_.end() && absent->second >= came_at ? std::string() : name;
   }
 
-  // Asks for it. Returns false when too many are asked for.
+  // Asks for it with the next heartbeat. Returns false when too many are asked for.
   [[nodiscard]] bool want(const std::string& name) {
+    due_ = true;
     if (wanted_.size() >= kWantedMax) return false;
     wanted_.insert(name);
     return true;
   }
   [[nodiscard]] bool is_wanted(const std::string& name) const { return wanted_.contains(name); }
   [[nodiscard]] std::vector<std::string> wanted() const { return {wanted_.begin(), wanted_.end()}; }
+  [[nodiscard]] bool take_due() { return std::exchange(due_, false); }  // whether want() was called since last time
 
   // What the leader says. `asked_at`: when the question was sent.
   void learn(const protocol::Scripts& said) {
@@ -96,6 +98,7 @@ class KnownScripts {
   uint64_t revision_ = 0;
   uint64_t flushes_ = 0;
   std::set<std::string> wanted_;
+  bool due_ = false;
   std::map<std::string, Micros> absent_;  // by name: when it was asked for last, in vain
 };
 

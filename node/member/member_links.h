@@ -1,26 +1,36 @@
-// The links that this node dials to other members, and what chains send and receive: on these links, and on those that
-// members have dialled.
+// The links between this node and other nodes. It dials those that the chains need, and sends the chains' messages.
 //
-// Thread-safety: none; one owner. Ownership: owns the links; the state is not owned and outlives it.
+// Thread-safety: none; one owner. It owns the links that it dials. The arguments of the constructor outlive it.
 #pragma once
 
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
-#include <string_view>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "node/chain/outgoing.h"
 #include "node/limits/copy_window.h"
-#include "node/member/node_state.h"
+#include "node/member/node_view.h"
+#include "node/store/store.h"
 
 namespace chainring::node {
 
+// Takes the frames of other processes that the link itself does not handle.
+class PeerFrameHandler {
+ public:
+  virtual ~PeerFrameHandler() = default;
+  // `from` is kNoMember for a router, and for a node that the cluster map does not list.
+  virtual void on_peer_frame(const session::PeerIdentity& peer, MemberId from, ConnId via,
+                             const protocol::Frame& frame) = 0;
+};
+
 class MemberLinks {
  public:
-  explicit MemberLinks(NodeState& state) : state_(state) {}
+  MemberLinks(const NodeView& view, Store& store, PeerFrameHandler& handler, Transport& transport, Random& random)
+      : view_(view), store_(store), handler_(handler), transport_(transport), random_(random) {}
 
   // Dials the members that the chains want links to, and closes the other links. Call it once in a turn.
   void update();
@@ -32,10 +42,12 @@ class MemberLinks {
   [[nodiscard]] std::optional<ConnId> link_to(MemberId member);
   // Links that were closed since the last call, whoever had dialled them; those of routers, too.
   [[nodiscard]] std::vector<ConnId> take_closed() { return std::exchange(closed_, {}); }
-  void note_closed(ConnId link) { closed_.push_back(link); }
+  // AcceptedLinks reports the links that other processes have dialled.
+  void note_accepted(Incarnation peer, ConnId link) { accepted_[peer] = link; }
+  void note_closed(Incarnation peer, ConnId link);
+  // The newest link that the process has dialled, or kNoConn.
+  [[nodiscard]] ConnId link_from(Incarnation peer) const;
 
-  // A frame of a member, by either's link. `from` is kNoMember while the table does not list the peer.
-  void on_chain_frame(MemberId from, std::string_view of_node, const protocol::Frame& frame);
   // Sends what the chains have for other members. Call it at the end of a turn.
   void send_chain_messages();
   // Call it after that, so that an offer follows the evictions of its turn.
@@ -53,7 +65,12 @@ class MemberLinks {
   [[nodiscard]] bool is_gone(MemberId member) const;
   void note_open(MemberId member, ConnId link);
 
-  NodeState& state_;
+  const NodeView& view_;
+  Store& store_;
+  PeerFrameHandler& handler_;
+  Transport& transport_;
+  Random& random_;
+  std::unordered_map<Incarnation, ConnId> accepted_;
   std::map<MemberId, std::unique_ptr<session::PeerLink>> links_;
   std::map<MemberId, CopyWindow> copies_;  // to learners, since their links are up
   std::map<MemberId, ConnId> open_;        // links that were up at the last update()

@@ -19,7 +19,7 @@ constexpr size_t kCopyWeight = 8;
 // request-timeout-ms, and this node takes it no later than kUnreadMax after that. So no write arrives after its sender
 // was forgotten as silent [run-once].
 constexpr Micros kUnreadMax = 180 * kMicrosPerSecond;
-static_assert(kRequestTimeoutMsMax * kMicrosPerMilli + kUnreadMax < DeduplicationTable::kSenderSilence);
+static_assert(kRequestTimeoutMsMax * kMicrosPerMilli + kUnreadMax < SlotDeduplication::kSenderSilence);
 // On an idle link a router sends a ping every third of a lease, which is shorter than the longest request timeout
 // [times-fit].
 static_assert(kRequestTimeoutMsMax * kMicrosPerMilli / 3 < kUnreadMax);
@@ -28,22 +28,22 @@ static_assert(kRequestTimeoutMsMax * kMicrosPerMilli / 3 < kUnreadMax);
 
 void AcceptedLinks::on_handshake(ConnId conn, std::span<const std::string> said) {
   if (const std::optional<Address> to = session::relay_target(said)) {
-    const std::vector<protocol::TableMember>& members = state_.table.message().members;
+    const std::vector<protocol::TableMember>& members = view_.table.message().members;
     const bool known = std::any_of(members.begin(), members.end(),
                                    [&](const auto& one) { return Address{one.host, one.port} == *to; });
-    return relays_.answer(state_.log, logged_refusals_, conn, said, state_.identity, known, state_.now.mono);
+    return relays_.answer(log_, logged_refusals_, conn, said, view_.identity, known, view_.now.mono);
   }
-  const auto theirs = session::answer_peer(state_.transport, state_.log, logged_refusals_, conn, said, state_.identity,
-                                           peers_.size(), kPeersMax);
+  const auto theirs =
+      session::answer_peer(transport_, log_, logged_refusals_, conn, said, view_.identity, peers_.size(), kPeersMax);
   if (!theirs) return;
   Peer& peer = peers_.try_emplace(conn, *theirs, requests_.add_sender(conn, theirs->incarnation)).first->second;
-  peer.read_at = state_.now.mono;
+  peer.read_at = view_.now.mono;
   // The peer dialled again. Frames that are still on the old link are outdated, and must not be handled after those on
   // the new one.
-  if (const ConnId old = state_.link_from(peer.who.incarnation); old != kNoConn) drop(old);
-  state_.dialled_by[peer.who.incarnation] = conn;
-  state_.store.chains().learner().ask();  // the peer may be the source of a copy
-  state_.store.chains().acknowledgements().repeat_reports_to(state_.member_of(peer.who.incarnation));
+  if (const ConnId old = members_.link_from(peer.who.incarnation); old != kNoConn) drop(old);
+  members_.note_accepted(peer.who.incarnation, conn);
+  store_.chains().learner().ask();  // the peer may be the source of a copy
+  store_.chains().acknowledgements().repeat_reports_to(view_.member_of(peer.who.incarnation));
   const bool is_short = memory_state_ != protocol::MemoryState();
   if (is_short && peer.who.role == session::PeerRole::router) tell_memory_state(conn);
   on_peer_event({NetEvent::Kind::input, conn}, peer);
@@ -52,18 +52,16 @@ void AcceptedLinks::on_handshake(ConnId conn, std::span<const std::string> said)
 void AcceptedLinks::drop(ConnId conn) {
   const auto at = peers_.find(conn);
   if (at == peers_.end()) return;
-  const auto latest = state_.dialled_by.find(at->second.who.incarnation);
-  if (latest != state_.dialled_by.end() && latest->second == conn) state_.dialled_by.erase(latest);
-  members_.note_closed(conn);
+  members_.note_closed(at->second.who.incarnation, conn);
   peers_.erase(at);
   requests_.remove_sender(conn);
-  state_.reply_frames.forget(conn);
-  state_.transport.close(conn);
+  reply_frames_.forget(conn);
+  transport_.close(conn);
 }
 
 void AcceptedLinks::tick() {
-  relays_.tick(state_.now.mono);
-  state_.reply_frames.send_pieces([this](ConnId conn) {
+  relays_.tick(view_.now.mono);
+  reply_frames_.send_pieces([this](ConnId conn) {
     const auto at = peers_.find(conn);
     if (at == peers_.end()) return;  // messages also leave on links that this node has dialled
     at->second.full = is_full(conn);
@@ -73,7 +71,7 @@ void AcceptedLinks::tick() {
 
 bool AcceptedLinks::on_event(const NetEvent& event) {
   if (relays_.owns(event.conn)) {
-    relays_.on_event(event, state_.now.mono);
+    relays_.on_event(event, view_.now.mono);
     return true;
   }
   const auto peer = peers_.find(event.conn);
@@ -95,13 +93,12 @@ void AcceptedLinks::on_peer_event(const NetEvent& event, Peer& peer) {
       return;
   }
   if (is_stale(peer)) {
-    state_.log.info(concat("link of router ", peer.who.id, " closed: what came by it was left unread for ",
-                           (state_.now.mono - peer.read_at) / kMicrosPerSecond, " s"));
+    log_.info(concat("link of router ", peer.who.id, " closed: what came by it was left unread for ",
+                     (view_.now.mono - peer.read_at) / kMicrosPerSecond, " s"));
     return drop(event.conn);
   }
   if (!take_frames(event.conn, peer)) {
-    state_.log.warning(
-        concat("link of ", role_name(peer.who.role), " ", peer.who.id, " closed: it sent malformed bytes"));
+    log_.warning(concat("link of ", role_name(peer.who.role), " ", peer.who.id, " closed: it sent malformed bytes"));
     drop(event.conn);
   }
 }
@@ -112,17 +109,17 @@ void AcceptedLinks::on_peer_event(const NetEvent& event, Peer& peer) {
 bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
   const bool has_share = peer.who.role == session::PeerRole::router;
   bool share_used_up = false;
-  peer.share.begin(state_.turn);
-  const std::string_view input = state_.transport.input(conn);
+  peer.share.begin(view_.turn);
+  const std::string_view input = transport_.input(conn);
   size_t taken = 0;
   size_t member_bytes = 0;  // weighted by what they cost
   protocol::FrameState state = protocol::FrameState::ready;
   std::span<const RouterRequests::Parsed> parsed;  // the next frames
   for (;;) {
     if (has_share) {
-      state_.owner.update_backpressure();
+      store_.memory.update_backpressure();
       peer.full = is_full(conn);
-      if (peer.full || state_.backpressure) break;
+      if (peer.full || store_.memory.backpressure()) break;
     }
     protocol::Frame frame;
     state = protocol::parse_frame(input.substr(taken), frame);
@@ -130,7 +127,7 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
     share_used_up = has_share ? peer.share.used_up() : member_bytes >= kMemberBytesPerTurn;
     if (share_used_up) break;
     if (parsed.empty() && has_share) parsed = requests_.parse_batch(input.substr(taken));
-    const size_t unsent = state_.transport.unsent(conn);
+    const size_t unsent = transport_.unsent(conn);
     std::shared_ptr<const std::string> owner;
     const bool is_piece = frame.type == protocol::FrameType::piece;
     if (is_piece && peer.pieces.add(frame, owner) == protocol::FrameState::error) return false;
@@ -143,12 +140,12 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
     taken += frame.size;
     member_bytes += frame.type == protocol::FrameType::copy_part ? kCopyWeight * frame.size : frame.size;
     peer.share.add_request(frame.size);
-    peer.share.add_reply(std::max(state_.transport.unsent(conn), unsent) - unsent);
+    peer.share.add_reply(std::max(transport_.unsent(conn), unsent) - unsent);
   }
   if (share_used_up && !peer.waits_for_turn) waiting_.push_back(conn);
   peer.waits_for_turn = share_used_up;
   note_read(peer, taken, state == protocol::FrameState::need_more ? 0 : input.size() - taken);
-  state_.transport.consume(conn, taken);
+  transport_.consume(conn, taken);
   update_reading(conn, peer);
   return state != protocol::FrameState::error;
 }
@@ -157,7 +154,7 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
 // the end of the input is marked, and when the mark is reached, all that had arrived by then has been handled.
 void AcceptedLinks::note_read(Peer& peer, size_t taken, size_t left) {
   if (left == 0) {
-    peer.read_at = state_.now.mono;
+    peer.read_at = view_.now.mono;
     peer.unread_to_mark = 0;
     return;
   }
@@ -168,24 +165,20 @@ void AcceptedLinks::note_read(Peer& peer, size_t taken, size_t left) {
     return;
   }
   peer.unread_to_mark = left;
-  peer.marked_at = state_.now.mono;
+  peer.marked_at = view_.now.mono;
 }
 
 bool AcceptedLinks::is_full(ConnId conn) const {
-  return state_.reply_frames.backlog(conn) > RouterRequests::kReplyBacklogMax;
+  return reply_frames_.backlog(conn) > RouterRequests::kReplyBacklogMax;
 }
 
 bool AcceptedLinks::is_stale(const Peer& peer) const {
-  return peer.who.role == session::PeerRole::router && state_.now.mono - peer.read_at > kUnreadMax;
-}
-
-void AcceptedLinks::update_reading() {
-  for (const auto& [conn, peer] : peers_) update_reading(conn, peer);
+  return peer.who.role == session::PeerRole::router && view_.now.mono - peer.read_at > kUnreadMax;
 }
 
 void AcceptedLinks::update_reading(ConnId conn, const Peer& peer) {
-  const bool wanted = peer.who.role != session::PeerRole::router || (!peer.full && !state_.backpressure);
-  state_.transport.set_reading(conn, wanted && !peer.waits_for_turn);
+  const bool wanted = peer.who.role != session::PeerRole::router || (!peer.full && !store_.memory.backpressure());
+  transport_.set_reading(conn, wanted && !peer.waits_for_turn);
 }
 
 void AcceptedLinks::resume(const std::vector<ConnId>& links) {
@@ -198,10 +191,10 @@ void AcceptedLinks::resume(const std::vector<ConnId>& links) {
 }
 
 void AcceptedLinks::on_frame(ConnId conn, Peer& peer, const protocol::Frame& frame) {
-  const MemberId from = peer.who.role == session::PeerRole::node ? state_.member_of(peer.who.incarnation) : kNoMember;
+  const MemberId from = peer.who.role == session::PeerRole::node ? view_.member_of(peer.who.incarnation) : kNoMember;
   switch (frame.type) {
     case protocol::FrameType::ping:
-      return session::send_pong(state_.transport, conn);
+      return session::send_pong(transport_, conn);
     case protocol::FrameType::piece:  // not the last one
       return;
     case protocol::FrameType::request:
@@ -213,9 +206,7 @@ void AcceptedLinks::on_frame(ConnId conn, Peer& peer, const protocol::Frame& fra
     case protocol::FrameType::between_routers:
       return pass_on(conn, peer, frame);
     default:
-      if (state_.owner.take_channel_frame(peer.who.incarnation, conn, frame)) return;
-      if (state_.owner.take_transaction_frame(from, conn, frame)) return;
-      return members_.on_chain_frame(from, peer.who.id, frame);
+      return handler_.on_peer_frame(peer.who, from, conn, frame);
   }
 }
 
@@ -230,19 +221,19 @@ void AcceptedLinks::pass_on(ConnId conn, const Peer& peer, const protocol::Frame
   for (const auto& [link, other] : peers_) {
     const bool addressed = said.to == 0 || said.to == other.who.incarnation;
     if (other.who.role != session::PeerRole::router || link == conn || !addressed) continue;
-    const bool too_much = state_.transport.unsent(link) > RouterRequests::kReplyBacklogMax / 4;
+    const bool too_much = transport_.unsent(link) > RouterRequests::kReplyBacklogMax / 4;
     if (said.kind == Kind::monitored && too_much) continue;  // who watches misses some lines, and no client waits
-    std::string* const out = state_.transport.output(link);
+    std::string* const out = transport_.output(link);
     if (out == nullptr) continue;
     protocol::append_frame(*out, frame.type, said, tail);
     ++passed.routers;
   }
   if (said.kind != Kind::call && said.kind != Kind::redirected) return;
-  if (std::string* const out = state_.transport.output(conn)) protocol::append_frame(*out, frame.type, passed, {});
+  if (std::string* const out = transport_.output(conn)) protocol::append_frame(*out, frame.type, passed, {});
 }
 
 void AcceptedLinks::tell_memory_state(ConnId router) {
-  if (std::string* const out = state_.transport.output(router)) {
+  if (std::string* const out = transport_.output(router)) {
     protocol::append_frame(*out, protocol::FrameType::memory_state, memory_state_, {});
   }
 }
@@ -255,9 +246,9 @@ void AcceptedLinks::tell_memory_state(const protocol::MemoryState& memory_state)
 }
 
 void AcceptedLinks::confirm_alive() {
-  if (!state_.backpressure) return;
+  if (!store_.memory.backpressure()) return;
   for (const auto& [conn, peer] : peers_) {
-    if (peer.who.role == session::PeerRole::router) session::send_pong(state_.transport, conn);
+    if (peer.who.role == session::PeerRole::router) session::send_pong(transport_, conn);
   }
 }
 

@@ -1,5 +1,5 @@
 // The links of processes that have dialled this node: routers, members that precede it in some chain, and processes
-// that it relays. It answers their handshakes and takes their frames, which go to RouterRequests and MemberLinks.
+// that it relays. It answers their handshakes and takes their frames, which go to RouterRequests or the handler.
 //
 // Limits: the open links; and what one router's link may have done in a turn (session/client/turn_share.h).
 //
@@ -24,8 +24,20 @@ namespace chainring::node {
 
 class AcceptedLinks {
  public:
-  AcceptedLinks(NodeState& state, MemberLinks& members, RouterRequests& requests)
-      : state_(state), members_(members), requests_(requests), relays_(state.transport) {}
+  AcceptedLinks(const NodeView& view, Store& store, MemberLinks& members, RouterRequests& requests,
+                ReplyFrames& reply_frames, PeerFrameHandler& handler, Transport& transport, Log& log)
+      : view_(view),
+        store_(store),
+        members_(members),
+        requests_(requests),
+        reply_frames_(reply_frames),
+        handler_(handler),
+        transport_(transport),
+        log_(log) {
+    store.memory.on_backpressure_change([this] {
+      for (const auto& [conn, peer] : peers_) update_reading(conn, peer);
+    });
+  }
 
   // A peer has said its part of the handshake on the connection: `said`, as Clients::peer_args().
   void on_handshake(ConnId conn, std::span<const std::string> said);
@@ -40,11 +52,9 @@ class AcceptedLinks {
 
   void tick();
   [[nodiscard]] Micros next_tick() const {
-    return state_.reply_frames.has_pieces_due() ? state_.now.mono : relays_.next_tick();
+    return reply_frames_.has_pieces_due() ? view_.now.mono : relays_.next_tick();
   }
 
-  // Call it when NodeState::backpressure has changed.
-  void update_reading();
   // Tells routers when this has changed.
   void tell_memory_state(const protocol::MemoryState& memory_state);
   // Tells routers that this node is alive while backpressure keeps it from reading their pings.
@@ -75,7 +85,6 @@ class AcceptedLinks {
 
   void on_peer_event(const NetEvent& event, Peer& peer);
   [[nodiscard]] bool take_frames(ConnId conn, Peer& peer);  // false when they are malformed
-  // `owner` has the payload of a frame that came in pieces; else it is empty.
   void on_frame(ConnId conn, Peer& peer, const protocol::Frame& frame);
   void tell_memory_state(ConnId router);
   void pass_on(ConnId conn, const Peer& peer, const protocol::Frame& frame);  // what a router says to others
@@ -85,14 +94,19 @@ class AcceptedLinks {
   void note_read(Peer& peer, size_t taken, size_t left);
   void drop(ConnId conn);
 
-  NodeState& state_;
+  const NodeView& view_;
+  Store& store_;
   MemberLinks& members_;
   RouterRequests& requests_;
+  ReplyFrames& reply_frames_;
+  PeerFrameHandler& handler_;
+  Transport& transport_;
+  Log& log_;
   std::unordered_map<ConnId, Peer> peers_;
   std::vector<ConnId> waiting_;         // they go on in the next turn
   protocol::MemoryState memory_state_;  // as told to routers
   session::LoggedRefusals logged_refusals_;
-  session::Relays relays_;
+  session::Relays relays_{transport_};
 };
 
 }  // namespace chainring::node

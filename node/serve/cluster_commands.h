@@ -1,16 +1,18 @@
 // CLUSTER and RING TABLE, by which clients that know Redis Cluster find the heads of their slots.
 //
-// Thread-safety: none; one owner. The state and the clients are not owned and outlive it.
+// Thread-safety: none; one owner. The arguments of the constructor outlive it.
 #pragma once
 
-#include "node/member/node_state.h"
+#include "node/member/node_view.h"
 #include "node/serve/cluster_view.h"
+#include "node/store/store.h"
 
 namespace chainring::node {
 
 class ClusterCommands {
  public:
-  ClusterCommands(const NodeState& state, session::Clients& clients) : state_(state), clients_(clients) {}
+  ClusterCommands(const NodeView& view, const Store& store, session::Clients& clients)
+      : view_(view), store_(store), clients_(clients) {}
 
   // CLUSTER.
   void answer(const session::ClientRequest& request);
@@ -18,16 +20,17 @@ class ClusterCommands {
   // [next-generation].
   void answer_ring_table(const session::ClientRequest& request);
   // A client was answered MOVED: see ClusterView.
-  void outdate() { view_.outdate(); }
+  void outdate() { topology_.outdate(); }
 
  private:
   void count_keys_in_slot(const session::ClientRequest& request, protocol::ReplyWriter& reply) const;
   void list_keys_in_slot(const session::ClientRequest& request, protocol::ReplyWriter& reply) const;
   void follow_table();
 
-  const NodeState& state_;
+  const NodeView& view_;
+  const Store& store_;
   session::Clients& clients_;
-  ClusterView view_{static_cast<uint16_t>(state_.settings.number(Setting::replica_port_offset))};
+  ClusterView topology_{static_cast<uint16_t>(view_.settings.number(Setting::replica_port_offset))};
 };
 
 }  // namespace chainring::node

@@ -38,29 +38,34 @@ bool heads_all(const Chains& chains, std::span<const protocol::SlotRange> slots)
 
 }  // namespace
 
-DirectClients::DirectClients(NodeState& state, Requests& requests, session::RoleFacts facts)
-    : state_(state),
+DirectClients::DirectClients(const NodeView& view, Settings& settings, Store& store, RequestScheduler& requests,
+                             ChannelBroker& channels, InfoSource info, Transport& transport, Random& random, Log& log,
+                             session::RoleFacts facts)
+    : view_(view),
+      store_(store),
       requests_(requests),
-      clients_(state.settings, state.transport, state.random, state.log, *this, std::move(facts)),
-      leader_(state, clients_),
-      cluster_(state, clients_) {}
+      info_(std::move(info)),
+      log_(log),
+      clients_(settings, transport, random, log, *this, std::move(facts)),
+      leader_(view, store, channels, log, clients_, transport, random),
+      cluster_(view, store, clients_) {}
 
 Micros DirectClients::next_tick() const {
-  if (!walks_due_.empty()) return state_.now.mono;
-  const Micros oldest = state_.store.committer.outbox().oldest_of_clients();
+  if (!walks_due_.empty()) return view_.now.mono;
+  const Micros oldest = store_.committer.outbox().oldest_of_clients();
   return std::min(
-      {clients_.next_tick(), leader_.next_tick(), oldest == kNever ? kNever : oldest + state_.request_timeout()});
+      {clients_.next_tick(), leader_.next_tick(), oldest == kNever ? kNever : oldest + view_.request_timeout()});
 }
 
 int64_t DirectClients::replicas(std::span<const session::Place> written) const {
-  return static_cast<int64_t>(written.empty() ? state_.table.replicas_of_all(state_.self)
-                                              : state_.table.replicas_of(written));
+  return static_cast<int64_t>(written.empty() ? view_.table.replicas_of_all(view_.self)
+                                              : view_.table.replicas_of(written));
 }
 
 template <class Asked>
 Request DirectClients::request_of(const Asked& asked) {
   Request request;
-  request.door = this;
+  request.to.receiver = request.source = this;
   request.db = asked.db;
   request.resp = asked.resp;
   request.tracks = asked.tracks;
@@ -91,7 +96,7 @@ void DirectClients::request(const session::ClientRequest& asked) {
   if (asked.blocks) request.waiter = asked.ticket.client;
   if (command.routing == Routing::channel) return requests_.run_on_channels(request);
   if (command.id == CommandId::script_kill || command.id == CommandId::function_kill) {
-    const size_t killed = state_.owner.kill_scripts(protocol::kAllSlots, command.id == CommandId::function_kill);
+    const size_t killed = requests_.kill_scripts(protocol::kAllSlots, command.id == CommandId::function_kill);
     return killed > 0 ? complete(asked.ticket, "+OK\r\n") : refuse(request, protocol::errors::kNotBusy);
   }
   if (command.id == CommandId::ring_export) return refuse(request, protocol::kAskRouter);
@@ -103,7 +108,7 @@ void DirectClients::request(const session::ClientRequest& asked) {
   if (command.routing == Routing::all_slots || command.routing == Routing::scan) {
     submit_to_all_slots(request);
   } else {
-    if (asked.key_hash && !state_.table.is_lock(asked.args[1])) {
+    if (asked.key_hash && !view_.table.is_lock(asked.args[1])) {
       request.slot = asked.slot;
       request.key_hash = asked.key_hash;
     }
@@ -136,10 +141,10 @@ void DirectClients::client_gone(session::ClientId client) {
 // When this node has missed an epoch, another head may have served the slot meanwhile.
 void DirectClients::forget_keys_elsewhere() {
   if (clients_.tracking().keys() == 0) return;
-  const Chains& chains = state_.store.chains();
+  const Chains& chains = store_.chains();
   tracked_in_.resize(kSlotCount);
   clients_.tracking().forget_keys([&](std::string_view key) {
-    const Slot slot = state_.table.placement().slot_of(key);
+    const Slot slot = view_.table.placement().slot_of(key);
     return !chains.heads(slot, 0) || chains.epoch(slot) > tracked_in_[slot] + 1;
   });
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) tracked_in_[slot] = chains.epoch(static_cast<Slot>(slot));
@@ -149,7 +154,7 @@ void DirectClients::stop_waiting(session::ClientId client) {
   leader_.lock_waits().stop(client);
   const auto at = blocked_in_.find(client);
   if (at == blocked_in_.end()) return;
-  state_.store.blocking.waiters().remove({kNoConn, client}, at->second);
+  store_.blocking.waiters().remove({kNoConn, client}, at->second);
   blocked_in_.erase(at);
 }
 
@@ -158,13 +163,13 @@ session::CommandPlacement DirectClients::locate(const protocol::CommandSpec& com
   key_positions_.clear();
   protocol::key_positions(command, args, key_positions_);
   session::CommandPlacement found;
-  const auto names_lock = [&](size_t position) { return state_.table.is_lock(args[position]); };
+  const auto names_lock = [&](size_t position) { return view_.table.is_lock(args[position]); };
   if (protocol::runs_script(command) && std::any_of(key_positions_.begin(), key_positions_.end(), names_lock)) {
     found.place = kLocks;
     return found;
   }
   for (const size_t position : key_positions_) {
-    const session::Place place = names_lock(position) ? kLocks : state_.table.placement().slot_of(args[position]);
+    const session::Place place = names_lock(position) ? kLocks : view_.table.placement().slot_of(args[position]);
     if (found.place && *found.place != place) return {{}, std::string(protocol::errors::kCrossSlot)};
     found.place = place;
   }
@@ -178,7 +183,7 @@ session::CommandPlacement DirectClients::locate(const protocol::CommandSpec& com
 // For commands without keys: a slot that this node heads; any slot when it heads none.
 Slot DirectClients::own_slot() const {
   for (Slot slot = 0; slot < kSlotCount; ++slot) {
-    if (state_.store.chains().heads(slot, 0)) return slot;
+    if (store_.chains().heads(slot, 0)) return slot;
   }
   return 0;
 }
@@ -200,14 +205,14 @@ session::CommandPlacement DirectClients::placement(const protocol::CommandSpec& 
 
 // The error that sends a client elsewhere. Empty when this node is the head, or it is not settled yet who is.
 std::string DirectClients::redirection(Slot slot) const {
-  if (state_.backpressure || state_.store.chains().heads(slot, 0)) return {};
-  if (!state_.table.has_ranges()) return std::string(protocol::errors::kClusterDown);
-  const protocol::TableRange& range = state_.table.range(slot);
+  if (store_.memory.backpressure() || store_.chains().heads(slot, 0)) return {};
+  if (!view_.table.has_ranges()) return std::string(protocol::errors::kClusterDown);
+  const protocol::TableRange& range = view_.table.range(slot);
   if (range.next_epoch != 0) return {};
   if (range.chain.empty()) return std::string(protocol::errors::kClusterDown);
-  const protocol::TableMember& head = *state_.table.member(range.chain.front());
+  const protocol::TableMember& head = *view_.table.member(range.chain.front());
   // When it is absent, a failover is about to begin, or the last copy may come back [last-copy].
-  if (head.id == state_.self || head.state == protocol::MemberState::absent) return {};
+  if (head.id == view_.self || head.state == protocol::MemberState::absent) return {};
   if (head.state == protocol::MemberState::gone) return std::string(protocol::errors::kClusterDown);
   return concat("MOVED ", slot, " ", head.host, ":", head.port);
 }
@@ -237,14 +242,14 @@ bool DirectClients::find_slot(Request& request) {
   return true;
 }
 
-Door::Admission DirectClients::admit(Request& request) {
-  state_.owner.update_backpressure();
+RequestSource::Admission DirectClients::admit(Request& request) {
+  store_.memory.update_backpressure();
   undone_at_once_.reset();
   if (request.slot == protocol::kNoSlot) return admit_to_all_slots(request);
   if (!request.key_hash && !request.slot_is_fixed && !find_slot(request)) return Admission::answered;
   if (request.waiter != 0) blocked_in_[request.waiter] = request.slot;
-  const Chains& chains = state_.store.chains();
-  const bool open = state_.serving() && !state_.backpressure;
+  const Chains& chains = store_.chains();
+  const bool open = view_.serving() && !store_.memory.backpressure();
   const bool heads = chains.heads(request.slot, 0);
   if (!heads && open && request.to.reads && request.command != nullptr && chains.view(request.slot).active) {
     if (request.tracks) clients_.tracking().distrust(request.to.ticket);  // only heads tell of changes
@@ -256,7 +261,7 @@ Door::Admission DirectClients::admit(Request& request) {
 }
 
 std::optional<Wait> DirectClients::after_try(Request& request, bool taken) {
-  if (taken && state_.store.busy.contains(request.slot)) return Wait{HoldReason::execution};
+  if (taken && store_.busy.contains(request.slot)) return Wait{HoldReason::execution};
   if (taken ? !undone_at_once_ : redirect(request)) return std::nullopt;
   if (!taken || !undone_at_once_->wanted) return Wait{HoldReason::slot, requests_.changes()};
   request.fix_slot(*undone_at_once_->wanted);
@@ -281,19 +286,19 @@ void DirectClients::submit_to_all_slots(Request& request) {
 
 // A write has to reach all slots, so it waits while one of them is between two chains. KEYS leaves out slots that move
 // to another head meanwhile: it does not promise keys that move.
-Door::Admission DirectClients::admit_to_all_slots(Request& request) {
-  if (state_.backpressure || !state_.serving()) return Admission::later;
+RequestSource::Admission DirectClients::admit_to_all_slots(Request& request) {
+  if (store_.memory.backpressure() || !view_.serving()) return Admission::later;
   Walk* const walk = walk_of(request.to.ticket);
   if (walk == nullptr) return Admission::head;
-  const Chains& chains = state_.store.chains();
+  const Chains& chains = store_.chains();
   if (!request.to.reads) {
-    if (!state_.table.has_ranges() || incomplete_as_of_ == state_.table.version()) return Admission::later;
-    if (!heads_all(chains, state_.table.headed_by(state_.self))) {
-      incomplete_as_of_ = state_.table.version();  // thousands of requests may ask
+    if (!view_.table.has_ranges() || incomplete_as_of_ == view_.table.version()) return Admission::later;
+    if (!heads_all(chains, view_.table.headed_by(view_.self))) {
+      incomplete_as_of_ = view_.table.version();  // thousands of requests may ask
       return Admission::later;
     }
     if (walk->begun && !heads_all(chains, walk->slots.left())) {
-      unsettled(request.to);
+      unsettled(request.slot, request.to);
       return Admission::answered;
     }
   }
@@ -323,7 +328,7 @@ void DirectClients::release_all(const Destination& to, std::span<const protocol:
   walk->slots.add(reply, slots);
   if (walk->slots.ended()) return complete(to.ticket, walk->slots.reply());
   walk->begun = true;
-  walk->request.to.came_at = state_.now.mono;  // each part has request-timeout-ms
+  walk->request.to.came_at = view_.now.mono;  // each part has request-timeout-ms
   walks_due_.push_back(to.ticket.client);
 }
 
@@ -350,30 +355,26 @@ void DirectClients::send_back(const Request& request, protocol::ReplyStatus /*st
 }
 
 void DirectClients::give_up_replies() {
-  state_.store.committer.outbox().give_up_clients(state_.now.mono - state_.request_timeout(), state_.owner);
+  store_.committer.outbox().give_up_clients(view_.now.mono - view_.request_timeout());
 }
 
-void DirectClients::release(const Destination& to, std::string_view reply) {
-  if (to.pushed) return clients_.push(to.ticket.client, reply);
-  complete(to.ticket, reply);
-}
-
-void DirectClients::unsettled(const Destination& to) {
+void DirectClients::unsettled(Slot /*slot*/, const Destination& to) {
   complete(to.ticket, protocol::error_reply(to.reads ? kUncertain : protocol::errors::kOutcomeUnknown));
 }
 
 // Short commands are not timed here: reading a clock for each would cost as much as many of them.
-void DirectClients::note_duration(const Request& resumed) {
-  const Micros duration = state_.now.mono - resumed.to.came_at;
-  const int64_t slow_after = state_.settings.number(Setting::slowlog_log_slower_than);
+void DirectClients::resumed(const Destination& to) {
+  const Request* const request = requests_.execution_ended(to);
+  if (request == nullptr) return;
+  const Micros duration = view_.now.mono - request->to.came_at;
+  const int64_t slow_after = view_.settings.number(Setting::slowlog_log_slower_than);
   if (slow_after < 0 || duration < slow_after) return;
   constexpr std::string_view kExec[] = {"EXEC"};
-  clients_.slow_log().note(resumed.to.ticket,
-                           resumed.command != nullptr ? resumed.args : std::span<const std::string_view>(kExec),
-                           duration, {});
+  const auto args = request->command != nullptr ? request->args : std::span<const std::string_view>(kExec);
+  clients_.slow_log().note(request->to.ticket, args, duration, {});
 }
 
-void DirectClients::undone(const Destination& to, std::optional<Slot> wanted) {
+void DirectClients::undone(Slot /*slot*/, const Destination& to, std::optional<Slot> wanted) {
   if (!requests_.execution_undone(to, wanted)) undone_at_once_ = Undone{wanted};
 }
 

@@ -1,9 +1,9 @@
-// The door for clients that are connected to this node directly. Their requests go to Requests, are redirected, or are
-// forwarded to the coordinators' leader ([client-order]; docs/design/chains.md).
+// Serves the clients that are connected directly to this node. A request goes to the scheduler, is redirected to
+// another node, or is forwarded to the coordinators' leader ([client-order]; docs/design/chains.md).
 //
 // Limits: a client whose request waits is held, so none has more than one that waits.
 //
-// Thread-safety: none; one owner. Ownership: owns the clients' sessions; the state and the requests outlive it.
+// Thread-safety: none; one owner. Ownership: owns the clients' sessions; the arguments of the constructor outlive it.
 #pragma once
 
 #include <deque>
@@ -16,15 +16,19 @@
 
 #include "node/serve/cluster_commands.h"
 #include "node/serve/leader_requests.h"
-#include "node/serve/requests.h"
+#include "node/serve/request_scheduler.h"
 #include "node/serve/slot_walk.h"
 #include "session/clients.h"
 
 namespace chainring::node {
 
-class DirectClients final : private session::Backend, private Door {
+class DirectClients final : private session::Backend, private RequestSource {
  public:
-  DirectClients(NodeState& state, Requests& requests, session::RoleFacts facts);
+  // `settings` are those of the view, for CONFIG SET. `requests` and `channels` need sessions(), so they may be
+  // constructed later: the constructor only stores the references.
+  DirectClients(const NodeView& view, Settings& settings, Store& store, RequestScheduler& requests,
+                ChannelBroker& channels, InfoSource info, Transport& transport, Random& random, Log& log,
+                session::RoleFacts facts);
 
   [[nodiscard]] session::Clients& sessions() { return clients_; }
   [[nodiscard]] const session::Clients& sessions() const { return clients_; }
@@ -40,13 +44,6 @@ class DirectClients final : private session::Backend, private Door {
   [[nodiscard]] Micros next_tick() const;
   // Clients forget the cached keys of slots that this node does not head any more.
   void forget_keys_elsewhere();
-
-  // See StoreSink. REQUIRES: to.link == kNoConn.
-  void release(const Destination& to, std::string_view reply);
-  void unsettled(const Destination& to);
-  void release_all(const Destination& to, std::span<const protocol::SlotRange> slots, std::string_view reply);
-  void note_duration(const Request& resumed);
-  void undone(const Destination& to, std::optional<Slot> wanted);
 
  private:
   // Its client is held. The next part waits until the answer to the last one is committed [reply-waits].
@@ -64,7 +61,7 @@ class DirectClients final : private session::Backend, private Door {
 
   // ---- session::Backend
   void request(const session::ClientRequest& asked) override;
-  void look_ahead(std::span<session::ParsedRequest> requests) override { state_.store.look_ahead_at(requests); }
+  void look_ahead(std::span<session::ParsedRequest> requests) override { store_.look_ahead_at(requests); }
   [[nodiscard]] session::CommandPlacement placement(const protocol::CommandSpec& command,
                                                     std::span<const std::string_view> args) const override;
   void transaction(const session::ClientTransaction& transaction) override;
@@ -75,21 +72,26 @@ class DirectClients final : private session::Backend, private Door {
   }
   void stop_waiting(session::ClientId client) override;
   [[nodiscard]] bool carries_channels() const override { return true; }
-  [[nodiscard]] int64_t memory_limit() const override { return static_cast<int64_t>(state_.memory_max()); }
+  [[nodiscard]] int64_t memory_limit() const override { return static_cast<int64_t>(store_.memory.max()); }
   [[nodiscard]] bool is_out_of_memory(session::Place place) const override {
-    return place < kSlotCount && state_.store.memory.refuses_growth(static_cast<Slot>(place));
+    return place < kSlotCount && store_.memory.refuses_growth(static_cast<Slot>(place));
   }
-  void settings_changed() override { state_.apply_settings(); }
+  void settings_changed() override { store_.apply_settings(view_.settings, log_); }
   void reset_stats() override {
-    if (engine::Database* database = state_.store.database()) database->reset_statistics();
+    if (engine::Database* database = store_.database()) database->reset_statistics();
   }
   [[nodiscard]] const std::string* script_text(std::string_view sha1) override {
-    return state_.scripts.catalogue().find_script(sha1).get();
+    return store_.scripts.catalogue().find_script(sha1).get();
   }
-  void info(std::string_view section, session::InfoWriter& out) override { state_.owner.info(section, out); }
+  void info(std::string_view section, session::InfoWriter& out) override { info_(section, out); }
   [[nodiscard]] int64_t replicas(std::span<const session::Place> written) const override;
 
-  // ---- Door
+  // ---- RequestSource
+  void release(Slot /*slot*/, const Destination& to, std::string_view reply) override { complete(to.ticket, reply); }
+  void release_all(const Destination& to, std::span<const protocol::SlotRange> slots, std::string_view reply) override;
+  void unsettled(Slot slot, const Destination& to) override;
+  void resumed(const Destination& to) override;
+  void undone(Slot slot, const Destination& to, std::optional<Slot> wanted) override;
   [[nodiscard]] Admission admit(Request& request) override;
   [[nodiscard]] std::optional<Wait> after_try(Request& request, bool taken) override;
   void send_back(const Request& request, protocol::ReplyStatus status) override;
@@ -122,8 +124,11 @@ class DirectClients final : private session::Backend, private Door {
   [[nodiscard]] Walk* walk_of(const session::Ticket& ticket);
   void complete(session::Ticket ticket, std::string_view reply);
 
-  NodeState& state_;
-  Requests& requests_;
+  const NodeView& view_;
+  Store& store_;
+  RequestScheduler& requests_;
+  const InfoSource info_;
+  Log& log_;
   session::Clients clients_;
   LeaderRequests leader_;
   ClusterCommands cluster_;

@@ -36,22 +36,22 @@ void LeaderRequests::forward(const session::ClientTransaction& transaction) {
 std::string LeaderRequests::told(const session::ClientRequest& exists) const {
   std::string known;
   for (const std::string_view sha1 : exists.args.subspan(2)) {
-    const engine::Database* const database = state_.store.database();
-    known.push_back(database != nullptr && database->knows_script(sha1, state_.scripts.catalogue()) ? '1' : '0');
+    const engine::Database* const database = store_.database();
+    known.push_back(database != nullptr && database->knows_script(sha1, store_.scripts.catalogue()) ? '1' : '0');
   }
   return known;
 }
 
 void LeaderRequests::submit(const session::Ticket& to, session::Place place, uint8_t db, uint16_t flags,
                             std::string_view bytes) {
-  const Micros deadline = state_.now.mono + state_.request_timeout();
+  const Micros deadline = view_.now.mono + view_.request_timeout();
   if (count() == kRequestsMax || bytes_ + bytes.size() > kRequestBytesMax) {
     told_scripts_.erase(to.client);
     return clients_.complete(to, kTooMuchWaits);
   }
   sizes_[to.client] = bytes.size();
   bytes_ += bytes.size();
-  dispatcher_.submit({place, db, flags, bytes, {to}, deadline, true}, state_.now.mono);
+  dispatcher_.submit({place, db, flags, bytes, {to}, deadline, true}, view_.now.mono);
   clients_.hold(to.client,
                 session::HoldReason::execution);  // its later requests must not overtake this one [client-order]
 }
@@ -85,16 +85,16 @@ void LeaderRequests::on_reply(std::string_view payload) {
   protocol::Reply reply;
   std::string_view body;
   if (!protocol::split_payload(payload, reply, body)) {
-    return state_.log.warning("a coordinator answered what it was not asked");
+    return log_.warning("a coordinator answered what it was not asked");
   }
   if (reply.status == protocol::ReplyStatus::not_leader) told_leader_ = session::parse_address(body);
   const bool in_line = reply.status == protocol::ReplyStatus::in_line;
   session::Lane& lane = lanes_.leader();
   auto* const request = static_cast<session::Outstanding*>(in_line ? lane.find(reply.id) : lane.take(reply.id));
   if (request == nullptr) return;  // it was given up
-  if (in_line) return dispatcher_.wait_on(*request, state_.now.mono + state_.request_timeout());
+  if (in_line) return dispatcher_.wait_on(*request, view_.now.mono + view_.request_timeout());
   if (request->place == kLocks) publish_messages(body);
-  dispatcher_.on_reply(*request, reply, body, state_.now.mono);
+  dispatcher_.on_reply(*request, reply, body, view_.now.mono);
 }
 
 // Publishes the messages before a reply of the leader, and removes them from it [lock-messages].
@@ -103,24 +103,24 @@ void LeaderRequests::publish_messages(std::string_view& reply) {
     const std::string_view args[] = {message.sharded ? "SPUBLISH" : "PUBLISH", message.channel, message.text};
     std::string receivers;
     protocol::ReplyWriter writer(receivers, protocol::RespVersion::resp2);
-    static_cast<void>(state_.owner.run_on_channels(*protocol::find_command(args), args, {}, writer));
+    static_cast<void>(channels_.run(*protocol::find_command(args), args, {}, writer));
   }
 }
 
 void LeaderRequests::tick(session::CoordinatorLink& coordinator) {
   if (const std::optional<Address> leader = std::exchange(told_leader_, std::nullopt)) {
-    coordinator.redirect(*leader, state_.now.mono);
+    coordinator.redirect(*leader, view_.now.mono);
   }
   const ConnId conn = coordinator.up() ? coordinator.link().conn() : kNoConn;
   if (session::Lane& lane = lanes_.leader(); lane.conn() != conn) {
     for (session::InFlight* const lost : lane.close()) {
-      dispatcher_.on_lost(static_cast<session::Outstanding&>(*lost), lane, state_.now.mono);
+      dispatcher_.on_lost(static_cast<session::Outstanding&>(*lost), lane, view_.now.mono);
     }
     if (conn != kNoConn) lane.open_on(conn);
-    dispatcher_.on_open(state_.now.mono);
+    dispatcher_.on_open(view_.now.mono);
   }
-  dispatcher_.tick(state_.now.mono);
-  lock_waits_.tick(state_.now.mono);
+  dispatcher_.tick(view_.now.mono);
+  lock_waits_.tick(view_.now.mono);
 }
 
 }  // namespace chainring::node

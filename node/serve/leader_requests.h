@@ -4,7 +4,7 @@
 // Limits: kRequestsMax and kRequestBytesMax of all that wait for an answer. A client is held until its request is
 // answered.
 //
-// Thread-safety: none; one owner. The state and the clients are not owned and outlive it.
+// Thread-safety: none; one owner. The arguments of the constructor outlive it.
 #pragma once
 
 #include <map>
@@ -13,7 +13,7 @@
 #include <string_view>
 
 #include "base/time.h"
-#include "node/member/node_state.h"
+#include "node/channels/channel_broker.h"
 #include "session/peer/coordinator_link.h"
 #include "session/sender/dispatcher.h"
 #include "session/sender/lock_waits.h"
@@ -27,11 +27,15 @@ class LeaderRequests final : private session::Dispatcher::Receiver {
   static constexpr size_t kRequestsMax = 4096;
   static constexpr size_t kRequestBytesMax = size_t{64} << 20;
 
-  LeaderRequests(NodeState& state, session::Clients& clients)
-      : state_(state),
+  LeaderRequests(const NodeView& view, const Store& store, ChannelBroker& channels, Log& log, session::Clients& clients,
+                 Transport& transport, Random& random)
+      : view_(view),
+        store_(store),
+        channels_(channels),
+        log_(log),
         clients_(clients),
-        lanes_(state.transport),
-        dispatcher_(lanes_, *this, state.quarantine, state.random, kLocks) {}
+        lanes_(transport),
+        dispatcher_(lanes_, *this, view.quarantine, random, kLocks) {}
 
   void forward(const session::ClientRequest& request);
   void forward(const session::ClientTransaction& transaction);
@@ -56,7 +60,10 @@ class LeaderRequests final : private session::Dispatcher::Receiver {
   void publish_messages(std::string_view& reply);
   [[nodiscard]] std::string told(const session::ClientRequest& exists) const;
 
-  NodeState& state_;
+  const NodeView& view_;
+  const Store& store_;
+  ChannelBroker& channels_;
+  Log& log_;
   session::Clients& clients_;
   session::Lanes lanes_;
   session::Dispatcher dispatcher_;

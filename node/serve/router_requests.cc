@@ -54,7 +54,7 @@ std::span<const RouterRequests::Parsed> RouterRequests::parse_batch(std::string_
     std::string_view rest = payload;
     batched = is_command && batch_.add(rest, head.db) && rest.empty() ? &batch_.requests().back() : nullptr;
   }
-  state_.store.look_ahead_at(batch_.requests());
+  store_.look_ahead_at(batch_.requests());
   return {parsed_.data(), count};
 }
 
@@ -84,7 +84,7 @@ void RouterRequests::submit(const Sender& sender, const Parsed& parsed) {
   Request request;
   request.payload = parsed.payload;
   if (head.slot >= kSlotCount) return answer(sender.link, head.id, 0, ReplyStatus::bounced, {});
-  request.door = this;
+  request.source = this;
   request.flags = head.flags;
   request.epoch = head.epoch;
   request.slot = head.slot;
@@ -99,7 +99,7 @@ void RouterRequests::submit(const Sender& sender, const Parsed& parsed) {
   request.tracks = request.has(protocol::kRequestTracks);
   request.monitored = request.has(protocol::kRequestMonitored);
   request.client = head.client;
-  request.to = {sender.link, head.id, {}, state_.now.mono, false, is_replica_read(head), head.attempt};
+  request.to = {this, sender.link, head.id, {}, view_.now.mono, head.attempt, false, is_replica_read(head)};
   if (request.has(protocol::kRequestTransaction)) return requests_.submit(request);
   if (!parse(request, parsed.batched) ||
       (!Store::executes(request.command->id) && request.command->routing != protocol::Routing::channel)) {
@@ -111,14 +111,14 @@ void RouterRequests::submit(const Sender& sender, const Parsed& parsed) {
   requests_.submit(request);
 }
 
-Door::Admission RouterRequests::admit(Request& request) {
+RequestSource::Admission RouterRequests::admit(Request& request) {
   request.stays = keeps_early_ && early_bytes_ < kEarlyBytesMax;
   if (request.slot == protocol::kNoSlot) {
-    if (state_.serving()) return Admission::head;
+    if (view_.serving()) return Admission::head;
   } else if (!request.to.any_member) {
     if (!must_bounce(request)) return Admission::head;
   } else if (may_read(request)) {
-    if (state_.store.chains().heads(request.slot, 0)) return Admission::head;
+    if (store_.chains().heads(request.slot, 0)) return Admission::head;
     if (protocol::reads_named_keys(*request.command) && engine::Database::runs(request.command->id))
       return Admission::member;
   }
@@ -132,22 +132,22 @@ bool RouterRequests::must_bounce(const Request& request) {
   Sender& sender = senders_.at(request.to.link);
   const auto bounced = sender.bounced.find(request.slot);
   const bool behind = bounced != sender.bounced.end() && request.to.attempt <= bounced->second;
-  if (behind || !state_.serving() || !state_.store.chains().takes_request(request.slot, request.epoch)) return true;
+  if (behind || !view_.serving() || !store_.chains().takes_request(request.slot, request.epoch)) return true;
   if (bounced != sender.bounced.end()) sender.bounced.erase(bounced);
   return false;
 }
 
 // Whether this member may answer a read of the slot [lease-check, reply-waits], as its head or not.
 bool RouterRequests::may_read(const Request& request) const {
-  const Chains::View view = state_.store.chains().view(request.slot);
-  return state_.serving() && view.active && request.epoch <= view.epoch;
+  const Chains::View view = store_.chains().view(request.slot);
+  return view_.serving() && view.active && request.epoch <= view.epoch;
 }
 
 std::optional<Wait> RouterRequests::after_try(Request& request, bool taken) {
   if (!taken) {
     send_back(request, ReplyStatus::misplaced);
-  } else if (request.waiter != 0 && state_.store.blocking.came_early()) {
-    if (early_.empty()) give_up_early_at_ = state_.now.mono + kEarlyKeptFor;
+  } else if (request.waiter != 0 && store_.blocking.came_early()) {
+    if (early_.empty()) give_up_early_at_ = view_.now.mono + kEarlyKeptFor;
     const KeyWaiters::Turn turn{request.slot, {request.to.link, request.waiter}};
     if (const auto earlier = early_.extract(turn)) early_bytes_ -= earlier.mapped().payload.size();
     early_.try_emplace(turn, request);
@@ -180,7 +180,7 @@ void RouterRequests::refuse(const Request& request, std::string_view why) {
 
 void RouterRequests::on_stop_waiting(ConnId link, std::string_view payload) {
   const auto said = decode<protocol::StopWaiting>(payload);
-  if (said && said->slot < kSlotCount) state_.store.blocking.waiters().remove({link, said->waiter}, said->slot);
+  if (said && said->slot < kSlotCount) store_.blocking.waiters().remove({link, said->waiter}, said->slot);
 }
 
 void RouterRequests::call(const std::vector<KeyWaiters::Turn>& turns) {
@@ -193,7 +193,7 @@ void RouterRequests::call(const std::vector<KeyWaiters::Turn>& turns) {
     }
   }
   for (const auto& [link, said] : by_link) {
-    if (std::string* out = state_.transport.output(link)) {
+    if (std::string* out = transport_.output(link)) {
       protocol::append_frame(*out, protocol::FrameType::try_again, said, {});
     }
   }
@@ -205,12 +205,12 @@ void RouterRequests::try_early(KeyWaiters::Turn turn) {
   Request& request = kept.mapped();
   early_bytes_ -= request.payload.size();
   if (early_.empty()) give_up_early_at_ = kNever;
-  request.to.came_at = state_.now.mono;
+  request.to.came_at = view_.now.mono;
   if (senders_.contains(request.to.link)) requests_.submit(request);
 }
 
 void RouterRequests::give_up_early() {
-  if (state_.now.mono < give_up_early_at_) return;
+  if (view_.now.mono < give_up_early_at_) return;
   keeps_early_ = false;
   while (!early_.empty()) try_early(early_.begin()->first);
   keeps_early_ = true;
@@ -221,16 +221,16 @@ void RouterRequests::on_slots_request(ConnId link, std::string_view payload) {
   Request request;
   if (!protocol::split_payload(payload, head, request.payload) || !ascend(head.slots)) return;
   const std::vector<protocol::SlotRange> served =
-      state_.serving() ? state_.store.chains().headed(head.slots) : std::vector<protocol::SlotRange>();
-  request.door = this;
+      view_.serving() ? store_.chains().headed(head.slots) : std::vector<protocol::SlotRange>();
+  request.source = this;
   request.slot = protocol::kNoSlot;
   request.slots = served;
   request.db = head.db;
   request.resp = protocol::resp_of(head.flags);
-  request.to = {link, head.id, {}, state_.now.mono};
+  request.to = {this, link, head.id, {}, view_.now.mono};
   const bool whole = parse(request);
   if (const auto reply = about_node(request, served)) return release_all(request.to, served, *reply);
-  if (const std::string_view busy = state_.busy_error(protocol::kNoSlot, state_.now.mono); !busy.empty()) {
+  if (const std::string_view busy = requests_.busy_error(protocol::kNoSlot, view_.now.mono); !busy.empty()) {
     return release_all(request.to, served, protocol::error_reply(busy));
   }
   if (served.empty()) return send_back(request, ReplyStatus::bounced);
@@ -249,15 +249,15 @@ std::optional<std::string> RouterRequests::about_node(const Request& request,
   if (id == CommandId::info) {
     session::InfoWriter lines;
     const std::string_view section = request.args.size() > 1 ? request.args[1] : std::string_view("keyspace");
-    state_.owner.info(section, lines);
-    if (section == "memory") lines.field("maxmemory", static_cast<int64_t>(state_.memory_max()));
+    info_(section, lines);
+    if (section == "memory") lines.field("maxmemory", static_cast<int64_t>(store_.memory.max()));
     writer.bulk(lines.out());
   } else if (id == CommandId::cluster_slot_stats) {
-    writer.bulk(encode(protocol::SlotFiguresList{state_.store.slot_figures(Store::Shown::served)}));
+    writer.bulk(encode(protocol::SlotFiguresList{store_.slot_figures(Store::Shown::served)}));
   } else if (id == CommandId::memory_purge) {
-    return state_.owner.run_in_session(request.args);
+    return sessions_.run(0, request.args, protocol::RespVersion::resp2);
   } else if (id == CommandId::script_kill || id == CommandId::function_kill) {
-    writer.integer(static_cast<int64_t>(state_.owner.kill_scripts(served, id == CommandId::function_kill)));
+    writer.integer(static_cast<int64_t>(requests_.kill_scripts(served, id == CommandId::function_kill)));
   } else {
     return std::nullopt;
   }
@@ -267,9 +267,9 @@ std::optional<std::string> RouterRequests::about_node(const Request& request,
 void RouterRequests::answer(ConnId link, uint64_t request, Slot slot, ReplyStatus status, std::string_view body) {
   protocol::Reply reply;
   reply.id = request;
-  reply.epoch = state_.store.chains().epoch(slot);
+  reply.epoch = store_.chains().epoch(slot);
   reply.status = status;
-  state_.reply_frames.send_behind_messages(link, slot, protocol::FrameType::reply, reply, body);
+  reply_frames_.send_behind_messages(link, slot, protocol::FrameType::reply, reply, body);
 }
 
 // What a request has taken beyond the turn in which it came, it has waited.
@@ -279,10 +279,10 @@ void RouterRequests::request_took(Micros took) {
 }
 
 std::string* RouterRequests::begin_reply(const RequestContext& requested) {
-  std::string* const out = state_.transport.output(requested.to.link);
+  std::string* const out = transport_.output(requested.to.link);
   if (out == nullptr) return nullptr;
   frame_begin_ = out->size();
-  const protocol::Reply reply{requested.to.request, state_.store.chains().epoch(requested.slot), ReplyStatus::done};
+  const protocol::Reply reply{requested.to.request, store_.chains().epoch(requested.slot), ReplyStatus::done};
   protocol::append_frame(*out, protocol::FrameType::reply,
                          [&](std::string& body) { protocol::MessageWriter{body}.write(reply); });
   return out;
@@ -291,34 +291,34 @@ std::string* RouterRequests::begin_reply(const RequestContext& requested) {
 void RouterRequests::end_reply(const RequestContext& requested, std::string& out, size_t /*begin*/, bool leaves) {
   if (!leaves) return out.resize(frame_begin_);
   protocol::end_frame(out, frame_begin_);
-  request_took(state_.now.mono - requested.to.came_at);
+  request_took(view_.now.mono - requested.to.came_at);
 }
 
 void RouterRequests::release(Slot slot, const Destination& to, std::string_view reply) {
-  request_took(state_.now.mono - to.came_at);
+  request_took(view_.now.mono - to.came_at);
   answer(to.link, to.request, slot, ReplyStatus::done, reply);
 }
 
 // The tail answers only while the sender takes its replies [tail-answers]. Otherwise the head does, which also stops
 // reading that sender's requests [memory-backpressure].
 bool RouterRequests::answer_for(MemberId head, const WriteAnswer& answer) {
-  const ConnId link = state_.link_from(answer.sender);
-  if (link == kNoConn || state_.transport.unsent(link) > kReplyBacklogMax) return false;
+  const ConnId link = links_.link_from(answer.sender);
+  if (link == kNoConn || transport_.unsent(link) > kReplyBacklogMax) return false;
   return send_write_reply(link, head, answer, ReplyStatus::done);
 }
 
 void RouterRequests::answer_as_head(const WriteAnswer& answer, bool committed) {
-  const ConnId link = state_.link_from(answer.sender);
+  const ConnId link = links_.link_from(answer.sender);
   if (link == kNoConn) return;  // the sender asks again by the number of the write
   const auto status = committed ? ReplyStatus::done : ReplyStatus::unsettled;
-  static_cast<void>(send_write_reply(link, state_.self, answer, status));
+  static_cast<void>(send_write_reply(link, view_.self, answer, status));
 }
 
 bool RouterRequests::send_write_reply(ConnId link, MemberId head, const WriteAnswer& answer, ReplyStatus status) {
-  std::string* const out = state_.transport.output(link);
+  std::string* const out = transport_.output(link);
   if (out == nullptr) return false;
   const protocol::WriteReply reply{
-      head, answer.request, answer.slot, answer.number, state_.store.chains().epoch(answer.slot), status};
+      head, answer.request, answer.slot, answer.number, store_.chains().epoch(answer.slot), status};
   protocol::append_frame(*out, protocol::FrameType::write_reply, reply, answer.reply);
   return true;
 }
@@ -329,18 +329,18 @@ void RouterRequests::unsettled(Slot slot, const Destination& to) {
 
 void RouterRequests::release_all(const Destination& to, std::span<const protocol::SlotRange> slots,
                                  std::string_view reply) {
-  state_.reply_frames.send(to.link, protocol::FrameType::slots_reply,
-                           protocol::SlotsReply{to.request, {slots.begin(), slots.end()}}, reply);
+  reply_frames_.send(to.link, protocol::FrameType::slots_reply,
+                     protocol::SlotsReply{to.request, {slots.begin(), slots.end()}}, reply);
 }
 
 // A router gives a request up after request-timeout-ms without a message. A long command is under way, and what came
 // behind it for the same slot is in line. So is what waits for locked keys.
 void RouterRequests::tell_who_waits() {
-  if (state_.now.mono < tell_at_ || (requests_.empty() && !state_.store.busy.any())) return;
-  const Micros interval = state_.request_timeout() / 3;
-  tell_at_ = state_.now.mono + interval;
+  if (view_.now.mono < tell_at_ || (requests_.empty() && !store_.busy.any())) return;
+  const Micros interval = view_.request_timeout() / 3;
+  tell_at_ = view_.now.mono + interval;
   for (const auto& [slot, to] : requests_.in_line()) {
-    const bool is_old = to.came_at + interval <= state_.now.mono;
+    const bool is_old = to.came_at + interval <= view_.now.mono;
     if (is_old && to.link != kNoConn) answer(to.link, to.request, slot, ReplyStatus::in_line, {});
   }
 }

@@ -1,7 +1,7 @@
-// The door for routers: their frames become requests for Requests, or are sent back; replies become frames
-// ([client-order, run-once]; docs/design/chains.md).
+// Serves routers. It turns their frames into requests for the scheduler, or bounces them, and it turns replies into
+// frames ([client-order, run-once]; docs/design/chains.md).
 //
-// Thread-safety: none; one owner. The state and the requests are not owned and outlive it.
+// Thread-safety: none; one owner. The arguments of the constructor outlive it.
 #pragma once
 
 #include <array>
@@ -14,13 +14,13 @@
 
 #include "base/metrics/latency.h"
 #include "base/time.h"
-#include "node/serve/requests.h"
+#include "node/serve/request_scheduler.h"
 #include "protocol/command/command.h"
 #include "session/client/request_batch.h"
 
 namespace chainring::node {
 
-class RouterRequests final : private Door, private AnswerSink {
+class RouterRequests final : private RequestSource, private AnswerSink {
  public:
   // Unsent replies on a router's link. Beyond this no more requests are taken from the link.
   static constexpr size_t kReplyBacklogMax = size_t{4} << 20;
@@ -38,10 +38,17 @@ class RouterRequests final : private Door, private AnswerSink {
     LatencyHistogram durations;
   };
 
-  // `sessions` keeps the events of LATENCY. Not owned.
-  RouterRequests(NodeState& state, Requests& requests, session::Clients& sessions)
-      : state_(state), requests_(requests), sessions_(sessions) {
-    state.store.chains().answer_by(*this);
+  RouterRequests(const NodeView& view, Store& store, RequestScheduler& requests, const MemberLinks& links,
+                 ReplyFrames& reply_frames, session::Clients& sessions, InfoSource info, Transport& transport)
+      : view_(view),
+        store_(store),
+        requests_(requests),
+        links_(links),
+        reply_frames_(reply_frames),
+        sessions_(sessions),
+        info_(std::move(info)),
+        transport_(transport) {
+    store.chains().answer_by(*this);
   }
 
   // Lifetime of the reference: until remove_sender().
@@ -51,7 +58,7 @@ class RouterRequests final : private Door, private AnswerSink {
   void remove_sender(ConnId link) {
     senders_.erase(link);
     requests_.forget(link);
-    state_.store.blocking.waiters().forget_link(link);
+    store_.blocking.waiters().forget_link(link);
   }
 
   // A `request` frame.
@@ -79,12 +86,6 @@ class RouterRequests final : private Door, private AnswerSink {
   // Tells routers which of their requests are in line. Call it once in a turn.
   void tell_who_waits();
 
-  // See StoreSink. REQUIRES: to.link != kNoConn.
-  void release(Slot slot, const Destination& to, std::string_view reply);
-  void unsettled(Slot slot, const Destination& to);
-  void release_all(const Destination& to, std::span<const protocol::SlotRange> slots, std::string_view reply);
-  void undone(Slot slot, const Destination& to, std::optional<Slot> wanted);
-
   [[nodiscard]] const Counts& counts() const { return counts_; }
 
  private:
@@ -93,7 +94,12 @@ class RouterRequests final : private Door, private AnswerSink {
   void answer_as_head(const WriteAnswer& answer, bool committed) override;
   void request_took(Micros took) override;
 
-  // ---- Door
+  // ---- RequestSource
+  void release(Slot slot, const Destination& to, std::string_view reply) override;
+  void release_all(const Destination& to, std::span<const protocol::SlotRange> slots, std::string_view reply) override;
+  void unsettled(Slot slot, const Destination& to) override;
+  void resumed(const Destination& /*to*/) override { requests_.note_change(); }  // others may wait for the slot
+  void undone(Slot slot, const Destination& to, std::optional<Slot> wanted) override;
   [[nodiscard]] Admission admit(Request& request) override;
   [[nodiscard]] std::optional<Wait> after_try(Request& request, bool taken) override;
   [[nodiscard]] std::string* begin_reply(const RequestContext& requested) override;
@@ -116,9 +122,14 @@ class RouterRequests final : private Door, private AnswerSink {
   [[nodiscard]] bool send_write_reply(ConnId link, MemberId head, const WriteAnswer& answer,
                                       protocol::ReplyStatus status);
 
-  NodeState& state_;
-  Requests& requests_;
-  session::Clients& sessions_;
+  const NodeView& view_;
+  Store& store_;
+  RequestScheduler& requests_;
+  const MemberLinks& links_;
+  ReplyFrames& reply_frames_;
+  session::Clients& sessions_;  // for LATENCY and MEMORY PURGE
+  const InfoSource info_;
+  Transport& transport_;
   std::unordered_map<ConnId, Sender> senders_;      // by link
   std::map<KeyWaiters::Turn, OwnedRequest> early_;  // blocking commands that came before their turn
   size_t early_bytes_ = 0;

@@ -18,8 +18,9 @@ class Drain {
     exit,
   };
 
-  Drain(NodeState& state, const session::CoordinatorLink& coordinator, const SlotFiles& files)
-      : state_(state), coordinator_(coordinator), files_(files) {}
+  Drain(const NodeView& view, const Store& store, Log& log, const session::CoordinatorLink& coordinator,
+        const SlotFiles& files)
+      : view_(view), store_(store), log_(log), coordinator_(coordinator), files_(files) {}
 
   void begin();
   [[nodiscard]] bool has_begun() const { return drained_by_ != kNever; }
@@ -27,7 +28,7 @@ class Drain {
   // When update() may decide something else by time alone.
   [[nodiscard]] Micros next_tick() const;
   // For heartbeats.
-  [[nodiscard]] bool leaves() const { return state_.now.mono >= leaves_at_ && !state_.table.message().saves; }
+  [[nodiscard]] bool leaves() const { return view_.now.mono >= leaves_at_ && !view_.table.message().saves; }
   [[nodiscard]] protocol::Ending ending() const {
     return !has_begun()         ? protocol::Ending::no
            : saving_until_ != 0 ? protocol::Ending::saving
@@ -48,7 +49,9 @@ class Drain {
   [[nodiscard]] bool anyone_takes_over() const;
   [[nodiscard]] bool has_keys_alone() const;
 
-  NodeState& state_;
+  const NodeView& view_;
+  const Store& store_;
+  Log& log_;
   const session::CoordinatorLink& coordinator_;
   const SlotFiles& files_;
   Micros leaves_at_ = kNever;  // when it asks others to do without it

@@ -58,18 +58,18 @@ Status not_saved(std::string_view why) { return {ErrorCode::io_error, concat("th
 }  // namespace
 
 bool SlotFiles::is_sealed(Slot slot, Epoch epoch) const {
-  const protocol::Seal* const seal = protocol::seal_of(state_.table.message().seals, state_.table.range(slot));
+  const protocol::Seal* const seal = protocol::seal_of(view_.table.message().seals, view_.table.range(slot));
   return seal != nullptr && seal->epoch == epoch;
 }
 
 SlotFiles::Files SlotFiles::files_of(const std::function<bool(const protocol::Seal&, MemberId)>& whose) const {
   Files files;
-  for (const protocol::TableRange& range : state_.table.message().ranges) {
-    const protocol::Seal* const seal = protocol::seal_of(state_.table.message().seals, range);
+  for (const protocol::TableRange& range : view_.table.message().ranges) {
+    const protocol::Seal* const seal = protocol::seal_of(view_.table.message().seals, range);
     if (seal == nullptr || std::ranges::none_of(range.chain, [&](MemberId id) { return whose(*seal, id); })) continue;
     File* file = nullptr;
     for (uint32_t slot = range.first; slot <= range.last; ++slot) {
-      if (file == nullptr || slot % kSlotsPerFile == 0) file = &files[file_name(state_.identity.id, *seal, slot)];
+      if (file == nullptr || slot % kSlotsPerFile == 0) file = &files[file_name(view_.identity.id, *seal, slot)];
       file->seal = {seal->epoch, seal->held, seal->id, seal->time};
       file->slots.push_back(static_cast<Slot>(slot));
     }
@@ -79,10 +79,10 @@ SlotFiles::Files SlotFiles::files_of(const std::function<bool(const protocol::Se
 
 // Slots that are sealed no more are about to change or to be dropped. The task begins again with the others.
 void SlotFiles::follow_table() {
-  if (!last_loss_at_start_) last_loss_at_start_ = state_.table.message().last_loss;
+  if (!last_loss_at_start_) last_loss_at_start_ = view_.table.message().last_loss;
   plan_due_ = true;
   std::erase_if(loaded_, [&](const auto& one) { return !is_sealed(one.first, one.second); });
-  const std::vector<protocol::Seal>& seals = state_.table.message().seals;
+  const std::vector<protocol::Seal>& seals = view_.table.message().seals;
   const auto has_ended = [&](Epoch epoch) { return std::ranges::count(seals, epoch, &protocol::Seal::epoch) == 0; };
   std::erase_if(saved_, [&](const protocol::Saved& one) { return has_ended(one.epoch); });
   std::erase_if(searched_, has_ended);
@@ -96,27 +96,27 @@ void SlotFiles::follow_table() {
 void SlotFiles::cancel() {
   if (std::exchange(task_, Task::none) == Task::none) return;
   fiber_->cancel();
-  for (const Slot slot : std::exchange(unverified_, {})) state_.store.database()->clear_slot(slot);
+  for (const Slot slot : std::exchange(unverified_, {})) store_.database()->clear_slot(slot);
   files_.clear();
   slots_done_ = slots_total_ = 0;
 }
 
 Micros SlotFiles::next_step() const {
   const bool waits = task_ != Task::none && !fiber_->is_ready();
-  return state_.now.mono + (waits ? BackgroundDisk::kPollInterval : 0);
+  return view_.now.mono + (waits ? BackgroundDisk::kPollInterval : 0);
 }
 
 void SlotFiles::advance() {
   if (task_ == Task::none) return plan();
   if (fiber_->is_ready()) {
     if (fiber_->resume(kElementsPerTurn)) task_ = Task::none;
-  } else if (state_.now.mono - waits_since_ > kDiskPatience) {
+  } else if (view_.now.mono - waits_since_ > kDiskPatience) {
     const Status stuck(ErrorCode::io_error,
                        concat("the disk has not answered for ", kDiskPatience / kMicrosPerSecond, " s"));
     if (is_saving()) {
       end_saving(stuck);
     } else if (task_ == Task::list) {
-      state_.log.error(concat("some slots could not be loaded: ", stuck.message()));
+      log_.error(concat("some slots could not be loaded: ", stuck.message()));
       has_listed_ = true;
     } else {
       trouble_ = stuck.message();
@@ -131,15 +131,15 @@ void SlotFiles::plan() {
   fiber_.reset();
   if (is_final_) return;
   if (!has_listed_) return begin(Task::list, {}, &SlotFiles::find_logs);
-  if (state_.self == kNoMember) return;  // another process with this name may still write
+  if (view_.self == kNoMember) return;  // another process with this name may still write
   Files to_load = files_of([&](const protocol::Seal& seal, MemberId id) {
-    return id != state_.self && state_.table.member(id)->name == state_.identity.id && !searched_.contains(seal.epoch);
+    return id != view_.self && view_.table.member(id)->name == view_.identity.id && !searched_.contains(seal.epoch);
   });
   if (!has_looked_ || !to_load.empty()) return begin(Task::load, std::move(to_load), &SlotFiles::load);
-  for (const protocol::Seal& seal : state_.table.message().seals) {
+  for (const protocol::Seal& seal : view_.table.message().seals) {
     if (std::ranges::count(saved_, seal.epoch, &protocol::Saved::epoch) != 0) continue;
-    Files files = files_of([&](const protocol::Seal& of, MemberId id) { return &of == &seal && id == state_.self; });
-    saving_ = {.member = state_.self, .epoch = seal.epoch};
+    Files files = files_of([&](const protocol::Seal& of, MemberId id) { return &of == &seal && id == view_.self; });
+    saving_ = {.member = view_.self, .epoch = seal.epoch};
     if (!files.empty()) return begin(Task::save, std::move(files), &SlotFiles::save);
   }
   remove_void_files();
@@ -148,7 +148,7 @@ void SlotFiles::plan() {
 void SlotFiles::begin(Task task, Files files, void (SlotFiles::*run)()) {
   task_ = task;
   files_ = std::move(files);
-  began_at_ = state_.now.mono;
+  began_at_ = view_.now.mono;
   slots_done_ = slots_total_ = 0;
   for (const auto& [name, file] : files_) slots_total_ += static_cast<uint32_t>(file.slots.size());
   plan_due_ = true;  // for what follows
@@ -156,7 +156,7 @@ void SlotFiles::begin(Task task, Files files, void (SlotFiles::*run)()) {
 }
 
 void SlotFiles::await(const std::function<bool()>& done) {
-  waits_since_ = state_.now.mono;
+  waits_since_ = view_.now.mono;
   fiber_->wait_until(done);
 }
 
@@ -164,33 +164,31 @@ void SlotFiles::await(const std::function<bool()>& done) {
 
 void SlotFiles::measure_room() {
   if (measuring_ && measuring_->done) lacks_room_ = !std::exchange(measuring_, nullptr)->status.ok();
-  if (measuring_ || !saves() || !owned_.empty() || state_.now.mono < measure_at_) return;
-  measure_at_ = state_.now.mono + kMeasureEvery;
+  if (measuring_ || !saves() || !owned_.empty() || view_.now.mono < measure_at_) return;
+  measure_at_ = view_.now.mono + kMeasureEvery;
   constexpr uint64_t kUsualCompression = 4;  // files have the strings as they are
-  const bool compresses = state_.store.database() != nullptr && state_.store.database()->strings_compressed() > 0;
-  measuring_ =
-      disk_->submit([needed = state_.store.memory.used_bytes() * (compresses ? kUsualCompression : 1)](Disk& disk) {
-        return disk.free_bytes() >= needed ? Status() : Status(ErrorCode::resource_exhausted, "too little room");
-      });
+  const bool compresses = store_.database() != nullptr && store_.database()->strings_compressed() > 0;
+  measuring_ = disk_->submit([needed = store_.memory.used_bytes() * (compresses ? kUsualCompression : 1)](Disk& disk) {
+    return disk.free_bytes() >= needed ? Status() : Status(ErrorCode::resource_exhausted, "too little room");
+  });
 }
 
 Status SlotFiles::outcome() const {
   if (is_final_) return final_outcome_;
-  if (!state_.settings.flag(Setting::save_on_stop)) return {};
+  if (!view_.settings.flag(Setting::save_on_stop)) return {};
   const auto failed = std::ranges::find_if(saved_, [](const protocol::Saved& one) { return !one.trouble.empty(); });
   if (failed != saved_.end() && disk_ != nullptr) return not_saved(failed->trouble);
   std::vector<protocol::SlotRange> unsaved;
   for (const Slot slot : unsaved_slots()) protocol::append_run(unsaved, {slot, slot});
-  if (state_.store.count_keys(unsaved) == 0) return {};
-  return not_saved(disk_ == nullptr ? concat("this node cannot write in ", state_.settings.text(Setting::dir))
+  if (store_.count_keys(unsaved) == 0) return {};
+  return not_saved(disk_ == nullptr ? concat("this node cannot write in ", view_.settings.text(Setting::dir))
                                     : "the cluster was stopped without saving, so the keys are lost");
 }
 
 // Whether this node's files of a seal have the range, and no activation that names this node can make them void.
 bool SlotFiles::has_saved(const protocol::TableRange& range) const {
-  const protocol::Seal* const seal = protocol::seal_of(state_.table.message().seals, range);
-  if (seal == nullptr || (range.next_epoch != seal->held && ring::contains(range.next_chain, state_.self)))
-    return false;
+  const protocol::Seal* const seal = protocol::seal_of(view_.table.message().seals, range);
+  if (seal == nullptr || (range.next_epoch != seal->held && ring::contains(range.next_chain, view_.self))) return false;
   const auto saved = std::ranges::find(saved_, seal->epoch, &protocol::Saved::epoch);
   return saved != saved_.end() && saved->trouble.empty();
 }
@@ -199,13 +197,13 @@ bool SlotFiles::has_saved(const protocol::TableRange& range) const {
 // done so for a complete copy, and for a slot that begins empty.
 std::vector<Slot> SlotFiles::unsaved_slots() const {
   std::bitset<kSlotCount> copied;
-  for (const protocol::LearnedRun& run : state_.store.chains().learner().learned().runs) {
+  for (const protocol::LearnedRun& run : store_.chains().learner().learned().runs) {
     for (uint32_t slot = run.first; slot <= run.last; ++slot) copied.set(slot);
   }
   std::vector<Slot> slots;
-  for (const protocol::TableRange& range : state_.table.message().ranges) {
-    if (!ring::names(range, state_.self) || has_saved(range)) continue;
-    const bool has_all = range.chain.empty() || ring::contains(range.chain, state_.self);
+  for (const protocol::TableRange& range : view_.table.message().ranges) {
+    if (!ring::names(range, view_.self) || has_saved(range)) continue;
+    const bool has_all = range.chain.empty() || ring::contains(range.chain, view_.self);
     for (uint32_t slot = range.first; slot <= range.last; ++slot) {
       if (has_all || copied[slot]) slots.push_back(static_cast<Slot>(slot));
     }
@@ -216,11 +214,11 @@ std::vector<Slot> SlotFiles::unsaved_slots() const {
 void SlotFiles::begin_final_save() {
   cancel();
   is_final_ = true;
-  const protocol::TableMessage& table = state_.table.message();
-  protocol::Seal end{.id = state_.identity.incarnation, .time = state_.lease.wall(state_.now.mono)};
+  const protocol::TableMessage& table = view_.table.message();
+  protocol::Seal end{.id = view_.identity.incarnation, .time = view_.key_time()};
   for (const protocol::TableRange& range : table.ranges) end.epoch = std::max(end.epoch, range.epoch);
   for (const protocol::Seal& seal : table.seals) end.time = std::max(end.time, seal.time);
-  FinalFileName name{state_.identity.id, state_.identity.cluster_id, {end.id, end.time}};
+  FinalFileName name{view_.identity.id, view_.identity.cluster_id, {end.id, end.time}};
   Files files;
   File* file = nullptr;
   for (const Slot slot : unsaved_slots()) {
@@ -231,15 +229,14 @@ void SlotFiles::begin_final_save() {
     file->slots.push_back(slot);
   }
   if (files.empty()) return;
-  state_.log.info("stopping: no leader takes part, so this node stops serving and saves its slots by itself");
+  log_.info("stopping: no leader takes part, so this node stops serving and saves its slots by itself");
   saving_ = {};
   begin(Task::save, std::move(files), &SlotFiles::save);
 }
 
 void SlotFiles::save() {
   if (!saves()) return end_saving({ErrorCode::unavailable, disk_ ? "save-on-stop is off" : "it has no directory"});
-  state_.log.info(concat("saving ", slots_total_, " slots in ", state_.settings.text(Setting::dir)));
-  Store& store = state_.store;
+  log_.info(concat("saving ", slots_total_, " slots in ", view_.settings.text(Setting::dir)));
   std::deque<FileWriter> writers;
   Status outcome;
   const auto settle = [&](size_t left) {
@@ -251,9 +248,9 @@ void SlotFiles::save() {
   for (const auto& [name, file] : files_) {
     if (!outcome.ok()) break;
     owned_.insert(name);
-    FileWriter& writer = writers.emplace_back(*disk_, name, concat(state_.identity.id, ".unfinished"));
-    const engine::SlotFileHead head{state_.identity.cluster_id, file.seal.id, file.seal.epoch, file.seal.time};
-    engine::SlotFileWriter out(*store.database(), *fiber_, head, [&](std::string bytes) {
+    FileWriter& writer = writers.emplace_back(*disk_, name, concat(view_.identity.id, ".unfinished"));
+    const engine::SlotFileHead head{view_.identity.cluster_id, file.seal.id, file.seal.epoch, file.seal.time};
+    engine::SlotFileWriter out(*store_.database(), *fiber_, head, [&](std::string bytes) {
       saving_.bytes += bytes.size();
       bytes_moved_ += bytes.size();
       writer.append(std::move(bytes));
@@ -261,10 +258,10 @@ void SlotFiles::save() {
     });
     for (const Slot slot : file.slots) {
       // What was under way may take some turns to be undone.
-      await([&] { return !store.busy.contains(slot) && store.provisional->large({slot, slot}).empty(); });
-      store.provisional->hide({slot, slot});
-      const uint64_t keys = out.add(slot, encode(store.chains().summary(slot)));
-      if (!is_final_ && state_.table.range(slot).chain.front() == state_.self) saving_.keys += keys;
+      await([&] { return !store_.busy.contains(slot) && store_.provisional->large({slot, slot}).empty(); });
+      store_.provisional->hide({slot, slot});
+      const uint64_t keys = out.add(slot, encode(store_.chains().summary(slot)));
+      if (!is_final_ && view_.table.range(slot).chain.front() == view_.self) saving_.keys += keys;
       ++slots_done_;
       fiber_->pace(cost_of());
     }
@@ -279,18 +276,18 @@ void SlotFiles::save() {
 
 void SlotFiles::end_saving(const Status& outcome) {
   slots_done_ = slots_total_;
-  state_.heartbeat_due = true;
+  report_due_ = true;
   if (!outcome.ok()) {
-    saving_ = {.member = state_.self, .epoch = saving_.epoch, .trouble = std::string(outcome.message())};
+    saving_ = {.member = view_.self, .epoch = saving_.epoch, .trouble = std::string(outcome.message())};
   }
   if (is_final_) {
     final_outcome_ = outcome.ok() ? Status() : not_saved(outcome.message());
   } else {
     saved_.push_back(saving_);
   }
-  if (!outcome.ok()) return state_.log.error(not_saved(outcome.message()).message());
-  state_.log.info(concat("saved ", slots_total_, " slots, ", saving_.bytes, " bytes, in ",
-                         (state_.now.mono - began_at_) / kMicrosPerMilli, " ms"));
+  if (!outcome.ok()) return log_.error(not_saved(outcome.message()).message());
+  log_.info(concat("saved ", slots_total_, " slots, ", saving_.bytes, " bytes, in ",
+                   (view_.now.mono - began_at_) / kMicrosPerMilli, " ms"));
   remove_unless_needed(leftovers_);
 }
 
@@ -299,14 +296,14 @@ void SlotFiles::end_saving(const Status& outcome) {
 // Returns nullopt unless the file is of a final save of this node in this cluster.
 std::optional<FinalFileName> SlotFiles::own_final_file(std::string_view name) const {
   std::optional<FinalFileName> file = FinalFileName::parse(name);
-  if (file && (file->node != state_.identity.id || file->cluster_id != state_.identity.cluster_id)) file.reset();
+  if (file && (file->node != view_.identity.id || file->cluster_id != view_.identity.cluster_id)) file.reset();
   return file;
 }
 
 // Whether the file is of a final save, and a chain still names its writer. Those slots may be sealed at any time.
 bool SlotFiles::may_count(std::string_view name) const {
   const std::optional<FinalFileName> file = own_final_file(name);
-  const protocol::TableMessage& table = state_.table.message();
+  const protocol::TableMessage& table = view_.table.message();
   if (!file) return false;
   const auto writer = std::ranges::find(table.members, file->log.writer, &protocol::TableMember::incarnation);
   return writer != table.members.end() &&
@@ -315,8 +312,8 @@ bool SlotFiles::may_count(std::string_view name) const {
 
 // After a loss, an old file may be the last place that has the keys [old-logs-stay].
 void SlotFiles::remove_unless_needed(std::set<std::string>& names) {
-  if (has_lost_slots(state_.table)) return;
-  const bool has_seen_loss = last_loss_at_start_ != state_.table.message().last_loss;
+  if (has_lost_slots(view_.table)) return;
+  const bool has_seen_loss = last_loss_at_start_ != view_.table.message().last_loss;
   std::erase_if(names, [&](const std::string& name) {
     if (may_count(name)) return false;
     if (has_seen_loss && own_final_file(name)) return false;
@@ -328,7 +325,7 @@ void SlotFiles::remove_unless_needed(std::set<std::string>& names) {
 // Until the chains are whole, the files may be all that an operator has after one more failure.
 void SlotFiles::remove_void_files() {
   if (owned_.empty()) return;
-  const protocol::TableMessage& table = state_.table.message();
+  const protocol::TableMessage& table = view_.table.message();
   const auto stays = [](const protocol::TableMember& one) { return one.state != protocol::MemberState::gone; };
   const size_t whole = std::min<size_t>(table.copies, std::ranges::count_if(table.members, stays));
   const auto lacks_copies = [&](const auto& range) { return range.next_epoch != 0 || range.chain.size() < whole; };
@@ -354,11 +351,11 @@ Result<std::set<std::string>> SlotFiles::list() {
 // The cluster's id is not known yet. The leader ignores the logs of processes that its table does not name.
 void SlotFiles::find_logs() {
   const Result<std::set<std::string>> present = list();
-  has_listed_ = state_.heartbeat_due = true;
-  if (!present) return state_.log.error(concat("some slots could not be loaded: ", present.status().message()));
+  has_listed_ = report_due_ = true;
+  if (!present) return log_.error(concat("some slots could not be loaded: ", present.status().message()));
   for (const std::string& name : *present) {
     const std::optional<FinalFileName> file = FinalFileName::parse(name);
-    if (file && file->node == state_.identity.id) logs_.push_back(file->log);
+    if (file && file->node == view_.identity.id) logs_.push_back(file->log);
   }
   logs_.erase(std::unique(logs_.begin(), logs_.end()), logs_.end());  // the names of one log are neighbours
   std::ranges::stable_sort(logs_, std::greater(), &protocol::FoundLog::ends_at);
@@ -368,15 +365,15 @@ void SlotFiles::find_logs() {
 std::string SlotFiles::why_absent(const std::string& name, const std::set<std::string>& present) const {
   std::string others = "no saved slots";
   for (const std::string& other : present) {
-    const std::optional<FileOwner> owner = owner_of(other, state_.identity.cluster_id);
+    const std::optional<FileOwner> owner = owner_of(other, view_.identity.cluster_id);
     if (!owner) continue;
-    if (files_.contains(other)) return concat(name, " is not in ", state_.settings.text(Setting::dir));
-    if (may_count(other)) return concat(state_.settings.text(Setting::dir), " has only a part of the saved slots");
-    others = !owner->same_cluster                ? "the files of another cluster"
-             : owner->node != state_.identity.id ? concat("the files of node ", owner->node)
-                                                 : "the files of another stop";
+    if (files_.contains(other)) return concat(name, " is not in ", view_.settings.text(Setting::dir));
+    if (may_count(other)) return concat(view_.settings.text(Setting::dir), " has only a part of the saved slots");
+    others = !owner->same_cluster               ? "the files of another cluster"
+             : owner->node != view_.identity.id ? concat("the files of node ", owner->node)
+                                                : "the files of another stop";
   }
-  return concat(state_.settings.text(Setting::dir), " has ", others);
+  return concat(view_.settings.text(Setting::dir), " has ", others);
 }
 
 void SlotFiles::load() {
@@ -393,14 +390,14 @@ void SlotFiles::load() {
 void SlotFiles::note_leftovers(const std::set<std::string>& present) {
   size_t unused = 0;
   for (const std::string& name : present) {
-    const std::optional<FileOwner> owner = owner_of(name, state_.identity.cluster_id);
-    if (!owner || owner->node != state_.identity.id || files_.contains(name) || owned_.contains(name)) continue;
+    const std::optional<FileOwner> owner = owner_of(name, view_.identity.cluster_id);
+    if (!owner || owner->node != view_.identity.id || files_.contains(name) || owned_.contains(name)) continue;
     if (owner->same_cluster) leftovers_.insert(name);
     if (!may_count(name)) ++unused;
   }
   if (unused > 0) {
-    state_.log.warning(concat(unused, " files of slots are of another stop or cluster, and are not loaded: see ",
-                              state_.settings.text(Setting::dir)));
+    log_.warning(concat(unused, " files of slots are of another stop or cluster, and are not loaded: see ",
+                        view_.settings.text(Setting::dir)));
   }
 }
 
@@ -421,10 +418,10 @@ Status SlotFiles::load_slots(const std::string& name, const File& file, const st
   for (const std::string& other : present) {
     const std::optional<FinalFileName> saved = own_final_file(other);
     if (!saved || saved->first != first_of_file(file.slots.front())) continue;
-    const auto is_writer = [&](MemberId id) { return state_.table.member(id)->incarnation == saved->log.writer; };
+    const auto is_writer = [&](MemberId id) { return view_.table.member(id)->incarnation == saved->log.writer; };
     File wanted = missing();
     std::erase_if(wanted.slots, [&](Slot slot) {  // [log-of-the-chain]
-      return std::ranges::none_of(state_.table.range(slot).chain, is_writer);
+      return std::ranges::none_of(view_.table.range(slot).chain, is_writer);
     });
     if (wanted.slots.empty()) continue;
     const auto is_of_writer = [&](const engine::SlotFileHead& head) { return head.seal_id == saved->log.writer; };
@@ -456,7 +453,7 @@ Status SlotFiles::load_file(const std::string& name, const File& wanted,
     return std::move(*bytes);
   };
   const auto check_head = [&](const engine::SlotFileHead& head) {
-    const bool fits = head.cluster_id == state_.identity.cluster_id && is_expected(head);
+    const bool fits = head.cluster_id == view_.identity.cluster_id && is_expected(head);
     return fits ? Status() : Status(ErrorCode::corrupt, "it is of another stop than its name says");
   };
   std::vector<protocol::SlotSummary> summaries;
@@ -466,19 +463,19 @@ Status SlotFiles::load_file(const std::string& name, const File& wanted,
     if (!summary || !std::ranges::binary_search(wanted.slots, slot)) return false;
     unverified_.push_back(slot);
     summaries.push_back(*std::move(summary));
-    state_.store.memory.choose_compression(slots_done_++, slots_total_);
+    store_.memory.choose_compression(slots_done_++, slots_total_);
     return true;
   };
-  const Status outcome = engine::load_slot_file(*state_.store.database(), *fiber_, next_bytes, check_head, begin_slot);
+  const Status outcome = engine::load_slot_file(*store_.database(), *fiber_, next_bytes, check_head, begin_slot);
   const std::vector<Slot> slots = std::exchange(unverified_, {});
   if (!outcome.ok()) {
     slots_done_ -= static_cast<uint32_t>(slots.size());
-    for (const Slot slot : slots) state_.store.database()->clear_slot(slot);
+    for (const Slot slot : slots) store_.database()->clear_slot(slot);
     return {outcome.code(), concat(name, ": ", outcome.message())};
   }
   for (size_t i = 0; i < slots.size(); ++i) {
-    state_.store.chains().learner().take_loaded(slots[i], wanted.seal.epoch, summaries[i]);
-    state_.store.parts.read_notes_of(slots[i]);
+    store_.chains().learner().take_loaded(slots[i], wanted.seal.epoch, summaries[i]);
+    store_.prepared.read_notes_of(slots[i]);
     loaded_[slots[i]] = wanted.seal.epoch;
   }
   owned_.insert(name);
@@ -495,10 +492,10 @@ void SlotFiles::end_loading() {
   }
   if (slots_total_ == 0) return;
   slots_done_ = slots_total_;
-  state_.heartbeat_due = true;
-  state_.log.info(concat("loaded ", loaded, " of ", slots_total_, " slots, ", bytes_moved_, " bytes, in ",
-                         (state_.now.mono - began_at_) / kMicrosPerMilli, " ms"));
-  if (loaded < slots_total_) state_.log.error(concat("some slots could not be loaded: ", trouble_));
+  report_due_ = true;
+  log_.info(concat("loaded ", loaded, " of ", slots_total_, " slots, ", bytes_moved_, " bytes, in ",
+                   (view_.now.mono - began_at_) / kMicrosPerMilli, " ms"));
+  if (loaded < slots_total_) log_.error(concat("some slots could not be loaded: ", trouble_));
 }
 
 protocol::DiskReport SlotFiles::report() const {
@@ -506,12 +503,12 @@ protocol::DiskReport SlotFiles::report() const {
   report.saves = saves();
   report.lacks_room = saves() && lacks_room_;
   report.loading = loads();
-  if (state_.self == kNoMember) report.logs = logs_;
-  if (state_.table.message().seals.empty()) return report;
+  if (view_.self == kNoMember) report.logs = logs_;
+  if (view_.table.message().seals.empty()) return report;
   report.slots_done = slots_done_;
   report.slots_total = slots_total_;
   if (slots_done_ > 0)
-    report.left_ms = (state_.now.mono - began_at_) / kMicrosPerMilli * (slots_total_ - slots_done_) / slots_done_;
+    report.left_ms = (view_.now.mono - began_at_) / kMicrosPerMilli * (slots_total_ - slots_done_) / slots_done_;
   report.saved = saved_;
   for (const auto& [slot, epoch] : loaded_) protocol::append_run(report.loaded, {slot, slot, epoch});
   report.trouble = trouble_;

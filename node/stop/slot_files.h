@@ -5,7 +5,7 @@
 // One file has the node's slots of one seal, or of its final save, among kSlotsPerFile neighbours. The work runs on a
 // fiber, a few milliseconds in a turn, and the disk beside the loop. Memory: some times FileWriter::kBacklogBytesMax.
 //
-// Thread-safety: none; one owner. The state is not owned and outlives it.
+// Thread-safety: none; one owner. The arguments of the constructor outlive it.
 #pragma once
 
 #include <map>
@@ -14,8 +14,9 @@
 #include "base/world/background_disk.h"
 #include "engine/rdb/rdb_file.h"
 #include "node/execution/paced_fiber.h"
-#include "node/member/node_state.h"
+#include "node/member/node_view.h"
 #include "node/stop/final_file_name.h"
+#include "node/store/store.h"
 
 namespace chainring::node {
 
@@ -24,11 +25,16 @@ class SlotFiles {
   static constexpr uint32_t kSlotsPerFile = 256;
 
   // `disk` may be null.
-  SlotFiles(NodeState& state, std::shared_ptr<BackgroundDisk> disk)
-      : state_(state), disk_(std::move(disk)), plan_due_(disk_ != nullptr), has_listed_(disk_ == nullptr) {}
+  SlotFiles(const NodeView& view, Store& store, Log& log, std::shared_ptr<BackgroundDisk> disk)
+      : view_(view),
+        store_(store),
+        log_(log),
+        disk_(std::move(disk)),
+        plan_due_(disk_ != nullptr),
+        has_listed_(disk_ == nullptr) {}
   ~SlotFiles() { cancel(); }
 
-  // A new table is in NodeState. REQUIRES: the store has not applied it yet.
+  // The view has a new cluster map. REQUIRES: the store has not applied it yet.
   void follow_table();
   // Each turn.
   void work() {
@@ -41,14 +47,16 @@ class SlotFiles {
   void measure_room();
   [[nodiscard]] Micros next_tick() const { return task_ == Task::none && !plan_due_ ? kNever : next_step(); }
 
-  [[nodiscard]] bool saves() const { return disk_ != nullptr && state_.settings.flag(Setting::save_on_stop); }
+  [[nodiscard]] bool saves() const { return disk_ != nullptr && view_.settings.flag(Setting::save_on_stop); }
   [[nodiscard]] bool is_at_work() const { return !files_.empty(); }  // it saves or loads
   [[nodiscard]] bool is_saving() const { return task_ == Task::save; }
   [[nodiscard]] bool is_final() const { return is_final_; }      // the final save has begun
   [[nodiscard]] bool has_listed() const { return has_listed_; }  // report() names the logs in the directory
-  [[nodiscard]] bool is_loading() const { return loads() && !state_.table.message().seals.empty(); }
+  [[nodiscard]] bool is_loading() const { return loads() && !view_.table.message().seals.empty(); }
   [[nodiscard]] uint64_t bytes_moved() const { return bytes_moved_; }  // since the start
   [[nodiscard]] protocol::DiskReport report() const;                   // without `ending`
+  // Whether report() has news for the leader, so that a heartbeat should be sent at once.
+  [[nodiscard]] bool take_report_due() { return std::exchange(report_due_, false); }
   // For a process that exits now: an error when save-on-stop is on, and it has slots that it has not saved.
   [[nodiscard]] Status outcome() const;
 
@@ -93,13 +101,16 @@ class SlotFiles {
   void end_saving(const Status& outcome);
   void end_loading();
 
-  NodeState& state_;
+  const NodeView& view_;
+  Store& store_;
+  Log& log_;
   const std::shared_ptr<BackgroundDisk> disk_;
   std::optional<PacedFiber> fiber_;  // while there is a task
   bool plan_due_;
   bool has_listed_;
   bool has_looked_ = false;  // for files to load, at least once
   bool is_final_ = false;
+  bool report_due_ = false;
 
   // The task.
   Task task_ = Task::none;

@@ -21,7 +21,7 @@ void Committer::settle(const RequestContext& requested, Millis time, const engin
     record.answered_below = requested.answered_below;
     // Messages leave from here, so the answer does, too, behind them [channel-order].
     const bool publishes = ops.noted(engine::Ops::kMessage);
-    const bool by_tail = requested.tail_answers && !publishes && !DeduplicationTable::kept(reply).empty();
+    const bool by_tail = requested.tail_answers && !publishes && !SlotDeduplication::kept(reply).empty();
     if (by_tail) record.request = requested.to.request;
     record.came_at = requested.to.came_at;
     record.time = time;
@@ -113,13 +113,13 @@ void Committer::answer(const RequestContext& requested, Sequence needs, std::str
 void Committer::refuse(const RequestContext& requested, std::string_view error) {
   const std::string reply = protocol::error_reply(error);
   note_answer(requested, 0, reply);
-  sink_.release(requested.slot, requested.to, reply);  // the slot may be kNoSlot, which has no chain
+  requested.to.receiver->release(requested.slot, requested.to, reply);  // the slot may be kNoSlot, which has no chain
 }
 
-DeduplicationTable::Verdict Committer::answer_retry(Slot slot, Incarnation sender, uint64_t number,
-                                                    DeduplicationTable::Sent sent, const Destination& to) {
-  const DeduplicationTable::Found found = chains_.senders().find(slot, sender, number, sent);
-  if (found.verdict == DeduplicationTable::Verdict::known) {
+SlotDeduplication::Verdict Committer::answer_retry(Slot slot, Incarnation sender, uint64_t number,
+                                                   SlotDeduplication::Sent sent, const Destination& to) {
+  const SlotDeduplication::Found found = chains_.senders().find(slot, sender, number, sent);
+  if (found.verdict == SlotDeduplication::Verdict::known) {
     std::string reply(found.answer->reply);
     reply_when(slot, found.answer->sequence, to, reply);
   }
@@ -127,7 +127,7 @@ DeduplicationTable::Verdict Committer::answer_retry(Slot slot, Incarnation sende
 }
 
 void Committer::send_when(Slot slot, Sequence needs, const Destination& to, std::string_view message) {
-  if (needs <= chains_.committed(slot)) return sink_.release(slot, to, message);
+  if (needs <= chains_.committed(slot)) return to.receiver->release(slot, to, message);
   outbox_.hold(slot, needs, to, message);
   chains_.want_commit(slot, needs);
 }
@@ -149,7 +149,7 @@ void Committer::reply_over(std::vector<protocol::SlotRange> slots, protocol::Slo
       if (newest != 0) needs.emplace_back(static_cast<Slot>(slot), newest);
     }
   }
-  if (needs.empty()) return sink_.release_all(to, slots, reply);
+  if (needs.empty()) return to.receiver->release_all(to, slots, reply);
   for (const auto& [slot, newest] : needs) chains_.want_commit(slot, newest);
   outbox_.hold_all(needs, std::move(slots), to, reply);
 }
@@ -170,7 +170,7 @@ void Committer::send_message(Slot slot, Sequence record, protocol::Published mes
   if (audience_->listeners(message.channel, message.kind == protocol::ChannelKind::shard) == 0) return;
   message.slot = slot;
   std::string encoded = encode(message);
-  reply_when(slot, record, Destination::of_message(kNoConn, protocol::FrameType::published), encoded);
+  reply_when(slot, record, {.receiver = observer_, .is_message = true}, encoded);
 }
 
 // What the client has read has to be known there before the reply, so the head sends that as well.

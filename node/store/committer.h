@@ -13,25 +13,16 @@
 
 namespace chainring::node {
 
-// Where a store sends its replies, and what else its owner hears.
-class StoreSink : public Outbox::Sink {
- public:
-  // An execution that was suspended has ended. Its reply comes by release(), now or later, unless undone() comes.
-  virtual void resumed(Slot slot, const Destination& to) = 0;
-  // An execution has left nothing behind, and gets no reply: the request may be executed again. `wanted`: in this slot,
-  // whose keys it uses; kNoSlot: as a transaction over several slots.
-  virtual void undone(Slot slot, const Destination& to, std::optional<Slot> wanted) = 0;
-};
-
 class Committer {
  public:
-  Committer(StoreSink& sink, DatabaseRef database, Chains& chains, Watches& watches, BlockingCommands& blocking)
-      : sink_(sink), database_(database), chains_(chains), watches_(watches), blocking_(blocking) {}
-  // Who hears what is published within transactions and scripts. Not owned.
-  void use_audience(engine::Audience& audience) { audience_ = &audience; }
+  Committer(DatabaseRef database, Chains& chains, Watches& watches, BlockingCommands& blocking)
+      : database_(database), chains_(chains), watches_(watches), blocking_(blocking) {}
+  // `audience` counts the listeners of channels. `observer` is notified of reads, changes and messages. Not owned.
+  void use_listeners(engine::Audience& audience, KeyObserver& observer) {
+    audience_ = &audience;
+    observer_ = &observer;
+  }
   [[nodiscard]] engine::Audience* audience() const { return audience_; }
-  // Who is told of keys that are read and changed. Not owned.
-  void use_observer(KeyObserver& observer) { observer_ = &observer; }
 
   // ---- records. REQUIRES: this member heads the slots, and the database has applied the ops.
 
@@ -54,8 +45,8 @@ class Committer {
   void refuse(const RequestContext& requested, std::string_view error);
   // Checks whether a numbered write has run before. The caller executes it only when the result is `fresh`. When the
   // result is `known`, this call has answered it.
-  [[nodiscard]] DeduplicationTable::Verdict answer_retry(Slot slot, Incarnation sender, uint64_t number,
-                                                         DeduplicationTable::Sent sent, const Destination& to);
+  [[nodiscard]] SlotDeduplication::Verdict answer_retry(Slot slot, Incarnation sender, uint64_t number,
+                                                        SlotDeduplication::Sent sent, const Destination& to);
   // Sends the message when the record `needs` is committed.
   void send_when(Slot slot, Sequence needs, const Destination& to, std::string_view message);
   // The same, but a long reply is taken away instead of copied.
@@ -77,7 +68,6 @@ class Committer {
   void send_message(Slot slot, Sequence record, protocol::Published message);
   void tell_removals(Slot slot, Sequence record, std::string_view ops, KeyspaceEvent event);
 
-  StoreSink& sink_;
   DatabaseRef database_;
   Chains& chains_;
   Watches& watches_;

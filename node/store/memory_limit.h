@@ -6,6 +6,8 @@
 // Pure. Thread-safety: none; one owner. What the constructor takes is not owned and outlives it. Units: bytes.
 #pragma once
 
+#include <functional>
+
 #include "node/limits/copy_room.h"
 #include "node/limits/member_levels.h"
 #include "node/limits/memory_ceiling.h"
@@ -57,6 +59,12 @@ class MemoryLimit {
   [[nodiscard]] bool holds_requests() const {
     return may_evict_ && (member_levels_.any_waits() || need() == protocol::MemoryNeed::wait);
   }
+  // Whether the node has stopped reading requests, because too much waits for a commit or for evictions.
+  [[nodiscard]] bool backpressure() const { return backpressure_; }
+  // Call it before each request, because one batch of requests may ask for any number of long replies.
+  void update_backpressure();
+  void on_backpressure_change(std::function<void()> notify) { notify_ = std::move(notify); }
+  void set_in_flight_max(size_t bytes) { in_flight_max_ = bytes; }  // see MemoryBudget
   // Writes that were refused.
   struct Refused {
     uint64_t memory = 0;        // this node has reached its maxmemory, or the value is larger than that
@@ -112,6 +120,9 @@ class MemoryLimit {
   MemberLevels member_levels_;
   MemoryCeiling ceiling_;
   protocol::MemoryNeed need_ = protocol::MemoryNeed::none;  // as of check()
+  size_t in_flight_max_ = SIZE_MAX;
+  bool backpressure_ = false;
+  std::function<void()> notify_;
   bool may_evict_ = false;
   bool freeing_goes_on_ = false;
   Micros free_at_ = 0;  // at the earliest

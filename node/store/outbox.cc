@@ -5,7 +5,7 @@
 namespace chainring::node {
 namespace {
 
-bool is_client(const Destination& to) { return to.link == kNoConn && !to.pushed; }
+bool is_client(const Destination& to) { return to.link == kNoConn && !to.is_message; }
 
 }  // namespace
 
@@ -52,38 +52,38 @@ void Outbox::hold_all(std::span<const std::pair<Slot, Sequence>> needs, std::vec
   note_client(to, {needs.front().first, {}, id});
 }
 
-void Outbox::committed(Slot slot, Sequence sequence, Sink& sink) {
+void Outbox::committed(Slot slot, Sequence sequence) {
   if (count_ == 0) return;  // as a rule; the queues of all slots exceed the processor's cache
   Queue& queue = slots_[slot];
-  while (!queue.empty() && queue.begin()->first <= sequence) settle(slot, take(slot, queue.begin()), true, sink);
+  while (!queue.empty() && queue.begin()->first <= sequence) settle(slot, take(slot, queue.begin()), true);
 }
 
-void Outbox::dropped(Slot slot, bool outlived, Sink& sink) {
+void Outbox::dropped(Slot slot, bool outlived) {
   Queue& queue = slots_[slot];
-  while (!queue.empty()) settle(slot, take(slot, queue.begin()), outlived, sink);
+  while (!queue.empty()) settle(slot, take(slot, queue.begin()), outlived);
 }
 
-void Outbox::settle(Slot slot, const Held& held, bool survived, Sink& sink) {
-  if (held.group != 0) return settle_in_group(held.group, slot, survived, sink);
+void Outbox::settle(Slot slot, const Held& held, bool survived) {
+  if (held.group != 0) return settle_in_group(held.group, slot, survived);
   forget_client(held.to);
   if (survived) {
-    sink.release(slot, held.to, held.reply);
-  } else if (!held.to.pushed) {
-    sink.unsettled(slot, held.to);
+    held.to.receiver->release(slot, held.to, held.reply);
+  } else if (!held.to.is_message) {
+    held.to.receiver->unsettled(slot, held.to);
   }
 }
 
-void Outbox::settle_in_group(uint64_t group, Slot slot, bool survived, Sink& sink) {
+void Outbox::settle_in_group(uint64_t group, Slot slot, bool survived) {
   const auto at = groups_.find(group);
   ASSERT(at != groups_.end(), "a group lives until its last slot is settled");
   at->second.waiting.erase(slot);
   if (survived && !at->second.waiting.empty()) return;
   const Group done = take_group(group);
   forget_client(done.to);
-  if (survived) return sink.release_all(done.to, done.slots, done.reply);
+  if (survived) return done.to.receiver->release_all(done.to, done.slots, done.reply);
   // The part of a reply that is about the lost slot cannot be cut out.
-  if (is_client(done.to)) return sink.unsettled(slot, done.to);
-  sink.release_all(done.to, {}, {});
+  if (is_client(done.to)) return done.to.receiver->unsettled(slot, done.to);
+  done.to.receiver->release_all(done.to, {}, {});
 }
 
 Outbox::Group Outbox::take_group(uint64_t group) {
@@ -100,12 +100,12 @@ Micros Outbox::oldest_of_clients() const {
   return clients_.empty() ? kNever : std::get<Micros>(clients_.begin()->first);
 }
 
-void Outbox::give_up_clients(Micros came_by, Sink& sink) {
+void Outbox::give_up_clients(Micros came_by) {
   while (!clients_.empty() && oldest_of_clients() <= came_by) {
     const Location location = clients_.begin()->second;
     clients_.erase(clients_.begin());
     const Destination to = location.group == 0 ? take(location.slot, location.held).to : take_group(location.group).to;
-    sink.unsettled(location.slot, to);
+    to.receiver->unsettled(location.slot, to);
   }
 }
 

@@ -1,6 +1,5 @@
-// What waits to leave until the records that it rests on are committed [reply-waits]: replies, and what is pushed to
-// clients that did not ask for it. Only the answers to routers' writes take another way, since their records carry them
-// [tail-answers].
+// Holds replies and messages until the records that they depend on are committed [reply-waits], and then passes them
+// to their receivers. Only the replies to routers' writes go another way: their records carry them [tail-answers].
 //
 // Thread-safety: none; one owner. Ownership: owns the replies.
 #pragma once
@@ -22,20 +21,6 @@ namespace chainring::node {
 
 class Outbox {
  public:
-  // Receives the outcome of held replies.
-  class Sink {
-   public:
-    virtual ~Sink() = default;
-    virtual void release(Slot slot, const Destination& to, std::string_view reply) = 0;
-    // The slot left this member before the reply could be sent, or the client has waited too long. `slot` is one of the
-    // slots when the reply covers several.
-    virtual void unsettled(Slot slot, const Destination& to) = 0;
-    // Sends a reply that covers `slots`. When one of them was lost, `slots` and `reply` are empty. Only links are told
-    // so: the router asks again.
-    virtual void release_all(const Destination& to, std::span<const protocol::SlotRange> slots,
-                             std::string_view reply) = 0;
-  };
-
   Outbox() : slots_(kSlotCount) {}
 
   // Holds the reply until `needs` of the slot is committed.
@@ -45,12 +30,12 @@ class Outbox {
   void hold_all(std::span<const std::pair<Slot, Sequence>> needs, std::vector<protocol::SlotRange> slots,
                 const Destination& to, std::string reply);
 
-  void committed(Slot slot, Sequence sequence, Sink& sink);
+  void committed(Slot slot, Sequence sequence);
   // The slot has left this member. With `outlived`, what the replies rest on has gone over to the new chain.
-  void dropped(Slot slot, bool outlived, Sink& sink);
+  void dropped(Slot slot, bool outlived);
   // Gives up the replies to clients whose requests came at `came_by` or earlier, the oldest first: they are unsettled,
   // and their later outcome is ignored. Replies to links stay, since routers have deadlines of their own.
-  void give_up_clients(Micros came_by, Sink& sink);
+  void give_up_clients(Micros came_by);
   // The time at which the oldest request came whose reply to a client is held; kNever when there is none.
   [[nodiscard]] Micros oldest_of_clients() const;
 
@@ -85,8 +70,8 @@ class Outbox {
   [[nodiscard]] Group take_group(uint64_t group);
   void note_client(const Destination& to, const Location& location);
   void forget_client(const Destination& to);
-  void settle(Slot slot, const Held& held, bool survived, Sink& sink);
-  void settle_in_group(uint64_t group, Slot slot, bool survived, Sink& sink);
+  void settle(Slot slot, const Held& held, bool survived);
+  void settle_in_group(uint64_t group, Slot slot, bool survived);
 
   std::vector<Queue> slots_;
   std::unordered_map<uint64_t, Group> groups_;

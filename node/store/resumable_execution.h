@@ -73,7 +73,7 @@ class ResumableExecution final : private engine::Pacer {
   struct Ending {
     bool undone = false;
     std::string error;                             // for the client of an undone one; empty: it may run again
-    std::optional<Slot> wanted;                    // see StoreSink::undone()
+    std::optional<Slot> wanted;                    // see ReplyReceiver::undone()
     std::optional<protocol::TransactionId> noted;  // its change goes in pieces, under this id [short-records]
   } ending;
 

@@ -4,6 +4,7 @@
 
 #include "base/activity.h"
 #include "base/text.h"
+#include "node/limits/encoding_limits.h"
 
 namespace chainring::node {
 namespace {
@@ -88,12 +89,6 @@ uint64_t bytes_of(std::span<const std::string_view> args) {
   return bytes;
 }
 
-Store::Store(StoreSink& sink, Random& random, const engine::Catalogue& loaded)
-    : sink_(sink),
-      random_(random),
-      chains_(*this),
-      runs(sink, {database_, loaded, rules_, locks_}, chains_, busy, uses, committer, parts, memory) {}
-
 Status Store::apply_table(const ring::Table& table, MemberId self, uint64_t lease_number) {
   if (!database_) {
     database_ = std::make_unique<engine::Database>(engine::DatabaseOptions{.hash_seed = table.message().hash_seed});
@@ -107,7 +102,7 @@ Status Store::apply_table(const ring::Table& table, MemberId self, uint64_t leas
     rules_.texts = table.message().rules;
     ++rules_.number;
   }
-  runs.abort_changed(table, self);
+  executions.abort_changed(table, self);
   Status applied = chains_.membership().apply_table(table, self, lease_number);
   for (const Slot slot : blocking.waiters().slots()) {
     if (!chains_.heads(slot, 0)) blocking.waiters().forget_slot(slot);
@@ -115,9 +110,24 @@ Status Store::apply_table(const ring::Table& table, MemberId self, uint64_t leas
   return applied;
 }
 
-void Store::set_encoding_limits(const engine::EncodingLimits& limits) {
-  encoding_limits_ = limits;
-  if (database_) database_->set_encoding_limits(limits);
+void Store::apply_settings(const Settings& settings, Log& log) {
+  encoding_limits_ = encoding_limits(settings);
+  if (database_) database_->set_encoding_limits(encoding_limits_);
+  const auto policy = engine::parse_policy(settings.text(Setting::maxmemory_policy));
+  ASSERT(policy.has_value(), "the setting takes no other text");
+  const auto number = [&](Setting setting) { return static_cast<uint32_t>(settings.number(setting)); };
+  const MemoryBudget& budget = settings.memory_budget();
+  memory.set(static_cast<uint64_t>(budget.data),
+             {*policy, number(Setting::maxmemory_samples), number(Setting::lfu_log_factor),
+              number(Setting::lfu_decay_time), settings.number(Setting::compress_strings) != 0});
+  memory.set_in_flight_max(static_cast<size_t>(budget.in_flight));
+  defragmenter.set(settings.flag(Setting::activedefrag), static_cast<uint64_t>(budget.free_pages));
+  const int64_t fitting = settings.fitting_maxmemory();
+  if (std::exchange(warned_maxmemory_, fitting == 0 ? -1 : budget.data) == budget.data || fitting == 0) return;
+  log.warning(concat("maxmemory is ", budget.data,
+                     ", which does not fit the memory limit of the cgroup: the system may kill this node; set it to "
+                     "auto, or to at most ",
+                     fitting));
 }
 
 bool Store::executes(protocol::CommandId id) { return id == protocol::CommandId::watch || engine::Database::runs(id); }
@@ -305,7 +315,7 @@ engine::ExecContext Store::context_for(const RequestContext& requested) const {
 void Store::run(const Execution& execution) {
   const std::array here = {protocol::SlotRange{execution.slot, execution.slot}};
   engine::ExecContext context = context_for(execution);
-  if (may_take_long(execution)) return runs.start(execution, context, key_hashes_, false);
+  if (may_take_long(execution)) return executions.start(execution, context, key_hashes_, false);
   context.slots = here;  // for FLUSHALL
   context.may_keep_results = true;
   if (!run_and_reply(execution, context)) committer.settle(execution, context.now, ops_, key_hashes_, reply_);
@@ -313,21 +323,20 @@ void Store::run(const Execution& execution) {
 
 // A read writes its reply into its connection's output, unless that may become too large to be copied out again.
 bool Store::run_and_reply(const Execution& execution, const engine::ExecContext& context) {
-  const bool at_once = execution.command->has(protocol::kReadonly) && execution.target != nullptr &&
-                       execution.number == 0 && execution.waiter == 0 && !execution.tracks &&
-                       database_->slot_bytes(execution.slot, execution.db) <= kCopiedBytesMax;
-  std::string* const out = at_once ? execution.target->begin_reply(execution) : nullptr;
+  const bool at_once = execution.command->has(protocol::kReadonly) && execution.number == 0 && execution.waiter == 0 &&
+                       !execution.tracks && database_->slot_bytes(execution.slot, execution.db) <= kCopiedBytesMax;
+  std::string* const out = at_once ? execution.to.receiver->begin_reply(execution) : nullptr;
   reply_.clear();
   ops_.clear();
   protocol::ReplyWriter writer(out != nullptr ? *out : reply_, execution.resp);
   const size_t begin = writer.out().size();
   database_->execute(*execution.command, execution.args, context, writer, ops_);
   const size_t bytes = writer.out().size() - begin;
-  uses.note(execution.slot, execution.command->id, execution.bytes, bytes);
+  statistics.note(execution.slot, execution.command->id, execution.bytes, bytes);
   if (out == nullptr) return false;
   const bool leaves = ops_.empty() && bytes <= kCopiedBytesMax && chains_.rests_on(execution.slot, key_hashes_) == 0;
   if (!leaves) reply_.assign(*out, begin);
-  execution.target->end_reply(execution, *out, begin, leaves);
+  execution.to.receiver->end_reply(execution, *out, begin, leaves);
   return leaves;
 }
 
@@ -346,7 +355,7 @@ bool Store::read(const Execution& execution, Millis margin) {
     if (deadline - margin <= context.now) return false;
   }
   if (may_take_long(execution)) {
-    runs.start(execution, context, key_hashes_, true);
+    executions.start(execution, context, key_hashes_, true);
     return true;
   }
   const bool replied = run_and_reply(execution, context);
@@ -404,10 +413,10 @@ bool Store::execute(const protocol::Transaction& transaction, const RequestConte
     // The answer is remembered: if it were run again, it could succeed after later writes of its client.
     committer.answer(requested, committer.rests_on(requested, watched), reply_);
   } else if (is_long(transaction, requested.bytes) || database_->may_have_long_elements(slot, requested.db)) {
-    runs.start(transaction, requested, context, key_hashes_);
+    executions.start(transaction, requested, context, key_hashes_);
   } else {
     execute_all(*database_, transaction.commands, context, requested.resp, reply_, ops_);
-    uses.note(slot, protocol::CommandId::exec, requested.bytes, reply_.size());
+    statistics.note(slot, protocol::CommandId::exec, requested.bytes, reply_.size());
     committer.settle(requested, context.now, ops_, key_hashes_, reply_);
   }
   return true;
@@ -429,7 +438,7 @@ std::function<Millis(std::string_view)> Store::time_of_keys(Millis now, const pr
 }
 
 void Store::execute_over(std::vector<protocol::SlotRange> slots, const Execution& execution) {
-  uses.note_other_work();
+  statistics.note_other_work();
   for (const protocol::SlotRange& range : slots) provisional->hide(range);
   reply_.clear();
   ops_.clear();
@@ -473,7 +482,7 @@ std::vector<protocol::SlotFigures> Store::slot_figures(Shown shown) const {
     const auto slot = static_cast<Slot>(number);
     const bool heads = chains_.heads(slot, 0);
     if (!heads && (shown == Shown::headed || !chains_.view(slot).active)) continue;
-    const SlotUses::Use& use = uses.of(slot);
+    const SlotStatistics::Use& use = statistics.of(slot);
     const std::array here = {protocol::SlotRange{slot, slot}};
     all.push_back({slot, heads ? count_keys(here) : 0, use.cpu_ns / 1000, use.bytes_in, use.bytes_out});
   }
@@ -487,16 +496,16 @@ uint64_t Store::count_keys(std::span<const protocol::SlotRange> slots) const {
 }
 
 uint64_t Store::open_bytes() const {
-  return database_ ? database_->script_bytes_in_use() + provisional->bytes() + runs.bytes() : 0;
+  return database_ ? database_->script_bytes_in_use() + provisional->bytes() + executions.bytes() : 0;
 }
 
 // ---- what the chains ask --------------------------------------------------------------------------------------------
 
 Status Store::apply(Slot slot, std::string_view ops) {
-  if (busy.contains(slot)) runs.abort_in(slot);  // the head will answer that read
+  if (busy.contains(slot)) executions.abort_in(slot);  // the head will answer that read
   const Activity activity(Activity::Applying::record);
   Status applied = database_->apply(slot, ops);
-  parts.refresh_notes(slot);
+  prepared.refresh_notes(slot);
   return applied;
 }
 
@@ -505,8 +514,8 @@ void Store::dropped(Slot slot, bool outlived) {
   database_->clear_slot(slot);
   locks_.forget(slot);
   blocking.waiters().forget_slot(slot);
-  parts.forget(slot);
-  committer.outbox().dropped(slot, outlived, sink_);
+  prepared.forget(slot);
+  committer.outbox().dropped(slot, outlived);
 }
 
 uint32_t Store::copy_out(Slot slot, engine::CopyCursor& cursor, size_t bytes_max, std::string& ops) {

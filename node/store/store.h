@@ -1,13 +1,20 @@
-// The database of a node and its chains. The store finds the keys of a request, checks it and executes it at the head,
-// and applies records at the other members. All else is the subject of one of its parts.
+// The data of a node: its database, and the replication chains of its slots.
 //
-// Pure. Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
+// At the head of a slot, the store finds the keys of a request, checks the request and executes it. At the other
+// members of the chain, it applies the records that the head sends, and it may answer reads. Everything else is the job
+// of one of its components, which are listed at the end of the class. A reply goes to the ReplyReceiver that the
+// request names.
+//
+// It uses no socket and no clock. Thread-safety: none; one owner. The Random is not owned and outlives it.
 #pragma once
 
+#include "base/log.h"
+#include "base/settings/settings.h"
+#include "node/execution/known_scripts.h"
 #include "node/keys/provisional_changes.h"
 #include "node/store/defragmenter.h"
 #include "node/store/eviction.h"
-#include "node/store/runs.h"
+#include "node/store/long_executions.h"
 #include "protocol/slot_figures.h"
 #include "session/client/request_batch.h"
 
@@ -18,12 +25,12 @@ namespace chainring::node {
 
 class Store final : private ChainObserver {
  public:
-  // `loaded`: the scripts of the cluster, which the owner keeps up to date.
-  Store(StoreSink& sink, Random& random, const engine::Catalogue& loaded);
+  explicit Store(Random& random) : random_(random), chains_(*this) {}
 
   // See Membership::apply_table(). The first table has the seed of the database's hashes [slot-coverage].
   [[nodiscard]] Status apply_table(const ring::Table& table, MemberId self, uint64_t lease_number);
-  void set_encoding_limits(const engine::EncodingLimits& limits);  // also for a database that is made later
+  // Call it at the start and whenever the settings have changed. It warns if maxmemory exceeds the cgroup's limit.
+  void apply_settings(const Settings& settings, Log& log);
 
   // Loads what the requests of one batch are going to touch, and sets their slots and hashes.
   void look_ahead_at(std::span<session::ParsedRequest> requests) const;
@@ -37,7 +44,7 @@ class Store final : private ChainObserver {
   // Whether the request with this ticket can use its keys when it is executed at the wall time `now`.
   [[nodiscard]] bool may_go(Slot slot, uint64_t ticket, Millis now);
 
-  // Runs the command. Its reply goes to the sink now, or when the records that it depends on are committed. Returns
+  // Runs the command. Its reply is sent now, or when the records that it depends on are committed. Returns
   // false, and does nothing, when the placement rules put one of its keys into another slot, or when a change of the
   // rules that is under way would move one: such a key is not served by any node meanwhile. What takes long may be
   // suspended: then the slot is busy. REQUIRES: chains().heads(slot, 0), it is not busy, the arity fits,
@@ -65,7 +72,7 @@ class Store final : private ChainObserver {
   // is a database().
   [[nodiscard]] std::vector<protocol::SlotRange> slice(std::vector<protocol::SlotRange> slots,
                                                        protocol::CommandId command, uint8_t db) const;
-  // Runs a cluster-wide command over the given slots. Its reply goes to the sink when all present records of the slots
+  // Runs a cluster-wide command over the given slots. Its reply is sent when all present records of the slots
   // that it has looked at are committed. REQUIRES: this node heads all of them.
   void execute_over(std::vector<protocol::SlotRange> slots, const Execution& execution);
   // For ExecContext::time_of_key: a walk at `now` does not see the locked keys of others expire [key-isolation].
@@ -95,7 +102,7 @@ class Store final : private ChainObserver {
   Status apply(Slot slot, std::string_view ops) override;
   void look_ahead(std::span<const engine::KeyPlace> keys) const override { database_->look_ahead(keys); }
 
-  void committed(Slot slot, Sequence sequence) override { committer.outbox().committed(slot, sequence, sink_); }
+  void committed(Slot slot, Sequence sequence) override { committer.outbox().committed(slot, sequence); }
   void dropped(Slot slot, bool outlived) override;
   [[nodiscard]] bool may_copy(Slot slot) const override {
     return !busy.contains(slot) && provisional->large({slot, slot}).empty();
@@ -137,7 +144,6 @@ class Store final : private ChainObserver {
   // Removes expired keys of the slot. Returns false when there were too many to remove them all.
   bool expire_slot(Slot slot, Millis now);
 
-  StoreSink& sink_;
   Random& random_;
   std::unique_ptr<engine::Database> database_;
   engine::EncodingLimits encoding_limits_;
@@ -145,6 +151,7 @@ class Store final : private ChainObserver {
   Chains chains_;
   TransactionLocks locks_;
   uint64_t member_reads_ = 0;
+  int64_t warned_maxmemory_ = -1;  // the value of the last warning
   // Scratch memory.
   std::string reply_;
   engine::Ops ops_;
@@ -152,18 +159,20 @@ class Store final : private ChainObserver {
   std::vector<size_t> key_positions_;
 
  public:
-  // The parts. Each uses only those before it.
+  // The components. Each uses only those before it.
+  KnownScripts scripts;
   BusySlots busy;
-  SlotUses uses;
+  SlotStatistics statistics;
   Watches watches{database_, chains_, rules_};
   BlockingCommands blocking{database_};
   std::optional<ProvisionalChanges> provisional;  // once there is a database()
-  Committer committer{sink_, database_, chains_, watches, blocking};
-  Parts parts{database_, chains_, locks_, committer};
+  Committer committer{database_, chains_, watches, blocking};
+  PreparedWrites prepared{database_, chains_, locks_, committer};
   MemoryLimit memory{database_, chains_, committer};
   Eviction eviction{database_, chains_, locks_, busy, committer, memory, random_};
   Defragmenter defragmenter{database_, locks_, busy};
-  Runs runs;
+  LongExecutions executions{
+      {database_, scripts.catalogue(), rules_, locks_}, chains_, busy, statistics, committer, prepared, memory};
 };
 
 }  // namespace chainring::node

@@ -24,7 +24,7 @@ bool may_change(const protocol::Step& step) {
 
 void Attempt::begin(PacedFiber& fiber) {
   fiber_ = &fiber;
-  now_ = state_.lease.wall(state_.now.mono);
+  now_ = view_.key_time();
 }
 
 void Attempt::give_up(Failure failure) {
@@ -34,18 +34,18 @@ void Attempt::give_up(Failure failure) {
 
 Slot Attempt::locate(std::string_view key) {
   fiber_->pace(cost_of(key.size()) / 4);
-  const protocol::Placement& placement = state_.table.placement();
-  const bool is_lock = state_.table.is_lock(key);
+  const protocol::Placement& placement = view_.table.placement();
+  const bool is_lock = view_.table.is_lock(key);
   if (!is_lock && placement.would_move(key)) give_up({protocol::Vote::Verdict::moved, {}, true});
   const Slot slot = is_lock ? protocol::kLockPart : placement.slot_of(key);
-  const uint64_t hash = is_lock ? protocol::key_hash(key) : state_.store.database()->hash_of(key);
+  const uint64_t hash = is_lock ? protocol::key_hash(key) : store_.database()->hash_of(key);
   if (known_.hashes[slot].insert(hash).second) ++known_.count;
   return slot;
 }
 
 Attempt::Part Attempt::reach(Slot slot) {
-  const Epoch epoch = slot == protocol::kLockPart ? 0 : state_.table.range(slot).epoch;
-  const bool settled = slot == protocol::kLockPart || is_settled(state_.table, slot, epoch);
+  const Epoch epoch = slot == protocol::kLockPart ? 0 : view_.table.range(slot).epoch;
+  const bool settled = slot == protocol::kLockPart || is_settled(view_.table, slot, epoch);
   const std::optional<ConnId> link = settled ? messenger_.link_to(slot) : std::nullopt;
   if (!link) give_up({protocol::Vote::Verdict::moved, {}, true});
   return {*link, epoch};
@@ -78,7 +78,7 @@ void Attempt::lock(Locking locking, const std::vector<std::string>& marks) {
   if (locking != Locking::in_order) return;
   wait_for_results();
   // No known key can expire any more, so these keys pass check_time() however long the attempt takes.
-  now_ = no_earlier(valid_from_, state_.lease.wall(state_.now.mono));
+  now_ = no_earlier(valid_from_, view_.key_time());
 }
 
 void Attempt::send_arguments(Step& step, uint64_t bytes) {
@@ -137,7 +137,7 @@ template <class Condition>
 void Attempt::wait_until(const Condition& holds) {
   if (holds()) return;
   flush();
-  waits_since_ = state_.now.mono;
+  waits_since_ = view_.now.mono;
   fiber_->wait_until(holds);
   waits_since_ = kNever;
 }

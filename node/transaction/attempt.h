@@ -13,7 +13,8 @@
 #include <vector>
 
 #include "node/execution/paced_fiber.h"
-#include "node/member/node_state.h"
+#include "node/member/node_view.h"
+#include "node/store/store.h"
 #include "node/transaction/messenger.h"
 #include "protocol/wire/transaction_messages.h"
 
@@ -38,8 +39,9 @@ class Attempt {
     bool expired = false;   // a key expired before the attempt had claimed all its keys [transaction-time]
   };
 
-  Attempt(NodeState& state, Messenger& messenger, const protocol::TransactionId& id, KnownKeys& known)
-      : state_(state), messenger_(messenger), id_(id), known_(known) {}
+  Attempt(const NodeView& view, const Store& store, Messenger& messenger, const protocol::TransactionId& id,
+          KnownKeys& known)
+      : view_(view), store_(store), messenger_(messenger), id_(id), known_(known) {}
 
   [[nodiscard]] const protocol::TransactionId& id() const { return id_; }
   // The time by which all steps judge what has expired. It does not change after lock() [transaction-time].
@@ -120,7 +122,8 @@ class Attempt {
   void wait_for_results();
   void check_time();
 
-  NodeState& state_;
+  const NodeView& view_;
+  const Store& store_;
   Messenger& messenger_;
   const protocol::TransactionId id_;
   KnownKeys& known_;

@@ -6,7 +6,7 @@
 
 #include "base/bytes.h"
 #include "engine/script/host.h"
-#include "node/store/parts.h"
+#include "node/store/prepared_writes.h"
 
 namespace chainring::node {
 namespace {
@@ -134,7 +134,7 @@ void Branch::run_steps(std::string_view payload) {
   const Activity activity(request);
   if (head.before != steps_) give_up(Verdict::moved);
   now_ = head.now;
-  state_.lease.catch_up(now_, state_.now.mono);
+  lease_.catch_up(now_, view_.now.mono);
   size_t bytes = 0;
   for (Step step; !reader.complete(); ++steps_) {
     const size_t unread = reader.rest().size();
@@ -185,13 +185,13 @@ void Branch::send_long_reply(std::string& reply) {
 void Branch::send_results() {
   if (!results_.results.empty()) messenger_.send(via_, FrameType::step_results, encode(results_));
   results_.results.clear();
-  fiber_->wait_until([this] { return via_ == kNoConn || state_.transport.unsent(via_) <= kUnsentBytesMax; });
+  fiber_->wait_until([this] { return via_ == kNoConn || messenger_.unsent(via_) <= kUnsentBytesMax; });
 }
 
 // [vote-under-lease, late-is-void]: under the lease, and under the very epoch that home knows.
 void Branch::check_head(Slot slot, Epoch epoch) {
   const Chains& chains = store_.chains();
-  const bool heads = slot < kSlotCount && state_.serving() && chains.heads(slot, 0) && chains.epoch(slot) == epoch;
+  const bool heads = slot < kSlotCount && view_.serving() && chains.heads(slot, 0) && chains.epoch(slot) == epoch;
   if (!heads) give_up(Verdict::moved);
 }
 
@@ -219,7 +219,7 @@ protocol::StepResult Branch::run(const Step& step) {
 // No keys: the whole slot, of whose keys a change of the placement rules may move any.
 bool Branch::lock(const Step& step, std::span<const uint64_t> keys) {
   TransactionLocks& locks = store_.locks();
-  if (keys.empty() && state_.table.placement().changing()) give_up(Verdict::moved);
+  if (keys.empty() && view_.table.placement().changing()) give_up(Verdict::moved);
   if (!locks.may_claim(step.slot, id_, keys)) {
     if (!step.may_wait) give_up(Verdict::busy);
     const uint64_t ticket = locks.join(step.slot, keys, TransactionLocks::Use::lock);
@@ -238,9 +238,7 @@ bool Branch::lock(const Step& step, std::span<const uint64_t> keys) {
   return true;
 }
 
-Millis Branch::clock_of(Slot slot) const {
-  return store_.chains().execution_time(slot, state_.lease.wall(state_.now.mono));
-}
+Millis Branch::clock_of(Slot slot) const { return store_.chains().execution_time(slot, view_.key_time()); }
 
 // [readers-vote]: a watched key is judged once it is locked. Home learns the time of the claim, so that it can choose
 // a time for the attempt that is no earlier.
@@ -256,7 +254,7 @@ void Branch::lock_marked(const Step& step, Part& part) {
   results_.valid_from = std::max(results_.valid_from, clock_of(step.slot));
   results_.valid_until = std::min(results_.valid_until, Watches::first_expiry(marks));
   if (store_.watches.unchanged(step.slot, marks, clock_of(step.slot))) return;
-  PartRecorder recorder = store_.parts.recorder(*fiber_, id_, now_);
+  PartRecorder recorder = store_.prepared.recorder(*fiber_, id_, now_);
   recorder.rest_on(step.slot, keys);
   recorder.wait_for_commits();
   give_up(Verdict::changed);
@@ -264,7 +262,7 @@ void Branch::lock_marked(const Step& step, Part& part) {
 
 // The name of a guest is locked here, too: an attempt that is over elsewhere may still have a guest of that name.
 void Branch::lock_named(const Step& step, const engine::ParsedStep& parsed, Part& part) {
-  const protocol::Placement& placement = state_.table.placement();
+  const protocol::Placement& placement = view_.table.placement();
   std::vector<uint64_t> hashes;
   std::vector<std::string_view> own;
   for (const std::string_view key : parsed.keys) {
@@ -301,7 +299,7 @@ RequestContext Branch::request_in(Slot slot) const {
   RequestContext requested;
   requested.slot = slot;
   requested.now = now_;
-  requested.to.came_at = state_.now.mono;
+  requested.to.came_at = view_.now.mono;
   return requested;
 }
 
@@ -317,12 +315,12 @@ protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep&
   const Slot slot = step.slot;
   ProvisionalChanges& provisional = *store_.provisional;
   engine::Database& database = *store_.database();
-  const uint64_t turn = state_.turn;
+  const uint64_t turn = view_.turn;
   ASSERT(store_.chains().heads(slot, 0) && !store_.busy.contains(slot), "steps run at the head, one after the other");
   store_.busy.set(slot, true);
   const AtExit free_slot([&] {
     store_.busy.set(slot, false);
-    if (state_.turn != turn) store_.locks().note_change();  // it was suspended, so others may wait
+    if (view_.turn != turn) store_.locks().note_change();  // it was suspended, so others may wait
   });
   ProvisionalChanges::Change& change = provisional.open(slot, id_, *fiber_);
   protocol::StepResult result;
@@ -332,7 +330,7 @@ protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep&
   }
   if (step.db == engine::kGuestDatabase) change.guests.emplace(step.args[0]);
 
-  PatternKeys patterns(state_.scripts.catalogue(), [&](std::string_view key) {
+  PatternKeys patterns(store_.scripts.catalogue(), [&](std::string_view key) {
     return change.guests.contains(key) || part.shown.contains(hash_in_db(step.db, database.hash_of(key)));
   });
   const protocol::SlotRange here[] = {{slot, slot}};
@@ -360,7 +358,7 @@ protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep&
   const Status ran = engine::run_step(database, step, parsed, context, result.reply, ops);
   database.record(nullptr);
   if (!ran.ok()) give_up(Verdict::refused, ran.message());
-  if (parsed.command != nullptr) store_.uses.note(slot, parsed.command->id, 0, result.reply.size());
+  if (parsed.command != nullptr) store_.statistics.note(slot, parsed.command->id, 0, result.reply.size());
   result.lacking.assign(patterns.lacking.begin(), patterns.lacking.end());
   if (step.kind == Kind::rehearse) database.roll_back(undo);
   if (step.kind == Kind::rehearse || ops.empty()) return result;
@@ -402,7 +400,7 @@ protocol::StepResult Branch::walk(const Step& step, const engine::ParsedStep& pa
   engine::ExecContext context;
   context.now = now_;
   context.time_of_key = &time_of_key;
-  context.random = &state_.random;
+  context.random = &random_;
   context.slots = {&slots, 1};
   protocol::StepResult result;
   result.last = slots.last;
@@ -410,7 +408,7 @@ protocol::StepResult Branch::walk(const Step& step, const engine::ParsedStep& pa
   const Status ran = engine::run_step(database, step, parsed, context, result.reply, ops);
   ASSERT(ran.ok() && ops.empty(), "a walk only reads");
 
-  PartRecorder recorder = store_.parts.recorder(*fiber_, id_, now_);
+  PartRecorder recorder = store_.prepared.recorder(*fiber_, id_, now_);
   for (Slot slot = slots.first; slot <= slots.last; ++slot) recorder.rest_on(slot, {});
   fiber_->pace(slots.last - slots.first + (names_all ? database.counts(context.slots, step.db).keys : 0));
   recorder.wait_for_commits();
@@ -426,14 +424,14 @@ void Branch::prepare(std::string_view payload) {
   const auto prepare = decode<protocol::Prepare>(payload);
   if (!prepare || prepare->before != steps_) give_up(Verdict::moved);
   protocol::Vote vote{id_};
-  PartRecorder recorder = store_.parts.recorder(*fiber_, id_, now_);
+  PartRecorder recorder = store_.prepared.recorder(*fiber_, id_, now_);
   for (auto at = parts_.begin(); at != parts_.end();) {
     const auto& [slot, part] = *at;
     fiber_->pace(cost_of());
     std::vector<std::string> ops = store_.provisional->end(slot, id_, *fiber_);
     check_head(slot, part.epoch);
     std::vector<uint64_t> keys = store_.locks().claimed(slot, id_);
-    const bool stays_claimed = prepare->records && slot == id_.home && !store_.parts.needs_pieces(ops);
+    const bool stays_claimed = prepare->records && slot == id_.home && !store_.prepared.needs_pieces(ops);
     if (part.used && prepare->records && !stays_claimed) {
       recorder.note(slot, std::move(keys), ops);
       vote.recorded.push_back(slot);

@@ -1,7 +1,7 @@
 // What one attempt at a transaction does at this node: it locks keys, runs steps, and votes [vote-under-lease,
 // durable-vote, all-or-nothing]. It has a *part* in each slot in which it has locked keys.
 //
-// Pure. Thread-safety: none; one owner. The state and the messenger are not owned and outlive it. Limits: home sends
+// Pure. Thread-safety: none; one owner. The arguments of the constructor outlive it. Limits: home sends
 // few steps ahead; changes count against maxmemory-transactions.
 #pragma once
 
@@ -13,7 +13,8 @@
 #include "engine/absent_keys.h"
 #include "engine/step.h"
 #include "node/execution/paced_fiber.h"
-#include "node/member/node_state.h"
+#include "node/member/node_view.h"
+#include "node/store/store.h"
 #include "node/transaction/messenger.h"
 #include "protocol/wire/transaction_messages.h"
 
@@ -21,8 +22,16 @@ namespace chainring::node {
 
 class Branch {
  public:
-  Branch(NodeState& state, Messenger& messenger, ConnId via, const protocol::TransactionId& id)
-      : state_(state), store_(state.store), messenger_(messenger), via_(via), id_(id), results_{id} {}
+  Branch(const NodeView& view, NodeLease& lease, Store& store, Random& random, Messenger& messenger, ConnId via,
+         const protocol::TransactionId& id)
+      : view_(view),
+        lease_(lease),
+        store_(store),
+        random_(random),
+        messenger_(messenger),
+        via_(via),
+        id_(id),
+        results_{id} {}
 
   [[nodiscard]] ConnId via() const { return via_; }
   // Takes a frame of home, `steps` or `prepare`.
@@ -69,8 +78,10 @@ class Branch {
   [[nodiscard]] Millis clock_of(Slot slot) const;  // the time by which other requests judge the slot's keys now
   [[nodiscard]] RequestContext request_in(Slot slot) const;
 
-  NodeState& state_;
+  const NodeView& view_;
+  NodeLease& lease_;
   Store& store_;
+  Random& random_;
   Messenger& messenger_;
   const ConnId via_;
   const protocol::TransactionId id_;

@@ -15,8 +15,8 @@ constexpr Micros kTellAgain = 50 * kMicrosPerMilli;
 }  // namespace
 
 bool Decisions::is_committed(const TransactionId& id) const {
-  const auto kept = state_.store.parts.decisions().find(id.home);
-  return kept != state_.store.parts.decisions().end() &&
+  const auto kept = store_.prepared.decisions().find(id.home);
+  return kept != store_.prepared.decisions().end() &&
          std::any_of(kept->second.begin(), kept->second.end(), [&](const Decision& one) { return one.id == id; });
 }
 
@@ -28,28 +28,28 @@ void Decisions::on_finished(const protocol::Finished& finished) {
   if (!told->second.slots.empty()) return;
   told_.erase(told);
   const Slot home = finished.id.home;
-  if (!state_.serving() || !state_.store.chains().heads(home, 0) || !is_committed(finished.id)) return;
+  if (!view_.serving() || !store_.chains().heads(home, 0) || !is_committed(finished.id)) return;
   std::string ops;
   remove_note(ops, decision_note_name(finished.id));
-  state_.store.parts.change(home, state_.lease.wall(state_.now.mono), ops);
+  store_.prepared.change(home, view_.key_time(), ops);
 }
 
 // [presumed-abort]: what home's head does not know was not committed, and never will be.
 void Decisions::on_ask(ConnId via, const protocol::AskOutcome& ask) {
   const Slot home = ask.id.home;
-  if (home >= kSlotCount || !state_.serving() || !state_.store.chains().heads(home, ask.id.epoch)) return;
-  if (!state_.store.runs.is_noting(ask.id)) send(via, {ask.id, ask.slots, is_committed(ask.id)});
+  if (home >= kSlotCount || !view_.serving() || !store_.chains().heads(home, ask.id.epoch)) return;
+  if (!store_.executions.is_noting(ask.id)) send(via, {ask.id, ask.slots, is_committed(ask.id)});
 }
 
 // [decision-record]: nobody hears of a decision before it is committed.
 void Decisions::send(ConnId link, const protocol::Outcome& outcome) {
   const Slot home = outcome.id.home;
-  state_.store.committer.send_when(home, state_.store.chains().rests_on(home, {}),
-                                   Destination::of_message(link, protocol::FrameType::outcome), encode(outcome));
+  const Destination to{.receiver = this, .link = link, .is_message = true};
+  store_.committer.send_when(home, store_.chains().rests_on(home, {}), to, encode(outcome));
 }
 
 void Decisions::tell(const TransactionId& id, Told& told) {
-  told.again_at = state_.now.mono + kTellAgain;
+  told.again_at = view_.now.mono + kTellAgain;
   std::map<ConnId, std::vector<Slot>> by_link;
   for (const Slot slot : told.slots) {
     if (const std::optional<ConnId> link = messenger_.link_to(slot)) by_link[*link].push_back(slot);
@@ -58,8 +58,8 @@ void Decisions::tell(const TransactionId& id, Told& told) {
 }
 
 void Decisions::adopt(Slot home) {
-  const auto kept = state_.store.parts.decisions().find(home);
-  if (kept == state_.store.parts.decisions().end() || !state_.store.chains().heads(home, 0)) return;
+  const auto kept = store_.prepared.decisions().find(home);
+  if (kept == store_.prepared.decisions().end() || !store_.chains().heads(home, 0)) return;
   for (const Decision& decision : kept->second) {
     const auto [told, is_new] = told_.try_emplace(decision.id);
     if (!is_new) continue;
@@ -69,22 +69,22 @@ void Decisions::adopt(Slot home) {
 }
 
 void Decisions::work() {
-  for (const Slot home : state_.store.parts.take_decided()) adopt(home);
-  if (state_.now.mono < check_at_) return;
-  check_at_ = state_.now.mono + kTellAgain / 2;
+  for (const Slot home : store_.prepared.take_decided()) adopt(home);
+  if (view_.now.mono < check_at_) return;
+  check_at_ = view_.now.mono + kTellAgain / 2;
   std::erase_if(told_, [this](const auto& told) {
-    return !state_.store.chains().heads(told.first.home, 0) || !is_committed(told.first);
+    return !store_.chains().heads(told.first.home, 0) || !is_committed(told.first);
   });
-  if (!state_.serving()) return;
-  for (const auto& [home, decisions] : state_.store.parts.decisions()) adopt(home);
+  if (!view_.serving()) return;
+  for (const auto& [home, decisions] : store_.prepared.decisions()) adopt(home);
   for (auto& [id, told] : told_) {
-    if (told.again_at <= state_.now.mono) tell(id, told);
+    if (told.again_at <= view_.now.mono) tell(id, told);
   }
 }
 
 Micros Decisions::next_tick() const {
-  if (state_.store.parts.any_decided()) return state_.now.mono;
-  return state_.store.parts.decisions().empty() ? kNever : check_at_;
+  if (store_.prepared.any_decided()) return view_.now.mono;
+  return store_.prepared.decisions().empty() ? kNever : check_at_;
 }
 
 }  // namespace chainring::node

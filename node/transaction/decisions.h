@@ -1,21 +1,23 @@
 // The committed transactions whose home this node heads. Their outcome is told until every slot has carried it out, and
 // the next head takes them over [decision-record, presumed-abort, decision-kept].
 //
-// Pure. Thread-safety: none; one owner. The state and the messenger are not owned and outlive it.
+// Pure. Thread-safety: none; one owner. The arguments of the constructor outlive it.
 #pragma once
 
 #include <map>
 #include <set>
 
-#include "node/member/node_state.h"
+#include "node/member/node_view.h"
+#include "node/store/store.h"
 #include "node/transaction/messenger.h"
 #include "protocol/wire/transaction_messages.h"
 
 namespace chainring::node {
 
-class Decisions {
+class Decisions final : private ReplyReceiver {
  public:
-  Decisions(NodeState& state, Messenger& messenger) : state_(state), messenger_(messenger) {}
+  Decisions(const NodeView& view, Store& store, Messenger& messenger)
+      : view_(view), store_(store), messenger_(messenger) {}
 
   void on_finished(const protocol::Finished& finished);
   // REQUIRES: the attempt is not under way.
@@ -34,9 +36,13 @@ class Decisions {
   void adopt(Slot home);
   void tell(const TransactionId& id, Told& told);
   void send(ConnId link, const protocol::Outcome& outcome);
+  void release(Slot /*slot*/, const Destination& to, std::string_view outcome) override {
+    messenger_.send(to.link, protocol::FrameType::outcome, outcome);
+  }
   [[nodiscard]] bool is_committed(const TransactionId& id) const;
 
-  NodeState& state_;
+  const NodeView& view_;
+  Store& store_;
   Messenger& messenger_;
   std::map<TransactionId, Told> told_;
   Micros check_at_ = 0;

@@ -46,14 +46,14 @@ void TransactionLeader::begin(const RequestContext& requested, std::string_view 
   running.payload.assign(payload);
   running.single = single;
   running.obstacle = kTooMany;
-  running.seed = state_.random.next();
+  running.seed = inputs_.random.next();
   running.waits_from = running.told_at = requested.to.came_at;
-  running.lines_up = state_.store.locks().any(requested.slot);  // most likely its first key is locked
-  work_at_ = std::min(work_at_, state_.now.mono + kCheckInterval);
+  running.lines_up = store_.locks().any(requested.slot);  // most likely its first key is locked
+  work_at_ = std::min(work_at_, view_.now.mono + kCheckInterval);
   if (!crowded_) start_attempt(running);
 }
 
-bool TransactionLeader::answer_there(const RequestContext& again) {
+bool TransactionLeader::attach_retry(const RequestContext& again) {
   if (again.number == 0) return false;
   for (auto& [number, running] : running_) {
     RequestContext& known = running.requested;
@@ -78,26 +78,26 @@ bool TransactionLeader::leads_write(Slot home) const {
 
 void TransactionLeader::start_attempt(Running& running) {
   const Slot home = running.requested.slot;
-  if (!state_.serving() || !state_.store.chains().heads(home, 0)) {  // its sender asks the next head
+  if (!view_.serving() || !store_.chains().heads(home, 0)) {  // its sender asks the next head
     const Destination to = running.requested.to;
     running_.erase(running.number);
-    return state_.owner.undone(home, to, std::nullopt);
+    return to.receiver->undone(home, to, std::nullopt);
   }
-  if (const session::Quarantine::Entry* const crash = state_.quarantine.find(running.request)) {
-    state_.store.committer.refuse(running.requested, session::Quarantine::unknown_outcome(*crash));
+  if (const session::Quarantine::Entry* const crash = view_.quarantine.find(running.request)) {
+    store_.committer.refuse(running.requested, session::Quarantine::unknown_outcome(*crash));
     running_.erase(running.number);
     return;
   }
-  if (attempts_.size() >= kAttemptsMax || state_.store.runs.is_crowded()) {
+  if (attempts_.size() >= kAttemptsMax || store_.executions.is_crowded()) {
     crowded_ = true;
     running.obstacle = kTooMany;
-    work_at_ = std::min(work_at_, state_.now.mono + kPause);
+    work_at_ = std::min(work_at_, view_.now.mono + kPause);
     return;
   }
-  const TransactionId id{home, state_.store.chains().epoch(home), ++last_number_};
+  const TransactionId id{home, store_.chains().epoch(home), ++last_number_};
   attempts_[id] = &running;
   ++counts_.attempts;
-  running.attempt = std::make_unique<Attempt>(state_, messenger_, id, running.known);
+  running.attempt = std::make_unique<Attempt>(view_, store_, messenger_, id, running.known);
   const auto work = [this, &running](PacedFiber& fiber) {
     running.attempt->begin(fiber);
     const RequestDigest request = identify(running);
@@ -116,7 +116,7 @@ RequestDigest TransactionLeader::identify(Running& running) {
     const auto pace = [&] { attempt.fiber().pace(cost_of(session::RawRequest::kPaceBytes)); };
     running.request = session::RawRequest{running.payload, true}.digest(pace);
   }
-  if (state_.quarantine.find(running.request) != nullptr) attempt.give_up({Verdict::moved});
+  if (view_.quarantine.find(running.request) != nullptr) attempt.give_up({Verdict::moved});
   attempt.set_request(running.request);
   return running.request;
 }
@@ -149,10 +149,10 @@ DeferredReply TransactionLeader::start(Running& running, const protocol::QueuedC
   if (!protocol::runs_script(*command.spec)) {
     const bool needs_memory = command.spec->has(protocol::kDenyOom);
     return start_command(
-        {state_, *running.attempt, *command.spec, command.args, command.db, requested.resp, needs_memory});
+        {inputs_, *running.attempt, *command.spec, command.args, command.db, requested.resp, needs_memory});
   }
   if (running.scripts == nullptr) {
-    running.scripts = std::make_unique<SpanningScript>(state_, *running.attempt, running.seed);
+    running.scripts = std::make_unique<SpanningScript>(view_, store_, inputs_, *running.attempt, running.seed);
     running.scripts->note_calls(requested.tracks, requested.monitored);
   }
   running.script = command.spec;
@@ -204,22 +204,22 @@ void TransactionLeader::conclude(Running& running) {
   const Attempt& attempt = *running.attempt;
   if (attempt.failure()) return fail(running, Attempt::Failure(*attempt.failure()));
   const TransactionId id = attempt.id();
-  const bool leads = state_.serving() && state_.store.chains().heads_under(id.home, id.epoch);
+  const bool leads = view_.serving() && store_.chains().heads_under(id.home, id.epoch);
   const std::string* const own = participant_.own_ops(id);
   if (!leads || (attempt.records() && attempt.uses(kNoConn) && own == nullptr)) return fail(running, {Verdict::moved});
   if (running.given_up) return refuse(running, protocol::errors::kOutcomeUnknown);
 
   if (running.scripts != nullptr)
-    state_.store.committer.tell_calls(running.requested, *running.scripts, state_.table.placement());
+    store_.committer.tell_calls(running.requested, *running.scripts, view_.table.placement());
   const bool commits = attempt.records() && (!attempt.recorded().empty() || (own != nullptr && !own->empty()));
   if (commits) {
     running.requested.now = attempt.now();
-    state_.store.parts.decide(running.requested, {id, attempt.recorded()}, own != nullptr ? *own : std::string_view(),
-                              std::move(running.reply));
+    store_.prepared.decide(running.requested, {id, attempt.recorded()}, own != nullptr ? *own : std::string_view(),
+                           std::move(running.reply));
     participant_.end(id);
     ++counts_.committed;
   } else {
-    state_.store.committer.answer(running.requested, 0, std::move(running.reply));
+    store_.committer.answer(running.requested, 0, std::move(running.reply));
   }
   end_attempt(running, commits);
   running_.erase(running.number);
@@ -242,11 +242,11 @@ void TransactionLeader::fail(Running& running, const Attempt::Failure& failure) 
   if (failure.verdict == Verdict::changed) {
     std::string null;
     protocol::ReplyWriter(null, running.requested.resp).null_array();
-    state_.store.committer.answer(running.requested, 0, null);
+    store_.committer.answer(running.requested, 0, null);
     running_.erase(running.number);
     return;
   }
-  if (!running.has_failed || (failure.expired && !running.met_expiry)) running.waits_from = state_.now.mono;
+  if (!running.has_failed || (failure.expired && !running.met_expiry)) running.waits_from = view_.now.mono;
   running.has_failed = true;
   running.met_expiry = running.met_expiry || failure.expired;
   running.obstacle = error_for(failure);
@@ -254,7 +254,7 @@ void TransactionLeader::fail(Running& running, const Attempt::Failure& failure) 
   if (met_lock) ++counts_.met_locks;
   running.lines_up = running.lines_up || met_lock || failure.expired;
   running.unserved = failure.unserved;
-  running.begins_at = state_.now.mono + (met_lock ? 0 : kPause);
+  running.begins_at = view_.now.mono + (met_lock ? 0 : kPause);
   work_at_ = std::min(work_at_, running.begins_at);
 }
 
@@ -266,7 +266,7 @@ void TransactionLeader::refuse(Running& running, std::string_view error) {
     text = concat(protocol::errors::kExecAbort, error);
   }
   end_attempt(running);
-  state_.store.committer.refuse(running.requested, text);
+  store_.committer.refuse(running.requested, text);
   running_.erase(running.number);
 }
 
@@ -283,7 +283,7 @@ void TransactionLeader::link_closed(ConnId link) {
 }
 
 void TransactionLeader::follow_table(bool all) {
-  fail_if([&](const Attempt& attempt) { return all || !attempt.fits(state_.table); });
+  fail_if([&](const Attempt& attempt) { return all || !attempt.fits(view_.table); });
 }
 
 size_t TransactionLeader::kill_scripts(std::span<const protocol::SlotRange> slots, bool functions) {
@@ -317,19 +317,19 @@ void TransactionLeader::list_holders(std::vector<MemoryHolder>& holders) {
 
 // An attempt may take any time while it gets on: a script runs until SCRIPT KILL, as in one slot.
 bool TransactionLeader::may_wait_on(const Running& running) const {
-  const Micros patience = NodeState::kPatience * state_.request_timeout();
-  if (running.attempt != nullptr) return running.attempt->waits_since() > state_.now.mono - patience;
-  return !running.unserved && state_.now.mono < running.waits_from + patience;
+  const Micros patience = kLockWaitTimeouts * view_.request_timeout();
+  if (running.attempt != nullptr) return running.attempt->waits_since() > view_.now.mono - patience;
+  return !running.unserved && view_.now.mono < running.waits_from + patience;
 }
 
 // A sender gives its request up after request-timeout-ms without a message, and then nobody knows whether it ran. So it
 // is told in time that the transaction is under way, or that is refused before [abort-is-told].
 void TransactionLeader::work() {
-  const Micros now = state_.now.mono;
+  const Micros now = view_.now.mono;
   if (now < work_at_) return;
   work_at_ = running_.empty() ? kNever : now + kCheckInterval;
   crowded_ = false;
-  const Micros timeout = state_.request_timeout();
+  const Micros timeout = view_.request_timeout();
   for (auto at = running_.begin(); at != running_.end();) {
     Running& running = (at++)->second;
     const Destination& to = running.requested.to;
@@ -338,12 +338,11 @@ void TransactionLeader::work() {
     const bool in_doubt = running.unserved && now < running.begins_at + timeout / 8;
     if (due && !in_doubt && may_wait_on(running)) {
       running.told_at = now;
-      const protocol::Reply told{to.request, state_.store.chains().epoch(running.requested.slot),
+      const protocol::Reply told{to.request, store_.chains().epoch(running.requested.slot),
                                  protocol::ReplyStatus::in_line};
       messenger_.send(to.link, protocol::FrameType::reply, encode(told));
     }
-    const bool out_of_patience =
-        running.attempt == nullptr && now >= running.waits_from + NodeState::kPatience * timeout;
+    const bool out_of_patience = running.attempt == nullptr && now >= running.waits_from + kLockWaitTimeouts * timeout;
     if (out_of_patience || running.told_at + timeout / 4 * 3 <= now) {
       refuse(running, running.attempt == nullptr || running.unserved ? running.obstacle : kStillWaits);
     } else if (running.attempt == nullptr && running.begins_at <= now) {

@@ -39,8 +39,9 @@ class TransactionLeader {
     uint64_t met_locks = 0;  // attempts that ended at a locked key
   };
 
-  TransactionLeader(NodeState& state, Participant& participant, Messenger& messenger, Tasks& tasks)
-      : state_(state), participant_(participant), messenger_(messenger), tasks_(tasks) {}
+  TransactionLeader(const NodeView& view, Store& store, const PlanInputs& inputs, Participant& participant,
+                    Messenger& messenger, Tasks& tasks)
+      : view_(view), store_(store), inputs_(inputs), participant_(participant), messenger_(messenger), tasks_(tasks) {}
 
   // Leads the transaction, and answers the request. `payload`: as protocol/wire/transaction.h has it. `single`: it is
   // one command without MULTI. REQUIRES: chains().heads(requested.slot, 0).
@@ -48,7 +49,7 @@ class TransactionLeader {
   // The request came again, maybe by another link, while its transaction is under way: it will be answered there
   // [transaction-once]. Returns false when there is none. Call it for each write of a router: it also tells what its
   // sender has given up.
-  [[nodiscard]] bool answer_there(const RequestContext& again);
+  [[nodiscard]] bool attach_retry(const RequestContext& again);
 
   void on_results(ConnId via, protocol::StepResults results);
   void on_vote(ConnId via, const protocol::Vote& vote);
@@ -116,7 +117,9 @@ class TransactionLeader {
   [[nodiscard]] bool may_wait_on(const Running& running) const;
   [[nodiscard]] Running* find(ConnId via, const TransactionId& id) const;
 
-  NodeState& state_;
+  const NodeView& view_;
+  Store& store_;
+  const PlanInputs inputs_;
   Participant& participant_;
   Messenger& messenger_;
   Tasks& tasks_;

@@ -31,6 +31,7 @@ class Messenger {
   [[nodiscard]] virtual std::optional<ConnId> link_to(Slot slot) = 0;
   // Sends by a link, or to this node. A message by a link that is closed is lost.
   virtual void send(ConnId link, protocol::FrameType type, std::string_view payload) = 0;
+  [[nodiscard]] virtual size_t unsent(ConnId link) const = 0;  // bytes
 };
 
 }  // namespace chainring::node

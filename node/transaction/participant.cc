@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "node/store/parts.h"
+#include "node/store/prepared_writes.h"
 
 namespace chainring::node {
 
@@ -20,9 +20,9 @@ void Participant::on_frame(ConnId via, FrameType type, std::string_view payload)
     // [late-is-void]: what was lost of an attempt does not begin in the middle. Who leads one under an old epoch may be
     // gone.
     const bool begins =
-        before == 0 && state_.table.range(id.home).epoch <= id.epoch && open_.size() < kBranchesMax && !full_;
+        before == 0 && view_.table.range(id.home).epoch <= id.epoch && open_.size() < kBranchesMax && !full_;
     if (!begins) return messenger_.send(via, FrameType::vote, encode(protocol::Vote{id, kMoved}));
-    open_[id] = {std::make_shared<Branch>(state_, messenger_, via, id), state_.now.mono};
+    open_[id] = {std::make_shared<Branch>(view_, lease_, store_, random_, messenger_, via, id), view_.now.mono};
   }
   Open& open = open_.at(id);
   open.branch->enqueue(type, payload);
@@ -67,10 +67,10 @@ void Participant::on_outcome(ConnId via, const protocol::Outcome& outcome) {
 }
 
 void Participant::carry_out(PacedFiber& fiber, ConnId via, const protocol::Outcome& outcome) {
-  PartRecorder recorder = state_.store.parts.recorder(fiber, outcome.id, state_.lease.wall(state_.now.mono));
+  PartRecorder recorder = store_.prepared.recorder(fiber, outcome.id, view_.key_time());
   protocol::Finished finished{outcome.id, {}};
   for (const Slot slot : outcome.slots) {
-    if (slot >= kSlotCount || !state_.serving() || !state_.store.chains().heads(slot, 0)) continue;
+    if (slot >= kSlotCount || !view_.serving() || !store_.chains().heads(slot, 0)) continue;
     recorder.end(slot, outcome.committed);
     finished.slots.push_back(slot);
   }
@@ -93,10 +93,10 @@ void Participant::link_closed(ConnId link) {
 
 // [abort-undoes]: a promise, or a search for keys that would move, finds the slots as their records say.
 void Participant::follow_table(bool all) {
-  fail_if([&](const Branch& branch) { return all || !branch.fits(state_.table); });
-  if (state_.store.database() == nullptr) return;
-  state_.store.provisional->discard_if(
-      [&](Slot slot) { return all || !is_settled(state_.table, slot, state_.store.chains().epoch(slot)); });
+  fail_if([&](const Branch& branch) { return all || !branch.fits(view_.table); });
+  if (store_.database() == nullptr) return;
+  store_.provisional->discard_if(
+      [&](Slot slot) { return all || !is_settled(view_.table, slot, store_.chains().epoch(slot)); });
 }
 
 void Participant::list_holders(std::vector<MemoryHolder>& holders) {
@@ -110,12 +110,12 @@ void Participant::list_holders(std::vector<MemoryHolder>& holders) {
 }
 
 void Participant::tick() {
-  if (state_.now.mono < ask_at_) return;
-  ask_at_ = state_.now.mono + kAskInterval;
+  if (view_.now.mono < ask_at_) return;
+  ask_at_ = view_.now.mono + kAskInterval;
   std::map<TransactionId, std::vector<Slot>> present;
-  state_.store.locks().for_each_recorded([&](Slot slot, const TransactionLocks::Recorded& lock) {
+  store_.locks().for_each_recorded([&](Slot slot, const TransactionLocks::Recorded& lock) {
     const bool in_hand = open_.contains(lock.id) || carried_out_.contains(lock.id);
-    if (!in_hand && state_.store.chains().heads(slot, 0)) present[lock.id].push_back(slot);
+    if (!in_hand && store_.chains().heads(slot, 0)) present[lock.id].push_back(slot);
   });
   for (const auto& [id, slots] : present) {
     const std::optional<ConnId> link = overdue_.contains(id) ? messenger_.link_to(id.home) : std::nullopt;

@@ -27,8 +27,8 @@ class Participant {
   // Further attempts are told to come again.
   static constexpr size_t kBranchesMax = 4096;
 
-  Participant(NodeState& state, Messenger& messenger, Tasks& tasks)
-      : state_(state), messenger_(messenger), tasks_(tasks) {}
+  Participant(const NodeView& view, NodeLease& lease, Store& store, Random& random, Messenger& messenger, Tasks& tasks)
+      : view_(view), lease_(lease), store_(store), random_(random), messenger_(messenger), tasks_(tasks) {}
 
   // `steps` or `prepare`.
   void on_frame(ConnId via, protocol::FrameType type, std::string_view payload);
@@ -49,7 +49,7 @@ class Participant {
 
   // Asks for the outcomes that are overdue. Call it when next_tick() has come.
   void tick();
-  [[nodiscard]] Micros next_tick() const { return state_.store.locks().empty() ? kNever : ask_at_; }
+  [[nodiscard]] Micros next_tick() const { return store_.locks().empty() ? kNever : ask_at_; }
 
  private:
   struct Open {
@@ -62,7 +62,10 @@ class Participant {
   void fail_if(const std::function<bool(const Branch&)>& concerned);
   void carry_out(PacedFiber& fiber, ConnId via, const protocol::Outcome& outcome);
 
-  NodeState& state_;
+  const NodeView& view_;
+  NodeLease& lease_;
+  Store& store_;
+  Random& random_;
   Messenger& messenger_;
   Tasks& tasks_;
   std::map<TransactionId, Open> open_;

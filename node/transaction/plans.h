@@ -16,6 +16,14 @@
 
 namespace chainring::node {
 
+// What a few plans read besides the replies of their steps. Nothing is owned.
+struct PlanInputs {
+  const ring::Table& table;    // KEYS and SCAN: which keys are locks
+  Random& random;              // RANDOMKEY
+  engine::Audience& audience;  // RENAME and COPY: who listens to keyspace events
+  session::Clients& sessions;  // INFO
+};
+
 // A command of an attempt. Nothing is owned.
 struct PlannedCommand {
   using Step = protocol::Step;
@@ -25,7 +33,7 @@ struct PlannedCommand {
     Slot slot;
   };
 
-  NodeState& state;
+  const PlanInputs& inputs;
   Attempt& attempt;
   const protocol::CommandSpec& spec;
   std::span<const std::string_view> args;

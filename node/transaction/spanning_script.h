@@ -1,6 +1,6 @@
 // The scripts of one attempt. They run on its fiber at home, and each command that they call becomes steps.
 //
-// Pure. Thread-safety: none. The state and the attempt are not owned and outlive it.
+// Pure. Thread-safety: none. The arguments of the constructor outlive it.
 #pragma once
 
 #include <string>
@@ -15,11 +15,12 @@ namespace chainring::node {
 class SpanningScript final : public ScriptCalls, private engine::ScriptExecutor, private engine::Pacer {
  public:
   // `seed`: the same in each attempt, so that a script finds the keys again that are locked for it.
-  SpanningScript(NodeState& state, Attempt& attempt, uint64_t seed) : state_(state), attempt_(attempt), random_(seed) {}
+  SpanningScript(const NodeView& view, Store& store, const PlanInputs& inputs, Attempt& attempt, uint64_t seed)
+      : view_(view), store_(store), inputs_(inputs), attempt_(attempt), random_(seed) {}
 
   // Writes the reply, also the error of a script that is given up. REQUIRES: protocol::runs_script().
   void run(const protocol::QueuedCommand& command, protocol::RespVersion resp) {
-    began_at_ = state_.now.mono;
+    began_at_ = view_.now.mono;
     elements_ = 0;
     std::string scratch;
     engine::ExecContext context;
@@ -32,15 +33,15 @@ class SpanningScript final : public ScriptCalls, private engine::ScriptExecutor,
     reply.clear();
     protocol::ReplyWriter writer(reply, resp);
     engine::Ops ops;
-    state_.store.database()->execute(*command.spec, command.args, context, writer, ops);
+    store_.database()->execute(*command.spec, command.args, context, writer, ops);
     ASSERT(ops.empty(), "all that the script changes, it changes by steps");
   }
 
   // Whether SCRIPT KILL may end the script that runs now [kill-long]. Each script waits for the replies of its calls,
   // so being suspended does not show that it is long, as it does in one slot.
   [[nodiscard]] bool is_long() const {
-    const Micros threshold = state_.settings.number(Setting::busy_reply_threshold) * kMicrosPerMilli;
-    return elements_ >= kShortElementsMax || (threshold != 0 && state_.now.mono - began_at_ >= threshold);
+    const Micros threshold = view_.settings.number(Setting::busy_reply_threshold) * kMicrosPerMilli;
+    return elements_ >= kShortElementsMax || (threshold != 0 && view_.now.mono - began_at_ >= threshold);
   }
 
   std::string reply;
@@ -54,21 +55,23 @@ class SpanningScript final : public ScriptCalls, private engine::ScriptExecutor,
     attempt_.fiber().pace(elements);
   }
 
-  [[nodiscard]] const engine::Catalogue& catalogue() const override { return state_.scripts.catalogue(); }
+  [[nodiscard]] const engine::Catalogue& catalogue() const override { return store_.scripts.catalogue(); }
   [[nodiscard]] Status admit(std::string_view /*key*/, uint8_t /*db*/) override { return {}; }
-  [[nodiscard]] bool out_of_memory() const override { return state_.store.memory.refuses_growth(attempt_.id().home); }
+  [[nodiscard]] bool out_of_memory() const override { return store_.memory.refuses_growth(attempt_.id().home); }
   [[nodiscard]] engine::ScriptExecutor* executor() override { return this; }
 
   [[nodiscard]] std::string execute(const Called& called) override {
     elements_ += cost_of();
-    return start_command({state_, attempt_, called.command, called.args, called.db, called.resp, called.needs_memory,
+    return start_command({inputs_, attempt_, called.command, called.args, called.db, called.resp, called.needs_memory,
                           true, called.script_may_write})();
   }
   void undo(std::string_view error) override {
     attempt_.give_up({protocol::Vote::Verdict::refused, std::string(error)});
   }
 
-  NodeState& state_;
+  const NodeView& view_;
+  Store& store_;
+  const PlanInputs& inputs_;
   Attempt& attempt_;
   SeededRandom random_;
   // Of the script that runs now.

@@ -75,10 +75,10 @@ void transfer(const PlannedCommand& command, const std::vector<Transfer>& transf
 }
 
 void tell_event(const PlannedCommand& command, std::string_view name, const Location& at) {
-  engine::Audience* const audience = command.state.store.committer.audience();
-  if (audience == nullptr || at.slot == protocol::kLockPart) return;
-  engine::tell_event(audience->events(), {kGenericEvent, name, at.db, at.key}, [&](auto channel, auto message) {
-    if (audience->listeners(channel, false) == 0) return;
+  engine::Audience& audience = command.inputs.audience;
+  if (at.slot == protocol::kLockPart) return;
+  engine::tell_event(audience.events(), {kGenericEvent, name, at.db, at.key}, [&](auto channel, auto message) {
+    if (audience.listeners(channel, false) == 0) return;
     command.attempt.post(command.step(Kind::run, command.attempt.id().home, {"PUBLISH", channel, message}));
   });
 }

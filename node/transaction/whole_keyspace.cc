@@ -44,7 +44,7 @@ class FoundKeys {
     std::vector<std::string_view> keys;
     if (reply.starts_with('*')) static_cast<void>(protocol::take_number('*', reply));
     while (const std::optional<std::string_view> key = protocol::take_bulk(reply)) keys.push_back(*key);
-    const bool locks = command_.locks_found && !keys.empty() && !command_.state.table.is_lock(keys.front());
+    const bool locks = command_.locks_found && !keys.empty() && !command_.inputs.table.is_lock(keys.front());
     std::vector<Slot> slots;  // all are known before one of them turns out to be locked
     for (size_t at = 0; locks && at < keys.size(); ++at) slots.push_back(attempt.locate(keys[at]));
     std::vector<Attempt::Ticket> tickets;
@@ -100,7 +100,7 @@ std::string walk_randomkey(const PlannedCommand& command) {
     std::string_view number = reply;
     const auto keys = static_cast<uint64_t>(protocol::take_number(':', number).value_or(0));
     sum += keys;
-    if (keys > 0 && command.state.random.below(sum) < keys) drawn = first;
+    if (keys > 0 && command.inputs.random.below(sum) < keys) drawn = first;
   }
   FoundKeys found(command);
   for (uint32_t at : {drawn, uint32_t{0}}) {
@@ -168,7 +168,7 @@ std::string keyspace_lines(const PlannedCommand& command) {
 
 // This node's text, with the keys of the whole cluster. Its client is a router's, and knows of no cluster.
 std::string walk_info(const PlannedCommand& command) {
-  const std::string own = command.state.owner.run_in_session(command.args);
+  const std::string own = command.inputs.sessions.run(0, command.args, protocol::RespVersion::resp2);
   std::string_view bulk = own;
   std::string text;
   bool in_keyspace = false;

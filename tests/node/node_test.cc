@@ -174,7 +174,7 @@ TEST_CASE("Node: a write that may have run is not run again when its sender was 
   const Increments increment{scene};
   ConnId router = scene.router();
   CHECK(increment(router, 1, true) == Said{"1 0 1 :1\r\n"});  // it had never come
-  for (size_t i = 0; i < node::DeduplicationTable::kSendersMax; ++i) increment(scene.router(0x10 + i), 1, false);
+  for (size_t i = 0; i < node::SlotDeduplication::kSendersMax; ++i) increment(scene.router(0x10 + i), 1, false);
   router = scene.router();
   CHECK(increment(router, 1, true) == Said{"1 3 1 "});
   CHECK(increment(router, 2, false) == Said{"1 0 1 :66\r\n"});
@@ -185,12 +185,12 @@ TEST_CASE("Node: a write that may have run is not run again when its sender was 
 TEST_CASE("Node: senders of which nothing was heard for long stand in nobody's way, and take no room",
           "[memory-backpressure][run-once]") {
   Scene scene;
-  scene.serve({kSelf}, 2 * node::DeduplicationTable::kSenderSilence);
+  scene.serve({kSelf}, 2 * node::SlotDeduplication::kSenderSilence);
   const Increments increment{scene};
-  for (size_t i = 0; i <= node::DeduplicationTable::kSendersMax; ++i) increment(scene.router(0x10 + i), 1, false);
+  for (size_t i = 0; i <= node::SlotDeduplication::kSendersMax; ++i) increment(scene.router(0x10 + i), 1, false);
   CHECK(increment(scene.router(), 1, true) == Said{"1 3 1 "});  // it may be one that was forgotten
   const size_t full = scene.node.store().chains().remembered_bytes();
-  scene.advance(node::DeduplicationTable::kSenderSilence);
+  scene.advance(node::SlotDeduplication::kSenderSilence);
   CHECK(increment(scene.router(), 1, true) == Said{"1 0 1 :66\r\n"});
   for (int i = 0; i < 300; ++i) scene.advance(kSecond / 10);
   CHECK(scene.node.store().chains().remembered_bytes() < full / 10);
@@ -649,7 +649,7 @@ TEST_CASE("Node: a write whose reply was too long to be kept is not run again, a
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf});
-  const std::string value(node::DeduplicationTable::kRepliesBytesMax + 1, 'v');
+  const std::string value(node::SlotDeduplication::kRepliesBytesMax + 1, 'v');
   scene.ask(router, 1, {"SET", "k", value}, 1);
   scene.ask(router, 2, {"SET", "k", "2", "GET"}, 2);
   CHECK(scene.replies(router).back().size() > value.size());

@@ -268,33 +268,33 @@ TEST_CASE("Chains: a sender's answers travel with the records", "[run-once]") {
   world.deliver_all();
   for (MemberId id = 1; id <= 2; ++id) {
     const auto& chains = world.member(id).chains;
-    CHECK(chains.senders().find(kSlot, 77, 1, DeduplicationTable::Sent::again).verdict ==
-          DeduplicationTable::Verdict::expired);
-    const auto known = chains.senders().find(kSlot, 77, 2, DeduplicationTable::Sent::again);
-    REQUIRE(known.verdict == DeduplicationTable::Verdict::known);
+    CHECK(chains.senders().find(kSlot, 77, 1, SlotDeduplication::Sent::again).verdict ==
+          SlotDeduplication::Verdict::expired);
+    const auto known = chains.senders().find(kSlot, 77, 2, SlotDeduplication::Sent::again);
+    REQUIRE(known.verdict == SlotDeduplication::Verdict::known);
     CHECK(known.answer->sequence == 2);
-    CHECK(chains.senders().find(kSlot, 77, 3, DeduplicationTable::Sent::again).verdict ==
-          DeduplicationTable::Verdict::fresh);
-    CHECK(chains.senders().find(kSlot, 78, 1, DeduplicationTable::Sent::again).verdict ==
-          DeduplicationTable::Verdict::fresh);
+    CHECK(chains.senders().find(kSlot, 77, 3, SlotDeduplication::Sent::again).verdict ==
+          SlotDeduplication::Verdict::fresh);
+    CHECK(chains.senders().find(kSlot, 78, 1, SlotDeduplication::Sent::again).verdict ==
+          SlotDeduplication::Verdict::fresh);
   }
 }
 
 TEST_CASE("Chains: a reply that is too long to be kept does not travel, and its write never runs again", "[run-once]") {
   ChainWorld world(2);
   world.found({1, 2});
-  const std::string too_long(DeduplicationTable::kRepliesBytesMax + 1, 'x');
+  const std::string too_long(SlotDeduplication::kRepliesBytesMax + 1, 'x');
   world.member(1).chains.senders().note(kSlot, 77, 1, 1, 0, too_long);
   world.execute(1, kSlot, "a", {1}, 77, 2, 1, too_long);
   CHECK(world.member(1).chains.uncommitted_bytes() < 1000);
   world.deliver_all();
   for (const MemberId id : {1u, 2u}) {
-    CHECK(world.member(id).chains.senders().find(kSlot, 77, 1, DeduplicationTable::Sent::again).verdict ==
-          DeduplicationTable::Verdict::expired);
-    CHECK(world.member(id).chains.senders().find(kSlot, 77, 2, DeduplicationTable::Sent::again).verdict ==
-          DeduplicationTable::Verdict::expired);
-    CHECK(world.member(id).chains.senders().find(kSlot, 77, 3, DeduplicationTable::Sent::again).verdict ==
-          DeduplicationTable::Verdict::fresh);
+    CHECK(world.member(id).chains.senders().find(kSlot, 77, 1, SlotDeduplication::Sent::again).verdict ==
+          SlotDeduplication::Verdict::expired);
+    CHECK(world.member(id).chains.senders().find(kSlot, 77, 2, SlotDeduplication::Sent::again).verdict ==
+          SlotDeduplication::Verdict::expired);
+    CHECK(world.member(id).chains.senders().find(kSlot, 77, 3, SlotDeduplication::Sent::again).verdict ==
+          SlotDeduplication::Verdict::fresh);
   }
 }
 
@@ -302,20 +302,20 @@ TEST_CASE("Chains: of the answers without a record, those for which there is no 
   ChainWorld world(2);
   world.found({1, 2});
   Chains& head = world.member(1).chains;
-  const std::string half(DeduplicationTable::kRepliesBytesMax / 2, 'x');
+  const std::string half(SlotDeduplication::kRepliesBytesMax / 2, 'x');
   for (uint64_t number = 1; number <= 50; ++number) head.senders().note(kSlot, 77, number, 1, 0, half);
   world.execute(1, kSlot, "a", {1}, 77, 51, 1, half);
-  CHECK(head.uncommitted_bytes() < 2 * DeduplicationTable::kRepliesBytesMax);
+  CHECK(head.uncommitted_bytes() < 2 * SlotDeduplication::kRepliesBytesMax);
   world.deliver_all();
   for (const MemberId id : {1u, 2u}) {
     const Chains& chains = world.member(id).chains;
     const auto verdict = [&](uint64_t number) {
-      return chains.senders().find(kSlot, 77, number, DeduplicationTable::Sent::again).verdict;
+      return chains.senders().find(kSlot, 77, number, SlotDeduplication::Sent::again).verdict;
     };
-    CHECK(verdict(1) == DeduplicationTable::Verdict::expired);
-    CHECK(verdict(49) == DeduplicationTable::Verdict::expired);
-    CHECK(verdict(50) == DeduplicationTable::Verdict::known);
-    CHECK(verdict(51) == DeduplicationTable::Verdict::known);
+    CHECK(verdict(1) == SlotDeduplication::Verdict::expired);
+    CHECK(verdict(49) == SlotDeduplication::Verdict::expired);
+    CHECK(verdict(50) == SlotDeduplication::Verdict::known);
+    CHECK(verdict(51) == SlotDeduplication::Verdict::known);
   }
 }
 
@@ -325,9 +325,9 @@ TEST_CASE("Chains.drop_silent_senders: comes by all slots, so many at a time", "
   Chains& chains = world.member(1).chains;
   chains.senders().note(3, 77, 1, 1, 0, "x");
   chains.senders().note(kSlotCount - 1, 77, 1, 1, 0, "x");
-  world.pass(DeduplicationTable::kSenderSilence / 2);
+  world.pass(SlotDeduplication::kSenderSilence / 2);
   chains.senders().note(2, 77, 1, 1, 0, "x");
-  world.pass(DeduplicationTable::kSenderSilence / 2);
+  world.pass(SlotDeduplication::kSenderSilence / 2);
   const size_t of_three = chains.remembered_bytes();
   chains.senders().drop_silent(3);
   CHECK(chains.remembered_bytes() == of_three);
@@ -335,7 +335,7 @@ TEST_CASE("Chains.drop_silent_senders: comes by all slots, so many at a time", "
   CHECK(chains.remembered_bytes() == of_three / 3 * 2);
   chains.senders().drop_silent(kSlotCount - 4);
   CHECK(chains.remembered_bytes() == of_three / 3);
-  world.pass(DeduplicationTable::kSenderSilence / 2);
+  world.pass(SlotDeduplication::kSenderSilence / 2);
   chains.senders().drop_silent(3);
   CHECK(chains.remembered_bytes() == 0);
 }
@@ -383,13 +383,13 @@ TEST_CASE("Chains: of long replies the newest are remembered, so many bytes of a
   for (Slot slot = 0; slot < kAnsweredSlots; ++slot) chains.senders().note(slot, 77, 1, 1, 0, long_reply);
   chains.senders().note(0, 78, 1, 1, 0, "+OK\r\n");
   const auto verdict = [&](Slot slot, Incarnation sender) {
-    return chains.senders().find(slot, sender, 1, DeduplicationTable::Sent::again).verdict;
+    return chains.senders().find(slot, sender, 1, SlotDeduplication::Sent::again).verdict;
   };
-  CHECK(verdict(0, 77) == DeduplicationTable::Verdict::expired);
-  CHECK(verdict(kAnsweredSlots / 2 - 1, 77) == DeduplicationTable::Verdict::expired);
-  CHECK(verdict(kAnsweredSlots / 2, 77) == DeduplicationTable::Verdict::known);
-  CHECK(verdict(kAnsweredSlots - 1, 77) == DeduplicationTable::Verdict::known);
-  CHECK(verdict(0, 78) == DeduplicationTable::Verdict::known);
+  CHECK(verdict(0, 77) == SlotDeduplication::Verdict::expired);
+  CHECK(verdict(kAnsweredSlots / 2 - 1, 77) == SlotDeduplication::Verdict::expired);
+  CHECK(verdict(kAnsweredSlots / 2, 77) == SlotDeduplication::Verdict::known);
+  CHECK(verdict(kAnsweredSlots - 1, 77) == SlotDeduplication::Verdict::known);
+  CHECK(verdict(0, 78) == SlotDeduplication::Verdict::known);
   CHECK(chains.remembered_bytes() > LongReplies::kBytesMax / 2);
   CHECK(chains.remembered_bytes() < LongReplies::kBytesMax + 100'000);
 }

@@ -50,8 +50,8 @@ TEST_CASE("Chains.learned: a learner gets what was there, follows, and goes on a
   world.settle();
   REQUIRE(world.learned(1));
   CHECK(world.member(3).log.applied[5] == Lines{"a", "b"});
-  CHECK(world.member(3).chains.senders().find(5, 77, 1, DeduplicationTable::Sent::again).verdict ==
-        DeduplicationTable::Verdict::known);
+  CHECK(world.member(3).chains.senders().find(5, 77, 1, SlotDeduplication::Sent::again).verdict ==
+        SlotDeduplication::Verdict::known);
 
   world.execute(1, 5, "c");
   world.deliver_all();
@@ -234,61 +234,59 @@ TEST_CASE("Chains.note_answer: what changed nothing is told with the sender's ne
   world.member(1).chains.senders().note(5, 77, 2, 1, 0, "$-1\r\n");
   world.execute(1, 5, "a", {7}, 78, 1);  // somebody else's
   world.deliver_all();
-  CHECK(world.member(2).chains.senders().find(5, 77, 2, DeduplicationTable::Sent::again).verdict ==
-        DeduplicationTable::Verdict::fresh);
+  CHECK(world.member(2).chains.senders().find(5, 77, 2, SlotDeduplication::Sent::again).verdict ==
+        SlotDeduplication::Verdict::fresh);
   world.execute(1, 5, "b", {7}, 77, 3, 2);  // the first answer is forgotten, which moves the second
   world.deliver_all();
   for (const MemberId id : {1u, 2u}) {
-    const DeduplicationTable::Found found =
-        world.member(id).chains.senders().find(5, 77, 2, DeduplicationTable::Sent::again);
-    REQUIRE(found.verdict == DeduplicationTable::Verdict::known);
+    const SlotDeduplication::Found found =
+        world.member(id).chains.senders().find(5, 77, 2, SlotDeduplication::Sent::again);
+    REQUIRE(found.verdict == SlotDeduplication::Verdict::known);
     CHECK(found.answer->reply == "$-1\r\n");
   }
 }
 
 TEST_CASE("Chains.learned: a learner knows that the slot has forgotten senders", "[run-once]") {
   LearnWorld world;
-  for (uint64_t i = 0; i <= DeduplicationTable::kSendersMax; ++i) world.execute(1, 5, "x", {7}, 77 + i, 1);
+  for (uint64_t i = 0; i <= SlotDeduplication::kSendersMax; ++i) world.execute(1, 5, "x", {7}, 77 + i, 1);
   world.deliver_all();
   world.set_goal();
   world.settle();
   REQUIRE(world.learned(1));
   const Chains& learner = world.member(3).chains;
-  CHECK(learner.senders().find(5, 77, 1, DeduplicationTable::Sent::again).verdict ==
-        DeduplicationTable::Verdict::expired);
-  CHECK(learner.senders().find(5, 78, 1, DeduplicationTable::Sent::again).verdict ==
-        DeduplicationTable::Verdict::known);
-  CHECK(learner.senders().find(6, 77, 1, DeduplicationTable::Sent::again).verdict ==
-        DeduplicationTable::Verdict::fresh);
+  CHECK(learner.senders().find(5, 77, 1, SlotDeduplication::Sent::again).verdict ==
+        SlotDeduplication::Verdict::expired);
+  CHECK(learner.senders().find(5, 78, 1, SlotDeduplication::Sent::again).verdict == SlotDeduplication::Verdict::known);
+  CHECK(learner.senders().find(6, 77, 1, SlotDeduplication::Sent::again).verdict == SlotDeduplication::Verdict::fresh);
   CHECK(learner.remembered_bytes() == world.member(1).chains.remembered_bytes());
 }
 
 TEST_CASE("Chains.learned: a learner drops senders when they have been silent for long, before the copy too",
           "[run-once]") {
   LearnWorld world;
-  for (uint64_t i = 0; i <= DeduplicationTable::kSendersMax; ++i) {
+  for (uint64_t i = 0; i <= SlotDeduplication::kSendersMax; ++i) {
     world.execute(1, 5, "x", {7}, 77 + i, 1);
     world.pass(1);
   }
   world.deliver_all();
-  world.pass(DeduplicationTable::kSenderSilence / 2);
+  world.pass(SlotDeduplication::kSenderSilence / 2);
   world.execute(1, 5, "x", {7}, 80, 2, 2);
   world.deliver_all();
   world.set_goal();
   world.settle();
   REQUIRE(world.learned(1));
   const auto verdict = [&](MemberId member, Incarnation sender, uint64_t number) {
-    return world.member(member).chains.senders().find(5, sender, number, DeduplicationTable::Sent::again).verdict;
+    return world.member(member).chains.senders().find(5, sender, number, SlotDeduplication::Sent::again).verdict;
   };
-  world.pass(DeduplicationTable::kSenderSilence / 2 - 60 * kMicrosPerSecond);
-  CHECK(verdict(3, 77, 1) == DeduplicationTable::Verdict::expired);
-  CHECK(verdict(3, 78, 1) == DeduplicationTable::Verdict::known);
+  world.pass(SlotDeduplication::kSenderSilence / 2 - 60 * kMicrosPerSecond);
+  CHECK(verdict(3, 77, 1) == SlotDeduplication::Verdict::expired);
+  CHECK(verdict(3, 78, 1) == SlotDeduplication::Verdict::known);
   world.pass(60 * kMicrosPerSecond);
-  CHECK(verdict(3, 77, 1) == DeduplicationTable::Verdict::fresh);
-  CHECK(verdict(3, 78, 1) == DeduplicationTable::Verdict::fresh);
-  CHECK(verdict(3, 80, 2) == DeduplicationTable::Verdict::known);
-  world.pass(DeduplicationTable::kSenderSilence / 2);
-  CHECK(verdict(3, 80, 2) == DeduplicationTable::Verdict::fresh);
+  CHECK(verdict(3, 77, 1) == SlotDeduplication::Verdict::fresh);
+  CHECK(verdict(3, 78, 1) == SlotDeduplication::Verdict::fresh);
+  CHECK(verdict(3, 80, 2) == SlotDeduplication::Verdict::known);
+  world.pass(SlotDeduplication::kSenderSilence / 2);
+  CHECK(verdict(3, 80, 2) == SlotDeduplication::Verdict::fresh);
 }
 
 TEST_CASE("Chains.on_level: the source gives a learner what it had not acknowledged when all stopped") {

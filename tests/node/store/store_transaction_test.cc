@@ -22,11 +22,9 @@ constexpr MemberId kHead = 1, kTail = 2;
 constexpr std::string_view kNull = "*-1\r\n";
 
 // The head of every slot, with or without a successor whose acknowledgements the test gives.
-class Head final : private StoreSink, private AnswerSink {
+class Head final : public ReplyReceiver, private AnswerSink {
  public:
-  explicit Head(std::vector<MemberId> chain = {kHead}) : store(*this, random, no_scripts) {
-    take_chain(std::move(chain));
-  }
+  explicit Head(std::vector<MemberId> chain = {kHead}) { take_chain(std::move(chain)); }
   static constexpr uint64_t kHashSeed = 0x5eed;
 
   // Comes into force under the next epoch.
@@ -87,8 +85,7 @@ class Head final : private StoreSink, private AnswerSink {
   }
 
   SeededRandom random{1};
-  engine::Catalogue no_scripts;
-  Store store;
+  Store store{random};
   const Slot slot = protocol::slot_of("{t}");  // of all keys here
   Millis now = 1'700'000'000'000;
   std::vector<std::string> replies;
@@ -109,8 +106,9 @@ class Head final : private StoreSink, private AnswerSink {
     run();
     return replies.size() == before ? std::string() : replies.back();
   }
-  RequestContext requested(uint8_t db) const {
+  RequestContext requested(uint8_t db) {
     RequestContext made;
+    made.to.receiver = this;
     made.db = db;
     made.sender = 9;
     made.now = now;
@@ -145,7 +143,6 @@ class Head final : private StoreSink, private AnswerSink {
   void answer_as_head(const WriteAnswer& answer, bool committed) override {
     replies.emplace_back(committed ? answer.reply : "unsettled");
   }
-  void resumed(Slot, const Destination&) override {}
   void undone(Slot, const Destination&, std::optional<Slot>) override { replies.emplace_back("undone"); }
 
   Epoch epoch_ = 0;
@@ -182,8 +179,8 @@ TEST_CASE("Store.transaction: one that is sent again is answered and does not ru
   Head head;
   const std::string first = head.exec({"INCR {t}a", "INCR {t}a"}, {}, 1);
   CHECK(first == "*2\r\n:1\r\n:2\r\n");
-  CHECK(head.store.committer.answer_retry(head.slot, 9, 1, DeduplicationTable::Sent::again, {}) ==
-        DeduplicationTable::Verdict::known);
+  CHECK(head.store.committer.answer_retry(head.slot, 9, 1, SlotDeduplication::Sent::again, {&head}) ==
+        SlotDeduplication::Verdict::known);
   CHECK(head.replies.back() == first);
   CHECK(head.ask("GET {t}a") == "$1\r\n2\r\n");
 }
@@ -214,7 +211,7 @@ TEST_CASE("Store.transaction: without memory one that may need some is discarded
 
 TEST_CASE("Store.transaction: a long reply is not part of the record, and its writes never run again", "[one-record]") {
   Head head({kHead, kTail});
-  const std::string value(DeduplicationTable::kRepliesBytesMax * 2 / 3, 'v');
+  const std::string value(SlotDeduplication::kRepliesBytesMax * 2 / 3, 'v');
   head.ask({"SET", "{t}a", value});
   head.acknowledge();
   head.sent();
@@ -224,8 +221,8 @@ TEST_CASE("Store.transaction: a long reply is not part of the record, and its wr
   const auto records = head.sent();
   REQUIRE(records.size() == 1);
   CHECK(records[0].reply.empty());
-  CHECK(head.store.committer.answer_retry(head.slot, 9, 5, DeduplicationTable::Sent::again, {}) ==
-        DeduplicationTable::Verdict::expired);
+  CHECK(head.store.committer.answer_retry(head.slot, 9, 5, SlotDeduplication::Sent::again, {&head}) ==
+        SlotDeduplication::Verdict::expired);
   CHECK(head.ask("GET {t}n") == "$1\r\n1\r\n");
 }
 
@@ -235,8 +232,8 @@ TEST_CASE("Store.execute: a command whose ops might not fit a record is refused 
   const std::string refused = "-ERR the command is too long to be executed as one; send less at once\r\n";
   CHECK(head.ask({"MSET", "{t}a", "1", "{t}b", half, "{t}c", half}, 0, 1) == refused);
   CHECK(head.ask("EXISTS {t}a {t}b {t}c") == ":0\r\n");
-  CHECK(head.store.committer.answer_retry(head.slot, 9, 1, DeduplicationTable::Sent::again, {}) ==
-        DeduplicationTable::Verdict::known);
+  CHECK(head.store.committer.answer_retry(head.slot, 9, 1, SlotDeduplication::Sent::again, {&head}) ==
+        SlotDeduplication::Verdict::known);
   const std::string key = concat("{t}", std::string(1000, 'k'));
   std::vector<std::string_view> keys(1 + 400'000, key);  // each of them may have to be removed
   keys[0] = "EXISTS";
@@ -377,8 +374,8 @@ TEST_CASE("Store.transaction: one that was not run stays so when it is sent agai
   for (int i = 0; i < 1001; ++i) head.ask(concat("SET {t}", i, " x PX 1"));
   head.now += 10;  // more has expired than is removed before an EXEC
   REQUIRE(head.exec({"SET {t}k x"}, {mark}, 1) == kNull);
-  CHECK(head.store.committer.answer_retry(head.slot, 9, 1, DeduplicationTable::Sent::again, {}) ==
-        DeduplicationTable::Verdict::known);
+  CHECK(head.store.committer.answer_retry(head.slot, 9, 1, SlotDeduplication::Sent::again, {&head}) ==
+        SlotDeduplication::Verdict::known);
   CHECK(head.replies.back() == kNull);
 }
 

@@ -299,9 +299,9 @@ TEST_CASE(
   CHECK_FALSE(leading.is_locked("c"));
   CHECK(leading.scene.replies(leading.router) == Said{"1 0 1 *3\r\n:1\r\n:1\r\n:1\r\n"});
   leading.commit("b", 2);
-  CHECK(leading.scene.node.store().parts.decisions().size() == 1);
+  CHECK(leading.scene.node.store().prepared.decisions().size() == 1);
   leading.commit("c", 2);
-  CHECK(leading.scene.node.store().parts.decisions().empty());
+  CHECK(leading.scene.node.store().prepared.decisions().empty());
 }
 
 TEST_CASE("TransactionLeader: who waits for others is told so before its time-out, and is given up before it has run",
@@ -340,7 +340,7 @@ TEST_CASE("TransactionLeader: what its sender has given up does not run behind w
   REQUIRE(replies.size() == 2);
   CHECK(replies[0] == "2 0 1 +OK\r\n");
   CHECK(replies[1].find("unknown") != std::string::npos);
-  CHECK(leading.scene.node.store().parts.decisions().empty());
+  CHECK(leading.scene.node.store().prepared.decisions().empty());
 }
 
 TEST_CASE("TransactionLeader: when a link closes, the transaction begins again") {

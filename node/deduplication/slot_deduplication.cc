@@ -1,11 +1,11 @@
-#include "node/deduplication/deduplication_table.h"
+#include "node/deduplication/slot_deduplication.h"
 
 #include <algorithm>
 #include <utility>
 
 namespace chainring::node {
 
-DeduplicationTable::Found DeduplicationTable::find(Incarnation sender, uint64_t number, Sent sent, Micros now) const {
+SlotDeduplication::Found SlotDeduplication::find(Incarnation sender, uint64_t number, Sent sent, Micros now) const {
   for (const Sender& known : senders_) {
     if (known.id != sender || is_silent(known, now)) continue;
     const size_t place = known.place_of(number);
@@ -20,7 +20,7 @@ DeduplicationTable::Found DeduplicationTable::find(Incarnation sender, uint64_t 
   return {may_have_run ? Verdict::expired : Verdict::fresh, nullptr};
 }
 
-bool DeduplicationTable::covers(const DeduplicationTable& other, Micros now, Micros others_now) const {
+bool SlotDeduplication::covers(const SlotDeduplication& other, Micros now, Micros others_now) const {
   return std::all_of(other.senders_.begin(), other.senders_.end(), [&](const Sender& sender) {
     if (others_now - sender.recorded_at >= kSenderSilence / 2) return true;
     for (size_t place = 0; place < sender.answers.size(); ++place) {
@@ -31,7 +31,7 @@ bool DeduplicationTable::covers(const DeduplicationTable& other, Micros now, Mic
   });
 }
 
-DeduplicationTable::Sender& DeduplicationTable::sender_for_writing(Incarnation sender, uint64_t number, Micros now) {
+SlotDeduplication::Sender& SlotDeduplication::sender_for_writing(Incarnation sender, uint64_t number, Micros now) {
   ASSERT(sender != 0, "only numbered writes are remembered");
   const auto at =
       std::find_if(senders_.begin(), senders_.end(), [&](const Sender& known) { return known.id == sender; });
@@ -51,19 +51,19 @@ DeduplicationTable::Sender& DeduplicationTable::sender_for_writing(Incarnation s
   return made;
 }
 
-void DeduplicationTable::forget_oldest_sender(Micros now) {
+void SlotDeduplication::forget_oldest_sender(Micros now) {
   const auto oldest = std::min_element(senders_.begin(), senders_.end(),
                                        [](const Sender& a, const Sender& b) { return a.wrote_at < b.wrote_at; });
   if (!is_silent(*oldest, now)) forgotten_until_ = std::max(forgotten_until_, oldest->wrote_at + kSenderSilence);
   drop(oldest);
 }
 
-void DeduplicationTable::drop(std::vector<Sender>::iterator sender) {
+void SlotDeduplication::drop(std::vector<Sender>::iterator sender) {
   bytes_ -= sender->bytes();
   senders_.erase(sender);
 }
 
-void DeduplicationTable::drop_silent(Micros now) {
+void SlotDeduplication::drop_silent(Micros now) {
   const size_t before = senders_.size();
   for (size_t place = before; place-- > 0;) {
     const auto at = senders_.begin() + static_cast<ptrdiff_t>(place);
@@ -72,7 +72,7 @@ void DeduplicationTable::drop_silent(Micros now) {
   if (senders_.size() != before) senders_.shrink_to_fit();
 }
 
-size_t DeduplicationTable::Sender::place_of(uint64_t number) const {
+size_t SlotDeduplication::Sender::place_of(uint64_t number) const {
   size_t first = 0;
   for (size_t last = answers.size(); first < last;) {
     const size_t middle = first + (last - first) / 2;
@@ -86,7 +86,7 @@ size_t DeduplicationTable::Sender::place_of(uint64_t number) const {
 }
 
 // Numbers come in order, except for retries after a failover. So the place is nearly always the end.
-void DeduplicationTable::Sender::insert(Answer answer) {
+void SlotDeduplication::Sender::insert(Answer answer) {
   // First, so that the queue does not grow for each write.
   while (!answers.empty() && answers[0].number < answered_below) forget_oldest();
   if (answer.number < answered_below) return;
@@ -110,25 +110,25 @@ void DeduplicationTable::Sender::insert(Answer answer) {
   drop_oldest_replies();
 }
 
-void DeduplicationTable::Sender::forget_oldest() {
+void SlotDeduplication::Sender::forget_oldest() {
   if (!answers[0].recorded) --unrecorded;
   reply_bytes -= static_cast<uint32_t>(answers[0].reply.size());
   answers.pop_front();
 }
 
-void DeduplicationTable::Sender::drop_oldest_replies() {
+void SlotDeduplication::Sender::drop_oldest_replies() {
   for (size_t place = place_of(kept_from); reply_bytes > kRepliesBytesMax; ++place) {
     drop_reply(place);
     kept_from = answers[place].number + 1;
   }
 }
 
-void DeduplicationTable::Sender::drop_reply(size_t place) {
+void SlotDeduplication::Sender::drop_reply(size_t place) {
   reply_bytes -= static_cast<uint32_t>(answers[place].reply.size());
   std::string().swap(answers[place].reply);  // frees the memory
 }
 
-void DeduplicationTable::add(Incarnation sender, uint64_t answered_below, Answer answer, Micros now) {
+void SlotDeduplication::add(Incarnation sender, uint64_t answered_below, Answer answer, Micros now) {
   ASSERT(answer.number != 0, "only numbered writes are remembered");
   Sender& known = sender_for_writing(sender, answer.number, now);
   known.wrote_at = now;
@@ -139,18 +139,18 @@ void DeduplicationTable::add(Incarnation sender, uint64_t answered_below, Answer
   bytes_ += known.bytes();
 }
 
-void DeduplicationTable::record(Incarnation sender, uint64_t number, uint64_t answered_below, Sequence sequence,
-                                std::string_view reply, Micros now) {
+void SlotDeduplication::record(Incarnation sender, uint64_t number, uint64_t answered_below, Sequence sequence,
+                               std::string_view reply, Micros now) {
   add(sender, answered_below, {number, sequence, true, std::string(kept(reply))}, now);
 }
 
-void DeduplicationTable::note(Incarnation sender, uint64_t number, uint64_t answered_below, Sequence sequence,
-                              std::string_view reply, Micros now) {
+void SlotDeduplication::note(Incarnation sender, uint64_t number, uint64_t answered_below, Sequence sequence,
+                             std::string_view reply, Micros now) {
   add(sender, answered_below, {number, sequence, false, std::string(kept(reply))}, now);
 }
 
-std::vector<protocol::EarlierAnswer> DeduplicationTable::take_unrecorded(Incarnation sender, uint64_t answered_below,
-                                                                         Micros now) {
+std::vector<protocol::EarlierAnswer> SlotDeduplication::take_unrecorded(Incarnation sender, uint64_t answered_below,
+                                                                        Micros now) {
   std::vector<protocol::EarlierAnswer> taken;
   for (Sender& known : senders_) {
     if (known.id != sender || known.unrecorded == 0 || is_silent(known, now)) continue;
@@ -164,7 +164,7 @@ std::vector<protocol::EarlierAnswer> DeduplicationTable::take_unrecorded(Incarna
   return taken;
 }
 
-bool DeduplicationTable::keeps_reply(Incarnation sender, uint64_t number) const {
+bool SlotDeduplication::keeps_reply(Incarnation sender, uint64_t number) const {
   return std::any_of(senders_.begin(), senders_.end(), [&](const Sender& known) {
     if (known.id != sender) return false;
     const size_t place = known.place_of(number);
@@ -172,7 +172,7 @@ bool DeduplicationTable::keeps_reply(Incarnation sender, uint64_t number) const 
   });
 }
 
-void DeduplicationTable::forget_reply(Incarnation sender, uint64_t number) {
+void SlotDeduplication::forget_reply(Incarnation sender, uint64_t number) {
   for (Sender& known : senders_) {
     const size_t place = known.place_of(number);
     if (known.id != sender || place == known.answers.size() || known.answers[place].number != number) continue;
@@ -182,7 +182,7 @@ void DeduplicationTable::forget_reply(Incarnation sender, uint64_t number) {
   }
 }
 
-std::vector<protocol::SenderRecord> DeduplicationTable::records(Micros now) const {
+std::vector<protocol::SenderRecord> SlotDeduplication::records(Micros now) const {
   std::vector<protocol::SenderRecord> records;
   for (const Sender& sender : senders_) {
     const Micros silent_for = now - sender.recorded_at;
@@ -199,7 +199,7 @@ std::vector<protocol::SenderRecord> DeduplicationTable::records(Micros now) cons
   return records;
 }
 
-void DeduplicationTable::restore(const std::vector<protocol::SenderRecord>& records, Micros forgotten_for, Micros now) {
+void SlotDeduplication::restore(const std::vector<protocol::SenderRecord>& records, Micros forgotten_for, Micros now) {
   clear();
   if (forgotten_for > 0) forgotten_until_ = now + std::min(forgotten_for, kSenderSilence);
   senders_.reserve(records.size());

@@ -1,4 +1,4 @@
-#include "node/serve/requests.h"
+#include "node/serve/request_scheduler.h"
 
 #include <algorithm>
 
@@ -6,6 +6,7 @@
 #include "node/transaction/leader.h"
 #include "protocol/wire/runs.h"
 #include "protocol/wire/transaction.h"
+#include "session/shared/pause.h"
 
 namespace chainring::node {
 namespace {
@@ -42,30 +43,29 @@ OwnedRequest::OwnedRequest(const Request& request)
 
 // A direct client is held while a request of it is parked. Reads for any member and over many slots have no order.
 // Nor have those of an export: a write before them may wait for the pause that the export holds [still-export].
-void Requests::submit(Request& request) {
+void RequestScheduler::submit(Request& request) {
   const bool behind = !queues_.empty() && !request.to.any_member && request.slot != protocol::kNoSlot &&
                       !is_export(request) && queues_.contains({request.slot, request.to.link, 0});
-  if (behind && request.door->admit(request) == Door::Admission::answered) return;
+  if (behind && request.source->admit(request) == RequestSource::Admission::answered) return;
   std::optional<Wait> wait = behind ? wait_unless_running(request, HoldReason::order) : run(request);
   if (wait) park(request, *std::move(wait));
 }
 
-std::optional<Wait> Requests::run(Request& request, const Wait* over) {
-  const Door::Admission admission = request.door->admit(request);
-  if (admission == Door::Admission::answered) return std::nullopt;
-  if (admission == Door::Admission::later) return Wait{HoldReason::slot, changes()};
+std::optional<Wait> RequestScheduler::run(Request& request, const Wait* over) {
+  const RequestSource::Admission admission = request.source->admit(request);
+  if (admission == RequestSource::Admission::answered) return std::nullopt;
+  if (admission == RequestSource::Admission::later) return Wait{HoldReason::slot, changes()};
   if (is_busy(request)) return wait_unless_running(request, HoldReason::busy);
-  if (!state_.quarantine.empty() && refuse_quarantined(request)) return std::nullopt;
+  if (!view_.quarantine.empty() && refuse_quarantined(request)) return std::nullopt;
   const Activity activity(request);
   request.bytes = request.payload.size();
-  request.target = request.door;
-  request.now = state_.lease.wall(state_.now.mono);
+  request.now = view_.key_time();
   if (request.slot == protocol::kNoSlot) {
     return protocol::may_write(*request.command) ? write_slots(request, over) : read_slots(request, over);
   }
-  if (admission == Door::Admission::member) {
-    const Millis margin = state_.settings.number(Setting::drift_margin_ms);
-    return request.door->after_try(request, state_.store.read(request, margin));
+  if (admission == RequestSource::Admission::member) {
+    const Millis margin = view_.settings.number(Setting::drift_margin_ms);
+    return request.source->after_try(request, store_.read(request, margin));
   }
   if (request.number != 0 && has_run(request)) return std::nullopt;
   const bool in_turn = over != nullptr && over->ticket != 0 && over->slot == request.slot;
@@ -73,121 +73,120 @@ std::optional<Wait> Requests::run(Request& request, const Wait* over) {
 }
 
 // [crash-once]: the sender may not have heard of the crash. Nobody knows the outcome of a write that was sent before.
-bool Requests::refuse_quarantined(const Request& request) {
-  const session::Quarantine::Entry* const crash = state_.quarantine.find(request.raw());
+bool RequestScheduler::refuse_quarantined(const Request& request) {
+  const session::Quarantine::Entry* const crash = view_.quarantine.find(request.raw());
   if (crash == nullptr) return false;
   if (request.has(protocol::kRequestResent)) {
-    request.door->send_back(request, ReplyStatus::expired);
+    request.source->send_back(request, ReplyStatus::expired);
   } else {
-    request.door->refuse(request, state_.quarantine.refusal(*crash));
+    request.source->refuse(request, view_.quarantine.refusal(*crash));
   }
   return true;
 }
 
 // Over many slots a router gets an answer for those that are idle, and asks again for the others.
-bool Requests::is_busy(const Request& request) const {
-  if (request.slot != protocol::kNoSlot) return state_.store.busy.contains(request.slot);
-  return request.is_direct() && state_.store.busy.any();
+bool RequestScheduler::is_busy(const Request& request) const {
+  if (request.slot != protocol::kNoSlot) return store_.busy.contains(request.slot);
+  return request.is_direct() && store_.busy.any();
 }
 
-std::optional<Wait> Requests::wait_unless_running(const Request& request, HoldReason reason) {
+std::optional<Wait> RequestScheduler::wait_unless_running(const Request& request, HoldReason reason) {
   const bool running =
-      request.number != 0 && state_.store.runs.answer_there(request.slot, request.sender, request.number, request.to);
+      request.number != 0 && store_.executions.attach_retry(request.slot, request.sender, request.number, request.to);
   return running ? std::nullopt : std::optional(Wait{reason});
 }
 
 // Whether the numbered write has run before, or may have: then it is answered [run-once].
-bool Requests::has_run(const Request& request) {
-  if (leader_->under_way() > 0 && leader_->answer_there(request)) return true;
-  const DeduplicationTable::Verdict verdict = state_.store.committer.answer_retry(
+bool RequestScheduler::has_run(const Request& request) {
+  if (leader_.under_way() > 0 && leader_.attach_retry(request)) return true;
+  const SlotDeduplication::Verdict verdict = store_.committer.answer_retry(
       request.slot, request.sender, request.number, protocol::sent_of(request.flags), request.to);
-  if (verdict == DeduplicationTable::Verdict::fresh) return false;
-  if (verdict == DeduplicationTable::Verdict::expired) request.door->send_back(request, ReplyStatus::expired);
+  if (verdict == SlotDeduplication::Verdict::fresh) return false;
+  if (verdict == SlotDeduplication::Verdict::expired) request.source->send_back(request, ReplyStatus::expired);
   // The answer to a blocking command may have been null. But its client began to wait at another head, or link, then.
-  if (request.waiter != 0 && request.command != nullptr) state_.store.blocking.wait_again(request);
+  if (request.waiter != 0 && request.command != nullptr) store_.blocking.wait_again(request);
   return true;
 }
 
 // The router did not know of CLIENT PAUSE when it sent the request. Direct clients are paused by their session.
-bool Requests::is_paused(const Request& request) const {
-  return state_.now.mono < state_.paused_until && !request.is_direct() && !request.to.any_member;
+bool RequestScheduler::is_paused(const Request& request) const {
+  return view_.now.mono < view_.paused_until && !request.is_direct() && !request.to.any_member;
 }
 
 // Those that a pause does not hold any more. Once a transaction is decided, its locks keep readers waiting.
-bool Requests::has_writes_under_way(Slot slot) const {
+bool RequestScheduler::has_writes_under_way(Slot slot) const {
   for (const Slot of : {slot, protocol::kNoSlot}) {
     const auto end = queues_.upper_bound({of, kNoConn, UINT64_MAX});
     const auto writes = [](const auto& queue) { return !queue.second.front()->request.to.reads; };
     if (std::any_of(queues_.lower_bound({of, kNoConn, 0}), end, writes)) return true;
   }
-  return leader_->leads_write(slot);
+  return leader_.leads_write(slot);
 }
 
 // The coordinators' leader is asked with the next heartbeat, which leaves at once.
-std::optional<Wait> Requests::wait_for_script(const Request& request, std::string name) {
-  state_.heartbeat_due = true;
-  if (state_.scripts.want(name)) return Wait{.reason = HoldReason::script, .script = std::move(name)};
-  request.door->send_back(request, ReplyStatus::bounced);
+std::optional<Wait> RequestScheduler::wait_for_script(const Request& request, std::string name) {
+  if (store_.scripts.want(name)) return Wait{.reason = HoldReason::script, .script = std::move(name)};
+  request.source->send_back(request, ReplyStatus::bounced);
   return std::nullopt;
 }
 
-std::optional<Wait> Requests::run_command(Request& request, bool in_turn) {
+std::optional<Wait> RequestScheduler::run_command(Request& request, bool in_turn) {
   const protocol::CommandSpec& command = *request.command;
-  if (is_paused(request) && state_.owner.pause_holds(command, request.args)) {
-    return Wait{HoldReason::pause, state_.shared_revision};
+  if (is_paused(request) && sessions_.pauses().counts_as_write(command, request.args)) {
+    return Wait{HoldReason::pause, view_.shared_revision};
   }
   if (is_export(request) && equals_ignoring_case(request.args[3], "settled")) {
     const bool waits = has_writes_under_way(request.slot);
-    state_.store.committer.answer(request, 0, waits ? "-TRYAGAIN writes are still under way\r\n" : "+OK\r\n");
-    return request.door->after_try(request, true);
+    store_.committer.answer(request, 0, waits ? "-TRYAGAIN writes are still under way\r\n" : "+OK\r\n");
+    return request.source->after_try(request, true);
   }
   if (command.routing == protocol::Routing::channel) {
     run_on_channels(request);
-    return request.door->after_try(request, true);
+    return request.source->after_try(request, true);
   }
   if (protocol::runs_script(command)) {
-    std::string name = state_.missing_script(command, request.args, request.to.came_at);
+    std::string name = store_.scripts.missing(command, request.args, *store_.database(), request.to.came_at);
     if (!name.empty()) return wait_for_script(request, std::move(name));
   }
-  if (!in_turn && state_.store.locks().any(request.slot)) {
-    if (const auto ticket = state_.store.line_up(request)) return in_line_at(request.slot, *ticket);
+  if (!in_turn && store_.locks().any(request.slot)) {
+    if (const auto ticket = store_.line_up(request)) return in_line_at(request.slot, *ticket);
   }
-  return request.door->after_try(request, state_.store.execute(request));
+  return request.source->after_try(request, store_.execute(request));
 }
 
 // A transaction over several slots may be long. Its leader parses it, so that is done here only when it has to be.
-std::optional<Wait> Requests::run_transaction(Request& request, bool in_turn) {
+std::optional<Wait> RequestScheduler::run_transaction(Request& request, bool in_turn) {
   const bool spans = request.has(protocol::kRequestSpans);
   const bool paused = is_paused(request);
   if (paused && request.has(protocol::kRequestNoScripts) && request.has(protocol::kRequestWrite)) {
-    return Wait{HoldReason::pause, state_.shared_revision};
+    return Wait{HoldReason::pause, view_.shared_revision};
   }
   const Result<protocol::Transaction> parsed = spans && request.has(protocol::kRequestNoScripts) && !paused
                                                    ? Result<protocol::Transaction>(protocol::Transaction())
                                                    : protocol::parse_transaction(request.payload, request.db);
   if (!parsed.ok()) {
-    state_.store.committer.refuse(request, concat("ERR a peer forwarded no transaction: ", parsed.status().message()));
+    store_.committer.refuse(request, concat("ERR a peer forwarded no transaction: ", parsed.status().message()));
     return std::nullopt;
   }
   for (const protocol::QueuedCommand& queued : parsed->commands) {
-    if (paused && state_.owner.pause_holds(*queued.spec, queued.args)) {
-      return Wait{HoldReason::pause, state_.shared_revision};
+    if (paused && sessions_.pauses().counts_as_write(*queued.spec, queued.args)) {
+      return Wait{HoldReason::pause, view_.shared_revision};
     }
-    std::string name = state_.missing_script(*queued.spec, queued.args, request.to.came_at);
+    std::string name = store_.scripts.missing(*queued.spec, queued.args, *store_.database(), request.to.came_at);
     if (!name.empty()) return wait_for_script(request, std::move(name));
   }
   if (spans) {
-    leader_->begin(request, request.payload, request.db, request.has(protocol::kRequestSingle));
-    return request.door->after_try(request, true);
+    leader_.begin(request, request.payload, request.db, request.has(protocol::kRequestSingle));
+    return request.source->after_try(request, true);
   }
   if (!in_turn) {
-    if (const auto ticket = state_.store.line_up(*parsed, request)) return in_line_at(request.slot, *ticket);
+    if (const auto ticket = store_.line_up(*parsed, request)) return in_line_at(request.slot, *ticket);
   }
-  return request.door->after_try(request, state_.store.execute(*parsed, request));
+  return request.source->after_try(request, store_.execute(*parsed, request));
 }
 
 // A message has no record. When its number comes again, to the next head, routers leave out what they have had.
-void Requests::run_on_channels(const Request& request) {
+void RequestScheduler::run_on_channels(const Request& request) {
   if (refuse_quarantined(request)) return;  // those of direct clients do not pass run()
   const Activity activity(request);
   protocol::Published origin;
@@ -196,63 +195,73 @@ void Requests::run_on_channels(const Request& request) {
   origin.number = request.number;
   std::string reply;
   protocol::ReplyWriter writer(reply, request.resp);
-  const Micros at = state_.owner.run_on_channels(*request.command, request.args, origin, writer);
-  if (at <= state_.now.mono) return state_.store.committer.answer(request, 0, reply);
-  state_.owner.answer_at(at, request.slot, request.to, std::move(reply));
+  const Micros at = channels_.run(*request.command, request.args, origin, writer);
+  if (at <= view_.now.mono) return store_.committer.answer(request, 0, reply);
+  channels_.answer_at(at, request.slot, request.to, std::move(reply));
+}
+
+size_t RequestScheduler::kill_scripts(std::span<const protocol::SlotRange> slots, bool functions) {
+  return store_.executions.kill_scripts(slots, functions) + leader_.kill_scripts(slots, functions);
+}
+
+std::string_view RequestScheduler::busy_error(Slot slot, Micros came_at) const {
+  if (!store_.busy.any()) return {};
+  const Micros threshold = view_.settings.number(Setting::busy_reply_threshold) * kMicrosPerMilli;
+  if (threshold == 0) return {};
+  const bool waits_long = came_at + view_.request_timeout() / 4 * 3 <= view_.now.mono;
+  return store_.executions.busy_error(slot, waits_long ? view_.now.mono : view_.now.mono - threshold);
 }
 
 // A transaction with a recorded lock may be acknowledged already [prepared-hidden]. One that records its lock later is
 // not older than this read, which therefore waits once only. But a new table may bring slots with older locks.
-std::optional<Wait> Requests::read_slots(const Request& request, const Wait* over) {
-  Store& store = state_.store;
-  std::vector<protocol::SlotRange> slots = store.chains().headed(request.slots);
-  if (over == nullptr || over->reason != HoldReason::keys || over->as_of != state_.table.version()) {
-    Wait wait{HoldReason::keys, state_.table.version()};
-    store.locks().for_each_recorded([&](Slot slot, const auto& lock) {
+std::optional<Wait> RequestScheduler::read_slots(const Request& request, const Wait* over) {
+  std::vector<protocol::SlotRange> slots = store_.chains().headed(request.slots);
+  if (over == nullptr || over->reason != HoldReason::keys || over->as_of != view_.table.version()) {
+    Wait wait{HoldReason::keys, view_.table.version()};
+    store_.locks().for_each_recorded([&](Slot slot, const auto& lock) {
       if (protocol::contains(slots, slot)) wait.locks.emplace_back(slot, lock.id);
     });
     for (const protocol::SlotRange& range : slots) {
-      for (const auto& change : store.provisional->large(range)) wait.locks.push_back(change);
+      for (const auto& change : store_.provisional->large(range)) wait.locks.push_back(change);
     }
     if (!wait.locks.empty()) return wait;
   }
-  store.execute_over(store.slice(store.busy.idle_slots(std::move(slots)), request.command->id, request.db), request);
+  store_.execute_over(store_.slice(store_.busy.idle_slots(std::move(slots)), request.command->id, request.db), request);
   return std::nullopt;
 }
 
-// Covers the slots without locks [key-isolation]; the door asks again for the others. It waits in the line of one slot
-// at a time, so no transaction that it waits for can wait for it.
-std::optional<Wait> Requests::write_slots(const Request& request, const Wait* over) {
-  Store& store = state_.store;
+// Covers the slots without locks [key-isolation]; the source asks again for the others. It waits in the line of one
+// slot at a time, so no transaction that it waits for can wait for it.
+std::optional<Wait> RequestScheduler::write_slots(const Request& request, const Wait* over) {
   std::vector<protocol::SlotRange> free;
   for (const auto& [first, last] : request.slots) {
     for (Slot slot = first; slot <= last; ++slot) {
       const bool in_turn = over != nullptr && over->ticket != 0 && over->slot == slot;
-      if (in_turn || !store.locks().any(slot)) protocol::append_run(free, {slot, slot});
+      if (in_turn || !store_.locks().any(slot)) protocol::append_run(free, {slot, slot});
     }
   }
   if (free.empty() && !request.slots.empty()) {
     Request one = request;
     one.slot = request.slots.front().first;
-    if (const auto ticket = store.line_up(one)) return in_line_at(one.slot, *ticket);
+    if (const auto ticket = store_.line_up(one)) return in_line_at(one.slot, *ticket);
     free.push_back({one.slot, one.slot});
   }
-  store.execute_over(std::move(free), request);
+  store_.execute_over(std::move(free), request);
   return std::nullopt;
 }
 
 // ---- waiting --------------------------------------------------------------------------------------------------------
 
 // A read that any member may answer has no order, so it goes back to wait in the head's order.
-void Requests::park(const Request& request, Wait wait) {
+void RequestScheduler::park(const Request& request, Wait wait) {
   // Large requests have a limit of their own, so that one of them leaves room for all others.
   const bool ordinary = cost(request) <= kParkedBytesMax;
   size_t& bytes = ordinary ? parked_bytes_ : large_bytes_;
   const bool fits =
       ordinary ? bytes + cost(request) <= kParkedBytesMax : bytes + request.payload.size() <= kLargeBytesMax;
   if (request.to.any_member || (!fits && wait.reason != HoldReason::execution)) {
-    if (wait.ticket != 0) state_.store.locks().leave(wait.slot, wait.ticket);
-    return request.door->send_back(request, ReplyStatus::bounced);
+    if (wait.ticket != 0) store_.locks().leave(wait.slot, wait.ticket);
+    return request.source->send_back(request, ReplyStatus::bounced);
   }
   const bool unordered = (request.slot == protocol::kNoSlot || is_export(request)) && !request.is_direct();
   const uint64_t sender = unordered ? request.to.request + 1 : request.to.ticket.client;
@@ -261,24 +270,24 @@ void Requests::park(const Request& request, Wait wait) {
   queue->second.push_back(&parked);
   parked.cost = cost(request);
   bytes += parked.cost;
-  request.door->hold(request, parked.wait.reason);
+  request.source->hold(request, parked.wait.reason);
   check_at_ = std::min(check_at_, deadline(parked));
 }
 
-void Requests::end_wait(const Parked& parked) {
-  if (parked.wait.ticket != 0) state_.store.locks().leave(parked.wait.slot, parked.wait.ticket);
-  parked.request.door->end_hold(parked.request, parked.wait.reason);
+void RequestScheduler::end_wait(const Parked& parked) {
+  if (parked.wait.ticket != 0) store_.locks().leave(parked.wait.slot, parked.wait.ticket);
+  parked.request.source->end_hold(parked.request, parked.wait.reason);
 }
 
 // REQUIRES: it is the first of its queue.
-void Requests::remove(Iterator parked) {
+void RequestScheduler::remove(Iterator parked) {
   (parked->cost <= kParkedBytesMax ? parked_bytes_ : large_bytes_) -= parked->cost;
   parked->queue->second.pop_front();
   if (parked->queue->second.empty()) queues_.erase(parked->queue);
   parked_.erase(parked);
 }
 
-void Requests::forget(ConnId link, session::ClientId client) {
+void RequestScheduler::forget(ConnId link, session::ClientId client) {
   for (auto next = parked_.begin(); next != parked_.end();) {
     const auto parked = next++;
     if (parked->request.to.link != link || parked->request.to.ticket.client != client) continue;
@@ -287,47 +296,46 @@ void Requests::forget(ConnId link, session::ClientId client) {
   }
 }
 
-uint64_t Requests::changes() const {
-  const uint64_t events = noted_changes_ + state_.table.version() + state_.store.locks().changes();
-  return events * 4 + (state_.serving() ? 2 : 0) + (state_.backpressure ? 1 : 0);
+uint64_t RequestScheduler::changes() const {
+  const uint64_t events = noted_changes_ + view_.table.version() + store_.locks().changes();
+  return events * 4 + (view_.serving() ? 2 : 0) + (store_.memory.backpressure() ? 1 : 0);
 }
 
 // Who may have its keys keeps its ticket while the slot is busy.
-bool Requests::must_wait(Parked& parked) const {
+bool RequestScheduler::must_wait(Parked& parked) const {
   Wait& wait = parked.wait;
-  const auto& locks = state_.store.locks();
+  const auto& locks = store_.locks();
   switch (wait.reason) {
     case HoldReason::execution:
       return !parked.executed;
     case HoldReason::slot:
       return wait.as_of == changes();
     case HoldReason::pause:
-      return wait.as_of == state_.shared_revision && is_paused(parked.request);
+      return wait.as_of == view_.shared_revision && is_paused(parked.request);
     case HoldReason::script:
-      return state_.scripts.is_wanted(wait.script);
+      return store_.scripts.is_wanted(wait.script);
     case HoldReason::keys:
       while (!wait.locks.empty() && !locks.is_held(wait.locks.back().first, wait.locks.back().second)) {
         wait.locks.pop_back();
       }
       return !wait.locks.empty() || is_busy(parked.request) ||
-             (wait.ticket != 0 && !state_.store.may_go(wait.slot, wait.ticket, state_.lease.wall(state_.now.mono)));
+             (wait.ticket != 0 && !store_.may_go(wait.slot, wait.ticket, view_.key_time()));
     default:
       return is_busy(parked.request);
   }
 }
 
 // A router is told that its request for a slot is in line, and waits on. Nobody else can be told.
-Micros Requests::deadline(const Parked& parked) const {
+Micros RequestScheduler::deadline(const Parked& parked) const {
   const Request& request = parked.request;
   const HoldReason reason = parked.wait.reason;
   const bool told = !request.is_direct() && request.slot != protocol::kNoSlot;
-  if (reason == HoldReason::pause) return state_.paused_until;
+  if (reason == HoldReason::pause) return view_.paused_until;
   if (reason == HoldReason::execution || (told && is_busy(request))) return kNever;
-  return request.to.came_at +
-         state_.request_timeout() * (told && reason == HoldReason::keys ? NodeState::kPatience : 1);
+  return request.to.came_at + view_.request_timeout() * (told && reason == HoldReason::keys ? kLockWaitTimeouts : 1);
 }
 
-void Requests::run_parked() {
+void RequestScheduler::run_parked() {
   checked_as_of_ = changes();
   check_at_ = kNever;
   size_t left = kParkedPerTurnMax;
@@ -336,14 +344,14 @@ void Requests::run_parked() {
     const bool is_first = parked->queue->second.front() == &*parked;
     if (is_first && advance(parked)) --left;
   }
-  if (left == 0) check_at_ = state_.now.mono;
+  if (left == 0) check_at_ = view_.now.mono;
 }
 
 // Tries the request again, or gives it up. Returns whether it has left the queue.
-bool Requests::advance(Iterator parked) {
+bool RequestScheduler::advance(Iterator parked) {
   Request& request = parked->request;
   // Replies to direct clients are given up at the same deadline: the outcome of a late write would be unknown.
-  const bool too_late = request.is_direct() && deadline(*parked) <= state_.now.mono;
+  const bool too_late = request.is_direct() && deadline(*parked) <= view_.now.mono;
   if (!too_late && !must_wait(*parked)) {
     end_wait(*parked);
     std::optional<Wait> wait = parked->executed ? std::nullopt : run(request, &parked->wait);
@@ -352,11 +360,11 @@ bool Requests::advance(Iterator parked) {
       return true;
     }
     parked->wait = *std::move(wait);
-    request.door->hold(request, parked->wait.reason);
+    request.source->hold(request, parked->wait.reason);
   }
   if (parked->wait.reason == HoldReason::execution) return false;
-  std::string_view error = is_busy(request) ? state_.busy_error(request.slot, request.to.came_at) : std::string_view();
-  if (const Micros late_at = deadline(*parked); error.empty() && state_.now.mono < late_at) {
+  std::string_view error = is_busy(request) ? busy_error(request.slot, request.to.came_at) : std::string_view();
+  if (const Micros late_at = deadline(*parked); error.empty() && view_.now.mono < late_at) {
     check_at_ = std::min(check_at_, late_at);
     return false;
   }
@@ -368,21 +376,21 @@ bool Requests::advance(Iterator parked) {
 }
 
 // An error says that the request was not executed, so no earlier copy of it may have been.
-void Requests::give_up(Request& request, std::string_view error) {
+void RequestScheduler::give_up(Request& request, std::string_view error) {
   const bool asks_again = request.slot == protocol::kNoSlot && !request.is_direct();
-  if (error.empty() || asks_again) return request.door->send_back(request, ReplyStatus::bounced);
-  if (request.door->admit(request) == Door::Admission::answered) return;
-  request.now = state_.lease.wall(state_.now.mono);
+  if (error.empty() || asks_again) return request.source->send_back(request, ReplyStatus::bounced);
+  if (request.source->admit(request) == RequestSource::Admission::answered) return;
+  request.now = view_.key_time();
   if (request.number != 0 && (!wait_unless_running(request, HoldReason::busy) || has_run(request))) return;
-  state_.store.committer.refuse(request, concat(request.command == nullptr ? protocol::errors::kExecAbort : "", error));
+  store_.committer.refuse(request, concat(request.command == nullptr ? protocol::errors::kExecAbort : "", error));
 }
 
-Micros Requests::next_tick() const {
+Micros RequestScheduler::next_tick() const {
   if (parked_.empty()) return kNever;
-  return checked_as_of_ != changes() ? state_.now.mono : check_at_;
+  return checked_as_of_ != changes() ? view_.now.mono : check_at_;
 }
 
-Requests::Parked* Requests::find_suspended(const Destination& to) {
+RequestScheduler::Parked* RequestScheduler::find_suspended(const Destination& to) {
   if (to.link != kNoConn) return nullptr;
   const auto found = std::find_if(parked_.begin(), parked_.end(), [&to](const Parked& parked) {
     return parked.wait.reason == HoldReason::execution && parked.request.to.ticket.client == to.ticket.client;
@@ -390,7 +398,7 @@ Requests::Parked* Requests::find_suspended(const Destination& to) {
   return found == parked_.end() ? nullptr : &*found;
 }
 
-const Request* Requests::execution_ended(const Destination& to) {
+const Request* RequestScheduler::execution_ended(const Destination& to) {
   note_change();  // others may have waited for the slot
   Parked* const parked = find_suspended(to);
   if (parked == nullptr) return nullptr;
@@ -398,19 +406,19 @@ const Request* Requests::execution_ended(const Destination& to) {
   return &parked->request;
 }
 
-bool Requests::execution_undone(const Destination& to, std::optional<Slot> slot) {
+bool RequestScheduler::execution_undone(const Destination& to, std::optional<Slot> slot) {
   Parked* const parked = find_suspended(to);
   if (parked == nullptr) return false;
   end_wait(*parked);
   parked->executed = false;
   parked->wait = {HoldReason::slot};
   if (slot) parked->request.fix_slot(*slot);
-  parked->request.door->hold(parked->request, HoldReason::slot);
+  parked->request.source->hold(parked->request, HoldReason::slot);
   return true;
 }
 
-std::vector<std::pair<Slot, Destination>> Requests::in_line() const {
-  std::vector<std::pair<Slot, Destination>> found = state_.store.runs.suspended();
+std::vector<std::pair<Slot, Destination>> RequestScheduler::in_line() const {
+  std::vector<std::pair<Slot, Destination>> found = store_.executions.suspended();
   for (const Parked& parked : parked_) {
     const bool for_script = parked.queue->second.front()->wait.reason == HoldReason::script;
     if (!for_script && parked.request.slot != protocol::kNoSlot)
@@ -419,7 +427,7 @@ std::vector<std::pair<Slot, Destination>> Requests::in_line() const {
   return found;
 }
 
-size_t Requests::count_parked() const {
+size_t RequestScheduler::count_parked() const {
   return static_cast<size_t>(std::count_if(parked_.begin(), parked_.end(), [](const Parked& parked) {
     return parked.request.is_direct() && parked.wait.reason != HoldReason::execution;
   }));

@@ -1,4 +1,4 @@
-#include "node/transaction/transactions.h"
+#include "node/transaction/transaction_manager.h"
 
 #include <algorithm>
 #include <utility>
@@ -18,25 +18,27 @@ constexpr std::string_view kNeedsTooMuch =
 
 using protocol::FrameType;
 
-bool Transactions::handles(FrameType type) { return type >= FrameType::prepare && type <= FrameType::step_results; }
-
-std::optional<ConnId> Transactions::link_to(Slot slot) {
-  if (slot == protocol::kLockPart) return leader_link_ == kNoConn ? std::nullopt : std::optional(leader_link_);
-  const MemberId head = slot < kSlotCount ? state_.table.head(slot) : kNoMember;
-  if (head == kNoMember) return std::nullopt;
-  return head == state_.self ? kNoConn : links_.link_to(head);
+bool TransactionManager::handles(FrameType type) {
+  return type >= FrameType::prepare && type <= FrameType::step_results;
 }
 
-void Transactions::send(ConnId link, FrameType type, std::string_view payload) {
+std::optional<ConnId> TransactionManager::link_to(Slot slot) {
+  if (slot == protocol::kLockPart) return leader_link_ == kNoConn ? std::nullopt : std::optional(leader_link_);
+  const MemberId head = slot < kSlotCount ? view_.table.head(slot) : kNoMember;
+  if (head == kNoMember) return std::nullopt;
+  return head == view_.self ? kNoConn : links_.link_to(head);
+}
+
+void TransactionManager::send(ConnId link, FrameType type, std::string_view payload) {
   if (link == kNoConn) {
     to_self_.push_back({type, std::string(payload)});
-  } else if (std::string* const out = state_.transport.output(link)) {
+  } else if (std::string* const out = transport_.output(link)) {
     protocol::append_frame(*out, type, [&](std::string& body) { body.append(payload); });
   }
 }
 
-void Transactions::on_frame(ConnId via, FrameType type, std::string_view payload) {
-  if (!state_.table.has_ranges()) return;
+void TransactionManager::on_frame(ConnId via, FrameType type, std::string_view payload) {
+  if (!view_.table.has_ranges()) return;
   const auto take = [&]<class Decoded>(const Decoded&, auto&& handle) {
     if (auto message = decode<Decoded>(payload)) handle(*message);
   };
@@ -61,27 +63,27 @@ void Transactions::on_frame(ConnId via, FrameType type, std::string_view payload
   }
 }
 
-void Transactions::link_closed(ConnId link) {
+void TransactionManager::link_closed(ConnId link) {
   participant_.link_closed(link);
   leader_.link_closed(link);
 }
 
-void Transactions::use_leader_link(ConnId link) {
+void TransactionManager::use_leader_link(ConnId link) {
   const ConnId before = std::exchange(leader_link_, link);
   if (before != kNoConn && before != link) link_closed(before);
 }
 
-void Transactions::follow_table() {
-  const protocol::TableMessage& table = state_.table.message();
-  const bool placed_anew = std::exchange(rules_, table.rules) != table.rules || state_.table.placement().changing();
-  const bool all = placed_anew || state_.self == kNoMember;
+void TransactionManager::follow_table() {
+  const protocol::TableMessage& table = view_.table.message();
+  const bool placed_anew = std::exchange(rules_, table.rules) != table.rules || view_.table.placement().changing();
+  const bool all = placed_anew || view_.self == kNoMember;
   leader_.follow_table(all);
   participant_.follow_table(all);
 }
 
-void Transactions::work() {
-  if (!state_.table.has_ranges()) return;
-  state_.store.parts.set_leased(state_.serving());
+void TransactionManager::work() {
+  if (!view_.table.has_ranges()) return;
+  store_.prepared.set_leased(view_.serving());
   size_t budget = kTransactionElementsPerTurn;
   for (bool more = true; more && budget > 0;) {
     for (; !to_self_.empty(); to_self_.pop_front()) on_frame(kNoConn, to_self_.front().type, to_self_.front().payload);
@@ -95,20 +97,20 @@ void Transactions::work() {
 }
 
 // Beyond the bound nobody comes, so the oldest here is soon alone. Nobody gives up while memory is on its way.
-void Transactions::limit_memory() {
+void TransactionManager::limit_memory() {
   const auto most = static_cast<uint64_t>(
-      std::min(state_.settings.number(Setting::maxmemory_transactions), state_.settings.memory_budget().transactions));
+      std::min(view_.settings.number(Setting::maxmemory_transactions), view_.settings.memory_budget().transactions));
   const uint64_t used = memory_bytes();
-  state_.store.runs.set_crowded(used > most / 4 * 3);
+  store_.executions.set_crowded(used > most / 4 * 3);
   participant_.set_full(used > most);
-  if (used <= most || participant_.frees_memory() || state_.store.runs.frees_memory()) return;
+  if (used <= most || participant_.frees_memory() || store_.executions.frees_memory()) return;
   std::vector<MemoryHolder> holders;
-  state_.store.runs.list_holders(holders);
+  store_.executions.list_holders(holders);
   leader_.list_holders(holders);
   participant_.list_holders(holders);
   if (holders.empty()) return;
   if (holders.size() == 1) {
-    state_.store.memory.count_too_large();
+    store_.memory.count_too_large();
     return holders.front().give_up(kNeedsTooMuch);
   }
   ++yielded_for_memory_;
@@ -116,9 +118,9 @@ void Transactions::limit_memory() {
   std::max_element(holders.rbegin(), holders.rend(), is_older)->give_up({});
 }
 
-Micros Transactions::next_tick() const {
-  if (!state_.table.has_ranges()) return kNever;
-  if (!to_self_.empty() || tasks_.any_ready()) return state_.now.mono;
+Micros TransactionManager::next_tick() const {
+  if (!view_.table.has_ranges()) return kNever;
+  if (!to_self_.empty() || tasks_.any_ready()) return view_.now.mono;
   return std::min({participant_.next_tick(), leader_.next_tick(), decisions_.next_tick()});
 }
 

@@ -1,4 +1,4 @@
-#include "node/store/runs.h"
+#include "node/store/long_executions.h"
 
 namespace chainring::node {
 namespace {
@@ -11,7 +11,7 @@ constexpr size_t kIdleRunsMax = 8;
 
 }  // namespace
 
-Runs::~Runs() {
+LongExecutions::~LongExecutions() {
   for (const auto& run : suspended_) {
     run->cancel();
     run->undo();
@@ -19,29 +19,29 @@ Runs::~Runs() {
 }
 
 // nullptr also when the slot is busy with a step.
-ResumableExecution* Runs::run_of(Slot slot) const {
+ResumableExecution* LongExecutions::run_of(Slot slot) const {
   if (!busy_.contains(slot)) return nullptr;
   const auto at = std::find_if(suspended_.begin(), suspended_.end(),
                                [slot](const auto& run) { return run->requested.slot == slot; });
   return at == suspended_.end() ? nullptr : at->get();
 }
 
-bool Runs::any_ready() const {
+bool LongExecutions::any_ready() const {
   return std::any_of(suspended_.begin(), suspended_.end(), [](const auto& run) { return run->fiber().is_ready(); });
 }
 
-bool Runs::is_noting(const protocol::TransactionId& id) const {
+bool LongExecutions::is_noting(const protocol::TransactionId& id) const {
   const ResumableExecution* const run = run_of(id.home);
   return run != nullptr && run->ending.noted == id;
 }
 
-std::vector<std::pair<Slot, Destination>> Runs::suspended() const {
+std::vector<std::pair<Slot, Destination>> LongExecutions::suspended() const {
   std::vector<std::pair<Slot, Destination>> found;
   for (const auto& run : suspended_) found.emplace_back(run->requested.slot, run->requested.to);
   return found;
 }
 
-std::string_view Runs::busy_error(Slot slot, Micros came_by) const {
+std::string_view LongExecutions::busy_error(Slot slot, Micros came_by) const {
   for (const auto& run : suspended_) {
     if (slot != protocol::kNoSlot && run->requested.slot != slot) continue;
     if (run->script == nullptr || run->winds_up() || run->requested.to.came_at > came_by) continue;
@@ -50,7 +50,7 @@ std::string_view Runs::busy_error(Slot slot, Micros came_by) const {
   return {};
 }
 
-const ResumableExecution* Runs::longest_function() const {
+const ResumableExecution* LongExecutions::longest_function() const {
   const ResumableExecution* longest = nullptr;
   for (const auto& run : suspended_) {
     if (run->script == nullptr || !protocol::is_function(*run->script)) continue;
@@ -59,7 +59,7 @@ const ResumableExecution* Runs::longest_function() const {
   return longest;
 }
 
-std::unique_ptr<ResumableExecution> Runs::idle_run(std::vector<uint64_t>& key_hashes, bool member_read) {
+std::unique_ptr<ResumableExecution> LongExecutions::idle_run(std::vector<uint64_t>& key_hashes, bool member_read) {
   if (idle_runs_.empty()) idle_runs_.push_back(std::make_unique<ResumableExecution>(*around_.database));
   std::unique_ptr<ResumableExecution> run = std::move(idle_runs_.back());
   idle_runs_.pop_back();
@@ -70,10 +70,10 @@ std::unique_ptr<ResumableExecution> Runs::idle_run(std::vector<uint64_t>& key_ha
 }
 
 // Removing an expired key is a change, too, and any command may do that.
-void Runs::start(const Execution& execution, const engine::ExecContext& context, std::vector<uint64_t>& key_hashes,
-                 bool member_read) {
+void LongExecutions::start(const Execution& execution, const engine::ExecContext& context,
+                           std::vector<uint64_t>& key_hashes, bool member_read) {
   if (crowded_ && protocol::runs_script(*execution.command))
-    return sink_.undone(execution.slot, execution.to, std::nullopt);
+    return execution.to.receiver->undone(execution.slot, execution.to, std::nullopt);
   std::unique_ptr<ResumableExecution> run = idle_run(key_hashes, member_read);
   run->script = protocol::runs_script(*execution.command) ? execution.command : nullptr;
   run->finds_keys = run->script != nullptr || protocol::uses_key_patterns(*execution.command, execution.args);
@@ -85,9 +85,9 @@ void Runs::start(const Execution& execution, const engine::ExecContext& context,
   after_slice(std::move(run), ended);
 }
 
-void Runs::start(const protocol::Transaction& transaction, const RequestContext& requested,
-                 const engine::ExecContext& context, std::vector<uint64_t>& key_hashes) {
-  if (crowded_) return sink_.undone(requested.slot, requested.to, std::nullopt);
+void LongExecutions::start(const protocol::Transaction& transaction, const RequestContext& requested,
+                           const engine::ExecContext& context, std::vector<uint64_t>& key_hashes) {
+  if (crowded_) return requested.to.receiver->undone(requested.slot, requested.to, std::nullopt);
   std::unique_ptr<ResumableExecution> run = idle_run(key_hashes, false);
   run->script = nullptr;
   run->finds_keys = false;
@@ -102,18 +102,18 @@ void Runs::start(const protocol::Transaction& transaction, const RequestContext&
   after_slice(std::move(run), ended);
 }
 
-void Runs::begin_script(ResumableExecution& run, const RequestContext& requested, uint64_t stored_bytes) {
+void LongExecutions::begin_script(ResumableExecution& run, const RequestContext& requested, uint64_t stored_bytes) {
   const bool anywhere = run.script != nullptr && requested.anywhere && run.key_hashes.empty();
   run.script_keys.begin(around_, requested.slot, std::move(run.key_hashes), anywhere, requested.may_span,
                         !memory_.has_room(requested.slot, stored_bytes));
   if (run.script != nullptr) run.script_keys.note_calls(requested.tracks, requested.monitored);
 }
 
-size_t Runs::budget_for_one() const { return std::max(budget_, kElementsLeast); }
+size_t LongExecutions::budget_for_one() const { return std::max(budget_, kElementsLeast); }
 
 // It has run for a while.
-void Runs::after_slice(std::unique_ptr<ResumableExecution> run, bool ended) {
-  uses_.note_elements(run->requested.slot, run->command(), run->fiber().used());
+void LongExecutions::after_slice(std::unique_ptr<ResumableExecution> run, bool ended) {
+  statistics_.note_elements(run->requested.slot, run->command(), run->fiber().used());
   budget_ -= std::min(budget_, run->fiber().used());
   if (ended && !run->winds_up()) ended = wind_up(*run);
   if (!ended) {
@@ -129,7 +129,7 @@ void Runs::after_slice(std::unique_ptr<ResumableExecution> run, bool ended) {
 // Takes back what cannot stay as it is. A change that is too long for one record becomes a transaction of this slot
 // alone: it is noted in pieces, decided, and carried out like any other [short-records]. Returns whether that has
 // ended.
-bool Runs::wind_up(ResumableExecution& run) {
+bool LongExecutions::wind_up(ResumableExecution& run) {
   const Activity activity(run);
   ResumableExecution::Ending& ending = run.ending;
   if (run.finds_keys && !ending.undone) {
@@ -140,28 +140,29 @@ bool Runs::wind_up(ResumableExecution& run) {
   if (ending.undone) return run.wind_up({}, budget_for_one());
   if (!run.undoable() || run.ops.empty()) return true;
   const std::span<const std::string> ops(&run.ops.slots().front().bytes, 1);
-  if (!parts_.needs_pieces(ops)) return true;
+  if (!prepared_.needs_pieces(ops)) return true;
   const Slot slot = run.requested.slot;
   constexpr uint64_t kBeyondAttempts = uint64_t{1} << 63;
   ending.noted = {slot, chains_.epoch(slot), kBeyondAttempts + chains_.applied(slot)};
   const auto note = [this, &run, slot, ops] {
-    parts_.recorder(run.fiber(), *run.ending.noted, run.context().now).note(slot, run.key_hashes, ops);
+    prepared_.recorder(run.fiber(), *run.ending.noted, run.context().now).note(slot, run.key_hashes, ops);
   };
   return run.wind_up(note, budget_for_one());
 }
 
 // Answers what has ended, or leaves the answer to a later execution.
-void Runs::end(ResumableExecution& run) {
+void LongExecutions::end(ResumableExecution& run) {
   const RequestContext& requested = run.requested;
   const ResumableExecution::Ending& ending = run.ending;
   const auto arguments = run.settle();
   const Activity activity(run);
-  if (std::exchange(run.was_suspended, false)) sink_.resumed(requested.slot, requested.to);
+  if (std::exchange(run.was_suspended, false)) requested.to.receiver->resumed(requested.to);
   if (!ending.error.empty()) return committer_.refuse(requested, ending.error);
-  if (ending.undone || run.fiber().given_up()) return sink_.undone(requested.slot, requested.to, ending.wanted);
+  if (ending.undone || run.fiber().given_up())
+    return requested.to.receiver->undone(requested.slot, requested.to, ending.wanted);
   if (run.script != nullptr) committer_.tell_calls(run.requested, run.script_keys, around_.rules.placement);
-  uses_.note(requested.slot, run.command(), requested.bytes, run.reply.size());
-  if (ending.noted) return parts_.decide(requested, {*ending.noted, {requested.slot}}, {}, std::move(run.reply));
+  statistics_.note(requested.slot, run.command(), requested.bytes, run.reply.size());
+  if (ending.noted) return prepared_.decide(requested, {*ending.noted, {requested.slot}}, {}, std::move(run.reply));
   if (!run.member_read) {
     // Transactions on other keys may have added records with a later time while this execution was suspended.
     const Millis time = chains_.execution_time(requested.slot, run.context().now);
@@ -171,7 +172,7 @@ void Runs::end(ResumableExecution& run) {
   committer_.reply_when(requested.slot, chains_.rests_on(requested.slot, run.key_hashes), requested.to, run.reply);
 }
 
-std::unique_ptr<ResumableExecution> Runs::take_suspended(const ResumableExecution& run) {
+std::unique_ptr<ResumableExecution> LongExecutions::take_suspended(const ResumableExecution& run) {
   const auto at =
       std::find_if(suspended_.begin(), suspended_.end(), [&](const auto& one) { return one.get() == &run; });
   ASSERT(at != suspended_.end(), "it is suspended");
@@ -182,7 +183,7 @@ std::unique_ptr<ResumableExecution> Runs::take_suspended(const ResumableExecutio
   return taken;
 }
 
-void Runs::resume() {
+void LongExecutions::resume() {
   budget_ = kElementsPerTurn;
   for (size_t left = suspended_.size(); left > 0 && budget_ > 0; --left) {
     std::unique_ptr<ResumableExecution> run = take_suspended(*suspended_.front());
@@ -191,14 +192,14 @@ void Runs::resume() {
   }
 }
 
-void Runs::abort(ResumableExecution& aborted) {
+void LongExecutions::abort(ResumableExecution& aborted) {
   const std::unique_ptr<ResumableExecution> run = take_suspended(aborted);
   run->cancel();
   run->undo();
   end(*run);
 }
 
-void Runs::stop(ResumableExecution& stopped, std::string_view error) {
+void LongExecutions::stop(ResumableExecution& stopped, std::string_view error) {
   std::unique_ptr<ResumableExecution> run = take_suspended(stopped);
   run->cancel();
   run->ending.undone = true;
@@ -206,7 +207,7 @@ void Runs::stop(ResumableExecution& stopped, std::string_view error) {
   after_slice(std::move(run), true);
 }
 
-size_t Runs::kill_scripts(std::span<const protocol::SlotRange> slots, bool functions) {
+size_t LongExecutions::kill_scripts(std::span<const protocol::SlotRange> slots, bool functions) {
   std::vector<ResumableExecution*> scripts;
   for (const auto& run : suspended_) {
     const bool wanted = run->script != nullptr && !run->winds_up() && protocol::is_function(*run->script) == functions;
@@ -216,36 +217,36 @@ size_t Runs::kill_scripts(std::span<const protocol::SlotRange> slots, bool funct
   return scripts.size();
 }
 
-uint64_t Runs::bytes() const {
+uint64_t LongExecutions::bytes() const {
   uint64_t bytes = 0;
   for (const auto& run : suspended_) bytes += run->bytes();
   return bytes;
 }
 
-bool Runs::frees_memory() const {
+bool LongExecutions::frees_memory() const {
   return std::any_of(suspended_.begin(), suspended_.end(), [](const auto& run) { return run->winds_up(); });
 }
 
-void Runs::list_holders(std::vector<MemoryHolder>& holders) {
+void LongExecutions::list_holders(std::vector<MemoryHolder>& holders) {
   for (const auto& run : suspended_) {
     if (!run->undoable() || run->winds_up()) continue;
     holders.push_back({run->requested.to.came_at, [this, &run = *run](std::string_view error) { stop(run, error); }});
   }
 }
 
-void Runs::set_crowded(bool crowded) {
+void LongExecutions::set_crowded(bool crowded) {
   if (std::exchange(crowded_, crowded) && !crowded) around_.locks.note_change();
 }
 
-void Runs::abort_all() {
+void LongExecutions::abort_all() {
   while (!suspended_.empty()) abort(*suspended_.front());
 }
 
-void Runs::abort_in(Slot slot) {
+void LongExecutions::abort_in(Slot slot) {
   if (ResumableExecution* run = run_of(slot)) abort(*run);
 }
 
-void Runs::abort_if(const std::function<bool(const ResumableExecution&)>& concerned) {
+void LongExecutions::abort_if(const std::function<bool(const ResumableExecution&)>& concerned) {
   std::vector<ResumableExecution*> chosen;
   for (const auto& run : suspended_) {
     if (concerned(*run)) chosen.push_back(run.get());
@@ -255,7 +256,7 @@ void Runs::abort_if(const std::function<bool(const ResumableExecution&)>& concer
 
 // A table that says anything new of the slot, or of its keys' places, ends what is suspended there before this member
 // makes a promise.
-void Runs::abort_changed(const ring::Table& table, MemberId self) {
+void LongExecutions::abort_changed(const ring::Table& table, MemberId self) {
   if (suspended_.empty() || table.version() <= chains_.membership().table_version()) return;
   std::vector<ResumableExecution*> changed;
   for (const auto& run : suspended_) {
@@ -267,7 +268,7 @@ void Runs::abort_changed(const ring::Table& table, MemberId self) {
   for (ResumableExecution* run : changed) abort(*run);
 }
 
-bool Runs::answer_there(Slot slot, Incarnation sender, uint64_t number, const Destination& to) {
+bool LongExecutions::attach_retry(Slot slot, Incarnation sender, uint64_t number, const Destination& to) {
   ResumableExecution* run = run_of(slot);
   if (run == nullptr || number == 0 || run->requested.number != number || run->requested.sender != sender) return false;
   const Micros came_at = run->requested.to.came_at;

@@ -2,7 +2,7 @@
 // slots that it heads. Messages to itself wait here until the end of what is going on, so that no part of the node is
 // changed in the midst of its own work.
 //
-// Thread-safety: none; one owner. The state and the links are not owned and outlive it.
+// Thread-safety: none; one owner. The arguments of the constructor outlive it.
 #pragma once
 
 #include <deque>
@@ -17,24 +17,25 @@
 
 namespace chainring::node {
 
-class Transactions final : private Messenger {
+class TransactionManager final : private Messenger {
  public:
-  Transactions(NodeState& state, MemberLinks& links)
-      : state_(state),
+  TransactionManager(const NodeView& view, NodeLease& lease, Store& store, MemberLinks& links, Transport& transport,
+                     const PlanInputs& inputs)
+      : view_(view),
+        store_(store),
+        transport_(transport),
         links_(links),
-        participant_(state, *this, tasks_),
-        leader_(state, participant_, *this, tasks_),
-        decisions_(state, *this) {}
-  ~Transactions() override { tasks_.cancel_all(); }
+        participant_(view, lease, store, inputs.random, *this, tasks_),
+        leader_(view, store, inputs, participant_, *this, tasks_),
+        decisions_(view, store, *this) {}
+  ~TransactionManager() override { tasks_.cancel_all(); }
 
   [[nodiscard]] static bool handles(protocol::FrameType type);
   // A frame of another member. Malformed ones are ignored.
   void on_frame(ConnId via, protocol::FrameType type, std::string_view payload);
-  // A message that has waited for a commit (Destination::message).
-  void release(ConnId link, protocol::FrameType type, std::string_view payload) { send(link, type, payload); }
   // A link with another member is closed.
   void link_closed(ConnId link);
-  // A new table is in the node's state. Call it before the store applies that.
+  // Call it when the view has a new cluster map, before the store applies that map.
   void follow_table();
   // Rolls back all that has not voted or been decided yet, as when every slot leaves this node.
   void abort_all() {
@@ -50,15 +51,18 @@ class Transactions final : private Messenger {
   [[nodiscard]] TransactionLeader& leader() { return leader_; }
   [[nodiscard]] const TransactionLeader& leader() const { return leader_; }
   // What counts against maxmemory-transactions, and how many have given up for it.
-  [[nodiscard]] uint64_t memory_bytes() const { return state_.store.open_bytes() + leader_.bytes(); }
+  [[nodiscard]] uint64_t memory_bytes() const { return store_.open_bytes() + leader_.bytes(); }
   [[nodiscard]] uint64_t yielded_for_memory() const { return yielded_for_memory_; }
 
  private:
   [[nodiscard]] std::optional<ConnId> link_to(Slot slot) override;
   void send(ConnId link, protocol::FrameType type, std::string_view payload) override;
+  [[nodiscard]] size_t unsent(ConnId link) const override { return transport_.unsent(link); }
   void limit_memory();
 
-  NodeState& state_;
+  const NodeView& view_;
+  Store& store_;
+  Transport& transport_;
   MemberLinks& links_;
   Tasks tasks_;
   Participant participant_;

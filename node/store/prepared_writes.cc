@@ -1,4 +1,4 @@
-#include "node/store/parts.h"
+#include "node/store/prepared_writes.h"
 
 #include <algorithm>
 #include <utility>
@@ -19,11 +19,11 @@ constexpr size_t kNotedKeysMax = 1024;
 
 }  // namespace
 
-void Parts::refresh_notes(Slot slot) {
+void PreparedWrites::refresh_notes(Slot slot) {
   if (std::exchange(note_changes_, database_->note_changes()) != database_->note_changes()) read_notes_of(slot);
 }
 
-void Parts::read_notes_of(Slot slot) {
+void PreparedWrites::read_notes_of(Slot slot) {
   SlotNotes notes = read_notes(*database_, slot);
   locks_.set_recorded(slot, std::move(notes.locks));
   if (notes.decisions.empty()) {
@@ -33,25 +33,26 @@ void Parts::read_notes_of(Slot slot) {
   }
 }
 
-bool Parts::needs_pieces(std::span<const std::string> ops) const {
+bool PreparedWrites::needs_pieces(std::span<const std::string> ops) const {
   return ops.size() > 1 ||
          (!ops.empty() && (ops[0].size() > engine::kPiecesInOneRecord * piece_bytes_ || engine::is_long(ops[0])));
 }
 
-void Parts::apply_own(Slot slot, std::string_view ops) {
+void PreparedWrites::apply_own(Slot slot, std::string_view ops) {
   const Status applied = database_->apply(slot, ops);
   ASSERT(applied.ok(), "ops fit the state that they were made for, since their keys were locked");
   refresh_notes(slot);
 }
 
-Sequence Parts::change(Slot slot, Millis now, std::string_view ops) {
+Sequence PreparedWrites::change(Slot slot, Millis now, std::string_view ops) {
   apply_own(slot, ops);
   const Sequence sequence = committer_.append(slot, now, ops, committer_.keys_of(ops));
   committer_.send_messages(slot, sequence, ops);
   return sequence;
 }
 
-void Parts::decide(const RequestContext& requested, const Decision& decision, std::string_view ops, std::string reply) {
+void PreparedWrites::decide(const RequestContext& requested, const Decision& decision, std::string_view ops,
+                            std::string reply) {
   engine::Ops record;
   std::string& all = record.bytes_of(requested.slot);
   if (!decision.slots.empty()) {
@@ -66,7 +67,7 @@ void Parts::decide(const RequestContext& requested, const Decision& decision, st
                     reply);
 }
 
-PartRecorder Parts::recorder(PacedFiber& fiber, const protocol::TransactionId& id, Millis now) {
+PartRecorder PreparedWrites::recorder(PacedFiber& fiber, const protocol::TransactionId& id, Millis now) {
   return {*this, database_, chains_, locks_, fiber, id, now};
 }
 
@@ -79,13 +80,13 @@ void PartRecorder::note(Slot slot, std::vector<uint64_t> keys, std::span<const s
   };
   if (keys.size() > kNotedKeysMax) keys.clear();
   std::sort(keys.begin(), keys.end());
-  const bool in_pieces = parts_.needs_pieces(ops);
+  const bool in_pieces = prepared_.needs_pieces(ops);
   add(lock_note_name(id_), encode(LockNote{std::move(keys), in_pieces || ops.empty() ? std::string_view() : ops[0]}));
   if (!in_pieces) return;
   uint64_t index = 0;
   std::string piece;
   for (const std::string& chunk : ops) {
-    for (engine::PieceCutter pieces(chunk, parts_.piece_bytes(), staged_note_name(id_)); !pieces.done();
+    for (engine::PieceCutter pieces(chunk, prepared_.piece_bytes(), staged_note_name(id_)); !pieces.done();
          piece.clear()) {
       pieces.next(piece);
       add(piece_note_name(id_, index++), piece);
@@ -117,10 +118,10 @@ void PartRecorder::end(Slot slot, bool committed) {
 void PartRecorder::rest_on(Slot slot, std::span<const uint64_t> keys) { await(slot, chains_.rests_on(slot, keys), 1); }
 
 void PartRecorder::record(Slot slot, Epoch epoch, std::string_view ops, size_t cost) {
-  fiber_.wait_until([&] { return parts_.is_leased() || !chains_.heads_under(slot, epoch); });
+  fiber_.wait_until([&] { return prepared_.is_leased() || !chains_.heads_under(slot, epoch); });
   if (!chains_.heads_under(slot, epoch)) fiber_.give_up();
   cost += kElementsPerRecord;
-  await(slot, parts_.change(slot, now_, ops), cost);
+  await(slot, prepared_.change(slot, now_, ops), cost);
   fiber_.pace(cost);
   wait_for_room(kUncommittedElementsMax);
 }

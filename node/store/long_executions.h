@@ -8,9 +8,9 @@
 #include <functional>
 #include <memory>
 
-#include "node/execution/slot_uses.h"
+#include "node/execution/slot_statistics.h"
 #include "node/store/memory_limit.h"
-#include "node/store/parts.h"
+#include "node/store/prepared_writes.h"
 #include "node/store/resumable_execution.h"
 
 namespace chainring::node {
@@ -31,19 +31,18 @@ struct MemoryHolder {
 // A longer request may take long, and change much, whatever its command is.
 inline constexpr size_t kShortRequestBytesMax = size_t{64} << 10;
 
-class Runs {
+class LongExecutions {
  public:
-  Runs(StoreSink& sink, const ScriptKeys::Surroundings& around, Chains& chains, BusySlots& busy, SlotUses& uses,
-       Committer& committer, Parts& parts, MemoryLimit& memory)
-      : sink_(sink),
-        around_(around),
+  LongExecutions(const ScriptKeys::Surroundings& around, Chains& chains, BusySlots& busy, SlotStatistics& statistics,
+                 Committer& committer, PreparedWrites& prepared, MemoryLimit& memory)
+      : around_(around),
         chains_(chains),
         busy_(busy),
-        uses_(uses),
+        statistics_(statistics),
         committer_(committer),
-        parts_(parts),
+        prepared_(prepared),
         memory_(memory) {}
-  ~Runs();
+  ~LongExecutions();
 
   // These execute a request that has passed all checks, and answer it now or later. They take the hashes away.
   void start(const Execution& execution, const engine::ExecContext& context, std::vector<uint64_t>& key_hashes,
@@ -56,7 +55,7 @@ class Runs {
   [[nodiscard]] bool any_ready() const;
   // A numbered write came again, maybe by another link, while its execution is suspended: it will be answered there.
   // Returns false when it is not the one that is suspended.
-  [[nodiscard]] bool answer_there(Slot slot, Incarnation sender, uint64_t number, const Destination& to);
+  [[nodiscard]] bool attach_retry(Slot slot, Incarnation sender, uint64_t number, const Destination& to);
 
   // These undo what is suspended, at once: all of it, that of one slot, or what a table concerns that is to be applied.
   void abort_all();
@@ -97,13 +96,12 @@ class Runs {
   void abort(ResumableExecution& aborted);
   void stop(ResumableExecution& stopped, std::string_view error);
 
-  StoreSink& sink_;
   const ScriptKeys::Surroundings around_;
   Chains& chains_;
   BusySlots& busy_;
-  SlotUses& uses_;
+  SlotStatistics& statistics_;
   Committer& committer_;
-  Parts& parts_;
+  PreparedWrites& prepared_;
   MemoryLimit& memory_;
   std::deque<std::unique_ptr<ResumableExecution>> suspended_;  // one at most for each slot; the next to go on is first
   std::vector<std::unique_ptr<ResumableExecution>> idle_runs_;

@@ -4,9 +4,10 @@
 //
 // Limits: kParkedBytesMax of parked requests, and kLargeBytesMax of those that are larger than that.
 //
-// Thread-safety: none; one owner. The state, the transaction leader and the doors are not owned.
+// Thread-safety: none; one owner. The arguments of the constructor and the sources of requests are not owned.
 #pragma once
 
+#include <functional>
 #include <list>
 #include <map>
 #include <optional>
@@ -18,8 +19,7 @@
 #include <vector>
 
 #include "base/shared_bytes.h"
-#include "node/execution/execution.h"
-#include "node/member/node_state.h"
+#include "node/channels/channel_broker.h"
 #include "protocol/resp.h"
 #include "protocol/wire/messages.h"
 #include "protocol/wire/transaction_messages.h"
@@ -27,12 +27,12 @@
 
 namespace chainring::node {
 
-class Door;
+class RequestSource;
 class TransactionLeader;
 
 // A command, or a transaction: that has no `command`. Its views live until the call returns that gets it.
 struct Request : Execution {
-  Door* door = nullptr;
+  RequestSource* source = nullptr;
   std::string_view payload;                    // one RESP request, or a transaction as in protocol/wire/transaction.h
   std::span<const protocol::SlotRange> slots;  // where the command runs when `slot` is kNoSlot
   Epoch epoch = 0;                             // of the slot, as a router knows it
@@ -66,21 +66,24 @@ class OwnedRequest : public Request {
 // What a request waits for.
 struct Wait {
   session::HoldReason reason;
-  uint64_t as_of = 0;       // slot: Requests::changes(); pause: the shared revision; keys: the table's version
+  uint64_t as_of = 0;       // slot: RequestScheduler::changes(); pause: the shared revision; keys: the table's version
   std::string script = {};  // script: see KnownScripts
   Slot slot = 0;            // keys: it has this ticket in the line of this slot,
   uint64_t ticket = 0;
   std::vector<std::pair<Slot, protocol::TransactionId>> locks = {};  // or waits for the end of these locks
 };
 
-// What differs between routers and direct clients.
-class Door : public ReplyTarget {
+// Adds the node's fields to a section of INFO.
+using InfoSource = std::function<void(std::string_view section, session::InfoWriter& out)>;
+
+// Where requests come from: routers or direct clients. It has the steps that differ between the two.
+class RequestSource : public ReplyReceiver {
  public:
   enum class Admission : uint8_t {
     head,      // this node executes it
     member,    // a read that this node answers although another member is the head
     later,     // the slot is not served at the moment
-    answered,  // the door has dealt with it
+    answered,  // the source has dealt with it
   };
 
   // Asked before each try. It may set the slots.
@@ -96,23 +99,28 @@ class Door : public ReplyTarget {
   virtual void end_hold(const Request& /*request*/, session::HoldReason /*reason*/) {}
 };
 
-class Requests {
+class RequestScheduler {
  public:
   static constexpr size_t kParkedBytesMax = size_t{64} << 20;
   static constexpr size_t kLargeBytesMax = protocol::kRequestBytesMax;
 
-  explicit Requests(NodeState& state) : state_(state) {}
-  // Call it before the first request.
-  void use_leader(TransactionLeader& leader) { leader_ = &leader; }
+  RequestScheduler(const NodeView& view, Store& store, TransactionLeader& leader, ChannelBroker& channels,
+                   const session::Clients& sessions)
+      : view_(view), store_(store), leader_(leader), channels_(channels), sessions_(sessions) {}
 
   // REQUIRES: the arity fits, and the command is one of Store::executes() or on channels.
   void submit(Request& request);
   // One try, without parking. `over`: what it has waited for last.
   [[nodiscard]] std::optional<Wait> run(Request& request, const Wait* over = nullptr);
   void run_on_channels(const Request& request);
+  // SCRIPT KILL and FUNCTION KILL. Stops the scripts whose first slot is among these, and returns their number.
+  size_t kill_scripts(std::span<const protocol::SlotRange> slots, bool functions);
+  // Redis' BUSY error if a script has run in the slot (kNoSlot: in any) for busy-reply-threshold; otherwise empty. A
+  // request that is about to time out gets the error earlier.
+  [[nodiscard]] std::string_view busy_error(Slot slot, Micros came_at) const;
 
   // Goes on with parked requests, up to a limit, and gives up those that are late. Call it once in a turn, behind
-  // Runs::resume().
+  // LongExecutions::resume().
   void run_parked();
   [[nodiscard]] Micros next_tick() const;
   // Drops what is parked of a link, or with kNoConn of a client. REQUIRES: no request is being run.
@@ -169,8 +177,11 @@ class Requests {
   [[nodiscard]] bool advance(Iterator parked);
   void give_up(Request& request, std::string_view error);
 
-  NodeState& state_;
-  TransactionLeader* leader_ = nullptr;
+  const NodeView& view_;
+  Store& store_;
+  TransactionLeader& leader_;
+  ChannelBroker& channels_;
+  const session::Clients& sessions_;
   std::list<Parked> parked_;  // in the order of arrival
   Queues queues_;
   size_t parked_bytes_ = 0;

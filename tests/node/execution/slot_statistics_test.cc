@@ -1,5 +1,5 @@
 // What slots cost: CLUSTER SLOT-STATS, metrics, and what the coordinators are told of hot slots.
-#include "node/execution/slot_uses.h"
+#include "node/execution/slot_statistics.h"
 
 #include "tests/node/scene.h"
 
@@ -16,8 +16,8 @@ std::string metrics_of(const Scene& scene) {
 
 }  // namespace
 
-TEST_CASE("SlotUses: a turn's length is shared among its requests, by what they did") {
-  SlotUses uses;
+TEST_CASE("SlotStatistics: a turn's length is shared among its requests, by what they did") {
+  SlotStatistics uses;
   uses.note(7, CommandId::get, 40, 40);
   uses.note(8, CommandId::get, 40, 40);
   uses.note(8, CommandId::lrange, 40, 40);
@@ -40,8 +40,8 @@ TEST_CASE("SlotUses: a turn's length is shared among its requests, by what they 
   CHECK(uses.of(7).cpu_ns + uses.of(8).cpu_ns == all);
 }
 
-TEST_CASE("SlotUses.sample: the hottest slots first, and what the whole node does in a second") {
-  SlotUses uses;
+TEST_CASE("SlotStatistics.sample: the hottest slots first, and what the whole node does in a second") {
+  SlotStatistics uses;
   static_cast<void>(uses.sample(kSecond, {}));
   for (Slot slot = 0; slot < 20; ++slot) {
     for (Slot times = 0; times <= slot; ++times) uses.note(slot, CommandId::get, 10, 10);
@@ -50,7 +50,7 @@ TEST_CASE("SlotUses.sample: the hottest slots first, and what the whole node doe
   const protocol::NodeLoad rates = uses.sample(3 * kSecond, {});
   CHECK(rates.requests == 105);
   CHECK(rates.busy_us == 50'000);
-  REQUIRE(rates.hot_slots.size() == SlotUses::kHottestMax);
+  REQUIRE(rates.hot_slots.size() == SlotStatistics::kHottestMax);
   CHECK(rates.hot_slots.front().slot == 19);
   CHECK(rates.hot_slots.back().slot == 10);
   for (int seconds = 0; seconds < 20; ++seconds) static_cast<void>(uses.sample((4 + seconds) * kSecond, {}));
@@ -95,8 +95,8 @@ TEST_CASE("Node metrics: refused writes have their reason") {
   CHECK(text.find("chainring_node_evicts 0\n") != std::string::npos);
 }
 
-TEST_CASE("SlotUses: writes, hits and evictions a second, also after their counters were reset") {
-  SlotUses uses;
+TEST_CASE("SlotStatistics: writes, hits and evictions a second, also after their counters were reset") {
+  SlotStatistics uses;
   for (const CommandId id : {CommandId::get, CommandId::set, CommandId::exec}) uses.note(7, id, 1, 1);
   const protocol::NodeLoad load = uses.sample(kSecond / 2, {10, 20, 30});
   CHECK(std::array{load.requests, load.writes, load.hits, load.misses, load.evictions} ==

@@ -1,4 +1,4 @@
-#include "node/channels/channels.h"
+#include "node/channels/channel_broker.h"
 
 #include <algorithm>
 #include <optional>
@@ -16,7 +16,7 @@ using protocol::ChannelKind;
 using protocol::CommandId;
 using protocol::FrameType;
 
-void Channels::on_frame(Incarnation from, ConnId via, const protocol::Frame& frame) {
+void ChannelBroker::on_frame(Incarnation from, ConnId via, const protocol::Frame& frame) {
   if (frame.type == FrameType::listeners) {
     const auto told = decode<protocol::Listeners>(frame.payload);
     if (!told) return;
@@ -34,27 +34,27 @@ void Channels::on_frame(Incarnation from, ConnId via, const protocol::Frame& fra
   }
 }
 
-void Channels::link_closed(ConnId link) {
-  state_.reply_frames.forget(link);
+void ChannelBroker::link_closed(ConnId link) {
+  reply_frames_.forget(link);
   listeners_.forget(link);
   invalidations_.forget_link(link);
   std::erase_if(known_, [link](const Known& known) { return known.link == link; });
   std::erase_if(told_by_, [link](const auto& process) { return process.second == link; });
 }
 
-int64_t Channels::listeners(std::string_view channel, bool sharded) {
+int64_t ChannelBroker::listeners(std::string_view channel, bool sharded) {
   return listeners_.audience(sharded ? ChannelKind::shard : ChannelKind::channel, channel).clients;
 }
 
 // A node that has just become the head of a slot does not know the leases that the head before it has given.
-Micros Channels::free_at(const protocol::Listeners& told, Incarnation from) {
-  const TableVersion applied = state_.store.chains().membership().table_version();
-  if (std::exchange(table_version_, applied) != applied) table_applied_at_ = state_.now.mono;
+Micros ChannelBroker::free_at(const protocol::Listeners& told, Incarnation from) {
+  const TableVersion applied = store_.chains().membership().table_version();
+  if (std::exchange(table_version_, applied) != applied) table_applied_at_ = view_.now.mono;
   return std::max(leases_.held_until(told, from), table_applied_at_ + ChannelLeases::kHeldFor);
 }
 
 // Who hears that a version is known takes all earlier ones for known.
-void Channels::know(ConnId link, const protocol::Listeners& told, Incarnation from) {
+void ChannelBroker::know(ConnId link, const protocol::Listeners& told, Incarnation from) {
   Known known{link, told.version, free_at(told, from)};
   for (const Known& earlier : known_) {
     if (earlier.link == link) known.at = std::max(known.at, earlier.at);
@@ -62,54 +62,54 @@ void Channels::know(ConnId link, const protocol::Listeners& told, Incarnation fr
   known_.push_back(known);
 }
 
-void Channels::send_late_answers() {
-  const Micros now = state_.now.mono;
+void ChannelBroker::send_late_answers() {
+  const Micros now = view_.now.mono;
   std::erase_if(known_, [&](const Known& known) {
     if (known.at > now) return false;
-    if (std::string* out = state_.transport.output(known.link)) {
+    if (std::string* out = transport_.output(known.link)) {
       protocol::append_frame(*out, FrameType::listeners_known, protocol::ListenersKnown{known.version}, {});
     }
     return true;
   });
   std::erase_if(late_answers_, [&](const LateAnswer& late) {
-    if (late.at <= now) state_.owner.release(late.slot, late.to, late.reply);
+    if (late.at <= now) late.to.receiver->release(late.slot, late.to, late.reply);
     return late.at <= now;
   });
 }
 
-Micros Channels::next_tick() const {
+Micros ChannelBroker::next_tick() const {
   Micros next = own_listeners_.next_tick();
   for (const Known& known : known_) next = std::min(next, known.at);
   for (const LateAnswer& late : late_answers_) next = std::min(next, late.at);
   return next;
 }
 
-int64_t Channels::publish(protocol::Published message) {
+int64_t ChannelBroker::publish(protocol::Published message) {
   if (listeners_.empty()) return 0;
   const Listeners::Audience audience = listeners_.audience(message.kind, message.channel);
   const auto publisher = message.number == 0 ? told_by_.end() : told_by_.find(message.sender);
   const bool alone =
       publisher != told_by_.end() && audience.links.size() == 1 && audience.links.contains(publisher->second);
-  const Incarnation process = message.number == 0 ? state_.identity.incarnation : message.sender;
-  message.leased = leases_.published(message.kind, message.channel, process, alone, state_.now.mono);
+  const Incarnation process = message.number == 0 ? view_.identity.incarnation : message.sender;
+  message.leased = leases_.published(message.kind, message.channel, process, alone, view_.now.mono);
   for (const ConnId link : audience.links) {
     if (link == kNoConn) {
       clients_.subscriptions().deliver(message);
     } else {
-      state_.reply_frames.publish(link, message);
+      reply_frames_.publish(link, message);
     }
   }
   return audience.clients;
 }
 
-void Channels::publish(std::string_view encoded) {
+void ChannelBroker::release(Slot /*slot*/, const Destination& /*to*/, std::string_view encoded) {
   const auto message = decode<protocol::Published>(encoded);
   ASSERT(message.has_value(), "the store makes whole messages");
   publish(*message);
 }
 
-Micros Channels::run(const protocol::CommandSpec& command, std::span<const std::string_view> args,
-                     const protocol::Published& origin, protocol::ReplyWriter& reply) {
+Micros ChannelBroker::run(const protocol::CommandSpec& command, std::span<const std::string_view> args,
+                          const protocol::Published& origin, protocol::ReplyWriter& reply) {
   const bool sharded = command.id == CommandId::spublish || command.id == CommandId::pubsub_shardchannels ||
                        command.id == CommandId::pubsub_shardnumsub;
   const ChannelKind kind = sharded ? ChannelKind::shard : ChannelKind::channel;
@@ -151,9 +151,9 @@ Micros Channels::run(const protocol::CommandSpec& command, std::span<const std::
   return 0;
 }
 
-void Channels::keys_changed(Slot slot, std::string_view ops, const Origin& by) {
+void ChannelBroker::keys_changed(Slot slot, std::string_view ops, const Origin& by) {
   const auto tell = [&](uint8_t, std::string_view key) {
-    invalidations_.changed(slot, key, state_.store.database()->hash_of(key), by);
+    invalidations_.changed(slot, key, store_.database()->hash_of(key), by);
     if (!listeners_.any_prefix()) return;
     for (const ConnId link : listeners_.by_prefix(key)) invalidations_.tell(link, key, by);
   };
@@ -164,13 +164,13 @@ void Channels::keys_changed(Slot slot, std::string_view ops, const Origin& by) {
   engine::for_each_told_change(ops, tell, tell_all);
 }
 
-void Channels::script_ran(const Destination& to, protocol::ScriptRan&& ran) {
+void ChannelBroker::script_ran(const Destination& to, protocol::ScriptRan&& ran) {
   if (to.link == kNoConn) return clients_.script_ran(to.ticket, ran);
   ran.request = to.request;
-  if (std::string* out = state_.transport.output(to.link)) protocol::append_frame(*out, FrameType::script_ran, ran, {});
+  if (std::string* out = transport_.output(to.link)) protocol::append_frame(*out, FrameType::script_ran, ran, {});
 }
 
-void Channels::tell_invalidations() {
+void ChannelBroker::tell_invalidations() {
   for (const auto& [link, told] : invalidations_.take()) {
     protocol::Invalidated message;
     message.all = told.all;
@@ -181,28 +181,28 @@ void Channels::tell_invalidations() {
     if (link == kNoConn) {
       clients_.tracking().invalidate(message);
     } else {
-      state_.reply_frames.send_behind_replies(link, FrameType::invalidated, message);
+      reply_frames_.send_behind_replies(link, FrameType::invalidated, message);
     }
   }
 }
 
-void Channels::update() {
+void ChannelBroker::update() {
   tell_invalidations();
   send_late_answers();
   if (const std::optional<protocol::Listeners> own = clients_.subscriptions().take_changes()) {
     listeners_.update(kNoConn, *own);
-    own_listeners_.change(*own, state_.now.mono, free_at(*own, 0));
+    own_listeners_.change(*own, view_.now.mono, free_at(*own, 0));
   }
   if (!own_listeners_.in_use()) return;
   std::vector<ConnId> open;
   size_t others = 0;
-  for (const protocol::TableMember& member : state_.table.message().members) {
+  for (const protocol::TableMember& member : view_.table.message().members) {
     const bool up = member.state != protocol::MemberState::gone && member.state != protocol::MemberState::absent;
-    if (member.id == state_.self || !up) continue;
+    if (member.id == view_.self || !up) continue;
     ++others;
     if (const std::optional<ConnId> link = members_.link_to(member.id)) open.push_back(*link);
   }
-  own_listeners_.update(open, others, state_.now.mono);
+  own_listeners_.update(open, others, view_.now.mono);
 }
 
 }  // namespace chainring::node

@@ -20,7 +20,7 @@
 
 namespace chainring::node {
 
-class DeduplicationTable {
+class SlotDeduplication {
  public:
   // A sender that has written nothing to the slot for so long is dropped, as if it had never written: routers come and
   // go, and nobody reports their end. By then its writes are answered or given up (request-timeout-ms), and a write
@@ -91,7 +91,7 @@ class DeduplicationTable {
   // For checkers: whether this table, at `now`, settles every write to which `other` has a recorded answer at
   // `others_now` of its own clock. Senders that have been silent at `other` for half of kSenderSilence do not count:
   // members read their clocks when they apply a record, so one member may drop such a sender before the other.
-  [[nodiscard]] bool covers(const DeduplicationTable& other, Micros now, Micros others_now) const;
+  [[nodiscard]] bool covers(const SlotDeduplication& other, Micros now, Micros others_now) const;
 
   // Loads the first sender, who is the only one as a rule.
   void load_ahead() const {
@@ -100,7 +100,7 @@ class DeduplicationTable {
     engine::load_ahead(reinterpret_cast<const char*>(senders_.data() + 1) - 1);
   }
 
-  void clear() { *this = DeduplicationTable(); }
+  void clear() { *this = SlotDeduplication(); }
   [[nodiscard]] size_t senders() const { return senders_.size(); }
   // The memory that it has allocated; 0 when it is empty.
   [[nodiscard]] size_t bytes() const { return bytes_; }

@@ -35,7 +35,7 @@ struct Locked {
 
 }  // namespace
 
-TEST_CASE("Requests: a read of all slots waits for the locks that were recorded when it came, and no others",
+TEST_CASE("RequestScheduler: a read of all slots waits for the locks that were recorded when it came, and no others",
           "[prepared-hidden]") {
   Locked node;
   const ConnId router = node.scene.router();
@@ -57,7 +57,8 @@ TEST_CASE("Requests: a read of all slots waits for the locks that were recorded 
   }
 }
 
-TEST_CASE("Requests: a direct client's FLUSHALL waits for locked keys, one slot after the other", "[key-isolation]") {
+TEST_CASE("RequestScheduler: a direct client's FLUSHALL waits for locked keys, one slot after the other",
+          "[key-isolation]") {
   Locked node;
   node.record("a", {1});
   CHECK(node.scene.say(node.client, "FLUSHALL\r\nPING").empty());
@@ -78,7 +79,7 @@ TEST_CASE("Requests: a direct client's FLUSHALL waits for locked keys, one slot 
   }
 }
 
-TEST_CASE("Requests: those of both doors run in the order in which they came, but for senders that are gone",
+TEST_CASE("RequestScheduler: those of both doors run in the order in which they came, but for senders that are gone",
           "[key-queue]") {
   Locked node;
   const ConnId router = node.scene.router();
@@ -93,21 +94,22 @@ TEST_CASE("Requests: those of both doors run in the order in which they came, bu
   CHECK(node.scene.say(node.client, "GET a") == ":2\r\n$4\r\n1234\r\n");
 }
 
-TEST_CASE("Requests: what is parked has a limit, beside which a larger request can wait", "[memory-backpressure]") {
+TEST_CASE("RequestScheduler: what is parked has a limit, beside which a larger request can wait",
+          "[memory-backpressure]") {
   Locked node;
   node.record("a", {1});
-  const ConnId large = node.send_set(Requests::kParkedBytesMax + 1);
-  const ConnId first = node.send_set(Requests::kParkedBytesMax / 2);
-  CHECK(node.output(node.send_set(Requests::kParkedBytesMax / 2)).starts_with("-TRYAGAIN "));
+  const ConnId large = node.send_set(RequestScheduler::kParkedBytesMax + 1);
+  const ConnId first = node.send_set(RequestScheduler::kParkedBytesMax / 2);
+  CHECK(node.output(node.send_set(RequestScheduler::kParkedBytesMax / 2)).starts_with("-TRYAGAIN "));
   CHECK(node.output(first).empty());
   node.scene.net.disconnect(first);
-  const ConnId next = node.send_set(Requests::kParkedBytesMax / 2);
+  const ConnId next = node.send_set(RequestScheduler::kParkedBytesMax / 2);
   node.record("a", {});
   CHECK(node.output(large) == "+OK\r\n");
   CHECK(node.output(next) == "+OK\r\n");
 }
 
-TEST_CASE("Requests: in a pipeline each has the slot and hash of its own key") {
+TEST_CASE("RequestScheduler: in a pipeline each has the slot and hash of its own key") {
   Locked node;
   node.record("a", {1});
   const std::vector<std::vector<std::string_view>> commands = {

@@ -19,6 +19,7 @@
 #include "node/channels/invalidations.h"
 #include "node/channels/listeners.h"
 #include "node/member/member_links.h"
+#include "node/member/reply_frames.h"
 #include "protocol/command/command.h"
 #include "protocol/reply.h"
 #include "protocol/wire/frame.h"
@@ -27,10 +28,17 @@
 
 namespace chainring::node {
 
-class Channels final : public engine::Audience, public KeyObserver {
+class ChannelBroker final : public engine::Audience, public KeyObserver {
  public:
-  Channels(NodeState& state, MemberLinks& members, session::Clients& clients)
-      : state_(state), members_(members), clients_(clients), own_listeners_(clients.subscriptions(), state.transport) {}
+  ChannelBroker(const NodeView& view, const Store& store, Transport& transport, ReplyFrames& reply_frames,
+                MemberLinks& members, session::Clients& clients)
+      : view_(view),
+        store_(store),
+        transport_(transport),
+        reply_frames_(reply_frames),
+        members_(members),
+        clients_(clients),
+        own_listeners_(clients.subscriptions(), transport) {}
 
   [[nodiscard]] static bool handles(protocol::FrameType type) {
     return type >= protocol::FrameType::listeners && type <= protocol::FrameType::invalidated;
@@ -49,8 +57,7 @@ class Channels final : public engine::Audience, public KeyObserver {
   }
   // Sends the message to all who listen. Returns the number of clients.
   int64_t publish(protocol::Published message);
-  void tell_invalidations();
-  void publish(std::string_view encoded);  // the same; what Committer::send_messages() has made
+  void release(Slot slot, const Destination& to, std::string_view encoded) override;
   [[nodiscard]] int64_t listeners(std::string_view channel, bool sharded) override;
   // Nobody hears events while nobody listens to anything.
   [[nodiscard]] uint32_t events() const override { return listeners_.empty() ? 0 : listeners_.events(); }
@@ -83,8 +90,12 @@ class Channels final : public engine::Audience, public KeyObserver {
   void know(ConnId link, const protocol::Listeners& told, Incarnation from);
   [[nodiscard]] Micros free_at(const protocol::Listeners& told, Incarnation from);
   void send_late_answers();
+  void tell_invalidations();
 
-  NodeState& state_;
+  const NodeView& view_;
+  const Store& store_;
+  Transport& transport_;
+  ReplyFrames& reply_frames_;
   MemberLinks& members_;
   session::Clients& clients_;
   session::ListenerLinks own_listeners_;

@@ -1,36 +1,36 @@
-#include "node/deduplication/deduplication_table.h"
+#include "node/deduplication/slot_deduplication.h"
 
 #include <catch2/catch.hpp>
 
 using namespace chainring;
 using namespace chainring::node;
-using Verdict = DeduplicationTable::Verdict;
+using Verdict = SlotDeduplication::Verdict;
 
 namespace {
 
-constexpr auto kOnce = DeduplicationTable::Sent::once;
-constexpr auto kAgain = DeduplicationTable::Sent::again;
+constexpr auto kOnce = SlotDeduplication::Sent::once;
+constexpr auto kAgain = SlotDeduplication::Sent::again;
 
 constexpr Micros kThen = 1000 * kMicrosPerSecond;
-constexpr Micros kSilence = DeduplicationTable::kSenderSilence;
+constexpr Micros kSilence = SlotDeduplication::kSenderSilence;
 
 // As many senders as are remembered, each with one answer, one after the other from `begin` on.
-void fill(DeduplicationTable& log, Micros begin) {
-  for (uint64_t i = 0; i < DeduplicationTable::kSendersMax; ++i) {
+void fill(SlotDeduplication& log, Micros begin) {
+  for (uint64_t i = 0; i < SlotDeduplication::kSendersMax; ++i) {
     log.record(1 + i, 1, 1, 1 + i, "x", begin + static_cast<Micros>(i));
   }
 }
 
-DeduplicationTable copy_of(const DeduplicationTable& log, Micros now, Micros learners_now) {
-  DeduplicationTable copy;
+SlotDeduplication copy_of(const SlotDeduplication& log, Micros now, Micros learners_now) {
+  SlotDeduplication copy;
   copy.restore(log.records(now), log.forgotten_for(now), learners_now);
   return copy;
 }
 
 }  // namespace
 
-TEST_CASE("DeduplicationTable: a number that has run is known with its reply until it is called answered") {
-  DeduplicationTable log;
+TEST_CASE("SlotDeduplication: a number that has run is known with its reply until it is called answered") {
+  SlotDeduplication log;
   log.record(9, 1, 1, 10, "a", kThen);
   log.record(9, 2, 1, 11, "b", kThen);
   REQUIRE(log.find(9, 1, kAgain, kThen).verdict == Verdict::known);
@@ -42,8 +42,8 @@ TEST_CASE("DeduplicationTable: a number that has run is known with its reply unt
   CHECK(log.find(9, 3, kAgain, kThen).verdict == Verdict::known);
 }
 
-TEST_CASE("DeduplicationTable: numbers may come out of order") {
-  DeduplicationTable log;
+TEST_CASE("SlotDeduplication: numbers may come out of order") {
+  SlotDeduplication log;
   log.record(9, 5, 1, 10, "five", kThen);
   log.record(9, 2, 1, 11, "two", kThen);
   CHECK(log.find(9, 2, kAgain, kThen).answer->reply == "two");
@@ -51,30 +51,30 @@ TEST_CASE("DeduplicationTable: numbers may come out of order") {
   CHECK(log.find(9, 3, kAgain, kThen).verdict == Verdict::fresh);
 }
 
-TEST_CASE("DeduplicationTable: the sender that wrote longest ago is forgotten first") {
-  DeduplicationTable log;
+TEST_CASE("SlotDeduplication: the sender that wrote longest ago is forgotten first") {
+  SlotDeduplication log;
   fill(log, kThen - 1000);
   log.record(1, 2, 1, 1000, "x", kThen - 1);
   log.record(500, 1, 1, 1001, "x", kThen);
-  CHECK(log.senders() == DeduplicationTable::kSendersMax);
+  CHECK(log.senders() == SlotDeduplication::kSendersMax);
   CHECK(log.find(2, 1, kOnce, kThen).verdict == Verdict::fresh);
   CHECK(log.find(1, 1, kAgain, kThen).verdict == Verdict::known);
   CHECK(log.find(500, 1, kAgain, kThen).verdict == Verdict::known);
 }
 
-TEST_CASE("DeduplicationTable: a sender's answers are bounded, and what was dropped is never run again") {
-  DeduplicationTable log;
-  for (uint64_t number = 1; number <= DeduplicationTable::kAnswersMax + 1; ++number)
+TEST_CASE("SlotDeduplication: a sender's answers are bounded, and what was dropped is never run again") {
+  SlotDeduplication log;
+  for (uint64_t number = 1; number <= SlotDeduplication::kAnswersMax + 1; ++number)
     log.record(9, number, 1, number, "x", kThen);
   CHECK(log.find(9, 1, kAgain, kThen).verdict == Verdict::expired);
   CHECK(log.find(9, 2, kAgain, kThen).verdict == Verdict::known);
 }
 
-TEST_CASE("DeduplicationTable.records: a copy settles what is part of records, and nothing that was only noted") {
-  DeduplicationTable head;
+TEST_CASE("SlotDeduplication.records: a copy settles what is part of records, and nothing that was only noted") {
+  SlotDeduplication head;
   head.record(9, 1, 1, 10, "a", kThen);
   head.note(9, 2, 1, 10, "b", kThen);
-  DeduplicationTable copy = copy_of(head, kThen, kThen);
+  SlotDeduplication copy = copy_of(head, kThen, kThen);
   CHECK(copy.find(9, 1, kAgain, kThen).verdict == Verdict::known);
   CHECK(copy.find(9, 2, kAgain, kThen).verdict == Verdict::fresh);
   CHECK(copy.covers(head, kThen, kThen));
@@ -82,8 +82,8 @@ TEST_CASE("DeduplicationTable.records: a copy settles what is part of records, a
   CHECK_FALSE(copy.covers(head, kThen, kThen));
 }
 
-TEST_CASE("DeduplicationTable.covers: what a sender calls answered needs not be known") {
-  DeduplicationTable one, other;
+TEST_CASE("SlotDeduplication.covers: what a sender calls answered needs not be known") {
+  SlotDeduplication one, other;
   one.record(9, 1, 1, 10, "a", kThen);
   CHECK(one.covers(other, kThen, kThen));
   CHECK_FALSE(other.covers(one, kThen, kThen));
@@ -92,9 +92,9 @@ TEST_CASE("DeduplicationTable.covers: what a sender calls answered needs not be 
   CHECK_FALSE(one.covers(other, kThen, kThen));
 }
 
-TEST_CASE("DeduplicationTable: a reply that is too long is not kept, and its write is refused when it comes again") {
-  DeduplicationTable log;
-  const std::string longest(DeduplicationTable::kRepliesBytesMax, 'x');
+TEST_CASE("SlotDeduplication: a reply that is too long is not kept, and its write is refused when it comes again") {
+  SlotDeduplication log;
+  const std::string longest(SlotDeduplication::kRepliesBytesMax, 'x');
   log.record(9, 1, 1, 10, longest, kThen);
   log.record(8, 1, 1, 11, longest + "x", kThen);
   log.note(8, 2, 1, 11, longest + "x", kThen);
@@ -105,15 +105,15 @@ TEST_CASE("DeduplicationTable: a reply that is too long is not kept, and its wri
   const std::vector<protocol::EarlierAnswer> noted = log.take_unrecorded(8, 1, kThen);
   REQUIRE(noted.size() == 1);
   CHECK(noted[0].reply.empty());
-  DeduplicationTable copy = copy_of(log, kThen, kThen);
+  SlotDeduplication copy = copy_of(log, kThen, kThen);
   CHECK(copy.find(9, 1, kAgain, kThen).verdict == Verdict::known);
   CHECK(copy.find(8, 2, kAgain, kThen).verdict == Verdict::expired);
   CHECK(copy.covers(log, kThen, kThen));
 }
 
-TEST_CASE("DeduplicationTable: of one sender's replies the oldest make room for later ones, and are refused") {
-  DeduplicationTable log;
-  const std::string third(DeduplicationTable::kRepliesBytesMax / 3, 'x');
+TEST_CASE("SlotDeduplication: of one sender's replies the oldest make room for later ones, and are refused") {
+  SlotDeduplication log;
+  const std::string third(SlotDeduplication::kRepliesBytesMax / 3, 'x');
   log.record(8, 1, 1, 1, third, kThen);  // another sender's stay
   for (uint64_t number = 1; number <= 5; ++number) log.record(9, number, 1, number, third, kThen);
   const auto verdicts = [&log] {
@@ -124,8 +124,8 @@ TEST_CASE("DeduplicationTable: of one sender's replies the oldest make room for 
   constexpr Verdict kFresh = Verdict::fresh, kKnown = Verdict::known, kExpired = Verdict::expired;
   CHECK(verdicts() == std::vector{kExpired, kExpired, kKnown, kKnown, kKnown, kFresh});
   CHECK(log.find(8, 1, kAgain, kThen).verdict == kKnown);
-  DeduplicationTable copy = copy_of(log, kThen, kThen);
-  for (DeduplicationTable* const one : {&log, &copy}) {
+  SlotDeduplication copy = copy_of(log, kThen, kThen);
+  for (SlotDeduplication* const one : {&log, &copy}) {
     one->record(9, 6, 1, 6, "short", kThen);
     CHECK(one->find(9, 3, kAgain, kThen).verdict == kExpired);
     CHECK(one->find(9, 4, kAgain, kThen).verdict == kKnown);
@@ -136,9 +136,9 @@ TEST_CASE("DeduplicationTable: of one sender's replies the oldest make room for 
   }
 }
 
-TEST_CASE("DeduplicationTable: a retry that comes late finds room, and what came later stays ordered") {
-  DeduplicationTable log;
-  const std::string half(DeduplicationTable::kRepliesBytesMax / 2, 'x');
+TEST_CASE("SlotDeduplication: a retry that comes late finds room, and what came later stays ordered") {
+  SlotDeduplication log;
+  const std::string half(SlotDeduplication::kRepliesBytesMax / 2, 'x');
   log.record(9, 5, 1, 10, half, kThen);
   log.record(9, 6, 1, 11, half, kThen);
   log.record(9, 2, 1, 12, half, kThen);  // the oldest by number, though it came last
@@ -149,9 +149,9 @@ TEST_CASE("DeduplicationTable: a retry that comes late finds room, and what came
   CHECK(log.find(9, 7, kAgain, kThen).verdict == Verdict::known);
 }
 
-TEST_CASE("DeduplicationTable: a write of a forgotten sender that may have run is refused, and what is new is run",
+TEST_CASE("SlotDeduplication: a write of a forgotten sender that may have run is refused, and what is new is run",
           "[run-once]") {
-  DeduplicationTable log;
+  SlotDeduplication log;
   log.record(1000, 5, 5, 1, "ran", kThen);
   CHECK(log.find(1001, 1, kAgain, kThen).verdict == Verdict::fresh);  // nobody is forgotten: it has never run
   fill(log, kThen);
@@ -159,13 +159,13 @@ TEST_CASE("DeduplicationTable: a write of a forgotten sender that may have run i
   CHECK(log.find(1001, 1, kAgain, kThen).verdict == Verdict::expired);  // it may be another one that was forgotten
   CHECK(log.find(1000, 6, kOnce, kThen).verdict == Verdict::fresh);
   CHECK(log.find(1, 2, kAgain, kThen).verdict == Verdict::fresh);  // of who is known it is known what has run
-  DeduplicationTable copy = copy_of(log, kThen, kThen);
+  SlotDeduplication copy = copy_of(log, kThen, kThen);
   CHECK(copy.find(1000, 5, kAgain, kThen).verdict == Verdict::expired);
 }
 
 TEST_CASE(
-    "DeduplicationTable: a sender that writes again after it was forgotten is not taken for one that never wrote") {
-  DeduplicationTable log;
+    "SlotDeduplication: a sender that writes again after it was forgotten is not taken for one that never wrote") {
+  SlotDeduplication log;
   log.record(1000, 5, 5, 1, "ran", kThen - 1);
   fill(log, kThen);
   log.record(1000, 6, 5, 100, "x", kThen + 1000);
@@ -174,8 +174,8 @@ TEST_CASE(
   CHECK(log.find(1000, 7, kAgain, kThen).verdict == Verdict::fresh);
 }
 
-TEST_CASE("DeduplicationTable.note: counts as writing, so that whoever wrote earlier is forgotten first") {
-  DeduplicationTable log;
+TEST_CASE("SlotDeduplication.note: counts as writing, so that whoever wrote earlier is forgotten first") {
+  SlotDeduplication log;
   fill(log, kThen - 1000);
   log.note(1, 2, 1, 0, "$-1\r\n", kThen - 2);
   log.note(500, 1, 1, 0, "$-1\r\n", kThen - 1);  // in the place of sender 2
@@ -186,8 +186,8 @@ TEST_CASE("DeduplicationTable.note: counts as writing, so that whoever wrote ear
 }
 
 TEST_CASE(
-    "DeduplicationTable: a sender that has written nothing for long is gone, and nobody counts as forgotten for it") {
-  DeduplicationTable log;
+    "SlotDeduplication: a sender that has written nothing for long is gone, and nobody counts as forgotten for it") {
+  SlotDeduplication log;
   log.record(9, 5, 5, 1, "ran", kThen);
   log.note(9, 6, 5, 1, "ran, too", kThen + 1000);
   const auto verdict = [&log](uint64_t number, Micros now) { return log.find(9, number, kAgain, now).verdict; };
@@ -209,9 +209,9 @@ TEST_CASE(
 }
 
 TEST_CASE(
-    "DeduplicationTable: a sender that writes again after it was silent for long begins anew, swept by then or not") {
+    "SlotDeduplication: a sender that writes again after it was silent for long begins anew, swept by then or not") {
   for (const bool swept : {false, true}) {
-    DeduplicationTable log;
+    SlotDeduplication log;
     log.record(9, 5, 3, 1, "ran", kThen);
     if (swept) log.drop_silent(kThen + kSilence);
     log.record(9, 6, 1, 2, "x", kThen + kSilence);
@@ -222,13 +222,12 @@ TEST_CASE(
   }
 }
 
-TEST_CASE(
-    "DeduplicationTable: who was silent for long makes room, and only who had written since counts as forgotten") {
-  DeduplicationTable log;
+TEST_CASE("SlotDeduplication: who was silent for long makes room, and only who had written since counts as forgotten") {
+  SlotDeduplication log;
   fill(log, kThen);
   const Micros then = kThen + kSilence;  // sender 1 is silent, sender 2 nearly
   log.record(500, 1, 1, 100, "x", then);
-  CHECK(log.senders() == DeduplicationTable::kSendersMax);
+  CHECK(log.senders() == SlotDeduplication::kSendersMax);
   CHECK(log.forgotten_for(then) == 0);
   CHECK(log.find(1000, 1, kAgain, then).verdict == Verdict::fresh);
   log.record(501, 1, 1, 101, "x", then);
@@ -237,8 +236,8 @@ TEST_CASE(
   CHECK(log.find(3, 1, kAgain, then).verdict == Verdict::known);
 }
 
-TEST_CASE("DeduplicationTable: that others were forgotten counts until the last of them would be silent for long") {
-  DeduplicationTable log;
+TEST_CASE("SlotDeduplication: that others were forgotten counts until the last of them would be silent for long") {
+  SlotDeduplication log;
   log.record(1001, 5, 5, 1, "ran", kThen - 2);
   log.record(1000, 5, 5, 1, "ran", kThen - 1);
   fill(log, kThen);
@@ -250,14 +249,14 @@ TEST_CASE("DeduplicationTable: that others were forgotten counts until the last 
 }
 
 TEST_CASE(
-    "DeduplicationTable.restore: senders of a copy are silent since they were at its source, whatever its clock says") {
-  DeduplicationTable log;
+    "SlotDeduplication.restore: senders of a copy are silent since they were at its source, whatever its clock says") {
+  SlotDeduplication log;
   fill(log, kThen);
   log.record(500, 1, 1, 100, "x", kThen + 1000);  // in the place of sender 1
   const Micros then = kThen + kSilence - 10;
   log.note(2, 2, 1, 100, "this member's alone", then);  // not in the copy
   constexpr Micros kLearner = -5 * kMicrosPerSecond;
-  DeduplicationTable copy = copy_of(log, then, kLearner);
+  SlotDeduplication copy = copy_of(log, then, kLearner);
   CHECK(copy.forgotten_for(kLearner) == 10);
   CHECK(copy.find(1, 1, kAgain, kLearner + 9).verdict == Verdict::expired);
   CHECK(copy.find(2, 1, kAgain, kLearner + 10).verdict == Verdict::known);
@@ -265,11 +264,11 @@ TEST_CASE(
   CHECK(copy.find(2, 1, kAgain, kLearner + 11).verdict == Verdict::fresh);
   CHECK(copy.find(500, 1, kAgain, kLearner + 1009).verdict == Verdict::known);
   CHECK(copy.find(500, 1, kAgain, kLearner + 1010).verdict == Verdict::fresh);
-  CHECK(copy_of(DeduplicationTable(), then, kLearner).forgotten_for(kLearner) == 0);
+  CHECK(copy_of(SlotDeduplication(), then, kLearner).forgotten_for(kLearner) == 0);
 }
 
-TEST_CASE("DeduplicationTable.restore: times that nobody has are taken for the nearest that one may have") {
-  DeduplicationTable log;
+TEST_CASE("SlotDeduplication.restore: times that nobody has are taken for the nearest that one may have") {
+  SlotDeduplication log;
   log.restore({{7, 1, INT64_MIN, {}}, {8, 1, INT64_MAX, {}}}, INT64_MAX, kThen);
   CHECK(log.forgotten_for(kThen) == kSilence);
   log.drop_silent(kThen);
@@ -278,9 +277,9 @@ TEST_CASE("DeduplicationTable.restore: times that nobody has are taken for the n
   CHECK(log.senders() == 0);
 }
 
-TEST_CASE("DeduplicationTable.covers: holds among members that drop a sender at different moments") {
-  DeduplicationTable first, second;
-  for (DeduplicationTable* const log : {&first, &second}) {
+TEST_CASE("SlotDeduplication.covers: holds among members that drop a sender at different moments") {
+  SlotDeduplication first, second;
+  for (SlotDeduplication* const log : {&first, &second}) {
     log->record(7, 1, 1, 1, "a", kThen);
     log->record(8, 1, 1, 2, "b", log == &first ? kThen : kThen + 2000);
     log->record(9, 1, 1, 3, "c", kThen + kSilence - 1);
@@ -297,8 +296,8 @@ TEST_CASE("DeduplicationTable.covers: holds among members that drop a sender at 
   CHECK_FALSE(second.covers(first, then, then));
 }
 
-TEST_CASE("DeduplicationTable.forget_reply: what was answered is refused, here and in copies") {
-  DeduplicationTable log;
+TEST_CASE("SlotDeduplication.forget_reply: what was answered is refused, here and in copies") {
+  SlotDeduplication log;
   log.record(9, 1, 1, 10, "a", kThen);
   log.record(9, 2, 1, 11, "b", kThen);
   log.forget_reply(9, 1);
@@ -306,14 +305,14 @@ TEST_CASE("DeduplicationTable.forget_reply: what was answered is refused, here a
   log.forget_reply(8, 1);
   CHECK(log.find(9, 1, kAgain, kThen).verdict == Verdict::expired);
   CHECK(log.find(9, 2, kAgain, kThen).verdict == Verdict::known);
-  DeduplicationTable copy = copy_of(log, kThen, kThen);
+  SlotDeduplication copy = copy_of(log, kThen, kThen);
   CHECK(copy.find(9, 1, kAgain, kThen).verdict == Verdict::expired);
   CHECK(copy.covers(log, kThen, kThen));
 }
 
-TEST_CASE("DeduplicationTable.bytes: a writer whose earlier writes are answered takes little, however many they were",
+TEST_CASE("SlotDeduplication.bytes: a writer whose earlier writes are answered takes little, however many they were",
           "[memory-backpressure]") {
-  DeduplicationTable log;
+  SlotDeduplication log;
   for (uint64_t number = 1; number <= 10'000; ++number) log.record(9, number, number, number, "+OK\r\n", kThen);
   CHECK(log.bytes() <= 128);
   for (uint64_t number = 1; number <= 10'000; ++number) log.record(8, number, 1, number, "+OK\r\n", kThen);
@@ -324,10 +323,10 @@ TEST_CASE("DeduplicationTable.bytes: a writer whose earlier writes are answered 
   CHECK(log.bytes() <= 256);
 }
 
-TEST_CASE("DeduplicationTable.bytes: those of what is remembered, whatever was forgotten meanwhile",
+TEST_CASE("SlotDeduplication.bytes: those of what is remembered, whatever was forgotten meanwhile",
           "[memory-backpressure]") {
   const std::string long_reply(10'000, 'x');
-  DeduplicationTable log;
+  SlotDeduplication log;
   CHECK(log.bytes() == 0);
   log.record(9, 1, 1, 1, long_reply, kThen);
   CHECK(log.bytes() > long_reply.size());
@@ -342,7 +341,7 @@ TEST_CASE("DeduplicationTable.bytes: those of what is remembered, whatever was f
                kThen);
     if (sequence % 100 == 3) log.record(9, 10 + sequence, 10, sequence, "x", kThen);
   }
-  DeduplicationTable copy = copy_of(log, kThen, kThen);
+  SlotDeduplication copy = copy_of(log, kThen, kThen);
   CHECK(log.bytes() == copy.bytes());
   log.clear();
   CHECK(log.bytes() == 0);

@@ -15,9 +15,9 @@ namespace chainring::node {
 
 class PartRecorder;
 
-class Parts {
+class PreparedWrites {
  public:
-  Parts(DatabaseRef database, Chains& chains, TransactionLocks& locks, Committer& committer)
+  PreparedWrites(DatabaseRef database, Chains& chains, TransactionLocks& locks, Committer& committer)
       : database_(database), chains_(chains), locks_(locks), committer_(committer) {}
 
   // What the slots of this member have decided, and not all slots concerned have carried out yet.
@@ -68,9 +68,9 @@ class Parts {
 // the next head finds the notes, and goes on.
 class PartRecorder {
  public:
-  PartRecorder(Parts& parts, DatabaseRef database, Chains& chains, const TransactionLocks& locks, PacedFiber& fiber,
-               const protocol::TransactionId& id, Millis now)
-      : parts_(parts), database_(database), chains_(chains), locks_(locks), fiber_(fiber), id_(id), now_(now) {}
+  PartRecorder(PreparedWrites& prepared, DatabaseRef database, Chains& chains, const TransactionLocks& locks,
+               PacedFiber& fiber, const protocol::TransactionId& id, Millis now)
+      : prepared_(prepared), database_(database), chains_(chains), locks_(locks), fiber_(fiber), id_(id), now_(now) {}
 
   // Records the lock on `keys` (hashes; none: the whole slot) with the ops, which the database does not have.
   void note(Slot slot, std::vector<uint64_t> keys, std::span<const std::string> ops);
@@ -93,7 +93,7 @@ class PartRecorder {
   void await(Slot slot, Sequence sequence, size_t cost);
   void wait_for_room(size_t cost_max);
 
-  Parts& parts_;
+  PreparedWrites& prepared_;
   DatabaseRef database_;
   Chains& chains_;
   const TransactionLocks& locks_;

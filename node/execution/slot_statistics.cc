@@ -1,4 +1,4 @@
-#include "node/execution/slot_uses.h"
+#include "node/execution/slot_statistics.h"
 
 #include <utility>
 
@@ -9,7 +9,7 @@ constexpr size_t kKeptNotesMax = 65'536;  // room that is kept from turn to turn
 
 }  // namespace
 
-void SlotUses::begin_turn(Micros worked) {
+void SlotStatistics::begin_turn(Micros worked) {
   constexpr unsigned kFraction = 20;  // bits of the price that are behind the point
   const uint64_t length = worked > 0 ? static_cast<uint64_t>(worked) : 0;
   busy_us_ += length;
@@ -28,7 +28,7 @@ void SlotUses::begin_turn(Micros worked) {
   if (noted_.capacity() > kKeptNotesMax) noted_ = {};
 }
 
-protocol::NodeLoad SlotUses::sample(Micros now, const Keys& keys) {
+protocol::NodeLoad SlotStatistics::sample(Micros now, const Keys& keys) {
   protocol::NodeLoad rates;
   const auto passed = static_cast<uint64_t>(std::max<Micros>(now - std::exchange(sampled_at_, now), 1));
   const auto per_second = [passed](uint64_t count) { return (count * kMicrosPerSecond + passed / 2) / passed; };

@@ -18,7 +18,7 @@
 
 namespace chainring::node {
 
-class SlotUses {
+class SlotStatistics {
  public:
   struct Use {
     uint64_t cpu_ns = 0;

@@ -1,0 +1,196 @@
+#include "node/coordinator_client.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "session/features/slow_log.h"
+#include "session/peer/peer_secrets.h"
+
+namespace chainring::node {
+namespace {
+
+std::string text_or(std::string_view text, std::string_view otherwise) {
+  return std::string(text.empty() ? otherwise : text);
+}
+
+// For FUNCTION STATS.
+protocol::RunningFunction description_of(const ResumableExecution& run, Micros now) {
+  const auto call = std::find_if(run.commands().begin(), run.commands().end(),
+                                 [&run](const protocol::QueuedCommand& one) { return one.spec == run.script; });
+  ASSERT(call != run.commands().end(), "the run knows which of its commands is a script");
+  protocol::RunningFunction function;
+  function.name = call->args[1];
+  function.runs_for = now - run.requested.to.came_at;
+  function.command = session::SlowLog::shortened(call->args);
+  return function;
+}
+
+}  // namespace
+
+void CoordinatorClient::start() {
+  heard();
+  link_.tick(view_.now.mono, view_.identity);
+}
+
+void CoordinatorClient::on_event(const NetEvent& event) {
+  if (link_.on_event(event, view_.now.mono, view_.identity) != session::PeerLink::Change::up) return;
+  heard();
+  send_soon();
+  // A new node takes the cluster id from the first coordinator that it reaches [cluster-identity].
+  if (view_.identity.cluster_id == 0) view_.identity.cluster_id = link_.link().theirs().cluster_id;
+}
+
+void CoordinatorClient::on_grant(std::string_view payload) {
+  const auto grant = decode<protocol::Grant>(payload);
+  if (grant && grant->member == view_.self) view_.lease.grant(*grant, view_.now);
+}
+
+bool CoordinatorClient::adopt_table(const protocol::TableMessage& message) {
+  if (view_.identity.cluster_id != 0 && message.cluster_id != view_.identity.cluster_id) {
+    log_.warning("a table of another cluster was ignored: is a coordinator of another cluster among --coordinators?");
+    return false;
+  }
+  if (message.version <= view_.table.version()) return false;
+  Result<ring::Table> table = ring::Table::from_message(message);
+  if (!table.ok()) {
+    log_.warning(concat("a malformed table was ignored: ", table.status().message()));
+    return false;
+  }
+  view_.identity.cluster_id = message.cluster_id;
+  view_.table = *std::move(table);
+  view_.self = view_.member_of(view_.identity.incarnation);
+  return true;
+}
+
+void CoordinatorClient::confirm_table() {
+  send_soon();  // the next lease may depend on the version that the heartbeat reports [lease-grant]
+  link_.set_generation(view_.table.message().generation);
+  link_.follow(view_.table.message().coordinators, view_.now.mono);
+}
+
+void CoordinatorClient::on_shared(const protocol::Shared& said) {
+  if (std::exchange(view_.shared_revision, said.revision) != said.revision) send_soon();  // the leader waits for it
+  store_.chains().acknowledgements().note_revision(said.revision);
+  store_.scripts.learn(said.scripts);
+  if (view_.quarantine.follow(said.crashes)) abort_quarantined();
+  view_.paused_until = said.pause_ms == 0 ? 0 : view_.now.mono + said.pause_ms * kMicrosPerMilli;
+}
+
+void CoordinatorClient::on_crash_report(std::string_view payload) {
+  if (!view_.quarantine.add(payload)) return;
+  send_soon();  // the report goes to the leader with the heartbeat
+  abort_quarantined();
+}
+
+// An identical request may be running here already, such as a long read that its router has sent to a second member. It
+// is rolled back, and refused when it comes again.
+void CoordinatorClient::abort_quarantined() {
+  store_.executions.abort_if(
+      [&](const ResumableExecution& run) { return view_.quarantine.find(run.digest()) != nullptr; });
+}
+
+void CoordinatorClient::tick(bool stopping) {
+  const Micros interval = view_.settings.number(Setting::heartbeat_ms) * kMicrosPerMilli;
+  link_.tick(view_.now.mono, view_.identity);
+  // A coordinator that has not answered for so long does not lead, or does not receive the heartbeats. Without another
+  // one this node would lose its lease.
+  const Micros patience = std::max(2 * interval, view_.lease_length() / 2);
+  if (link_.up() && view_.now.mono - heard_at_ > patience) {
+    link_.suspect(view_.now.mono);
+    heard_at_ = view_.now.mono;
+  }
+  const bool regular = view_.now.mono >= heartbeat_at_;
+  if (regular) {
+    heartbeat_at_ = view_.now.mono + interval;
+    if (!files_.is_final()) log_outage();
+    accepted_links_.confirm_alive();
+  }
+  // The first heartbeat registers this process, and has to name the logs of earlier ones [log-noted-first].
+  if (!link_.up() || !files_.has_listed() || files_.is_final()) return;
+  if (regular) files_.measure_room();
+  if (files_.take_report_due()) send_soon();
+  if (store_.scripts.take_due()) send_soon();
+  if (std::exchange(heartbeat_due_, false) || regular) send_heartbeat();
+  Chains& chains = store_.chains();
+  // A statement might give slots to a process that is about to be gone, and make their files void.
+  if ((chains.membership().take_stopped_due() || regular) && !stopping) {
+    for (protocol::Stopped& statement : chains.membership().stopped()) {
+      statement.member = view_.self;
+      link_.link().send(protocol::FrameType::stopped, statement);
+    }
+  }
+  if (regular) chains.learner().ask();
+  if (chains.learner().take_learned_due() || (regular && chains.learner().learns())) {
+    protocol::Learned learned = chains.learner().learned();
+    learned.member = view_.self;
+    link_.link().send(protocol::FrameType::learned, learned);
+  }
+  if (moved_keys_check_.take_due() || (regular && moved_keys_check_.under_way())) {
+    link_.link().send(protocol::FrameType::rules_checked, moved_keys_check_.statement(chains, view_.self));
+  }
+}
+
+void CoordinatorClient::send_heartbeat() {
+  for (const auto& report : view_.quarantine.unconfirmed()) link_.link().send(protocol::FrameType::crashed, report);
+  protocol::Heartbeat heartbeat;
+  heartbeat.name = view_.identity.id;
+  heartbeat.incarnation = view_.identity.incarnation;
+  heartbeat.host = view_.settings.announced_host();
+  heartbeat.port = view_.port;
+  heartbeat.failure_host = text_or(view_.settings.text(Setting::failure_host), heartbeat.host);
+  heartbeat.failure_zone = std::string(view_.settings.text(Setting::failure_zone));
+  heartbeat.weight = static_cast<uint32_t>(view_.settings.number(Setting::weight));
+  heartbeat.sent_at = view_.now.mono;
+  heartbeat.applied = store_.chains().membership().table_version();
+  heartbeat.leaving = drain_.leaves();
+  heartbeat.disk = files_.report();
+  heartbeat.disk.ending = drain_.ending();
+  heartbeat.room = store_.memory.copy_room();
+  heartbeat.silent_members = member_links_.silent_members();
+  heartbeat.load = load();
+  heartbeat.time_ms = view_.key_time();
+  heartbeat.shared_revision = view_.shared_revision;
+  heartbeat.wanted_scripts = store_.scripts.wanted();
+  if (const ResumableExecution* run = store_.executions.longest_function())
+    heartbeat.functions.push_back(description_of(*run, view_.now.mono));
+  heartbeat.secrets = session::secret_marks(view_.settings);
+  link_.link().send(protocol::FrameType::heartbeat, heartbeat);
+}
+
+// Without a lease this node serves nothing [lease-grant].
+void CoordinatorClient::log_outage() {
+  switch (lease_outage_.update(view_.serving(), view_.now.mono)) {
+    case Outage::Change::none:
+      return;
+    case Outage::Change::ended:
+      return log_.info(concat("the lease is renewed after ", lease_outage_.length(), ": this node serves again"));
+    case Outage::Change::began:
+      break;
+  }
+  const Address& asked = link_.link().address();
+  const std::string_view trouble = link_.link().trouble();
+  log_.warning(concat("no coordinator has granted a lease for ", lease_outage_.length(),
+                      ": until one does, this node serves none of its slots. Asked last: ", asked.host, ":", asked.port,
+                      trouble.empty() ? "" : ", ", trouble, "; `chainring status` shows which coordinators run"));
+}
+
+// Counting the keys walks all slots, so the figures are reused for a second.
+const protocol::NodeLoad& CoordinatorClient::load() {
+  if (view_.now.mono >= load_until_ && store_.database() != nullptr) {
+    load_until_ = view_.now.mono + kMicrosPerSecond;
+    const auto& counted = store_.database()->statistics();
+    load_ = store_.statistics.sample(view_.now.mono, {counted.hits, counted.misses, counted.evicted});
+    load_.repeated_acquires = counted.repeated_acquires;
+    load_.protected_keys = store_.database()->protected_keys().keys;
+    load_.protected_bytes = store_.database()->protected_keys().bytes;
+    load_.keys = store_.count_keys(store_.chains().headed(view_.table.headed_by(view_.self)));
+  }
+  load_.memory = store_.memory.used_bytes();
+  load_.memory_max = store_.memory.max();
+  load_.evicts = store_.memory.evicts();
+  load_.refuses_writes = store_.memory.refuses_writes();
+  load_.fitting_max = static_cast<uint64_t>(view_.settings.fitting_maxmemory());
+  return load_;
+}
+
+}  // namespace chainring::node

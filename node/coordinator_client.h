@@ -1,0 +1,68 @@
+// The node's side of the protocol with the coordinators' leader. It sends heartbeats and reports on the node's slots.
+// It puts the answers into the NodeView: the lease, the cluster map and the cluster-wide state.
+//
+// Thread-safety: none; one owner. The arguments of the constructor are not owned and outlive it.
+#pragma once
+
+#include "base/outage.h"
+#include "node/keys/moved_keys_check.h"
+#include "node/serve/accepted_links.h"
+#include "node/stop/drain.h"
+
+namespace chainring::node {
+
+class CoordinatorClient {
+ public:
+  CoordinatorClient(NodeView& view, Store& store, session::CoordinatorLink& link, const MemberLinks& member_links,
+                    AcceptedLinks& accepted_links, SlotFiles& files, const Drain& drain,
+                    MovedKeysCheck& moved_keys_check, Log& log)
+      : view_(view),
+        store_(store),
+        link_(link),
+        member_links_(member_links),
+        accepted_links_(accepted_links),
+        files_(files),
+        drain_(drain),
+        moved_keys_check_(moved_keys_check),
+        log_(log) {}
+
+  void start();
+  // Sends what is due. Call it once in a turn. `stopping`: the node is only waiting for its clients to close.
+  void tick(bool stopping);
+  [[nodiscard]] Micros next_tick() const { return std::min(heartbeat_at_, link_.next_tick()); }
+  void send_soon() { heartbeat_due_ = true; }  // the next tick() sends a heartbeat
+  void give_up_lease() { view_.lease.give_up(); }
+
+  void on_event(const NetEvent& event);  // REQUIRES: the link owns the connection
+  void heard() { heard_at_ = view_.now.mono; }
+  void on_grant(std::string_view payload);
+  void on_shared(const protocol::Shared& said);
+  void on_crash_report(std::string_view payload);  // of any process that is dying [crash-once]
+  // Puts a cluster map into the view. Returns false if it is outdated, malformed or from another cluster.
+  [[nodiscard]] bool adopt_table(const protocol::TableMessage& message);
+  void confirm_table();  // when all components have applied that map
+
+ private:
+  void abort_quarantined();
+  void send_heartbeat();
+  void log_outage();
+  [[nodiscard]] const protocol::NodeLoad& load();
+
+  NodeView& view_;
+  Store& store_;
+  session::CoordinatorLink& link_;
+  const MemberLinks& member_links_;
+  AcceptedLinks& accepted_links_;
+  SlotFiles& files_;
+  const Drain& drain_;
+  MovedKeysCheck& moved_keys_check_;
+  Log& log_;
+  Micros heartbeat_at_ = 0;  // of the next regular one
+  bool heartbeat_due_ = false;
+  Micros heard_at_ = 0;
+  protocol::NodeLoad load_;  // cached until load_until_
+  Micros load_until_ = 0;
+  Outage lease_outage_{kMicrosPerSecond, 5 * kMicrosPerSecond};
+};
+
+}  // namespace chainring::node

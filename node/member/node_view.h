@@ -1,0 +1,56 @@
+// What a node knows about itself and the cluster: its settings, the time, its lease and the cluster map.
+//
+// The components of a node get it as a const reference. It holds only values, so no component can reach another one
+// through it. Node sets the time, and CoordinatorClient sets what the coordinators send. The two other writers get a
+// reference to one field: CONFIG SET changes `settings`, and a transaction may advance the clock of `lease`.
+//
+// Thread-safety: none; all calls come from one event loop. Node owns it, and it outlives the components.
+#pragma once
+
+#include "base/settings/settings.h"
+#include "node/member/lease.h"
+#include "ring/table.h"
+#include "session/peer/peer.h"
+#include "session/shared/quarantine.h"
+
+namespace chainring::node {
+
+// A request waits for keys that a transaction has locked for at most this many times request-timeout-ms.
+inline constexpr Micros kLockWaitTimeouts = 4;
+
+struct NodeView {
+  NodeView(Settings initial, Random& random)
+      : settings(std::move(initial)), identity(session::own_identity(session::PeerRole::node, settings, random)) {}
+
+  // Whether this node may serve its slots [lease-grant].
+  [[nodiscard]] bool serving() const { return lease.valid(now.mono); }
+  // The wall-clock time by which keys expire.
+  [[nodiscard]] Millis key_time() const { return lease.wall(now.mono); }
+  [[nodiscard]] Micros lease_length() const { return settings.number(Setting::lease_ms) * kMicrosPerMilli; }
+  [[nodiscard]] Micros request_timeout() const {
+    return settings.number(Setting::request_timeout_ms) * kMicrosPerMilli;
+  }
+  // The member id of a process, or kNoMember if the cluster map does not list it or lists it as gone.
+  [[nodiscard]] MemberId member_of(Incarnation incarnation) const {
+    for (const protocol::TableMember& member : table.message().members) {
+      if (member.incarnation == incarnation && member.state != protocol::MemberState::gone) return member.id;
+    }
+    return kNoMember;
+  }
+
+  Settings settings;
+  session::PeerIdentity identity;
+  uint16_t port = 0;  // the port that was bound
+  Now now;            // read once for each turn of the event loop
+  uint64_t turn = 0;
+
+  // From the coordinators.
+  NodeLease lease;
+  ring::Table table;
+  MemberId self = kNoMember;
+  uint64_t shared_revision = 0;    // of the cluster-wide settings [shared-settings]
+  Micros paused_until = 0;         // when the routers' CLIENT PAUSE ends
+  session::Quarantine quarantine;  // requests that have crashed a process [crash-once]
+};
+
+}  // namespace chainring::node
