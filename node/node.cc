@@ -32,27 +32,22 @@ Node::Node(Settings settings, Transport& transport, Random& random, Log& log, se
       log_(log),
       view_(std::move(settings), random),
       files_(view_, store_, log, facts.disk),
-      direct_clients_(view_, view_.settings, store_, requests_, channels_, info_source(), transport, random, log,
+      direct_clients_(view_, view_.settings, store_, requests_, channels_, info_, transport, random, log,
                       node_facts(std::move(facts), random)) {
   store_.apply_settings(view_.settings, log);
   store_.committer.use_listeners(channels_, channels_);
 }
 
-InfoSource Node::info_source() const {
-  return [this](std::string_view section, session::InfoWriter& out) { metrics_.info(section, out); };
-}
-
 Status Node::start(Now now) {
   view_.now = now;
-  const Result<uint16_t> port = transport_.listen(
-      {std::string(view_.settings.text(Setting::bind)), static_cast<uint16_t>(view_.settings.number(Setting::port))});
+  const std::string host(view_.settings.text(Setting::bind));
+  const Result<uint16_t> port = transport_.listen({host, static_cast<uint16_t>(view_.settings.number(Setting::port))});
   if (!port.ok()) return port.status();
   view_.port = *port;
   if (const int64_t offset = view_.settings.number(Setting::replica_port_offset); offset != 0) {
     if (*port + offset > UINT16_MAX)
       return {ErrorCode::invalid_argument, "port and replica-port-offset add up to no port"};
-    const Result<uint16_t> second =
-        transport_.listen({std::string(view_.settings.text(Setting::bind)), static_cast<uint16_t>(*port + offset)});
+    const Result<uint16_t> second = transport_.listen({host, static_cast<uint16_t>(*port + offset)});
     if (!second.ok()) return second.status();
   }
   sessions_.set_port(view_.port);
@@ -66,9 +61,7 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
   store_.chains().note_time(now.mono);
   store_.statistics.begin_turn(now.worked);
   store_.memory.set_may_evict(may_change_values());
-  if (store_.memory.evicts() && store_.database() != nullptr) {
-    store_.database()->note_time(view_.lease.wall(now.mono));
-  }
+  if (store_.memory.evicts() && store_.database() != nullptr) store_.database()->note_time(view_.key_time());
   ++view_.turn;
   sessions_.begin_turn(now);
   const std::vector<ConnId> waiting_links = accepted_links_.take_waiting();
@@ -77,7 +70,7 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
     on_event(event);
     if (finished_) return;
   }
-  continue_runs();
+  continue_executions();
   accepted_links_.resume(waiting_links);
   direct_clients_.give_up_replies();
   call_waiters();
@@ -94,8 +87,7 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
   check_memory();
   coordinator_.tick(stopping_);
   direct_clients_.leader_requests().tick(coordinator_link_);
-  member_links_.send_chain_messages();
-  member_links_.send_eviction_messages();
+  member_links_.send_messages();
   store_.memory.update_backpressure();
   check_drain();
   store_.memory.free_some(now.mono);
@@ -208,7 +200,11 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
       if (const auto message = decode<protocol::TableMessage>(frame.payload)) apply_table(*message);
       break;
     case protocol::FrameType::shared:
-      if (const auto said = decode<protocol::Shared>(frame.payload)) on_shared(*said);
+      if (const auto said = decode<protocol::Shared>(frame.payload)) {
+        coordinator_.on_shared(*said);
+        sessions_.follow(*said);
+        requests_.note_change();
+      }
       break;
     case protocol::FrameType::crashed:
       return coordinator_.on_crash_report(frame.payload);
@@ -251,7 +247,7 @@ void Node::apply_table(const protocol::TableMessage& message) {
   coordinator_.confirm_table();
 }
 
-// Why this node is no member any more, as the table shows it.
+// Explains why the cluster map no longer lists this process.
 std::string Node::why_gone() const {
   for (const protocol::TableMember& member : view_.table.message().members) {
     if (member.name != view_.identity.id || member.state == protocol::MemberState::gone) continue;
@@ -328,12 +324,6 @@ void Node::check_rules() {
                          view_.key_time());
 }
 
-void Node::on_shared(const protocol::Shared& said) {
-  coordinator_.on_shared(said);
-  sessions_.follow(said);
-  requests_.note_change();
-}
-
 // Tells clients that wait in blocking commands whose turn it is.
 void Node::call_waiters() {
   std::vector<KeyWaiters::Turn> turns = store_.blocking.call(view_.now.mono);
@@ -347,7 +337,7 @@ void Node::call_waiters() {
 }
 
 // Comes behind the events of the turn, since one of them may have renewed the lease.
-void Node::continue_runs() {
+void Node::continue_executions() {
   if (store_.busy.any() && !view_.serving()) store_.executions.abort_all();
   store_.executions.resume();
   for (const ConnId link : member_links_.take_closed()) {

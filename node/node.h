@@ -49,11 +49,10 @@ class Node final : public Process, private PeerFrameHandler {
 
  private:
   // ---- life
-  [[nodiscard]] InfoSource info_source() const;
   void on_event(const NetEvent& event);
   void on_peer_frame(const session::PeerIdentity& peer, MemberId from, ConnId via,
                      const protocol::Frame& frame) override;
-  void continue_runs();
+  void continue_executions();
   void call_waiters();
   void check_drain();
   void begin_final_save();
@@ -63,7 +62,6 @@ class Node final : public Process, private PeerFrameHandler {
   void on_coordinator_frame(const protocol::Frame& frame);
   void apply_table(const protocol::TableMessage& message);
   [[nodiscard]] std::string why_gone() const;
-  void on_shared(const protocol::Shared& said);
 
   // ---- keys and memory
   void expire();
@@ -79,6 +77,7 @@ class Node final : public Process, private PeerFrameHandler {
   NodeView view_;
   Store store_{random_};
   ReplyFrames reply_frames_{transport_};
+  const InfoSource info_ = [this](std::string_view section, session::InfoWriter& out) { metrics_.info(section, out); };
   SlotFiles files_;
   DirectClients direct_clients_;
   session::CoordinatorLink coordinator_link_{transport_, random_, log_, view_.settings};
@@ -88,8 +87,7 @@ class Node final : public Process, private PeerFrameHandler {
   TransactionManager transactions_{view_,         view_.lease, store_,
                                    member_links_, transport_,  {view_.table, random_, channels_, sessions_}};
   RequestScheduler requests_{view_, store_, transactions_.leader(), channels_, sessions_};
-  RouterRequests router_requests_{view_,         store_,    requests_,     member_links_,
-                                  reply_frames_, sessions_, info_source(), transport_};
+  RouterRequests router_requests_{view_, store_, requests_, member_links_, reply_frames_, sessions_, info_, transport_};
   AcceptedLinks accepted_links_{view_, store_, member_links_, router_requests_, reply_frames_, *this, transport_, log_};
   MovedKeysCheck moved_keys_check_;
   Drain drain_{view_, store_, log_, coordinator_link_, files_};

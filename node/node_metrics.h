@@ -1,6 +1,6 @@
 // A node's answers to INFO and at /metrics.
 //
-// Thread-safety: none; one owner. It only reads the parts of the node, which outlive it.
+// Thread-safety: none; one owner. It only reads the components of the node, which outlive it.
 #pragma once
 
 #include "node/serve/accepted_links.h"

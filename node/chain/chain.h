@@ -1,13 +1,17 @@
-// The chain protocol of one member: records down the chain, acknowledgements up (docs/design/chains.md; van Renesse and
-// Schneider, OSDI 2004) [lease-check, reply-waits, one-record, chain-prefix]. Its Membership applies tables.
+// Chain replication at one node (docs/design/chains.md; van Renesse and Schneider, OSDI 2004).
 //
-// The tail answers the writes of routers [tail-answers]. The head keeps each record until its acknowledgement comes,
-// and answers itself where the tail may not have [head-owes].
+// Each slot is stored by a chain of nodes. The head turns each write into a record, and every member applies the record
+// and passes it on [one-record]. The record is committed when the tail has applied it. Acknowledgements travel back up
+// the chain, and release the replies that wait for the record [reply-waits]. A member serves only while it has a lease,
+// which the caller checks [lease-check]. Membership applies changes of the cluster map.
 //
-// Pure: tables, records and acknowledgements go in; messages to neighbours and to the coordinator come out. It owns no
-// socket, no clock and no key: the database is behind ChainObserver.
+// The tail replies to a router's write directly [tail-answers]. The head keeps each record until it is acknowledged, so
+// that it can reply itself if the tail may not have [head-owes].
 //
-// Invariant (prefix): for members i before j of a chain, applied(i) >= applied(j) >= committed.
+// Invariant [chain-prefix]: if member i comes before member j in a chain, applied(i) >= applied(j) >= committed.
+//
+// This class uses no socket and no clock, and reaches the database only through ChainObserver. Cluster maps, records
+// and acknowledgements go in, and messages for other nodes and for the coordinators come out.
 //
 // Thread-safety: none; one owner. The observer is not owned and outlives it.
 #pragma once

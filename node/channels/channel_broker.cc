@@ -65,11 +65,9 @@ void ChannelBroker::know(ConnId link, const protocol::Listeners& told, Incarnati
 void ChannelBroker::send_late_answers() {
   const Micros now = view_.now.mono;
   std::erase_if(known_, [&](const Known& known) {
-    if (known.at > now) return false;
-    if (std::string* out = transport_.output(known.link)) {
-      protocol::append_frame(*out, FrameType::listeners_known, protocol::ListenersKnown{known.version}, {});
-    }
-    return true;
+    if (known.at <= now)
+      reply_frames_.send(known.link, FrameType::listeners_known, protocol::ListenersKnown{known.version});
+    return known.at <= now;
   });
   std::erase_if(late_answers_, [&](const LateAnswer& late) {
     if (late.at <= now) late.to.receiver->release(late.slot, late.to, late.reply);
@@ -167,7 +165,7 @@ void ChannelBroker::keys_changed(Slot slot, std::string_view ops, const Origin& 
 void ChannelBroker::script_ran(const Destination& to, protocol::ScriptRan&& ran) {
   if (to.link == kNoConn) return clients_.script_ran(to.ticket, ran);
   ran.request = to.request;
-  if (std::string* out = transport_.output(to.link)) protocol::append_frame(*out, FrameType::script_ran, ran, {});
+  reply_frames_.send(to.link, FrameType::script_ran, ran);
 }
 
 void ChannelBroker::tell_invalidations() {

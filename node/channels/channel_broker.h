@@ -1,4 +1,4 @@
-// Channels at a node: it counts listeners, carries messages to the processes whose clients listen, and tells the other
+// Pub/Sub at a node. It counts listeners, carries messages to the processes whose clients listen, and tells the other
 // nodes what its own clients listen to. It also tells those processes whose clients cache keys when these change.
 //
 // A message goes out at once when it is a request of its own. Within a transaction or a script it is an op of their
@@ -34,7 +34,6 @@ class ChannelBroker final : public engine::Audience, public KeyObserver {
                 MemberLinks& members, session::Clients& clients)
       : view_(view),
         store_(store),
-        transport_(transport),
         reply_frames_(reply_frames),
         members_(members),
         clients_(clients),
@@ -94,7 +93,6 @@ class ChannelBroker final : public engine::Audience, public KeyObserver {
 
   const NodeView& view_;
   const Store& store_;
-  Transport& transport_;
   ReplyFrames& reply_frames_;
   MemberLinks& members_;
   session::Clients& clients_;

@@ -6,7 +6,6 @@
 // Pure. Thread-safety: none; one owner.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 
 #include "base/time.h"

@@ -133,16 +133,7 @@ std::string* MemberLinks::output_for(const ChainMessage& message) {
   return conn == kNoConn ? nullptr : transport_.output(conn);
 }
 
-void MemberLinks::send_eviction_messages() {
-  for (const Eviction::Message& message : store_.eviction.take_messages()) {
-    const std::optional<ConnId> link = link_to(message.to);
-    std::string* const out = link ? transport_.output(*link) : nullptr;
-    if (out != nullptr)
-      protocol::append_frame(*out, message.type, [&](std::string& body) { body.append(message.payload); });
-  }
-}
-
-void MemberLinks::send_chain_messages() {
+void MemberLinks::send_messages() {
   for (const ChainMessage& message : store_.chains().take_messages()) {
     std::string* const out = output_for(message);
     // Without a link the message is dropped. Its content is sent again when the link comes up.
@@ -152,6 +143,13 @@ void MemberLinks::send_chain_messages() {
     if (copies && copies_[message.to].sent(message.payload.size(), view_.now.mono)) {
       protocol::append_frame(*out, protocol::FrameType::ping, protocol::Ping{}, {});
     }
+  }
+  // These come last, so that an offer follows the evictions of its turn.
+  for (const Eviction::Message& message : store_.eviction.take_messages()) {
+    const std::optional<ConnId> link = link_to(message.to);
+    std::string* const out = link ? transport_.output(*link) : nullptr;
+    if (out != nullptr)
+      protocol::append_frame(*out, message.type, [&](std::string& body) { body.append(message.payload); });
   }
 }
 

@@ -48,10 +48,8 @@ class MemberLinks {
   // The newest link that the process has dialled, or kNoConn.
   [[nodiscard]] ConnId link_from(Incarnation peer) const;
 
-  // Sends what the chains have for other members. Call it at the end of a turn.
-  void send_chain_messages();
-  // Call it after that, so that an offer follows the evictions of its turn.
-  void send_eviction_messages();
+  // Sends the messages of the chains and of eviction. Call it at the end of a turn.
+  void send_messages();
 
   // How many bytes of copies the link to a learner can take. Records go first: they are small, and clients wait for
   // them.

@@ -21,7 +21,7 @@ class ReplyFrames {
 
   // Links that are closed are ignored.
   template <class Message>
-  void send(ConnId link, protocol::FrameType type, const Message& message, std::string_view body) {
+  void send(ConnId link, protocol::FrameType type, const Message& message, std::string_view body = {}) {
     std::string* const out = transport_.output(link);
     if (out == nullptr) return;
     if (body.size() <= kCopiedBytesMax) return protocol::append_frame(*out, type, message, body);
@@ -36,7 +36,7 @@ class ReplyFrames {
   }
   void publish(ConnId link, const protocol::Published& published) {
     if (published.message.size() <= kCopiedBytesMax && !has_message_of(link, published.slot)) {
-      return send(link, protocol::FrameType::published, published, {});
+      return send(link, protocol::FrameType::published, published);
     }
     if (transport_.output(link) == nullptr) return;
     std::string head;
@@ -48,7 +48,7 @@ class ReplyFrames {
   // For a message that must not pass any reply [invalidation-order].
   template <class Message>
   void send_behind_replies(ConnId link, protocol::FrameType type, const Message& message) {
-    if (!links_.contains(link)) return send(link, type, message, {});
+    if (!links_.contains(link)) return send(link, type, message);
     links_[link].add(session::PieceSender::kBehindAll, type, encode(message), {});
   }
 

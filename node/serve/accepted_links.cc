@@ -8,6 +8,8 @@
 namespace chainring::node {
 namespace {
 
+using protocol::FrameType;
+
 constexpr size_t kPeersMax = 4096;  // open links of routers and members
 // Records and copies that are taken from one member in a turn. One may be longer. With elements of a large sorted set
 // they are some milliseconds of work.
@@ -45,7 +47,7 @@ void AcceptedLinks::on_handshake(ConnId conn, std::span<const std::string> said)
   store_.chains().learner().ask();  // the peer may be the source of a copy
   store_.chains().acknowledgements().repeat_reports_to(view_.member_of(peer.who.incarnation));
   const bool is_short = memory_state_ != protocol::MemoryState();
-  if (is_short && peer.who.role == session::PeerRole::router) tell_memory_state(conn);
+  if (is_short && peer.is_router()) reply_frames_.send(conn, FrameType::memory_state, memory_state_);
   on_peer_event({NetEvent::Kind::input, conn}, peer);
 }
 
@@ -107,7 +109,7 @@ void AcceptedLinks::on_peer_event(const NetEvent& event, Peer& peer) {
 // share of the turn is used up. Members have a share too, but are heard under backpressure: their acknowledgements end
 // it.
 bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
-  const bool has_share = peer.who.role == session::PeerRole::router;
+  const bool has_share = peer.is_router();
   bool share_used_up = false;
   peer.share.begin(view_.turn);
   const std::string_view input = transport_.input(conn);
@@ -129,7 +131,7 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
     if (parsed.empty() && has_share) parsed = requests_.parse_batch(input.substr(taken));
     const size_t unsent = transport_.unsent(conn);
     std::shared_ptr<const std::string> owner;
-    const bool is_piece = frame.type == protocol::FrameType::piece;
+    const bool is_piece = frame.type == FrameType::piece;
     if (is_piece && peer.pieces.add(frame, owner) == protocol::FrameState::error) return false;
     if (parsed.empty()) {
       on_frame(conn, peer, frame);
@@ -138,7 +140,7 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
       parsed = parsed.subspan(1);
     }
     taken += frame.size;
-    member_bytes += frame.type == protocol::FrameType::copy_part ? kCopyWeight * frame.size : frame.size;
+    member_bytes += frame.type == FrameType::copy_part ? kCopyWeight * frame.size : frame.size;
     peer.share.add_request(frame.size);
     peer.share.add_reply(std::max(transport_.unsent(conn), unsent) - unsent);
   }
@@ -173,11 +175,11 @@ bool AcceptedLinks::is_full(ConnId conn) const {
 }
 
 bool AcceptedLinks::is_stale(const Peer& peer) const {
-  return peer.who.role == session::PeerRole::router && view_.now.mono - peer.read_at > kUnreadMax;
+  return peer.is_router() && view_.now.mono - peer.read_at > kUnreadMax;
 }
 
 void AcceptedLinks::update_reading(ConnId conn, const Peer& peer) {
-  const bool wanted = peer.who.role != session::PeerRole::router || (!peer.full && !store_.memory.backpressure());
+  const bool wanted = !peer.is_router() || (!peer.full && !store_.memory.backpressure());
   transport_.set_reading(conn, wanted && !peer.waits_for_turn);
 }
 
@@ -193,17 +195,17 @@ void AcceptedLinks::resume(const std::vector<ConnId>& links) {
 void AcceptedLinks::on_frame(ConnId conn, Peer& peer, const protocol::Frame& frame) {
   const MemberId from = peer.who.role == session::PeerRole::node ? view_.member_of(peer.who.incarnation) : kNoMember;
   switch (frame.type) {
-    case protocol::FrameType::ping:
+    case FrameType::ping:
       return session::send_pong(transport_, conn);
-    case protocol::FrameType::piece:  // not the last one
+    case FrameType::piece:  // not the last one
       return;
-    case protocol::FrameType::request:
+    case FrameType::request:
       return requests_.on_request(peer.sender, frame.payload);
-    case protocol::FrameType::slots_request:
+    case FrameType::slots_request:
       return requests_.on_slots_request(conn, frame.payload);
-    case protocol::FrameType::stop_waiting:
+    case FrameType::stop_waiting:
       return requests_.on_stop_waiting(conn, frame.payload);
-    case protocol::FrameType::between_routers:
+    case FrameType::between_routers:
       return pass_on(conn, peer, frame);
     default:
       return handler_.on_peer_frame(peer.who, from, conn, frame);
@@ -214,13 +216,13 @@ void AcceptedLinks::pass_on(ConnId conn, const Peer& peer, const protocol::Frame
   using Kind = protocol::BetweenRouters::Kind;
   protocol::BetweenRouters said;
   std::string_view tail;
-  if (peer.who.role != session::PeerRole::router || !protocol::split_payload(frame.payload, said, tail)) return;
+  if (!peer.is_router() || !protocol::split_payload(frame.payload, said, tail)) return;
   protocol::BetweenRouters passed;
   passed.kind = Kind::passed;
   passed.call = said.call;
   for (const auto& [link, other] : peers_) {
     const bool addressed = said.to == 0 || said.to == other.who.incarnation;
-    if (other.who.role != session::PeerRole::router || link == conn || !addressed) continue;
+    if (!other.is_router() || link == conn || !addressed) continue;
     const bool too_much = transport_.unsent(link) > RouterRequests::kReplyBacklogMax / 4;
     if (said.kind == Kind::monitored && too_much) continue;  // who watches misses some lines, and no client waits
     std::string* const out = transport_.output(link);
@@ -228,34 +230,25 @@ void AcceptedLinks::pass_on(ConnId conn, const Peer& peer, const protocol::Frame
     protocol::append_frame(*out, frame.type, said, tail);
     ++passed.routers;
   }
-  if (said.kind != Kind::call && said.kind != Kind::redirected) return;
-  if (std::string* const out = transport_.output(conn)) protocol::append_frame(*out, frame.type, passed, {});
-}
-
-void AcceptedLinks::tell_memory_state(ConnId router) {
-  if (std::string* const out = transport_.output(router)) {
-    protocol::append_frame(*out, protocol::FrameType::memory_state, memory_state_, {});
-  }
+  if (said.kind == Kind::call || said.kind == Kind::redirected) reply_frames_.send(conn, frame.type, passed);
 }
 
 void AcceptedLinks::tell_memory_state(const protocol::MemoryState& memory_state) {
   if (std::exchange(memory_state_, memory_state) == memory_state) return;
   for (const auto& [conn, peer] : peers_) {
-    if (peer.who.role == session::PeerRole::router) tell_memory_state(conn);
+    if (peer.is_router()) reply_frames_.send(conn, FrameType::memory_state, memory_state_);
   }
 }
 
 void AcceptedLinks::confirm_alive() {
   if (!store_.memory.backpressure()) return;
   for (const auto& [conn, peer] : peers_) {
-    if (peer.who.role == session::PeerRole::router) session::send_pong(transport_, conn);
+    if (peer.is_router()) session::send_pong(transport_, conn);
   }
 }
 
 size_t AcceptedLinks::count_routers() const {
-  return static_cast<size_t>(std::count_if(peers_.begin(), peers_.end(), [](const auto& peer) {
-    return peer.second.who.role == session::PeerRole::router;
-  }));
+  return static_cast<size_t>(std::ranges::count_if(peers_, [](const auto& peer) { return peer.second.is_router(); }));
 }
 
 }  // namespace chainring::node

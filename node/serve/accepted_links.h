@@ -68,6 +68,7 @@ class AcceptedLinks {
   struct Peer {
     Peer(session::PeerIdentity identity, RouterRequests::Sender& as_sender)
         : who(std::move(identity)), sender(as_sender) {}
+    [[nodiscard]] bool is_router() const { return who.role == session::PeerRole::router; }
 
     session::PeerIdentity who;
     RouterRequests::Sender& sender;
@@ -86,7 +87,6 @@ class AcceptedLinks {
   void on_peer_event(const NetEvent& event, Peer& peer);
   [[nodiscard]] bool take_frames(ConnId conn, Peer& peer);  // false when they are malformed
   void on_frame(ConnId conn, Peer& peer, const protocol::Frame& frame);
-  void tell_memory_state(ConnId router);
   void pass_on(ConnId conn, const Peer& peer, const protocol::Frame& frame);  // what a router says to others
   void update_reading(ConnId conn, const Peer& peer);
   [[nodiscard]] bool is_full(ConnId conn) const;

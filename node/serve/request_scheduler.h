@@ -1,6 +1,6 @@
-// The one way by which requests reach the store, from routers (router_requests.h) and from direct clients
-// (direct_clients.h). A request runs at once, or is parked until what it waits for is over. Those of one sender and
-// slot run in the order in which they came ([client-order, long-command, key-queue]; docs/design/chains.md).
+// Decides when a request runs. All requests reach the store through it, from routers (router_requests.h) and from
+// direct clients (direct_clients.h). A request runs at once, or is parked until it can. The requests of one sender for
+// one slot run in the order of their arrival ([client-order, long-command, key-queue]; docs/design/chains.md).
 //
 // Limits: kParkedBytesMax of parked requests, and kLargeBytesMax of those that are larger than that.
 //

@@ -192,11 +192,7 @@ void RouterRequests::call(const std::vector<KeyWaiters::Turn>& turns) {
       by_link[turn.waiter.link].turns.push_back({turn.slot, turn.waiter.id});
     }
   }
-  for (const auto& [link, said] : by_link) {
-    if (std::string* out = transport_.output(link)) {
-      protocol::append_frame(*out, protocol::FrameType::try_again, said, {});
-    }
-  }
+  for (const auto& [link, said] : by_link) reply_frames_.send(link, protocol::FrameType::try_again, said);
 }
 
 // As if it came now. The link may be closed by now: then the router has sent the request again by another one.

@@ -258,14 +258,11 @@ void LongExecutions::abort_if(const std::function<bool(const ResumableExecution&
 // makes a promise.
 void LongExecutions::abort_changed(const ring::Table& table, MemberId self) {
   if (suspended_.empty() || table.version() <= chains_.membership().table_version()) return;
-  std::vector<ResumableExecution*> changed;
-  for (const auto& run : suspended_) {
-    const Slot slot = run->requested.slot;
-    const bool stays = is_settled(table, slot, chains_.epoch(slot)) && ring::contains(table.range(slot).chain, self) &&
-                       !around_.rules.placement.changing() && run->rules_number == around_.rules.number;
-    if (!stays) changed.push_back(run.get());
-  }
-  for (ResumableExecution* run : changed) abort(*run);
+  abort_if([&](const ResumableExecution& run) {
+    const Slot slot = run.requested.slot;
+    return !is_settled(table, slot, chains_.epoch(slot)) || !ring::contains(table.range(slot).chain, self) ||
+           around_.rules.placement.changing() || run.rules_number != around_.rules.number;
+  });
 }
 
 bool LongExecutions::attach_retry(Slot slot, Incarnation sender, uint64_t number, const Destination& to) {
