@@ -47,13 +47,13 @@ void CoordinatorClient::on_grant(std::string_view payload) {
 
 bool CoordinatorClient::adopt_table(const protocol::TableMessage& message) {
   if (view_.identity.cluster_id != 0 && message.cluster_id != view_.identity.cluster_id) {
-    log_.warning("a table of another cluster was ignored: is a coordinator of another cluster among --coordinators?");
+    log_.warning("ignored a cluster map from another cluster; check the addresses in --coordinators");
     return false;
   }
   if (message.version <= view_.table.version()) return false;
   Result<ring::Table> table = ring::Table::from_message(message);
   if (!table.ok()) {
-    log_.warning(concat("a malformed table was ignored: ", table.status().message()));
+    log_.warning(concat("ignored a malformed cluster map: ", table.status().message()));
     return false;
   }
   view_.identity.cluster_id = message.cluster_id;
@@ -163,7 +163,7 @@ void CoordinatorClient::log_outage() {
     case Outage::Change::none:
       return;
     case Outage::Change::ended:
-      return log_.info(concat("the lease is renewed after ", lease_outage_.length(), ": this node serves again"));
+      return log_.info(concat("lease renewed after ", lease_outage_.length(), "; this node is serving again"));
     case Outage::Change::began:
       break;
   }

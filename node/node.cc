@@ -46,7 +46,7 @@ Status Node::start(Now now) {
   view_.port = *port;
   if (const int64_t offset = view_.settings.number(Setting::replica_port_offset); offset != 0) {
     if (*port + offset > UINT16_MAX)
-      return {ErrorCode::invalid_argument, "port and replica-port-offset add up to no port"};
+      return {ErrorCode::invalid_argument, "port plus replica-port-offset exceeds 65535"};
     const Result<uint16_t> second = transport_.listen({host, static_cast<uint16_t>(*port + offset)});
     if (!second.ok()) return second.status();
   }
@@ -128,7 +128,7 @@ void Node::check_drain() {
   if (step != Drain::Step::exit) return;
   stopping_ = true;
   if (outcome_.ok()) outcome_ = files_.outcome();
-  log_.info("stopping: clients are closed");
+  log_.info("stopping: closing client connections");
   transport_.stop_listening();
   sessions_.end_by(drain_.deadline());
 }
@@ -146,8 +146,8 @@ void Node::begin_final_save() {
 Status Node::health(Now now) const {
   if (stopping_ || files_.is_final()) return Status(ErrorCode::unavailable, "this node is stopping");
   if (view_.table.version() == 0)
-    return Status(ErrorCode::unavailable, "this node knows no table yet: no coordinator leads");
-  if (files_.is_loading()) return Status(ErrorCode::unavailable, "this node loads its slots");
+    return Status(ErrorCode::unavailable, "this node has no cluster map yet: the coordinators have no leader");
+  if (files_.is_loading()) return Status(ErrorCode::unavailable, "this node is loading its slots");
   if (!view_.lease.valid(now.mono)) return Status(ErrorCode::unavailable, "this node has no lease");
   return sessions_.limits().health(now);
 }
@@ -252,10 +252,9 @@ std::string Node::why_gone() const {
   for (const protocol::TableMember& member : view_.table.message().members) {
     if (member.name != view_.identity.id || member.state == protocol::MemberState::gone) continue;
     return concat("while this node had no lease, another process with the name ", member.name, " at ", member.host, ":",
-                  member.port, " has taken its place: this one ends");
+                  member.port, " replaced it; exiting");
   }
-  return "this node was away for longer than repair-after-ms, and its place is another's: it ends, and has to be "
-         "started again";
+  return "this node was unreachable for longer than repair-after-ms and has been replaced; exiting, restart it";
 }
 
 void Node::expire() {
@@ -312,8 +311,8 @@ void Node::check_memory() {
   if (room == before) return;
   coordinator_.send_soon();  // the coordinators give slots to members that have room
   if (room == protocol::CopyRoom::none && store_.chains().learner().learns()) {
-    log_.warning(concat("no room for more slots: ", memory.used_bytes(), " bytes of a maxmemory of ",
-                        store_.memory.max(), " are used; what is being copied here is given up until there is"));
+    log_.warning(concat("not enough memory for more slots: ", memory.used_bytes(), " bytes used, maxmemory is ",
+                        store_.memory.max(), "; copying to this node stops until memory is free"));
   }
 }
 

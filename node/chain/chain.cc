@@ -326,9 +326,9 @@ void Chains::settle_write(Slot slot, const RecordQueue::Record& record, bool owe
 
 Status Chains::on_ack_wanted(MemberId from, std::string_view payload) {
   const auto wanted = decode<protocol::AckWanted>(payload);
-  if (!wanted) return Status(ErrorCode::corrupt, "malformed wish for acks");
+  if (!wanted) return Status(ErrorCode::corrupt, "malformed request for acks");
   for (const protocol::AckWantedItem& item : wanted->items) {
-    if (item.slot >= kSlotCount) return Status(ErrorCode::corrupt, "an ack is wanted of a slot that does not exist");
+    if (item.slot >= kSlotCount) return Status(ErrorCode::corrupt, "ack requested for a slot that does not exist");
     const SlotState& state = slots_[item.slot];
     if (!state.active() || item.epoch != state.epoch || from == kNoMember || from != state.predecessor) continue;
     if (item.sequence <= state.acknowledged()) {
@@ -360,7 +360,7 @@ void Chains::link_up(MemberId member) {
 
 Status Chains::on_learn(MemberId from, std::string_view payload) {
   const auto learn = decode<protocol::Learn>(payload);
-  if (!learn) return Status(ErrorCode::corrupt, "malformed asking for a copy");
+  if (!learn) return Status(ErrorCode::corrupt, "malformed request for a copy");
   for (const protocol::LearnRun& run : learn->runs) {
     for (uint32_t slot = run.first; slot <= run.last && slot < kSlotCount; ++slot) {
       copies_.on_learn(static_cast<Slot>(slot), run.epoch, from, run.since);

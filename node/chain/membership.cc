@@ -38,8 +38,8 @@ Status Membership::apply_table(const ring::Table& table, MemberId self, uint64_t
     if (!ring::contains(part.chain, self)) continue;
     for (uint32_t slot = part.first; slot <= part.last; ++slot) {
       if (Status kept = check_promise(slots_[slot], part); !kept.ok()) {
-        return Status(ErrorCode::corrupt, concat("table ", table.version(), " puts epoch ", part.epoch, " of slot ",
-                                                 slot, " in force, ", kept.message()));
+        return Status(ErrorCode::corrupt, concat("cluster map ", table.version(), " activates epoch ", part.epoch,
+                                                 " of slot ", slot, ", ", kept.message()));
       }
     }
   }

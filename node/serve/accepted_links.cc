@@ -95,7 +95,7 @@ void AcceptedLinks::on_peer_event(const NetEvent& event, Peer& peer) {
       return;
   }
   if (is_stale(peer)) {
-    log_.info(concat("link of router ", peer.who.id, " closed: what came by it was left unread for ",
+    log_.info(concat("link of router ", peer.who.id, " closed: its requests were not read for ",
                      (view_.now.mono - peer.read_at) / kMicrosPerSecond, " s"));
     return drop(event.conn);
   }

@@ -18,9 +18,9 @@ using session::HoldReason;
 
 // For a request that has waited too long, or finds too much waiting.
 constexpr std::string_view kBetweenChains =
-    "TRYAGAIN the slot is between two chains; the command was not executed, try again";
+    "TRYAGAIN the slot is moving, failing over or overloaded; the command was not executed, try again";
 constexpr std::string_view kGuardNeedsRouter = "ERR guarded writes need a router, and this is a node";
-constexpr std::string_view kUncertain = "TRYAGAIN the answer has not become certain at this node; try again";
+constexpr std::string_view kUncertain = "TRYAGAIN the read depends on an uncommitted write; try again";
 
 // Whether a member that follows may answer, as far as the command is concerned.
 bool reads_only(const protocol::CommandSpec& command) {

@@ -9,7 +9,7 @@ namespace chainring::node {
 namespace {
 
 constexpr std::string_view kTooMuchWaits =
-    "-TRYAGAIN too much waits for the coordinators; the command was not executed, try again\r\n";
+    "-TRYAGAIN too many requests are waiting for the coordinators; the command was not executed, try again\r\n";
 constexpr std::string_view kNoLeader =
     "-TRYAGAIN the coordinators have no leader within reach; the command was not executed, try again\r\n";
 
@@ -85,7 +85,7 @@ void LeaderRequests::on_reply(std::string_view payload) {
   protocol::Reply reply;
   std::string_view body;
   if (!protocol::split_payload(payload, reply, body)) {
-    return log_.warning("a coordinator answered what it was not asked");
+    return log_.warning("a coordinator sent a malformed reply");
   }
   if (reply.status == protocol::ReplyStatus::not_leader) told_leader_ = session::parse_address(body);
   const bool in_line = reply.status == protocol::ReplyStatus::in_line;

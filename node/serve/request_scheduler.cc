@@ -137,7 +137,7 @@ std::optional<Wait> RequestScheduler::run_command(Request& request, bool in_turn
   }
   if (is_export(request) && equals_ignoring_case(request.args[3], "settled")) {
     const bool waits = has_writes_under_way(request.slot);
-    store_.committer.answer(request, 0, waits ? "-TRYAGAIN writes are still under way\r\n" : "+OK\r\n");
+    store_.committer.answer(request, 0, waits ? "-TRYAGAIN writes are still in flight\r\n" : "+OK\r\n");
     return request.source->after_try(request, true);
   }
   if (command.routing == protocol::Routing::channel) {
@@ -165,7 +165,8 @@ std::optional<Wait> RequestScheduler::run_transaction(Request& request, bool in_
                                                    ? Result<protocol::Transaction>(protocol::Transaction())
                                                    : protocol::parse_transaction(request.payload, request.db);
   if (!parsed.ok()) {
-    store_.committer.refuse(request, concat("ERR a peer forwarded no transaction: ", parsed.status().message()));
+    store_.committer.refuse(request,
+                            concat("ERR a peer forwarded an invalid transaction: ", parsed.status().message()));
     return std::nullopt;
   }
   for (const protocol::QueuedCommand& queued : parsed->commands) {

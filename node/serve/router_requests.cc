@@ -34,7 +34,7 @@ bool ascend(const std::vector<protocol::SlotRange>& slots) {
 
 // The error for a request that no router of this version sends.
 std::string malformed(const Request& request) {
-  if (request.args.empty()) return "ERR a peer forwarded something that is not one request";
+  if (request.args.empty()) return "ERR a peer forwarded a malformed request";
   if (request.command != nullptr && Store::executes(request.command->id) && request.db < engine::kDatabaseCount) {
     return protocol::errors::wrong_arity(request.command->name);
   }

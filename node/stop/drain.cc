@@ -29,7 +29,7 @@ void Drain::begin() {
   drain_sent_ = store_.chains().copies().bytes_sent();
   if (timeout != 0 && store_.chains().copies().any()) copying_until_ = now + kDrainGoesOn;
   if (is_in_a_chain() && !view_.table.message().stopped)
-    log_.info("stopping: the slots are handed over to others first");
+    log_.info("stopping: handing the slots over to other nodes first");
 }
 
 Micros Drain::handover_ends_at() const { return std::min(std::max(drained_by_, copying_until_), alone_until_); }
@@ -77,8 +77,8 @@ Drain::Step Drain::give_up() const {
   if (files_.saves()) return Step::final_save;
   if (saving_until_ == 0 && view_.settings.number(Setting::drain_timeout_ms) != 0 && has_keys_alone()) {
     log_.warning(view_.now.mono < alone_until_
-                     ? "the slots could not be handed over in time; what only this node held is lost"
-                     : "nobody is there to take over the slots; what only this node held is lost");
+                     ? "the slots could not be handed over in time; keys without another copy are lost"
+                     : "no other node can take over the slots; keys without another copy are lost");
   }
   return Step::exit;
 }

@@ -169,7 +169,7 @@ void SlotFiles::measure_room() {
   constexpr uint64_t kUsualCompression = 4;  // files have the strings as they are
   const bool compresses = store_.database() != nullptr && store_.database()->strings_compressed() > 0;
   measuring_ = disk_->submit([needed = store_.memory.used_bytes() * (compresses ? kUsualCompression : 1)](Disk& disk) {
-    return disk.free_bytes() >= needed ? Status() : Status(ErrorCode::resource_exhausted, "too little room");
+    return disk.free_bytes() >= needed ? Status() : Status(ErrorCode::resource_exhausted, "not enough disk space");
   });
 }
 
@@ -229,13 +229,14 @@ void SlotFiles::begin_final_save() {
     file->slots.push_back(slot);
   }
   if (files.empty()) return;
-  log_.info("stopping: no leader takes part, so this node stops serving and saves its slots by itself");
+  log_.info("stopping: no help from a leading coordinator; this node stops serving and saves its slots");
   saving_ = {};
   begin(Task::save, std::move(files), &SlotFiles::save);
 }
 
 void SlotFiles::save() {
-  if (!saves()) return end_saving({ErrorCode::unavailable, disk_ ? "save-on-stop is off" : "it has no directory"});
+  if (!saves())
+    return end_saving({ErrorCode::unavailable, disk_ ? "save-on-stop is off" : "the node has no usable dir"});
   log_.info(concat("saving ", slots_total_, " slots in ", view_.settings.text(Setting::dir)));
   std::deque<FileWriter> writers;
   Status outcome;
@@ -336,7 +337,7 @@ void SlotFiles::remove_void_files() {
 // ---- loading
 
 Result<std::set<std::string>> SlotFiles::list() {
-  if (disk_ == nullptr) return Status(ErrorCode::unavailable, "it has no directory");
+  if (disk_ == nullptr) return Status(ErrorCode::unavailable, "the node has no usable dir");
   const auto names = std::make_shared<std::set<std::string>>();
   const auto job = disk_->submit([names](Disk& disk) {
     const auto listed = disk.list();
@@ -368,10 +369,10 @@ std::string SlotFiles::why_absent(const std::string& name, const std::set<std::s
     const std::optional<FileOwner> owner = owner_of(other, view_.identity.cluster_id);
     if (!owner) continue;
     if (files_.contains(other)) return concat(name, " is not in ", view_.settings.text(Setting::dir));
-    if (may_count(other)) return concat(view_.settings.text(Setting::dir), " has only a part of the saved slots");
+    if (may_count(other)) return concat(view_.settings.text(Setting::dir), " has only some of the saved slots");
     others = !owner->same_cluster               ? "the files of another cluster"
              : owner->node != view_.identity.id ? concat("the files of node ", owner->node)
-                                                : "the files of another stop";
+                                                : "the files of another shutdown";
   }
   return concat(view_.settings.text(Setting::dir), " has ", others);
 }
@@ -396,7 +397,7 @@ void SlotFiles::note_leftovers(const std::set<std::string>& present) {
     if (!may_count(name)) ++unused;
   }
   if (unused > 0) {
-    log_.warning(concat(unused, " files of slots are of another stop or cluster, and are not loaded: see ",
+    log_.warning(concat("ignoring slot files from another shutdown or cluster: ", unused, " in ",
                         view_.settings.text(Setting::dir)));
   }
 }
@@ -413,7 +414,8 @@ Status SlotFiles::load_slots(const std::string& name, const File& file, const st
     outcome = load_file(name, wanted, [&](const engine::SlotFileHead& head) {  // [files-by-epoch]
       return head.seal_id == file.seal.id && head.epoch == file.seal.epoch;
     });
-    if (outcome.ok()) outcome = Status(ErrorCode::corrupt, concat(name, ": it has other slots than its name says"));
+    if (outcome.ok())
+      outcome = Status(ErrorCode::corrupt, concat(name, ": it contains other slots than its name says"));
   }
   for (const std::string& other : present) {
     const std::optional<FinalFileName> saved = own_final_file(other);
@@ -454,7 +456,7 @@ Status SlotFiles::load_file(const std::string& name, const File& wanted,
   };
   const auto check_head = [&](const engine::SlotFileHead& head) {
     const bool fits = head.cluster_id == view_.identity.cluster_id && is_expected(head);
-    return fits ? Status() : Status(ErrorCode::corrupt, "it is of another stop than its name says");
+    return fits ? Status() : Status(ErrorCode::corrupt, "it is from another shutdown than its name says");
   };
   std::vector<protocol::SlotSummary> summaries;
   const auto begin_slot = [&](Slot slot, std::string_view encoded) {

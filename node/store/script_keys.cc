@@ -11,9 +11,9 @@ namespace {
 constexpr size_t kSearchedMax = 16;  // so few are looked through
 constexpr size_t kKeysMax = 65'536;  // of more keys a record names none
 constexpr std::string_view kOtherSlot =
-    "ERR Script attempted to access keys that do not hash to the same slot; all that it did was undone";
+    "ERR Script attempted to access keys that do not hash to the same slot; rolled back";
 constexpr std::string_view kLockAmongOthers =
-    "ERR Script attempted to access a lock together with other keys; all that it did was undone";
+    "ERR Script attempted to access a lock together with other keys; rolled back";
 
 }  // namespace
 

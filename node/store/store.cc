@@ -10,9 +10,9 @@ namespace chainring::node {
 namespace {
 
 constexpr std::string_view kOtherRules =
-    "TRYAGAIN the keys are placed elsewhere by the rules in force; the command was not executed, try again";
-constexpr std::string_view kTooManyWait = "ERR too many clients wait for elements at this node";
-constexpr std::string_view kCommandTooLong = "ERR the command is too long to be executed as one; send less at once";
+    "TRYAGAIN the placement rules have moved the keys to another slot; the command was not executed, try again";
+constexpr std::string_view kTooManyWait = "ERR too many clients are blocked at this node";
+constexpr std::string_view kCommandTooLong = "ERR the command is too large to run atomically; split it up";
 // Bytes of an op beside one of its arguments: the name, the numbers and the lengths.
 constexpr size_t kAroundArgBytes = 64;
 // Expired keys of a slot that are removed before its watched keys are compared.
@@ -187,7 +187,7 @@ Store::KeysAt Store::find_keys(const protocol::Transaction& transaction, Slot sl
   bool any_key = false;
   for (const protocol::QueuedCommand& command : transaction.commands) {
     if (!runs_in_transaction(*command.spec) || command.db >= engine::kDatabaseCount) {
-      error = concat("ERR '", command.spec->name, "' is not executed in a transaction");
+      error = concat("ERR '", command.spec->name, "' is not allowed in a transaction");
       return KeysAt::here;
     }
     const KeysAt keys = find_keys(*command.spec, command.args, slot);

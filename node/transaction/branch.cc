@@ -158,7 +158,7 @@ protocol::StepResult Branch::receive(Step& step) {
     uint64_t bytes = 0;
     if (arguments_.empty()) piece(bytes);
     if (std::max<uint64_t>(bytes, arguments_.size()) > protocol::kRequestBytesMax) {
-      give_up(Verdict::refused, "ERR the command is too long to be executed as one; send less at once");
+      give_up(Verdict::refused, "ERR the command is too large to run atomically; split it up");
     }
     arguments_.reserve(bytes);
     arguments_.append(piece.rest());

@@ -23,7 +23,8 @@ constexpr Micros kCheckInterval = 50 * kMicrosPerMilli;
 constexpr std::string_view kStillWaits =
     "TRYAGAIN other transactions use these keys, or one of their slots is busy; this one was not executed, try again";
 constexpr std::string_view kKeysExpired =
-    "TRYAGAIN keys expired while the transaction was still finding new ones; it was not executed, declare all its keys";
+    "TRYAGAIN keys expired while the transaction was accessing undeclared keys; it was not executed, declare all its "
+    "keys";
 constexpr std::string_view kInterrupted =
     "TRYAGAIN a change of the cluster, a broken link, a changed lock or lack of memory interrupted the transaction; "
     "it was not executed, try again";
@@ -128,7 +129,8 @@ void TransactionLeader::lock_keys(Running& running) {
     Result<protocol::Transaction> parsed = protocol::parse_transaction(running.payload, running.requested.db,
                                                                        [&] { attempt.fiber().pace(cost_of() / 2); });
     if (!parsed.ok())
-      attempt.give_up({Verdict::refused, concat("ERR a peer forwarded no transaction: ", parsed.status().message())});
+      attempt.give_up(
+          {Verdict::refused, concat("ERR a peer forwarded an invalid transaction: ", parsed.status().message())});
     running.transaction = *std::move(parsed);
   }
   auto locking = Attempt::Locking::marked;

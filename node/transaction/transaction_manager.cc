@@ -11,8 +11,7 @@ namespace {
 
 // What all transactions together do in one turn. It takes a millisecond or two.
 constexpr size_t kTransactionElementsPerTurn = 2048;
-constexpr std::string_view kNeedsTooMuch =
-    "OOM the command needs more than maxmemory-transactions; all that it did was undone";
+constexpr std::string_view kNeedsTooMuch = "OOM the command needs more than maxmemory-transactions; rolled back";
 
 }  // namespace
 

@@ -195,8 +195,8 @@ TEST_CASE("Store.transaction: an error of one command stops none of the others",
 TEST_CASE("Store.transaction: keys of another slot, and what is not for one slot, are refused whole", "[one-record]") {
   Head head;
   CHECK(head.exec({"SET {t}a 1", "SET elsewhere 1"}).starts_with("-CROSSSLOT"));
-  CHECK(head.exec({"SET {t}a 1", "FLUSHALL"}) == "-ERR 'flushall' is not executed in a transaction\r\n");
-  CHECK(head.exec({"SET {t}a 1", "WATCH {t}a"}) == "-ERR 'watch' is not executed in a transaction\r\n");
+  CHECK(head.exec({"SET {t}a 1", "FLUSHALL"}) == "-ERR 'flushall' is not allowed in a transaction\r\n");
+  CHECK(head.exec({"SET {t}a 1", "WATCH {t}a"}) == "-ERR 'watch' is not allowed in a transaction\r\n");
   CHECK(head.ask("GET {t}a") == "$-1\r\n");
 }
 
@@ -229,7 +229,7 @@ TEST_CASE("Store.transaction: a long reply is not part of the record, and its wr
 TEST_CASE("Store.execute: a command whose ops might not fit a record is refused whole, and one value never is") {
   Head head;
   const std::string_view half("x", protocol::kRequestBytesMax / 2);  // more bytes than there are: they are not read
-  const std::string refused = "-ERR the command is too long to be executed as one; send less at once\r\n";
+  const std::string refused = "-ERR the command is too large to run atomically; split it up\r\n";
   CHECK(head.ask({"MSET", "{t}a", "1", "{t}b", half, "{t}c", half}, 0, 1) == refused);
   CHECK(head.ask("EXISTS {t}a {t}b {t}c") == ":0\r\n");
   CHECK(head.store.committer.answer_retry(head.slot, 9, 1, SlotDeduplication::Sent::again, {&head}) ==
