@@ -9,10 +9,6 @@
 namespace chainring::node {
 namespace {
 
-std::string text_or(std::string_view text, std::string_view otherwise) {
-  return std::string(text.empty() ? otherwise : text);
-}
-
 // For FUNCTION STATS.
 protocol::RunningFunction description_of(const ResumableExecution& run, Micros now) {
   const auto call = std::find_if(run.commands().begin(), run.commands().end(),
@@ -137,7 +133,8 @@ void CoordinatorClient::send_heartbeat() {
   heartbeat.incarnation = view_.identity.incarnation;
   heartbeat.host = view_.settings.announced_host();
   heartbeat.port = view_.port;
-  heartbeat.failure_host = text_or(view_.settings.text(Setting::failure_host), heartbeat.host);
+  heartbeat.failure_host = view_.settings.text(Setting::failure_host);
+  if (heartbeat.failure_host.empty()) heartbeat.failure_host = heartbeat.host;
   heartbeat.failure_zone = std::string(view_.settings.text(Setting::failure_zone));
   heartbeat.weight = static_cast<uint32_t>(view_.settings.number(Setting::weight));
   heartbeat.sent_at = view_.now.mono;

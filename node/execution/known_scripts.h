@@ -30,7 +30,6 @@ class KnownScripts {
   static constexpr size_t kNameBytesMax = 256;
 
   [[nodiscard]] const engine::Catalogue& catalogue() const { return catalogue_; }
-  [[nodiscard]] uint64_t revision() const { return revision_; }
 
   // What has to be asked for before the command can run; empty when nothing has. `came_at`: of the request. A name that
   // was asked for later than that, and is not loaded, is not asked for again.

@@ -52,8 +52,7 @@ void LeaderRequests::submit(const session::Ticket& to, session::Place place, uin
   sizes_[to.client] = bytes.size();
   bytes_ += bytes.size();
   dispatcher_.submit({place, db, flags, bytes, {to}, deadline, true}, view_.now.mono);
-  clients_.hold(to.client,
-                session::HoldReason::execution);  // its later requests must not overtake this one [client-order]
+  clients_.hold(to.client, session::HoldReason::execution);  // later requests must not overtake it [client-order]
 }
 
 // Only routers lead a script on to other places.

@@ -345,8 +345,7 @@ void RouterRequests::undone(Slot slot, const Destination& to, std::optional<Slot
   if (!senders_.contains(to.link)) return;
   if (wanted && wanted != protocol::kNoSlot)
     return answer(to.link, to.request, slot, ReplyStatus::misplaced, concat(*wanted));
-  send_back(slot, to,
-            wanted ? ReplyStatus::spans : ReplyStatus::bounced);  // what came behind it must not run before it
+  send_back(slot, to, wanted ? ReplyStatus::spans : ReplyStatus::bounced);  // later requests must not overtake it
 }
 
 }  // namespace chainring::node

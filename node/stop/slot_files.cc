@@ -229,14 +229,13 @@ void SlotFiles::begin_final_save() {
     file->slots.push_back(slot);
   }
   if (files.empty()) return;
-  log_.info("stopping: no help from a leading coordinator; this node stops serving and saves its slots");
+  log_.info("stopping: the coordinators did not complete the shutdown; this node stops serving and saves its slots");
   saving_ = {};
   begin(Task::save, std::move(files), &SlotFiles::save);
 }
 
 void SlotFiles::save() {
-  if (!saves())
-    return end_saving({ErrorCode::unavailable, disk_ ? "save-on-stop is off" : "the node has no usable dir"});
+  if (!saves()) return end_saving({ErrorCode::unavailable, disk_ ? "save-on-stop is off" : "dir is not writable"});
   log_.info(concat("saving ", slots_total_, " slots in ", view_.settings.text(Setting::dir)));
   std::deque<FileWriter> writers;
   Status outcome;
@@ -337,7 +336,7 @@ void SlotFiles::remove_void_files() {
 // ---- loading
 
 Result<std::set<std::string>> SlotFiles::list() {
-  if (disk_ == nullptr) return Status(ErrorCode::unavailable, "the node has no usable dir");
+  if (disk_ == nullptr) return Status(ErrorCode::unavailable, "dir is not writable");
   const auto names = std::make_shared<std::set<std::string>>();
   const auto job = disk_->submit([names](Disk& disk) {
     const auto listed = disk.list();
@@ -414,8 +413,7 @@ Status SlotFiles::load_slots(const std::string& name, const File& file, const st
     outcome = load_file(name, wanted, [&](const engine::SlotFileHead& head) {  // [files-by-epoch]
       return head.seal_id == file.seal.id && head.epoch == file.seal.epoch;
     });
-    if (outcome.ok())
-      outcome = Status(ErrorCode::corrupt, concat(name, ": it contains other slots than its name says"));
+    if (outcome.ok()) outcome = Status(ErrorCode::corrupt, concat(name, ": it has other slots than its name says"));
   }
   for (const std::string& other : present) {
     const std::optional<FinalFileName> saved = own_final_file(other);
