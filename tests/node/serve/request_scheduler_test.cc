@@ -1,4 +1,4 @@
-// Requests that wait at a node, by both doors.
+// Requests that wait at a node, from routers and from direct clients.
 #include "tests/node/scene.h"
 
 #include <catch2/catch.hpp>
@@ -79,7 +79,7 @@ TEST_CASE("RequestScheduler: a direct client's FLUSHALL waits for locked keys, o
   }
 }
 
-TEST_CASE("RequestScheduler: those of both doors run in the order in which they came, but for senders that are gone",
+TEST_CASE("RequestScheduler: requests of both sources run in the order of arrival, but for senders that are gone",
           "[key-queue]") {
   Locked node;
   const ConnId router = node.scene.router();
