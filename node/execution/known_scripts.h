@@ -30,7 +30,6 @@ class KnownScripts {
   static constexpr size_t kNameBytesMax = 256;
 
   [[nodiscard]] const engine::Catalogue& catalogue() const { return catalogue_; }
-  [[nodiscard]] uint64_t revision() const { return revision_; }
 
   // What has to be asked for before the command can run; empty when nothing has. `came_at`: of the request. A name that
   // was asked for later than that, and is not loaded, is not asked for again.
@@ -48,14 +47,16 @@ class KnownScripts {
     return absent != absent_.end() && absent->second >= came_at ? std::string() : name;
   }
 
-  // Asks for it. Returns false when too many are asked for.
+  // Asks for it with the next heartbeat. Returns false when too many are asked for.
   [[nodiscard]] bool want(const std::string& name) {
+    due_ = true;
     if (wanted_.size() >= kWantedMax) return false;
     wanted_.insert(name);
     return true;
   }
   [[nodiscard]] bool is_wanted(const std::string& name) const { return wanted_.contains(name); }
   [[nodiscard]] std::vector<std::string> wanted() const { return {wanted_.begin(), wanted_.end()}; }
+  [[nodiscard]] bool take_due() { return std::exchange(due_, false); }  // whether want() was called since last time
 
   // What the leader says. `asked_at`: when the question was sent.
   void learn(const protocol::Scripts& said) {
@@ -96,6 +97,7 @@ class KnownScripts {
   uint64_t revision_ = 0;
   uint64_t flushes_ = 0;
   std::set<std::string> wanted_;
+  bool due_ = false;
   std::map<std::string, Micros> absent_;  // by name: when it was asked for last, in vain
 };
 
