@@ -4,7 +4,7 @@
 
 #include "base/settings/settings.h"
 #include "base/text.h"
-#include "cli/console/text_table.h"
+#include "base/text_table.h"
 
 namespace chainring::cli {
 namespace {

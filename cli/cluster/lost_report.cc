@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/text.h"
-#include "cli/console/text_table.h"
+#include "base/text_table.h"
 
 namespace chainring::cli {
 namespace {
@@ -39,7 +39,7 @@ SlotsToEmpty slots_to_empty(const LostReport& report, const std::vector<std::str
   for (const LostReport::Chain& chain : report.chains) {
     if (!std::all_of(chain.members.begin(), chain.members.end(), is_given_up)) continue;
     given.count += chain.last - chain.first + 1;
-    if (chain.saved) given.saved += chain.last - chain.first + 1;
+    if (chain.saved.value_or(false)) given.saved += chain.last - chain.first + 1;
     if (chain.first != next) {
       end_run();
       first = chain.first;

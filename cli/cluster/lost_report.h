@@ -8,27 +8,11 @@
 #include <vector>
 
 #include "base/result.h"
+#include "coordinator/report/reports.h"
 
 namespace chainring::cli {
 
-struct LostReport {
-  struct Chain {
-    int64_t first = 0, last = 0, epoch = 0;
-    bool lost = false;             // all its members are gone
-    std::vector<int64_t> members;  // ids
-    bool saved = false;            // its slots are loaded from files when all its members are gone
-  };
-  struct Member {
-    int64_t id = 0;
-    std::string name, host;
-    int64_t port = 0;
-    std::string state;  // gone, absent
-    int64_t slots = 0, lapsed_ms = 0;
-  };
-  int64_t slots = 0, lost = 0;
-  std::vector<Chain> chains;
-  std::vector<Member> members;
-};
+using coordinator::LostReport;
 
 // As parse_status().
 [[nodiscard]] Result<LostReport> parse_lost(std::string_view json);

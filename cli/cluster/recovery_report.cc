@@ -1,7 +1,7 @@
 #include "cli/cluster/recovery_report.h"
 
 #include "base/text.h"
-#include "cli/console/text_table.h"
+#include "base/text_table.h"
 
 namespace chainring::cli {
 

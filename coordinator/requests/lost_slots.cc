@@ -6,9 +6,10 @@
 #include <set>
 
 #include "base/text.h"
+#include "coordinator/report/json.h"
+#include "coordinator/report/reports.h"
 #include "coordinator/ring/planner.h"
 #include "coordinator/state/refusal.h"
-#include "coordinator/status/json.h"
 #include "protocol/wire/runs.h"
 
 namespace chainring::coordinator {
@@ -88,38 +89,26 @@ std::string objection(const RingState& ring, const LeaseBook& leases, Micros now
 }  // namespace
 
 std::string lost_json(const RingState& ring, const LeaseBook& leases, Micros now) {
-  uint32_t standing = 0, lost = 0;
-  std::map<MemberId, uint32_t> holders;  // and the number of these slots that each held
-  JsonWriter json;
-  json.begin_object().key("chains").begin_array();
+  LostReport report;
+  std::map<MemberId, uint32_t> holders;  // with the number of these slots that each held
   for (const TableRange& range : ring.ranges()) {
     if (!stands_still(ring, leases, range, now)) continue;
     const bool is_saved = ring.stop().has_unsealed_log(range);
     const bool is_lost = !is_saved && ring.members().all_gone(basis(range));
-    standing += slot_count(range);
-    if (is_lost) lost += slot_count(range);
-    json.begin_object().key("first").number(range.first).key("last").number(range.last);
-    json.key("epoch").number(static_cast<int64_t>(range.epoch)).key("lost").boolean(is_lost);
-    if (is_saved) json.key("saved").boolean(true);
-    json.key("members").begin_array();
-    for (const MemberId id : basis(range)) {
-      json.number(id);
-      holders[id] += slot_count(range);
-    }
-    json.end_array().end_object();
+    report.slots += slot_count(range);
+    if (is_lost) report.lost += slot_count(range);
+    report.chains.push_back({range.first, range.last, range.epoch, is_lost, std::nullopt, basis(range)});
+    if (is_saved) report.chains.back().saved = true;
+    for (const MemberId id : basis(range)) holders[id] += slot_count(range);
   }
-  json.end_array().key("slots").number(standing).key("lost").number(lost);
-  json.key("members").begin_array();
   for (const auto& [id, slots] : holders) {
     const Member* holder = ring.member(id);
     if (holder == nullptr) continue;
-    json.begin_object().key("id").number(id).key("name").text(holder->listed.name);
-    json.key("host").text(holder->listed.host).key("port").number(holder->listed.port);
-    json.key("state").text(holder->gone() ? "gone" : "absent").key("slots").number(slots);
-    json.key("lapsed_ms").number(std::max<Micros>(0, now - leases.ends(id)) / kMicrosPerMilli).end_object();
+    const Millis lapsed_ms = std::max<Micros>(0, now - leases.ends(id)) / kMicrosPerMilli;
+    report.members.push_back({id, holder->listed.name, holder->listed.host, holder->listed.port,
+                              holder->gone() ? "gone" : "absent", slots, lapsed_ms});
   }
-  json.end_array().end_object();
-  return std::move(json).take();
+  return json_of(report);
 }
 
 Result<ServeEmptyEntry> plan_serve_empty(const RingState& ring, const LeaseBook& leases, Micros now,

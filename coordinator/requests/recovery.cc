@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "base/text.h"
+#include "coordinator/report/json.h"
 #include "coordinator/state/ranges.h"
 #include "coordinator/state/refusal.h"
-#include "coordinator/status/json.h"
 #include "protocol/wire/frame.h"
 #include "protocol/wire/runs.h"
 #include "ring/table.h"
@@ -61,15 +61,6 @@ Status check_newest(const TableMessage& newest) {
   }
   if (newest.generation >= kGenerationMax) return refused("this was the last generation that tokens have room for");
   return {};
-}
-
-void write_nodes(JsonWriter& json, std::string_view key, const std::vector<Recovery::Node>& nodes) {
-  json.key(key).begin_array();
-  for (const Recovery::Node& node : nodes) {
-    json.begin_object().key("name").text(node.name);
-    json.key("version").number(static_cast<int64_t>(node.version)).key("slots").number(node.slots).end_object();
-  }
-  json.end_array();
 }
 
 }  // namespace
@@ -127,21 +118,18 @@ RecoverEntry recover_entry(const Recovery& recovery, FoundEntry own) {
 }
 
 std::string recovery_json(const Recovery& recovery) {
-  JsonWriter json;
-  json.begin_object().key("cluster_id").text(hex(recovery.table.cluster_id));
-  json.key("generation").number(static_cast<int64_t>(recovery.table.generation) + 1);
-  json.key("version").number(static_cast<int64_t>(recovery.table.version));
-  json.key("lease_ms").number(recovery.lease_us / kMicrosPerMilli);
-  write_nodes(json, "stated", recovery.stated);
-  write_nodes(json, "silent", recovery.silent);
-  uint32_t uncovered = 0;
-  json.key("uncovered").begin_array();
+  RecoveryReport report;
+  report.cluster_id = hex(recovery.table.cluster_id);
+  report.generation = recovery.table.generation + 1;
+  report.version = recovery.table.version;
+  report.lease_ms = recovery.lease_us / kMicrosPerMilli;
+  report.stated = recovery.stated;
+  report.silent = recovery.silent;
   for (const protocol::SlotRange& range : recovery.uncovered) {
-    json.begin_object().key("first").number(range.first).key("last").number(range.last).end_object();
-    uncovered += range.last - range.first + 1u;
+    report.uncovered.push_back({range.first, range.last});
+    report.uncovered_slots += range.last - range.first + 1;
   }
-  json.end_array().key("uncovered_slots").number(uncovered).end_object();
-  return std::move(json).take();
+  return json_of(report);
 }
 
 }  // namespace chainring::coordinator

@@ -12,6 +12,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
+#include "coordinator/report/reports.h"
 #include "coordinator/state/entries.h"
 #include "protocol/wire/messages.h"
 
@@ -20,11 +21,7 @@ namespace chainring::coordinator {
 inline constexpr uint64_t kGenerationMax = 8191;  // lock tokens stay below 2^53 [token-counter]
 
 struct Recovery {
-  struct Node {
-    std::string name;
-    TableVersion version = 0;  // of the table that it states; 0: it has none
-    uint32_t slots = 0;        // that it holds by the table to begin with
-  };
+  using Node = RecoveryReport::Node;
   protocol::TableMessage table;                // the first table
   std::vector<Node> stated;                    // nodes whose statements were given
   std::vector<Node> silent;                    // nodes that hold slots by the table and gave no statement

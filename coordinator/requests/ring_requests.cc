@@ -2,6 +2,8 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
+#include "coordinator/report/json.h"
+#include "coordinator/report/status_text.h"
 #include "coordinator/requests/lost_slots.h"
 #include "coordinator/status/reshard_plan.h"
 
@@ -126,15 +128,15 @@ void RingRequests::run(const LockRequest& request, Millis lock_time) {
       break;
     case CommandId::ring_status:
       if (args.size() == 1) {
-        writer.verbatim(status_text(ring_, reporter_.status_facts(lock_time)));
+        writer.verbatim(to_text(status_report(ring_, reporter_.status_facts(lock_time))));
       } else if (args.size() == 2 && equals_ignoring_case(args[1], "json")) {
-        writer.bulk(status_json(ring_, reporter_.status_facts(lock_time)));
+        writer.bulk(json_of(status_report(ring_, reporter_.status_facts(lock_time))));
       } else {
         writer.error(protocol::errors::kSyntax);
       }
       break;
     case CommandId::ring_reshard:
-      writer.bulk(reshard_json(ring_, reporter_.status_facts(lock_time)));
+      writer.bulk(json_of(reshard_report(ring_, reporter_.status_facts(lock_time))));
       break;
     case CommandId::ring_plan: {
       const std::optional<ReshardEntry> change =

@@ -1,5 +1,7 @@
 #include "coordinator/status/load.h"
 
+#include "coordinator/report/json.h"
+
 namespace chainring::coordinator {
 namespace {
 
@@ -8,27 +10,25 @@ bool tells_load(const Member& member, const StatusFacts& facts) {
 }
 
 Figures sum_of(std::span<const MemberId> members, const StatusFacts& facts) {
-  protocol::NodeLoad sum;
+  Figures sum;
   LatencyHistogram times;
   bool is_limited = true;
   for (const MemberId id : members) {
     const protocol::NodeLoad& load = facts.loads.at(id);
-    sum.memory += load.memory;
+    sum.memory_bytes += load.memory;
     sum.memory_max += load.memory_max;
     is_limited = is_limited && load.memory_max != 0;
-    sum.requests += load.requests;
-    sum.writes += load.writes;
-    sum.hits += load.hits;
-    sum.misses += load.misses;
-    sum.evictions += load.evictions;
+    sum.requests_per_s += load.requests;
+    sum.writes_per_s += load.writes;
+    sum.hits_per_s += load.hits;
+    sum.misses_per_s += load.misses;
+    sum.evictions_per_s += load.evictions;
     if (const auto known = facts.times.find(id); known != facts.times.end()) times += known->second.all;
   }
-  const auto quantile = [&](double part) { return static_cast<uint64_t>(times.quantile(part)); };
-  return {sum.memory,    is_limited ? sum.memory_max : 0,
-          sum.requests,  sum.writes,
-          sum.hits,      sum.misses,
-          sum.evictions, quantile(0.5),
-          quantile(0.99)};
+  if (!is_limited) sum.memory_max = 0;
+  sum.p50_us = static_cast<int64_t>(times.quantile(0.5));
+  sum.p99_us = static_cast<int64_t>(times.quantile(0.99));
+  return sum;
 }
 
 }  // namespace
@@ -41,10 +41,6 @@ Figures cluster_figures(const RingState& ring, const StatusFacts& facts) {
     if (tells_load(member, facts)) members.push_back(member.listed.id);
   }
   return sum_of(members, facts);
-}
-
-void write_figures(JsonWriter& json, const Figures& figures) {
-  for (size_t i = 0; i < figures.size(); ++i) json.key(kFigureNames.at(i)).number(static_cast<int64_t>(figures.at(i)));
 }
 
 void LoadHistory::sample(const RingState& ring, const StatusFacts& facts, Micros now) {
@@ -62,13 +58,14 @@ void LoadHistory::sample(const RingState& ring, const StatusFacts& facts, Micros
 std::string LoadHistory::json(Micros now) const {
   JsonWriter out;
   out.begin_object().key("columns").begin_array().text("age_ms");
-  for (const std::string_view name : kFigureNames) out.text(name);
+  const Figures columns;
+  for_each_field(columns, [&](std::string_view name, auto) { out.text(name); });
   out.end_array().key("lines").begin_array();
   for (const auto& [name, points] : lines_) {
     out.begin_object().key("name").text(name).key("points").begin_array();
     for (const auto& [at, figures] : points) {
       out.begin_array().number((now - at) / kMicrosPerMilli);
-      for (const uint64_t figure : figures) out.number(static_cast<int64_t>(figure));
+      for_each_field(figures, [&](std::string_view, auto figure) { out.write(figure); });
       out.end_array();
     }
     out.end_array().end_object();

@@ -3,24 +3,16 @@
 // Volatile: a new leader has no history. It takes 10 KB for each node. Pure. Thread-safety: none; one owner.
 #pragma once
 
-#include <array>
 #include <deque>
 
-#include "coordinator/status/json.h"
 #include "coordinator/status/status.h"
 
 namespace chainring::coordinator {
-
-inline constexpr std::array<std::string_view, 9> kFigureNames = {"memory_bytes",    "memory_max", "requests_per_s",
-                                                                 "writes_per_s",    "hits_per_s", "misses_per_s",
-                                                                 "evictions_per_s", "p50_us",     "p99_us"};
-using Figures = std::array<uint64_t, kFigureNames.size()>;
 
 // REQUIRES: facts.loads has the member.
 [[nodiscard]] Figures figures_of(MemberId member, const StatusFacts& facts);
 // Of all members that are there. They have a limit of memory only when each has one.
 [[nodiscard]] Figures cluster_figures(const RingState& ring, const StatusFacts& facts);
-void write_figures(JsonWriter& json, const Figures& figures);  // as fields of the open object
 
 class LoadHistory {
  public:

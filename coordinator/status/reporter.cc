@@ -4,6 +4,7 @@
 #include <array>
 
 #include "base/text.h"
+#include "coordinator/report/json.h"
 #include "raft/configuration.h"
 #include "raft/raft.h"
 #include "session/peer/coordinator_list.h"
@@ -13,10 +14,10 @@ namespace chainring::coordinator {
 namespace {
 
 void members_by_state(const RingState& ring, MetricsWriter& out) {
-  constexpr std::array<std::string_view, 5> kNames = {"joining", "up", "absent", "leaving", "gone"};
-  std::array<uint64_t, kNames.size()> counts{};
+  std::array<uint64_t, kMemberStateNames.size()> counts{};
   for (const Member& member : ring.members()) ++counts.at(static_cast<size_t>(member.listed.state));
-  for (size_t i = 0; i < kNames.size(); ++i) out.value(Metric::coordinator_members, counts.at(i), {kNames.at(i)});
+  for (size_t i = 0; i < kMemberStateNames.size(); ++i)
+    out.value(Metric::coordinator_members, counts.at(i), {kMemberStateNames.at(i)});
 }
 
 void slots_by_state(const RingState& ring, const StatusFacts& facts, MetricsWriter& out) {
@@ -66,7 +67,7 @@ void Reporter::metrics(Now now, Millis lock_time, MetricsWriter& out) const {
     slots_by_state(ring_, facts, out);
     out.value(Metric::coordinator_routers, facts.routers.size());
     reshard(ring_, facts, out);
-    out.value(Metric::coordinator_lock_waiters, facts.lock_waiters);
+    out.value(Metric::coordinator_lock_waiters, facts.locks.waiters);
     quarantine_metrics(facts, out);
   }
   out.value(Metric::coordinator_lease_grants, leader_.lease_grants());
@@ -96,7 +97,7 @@ void Reporter::info(std::string_view section, session::InfoWriter& out) const {
 }
 
 CoordinatorStatus Reporter::status_of(const ListedCoordinator& listed) const {
-  CoordinatorStatus status{listed.name, listed.host, listed.port, "leader", group_.replica().applied()};
+  CoordinatorStatus status{{listed.name, listed.host, listed.port, "leader", group_.replica().applied()}};
   status.voter = raft::is_voter(group_.replica().configuration(), listed.disk_id);
   if (listed.disk_id != group_.identity().disk_id) {
     const GroupLinks::Other* other = group_.links().find(listed.disk_id);
@@ -124,8 +125,9 @@ const std::string& Reporter::status(StatusKind kind, Millis lock_time) {
   protocol::CachedStatus& cached = cached_.at(static_cast<size_t>(kind));
   const Micros now = env_.now.mono;
   if (now < cached.fresh_until) return cached.json;
-  cached.set(kind == StatusKind::history ? history_.json(now)
-                                         : status_json(ring_, status_facts(lock_time), kind == StatusKind::compact),
+  cached.set(kind == StatusKind::history   ? history_.json(now)
+             : kind == StatusKind::compact ? json_of(compact_status(ring_, status_facts(lock_time)))
+                                           : json_of(status_report(ring_, status_facts(lock_time))),
              now);
   return cached.json;
 }
@@ -174,12 +176,12 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
     for (const protocol::NodeTimes& times : peer.times) facts.times[times.member].add(times);
     facts.routers.push_back({peer.who.id, peer.host, peer.port, peer.tables.has(), age_ms(peer.heard_at)});
   }
-  std::ranges::sort(facts.routers, {}, &RouterStatus::name);
-  facts.lock_count = state_.locks().count();
-  facts.locks_without_ttl = state_.locks().count_without_ttl();
-  facts.lock_waiters = locks_.waiters();
+  std::ranges::sort(facts.routers, {}, &StatusReport::Router::name);
+  facts.locks.count = state_.locks().count();
+  facts.locks.without_ttl = state_.locks().count_without_ttl();
+  facts.locks.waiters = locks_.waiters();
+  facts.locks.token = state_.locks().last_token();
   facts.sees_redlock = redlock_.applies();
-  facts.lock_token = state_.locks().last_token();
   facts.settings = state_.shared_settings().settings();
   facts.pause_ms = state_.shared_settings().pause_left(lock_time);
   facts.quarantined = state_.crashes().refused(lock_time);

@@ -4,21 +4,17 @@
 #include <cmath>
 #include <map>
 
+#include "coordinator/report/json.h"
+#include "coordinator/report/reports.h"
 #include "coordinator/ring/mover.h"
-#include "coordinator/status/json.h"
 #include "ring/placement.h"
 #include "ring/table.h"
 
 namespace chainring::coordinator {
 namespace {
 
-struct Share {
-  std::string name;
-  uint32_t weight = 0;
+struct Share : PlanReport::Member {
   bool placed = false;
-  uint32_t slots_before = 0, slots_after = 0;
-  uint32_t heads_before = 0, heads_after = 0;
-  uint32_t receives = 0, gives = 0;
 };
 
 struct Sums {
@@ -69,24 +65,23 @@ uint32_t least_moves(const Sums& sums, uint32_t copies) {
   uint32_t placed = 0;
   for (const auto& [id, share] : sums.members) {
     if (!share.placed) continue;
-    weights += share.weight;
+    weights += static_cast<double>(share.weight);
     ++placed;
   }
   double least = 0;
   for (const auto& [id, share] : sums.members) {
     if (!share.placed) continue;
-    const double fair =
-        std::min<double>(kSlotCount, double{kSlotCount} * std::min(copies, placed) * share.weight / weights);
-    least += std::max(0.0, std::floor(fair) - share.slots_before);
+    const double fair = double{kSlotCount} * std::min(copies, placed) * static_cast<double>(share.weight) / weights;
+    least += std::max(0.0, std::floor(std::min<double>(kSlotCount, fair)) - static_cast<double>(share.slots_before));
   }
   return static_cast<uint32_t>(least);
 }
 
 // How many copies every slot has at least.
-size_t fewest_copies(const std::vector<ring::Chain>& chains) {
+int64_t fewest_copies(const std::vector<ring::Chain>& chains) {
   size_t fewest = chains.front().size();
   for (const ring::Chain& chain : chains) fewest = std::min(fewest, chain.size());
-  return fewest;
+  return static_cast<int64_t>(fewest);
 }
 
 }  // namespace
@@ -104,25 +99,17 @@ Result<std::string> plan_json(const RingState& ring, const ReshardEntry* change)
   const std::vector<ring::Chain> to = candidates.empty() ? from : ring::target_table(candidates, after.copies(), from);
   const Sums sums = sums_of(after, from, to);
 
-  JsonWriter json;
-  json.begin_object();
-  json.key("moves").number(sums.moves).key("slots").number(sums.slots).key("heads").number(sums.heads);
-  json.key("least").number(std::min(sums.moves, least_moves(sums, after.copies())));
-  json.key("copies_before").number(ring.copies()).key("copies_after").number(after.copies());
-  json.key("copies_held_before").number(static_cast<int64_t>(fewest_copies(from)));
-  json.key("copies_held_after").number(static_cast<int64_t>(fewest_copies(to)));
-  json.key("members").begin_array();
-  for (const auto& [id, share] : sums.members) {
-    json.begin_object();
-    json.key("name").text(share.name).key("weight").number(share.weight);
-    json.key("slots_before").number(share.slots_before).key("slots_after").number(share.slots_after);
-    json.key("heads_before").number(share.heads_before).key("heads_after").number(share.heads_after);
-    json.key("receives").number(share.receives).key("gives").number(share.gives);
-    json.end_object();
-  }
-  json.end_array();
-  json.end_object();
-  return std::move(json).take();
+  PlanReport plan{.moves = sums.moves,
+                  .slots = sums.slots,
+                  .heads = sums.heads,
+                  .least = std::min(sums.moves, least_moves(sums, after.copies())),
+                  .copies_before = ring.copies(),
+                  .copies_after = after.copies(),
+                  .copies_held_before = fewest_copies(from),
+                  .copies_held_after = fewest_copies(to),
+                  .members = {}};
+  for (const auto& [id, share] : sums.members) plan.members.push_back(share);
+  return json_of(plan);
 }
 
 }  // namespace chainring::coordinator

@@ -3,8 +3,6 @@
 // Thread-safety: pure functions over the caller's values.
 #pragma once
 
-#include <string>
-#include <string_view>
 #include <vector>
 
 #include "coordinator/state/ring_state.h"
@@ -12,11 +10,7 @@
 
 namespace chainring::coordinator {
 
-struct StatusProblem {
-  std::string_view kind;  // for programs; docs/status.md lists the kinds
-  std::string what;       // one sentence without its full stop, as `next`
-  std::string next;       // the next step
-};
+using StatusProblem = StatusReport::Problem;
 
 // The most urgent one first.
 [[nodiscard]] std::vector<StatusProblem> find_problems(const RingState& ring, const StatusFacts& facts);

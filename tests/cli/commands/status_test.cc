@@ -3,6 +3,7 @@
 #include <sstream>
 
 #include "cli/cluster/status_report.h"
+#include "coordinator/report/json.h"
 #include "tests/cli/program.h"
 
 namespace chainring::cli {
@@ -48,23 +49,36 @@ TEST_CASE("parse_status: every field of docs/status.md arrives") {
   REQUIRE(report.ranges.size() == 4);
   CHECK(report.ranges[1].next_epoch == 9);
   CHECK(report.ranges[1].next_chain == std::vector<std::string>{"n3", "n1", "n2"});
-  CHECK(report.slots_assigned == 16384);
-  CHECK(report.slots_served == 16368);
-  CHECK(report.slots_changing == 16);
-  CHECK(report.slots_lost == 1);
-  CHECK(report.slots_standing == 3);
-  CHECK(report.slots_short == 16384);
-  CHECK(report.locks == 2);
-  CHECK(report.lock_token == 17);
+  CHECK(report.slots.assigned == 16384);
+  CHECK(report.slots.served == 16368);
+  CHECK(report.slots.changing == 16);
+  CHECK(report.slots.lost == 1);
+  CHECK(report.slots.standing == 3);
+  CHECK(report.slots.short_of == 16384);
+  CHECK(report.locks.count == 2);
+  CHECK(report.locks.token == 17);
   CHECK(report.reshard.change == "add n3");
   CHECK(report.reshard.slots_left == 4096);
-  CHECK(report.members[0].keys == 70000);
-  CHECK(report.members[0].memory_max == 42000000);
+  REQUIRE(report.members[0].load);
+  CHECK_FALSE(report.members[1].load);
+  CHECK(report.members[0].load->keys == 70000);
+  CHECK(report.members[0].load->memory_max == 42000000);
   REQUIRE(report.settings.size() == 1);
   CHECK(report.settings[0].value == "1073741824");
   CHECK(report.pause_ms == 5000);
   REQUIRE(report.problems.size() == 2);
   CHECK(report.problems[1].next == "start it again");
+}
+
+TEST_CASE("parse_status: reads back what a coordinator writes") {
+  StatusReport report = example();
+  report.coordinators[1].clock_ahead_ms = -7;
+  report.last_loss = {9, 100, 3};
+  report.reshard.last = {"add n4", 8000, std::nullopt, 812};
+  const std::string json = coordinator::json_of(report);
+  const Result<StatusReport> read = parse_status(json);
+  REQUIRE(read.ok());
+  CHECK(coordinator::json_of(*read) == json);
 }
 
 TEST_CASE("parse_status: other versions' answers are read as far as they go, other answers are refused") {
@@ -137,11 +151,11 @@ TEST_CASE("to_text: of very many moves some are shown and the rest counted") {
 
 TEST_CASE("startup_wait_reason: leader, then nodes, then slots, then nothing") {
   StatusReport report = example();
-  report.slots_lost = 0;
+  report.slots.lost = 0;
   CHECK(startup_wait_reason(report, 3).what == "2 of 3 nodes are up");
   report.members[1].state = "up";
   CHECK(startup_wait_reason(report, 3).what == "16368 of 16384 slots are served");
-  report.slots_served = 16384;
+  report.slots.served = 16384;
   CHECK(startup_wait_reason(report, 3).what.empty());
   report.leader.clear();
   CHECK(startup_wait_reason(report, 3).what == "the coordinators elect a leader");

@@ -37,7 +37,7 @@ TEST_CASE("Clocks in a group: one that is a day ahead or behind changes no time 
     group.pass(100 * kMicrosPerSecond);
     CHECK(std::abs(group.ahead()) < kLate);
     const std::string status = group.ask("RING STATUS");
-    CHECK(status.find(concat("problem: the clock of coordinator ", group.name_of(odd), " at ")) != std::string::npos);
+    CHECK(status.find(concat("PROBLEM: the clock of coordinator ", group.name_of(odd), " at ")) != std::string::npos);
     // The others go on with the time, and so does the odd one when it leads again.
     for (int i = 0; i < 4; ++i) {
       const size_t leading = group.leader_index();

@@ -223,7 +223,7 @@ TEST_CASE("Group: a client that has given up undoes nothing, REMOVE does") {
   group.kill(fifth);
   group.pass(kMicrosPerSecond);
   if (group.voters() != "c1 c2 c3 c4 c5") {
-    REQUIRE(group.ask("RING STATUS").find("c5 127.0.0.1:7305 unreachable") != std::string::npos);
+    REQUIRE(group.ask("RING STATUS").find("c5           127.0.0.1:7305  unreachable") != std::string::npos);
     REQUIRE(group.ask("RING COORDINATOR REMOVE c1").starts_with("-ERR coordinator c5 is being added"));
   }
   REQUIRE(group.ask("RING COORDINATOR REMOVE c5") == "+OK\r\n");

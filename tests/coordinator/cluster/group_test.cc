@@ -602,7 +602,7 @@ TEST_CASE("Group: RING STATUS tells what there is") {
     CAPTURE(part, json);
     REQUIRE(json.find(part) != std::string::npos);
   }
-  REQUIRE(group.ask("RING STATUS").find("16384 served") != std::string::npos);
+  REQUIRE(group.ask("RING STATUS").find("16384 of 16384 served") != std::string::npos);
   REQUIRE(group.ask("RING HELP").starts_with("*"));
   REQUIRE(group.ask("RING STATUS XML").starts_with("-ERR syntax"));
 }

@@ -1,5 +1,7 @@
 #include "coordinator/status/status.h"
 #include "base/text.h"
+#include "coordinator/report/json.h"
+#include "coordinator/report/status_text.h"
 #include "coordinator/status/load.h"
 #include "coordinator/status/reshard_plan.h"
 #include "coordinator/status/status_problems.h"
@@ -18,20 +20,21 @@ struct StatusFixture : RingFixture {
     intend({{0, 99, {1, 2}}});
     facts.leader = "c1";
     facts.term = 4;
-    facts.coordinators = {{"c1", "127.0.0.1", 7301, "leader", 12, 0}, {"c2", "127.0.0.1", 7302, "unreachable", 9, -1}};
+    facts.coordinators = {{{"c1", "127.0.0.1", 7301, "leader", 12, 0}},
+                          {{"c2", "127.0.0.1", 7302, "unreachable", 9, -1}}};
     facts.lease_ms = {430, 20, 0};
     facts.renewed = {true, false, true};
     facts.routers = {{"r1", "127.0.0.1", 7379, ring.version(), 40}};
-    facts.lock_count = 2;
-    facts.locks_without_ttl = 1;
-    facts.lock_token = 77;
+    facts.locks.count = 2;
+    facts.locks.without_ttl = 1;
+    facts.locks.token = 77;
   }
   StatusFacts facts;
 };
 
 bool mentions(std::string_view text, std::string_view part) { return text.find(part) != std::string_view::npos; }
 
-TEST_CASE("status_json: the documented object, word for word") {
+TEST_CASE("status_report: the documented object, word for word") {
   StatusFixture f;
   const std::string expected = concat(
       R"({"cluster_id":"c1","generation":1,"version":7,"leader":"c1","term":4,"copies":3,"wire_version":)",
@@ -52,10 +55,7 @@ TEST_CASE("status_json: the documented object, word for word") {
       R"("slots":{"assigned":16384,"served":0,"changing":100,"lost":0,"standing":0,"short":0},)"
       R"("load":{"memory_bytes":0,"memory_max":0,"requests_per_s":0,"writes_per_s":0,"hits_per_s":0,)"
       R"("misses_per_s":0,"evictions_per_s":0,"p50_us":0,"p99_us":0},"hot_slots":[],)"
-      R"("ranges":[{"first":0,"last":99,"epoch":1,"chain":["n1","n2","n3"],"next_epoch":2,"next_chain":["n1","n2"],)"
-      R"("goal":[]},)"
-      R"({"first":100,"last":16383,"epoch":1,"chain":["n1","n2","n3"],"next_epoch":0,"next_chain":[],)"
-      R"("goal":[]}],"reshard":{"state":"moving","change":"","slots_total":0,"slots_left":0,"copying":0,)"
+      R"("reshard":{"state":"moving","change":"","slots_total":0,"slots_left":0,"copying":0,)"
       R"("keys_copied":0,)"
       R"("bytes_copied":0,"running_ms":0,"left_ms":0,"trouble":""},)"
       R"("locks":{"count":2,"token":77,"waiters":0,"without_ttl":1,"protected_keys":0},)"
@@ -63,9 +63,14 @@ TEST_CASE("status_json: the documented object, word for word") {
       R"("on_one_disk":0,"missing":0,"keys":0,"bytes":0,"text":""},)"
       R"("pause_ms":0,"quarantine":[],"problems":[{"kind":"coordinator_missing",)"
       R"("what":"coordinator c2 at 127.0.0.1:7302 does not answer: 1 of 2 take part, and 2 are needed",)"
-      R"("next":"start it again; when its disk is lost, start it with an empty directory"}]})");
-  REQUIRE(status_json(f.ring, f.facts) == expected);
-  CHECK(mentions(status_json(f.ring, f.facts, true), R"([],"runs":[100,3,1,2,3,2,1,2,16284,3,1,2,3,0],"reshard")"));
+      R"("next":"start it again; when its disk is lost, start it with an empty directory"}],)"
+      R"("ranges":[{"first":0,"last":99,"epoch":1,"chain":["n1","n2","n3"],"next_epoch":2,"next_chain":["n1","n2"],)"
+      R"("goal":[]},)"
+      R"({"first":100,"last":16383,"epoch":1,"chain":["n1","n2","n3"],"next_epoch":0,"next_chain":[],)"
+      R"("goal":[]}]})");
+  REQUIRE(json_of(status_report(f.ring, f.facts)) == expected);
+  CHECK(mentions(json_of(compact_status(f.ring, f.facts)),
+                 R"(directory"}],"runs":[100,3,1,2,3,2,1,2,16284,3,1,2,3,0]})"));
 }
 
 TEST_CASE("find_problems: refused writes, and a coordinator with an empty directory, with the next step") {
@@ -80,18 +85,19 @@ TEST_CASE("find_problems: refused writes, and a coordinator with an empty direct
   CHECK(mentions(problems[0].what, "reached at n2: writes that need memory are refused in 16384 of 16384 slots"));
   CHECK(problems[1].kind == "coordinator_empty");
   CHECK(mentions(problems[1].next, "RING COORDINATOR ADD c2 10.0.0.9:7302"));
-  const std::string json = status_json(f.ring, f.facts);
-  CHECK(mentions(json, R"("zone":"","keys":6,"memory_bytes":990,"memory_max":1000,)"));
+  const std::string json = json_of(status_report(f.ring, f.facts));
+  CHECK(mentions(json, R"("zone":"","memory_bytes":990,"memory_max":1000,)"));
+  CHECK(mentions(json, R"("keys":6,)"));
   CHECK(mentions(json, R"("refuses_writes":true)"));
 }
 
-TEST_CASE("status_json: load and latency of nodes, and the hottest slots") {
+TEST_CASE("status_report: load and latency of nodes, and the hottest slots") {
   StatusFixture f;
   f.facts.loads[1] = {5, 900, 1000, false, 1200, 300'000, {{7, 90'000}, {8, 50'000}}};
   f.facts.loads[2] = {6, 990, 1000, false, 800, 250'000, {{8, 60'000}}};
   f.facts.times[2].add({2, {10, 1000, 128}, {}});
   f.facts.times[2].add({2, {30, 9000, 4096}, {5, 5000, 2048}});
-  const std::string json = status_json(f.ring, f.facts);
+  const std::string json = json_of(status_report(f.ring, f.facts));
   CHECK(mentions(json, R"("requests_per_s":1200,)"));
   CHECK(mentions(json, R"("busy_us_per_s":300000})"));
   CHECK(mentions(json, R"("busy_us_per_s":250000,"reads":{"count":40,"mean_us":250,"p99_us":4096},)"
@@ -108,7 +114,7 @@ TEST_CASE("cluster_figures: sums, and quantiles of all answers together") {
   f.facts.times[2].add({2, {}, {}, {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 2}});
   CHECK(cluster_figures(f.ring, f.facts) == Figures{1800, 2000, 20, 2, 4, 6, 8, 96, 768});
   f.facts.loads[3] = {};
-  CHECK(cluster_figures(f.ring, f.facts)[1] == 0);  // one has no limit
+  CHECK(cluster_figures(f.ring, f.facts).memory_max == 0);  // one has no limit
 }
 
 TEST_CASE("LoadHistory: ten minutes of each name") {
@@ -152,13 +158,13 @@ TEST_CASE("find_problems: lost slots and those without a lease") {
         "every copy of 12 slots was lost, so they began again, empty, 3 s ago");
 }
 
-TEST_CASE("status_json: each protected key counts once, although several nodes hold it", "[protected-keys]") {
+TEST_CASE("status_report: each protected key counts once, although several nodes hold it", "[protected-keys]") {
   StatusFixture f;
   for (const MemberId member : {1u, 2u, 3u}) {
     f.facts.loads[member].protected_keys = 40;
     f.facts.loads[member].protected_bytes = 4000;
   }
-  const std::string json = status_json(f.ring, f.facts);
+  const std::string json = json_of(status_report(f.ring, f.facts));
   CHECK(mentions(json, R"("protected_keys":40,"protected_bytes":4000,)"));
   CHECK(mentions(json, R"("without_ttl":1,"protected_keys":40})"));
 }
@@ -196,14 +202,14 @@ TEST_CASE("plan_json: how many copies there will really be") {
   CHECK(mentions(*plan_json(f.ring, &change), R"("copies_after":3,"copies_held_before":3,"copies_held_after":2)"));
 }
 
-TEST_CASE("reshard_json: what the last change came to, as far as it is known") {
+TEST_CASE("reshard_report: what the last change came to, as far as it is known") {
   StatusFixture f;
-  REQUIRE_FALSE(mentions(reshard_json(f.ring, f.facts), "last"));
+  REQUIRE_FALSE(mentions(json_of(reshard_report(f.ring, f.facts)), "last"));
   f.facts.last_change = {"weight n1 300", 8000, 41'200'000, 812'000};
-  REQUIRE(mentions(reshard_json(f.ring, f.facts),
+  REQUIRE(mentions(json_of(reshard_report(f.ring, f.facts)),
                    R"("last":{"change":"weight n1 300","slots":8000,"bytes_copied":41200000,"took_ms":812}})"));
   f.facts.last_change->bytes.reset();
-  REQUIRE(mentions(reshard_json(f.ring, f.facts), R"("slots":8000,"took_ms":812}})"));
+  REQUIRE(mentions(json_of(reshard_report(f.ring, f.facts)), R"("slots":8000,"took_ms":812}})"));
 }
 
 TEST_CASE("count_slots: lost, short, and served only with all leases") {
@@ -238,13 +244,13 @@ TEST_CASE("time_left_ms: at the pace so far, and unknown before anything is done
   REQUIRE(time_left_ms(400, 0, 3000) == 0);
 }
 
-TEST_CASE("status_text: a line for everybody, and for every change under way") {
+TEST_CASE("to_text: a line for everybody, and for every change under way") {
   StatusFixture f;
-  const std::string text = status_text(f.ring, f.facts);
+  const std::string text = to_text(status_report(f.ring, f.facts));
   for (const char* part :
-       {"cluster c1 generation 1, table version 7, copies 3", "100 changing", "leader c1, term 4",
-        "c2 127.0.0.1:7302 unreachable, log 9, never heard", "2 n2 host-n2:7401 up, lease 20 ms",
-        "r1 127.0.0.1:7379 table 7, heard 40 ms ago", "slots 0-99: n1 > n2 > n3 (epoch 1) to n1 > n2 (epoch 2)"}) {
+       {"cluster c1  generation 1  map 7  copies 3  leader c1 (term 4)", "100 changing",
+        "c2           127.0.0.1:7302  unreachable  9        never", "n2    host-n2:7401  up     66           20 ms",
+        "r1      127.0.0.1:7379  7    40 ms ago", "slots 0-99: n1 > n2 > n3 (epoch 1) becomes n1 > n2 (epoch 2)"}) {
     CAPTURE(part, text);
     REQUIRE(text.find(part) != std::string::npos);
   }

@@ -1,0 +1,24 @@
+// Formats quantities for people. Thread-safety: pure functions.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/text.h"
+#include "base/time.h"
+
+namespace chainring {
+
+// "1 slot", "2 slots".
+[[nodiscard]] std::string quantity_text(auto count, std::string_view noun) {
+  return concat(count, ' ', noun, count == 1 ? "" : "s");
+}
+// "[#####...............] 25 %". REQUIRES: 0 <= part <= whole, or whole <= 0.
+[[nodiscard]] std::string progress_bar(int64_t part, int64_t whole);
+// "512 B", "41.2 MB"; units are powers of 1000.
+[[nodiscard]] std::string bytes_text(int64_t bytes);
+// "0.8 s", "12 s", "3 min 20 s", "2 h 5 min".
+[[nodiscard]] std::string duration_text(Micros duration);
+
+}  // namespace chainring

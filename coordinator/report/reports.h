@@ -1,0 +1,264 @@
+// The replies to RING STATUS, RESHARD, PLAN, LOST and RECOVER PLAN. A coordinator fills these structs and writes them
+// as JSON (json.h), and the operator's commands read them back. docs/status.md explains every field.
+//
+// The name of a field is its JSON key, so it must not change. A field is written and read only if the
+// BOOST_DESCRIBE_STRUCT line of its struct lists it. An empty optional is left out.
+//
+// Thread-safety: value types.
+#pragma once
+
+#include <boost/describe/class.hpp>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace chainring::coordinator {
+
+// The reply to RING RESHARD, which is also a part of the status.
+struct ReshardReport {
+  struct Last {
+    std::string change;
+    int64_t slots = 0;
+    std::optional<int64_t> bytes_copied;
+    int64_t took_ms = 0;
+  };
+  std::string state;   // idle, moving, paused, waiting
+  std::string change;  // "add n4"; empty when idle, and during a repair
+  int64_t slots_total = 0, slots_left = 0, copying = 0;
+  int64_t keys_copied = 0, bytes_copied = 0, running_ms = 0;
+  int64_t left_ms = -1;      // -1: unknown
+  std::string trouble;       // why nothing moves
+  std::optional<Last> last;  // the totals of the last finished change
+
+  [[nodiscard]] bool idle() const { return state.empty() || state == "idle"; }
+};
+BOOST_DESCRIBE_STRUCT(ReshardReport::Last, (), (change, slots, bytes_copied, took_ms))
+BOOST_DESCRIBE_STRUCT(ReshardReport, (),
+                      (state, change, slots_total, slots_left, copying, keys_copied, bytes_copied, running_ms, left_ms,
+                       trouble, last))
+
+// The load of one node, or of the whole cluster.
+struct Figures {
+  uint64_t memory_bytes = 0, memory_max = 0;
+  uint64_t requests_per_s = 0, writes_per_s = 0, hits_per_s = 0, misses_per_s = 0, evictions_per_s = 0;
+  int64_t p50_us = 0, p99_us = 0;
+  friend bool operator==(const Figures&, const Figures&) = default;
+};
+BOOST_DESCRIBE_STRUCT(Figures, (),
+                      (memory_bytes, memory_max, requests_per_s, writes_per_s, hits_per_s, misses_per_s,
+                       evictions_per_s, p50_us, p99_us))
+
+// The status without the chains of the slots, for which there are the two forms below.
+struct StatusSummary {
+  struct Coordinator {
+    std::string name, host;
+    int64_t port = 0;
+    std::string state;          // leader, follower, learner, catching up, leaving, unreachable
+    uint64_t applied = 0;       // the leader's last applied log index, or the last one that another has acknowledged
+    int64_t last_heard_ms = 0;  // -1: never
+    bool voter = true;
+    std::optional<int64_t> clock_ahead_ms = {};  // of the cluster time [head-expires]
+  };
+  struct MemberLoad : Figures {
+    static constexpr bool kFlattened = true;  // in JSON, the fields belong to the member's own object
+    uint64_t keys = 0;                        // in the slots that it heads
+    uint64_t protected_keys = 0, protected_bytes = 0;
+    bool refuses_writes = false;
+    uint64_t busy_us_per_s = 0;
+  };
+  struct Latency {
+    uint64_t count = 0, mean_us = 0, p99_us = 0;
+  };
+  struct Member {
+    int64_t id = 0;
+    std::string name, incarnation, host;
+    int64_t port = 0;
+    std::string state;  // joining, up, absent, leaving, gone
+    int64_t lease_ms = 0;
+    bool renewed = false;
+    int64_t head_slots = 0, slots = 0, weight = 0;
+    bool placed = true;  // it has slots, or will get some
+    std::string failure_host, zone;
+    std::optional<MemberLoad> load;
+    std::optional<Latency> reads, writes;
+  };
+  struct Router {
+    std::string name, host;
+    int64_t port = 0;
+    uint64_t version = 0;
+    int64_t last_heard_ms = 0;
+  };
+  // A slot may count in several of these states.
+  struct SlotCounts {
+    int64_t assigned = 0;  // have a chain, active or intended
+    int64_t served = 0;    // no change is intended, and all members of the chain have leases
+    int64_t changing = 0;  // a change is in progress
+    int64_t lost = 0;      // every member that held them is gone
+    int64_t standing = 0;  // not lost, but no member that holds them has a lease
+    int64_t short_of = 0;  // the chain has fewer members than `copies`; the JSON key is "short"
+  };
+  struct HotSlot {
+    int64_t slot = 0, busy_us_per_s = 0;
+    std::string head;
+  };
+  struct Locks {
+    uint64_t count = 0, token = 0, waiters = 0, without_ttl = 0, protected_keys = 0;
+  };
+  struct Setting {
+    std::string name, value;
+  };
+  // The data that is kept across a graceful shutdown.
+  struct Stop {
+    std::string state = "none";                      // or saving, saved, loading, waiting
+    int64_t sealed = 0, saved = 0, on_one_disk = 0;  // numbers of slots
+    int64_t missing = 0;                             // slots whose files no running node has or is looking for
+    uint64_t keys = 0;                               // as counted by their heads
+    uint64_t bytes = 0;                              // of all copies
+    std::string text;                                // one line; empty in the state "none"
+  };
+  struct Loss {
+    int64_t version = 0;  // of the cluster map
+    int64_t slots = 0;
+    int64_t last_member = 0;  // the members up to this id had registered by then
+  };
+  struct Quarantined {
+    std::string command, digest, process;
+    int64_t left_ms = 0;
+  };
+  struct Problem {
+    std::string kind;        // for programs
+    std::string what, next;  // the problem and the next step, each without a final full stop
+  };
+
+  std::string cluster_id;
+  uint64_t generation = 0, version = 0;
+  std::string leader;  // empty: none
+  uint64_t term = 0;
+  int64_t copies = 0;
+  int64_t wire_version = -1;  // -1: unknown
+  std::vector<Coordinator> coordinators;
+  std::vector<Member> members;
+  std::vector<Router> routers;
+  SlotCounts slots;
+  Figures load;
+  std::vector<HotSlot> hot_slots;
+  ReshardReport reshard;
+  Locks locks;
+  std::vector<Setting> settings;  // that were set for all processes [shared-settings]
+  Stop stop;
+  std::optional<Loss> last_loss;  // the last time that slots restarted without their keys
+  int64_t pause_ms = 0;           // the remaining time of CLIENT PAUSE
+  std::vector<Quarantined> quarantine;
+  std::vector<Problem> problems;
+  bool shut_down = false;  // not in the JSON, so only the text of RING STATUS shows it
+};
+BOOST_DESCRIBE_STRUCT(StatusSummary::Coordinator, (),
+                      (name, host, port, state, applied, last_heard_ms, voter, clock_ahead_ms))
+BOOST_DESCRIBE_STRUCT(StatusSummary::MemberLoad, (Figures),
+                      (keys, protected_keys, protected_bytes, refuses_writes, busy_us_per_s))
+BOOST_DESCRIBE_STRUCT(StatusSummary::Latency, (), (count, mean_us, p99_us))
+BOOST_DESCRIBE_STRUCT(StatusSummary::Member, (),
+                      (id, name, incarnation, host, port, state, lease_ms, renewed, head_slots, slots, weight, placed,
+                       failure_host, zone, load, reads, writes))
+BOOST_DESCRIBE_STRUCT(StatusSummary::Router, (), (name, host, port, version, last_heard_ms))
+BOOST_DESCRIBE_STRUCT(StatusSummary::SlotCounts, (), (assigned, served, changing, lost, standing, short_of))
+BOOST_DESCRIBE_STRUCT(StatusSummary::HotSlot, (), (slot, busy_us_per_s, head))
+BOOST_DESCRIBE_STRUCT(StatusSummary::Locks, (), (count, token, waiters, without_ttl, protected_keys))
+BOOST_DESCRIBE_STRUCT(StatusSummary::Setting, (), (name, value))
+BOOST_DESCRIBE_STRUCT(StatusSummary::Stop, (), (state, sealed, saved, on_one_disk, missing, keys, bytes, text))
+BOOST_DESCRIBE_STRUCT(StatusSummary::Loss, (), (version, slots, last_member))
+BOOST_DESCRIBE_STRUCT(StatusSummary::Quarantined, (), (command, digest, process, left_ms))
+BOOST_DESCRIBE_STRUCT(StatusSummary::Problem, (), (kind, what, next))
+BOOST_DESCRIBE_STRUCT(StatusSummary, (),
+                      (cluster_id, generation, version, leader, term, copies, wire_version, coordinators, members,
+                       routers, slots, load, hot_slots, reshard, locks, settings, stop, last_loss, pause_ms, quarantine,
+                       problems))
+
+// The reply to RING STATUS.
+struct StatusReport : StatusSummary {
+  struct Range {
+    int64_t first = 0, last = 0;
+    uint64_t epoch = 0;
+    std::vector<std::string> chain;
+    uint64_t next_epoch = 0;  // 0: no change is in progress
+    std::vector<std::string> next_chain, goal = {};
+  };
+  std::vector<Range> ranges;
+};
+BOOST_DESCRIBE_STRUCT(StatusReport::Range, (), (first, last, epoch, chain, next_epoch, next_chain, goal))
+BOOST_DESCRIBE_STRUCT(StatusReport, (StatusSummary), (ranges))
+
+// For the dashboard. There can be a range for each slot, and with long node names `ranges` then takes megabytes.
+struct CompactStatus : StatusSummary {
+  std::vector<uint64_t> runs;
+};
+BOOST_DESCRIBE_STRUCT(CompactStatus, (StatusSummary), (runs))
+
+// The reply to RING PLAN.
+struct PlanReport {
+  struct Member {
+    std::string name;
+    int64_t weight = 0, slots_before = 0, slots_after = 0, heads_before = 0, heads_after = 0, receives = 0, gives = 0;
+  };
+  int64_t moves = 0;                                        // copies of slots to make
+  int64_t slots = 0, heads = 0;                             // slots whose chain changes, and whose head changes
+  int64_t least = 0;                                        // a lower bound for `moves`
+  int64_t copies_before = 0, copies_after = 0;              // as configured
+  int64_t copies_held_before = -1, copies_held_after = -1;  // that every slot has; -1: unknown
+  std::vector<Member> members;
+};
+BOOST_DESCRIBE_STRUCT(PlanReport::Member, (),
+                      (name, weight, slots_before, slots_after, heads_before, heads_after, receives, gives))
+BOOST_DESCRIBE_STRUCT(PlanReport, (),
+                      (moves, slots, heads, least, copies_before, copies_after, copies_held_before, copies_held_after,
+                       members))
+
+// The reply to RING LOST.
+struct LostReport {
+  struct Chain {
+    int64_t first = 0, last = 0;
+    uint64_t epoch = 0;
+    bool lost = false;          // all its members are gone
+    std::optional<bool> saved;  // true: its slots are loaded from files once all its members are gone
+    std::vector<uint32_t> members;
+  };
+  struct Member {
+    int64_t id = 0;
+    std::string name, host;
+    int64_t port = 0;
+    std::string state;  // gone, absent
+    int64_t slots = 0, lapsed_ms = 0;
+  };
+  std::vector<Chain> chains;
+  int64_t slots = 0, lost = 0;
+  std::vector<Member> members;
+};
+BOOST_DESCRIBE_STRUCT(LostReport::Chain, (), (first, last, epoch, lost, saved, members))
+BOOST_DESCRIBE_STRUCT(LostReport::Member, (), (id, name, host, port, state, slots, lapsed_ms))
+BOOST_DESCRIBE_STRUCT(LostReport, (), (chains, slots, lost, members))
+
+// The reply to RING RECOVER PLAN.
+struct RecoveryReport {
+  struct Node {
+    std::string name;
+    uint64_t version = 0;  // of the cluster map that it has reported; 0: it has none
+    int64_t slots = 0;     // that it holds according to the newest map
+  };
+  struct Range {
+    int64_t first = 0, last = 0;
+  };
+  std::string cluster_id;
+  uint64_t generation = 0;  // that would be bootstrapped
+  uint64_t version = 0;     // of the newest cluster map, with which that generation starts
+  int64_t lease_ms = 0;
+  std::vector<Node> stated, silent;
+  std::vector<Range> uncovered;
+  int64_t uncovered_slots = 0;
+};
+BOOST_DESCRIBE_STRUCT(RecoveryReport::Node, (), (name, version, slots))
+BOOST_DESCRIBE_STRUCT(RecoveryReport::Range, (), (first, last))
+BOOST_DESCRIBE_STRUCT(RecoveryReport, (),
+                      (cluster_id, generation, version, lease_ms, stated, silent, uncovered, uncovered_slots))
+
+}  // namespace chainring::coordinator
