@@ -10,9 +10,10 @@
 
 namespace chainring {
 
-// "1 slot", "2 slots".
-[[nodiscard]] std::string quantity_text(auto count, std::string_view noun) {
-  return concat(count, ' ', noun, count == 1 ? "" : "s");
+// "1 slot" or "2 slots". `many` is needed only where the plural is not `one` with an s.
+[[nodiscard]] std::string quantity_text(auto count, std::string_view one, std::string_view many = {}) {
+  if (count == 1) return concat("1 ", one);
+  return many.empty() ? concat(count, ' ', one, 's') : concat(count, ' ', many);
 }
 // "[#####...............] 25 %". REQUIRES: 0 <= part <= whole, or whole <= 0.
 [[nodiscard]] std::string progress_bar(int64_t part, int64_t whole);

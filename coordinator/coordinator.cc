@@ -73,7 +73,7 @@ void Coordinator::run_as_leader() {
   group_.replica().set_heartbeat_note(locks_.time());
   if (const Millis ahead = group_.clock().steer(env_.now); std::abs(ahead) >= ClusterClock::kOddFrom) {
     env_.log.warning(concat("the time of keys was ", clock_text(-ahead),
-                            " the coordinators' clocks for a minute, and follows them"));
+                            " the coordinators' clocks for a minute, and has been set to them"));
   }
   founder_.tick();
   if (!group_.ready()) return;
@@ -129,7 +129,7 @@ void Coordinator::end_unless_needed() {
     }
     if (now.mono < stays_until_) return;
   }
-  env_.log.info("stopping: clients are closed");
+  env_.log.info("shutting down: closing client connections");
   clients_.close_all();
   stop_at_ = now.mono + env_.micros(Setting::election_ms);
   if (group_.leading() && !group_.hand_over()) stop_at_ = now.mono;
@@ -142,7 +142,7 @@ void Coordinator::metrics(Now now, MetricsWriter& out) const {
 
 Status Coordinator::health(Now now) const {
   if (stopping()) return Status(ErrorCode::unavailable, "this coordinator is stopping");
-  if (!group_.replica().founded()) return Status(ErrorCode::unavailable, "the group is not founded yet");
+  if (!group_.replica().founded()) return Status(ErrorCode::unavailable, "the group is not bootstrapped yet");
   if (group_.leading() || !group_.leader_address().host.empty()) return clients_.limits().health(now);
   return Status(ErrorCode::unavailable, "this coordinator knows no leader");
 }
@@ -296,7 +296,8 @@ void Coordinator::on_lock_wait(ConnId conn, Peer& peer, std::string_view payload
   const Activity activity(raw);
   const protocol::CommandSpec* const spec = parse(origin, command, wait.db);
   if (spec == nullptr) return;
-  if (spec->id != CommandId::lock_acquire) return replies_.error(origin, "ERR a peer waits in another command");
+  if (spec->id != CommandId::lock_acquire)
+    return replies_.error(origin, "ERR a peer asked to wait in a command other than LOCK ACQUIRE");
   LockRequest request(origin, *spec, parser_.args());
   request.client = wait.client;
   request.address = wait.address.substr(0, kAddressBytesMax);
@@ -437,7 +438,7 @@ void Coordinator::follow_rules() {
 void Coordinator::begin_snapshot() {
   if (state_.snapshot_bytes() > raft::Limits().snapshot_bytes_max) {
     env_.log.error(concat("the snapshot of the coordinators' state has ", state_.snapshot_bytes(),
-                          " bytes: no coordinator that ", "has lost its own or lags behind takes so many"));
+                          " bytes, which is too large to send to a coordinator that is new or lags behind"));
   }
   state_.begin_snapshot();
 }

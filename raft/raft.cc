@@ -217,7 +217,8 @@ void Core::set_note(int64_t note) {
 
 void Core::set_fault(std::string_view what) {
   if (fault_.ok()) {
-    fault_ = Status(ErrorCode::corrupt, concat("raft: ", what, "; some server's disk has lost what it had promised"));
+    fault_ =
+        Status(ErrorCode::corrupt, concat("raft: ", what, "; a coordinator's disk has lost data that it had synced"));
   }
 }
 

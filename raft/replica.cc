@@ -115,7 +115,7 @@ Status Replica::found(const Configuration& configuration, Micros now) {
   if (!state_->failure.ok()) return state_->failure;  // a second sync would prove nothing
   if (founded()) return {ErrorCode::already_exists, "the disk holds a group already"};
   if (!is_valid(configuration) || !is_member(configuration, state_->options.id)) {
-    return {ErrorCode::invalid_argument, "a group is founded by its members"};
+    return {ErrorCode::invalid_argument, "only its members can bootstrap a group"};
   }
   // Every founding server has the same first entry, as if a leader of term 1 had sent it.
   const Entry first{1, 1, EntryKind::configuration, encode(configuration)};
@@ -155,7 +155,7 @@ void Replica::step(const Message& message) {
 
 namespace {
 
-Status not_founded() { return {ErrorCode::unavailable, "the group is not founded yet"}; }
+Status not_founded() { return {ErrorCode::unavailable, "the group is not bootstrapped yet"}; }
 
 }  // namespace
 

@@ -1,9 +1,11 @@
-// One server of a Raft group: the pure core (raft/raft.h) joined to its log on disk (raft/storage/write_ahead_log.h)
-// and to a state machine. It never waits for a sync: the log is written on one thread of the disk, and snapshots on
-// another [sync-beside]. The coordinator and the simulator both use it.
+// One server of a Raft group. It connects the Raft core (raft/raft.h), which does no I/O, to the log on disk
+// (raft/storage/write_ahead_log.h) and to a state machine. The coordinator and the Raft simulation both use it.
 //
-// Thread-safety: none; one owner. Time comes in by tick(). The disk is an interface. There is no network here: the
-// owner delivers messages by step() and sends what take_messages() returns.
+// A Replica never blocks on a sync. The Disk writes the log on one background thread, and snapshots on another
+// [sync-beside]. A Replica has no clock and no network either. Its owner passes the time to tick(), delivers incoming
+// messages to step(), and sends the messages that take_messages() returns.
+//
+// Thread-safety: none; one owner.
 #pragma once
 
 #include <memory>

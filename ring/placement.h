@@ -1,7 +1,10 @@
-// Where slots belong: virtual nodes, preference lists and the target table (docs/architecture.md, "Placement").
+// Decides which chain each slot should have: virtual nodes, preference lists and the target (docs/architecture.md,
+// "Placement").
 //
-// All functions are pure: the same input gives the same output on every machine, and in every version unless a golden
-// file in tests/ring changes. Only the coordinators' leader uses target_table(), and the group keeps its result.
+// The same input gives the same output on every machine. It also gives the same output in every version of the program,
+// unless a golden file in tests/ring changes. Only the leading coordinator calls target_table(). It replicates the
+// result, so the other coordinators do not compute it again.
+//
 // Thread-safety: pure functions over the caller's values.
 #pragma once
 

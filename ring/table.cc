@@ -18,8 +18,8 @@ Result<MemberIndex> index_members(const std::vector<protocol::TableMember>& memb
   index.reserve(members.size());
   for (size_t i = 0; i < members.size(); ++i) {
     const MemberId id = members[i].id;
-    if (id == kNoMember) return corrupt("a member of the table has the id 0");
-    if (!index.emplace(id, i).second) return corrupt(concat("member ", id, " stands in the table twice"));
+    if (id == kNoMember) return corrupt("a member in the cluster map has the id 0");
+    if (!index.emplace(id, i).second) return corrupt(concat("member ", id, " is listed twice"));
   }
   return index;
 }
@@ -49,7 +49,7 @@ Status check_range(const protocol::TableRange& range, uint32_t expected_first, c
     return corrupt(concat("the range that begins at slot ", range.first, " ends at slot ", range.last));
   }
   if (range.next_epoch != 0 && range.next_epoch <= range.epoch) {
-    return corrupt(concat("slot ", range.first, " is to go from epoch ", range.epoch, " back to ", range.next_epoch));
+    return corrupt(concat("slot ", range.first, " would go from epoch ", range.epoch, " back to ", range.next_epoch));
   }
   if (Status status = check_chain(range.chain, members, range.first); !status) return status;
   if (Status status = check_chain(range.next_chain, members, range.first); !status) return status;

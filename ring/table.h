@@ -1,6 +1,7 @@
-// The table in force, indexed for look-ups. Nodes and routers build it from a protocol::TableMessage.
+// The cluster map: the members, and the chain that serves each slot. Nodes and routers build a Table from the
+// protocol::TableMessage that the leading coordinator sends. It is validated once, and indexed for fast look-ups.
 //
-// Thread-safety: none; one owner each. Ownership: owns everything.
+// Thread-safety: none; one owner. A Table owns all its data.
 #pragma once
 
 #include <cstdint>

@@ -49,9 +49,10 @@ std::string awaited_text(const std::vector<SurveyedCoordinator>& coordinators) {
     if (!one.awaits.empty()) append_text(out, one.name, " waits for ", one.awaits, ".\n");
   }
   if (out.empty()) return out;
-  return concat(out,
-                "A group is founded when all that the setting `coordinators` names have been heard. Start these, or, "
-                "when one was replaced, correct the setting at every process and start the coordinators again.\n");
+  return concat(
+      out,
+      "The group is bootstrapped once all coordinators in the setting `coordinators` have answered. Start the missing "
+      "ones. If one was replaced, correct the setting at every process and restart the coordinators.\n");
 }
 
 std::string survey_text(const std::vector<SurveyedCoordinator>& coordinators) {
@@ -66,16 +67,22 @@ std::string survey_text(const std::vector<SurveyedCoordinator>& coordinators) {
     table.add({one.name, concat(one.endpoint.host, ':', one.endpoint.port), runs ? one.state : one.trouble});
   }
   const size_t majority = coordinators.size() / 2 + 1;
-  std::string out = concat(running, " of ", coordinators.size(), " coordinators run, and ", majority,
-                           " have to lead the cluster:\n", table.text());
+  std::string out = concat(running, " of ", coordinators.size(), " coordinators are running, and a majority is ",
+                           majority, ":\n", table.text());
   if (const std::string awaited = awaited_text(coordinators); !awaited.empty()) return concat(out, awaited);
   if (running < majority) {
     return concat(out, "Start ", missing, " again, each with its own directory. Nothing is served until ", majority,
                   " run.\n");
   }
+  if (std::ranges::count(coordinators, "leader", &SurveyedCoordinator::state) > 0) {
+    return concat(out,
+                  "They have a leader. If they were started with `founding = \"recover\"`, they are waiting for "
+                  "`chainring recover`. Otherwise try again, and check the network between the leader and the process "
+                  "that was asked.\n");
+  }
   return concat(out,
-                "Enough of them run. When none leads within a few seconds, they do not reach each other: check the ",
-                "network between them, and their logs.\n");
+                "A majority is running. If no leader is elected within a few seconds, they cannot reach each other: "
+                "check the network between them, and their logs.\n");
 }
 
 void ask_coordinators(std::vector<SurveyedCoordinator>& coordinators) {

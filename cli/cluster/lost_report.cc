@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/quantity.h"
 #include "base/text.h"
 #include "base/text_table.h"
 
@@ -9,8 +10,9 @@ namespace chainring::cli {
 namespace {
 
 std::string explain_state(const LostReport::Member& member) {
-  if (member.state == "gone") return "gone for good: a later process has its name";
-  return concat("absent for ", member.lapsed_ms / 1000, " s; if its process lives, its slots go on when it is back");
+  if (member.state == "gone") return "gone for good: a newer process has its name";
+  return concat("absent for ", member.lapsed_ms / 1000,
+                " s; if its process is alive, its slots are served again when it reconnects");
 }
 
 }  // namespace
@@ -21,7 +23,8 @@ std::string to_text(const LostReport& report) {
     table.add({concat(member.id), member.name, concat(member.host, ':', member.port), concat(member.slots),
                explain_state(member)});
   }
-  return concat(report.slots, " slots are not served, for none of those that held them is there:\n", table.text());
+  return concat(quantity_text(report.slots, "slot"), " cannot be served, because all of their nodes are unavailable:\n",
+                table.text());
 }
 
 SlotsToEmpty slots_to_empty(const LostReport& report, const std::vector<std::string>& gone) {

@@ -1,29 +1,31 @@
 #include "cli/cluster/recovery_report.h"
 
+#include "base/quantity.h"
 #include "base/text.h"
 #include "base/text_table.h"
 
 namespace chainring::cli {
 
 std::string to_text(const RecoveryReport& report) {
-  TextTable table({"NODE", "TABLE", "SLOTS"});
+  TextTable table({"NODE", "MAP", "SLOTS"});
   for (const RecoveryReport::Node& node : report.stated) {
     table.add({node.name, node.version == 0 ? "none" : concat(node.version), concat(node.slots)});
   }
-  std::string out = concat("cluster ", report.cluster_id, ": generation ", report.generation, " begins with table ",
-                           report.version, " of these nodes:\n", table.text());
+  std::string out = concat("cluster ", report.cluster_id, ": generation ", report.generation, " starts from version ",
+                           report.version, " of the cluster map. These nodes were asked:\n", table.text());
   for (const RecoveryReport::Node& node : report.silent) {
-    append_text(
-        out, "NOT ASKED: ", node.name, ", which holds ", node.slots,
-        " slots. It counts as absent: what it may have acknowledged by a table that none of the others knows is "
-        "lost. Ask it too, if it lives.\n");
+    append_text(out, "NOT ASKED: ", node.name, ", which holds ", quantity_text(node.slots, "slot"),
+                ". It counts as absent. If it has a newer cluster map than the others, the writes that it acknowledged "
+                "under that map are lost. If it is running, ask it too.\n");
   }
   if (report.uncovered_slots > 0) {
-    append_text(out, "NOT COVERED: ", report.uncovered_slots, " slots, which none of these nodes holds:");
+    append_text(out, "NOT COVERED: ", quantity_text(report.uncovered_slots, "slot"),
+                ", which none of these nodes holds:");
     for (const RecoveryReport::Range& range : report.uncovered) append_text(out, ' ', range.first, '-', range.last);
     out.append("\n");
   }
-  append_text(out, "LOST: all locks, whoever holds them; the tokens of new ones are greater than all before.\n");
+  append_text(out,
+              "LOST: all locks, whoever holds them. New locks get greater fencing tokens than all earlier ones.\n");
   return out;
 }
 

@@ -20,8 +20,8 @@ std::string explain_error(const Status& error) {
   const std::string_view message = without_error_code(error.message());
   // A router answers CLUSTERDOWN to any command that it cannot deliver. For RING commands the leader is missing.
   if (message.starts_with("CLUSTERDOWN") || message.find("have no leader") != std::string_view::npos) {
-    return "no leading coordinator is within reach; a majority of the coordinators has to run and to reach each other. "
-           "When their disks are lost for good, see `chainring recover --help`";
+    return "no leading coordinator is reachable; a majority of the coordinators must be running and able to reach each "
+           "other. If their disks are lost for good, see `chainring recover --help`";
   }
   if (message.starts_with("NOAUTH")) return concat(message, " Give the password with --password or in REDISCLI_AUTH");
   const bool refused = error.code() == ErrorCode::invalid_argument && !message.starts_with("unknown command");

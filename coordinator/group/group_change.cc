@@ -90,10 +90,10 @@ Status refused_change(std::string_view why) { return {ErrorCode::invalid_argumen
 Status check_no_other_change(const Roster& roster, std::string_view name) {
   for (const ListedCoordinator& listed : roster.coordinators) {
     if (listed.standing == Standing::member || listed.name == name) continue;
-    return refused_change(concat("coordinator ", listed.name, " is being ",
-                                 listed.standing == Standing::joining ? "added" : "removed",
-                                 ": wait until RING STATUS shows it done, or undo it with RING COORDINATOR ",
-                                 listed.standing == Standing::joining ? "REMOVE" : "ADD"));
+    return refused_change(
+        concat("coordinator ", listed.name, " is being ", listed.standing == Standing::joining ? "added" : "removed",
+               ": wait until RING STATUS shows that this has finished, or undo it with RING COORDINATOR ",
+               listed.standing == Standing::joining ? "REMOVE" : "ADD"));
   }
   return {};
 }
@@ -112,11 +112,11 @@ Status check_rest(const GroupView& view, std::string_view name) {
       append_text(missing, missing.empty() ? "" : ", ", listed.name);
     }
   }
-  if (rest == 0) return refused_change(concat(name, " is the last coordinator: without it there is no group"));
+  if (rest == 0) return refused_change(concat(name, " is the last coordinator, so it cannot be removed"));
   if (live >= raft::majority_of(rest)) return {};
-  return refused_change(concat("without ", name, " the group could decide nothing: of the ", rest,
+  return refused_change(concat("without ", name, " the group would have no majority: of the ", rest,
                                " that would remain, ", missing,
-                               " do not answer or lack much of the log; bring them back, or replace them, first"));
+                               " do not answer or lag far behind; restart or replace them first"));
 }
 
 }  // namespace
@@ -150,7 +150,7 @@ Status check_add(const GroupView& view, std::string_view name) {
                                      [](const auto& listed) { return listed.standing != Standing::leaving; });
   if (static_cast<size_t>(staying) < kCoordinatorsMax) return {};
   return refused_change(
-      concat("there are ", kCoordinatorsMax, " coordinators, and more make each decision slower: remove one first"));
+      concat("there are ", kCoordinatorsMax, " coordinators already, which is the maximum: remove one first"));
 }
 
 Result<Roster> add_to(const GroupView& view, const ListedCoordinator& wanted) {
@@ -159,12 +159,13 @@ Result<Roster> add_to(const GroupView& view, const ListedCoordinator& wanted) {
                                  [&](const auto& listed) { return listed.disk_id == wanted.disk_id; });
   if (same != roster.coordinators.end()) {
     if (same->name != wanted.name) {
-      return refused_change(concat("the directory of ", wanted.name, " is the one of coordinator ", same->name,
+      return refused_change(concat("the directory of ", wanted.name, " is that of coordinator ", same->name,
                                    ", or a copy of it: give it an empty one"));
     }
     if (same->standing != Standing::leaving) return roster;
     if (find_name(roster, wanted.name)->standing != Standing::leaving) {
-      return refused_change(concat(wanted.name, " has been given another directory; this one is being removed"));
+      return refused_change(
+          concat(wanted.name, " has been added again with another directory; its old entry is being removed"));
     }
     same->standing = Standing::joining;
     ++roster.version;

@@ -184,7 +184,7 @@ void GroupLinks::on_event(const NetEvent& event, Micros now, const session::Peer
     const session::PeerIdentity& theirs = other.link->theirs();
     const bool is_it = theirs.role == session::PeerRole::coordinator && theirs.id == other.name;
     other.trouble =
-        is_it ? std::string() : concat("at its address is ", session::role_name(theirs.role), " ", theirs.id);
+        is_it ? std::string() : concat("its address is used by ", session::role_name(theirs.role), " ", theirs.id);
     if (is_it) {
       send_probe(other, probe, now);
     } else {

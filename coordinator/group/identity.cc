@@ -30,7 +30,8 @@ Result<Identity> parse(std::string_view file) {
     identity = decode<Identity>(body);
   }
   if (!identity || identity->disk_id == 0 || !well_formed(identity->roster)) {
-    return Status(ErrorCode::corrupt, "the file 'identity' is damaged, or of another version of the program");
+    return Status(ErrorCode::corrupt,
+                  "the file 'identity' is damaged, or was written by another version of the program");
   }
   return *std::move(identity);
 }

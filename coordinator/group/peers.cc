@@ -71,11 +71,12 @@ void Peers::on_coordinator_frame(ConnId conn, Peer& peer, const protocol::Frame&
     peer.secrets = theirs->secrets;
     group_.on_probe(*theirs);
     env_.send(conn, FrameType::probe, group_.probe());
+    // A leader that waits for RING RECOVER has no list of coordinators yet.
     const bool foreign =
-        group_.leading() && theirs->founded && find_disk(ring_.coordinators(), theirs->disk_id) == nullptr;
+        group_.ready() && theirs->founded && find_disk(ring_.coordinators(), theirs->disk_id) == nullptr;
     if (!foreign || std::exchange(peer.logged_as_foreign, true)) return;
-    return env_.log.info(concat("coordinator ", theirs->name, " is not of the group: RING COORDINATOR ADD ",
-                                theirs->name, " ", theirs->host, ":", theirs->port, " would make it a member"));
+    return env_.log.info(concat("coordinator ", theirs->name, " is not a member of the group: RING COORDINATOR ADD ",
+                                theirs->name, " ", theirs->host, ":", theirs->port, " would add it"));
   }
   if (frame.type == FrameType::ping) return session::send_pong(env_.transport, conn);
   if (frame.type != FrameType::raft || !group_.replica().founded()) return;
@@ -142,7 +143,7 @@ void Peers::claim_name(ConnId conn, const Address& holder, Micros renewed_at) {
   const std::string name = concat(session::role_name(who.role), " ", who.id);
   if (logged_refusals_.is_new(name, why)) {
     env_.log.info(
-        concat("another ", name, " at ", env_.transport.peer_name(conn), " is refused: ", why, " (told once)"));
+        concat("another ", name, " at ", env_.transport.peer_name(conn), " is refused: ", why, " (logged once)"));
   }
   env_.send(conn, FrameType::name_taken, protocol::NameTaken{holder.host, holder.port});
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/quantity.h"
 #include "base/text.h"
 #include "raft/configuration.h"
 #include "raft/raft.h"
@@ -100,9 +101,8 @@ void RaftGroup::try_to_found() {
     case Founding::Decision::wait: {
       const std::string missing = awaited_founders();
       if (missing != logged_missing_) {
-        env_.log.info(
-            concat(founding_->listed() ? "not founded yet" : "looking for the group that this coordinator shall join",
-                   ", waiting for coordinators: ", missing));
+        env_.log.info(concat(founding_->listed() ? "not bootstrapped yet" : "looking for the group to join",
+                             ", waiting for coordinators: ", missing));
       }
       logged_missing_ = missing;
       return;
@@ -130,7 +130,7 @@ Status RaftGroup::found(const Founders& founders) {
   raft::Configuration configuration;
   for (const Founder& founder : founders) configuration.voters.push_back(founder.disk_id);
   std::sort(configuration.voters.begin(), configuration.voters.end());
-  env_.log.info(concat("founding a group of ", founders.size(), " coordinators"));
+  env_.log.info(concat("bootstrapping a group of ", quantity_text(founders.size(), "coordinator")));
   links_.follow(identity_.roster, identity_.disk_id, env_.now.mono);
   return replica_->found(configuration, env_.now.mono);
 }
@@ -171,7 +171,7 @@ void RaftGroup::set_leader(bool leading, raft::Term term, raft::ServerId leader)
 
 void RaftGroup::resign() {
   leading_ = false;
-  env_.log.info(concat("term ", term_, ": leading no more"));
+  env_.log.info(concat("term ", term_, ": no longer leading"));
 }
 
 bool RaftGroup::majority_ends() const {
@@ -292,9 +292,9 @@ void RaftGroup::sync_roster() {
   if (newer || other) {
     if (Status learned = adopt_roster(agreed); !learned.ok()) return end(std::move(learned));
     if (leading_ && newer && agreed.coordinators.size() % 2 == 0 && at_rest(view())) {
-      env_.log.warning(concat("there are ", agreed.coordinators.size(),
-                              " coordinators: an even number survives the loss of ",
-                              "no more of them than one less would"));
+      env_.log.warning(
+          concat("there are ", agreed.coordinators.size(),
+                 " coordinators: an even number tolerates no more failures than one coordinator fewer would"));
     }
     again_ = again_ || leading_;
   }
@@ -316,7 +316,7 @@ void RaftGroup::check_configured_list() {
     append_text(differences, differences.empty() ? "" : ", ", what, name);
   };
   for (const Settings::NamedAddress& one : configured_) {
-    if (find_name(roster, one.name) == nullptr) add("it names ", concat(one.name, ", which is no member"));
+    if (find_name(roster, one.name) == nullptr) add("it names ", concat(one.name, ", which is not a member"));
   }
   for (const ListedCoordinator& one : roster.coordinators) {
     const auto same = std::ranges::find(configured_, one.name, &Settings::NamedAddress::name);
@@ -325,8 +325,8 @@ void RaftGroup::check_configured_list() {
     if (same != configured_.end() && same->port != one.port) add("it has another port for ", where);
   }
   if (differences.empty()) return;
-  env_.log.warning(concat("the setting `coordinators` is not the list of the group: ", differences,
-                          ". Correct it at every process: new coordinators would wait for whom it names"));
+  env_.log.warning(concat("the setting `coordinators` does not match the group: ", differences,
+                          ". Correct it at every process: new coordinators would wait for all that it lists"));
 }
 
 // The configured coordinators that an unfounded group waits for: "c3 at 10.0.0.3:7301, ..."; else empty.
@@ -347,10 +347,10 @@ void RaftGroup::log_group_role() {
   const std::optional<GroupRole> before = std::exchange(logged_role_, now);
   if (now == GroupRole::waiting) {
     env_.log.warning(
-        concat("this directory is empty and the group was founded without it: it waits for RING COORDINATOR ADD ",
+        concat("this directory is empty and the group was bootstrapped without it: it waits for RING COORDINATOR ADD ",
                self_.id, " ", own_address().host, ":", own_address().port));
   } else if (now == GroupRole::removed) {
-    env_.log.warning("this coordinator was taken out of the group and takes no part any more: stop it");
+    env_.log.warning("this coordinator was removed from the group: stop it");
   } else if (now == GroupRole::learner) {
     env_.log.info("this coordinator follows the group as a learner: it gets a vote when it has caught up");
   } else if (now == GroupRole::voter && before) {

@@ -42,7 +42,7 @@ std::string refuse_anywhere(const LockCommand& command) {
   const protocol::CommandSpec& spec = *command.spec;
   const bool is_own = spec.group == protocol::Group::lock || spec.id == CommandId::watch;
   if (!protocol::runs_on_locks(spec) || (!is_own && !engine::Database::runs(spec.id))) {
-    return concat("ERR '", spec.name, "' does not run on lock keys, which the coordinators keep");
+    return concat("ERR '", spec.name, "' is not supported on lock keys, which the coordinators store");
   }
   if (bytes_of(command.args) > kLockCommandBytesMax) {
     return concat("ERR a command on lock keys may have at most ", kLockCommandBytesMax, " bytes");
@@ -120,7 +120,7 @@ std::string refuse_lock_transaction(const protocol::Transaction& transaction) {
 }
 
 std::string refuse_lock_step(const protocol::Step& step) {
-  constexpr std::string_view kUnknown = "ERR a peer sent a step that locks do not answer";
+  constexpr std::string_view kUnknown = "ERR a peer sent a transaction step that lock keys do not support";
   if (step.db >= engine::kDatabaseCount) return std::string(kUnknown);
   if (step.kind == StepKind::guard) {
     const protocol::CommandSpec& guard = protocol::command(CommandId::lock_guard);

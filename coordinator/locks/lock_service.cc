@@ -30,7 +30,7 @@ std::string examine(const LockRequest& request, std::vector<uint64_t>& key_hashe
     return refuse_lock_command(request.command());
   }
   const auto transaction = protocol::parse_transaction(request.payload(), request.db);
-  if (!transaction.ok()) return concat("ERR a peer forwarded no transaction: ", transaction.status().message());
+  if (!transaction.ok()) return concat("ERR a peer forwarded an invalid transaction: ", transaction.status().message());
   if (std::string refusal = refuse_lock_transaction(*transaction); !refusal.empty()) return refusal;
   for (const std::string& mark : transaction->marks) {
     for (const auto& [db, key] : marked_locks(mark)) key_hashes.push_back(protocol::key_hash(key));

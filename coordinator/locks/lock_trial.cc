@@ -30,7 +30,7 @@ constexpr uint64_t kMeasuredBytesMax = 4096;
 constexpr uint64_t kStandInToken = uint64_t{1} << 52;
 constexpr size_t kShownOwnerBytesMax = 128;
 
-constexpr std::string_view kTooLong = "ERR it took too long on lock keys; all that it did was undone";
+constexpr std::string_view kTooLong = "ERR time limit for lock keys exceeded; rolled back";
 constexpr std::string_view kLeaving =
     "TRYAGAIN the pattern that makes this name a lock is being removed; nothing was executed";
 
@@ -83,8 +83,7 @@ bool LockTrial::leaves_for_all_slots() {
 Status LockTrial::admit(std::string_view key, uint8_t db) {
   if (!context_.names.contains(key)) {
     static_cast<void>(leaves_for_all_slots());
-    return {ErrorCode::invalid_argument,
-            "ERR Script attempted to access a lock together with other keys; all that it did was undone"};
+    return {ErrorCode::invalid_argument, "ERR Script attempted to access a lock together with other keys; rolled back"};
   }
   if (key.size() > kLockKeyBytesMax) return {ErrorCode::invalid_argument, lock_key_too_long()};
   if (space_.is_pinned(db, key)) {
@@ -279,7 +278,7 @@ LockTrial::Changes LockTrial::collect(Kept& kept) {
     if (!logged.empty()) kept.effect.ops.push_back({slot, std::move(logged)});
   }
   if (op_bytes > kOpBytesMax)
-    throw Stop{Why::refused, concat("ERR it changed more than ", kOpBytesMax, " bytes of locks")};
+    throw Stop{Why::refused, concat("ERR the request changed more than ", kOpBytesMax, " bytes of locks")};
   if (grant_) {
     for (const std::string& name : grant_->names) changes.push_back({LockKey(grant_->db, name), {.shared = true}});
   }

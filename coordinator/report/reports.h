@@ -58,7 +58,7 @@ struct StatusSummary {
     uint64_t applied = 0;       // the leader's last applied log index, or the last one that another has acknowledged
     int64_t last_heard_ms = 0;  // -1: never
     bool voter = true;
-    std::optional<int64_t> clock_ahead_ms = {};  // of the cluster time [head-expires]
+    std::optional<int64_t> clock_ahead_ms = {};  // of the time of keys [head-expires]
   };
   struct MemberLoad : Figures {
     static constexpr bool kFlattened = true;  // in JSON, the fields belong to the member's own object

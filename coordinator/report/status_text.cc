@@ -55,14 +55,14 @@ std::string explain_state(const StatusReport::Member& member) {
   if (member.state == "joining") {
     if (member.slots == 0 && member.placed) return "has a place in the ring, and waits for its slots";
     return member.slots == 0 ? "has registered and is not in the ring; `chainring reshard add` gives it slots"
-                             : "is being given slots";
+                             : "is receiving slots";
   }
-  if (member.state == "leaving") return "gives its slots away, and is out of the ring then";
-  if (member.state == "gone") return "will not come back; chains that name it wait for their change";
+  if (member.state == "leaving") return "is handing over its slots, and then leaves the ring";
+  if (member.state == "gone") return "will not come back; the chains that contain it are waiting to be changed";
   if (member.state != "absent") return "";
   return member.slots == 0
-             ? "has lost its lease; chains go on without it, and unless it comes back it is forgotten"
-             : "has lost its lease; chains go on without it, but those wait of which it has the only copy";
+             ? "has lost its lease; its chains continue without it, and it is removed unless it comes back"
+             : "has lost its lease; its chains continue without it, but slots whose only copy it has are unavailable";
 }
 
 std::string explanations_text(const StatusReport& report) {
@@ -75,7 +75,7 @@ std::string explanations_text(const StatusReport& report) {
 }
 
 std::string routers_text(const StatusReport& report) {
-  TextTable table({"ROUTER", "ADDRESS", "TABLE", "HEARD"});
+  TextTable table({"ROUTER", "ADDRESS", "MAP", "HEARD"});
   for (const auto& one : report.routers) {
     table.add({one.name, address(one.host, one.port), concat(one.version), ago(one.last_heard_ms)});
   }
@@ -92,17 +92,18 @@ std::string epochs_text(const StatusReport& report) {
 std::string slots_text(const StatusReport& report) {
   std::string out = concat("slots: ", report.slots.served, " of ", kSlotCount, " served, ", report.slots.changing,
                            " changing, ", report.slots.short_of, " with fewer copies than ", report.copies);
-  if (!report.ranges.empty()) append_text(out, "; ", report.ranges.size(), " ranges, ", epochs_text(report));
+  if (!report.ranges.empty())
+    append_text(out, "; ", quantity_text(report.ranges.size(), "range"), ", ", epochs_text(report));
   append_text(out, '\n');
   if (report.slots.standing > 0) {
-    append_text(out, "STANDING: nobody of the chains of ", report.slots.standing,
-                " slots is there. They go on with what they hold when one of their nodes comes back; `chainring "
-                "serve-empty` lists these nodes.\n");
+    append_text(out, "STANDING: no node is available for ", quantity_text(report.slots.standing, "slot"),
+                ". Service resumes when one of their nodes returns with its data; `chainring serve-empty` lists these "
+                "nodes.\n");
   }
   if (report.slots.lost > 0) {
-    append_text(out, "LOST: every copy of ", report.slots.lost,
-                " slots is gone. They are not served until one of their nodes comes back with what it held, or an "
-                "operator decides to go on without: chainring serve-empty.\n");
+    append_text(out, "LOST: every copy of ", quantity_text(report.slots.lost, "slot"),
+                " is gone. Start a node that has their saved files, or run `chainring serve-empty` to serve them "
+                "without their keys.\n");
   }
   return out;
 }
@@ -129,12 +130,12 @@ std::string settings_text(const StatusReport& report) {
   for (const auto& one : report.settings) {
     append_text(out, "setting of all processes: ", one.name, " = \"", printable(one.value),
                 "\", by CONFIG SET at a router. It overrides their files; CONFIG SET ", one.name,
-                " default ends that\n");
+                " default removes it\n");
   }
   if (!report.stop.text.empty() && report.stop.missing == 0) append_text(out, printable(report.stop.text), "\n");
   if (report.pause_ms > 0) {
     append_text(out, "clients are paused for ", report.pause_ms / 1000,
-                " s more; CLIENT UNPAUSE at a router ends that\n");
+                " s more; CLIENT UNPAUSE at a router resumes them\n");
   }
   return out;
 }
@@ -154,10 +155,9 @@ std::string moves_text(const StatusReport& report) {
 }  // namespace
 
 std::string to_text(const StatusReport& report) {
-  std::string out =
-      concat("cluster ", report.cluster_id, "  generation ", report.generation, "  table ", report.version, "  copies ",
-             report.copies, "  leader ", report.leader.empty() ? "NONE" : report.leader, " (term ", report.term, ")",
-             report.shut_down ? "  SHUT DOWN" : "", "\n\n");
+  std::string out = concat("cluster ", report.cluster_id, "  generation ", report.generation, "  map ", report.version,
+                           "  copies ", report.copies, "  leader ", report.leader.empty() ? "NONE" : report.leader,
+                           " (term ", report.term, ")", report.shut_down ? "  SHUT DOWN" : "", "\n\n");
   append_text(out, coordinators_text(report), '\n', members_text(report), explanations_text(report), '\n');
   if (!report.routers.empty()) append_text(out, routers_text(report), '\n');
   append_text(out, slots_text(report), problems_text(report), "reshard: ", reshard_text(report.reshard), '\n',

@@ -49,10 +49,10 @@ void ClusterFounder::recover(const LockRequest& request) {
   if (!group_.leading()) return replies_.answer(request.origin, ReplyStatus::not_leader, {});
   if (!waits_for_recovery()) {
     return refuse(
-        "these coordinators have a cluster. Recovering needs new ones: with empty directories, and started with "
+        "these coordinators have a cluster already. A recovery needs new ones, started with empty directories and "
         "--founding recover");
   }
-  if (recovery_) return refuse("the next generation is about to be founded already");
+  if (recovery_) return refuse("a recovery is already in progress");
   const std::span<const std::string_view> args = request.command().args.subspan(2);  // behind RING RECOVER
   const Result<Recovery> recovery = evaluate_statements(args.subspan(1));
   if (!recovery.ok()) return refuse(recovery.status().message());
@@ -66,15 +66,16 @@ void ClusterFounder::recover(const LockRequest& request) {
     return replies_.error(request.origin, protocol::errors::kSyntax);
   }
   if (const uint32_t uncovered = slot_count(recovery->uncovered); uncovered > 0 && !anyway) {
-    return refuse(concat("none of these nodes holds ", uncovered, " of the slots: ask their nodes, too, or say ",
-                         "FOUND-ANYWAY, which serves these slots only when one of their nodes comes"));
+    return refuse(concat("none of these nodes holds ", uncovered,
+                         " of the slots: ask their nodes too, or use FOUND-ANYWAY, which leaves these slots "
+                         "unavailable until one of their nodes returns"));
   }
   const Micros wait =
       std::max(recovery->lease_us, env_.micros(Setting::lease_ms)) + env_.micros(Setting::drift_margin_ms);
   recovery_ = PendingRecovery{request.origin, recover_entry(*recovery, founding_entry()), env_.now.mono + wait};
-  env_.log.warning(concat("an operator founds generation ", recovery->table.generation + 1,
-                          " of the cluster from table ", recovery->table.version,
-                          " of its nodes; all locks of the last one are lost"));
+  env_.log.warning(concat("an operator bootstraps generation ", recovery->table.generation + 1,
+                          " of the cluster from cluster map ", recovery->table.version,
+                          "; all earlier locks are lost"));
 }
 
 // By then every node that holds a lease of the lost coordinators has ceased to serve, including nodes that were not

@@ -28,7 +28,7 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, std::string_view payload) {
   auto heartbeat = decode<protocol::Heartbeat>(payload);
   if (!heartbeat || !sensible(*heartbeat) || heartbeat->name != peer.who.id ||
       heartbeat->incarnation != peer.who.incarnation) {
-    return env_.log.warning(concat("node ", peer.who.id, " sent a heartbeat that cannot be"));
+    return env_.log.warning(concat("invalid heartbeat from node ", peer.who.id));
   }
   check_generation(peer.who.id, heartbeat->applied);
   if (group_.ended()) return;
@@ -76,10 +76,10 @@ void Grants::on_subscribe(ConnId conn, Peer& peer, std::string_view payload) {
 // anything.
 void Grants::check_generation(std::string_view peer, TableVersion applied) {
   if (applied >> kGenerationShift <= ring_.version() >> kGenerationShift) return;
-  group_.end(
-      Status(ErrorCode::invalid_argument,
-             concat(peer, " has a table of a later generation: the cluster was recovered without this coordinator, ",
-                    "whose directory is of no use any more")));
+  group_.end(Status(
+      ErrorCode::invalid_argument,
+      concat(peer, " has a cluster map of a later generation: the cluster was recovered without this coordinator, ",
+             "whose directory is now obsolete")));
 }
 
 // One read round confirms the leadership for all heartbeats and requests that arrived before it began [lease-grant].
@@ -173,7 +173,7 @@ void Grants::start_draining(const Member& member) {
   if (group_.is_pending(proposed)) return;
   const MemberStatesEntry entry{{{member.listed.id, protocol::MemberState::leaving}}};
   if (const auto index = group_.propose(entry)) proposed = *index;
-  env_.log.info(concat("node ", member.listed.name, " was asked to end: the others take over its slots"));
+  env_.log.info(concat("node ", member.listed.name, " is shutting down: the others take over its slots"));
 }
 
 void Grants::table_changed() {

@@ -31,7 +31,7 @@ std::string step_text(const GroupStep& step, std::string_view name) {
   return concat("changing the group: coordinator ", name,
                 votes     ? " gets a vote"
                 : follows ? " follows as a learner"
-                          : " is taken out");
+                          : " is removed");
 }
 
 }  // namespace
@@ -42,7 +42,7 @@ void GroupChangeService::answer(const Waiting& waiting, std::string_view error) 
 
 void GroupChangeService::wait(Waiting waiting) {
   if (waiting_.size() >= kWaitingMax) {
-    return answer(waiting, "ERR too many wait for a change of the coordinators; see RING STATUS");
+    return answer(waiting, "ERR too many requests are waiting for a change of the coordinators; see RING STATUS");
   }
   waiting_.push_back(std::move(waiting));
 }
@@ -169,7 +169,7 @@ void GroupChangeService::answer_settled(const GroupView& view, Micros now) {
     }
     if (!error && now >= waiting.give_up_at) {
       error = concat("ERR coordinator ", waiting.name, waiting.adds ? " has not caught up yet: " : " is still needed: ",
-                     "the change goes on by itself, RING STATUS shows how far it is; RING COORDINATOR ",
+                     "the change continues in the background, and RING STATUS shows its progress; RING COORDINATOR ",
                      waiting.adds ? "REMOVE" : "ADD", " undoes it");
     }
     if (error) answer(waiting, *error);
@@ -225,7 +225,8 @@ void GroupChangeService::take_step(const GroupStep& step) {
       return;
     case GroupStep::Kind::hand_over:
       if (group_.replica().transfer_leadership(step.server).ok()) {
-        env_.log.info(concat("handing over to ", group_.name_of(step.server), ", to be taken out of the group"));
+        env_.log.info(concat("transferring leadership to ", group_.name_of(step.server),
+                             ", because this coordinator is being removed"));
       }
       return;
     case GroupStep::Kind::configure:

@@ -18,8 +18,8 @@ namespace {
 using protocol::SlotRange;
 using protocol::TableRange;
 
-std::string slots_text(Slot first, Slot last) {
-  return first == last ? concat("slot ", first) : concat("slots ", first, "-", last);
+std::string not_lost_text(Slot first, Slot last) {
+  return first == last ? concat("slot ", first, " is not lost") : concat("slots ", first, "-", last, " are not lost");
 }
 
 std::optional<SlotRange> parse_slots(std::string_view text) {
@@ -45,11 +45,11 @@ Result<LossDeclaration> parse_declaration(std::span<const std::string_view> args
     for (uint32_t slot = range->first; slot <= range->last; ++slot) declaration.slots.set(slot);
   }
   if (at < args.size()) {
-    if (at + 1 == args.size()) return refused("GONE is followed by the names of nodes");
+    if (at + 1 == args.size()) return refused("GONE must be followed by node names");
     declaration.gone.insert(args.begin() + static_cast<ptrdiff_t>(at) + 1, args.end());
   }
   if (declaration.slots.none())
-    return refused("name the slots, as in 0-5460; RING LOST lists those that nobody serves");
+    return refused("name the slots, as in 0-5460; RING LOST lists the slots that are not served");
   return declaration;
 }
 
@@ -75,15 +75,15 @@ std::string objection(const RingState& ring, const LeaseBook& leases, Micros now
   if (holder.gone()) return {};
   if (!leases.lapsed(listed.id, now)) {
     const Millis left = (leases.ends(listed.id) - now) / kMicrosPerMilli + 1;
-    return concat(listed.name, " (member ", listed.id, ") holds them, and may serve for ", left, " ms more at least");
+    return concat(listed.name, " (member ", listed.id, ") holds them, and may serve for ", left, " ms or longer");
   }
   if (ring.members().superseded(holder))
     return concat(listed.name, " (member ", listed.id, ") is about to be gone; try again");
   if (declared_gone) return {};
-  return concat(
-      listed.name, " (member ", listed.id, " at ", listed.host, ":", listed.port,
-      ") is only absent. While its process lives, frozen or cut off, wait until it reaches the coordinators: ",
-      "its slots go on with what they hold. When it will never run again, say so: GONE ", listed.name);
+  return concat(listed.name, " (member ", listed.id, " at ", listed.host, ":", listed.port,
+                ") is only absent. If its process is frozen or cut off, wait until it reconnects, and the slots keep "
+                "their data. If it will never run again, add GONE ",
+                listed.name);
 }
 
 }  // namespace
@@ -115,9 +115,10 @@ Result<ServeEmptyEntry> plan_serve_empty(const RingState& ring, const LeaseBook&
                                          std::span<const std::string_view> args) {
   Result<LossDeclaration> declaration = parse_declaration(args);
   if (!declaration.ok()) return declaration.status();
-  if (ring.ranges().empty()) return refused("there is no ring yet, so nothing of it is lost");
-  if (ring.stop().saves) return refused("the cluster was stopped in order: start its nodes first");
-  if (ring.stopped()) return refused("the cluster was stopped in order: its next start begins empty by itself");
+  if (ring.ranges().empty()) return refused("there is no ring yet, so no slots are lost");
+  if (ring.stop().saves) return refused("the cluster was shut down gracefully: start its nodes first");
+  if (ring.stopped())
+    return refused("the cluster was shut down gracefully without saving: it restarts empty by itself");
   ServeEmptyEntry entry;
   entry.planned_at = ring.last_epoch();
   std::set<MemberId> given_up;
@@ -133,7 +134,7 @@ Result<ServeEmptyEntry> plan_serve_empty(const RingState& ring, const LeaseBook&
       unknown.erase(holder->listed.name);
       const bool declared_gone = declaration->gone.contains(holder->listed.name);
       if (const std::string why = objection(ring, leases, now, *holder, declared_gone); !why.empty()) {
-        return refused(concat(slots_text(part.first, part.last), " are not lost: ", why));
+        return refused(concat(not_lost_text(part.first, part.last), ": ", why));
       }
       if (!holder->gone()) given_up.insert(id);
     }
@@ -146,7 +147,7 @@ Result<ServeEmptyEntry> plan_serve_empty(const RingState& ring, const LeaseBook&
   }
   entry.runs = chains_from_empty(ring, leases, now, unsaved);
   if (entry.runs.empty()) {
-    return refused("no node of the ring is there to serve them: start one; a new one joins with RING ADD");
+    return refused("no node is available to serve them: start one, and add it with RING ADD if it is new");
   }
   return entry;
 }

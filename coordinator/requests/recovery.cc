@@ -22,10 +22,10 @@ using protocol::TableStatement;
 Result<TableStatement> parse_statement(std::string_view bytes) {
   auto statement = decode<TableStatement>(bytes);
   if (!statement || statement->wire_version != protocol::kWireVersion) {
-    return refused("what a node answered to RING TABLE is cut short, or of another version of the program");
+    return refused("a node's reply to RING TABLE is truncated, or comes from another version of the program");
   }
   if (Result<ring::Table> table = ring::Table::from_message(statement->table); !table.ok()) {
-    return refused(concat("node ", statement->name, " states a table that cannot be: ", table.status().message()));
+    return refused(concat("node ", statement->name, " reported an invalid cluster map: ", table.status().message()));
   }
   return *std::move(statement);
 }
@@ -33,12 +33,12 @@ Result<TableStatement> parse_statement(std::string_view bytes) {
 Status check_statement(const TableStatement& statement, const TableMessage& newest) {
   if (statement.lease_left_us > 0) {
     return refused(concat("node ", statement.name, " holds a lease for ", statement.lease_left_us / kMicrosPerMilli + 1,
-                          " ms more. When it holds one the next time, too, a coordinator lives and leads: recovering ",
-                          "is for clusters that have lost them all"));
+                          " ms more. If it still holds one when you retry, a coordinator is alive and leading. "
+                          "Recovery is only for clusters that have lost all coordinators"));
   }
   if (statement.table.version != 0 && statement.table.cluster_id != newest.cluster_id) {
-    return refused(concat("node ", statement.name, " is of cluster ", hex(statement.table.cluster_id),
-                          ", others are of cluster ", hex(newest.cluster_id)));
+    return refused(concat("node ", statement.name, " belongs to cluster ", hex(statement.table.cluster_id),
+                          ", but others belong to cluster ", hex(newest.cluster_id)));
   }
   return {};
 }
@@ -54,12 +54,14 @@ const TableMessage& newest_of(const std::vector<TableStatement>& statements) {
 
 Status check_newest(const TableMessage& newest) {
   if (newest.version == 0 || newest.ranges.empty()) {
-    return refused("none of these nodes knows a table with slots: there is nothing to recover; found a new cluster");
+    return refused(
+        "none of these nodes has a cluster map with slots, so there is nothing to recover; bootstrap a new cluster");
   }
   if (newest.stopped) {
-    return refused("the cluster was stopped in order: its data was given up, so there is nothing to recover");
+    return refused("the cluster was shut down gracefully, so its nodes hold no data in memory that could be recovered");
   }
-  if (newest.generation >= kGenerationMax) return refused("this was the last generation that tokens have room for");
+  if (newest.generation >= kGenerationMax)
+    return refused("the cluster has reached the last generation that fits into a fencing token");
   return {};
 }
 
@@ -72,7 +74,7 @@ Result<Recovery> evaluate_statements(std::span<const std::string_view> statement
     if (!statement.ok()) return statement.status();
     parsed.push_back(*std::move(statement));
   }
-  if (parsed.empty()) return refused("no node has stated a table");
+  if (parsed.empty()) return refused("no node has reported a cluster map");
   Recovery recovery;
   recovery.table = newest_of(parsed);
   if (Status usable = check_newest(recovery.table); !usable.ok()) return usable;

@@ -5,7 +5,7 @@
 namespace chainring::coordinator {
 
 constexpr Micros kSilentHeartbeats = 3;
-constexpr std::string_view kTooBusy = "TRYAGAIN the coordinators have too much to do; the command was not executed";
+constexpr std::string_view kTooBusy = "TRYAGAIN the coordinators are overloaded; the command was not executed";
 
 std::string Replies::not_leader_error() const {
   const std::string leader = host_and_port(group_.leader_address());

@@ -17,53 +17,52 @@ using protocol::ReplyWriter;
 constexpr int64_t kAnswerHeartbeatsMax = 3;
 constexpr size_t kPendingRepliesMax = 1024;
 constexpr std::string_view kStillLooking =
-    "TRYAGAIN the keys are still being looked through; send the command again to hear the outcome";
+    "TRYAGAIN the keys are still being checked; send the command again to get the result";
 
 constexpr std::string_view kRingHelp[] = {
     "RING <subcommand>. Subcommands are:",
     "STATUS [JSON]",
-    "    Members, leases, slots, routers and coordinators; for programs with JSON.",
+    "    Return the members, leases, slots, routers and coordinators, as tables or as JSON.",
     "ADD <node>",
-    "    Give a node that has registered its share of the slots. They move while they are served.",
+    "    Give a registered node its share of the slots. They stay available while they move.",
     "REMOVE <node>",
-    "    Move all slots of a node to the others; when they are gone it is idle and can be stopped.",
+    "    Move all slots of a node to the other nodes. After that, the node can be stopped.",
     "WEIGHT <node> <weight>",
-    "    Give a node slots in proportion to this weight; 100 is the usual one.",
+    "    Give a node slots in proportion to this weight. The default is 100.",
     "COPIES <count>",
-    "    Keep every slot on so many nodes.",
+    "    Keep every slot on this number of nodes.",
     "PLAN [ADD <node> | REMOVE <node> | WEIGHT <node> <weight> | COPIES <count>]",
-    "    What such a change would move, or what is still to be moved, as JSON. Moves nothing.",
+    "    Return as JSON what this change would move, or what is still to be moved. Nothing is moved.",
     "RESHARD",
-    "    How far the change under way has come, as JSON.",
+    "    Return the progress of the current change as JSON.",
     "PAUSE",
-    "    Begin no further moves.",
+    "    Start no further moves.",
     "RESUME",
-    "    Go on with the moves.",
+    "    Continue the moves.",
     "CANCEL",
-    "    Undo the change under way: slots go back to where they were.",
+    "    Roll back the current change: slots move back to where they were.",
     "COORDINATOR ADD <name> <host:port>",
-    "    Make a coordinator that was started there with an empty directory a member of the group; of a known name, it "
-    "takes the place of the one whose directory was lost.",
+    "    Add a coordinator that runs at this address with an empty directory. If the name is known, it replaces the "
+    "coordinator of that name.",
     "COORDINATOR REMOVE <name>",
-    "    Take a coordinator out of the group.",
+    "    Remove a coordinator from the group.",
     "RULES LIST | ADD <pattern> | REMOVE <pattern>",
-    "    The placement rules: which part of a key without a {tag} is its tag, as in bull:(*):**.",
+    "    Manage the placement rules, which say what part of a key without a {tag} is its tag, as in bull:(*):**.",
     "LOCKS LIST | ADD <pattern> | REMOVE <pattern>",
-    "    The lock patterns: names beside the lock prefixes that the coordinators keep, as in **:lock.",
+    "    Manage the lock patterns, which make keys without a lock prefix into locks, as in **:lock.",
     "LOST",
-    "    The slots that nobody can serve, and who held them, as JSON.",
+    "    Return as JSON the slots that no node can serve, and the nodes that held them.",
     "SERVE-EMPTY <first>-<last> [...] [GONE <node> [...]]",
-    "    Serve slots whose every copy is lost again, empty, once. GONE declares that absent nodes never come back.",
+    "    Serve lost slots again, without their keys. GONE declares that absent nodes will never return.",
     "LIFT <digest> | ALL",
-    "    Accept a request again that is refused because it crashed a process. STATUS lists the digests.",
+    "    Lift the quarantine of a request that crashed a process. STATUS lists the digests.",
     "TABLE",
-    "    The table, as bytes for RING RECOVER. A node answers with the newest one that it has obeyed.",
+    "    Return the cluster map as bytes for RING RECOVER. A node returns the newest map that it has applied.",
     "RECOVER PLAN | FOUND | FOUND-ANYWAY <statement> [...]",
-    "    At new, empty coordinators: found the next generation of a cluster that has lost its coordinators, from what "
-    "nodes answered to RING TABLE; see chainring recover.",
+    "    Bootstrap new coordinators from the nodes' replies to RING TABLE, after all were lost. See chainring recover.",
     "SHUTDOWN",
-    "    Stop the whole cluster in order. OK means that the nodes have saved their slots for the next start, unless "
-    "save-on-stop is off; then end the processes.",
+    "    Shut down the whole cluster gracefully. OK means that the nodes have saved their slots, unless save-on-stop "
+    "is off. Then stop the processes.",
     "HELP",
     "    Print this help.",
 };
@@ -160,7 +159,7 @@ void RingRequests::run(const LockRequest& request, Millis lock_time) {
     case CommandId::ring_rules:
       return run_rules(request, args.subspan(1));
     case CommandId::ring_shutdown:
-      env_.log.info("an orderly stop of the whole cluster was asked for");
+      env_.log.info("a graceful shutdown of the whole cluster was requested");
       return shut_down(request.origin);
     default: {
       std::optional<ReshardEntry> change = parse_ring_request(args);
@@ -199,8 +198,8 @@ void RingRequests::answer_stoppers() {
       replies_.done(origin, "+OK\r\n");
     } else {
       const std::string why = stop_status(ring_, leader_.seal_planner().reports()).reasons;
-      replies_.error(
-          origin, concat("ERR some slots could not be saved, and the cluster serves on", why.empty() ? "" : ": ", why));
+      replies_.error(origin, concat("ERR some slots could not be saved, so the cluster keeps running",
+                                    why.empty() ? "" : ": ", why));
     }
     return true;
   });
@@ -215,15 +214,14 @@ void RingRequests::serve_empty(const LockRequest& request, std::span<const std::
   }
   if (leader_.seal_planner().holds_moves()) {
     return replies_.error(request.origin,
-                          "ERR nodes load saved slots, or are about to serve them; look again afterwards");
+                          "ERR nodes are loading saved slots, or are about to serve them; try again afterwards");
   }
   Result<ServeEmptyEntry> planned = plan_serve_empty(ring_, leader_.leases(), env_.now.mono, args);
   if (!planned.ok()) return replies_.error(request.origin, concat("ERR ", planned.status().message()));
   if (planned->runs.empty()) {
     env_.log.info(concat("an operator declares nodes gone; their slots are saved: RING SERVE-EMPTY", joined(args)));
   } else {
-    env_.log.warning(
-        concat("an operator declares what slots held as lost; they begin again empty: RING SERVE-EMPTY", joined(args)));
+    env_.log.warning(concat("an operator declares slots lost; they restart empty: RING SERVE-EMPTY", joined(args)));
   }
   planned->tag = request.tag;
   if (const auto index = propose(request.origin, *planned)) leader_.deny_leases(planned->gone, *index);
@@ -250,7 +248,7 @@ void RingRequests::run_rules(const LockRequest& request, std::span<const std::st
   // Checked here and not in the replicated state, where a rule that was accepted by an earlier release stays.
   if (entry->verb == RulesVerb::add && has_control_characters(entry->pattern)) {
     return replies_.error(request.origin,
-                          concat("ERR the rule '", printable(entry->pattern), "' holds control characters"));
+                          concat("ERR the rule '", printable(entry->pattern), "' contains control characters"));
   }
   if (of_locks) entry->pattern.insert(entry->pattern.begin(), protocol::kLockRuleMark);
   if (Status refused = ring_.check(*entry); !refused.ok()) {

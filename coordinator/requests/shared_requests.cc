@@ -42,7 +42,7 @@ void SharedRequests::replicate_crashes(const session::Quarantine& heard) {
     proposed_crash_ = group_.propose(plan_quarantine(report, time)).value_or(0);
     if (proposed_crash_ == 0) return;
     env_.log.warning(concat("a request crashed ", report.process, " (", session::describe_request(report),
-                            "); equal requests are refused for ten minutes"));
+                            "); identical requests are refused for ten minutes"));
   } else if (state_.crashes().has_expired(time)) {
     proposed_crash_ = group_.propose(QuarantineEntry{QuarantineVerb::expire, time}).value_or(0);
   }

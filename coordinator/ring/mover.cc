@@ -344,7 +344,7 @@ Slot Mover::chain_with_room(const RingState& ring, const protocol::TableRange& r
   }
   const uint32_t slots = last - first + 1u;
   for (const MemberId id : without_room) {
-    work.awaited.insert(concat(describe_member(ring, id), " to have room"));
+    work.awaited.insert(concat(describe_member(ring, id), " to have free memory"));
     work.without_room[id] += slots;
   }
   if (found.size() < std::min(target.size(), range.chain.size())) found = range.chain;
@@ -446,7 +446,7 @@ void Mover::update_progress(const RingState& ring, const Work& work) {
   for (const std::string& who : work.awaited) {
     append_text(progress_.trouble, progress_.trouble.empty() ? "waiting for " : ", ", who);
   }
-  if (progress_.trouble.empty()) progress_.trouble = "every copy of the slots that are left is lost";
+  if (progress_.trouble.empty()) progress_.trouble = "all copies of the remaining slots are lost";
 }
 
 }  // namespace chainring::coordinator

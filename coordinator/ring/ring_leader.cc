@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/quantity.h"
 #include "base/text.h"
 
 namespace chainring::coordinator {
@@ -172,7 +173,7 @@ void RingLeader::propose_plan(Millis lock_time) {
 std::optional<raft::Index> RingLeader::propose_stop() {
   if (seal_planner_.stop_is_due(majority_ends_, env_.now.mono)) {
     env_.log.info(concat(majority_ends_ ? "most coordinators" : "all nodes",
-                         " were asked to end: the whole cluster stops in order"));
+                         " were asked to exit: the whole cluster shuts down gracefully"));
     return group_.propose(StopEntry{});
   }
   if (const uint32_t slots = seal_planner_.slots_for_crash_seal(); slots > 0) {
@@ -182,24 +183,23 @@ std::optional<raft::Index> RingLeader::propose_stop() {
     return group_.propose(CrashSealEntry{static_cast<uint32_t>(env_.random.next()), time});
   }
   if (!seal_planner_.stop_is_over(majority_ends_, env_.now.mono)) return std::nullopt;
-  env_.log.info("the orderly stop is over: nodes that hold or have loaded slots serve them again");
+  env_.log.info("the graceful shutdown is over: nodes that hold or have loaded slots serve them again");
   return group_.propose(StopLapsedEntry{});
 }
 
 void RingLeader::log_moves(const Mover::Plan& moves) {
   if (moves.withdraws) {
-    env_.log.warning("a planned change of chains took too long and was taken back; it is tried again, with more time");
+    env_.log.warning(
+        "a planned change of chains timed out and was rolled back; it will be retried with a longer timeout");
   }
-  if (moves.target && !ring_.target().empty()) env_.log.info("where slots belong is reckoned anew");
+  if (moves.target && !ring_.target().empty()) env_.log.info("the placement of slots was recomputed");
 }
 
 void RingLeader::check_orderly_stop() {
   if (group_.is_pending(proposed_.lapse) || !orderly_stop_.lapsed(leases_, env_.now.mono)) return;
   if (const auto index = group_.propose(StopLapsedEntry{})) {
     proposed_.lapse = *index;
-    env_.log.warning(
-        "the orderly stop that was asked for was not carried out: nodes go on and no more have ended, so lost nodes "
-        "are minded again");
+    env_.log.warning("shutdown abandoned: nodes are still running; failure detection resumed");
   }
 }
 
@@ -222,8 +222,8 @@ void RingLeader::log_plan(const Plan& plan) {
     }
     for (const MemberId id : plan.states->dropped_from_target) {
       env_.log.warning(concat("node ", ring_.member(id)->listed.name, " (member ", id,
-                              ") is absent for longer than repair-after-ms: others get copies of what it had, but for ",
-                              "the slots that stand still"));
+                              ") has been absent for longer than repair-after-ms: its slots are copied to other nodes, "
+                              "except those that have no available copy"));
     }
   }
   if (plan.intention) {
@@ -232,14 +232,15 @@ void RingLeader::log_plan(const Plan& plan) {
     if (loses) began_empty_ = {env_.now.mono, slots};
     if (loses && slots == kSlotCount) {
       env_.log.warning(
-          "all keys are gone, because every node has restarted without saved data: the cluster begins again by itself, "
-          "EMPTY (locks are kept)");
+          "all keys are gone, because every node has restarted without saved data: the cluster starts EMPTY (locks are "
+          "kept)");
     } else if (loses) {
-      env_.log.warning(concat("the keys of ", slots,
-                              " slots are gone, because all their nodes have restarted without saved data: these "
-                              "slots begin again empty, as on-loss says"));
+      env_.log.warning(concat("the keys of ", quantity_text(slots, "slot"),
+                              " are gone, because all their nodes have restarted without saved data: these slots "
+                              "restart empty, as on-loss says"));
     }
-    env_.log.info(concat("changing the chains of ", slots, " slots", plan.intention->from_empty ? ", from empty" : ""));
+    env_.log.info(concat("changing the chains of ", quantity_text(slots, "slot"),
+                         plan.intention->from_empty ? ", starting empty" : ""));
   }
 }
 
@@ -257,15 +258,15 @@ void RingLeader::log_lost_slots() {
     if (!is_lost && stands_still(ring_, leases_, range, env_.now.mono)) standing += slot_count(range);
   }
   if (standing != std::exchange(standing_slots_, standing) && standing > 0) {
-    env_.log.error(concat("nobody is there for ", standing,
-                          " slots: they go on when one of their nodes comes back with ",
-                          "what it holds; chainring serve-empty lists these nodes"));
+    env_.log.error(concat(
+        "no node is available for ", quantity_text(standing, "slot"),
+        ": service resumes when one of their nodes returns with its data; chainring serve-empty lists these nodes"));
   }
   // When all are lost, the cluster begins again by itself.
   if (lost != std::exchange(lost_slots_, lost) && lost > 0 && lost < kSlotCount) {
-    env_.log.error(concat("every copy of ", lost,
-                          " slots is lost: they are served again, empty, by an operator's word (chainring ",
-                          "serve-empty), or with on-loss = \"empty\""));
+    env_.log.error(concat(
+        "every copy of ", quantity_text(lost, "slot"),
+        " is lost: to serve them again without their keys, run chainring serve-empty, or set on-loss = \"empty\""));
   }
 }
 
@@ -280,8 +281,9 @@ void RingLeader::check_suspects() {
   const std::string who = name_of_node(exclusion->member);
   const std::string other =
       exclusion->other.is_router ? "a router" : concat("node ", name_of_node(exclusion->other.id));
-  env_.log.warning(concat("node ", who, " and ", other, " do not reach each other: chains do without ", who, " for ",
-                          (exclusion->until - env_.now.mono) / kMicrosPerSecond, " s"));
+  env_.log.warning(concat("node ", who, " and ", other, " cannot reach each other: ", who,
+                          " is excluded from its chains for ", (exclusion->until - env_.now.mono) / kMicrosPerSecond,
+                          " s"));
 }
 
 void RingLeader::advance_barrier() {

@@ -65,18 +65,19 @@ std::optional<RulesOutcomeEntry> RulesCheck::decide(const RingState& ring, const
   for (const auto& [member, statement] : statements_) {
     if (statement.change != change_ || !statement.found) continue;
     if (of_locks) {
-      outcome.refusal = concat("a key matches the pattern and does not expire within a minute: '",
-                               shown(statement.example), "'. Delete it, or choose a narrower pattern");
+      outcome.refusal =
+          concat("a key matches the pattern and does not expire within a minute: '", shown(statement.example),
+                 "'. Delete it in every database that has it, or choose a narrower pattern");
       return outcome;
     }
-    outcome.refusal = concat("there are keys that the rules would place elsewhere, as '", shown(statement.example),
+    outcome.refusal = concat("the rules would move existing keys to other slots, such as '", shown(statement.example),
                              "': delete them, or give them a {tag}, and try again");
     return outcome;
   }
   bool complete = !locks.is_open;
   for (const protocol::TableRange& range : ring.ranges()) {
     if (ring.lost(range)) {  // moves of slots must not wait for an operator's decision that may never come
-      outcome.refusal = "every copy of some slots is lost: chainring serve-empty lists them; decide, then try again";
+      outcome.refusal = "every copy of some slots is lost: restore them or run chainring serve-empty, then try again";
       return outcome;
     }
     complete = complete && range.next_epoch == 0 && !range.chain.empty() && has_checked_keys(range, change_);
@@ -93,7 +94,7 @@ std::optional<RulesOutcomeEntry> RulesCheck::decide(const RingState& ring, const
     next_check_ = gives_up_at;
     return std::nullopt;
   }
-  outcome.refusal = "some slots are not served, so their keys could not be looked through: RING STATUS shows which";
+  outcome.refusal = "some slots are not served, so their keys could not be checked: RING STATUS shows which";
   return outcome;
 }
 

@@ -234,7 +234,7 @@ Status State::compare_digest(ByteReader& reader) const {
   if (!reader.complete()) return {ErrorCode::corrupt, "a digest in the log is malformed"};
   if (entry.index != mark_.index || entry.digest == mark_.digest) return {};
   return {ErrorCode::corrupt, concat("the state at log entry ", mark_.index, " differs from the leader's: this ",
-                                     "coordinator's data is not to be trusted; replace it by an empty one")};
+                                     "coordinator's data cannot be trusted; restart it with an empty directory")};
 }
 
 // The digest covers outcomes, which clients and nodes see. So a diverged state is detected without a walk over all
@@ -305,7 +305,7 @@ Status State::restore(std::string_view snapshot) {
     return Status(ErrorCode::corrupt, concat("the snapshot of the coordinators' state ", why));
   };
   uint64_t checksum = 0;
-  if (snapshot.size() < sizeof checksum) return corrupt_snapshot("is cut short");
+  if (snapshot.size() < sizeof checksum) return corrupt_snapshot("is truncated");
   const std::string_view body = snapshot.substr(0, snapshot.size() - sizeof checksum);
   ByteReader tail(snapshot.substr(body.size()));
   tail(checksum);

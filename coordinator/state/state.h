@@ -1,6 +1,11 @@
-// The replicated state: the ring and the lock keyspace, changed by log entries alone [deterministic-apply].
+// The state machine that the coordinators replicate with Raft. It holds the ring, the locks, the scripts and the shared
+// settings. Only applying a log entry changes it, and the same entries produce the same state at every coordinator
+// [deterministic-apply]. It therefore uses no clock, no randomness and no I/O.
 //
-// Pure and deterministic. Thread-safety: none; one owner.
+// The replies to applied requests are stored for retries, so their texts are part of the state. Changing such a text
+// changes the state that an existing log produces.
+//
+// Thread-safety: none; one owner.
 #pragma once
 
 #include <cstdint>

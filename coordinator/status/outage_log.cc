@@ -41,7 +41,7 @@ void OutageLog::log_missing_leader() {
   env_.log.error(concat("the coordinators have had no leader for ", leader_outage_.length(),
                         ": nodes lose their leases, and nothing is served until ", raft::majority_of(voters.size()),
                         " of ", voters.size(), " coordinators run and reach each other",
-                        missing.empty() ? "" : concat(". Not heard here: ", missing)));
+                        missing.empty() ? "" : concat(". No contact with: ", missing)));
 }
 
 void OutageLog::log_missing_coordinators() {
@@ -56,7 +56,8 @@ void OutageLog::log_missing_coordinators() {
       env_.log.info(concat("coordinator ", one.name, " is back, after ", outage.length()));
     } else if (change == Outage::Change::began) {
       env_.log.warning(concat("coordinator ", missing_text(one), " has been missing for ", outage.length(),
-                              ": the others go on while a majority of all ", listed.size(), " runs"));
+                              ": the cluster keeps working as long as a majority of the ", listed.size(),
+                              " coordinators is running"));
     }
   }
 }
@@ -70,8 +71,9 @@ void OutageLog::log_odd_clocks() {
     if (change == Outage::Change::ended) {
       env_.log.info(concat("the clock of coordinator ", one.name, " is right again, after ", outage.length()));
     } else if (change == Outage::Change::began) {
-      env_.log.warning(concat("the clock of coordinator ", one.name, " is ", clock_text(*ahead),
-                              " the time of keys, which goes by the median of the coordinators' clocks: set it right"));
+      env_.log.warning(
+          concat("the clock of coordinator ", one.name, " is ", clock_text(*ahead),
+                 " the time of keys, which follows the median of the coordinators' clocks: correct that clock"));
     }
   }
 }

@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <set>
 
+#include "base/quantity.h"
 #include "base/text.h"
 #include "coordinator/group/cluster_clock.h"
 #include "engine/eviction/eviction.h"
@@ -40,12 +41,14 @@ std::vector<std::string_view> find_awaited(const RingState& ring, const StatusFa
 void find_unserved_slots(const RingState& ring, const StatusFacts& facts, std::vector<StatusProblem>& problems) {
   const SlotCounts slots = count_slots(ring, facts.lease_ms);
   if (slots.lost > 0) {
-    problems.push_back({"slots_lost", concat("every copy of ", slots.lost, " slots is gone, and they are not served"),
-                        "chainring serve-empty lists them and lets them begin again, empty"});
+    problems.push_back({"slots_lost",
+                        concat("every copy of ", quantity_text(slots.lost, "slot"), " is gone, so they are not served"),
+                        "chainring serve-empty lists them, and can serve them again without their keys"});
   }
   if (facts.stop.missing > 0) {
     problems.push_back({"files_missing", facts.stop.text,
-                        "start these nodes on their directories; chainring serve-empty gives the slots up"});
+                        "start these nodes with their directories, or run chainring serve-empty to serve the slots "
+                        "without their keys"});
   }
   if (slots.standing > facts.stop.sealed) {
     std::string names, words;
@@ -56,18 +59,19 @@ void find_unserved_slots(const RingState& ring, const StatusFacts& facts, std::v
     if (facts.stop.unsealed > 0) {
       append_text(words, "; ", facts.stop.unsealed, " of these slots are saved, and keep their keys either way");
     }
-    problems.push_back({"slots_standing",
-                        concat("no node that holds ", slots.standing - facts.stop.sealed, " slots has a lease",
-                               names.empty() ? "" : ": they wait for ", names),
-                        concat("start their nodes again; of those that will never run again say so: chainring ",
-                               "serve-empty", words)});
+    problems.push_back(
+        {"slots_standing",
+         concat("no node that holds ", quantity_text(slots.standing - facts.stop.sealed, "slot"), " has a lease",
+                names.empty() ? "" : ": they wait for ", names),
+         concat("restart their nodes; if these will never run again, run chainring serve-empty", words)});
   }
   if (facts.began_empty_ms && *facts.began_empty_ms < kBeganEmptyToldForMs) {
-    const std::string why = facts.began_empty_slots == kSlotCount
-                                ? "every process that held data had ended, so the cluster"
-                                : concat("every copy of ", facts.began_empty_slots, " slots was lost, so they");
-    problems.push_back({"began_empty", concat(why, " began again, empty, ", *facts.began_empty_ms / 1000, " s ago"),
-                        "fill it again if need be; this line goes after a day"});
+    const std::string why =
+        facts.began_empty_slots == kSlotCount
+            ? "all data nodes had restarted, so the cluster"
+            : concat("every copy of ", quantity_text(facts.began_empty_slots, "slot"), " was lost, so they");
+    problems.push_back({"began_empty", concat(why, " started empty ", *facts.began_empty_ms / 1000, " s ago"),
+                        "refill the cache if necessary; this line disappears after a day"});
   }
 }
 
@@ -126,8 +130,8 @@ void find_lock_problems(const RingState& ring, const StatusFacts& facts, std::ve
   }
   if (!facts.sees_redlock) return;
   problems.push_back({"redlock_on_one_cluster",
-                      "SET NX is often refused for the very value that its key holds: a Redlock client may take "
-                      "several routers of this cluster for independent servers, and never get its majority",
+                      "SET NX often fails with the same value that the key already holds: a Redlock client may be "
+                      "treating several routers of this cluster as independent servers, and never gets its majority",
                       "give that client one address, or another database at each address"});
 }
 
@@ -140,23 +144,25 @@ void find_missing_room(const RingState& ring, const StatusFacts& facts, std::vec
                                                        : concat(": it uses ", load->second.memory, " of ",
                                                                 load->second.memory_max, " bytes of its maxmemory");
     problems.push_back({"copies_without_room",
-                        concat("node ", member->listed.name, " has no room for its copies of ", slots, " slots", used),
+                        concat("node ", member->listed.name, " has no free memory for its copies of ",
+                               quantity_text(slots, "slot"), used),
                         concat("raise maxmemory at ", member->listed.name, " (CONFIG SET maxmemory), delete keys, or ",
                                "add a node (chainring reshard add)")});
   }
   if (facts.stop.without_room.empty()) return;
   problems.push_back({"disk_without_room",
-                      concat("the disk may be too full to keep the data over a stop, at ", facts.stop.without_room),
-                      "free some space in dir there, or do without: CONFIG SET save-on-stop no"});
+                      concat("the disk may be too full to save the data at shutdown, at ", facts.stop.without_room),
+                      "free some space in dir there, or turn saving off: CONFIG SET save-on-stop no"});
 }
 
 void find_quarantined_requests(const StatusFacts& facts, std::vector<StatusProblem>& problems) {
   for (const protocol::CrashReport& report : facts.quarantined) {
-    problems.push_back({"request_quarantined",
-                        concat("a request crashed ", report.process, " (", session::describe_request(report),
-                               "), and equal requests are refused for another ", (report.left_ms + 999) / 1000, " s"),
-                        concat("stop the client that sends it, and report the bug; RING LIFT ",
-                               session::digest_text(report.digest), " accepts the request again")});
+    problems.push_back(
+        {"request_quarantined",
+         concat("a request crashed ", report.process, " (", session::describe_request(report),
+                "), and identical requests are refused for another ", (report.left_ms + 999) / 1000, " s"),
+         concat("stop the client that sends it, and report the bug; RING LIFT ", session::digest_text(report.digest),
+                " accepts the request again")});
   }
 }
 
@@ -167,17 +173,17 @@ void find_missing_coordinators(const StatusFacts& facts, std::vector<StatusProbl
   const auto missing = std::count_if(facts.coordinators.begin(), facts.coordinators.end(), is_missing);
   for (const CoordinatorStatus& one : facts.coordinators) {
     if (!is_missing(one)) continue;
-    const std::string left = concat(voters - missing, " of ", voters, " take part, and ",
+    const std::string left = concat(voters - missing, " of ", voters, " are available, and ",
                                     raft::majority_of(static_cast<size_t>(voters)), " are needed");
     if (one.empty_at.host.empty()) {
       problems.push_back({"coordinator_missing",
                           concat("coordinator ", one.name, " at ", one.host, ":", one.port, " does not answer: ", left),
-                          "start it again; when its disk is lost, start it with an empty directory"});
+                          "restart it; if its disk is lost, start it with an empty directory"});
     } else {
       const std::string where = concat(one.empty_at.host, ":", one.empty_at.port);
       problems.push_back({"coordinator_empty",
                           concat("coordinator ", one.name, " runs at ", where,
-                                 " with an empty directory, so it takes no part: ", left),
+                                 " with an empty directory, so it is not a member: ", left),
                           concat("RING COORDINATOR ADD ", one.name, " ", where, " makes it a member again")});
     }
   }
@@ -189,11 +195,11 @@ void find_odd_clocks(const StatusFacts& facts, std::vector<StatusProblem>& probl
     problems.push_back({"clock_odd",
                         concat("the clock of coordinator ", one.name, " at ", one.host, ":", one.port, " is ",
                                clock_text(*one.clock_ahead_ms), " the time of keys"),
-                        "set the clock of its host right, and see that it is kept so (NTP)"});
+                        "correct the clock of its host, and keep it synchronized (NTP)"});
   }
 }
 
-// While the peers' secrets differ, the marks of the passwords say nothing (session/peer/peer_secrets.h).
+// While the peer secrets differ, the marks of the passwords say nothing (session/peer/peer_secrets.h).
 void find_other_secrets(const StatusFacts& facts, std::vector<StatusProblem>& problems) {
   const bool passwords = facts.other_peer_secret.empty();
   const std::set<std::string>& others = passwords ? facts.other_password : facts.other_peer_secret;
@@ -202,15 +208,14 @@ void find_other_secrets(const StatusFacts& facts, std::vector<StatusProblem>& pr
   for (const std::string& name : others) append_text(names, names.empty() ? "" : ", ", name);
   if (passwords) {
     problems.push_back({"passwords_differ",
-                        concat("the clients' password is not the same everywhere: ", names, " and the leader ",
+                        concat("the client password is not the same everywhere: ", names, " and the leader ",
                                facts.leader, " accept different ones"),
-                        "chainring password gives all processes the same"});
+                        "run chainring password to give all processes the same one"});
   } else {
-    problems.push_back(
-        {"peer_secrets_differ",
-         concat("the peers' secret is not the same everywhere: ", names, " and the leader ", facts.leader,
-                " accept different ones, and may refuse each other when they connect anew"),
-         "chainring secret gives all processes the same"});
+    problems.push_back({"peer_secrets_differ",
+                        concat("the peer secret is not the same everywhere: ", names, " and the leader ", facts.leader,
+                               " accept different ones, and may refuse each other when they reconnect"),
+                        "run chainring secret to give all processes the same one"});
   }
 }
 

@@ -3,6 +3,7 @@
 #include <bitset>
 #include <set>
 
+#include "base/quantity.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "protocol/wire/runs.h"
@@ -27,7 +28,7 @@ std::string why_it_lacks(const RingState& ring, const SealPlanner::Reports& repo
   if (saved != nullptr && !saved->trouble.empty() && !has_log)
     return concat("could not save: ", printable(saved->trouble));
   if (member.is_there()) return {};
-  if (saved == nullptr && !has_log) return "ended before it had saved all";
+  if (saved == nullptr && !has_log) return "exited before it had saved everything";
   const Member* const heir = ring.members().newest(member.listed.name);
   const auto report = heir != nullptr && heir->is_there() ? reports.find(heir->listed.id) : reports.end();
   if (report == reports.end()) return "does not run";
@@ -132,20 +133,20 @@ StopStatus stop_status(const RingState& ring, const SealPlanner::Reports& report
 
   if (saves || loads) {
     status.state = saves ? "saving" : "loading";
-    status.text =
-        concat("the nodes ", saves ? "save" : "load", " their slots: ", total == 0 ? 0 : done * 100 / total, " %");
+    status.text = concat("the nodes are ", saves ? "saving" : "loading",
+                         " their slots: ", total == 0 ? 0 : done * 100 / total, " %");
     if (left_ms > 0) append_text(status.text, ", about ", left_ms / kMillisPerSecond + 1, " s more");
   } else if (ring.stopped()) {
     status.state = "saved";
-    status.text = concat(status.saved, " of ", kSlotCount, " slots are saved: ", status.keys, " keys, ", status.bytes,
-                         " bytes in all copies");
-    if (!on_one_disk.empty()) append_text(status.text, "; on one disk alone are ", ranges_text(on_one_disk));
+    status.text = concat(status.saved, " of ", kSlotCount, " slots are saved: ", quantity_text(status.keys, "key"),
+                         ", ", status.bytes, " bytes in all copies");
+    if (!on_one_disk.empty()) append_text(status.text, "; saved on only one disk: ", ranges_text(on_one_disk));
   } else {
     status.state = "waiting";
-    status.text = missing.empty() ? concat(status.sealed, " stopped slots wait for their other copies, ",
+    status.text = missing.empty() ? concat(status.sealed, " saved slots wait for their other copies, for ",
                                            SealPlanner::kAwaitedFor / kMicrosPerSecond, " s at most")
-                                  : concat("no running node has the files of ", status.missing, " slots (",
-                                           ranges_text(missing), ")");
+                                  : concat("no running node has the files of ", quantity_text(status.missing, "slot"),
+                                           " (", ranges_text(missing), ")");
     if (!status.reasons.empty()) append_text(status.text, ": ", status.reasons);
   }
   return status;

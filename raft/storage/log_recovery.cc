@@ -131,7 +131,7 @@ Status WriteAheadLog::Recovery::replay(const LogRecord& record) {
   const std::string name = segment_name(segments_.back().number);
   if (record.type == RecordType::hard_state) {
     const auto state = decode<HardState>(record.payload);
-    if (!state || state->term < contents_.hard_state.term) return damaged(name, "a hard state that cannot be");
+    if (!state || state->term < contents_.hard_state.term) return damaged(name, "invalid term or vote");
     contents_.hard_state = *state;
     contents_.founded = true;
     return {};
@@ -144,7 +144,7 @@ Status WriteAheadLog::Recovery::replay(const LogRecord& record) {
 Status WriteAheadLog::Recovery::replay(Entry entry) {
   const bool misplaced = entry.index == 0 || entry.index > last_index() + 1 || entry.kind > EntryKind::no_op;
   if (misplaced || (entry.kind == EntryKind::configuration && !configuration_of(entry))) {
-    return damaged(segment_name(segments_.back().number), "an entry that cannot be");
+    return damaged(segment_name(segments_.back().number), "invalid entry");
   }
   std::vector<Entry>& entries = contents_.entries;
   if (entry.index > base_index_) {
@@ -155,7 +155,7 @@ Status WriteAheadLog::Recovery::replay(Entry entry) {
     base_term_ = 0;
   }
   if (!entries.empty() && entries.back().term > entry.term) {
-    return damaged(segment_name(segments_.back().number), "a term that falls");
+    return damaged(segment_name(segments_.back().number), "an entry has a lower term than the one before it");
   }
   entries.push_back(std::move(entry));
   contents_.founded = true;

@@ -163,7 +163,7 @@ TEST_CASE("Table.from_message: refuses members and chains that cannot be", "[int
   protocol::TableMessage message = three_members();
   SECTION("a member twice") {
     message.members.push_back(listed(2));
-    require_refused(message, "member 2 stands in the table twice");
+    require_refused(message, "member 2 is listed twice");
   }
   SECTION("nobody as a member") {
     message.members[0].id = kNoMember;

@@ -21,13 +21,16 @@ TEST_CASE("survey_text: names who runs, and what to start while there is no majo
   found[1].trouble = "Connection refused";
   found[2].trouble = "no answer in time";
   std::string text = survey_text(found);
-  CHECK(contains(text, "1 of 3 coordinators run, and 2 have to"));
+  CHECK(contains(text, "1 of 3 coordinators are running, and a majority is 2"));
   CHECK(contains(text, "Connection refused"));
   CHECK(contains(text, "Start c2, c3 again"));
   found[1].state = "follower";
   text = survey_text(found);
-  CHECK(contains(text, "2 of 3 coordinators run"));
+  CHECK(contains(text, "2 of 3 coordinators are running"));
   CHECK(contains(text, "check the network"));
+  found[1].state = "leader";
+  CHECK(contains(survey_text(found), "waiting for `chainring recover`"));
+  found[1].state = "follower";
   found[0].awaits = "c3 at h:7303";
   text = survey_text(found);
   CHECK(contains(text, "\nc1 waits for c3 at h:7303.\n"));

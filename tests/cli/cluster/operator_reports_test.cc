@@ -41,9 +41,9 @@ TEST_CASE("first_unknown_name: the name that no node of the report has") {
 
 TEST_CASE("to_text: who held what nobody serves, and who of them may come back") {
   const std::string text = to_text(lost_example());
-  CHECK(contains(text, "22 slots are not served"));
+  CHECK(contains(text, "22 slots cannot be served"));
   CHECK(contains(text, "n1    h:7401   11     gone for good"));
-  CHECK(contains(text, "absent for 94 s; if its process lives"));
+  CHECK(contains(text, "absent for 94 s; if its process is alive"));
 }
 
 TEST_CASE(
@@ -56,7 +56,7 @@ TEST_CASE(
   REQUIRE(report.ok());
   CHECK(report->lease_ms == 450);
   const std::string text = to_text(*report);
-  CHECK(contains(text, "cluster c1: generation 2 begins with table 14"));
+  CHECK(contains(text, "cluster c1: generation 2 starts from version 14 of the cluster map"));
   CHECK(contains(text, "n4    none   0"));
   CHECK(contains(text, "NOT ASKED: n2, which holds 16384 slots"));
   CHECK(contains(text, "NOT COVERED: 16284 slots, which none of these nodes holds: 100-16383\n"));

@@ -148,7 +148,7 @@ TEST_CASE("explained: a missing leader is no missing slot, and addresses are ask
                             "TRYAGAIN the coordinators have no leader within reach; the command was not executed"}) {
     INFO(error);
     const std::string text = explain_error(Status(ErrorCode::unavailable, error));
-    CHECK(text.starts_with("no leading coordinator is within reach"));
+    CHECK(text.starts_with("no leading coordinator is reachable"));
     CHECK(text.find("--host") == std::string::npos);
   }
   CHECK(explain_error(Status(ErrorCode::invalid_argument, "ERR n9 is not in the ring")) == "n9 is not in the ring");

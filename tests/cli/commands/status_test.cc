@@ -133,10 +133,10 @@ TEST_CASE("to_text: every state of a member but up is explained") {
   CHECK_FALSE(contains(text, "the-up has"));
   CHECK(contains(text,
                  "\n  the-joining has registered and is not in the ring; `chainring reshard add` gives it slots\n"));
-  CHECK(contains(text, "\n  the-receiving is being given slots\n"));
+  CHECK(contains(text, "\n  the-receiving is receiving slots\n"));
   CHECK(contains(text, "\n  the-placed has a place in the ring, and waits for its slots\n"));
   CHECK(contains(text, "\n  the-absent has lost its lease; "));
-  CHECK(contains(text, "\n  the-leaving gives its slots away"));
+  CHECK(contains(text, "\n  the-leaving is handing over its slots"));
   CHECK(contains(text, "\n  the-gone will not come back"));
 }
 

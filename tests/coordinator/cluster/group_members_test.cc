@@ -37,13 +37,13 @@ TEST_CASE("Group: a coordinator is added, votes, and counts") {
   group.start(fourth);
   group.pass(kMicrosPerSecond);
   REQUIRE(group.voters() == "c1 c2 c3");
-  REQUIRE_FALSE(group.warned("is not the list of the group"));
+  REQUIRE_FALSE(group.warned("does not match the group"));
   REQUIRE(group.ask(group.add_command(fourth)) == "+OK\r\n");
   REQUIRE(group.voters() == "c1 c2 c3 c4");
   REQUIRE(group.asked_about("c1 c2 c3 c4"));
   REQUIRE(group.ask(group.add_command(fourth)) == "+OK\r\n");
   // The others' settings were written before.
-  REQUIRE(group.warned("`coordinators` is not the list of the group: it lacks c4 at 127.0.0.1:7304. Correct it"));
+  REQUIRE(group.warned("`coordinators` does not match the group: it lacks c4 at 127.0.0.1:7304. Correct it"));
   // Three of four are a majority only with the new one.
   group.kill(group.leader_index() == 0 ? 1 : 0);
   REQUIRE(group.ask("GET lock:before") == "$4\r\nheld\r\n");
@@ -162,7 +162,7 @@ TEST_CASE("Group: what would leave no majority of live ones is refused, and the 
   group.pass(kMicrosPerSecond);
   const std::string refused = group.ask(group.remove_command(alive));
   CAPTURE(refused);
-  REQUIRE(refused.starts_with(concat("-ERR without ", group.name_of(alive), " the group could decide nothing")));
+  REQUIRE(refused.starts_with(concat("-ERR without ", group.name_of(alive), " the group would have no majority")));
   REQUIRE(refused.find(group.name_of(dead)) != std::string::npos);
   REQUIRE(group.voters() == "c1 c2 c3");
   REQUIRE(group.ask(group.remove_command(dead)) == "+OK\r\n");

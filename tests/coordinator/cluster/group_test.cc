@@ -478,7 +478,7 @@ TEST_CASE("Group: nobody from before an orderly stop is granted a lease while sl
 
 TEST_CASE("Group: when all nodes were killed, the cluster begins again by itself, and who only sleeps is awaited",
           "[last-copy]") {
-  constexpr std::string_view kBegins = "the cluster begins again by itself, EMPTY";
+  constexpr std::string_view kBegins = "the cluster starts EMPTY";
   Serving group;
   group.world.pause(group.node_host("n1"), 8 * kMicrosPerSecond);
   for (const char* name : {"n2", "n3"}) group.kill_node(name);
@@ -517,7 +517,7 @@ TEST_CASE("Group: that every copy of slots is lost is an error in the log, once 
   REQUIRE_FALSE(standing.empty());
   CHECK(standing.size() <= 3);
   CHECK(std::ranges::adjacent_find(standing) == standing.end());
-  CHECK(standing.back().starts_with("nobody is there for 16384 slots"));
+  CHECK(standing.back().starts_with("no node is available for 16384 slots"));
   group.pass(2 * kMicrosPerSecond);
   REQUIRE(group.all_served());
 

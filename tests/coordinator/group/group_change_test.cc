@@ -121,7 +121,7 @@ TEST_CASE("add_to: one change at a time, at most five, no directory twice") {
   REQUIRE(change.add("c6", 66).status().message().find("there are 5 coordinators") != std::string_view::npos);
   REQUIRE(change.remove("c5").ok());
   change.run();
-  REQUIRE(change.add("c6", 22).status().message().find("is the one of coordinator c2") != std::string_view::npos);
+  REQUIRE(change.add("c6", 22).status().message().find("is that of coordinator c2") != std::string_view::npos);
 }
 
 TEST_CASE("add_to: who is being removed may stay after all, who is being added may go again") {

@@ -258,7 +258,8 @@ TEST_CASE("LockService: no entry is longer than the log takes, whatever is asked
   const std::string script = "for i = 1, tonumber(ARGV[1]) do redis.call('set', KEYS[1], string.rep('x', 65000)) end";
   std::vector<uint64_t> writes;
   for (int i = 0; i < 6; ++i) writes.push_back(f.submit_words({"EVAL", script, "1", "lock:a", "60"}));
-  CHECK(f.await(f.submit_words({"EVAL", script, "1", "lock:a", "400"})).starts_with("-ERR it changed more than"));
+  CHECK(f.await(f.submit_words({"EVAL", script, "1", "lock:a", "400"}))
+            .starts_with("-ERR the request changed more than"));
   for (const uint64_t id : writes) CHECK(f.reply(id) == kNil);
   for (const std::string& entry : f.log) CHECK(entry.size() < raft::Limits().proposal_bytes_max);
 }

@@ -125,7 +125,7 @@ TEST_CASE("Lock scripts: one that fails leaves nothing behind") {
   f.run("SET lock:a me PX 1000");
   const std::string change = "redis.call('set', KEYS[1], 'other') ";
   REQUIRE(f.await(f.eval(change + "redis.call('set', 'plain', 1)", {"lock:a"})).starts_with("-ERR Script attempted"));
-  REQUIRE(f.await(f.eval(change + "while true do end", {"lock:a"})).starts_with("-ERR it took too long"));
+  REQUIRE(f.await(f.eval(change + "while true do end", {"lock:a"})).starts_with("-ERR time limit for lock keys"));
   REQUIRE(
       f.await(f.eval("redis.call('set', KEYS[1], string.rep('x', 100000))", {"lock:a"})).starts_with("-ERR a lock"));
   REQUIRE(f.await(f.submit_words({"EVALSHA", std::string(40, '0'), "1", "lock:a"})).starts_with("-NOSCRIPT"));

@@ -47,8 +47,8 @@ TEST_CASE("plan_serve_empty: who has a lease, or is only absent, is not given up
   REQUIRE(contains(f.why_not({"10-20"}), "slots 10-20 are not lost: n3 (member 3) holds them"));
   REQUIRE(contains(f.why_not({"10-20", "GONE", "n3"}), "n3 (member 3) holds them"));
   REQUIRE(contains(f.why_not({"0-9"}), "n1 (member 1 at host-n1:7401) is only absent"));
-  REQUIRE(contains(f.why_not({"0-9", "gone", "n1"}), "say so: GONE n2"));
-  REQUIRE(contains(f.why_not({"0-10", "GONE", "n1", "n2"}), "slot 10 are not lost"));
+  REQUIRE(contains(f.why_not({"0-9", "gone", "n1"}), "again, add GONE n2"));
+  REQUIRE(contains(f.why_not({"0-10", "GONE", "n1", "n2"}), "slot 10 is not lost"));
   REQUIRE(contains(f.why_not({"0-9", "GONE", "n1", "n2", "n9"}), "no node 'n9' held any of these slots"));
   const Result<ServeEmptyEntry> planned = f.plan({"0-4", "7", "GONE", "n1", "n2"});
   REQUIRE(planned.ok());
@@ -61,11 +61,11 @@ TEST_CASE("plan_serve_empty: what makes no sense is refused with what does") {
   REQUIRE(contains(f.why_not({"5-4"}), "is not a slot"));
   REQUIRE(contains(f.why_not({"0-16384"}), "is not a slot"));
   REQUIRE(contains(f.why_not({"GONE", "n1"}), "name the slots"));
-  REQUIRE(contains(f.why_not({"0-9", "GONE"}), "GONE is followed"));
+  REQUIRE(contains(f.why_not({"0-9", "GONE"}), "GONE must be followed"));
   f.let_leases_end();
-  REQUIRE(contains(f.why_not({"0-9", "GONE", "n1", "n2"}), "no node of the ring is there"));
+  REQUIRE(contains(f.why_not({"0-9", "GONE", "n1", "n2"}), "no node is available"));
   f.ring.apply(ShutdownEntry{});
-  REQUIRE(contains(f.why_not({"0-9", "GONE", "n1", "n2"}), "stopped in order"));
+  REQUIRE(contains(f.why_not({"0-9", "GONE", "n1", "n2"}), "shut down gracefully"));
 }
 
 TEST_CASE("RingState.apply: given-up slots begin empty at a new epoch, the others stay, the old members are gone") {

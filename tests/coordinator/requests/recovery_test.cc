@@ -95,7 +95,7 @@ TEST_CASE("evaluate_statements: what cannot be recovered from is refused") {
   REQUIRE(says(why_not({lost.of(1), served}), "node n2 holds a lease for 1 ms more"));
   TableStatement foreign = lost.of(2);
   foreign.table.cluster_id = 0xc2;
-  REQUIRE(says(why_not({lost.of(1), foreign}), "node n2 is of cluster c2, others are of cluster c1"));
+  REQUIRE(says(why_not({lost.of(1), foreign}), "node n2 belongs to cluster c2, but others belong to cluster c1"));
   TableStatement empty = lost.of(2);
   empty.table = {};
   REQUIRE(says(why_not({empty}), "nothing to recover"));
@@ -105,12 +105,12 @@ TEST_CASE("evaluate_statements: what cannot be recovered from is refused") {
   REQUIRE(says(why_not({other_version}), "another version"));
   TableStatement broken = lost.of(2);
   broken.table.ranges.pop_back();
-  REQUIRE(says(why_not({lost.of(1), broken}), "node n2 states a table that cannot be"));
+  REQUIRE(says(why_not({lost.of(1), broken}), "node n2 reported an invalid cluster map"));
   TableStatement last = lost.of(2);
   last.table.generation = kGenerationMax;
   REQUIRE(says(why_not({last}), "last generation"));
   lost.ring.apply(ShutdownEntry{});
-  REQUIRE(says(why_not({lost.of(1)}), "stopped in order"));
+  REQUIRE(says(why_not({lost.of(1)}), "shut down gracefully"));
   REQUIRE_FALSE(weigh({}).ok());
 }
 

@@ -433,7 +433,7 @@ TEST_CASE("Mover.plan: who has no room is taught nothing, holds up no others, an
   REQUIRE(plan.goals);
   for (const IntendedRun& run : plan.goals->runs) REQUIRE(run.chain.empty());
   f.go_on_untaught();
-  CHECK(f.mover.progress().trouble == "waiting for node n4 to have room");
+  CHECK(f.mover.progress().trouble == "waiting for node n4 to have free memory");
 
   const MemberId roomy = f.add("n5");
   f.grant_all();
@@ -495,7 +495,8 @@ TEST_CASE("Mover.plan: who has room for its own slots alone takes over from othe
   for (const MemberId id : {1, 2, 3}) g.mover.on_room_report(id, protocol::CopyRoom::own);
   g.pass(8 * RepairFixture::kRepair, {1, 2, 3});
   CHECK(g.slots_of(1) == held);
-  CHECK(g.mover.progress().trouble == "waiting for node n1 to have room, node n2 to have room, node n3 to have room");
+  CHECK(g.mover.progress().trouble ==
+        "waiting for node n1 to have free memory, node n2 to have free memory, node n3 to have free memory");
   const std::map<MemberId, uint32_t> missing = g.mover.progress().without_room;
   CHECK(missing.at(1) + missing.at(2) + missing.at(3) == 3 * kSlotCount - 3 * held);
 }

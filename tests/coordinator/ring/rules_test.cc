@@ -131,7 +131,7 @@ TEST_CASE("RulesCheck.decide: a key that would be moved ends the change, and is 
   f.check.on_statement({2, f.ring.rules_change().since, true, "bull:q\n:1", {}});
   const auto outcome = f.judge();
   REQUIRE(outcome.has_value());
-  CHECK(contains_text(outcome->refusal, "elsewhere, as 'bull:q?:1'"));
+  CHECK(contains_text(outcome->refusal, "other slots, such as 'bull:q?:1'"));
   f.ring.apply(*outcome);
   CHECK(f.ring.rules_change().since == 0);
   CHECK(f.ring.rules().empty());

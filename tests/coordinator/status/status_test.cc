@@ -62,8 +62,8 @@ TEST_CASE("status_report: the documented object, word for word") {
       R"("settings":[],"stop":{"state":"none","sealed":0,"saved":0,)"
       R"("on_one_disk":0,"missing":0,"keys":0,"bytes":0,"text":""},)"
       R"("pause_ms":0,"quarantine":[],"problems":[{"kind":"coordinator_missing",)"
-      R"("what":"coordinator c2 at 127.0.0.1:7302 does not answer: 1 of 2 take part, and 2 are needed",)"
-      R"("next":"start it again; when its disk is lost, start it with an empty directory"}],)"
+      R"("what":"coordinator c2 at 127.0.0.1:7302 does not answer: 1 of 2 are available, and 2 are needed",)"
+      R"("next":"restart it; if its disk is lost, start it with an empty directory"}],)"
       R"("ranges":[{"first":0,"last":99,"epoch":1,"chain":["n1","n2","n3"],"next_epoch":2,"next_chain":["n1","n2"],)"
       R"("goal":[]},)"
       R"({"first":100,"last":16383,"epoch":1,"chain":["n1","n2","n3"],"next_epoch":0,"next_chain":[],)"
@@ -154,8 +154,7 @@ TEST_CASE("find_problems: lost slots and those without a lease") {
   CHECK(find_problems(f.ring, f.facts)[0].kind == "slots_standing");
   f.facts.began_empty_ms = 3000;
   f.facts.began_empty_slots = 12;
-  CHECK(find_problems(f.ring, f.facts).back().what ==
-        "every copy of 12 slots was lost, so they began again, empty, 3 s ago");
+  CHECK(find_problems(f.ring, f.facts).back().what == "every copy of 12 slots was lost, so they started empty 3 s ago");
 }
 
 TEST_CASE("status_report: each protected key counts once, although several nodes hold it", "[protected-keys]") {
