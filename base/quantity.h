@@ -10,7 +10,7 @@
 
 namespace chainring {
 
-// "1 slot" or "2 slots". `many` is needed only where the plural is not `one` with an s.
+// "1 key" or "2 keys". `many` is needed only where the plural is not `one` with an s.
 [[nodiscard]] std::string quantity_text(auto count, std::string_view one, std::string_view many = {}) {
   if (count == 1) return concat("1 ", one);
   return many.empty() ? concat(count, ' ', one, 's') : concat(count, ' ', many);

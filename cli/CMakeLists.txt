@@ -3,9 +3,9 @@ find_package(Boost 1.81 REQUIRED COMPONENTS json)
 find_path(TOMLPLUSPLUS toml++/toml.h REQUIRED)
 pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
 
-# Everything but the roles and main(), so that tests need not link them.
+# Everything but the roles and main(), so that tests need not link them. Of the coordinator it uses only report/.
 chainring_library(cli
-  LINK chainring_session chainring_engine chainring_io chainring_protocol chainring_base
+  LINK chainring_coordinator chainring_session chainring_engine chainring_io chainring_protocol chainring_base
   PRIVATE CLI11::CLI11 Boost::json PkgConfig::HIREDIS
   EXCEPT host/allocator.cc host/large_pages.cc host/no_allocator.cc main.cc role/roles.cc write_manual.cc)
 chainring_embed(cli kPageHtml page/page.html page/page.css page/elements.js page/ring.js page/load.js page/page.js)

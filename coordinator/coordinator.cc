@@ -22,8 +22,7 @@ constexpr size_t kFreedLocksPerTurnMax = 1000;  // of those that LOCK FLUSH drop
 static_assert(kLockBytesMax + DeduplicationTable::kAllAnswerBytesMax <= raft::Limits().snapshot_bytes_max / 4 * 3);
 
 session::RoleFacts coordinator_facts(session::RoleFacts facts) {
-  facts.mode = "coordinator";
-  facts.role_name = "coordinator";
+  facts.role = session::kCoordinatorTraits;
   return facts;
 }
 
@@ -388,7 +387,7 @@ void Coordinator::run(LockRequest request) {
   }
   if (command.id == CommandId::ring_recover) return founder_.recover(request);
   if (command.id == CommandId::ring_coordinator) return group_changes_.run(request);
-  if (command.name.starts_with("ring|")) return ring_requests_.run(request, locks_.time());
+  if (command.has(protocol::kRingCommand)) return ring_requests_.run(request, locks_.time());
   locks_.submit(std::move(request));
 }
 

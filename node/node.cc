@@ -19,8 +19,7 @@ constexpr size_t kSlotsSweptAtOnce = 64;  // for silent senders; all slots take 
 
 session::RoleFacts node_facts(session::RoleFacts facts, Random& random) {
   facts.client_ids_from = session::draw_client_ids(random);
-  facts.mode = "cluster";
-  facts.role_name = "node";
+  facts.role = session::kNodeTraits;
   return facts;
 }
 

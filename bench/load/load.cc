@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "coordinator/status/json.h"
+#include "coordinator/report/json.h"
 #include "protocol/reply.h"
 
 namespace chainring::load {

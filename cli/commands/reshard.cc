@@ -263,7 +263,7 @@ class Reshard {
           return done && *done;
         };
         const ChangeWatch::Verdict verdict = watch->evaluate(*report, now, asked);
-        last_ = report->last;
+        last_ = report->last.value_or(ReshardReport::Last());
         if (verdict == ChangeWatch::Verdict::ended) return End::ended;
         if (verdict == ChangeWatch::Verdict::unseen) return End::unseen;
         continue;

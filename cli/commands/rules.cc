@@ -13,7 +13,7 @@ namespace {
 
 constexpr Millis kRulesReplyTimeout = 5000;
 constexpr int kAttemptsMax = 400;  // while the nodes are still checking their keys against a change
-constexpr std::string_view kStillChecking = "TRYAGAIN the keys are still being looked through";
+constexpr std::string_view kStillChecking = "TRYAGAIN the keys are still being checked";
 constexpr timespec kPause{0, 250'000'000};
 
 std::vector<std::string> request_of(const RulesCommand& command) {

@@ -2,174 +2,11 @@
 
 #include "base/ids.h"
 #include "base/text.h"
+#include "base/utf8.h"
 #include "cli/cluster/status_report.h"
-#include "cli/commands/reshard_text.h"
-#include "cli/config/toml_text.h"
 #include "cli/console/phrases.h"
-#include "cli/console/text_table.h"
 
 namespace chainring::cli {
-namespace {
-
-constexpr size_t kIncarnationDigits = 8;  // enough to distinguish two incarnations by eye
-constexpr size_t kMovesShownMax = 20;
-
-std::string address(const std::string& host, int64_t port) { return concat(host, ':', port); }
-
-std::string ago(int64_t ms) { return ms < 0 ? "never" : concat(ms, " ms ago"); }
-
-std::string chain_text(const std::vector<std::string>& chain) {
-  std::string text;
-  for (const std::string& name : chain) append_text(text, text.empty() ? "" : " > ", name);
-  return text.empty() ? "nobody" : text;
-}
-
-std::string coordinators_text(const StatusReport& report) {
-  TextTable table({"COORDINATOR", "ADDRESS", "STATE", "APPLIED", "HEARD"});
-  for (const auto& one : report.coordinators) {
-    table.add({one.name, address(one.host, one.port), one.state, concat(one.applied),
-               one.state == "leader" ? "-" : ago(one.last_heard_ms)});
-  }
-  return table.text();
-}
-
-// "41.2 MB of 1.0 GB"
-std::string memory_text(const StatusReport::Member& member) {
-  if (member.memory_bytes < 0) return "-";
-  return concat(bytes_text(member.memory_bytes), member.memory_max > 0 ? " of " : "",
-                member.memory_max > 0 ? bytes_text(member.memory_max) : "");
-}
-
-std::string members_text(const StatusReport& report) {
-  TextTable table(
-      {"NODE", "ADDRESS", "STATE", "INCARNATION", "LEASE", "HEAD OF", "SLOTS", "WEIGHT", "DOMAIN", "KEYS", "MEMORY"});
-  for (const auto& one : report.members) {
-    table.add({one.name, address(one.host, one.port), one.state, one.incarnation.substr(0, kIncarnationDigits),
-               one.lease_ms > 0 ? concat(one.lease_ms, " ms") : "lapsed", concat(one.head_slots), concat(one.slots),
-               concat(one.weight), one.zone.empty() ? one.failure_host : concat(one.zone, '/', one.failure_host),
-               one.keys < 0 ? "-" : concat(one.keys), memory_text(one)});
-  }
-  return table.text();
-}
-
-// Explains the state of a member that is not "up".
-std::string explain_state(const StatusReport::Member& member) {
-  if (member.state == "joining") {
-    if (member.slots == 0 && member.placed) return "has a place in the ring, and waits for its slots";
-    return member.slots == 0 ? "has registered and is not in the ring; `chainring reshard add` gives it slots"
-                             : "is being given slots";
-  }
-  if (member.state == "leaving") return "gives its slots away, and is out of the ring then";
-  if (member.state == "gone") return "will not come back; chains that name it wait for their change";
-  if (member.state != "absent") return "";
-  return member.slots == 0
-             ? "has lost its lease; chains go on without it, and unless it comes back it is forgotten"
-             : "has lost its lease; chains go on without it, but those wait of which it has the only copy";
-}
-
-std::string explanations_text(const StatusReport& report) {
-  std::string out;
-  for (const auto& member : report.members) {
-    const std::string explanation = explain_state(member);
-    if (!explanation.empty()) append_text(out, "  ", member.name, ' ', explanation, '\n');
-  }
-  return out;
-}
-
-std::string routers_text(const StatusReport& report) {
-  TextTable table({"ROUTER", "ADDRESS", "TABLE", "HEARD"});
-  for (const auto& one : report.routers) {
-    table.add({one.name, address(one.host, one.port), concat(one.version), ago(one.last_heard_ms)});
-  }
-  return table.text();
-}
-
-std::string epochs_text(const StatusReport& report) {
-  const auto by_epoch = [](const auto& a, const auto& b) { return a.epoch < b.epoch; };
-  const auto [least, greatest] = std::minmax_element(report.ranges.begin(), report.ranges.end(), by_epoch);
-  return least->epoch == greatest->epoch ? concat("epoch ", least->epoch)
-                                         : concat("epochs ", least->epoch, " to ", greatest->epoch);
-}
-
-std::string slots_text(const StatusReport& report) {
-  std::string out = concat("slots: ", report.slots_served, " of ", kSlotCount, " served, ", report.slots_changing,
-                           " changing, ", report.slots_short, " with fewer copies than ", report.copies);
-  if (!report.ranges.empty()) append_text(out, "; ", report.ranges.size(), " ranges, ", epochs_text(report));
-  append_text(out, '\n');
-  if (report.slots_standing > 0) {
-    append_text(out, "STANDING: nobody of the chains of ", report.slots_standing,
-                " slots is there. They go on with what they hold when one of their nodes comes back; `chainring "
-                "serve-empty` lists these nodes.\n");
-  }
-  if (report.slots_lost > 0) {
-    append_text(out, "LOST: every copy of ", report.slots_lost,
-                " slots is gone. They are not served until one of their nodes comes back with what it held, or an "
-                "operator decides to go on without: chainring serve-empty.\n");
-  }
-  return out;
-}
-
-// Lost slots have a line of their own above.
-std::string problems_text(const StatusReport& report) {
-  std::string out;
-  for (const auto& problem : report.problems) {
-    if (problem.kind == "slots_lost") continue;
-    append_text(out, "PROBLEM: ", problem.what, ". Next: ", problem.next, ".\n");
-  }
-  return out;
-}
-
-std::string locks_text(const StatusReport& report) {
-  std::string out = concat("locks: ", report.locks, " held, last token ", report.lock_token, '\n');
-  if (report.locks_without_ttl > 0) append_text(out, "locks without a TTL: ", report.locks_without_ttl, '\n');
-  if (report.protected_keys > 0) append_text(out, "protected keys: ", report.protected_keys, '\n');
-  return out;
-}
-
-std::string settings_text(const StatusReport& report) {
-  std::string out;
-  for (const auto& one : report.settings) {
-    append_text(out, "setting of all processes: ", one.name, " = ", toml_quoted(one.value),
-                ", by CONFIG SET at a router. It overrides their files; CONFIG SET ", one.name, " default ends that\n");
-  }
-  if (!report.stop_text.empty() && report.slots_missing == 0) append_text(out, printable(report.stop_text), "\n");
-  if (report.pause_ms > 0) {
-    append_text(out, "clients are paused for ", report.pause_ms / 1000,
-                " s more; CLIENT UNPAUSE at a router ends that\n");
-  }
-  return out;
-}
-
-std::string moves_text(const StatusReport& report) {
-  std::string out;
-  size_t more = 0;
-  size_t shown = 0;
-  for (const auto& range : report.ranges) {
-    if (range.next_epoch == 0) continue;
-    if (++shown > kMovesShownMax) {
-      ++more;
-      continue;
-    }
-    append_text(out, "  slots ", range.first, '-', range.last, ": ", chain_text(range.chain), " (epoch ", range.epoch,
-                ") becomes ", chain_text(range.next_chain), " (epoch ", range.next_epoch, ")\n");
-  }
-  if (more > 0) append_text(out, "  and ", more, " more ranges\n");
-  return out.empty() ? "" : concat("changing:\n", out);
-}
-
-}  // namespace
-
-std::string to_text(const StatusReport& report) {
-  std::string out = concat("cluster ", report.cluster_id, "  generation ", report.generation, "  table ",
-                           report.version, "  copies ", report.copies, "  leader ",
-                           report.leader.empty() ? "NONE" : report.leader, " (term ", report.term, ")\n\n");
-  append_text(out, coordinators_text(report), '\n', members_text(report), explanations_text(report), '\n');
-  if (!report.routers.empty()) append_text(out, routers_text(report), '\n');
-  append_text(out, slots_text(report), problems_text(report), "reshard: ", reshard_text(report.reshard), '\n',
-              moves_text(report), locks_text(report), settings_text(report));
-  if (report.wire_version >= 0) append_text(out, "wire version: ", report.wire_version, '\n');
-  return out;
-}
 
 WaitReason startup_wait_reason(const StatusReport& report, int nodes) {
   if (report.leader.empty()) return {"the coordinators are electing a leader"};
@@ -179,15 +16,15 @@ WaitReason startup_wait_reason(const StatusReport& report, int nodes) {
   };
   // All nodes run by now. A node that still had the lost data would have its old place in the ring.
   // When all slots are lost, the cluster begins again by itself.
-  if (report.slots_lost > 0 && report.slots_lost < kSlotCount && count("joining", "up") >= nodes) {
-    return {concat("every copy of ", quantity_text(report.slots_lost, "slot"),
+  if (report.slots.lost > 0 && report.slots.lost < kSlotCount && count("joining", "up") >= nodes) {
+    return {concat("every copy of ", quantity_text(report.slots.lost, "slot"),
                    " is lost, because the nodes did not shut down gracefully; to continue without those keys (locks "
                    "are kept), start with --on-loss empty"),
             true};
   }
-  if (report.stop_state == "loading" || report.stop_state == "waiting") {
-    const bool stuck = report.slots_missing > 0 && count("joining", "up", "leaving") >= nodes;
-    return {concat(printable(report.stop_text), stuck ? "; `chainring serve-empty` accepts the loss" : ""), false,
+  if (report.stop.state == "loading" || report.stop.state == "waiting") {
+    const bool stuck = report.stop.missing > 0 && count("joining", "up", "leaving") >= nodes;
+    return {concat(printable(report.stop.text), stuck ? "; `chainring serve-empty` accepts the loss" : ""), false,
             true};
   }
   // A node that was being removed at the stop has brought its slots back, and has no place.
@@ -196,9 +33,9 @@ WaitReason startup_wait_reason(const StatusReport& report, int nodes) {
   const auto without_slots = std::ranges::count_if(report.members, [&](const auto& member) {
     return member.state == "leaving" || (member.state == "joining" && (paused || !member.placed));
   });
-  if (count("up") + (report.slots_served == kSlotCount ? without_slots : 0) < nodes)
+  if (count("up") + (report.slots.served == kSlotCount ? without_slots : 0) < nodes)
     return {concat(count("up"), " of ", nodes, " nodes are up")};
-  if (report.slots_served < kSlotCount) return {concat(report.slots_served, " of ", kSlotCount, " slots are served")};
+  if (report.slots.served < kSlotCount) return {concat(report.slots.served, " of ", kSlotCount, " slots are served")};
   return {};
 }
 

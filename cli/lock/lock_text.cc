@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "base/text.h"
+#include "base/text_table.h"
 #include "base/utf8.h"
 #include "cli/commands/reshard_text.h"
-#include "cli/console/text_table.h"
 
 namespace chainring::cli {
 namespace {

@@ -1,7 +1,7 @@
 #include "cli/page/pages.h"
 
 #include "base/text.h"
-#include "coordinator/status/json.h"
+#include "coordinator/report/json.h"
 #include "protocol/wire/frame.h"
 
 namespace chainring::cli {

@@ -48,7 +48,8 @@ LossNotice::LossNotice(const LocalCluster& cluster, const Settings& settings, st
 // Every node process registers as a new member. So the loss belongs to this start if it came after the registration of
 // a process that this `up` runs.
 void LossNotice::check_start(const StatusReport& report) {
-  known_version_ = report.last_loss.version;
+  const StatusReport::Loss loss = report.last_loss.value_or(StatusReport::Loss());
+  known_version_ = loss.version;
   node_exits_ = cluster_.node_exits();
   warn_of_single_copies(report);
   for (const std::string& name : cluster_.running(kNodeRole)) {
@@ -56,7 +57,7 @@ void LossNotice::check_start(const StatusReport& report) {
     for (const StatusReport::Member& member : report.members) {
       if (member.name == name) newest = std::max(newest, member.id);
     }
-    if (newest != 0 && newest <= report.last_loss.last_member) return tell(report.last_loss);
+    if (newest != 0 && newest <= loss.last_member) return tell(loss);
   }
 }
 
@@ -77,11 +78,11 @@ void LossNotice::check_running(Micros now) {
   if (now < ask_at_) return;
   const Result<StatusReport> report =
       ring_status(cluster_.plan(), std::string(settings_.text(Setting::requirepass)), kCoordinatorRole);
-  const bool is_over = report && report->slots_served == kSlotCount && now >= lapsed_by_;
+  const bool is_over = report && report->slots.served == kSlotCount && now >= lapsed_by_;
   ask_at_ = is_over ? kNever : io::read_mono() + kLossCheckInterval;
-  if (!report || report->last_loss.version <= known_version_) return;
-  known_version_ = report->last_loss.version;
-  tell(report->last_loss);
+  if (!report || !report->last_loss || report->last_loss->version <= known_version_) return;
+  known_version_ = report->last_loss->version;
+  tell(*report->last_loss);
 }
 
 void LossNotice::tell(const StatusReport::Loss& loss) const {

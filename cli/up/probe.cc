@@ -132,8 +132,8 @@ Shutdown announce_shutdown(const ClusterPlan& plan, const std::string& password)
       return {refused, concat("some slots are NOT saved", last.message().substr(reasons))};
     }
     const Result<StatusReport> report = ring_status(plan, password, kCoordinatorRole);
-    if (report && report->leader == process.name && report->stop_state.starts_with("sav"))
-      return {saving, report->stop_text};
+    if (report && report->leader == process.name && report->stop.state.starts_with("sav"))
+      return {saving, report->stop.text};
   }
   return {unanswered,
           concat("no coordinator confirmed the shutdown, so the nodes are asked directly: ", last.message())};

@@ -61,7 +61,7 @@ Status judge_stop(const StopFacts& facts) {
             concat("stopped, but keys may be LOST: no coordinator confirmed that they were saved (",
                    cause_of_loss(facts), ")")};
   }
-  int64_t lost = kSlotCount - (facts.after ? facts.after->slots_saved : 0);
+  int64_t lost = kSlotCount - (facts.after ? facts.after->stop.saved : 0);
   if (facts.refusal.empty() || !facts.after) {
     const auto has_failed = [&](const std::string& name) { return facts.failed_nodes.contains(name); };
     lost = std::min(lost, slots_held_only_by(*report, has_failed));

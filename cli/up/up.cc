@@ -142,7 +142,7 @@ class ClusterRun {
     while (!signals_.stop_asked()) {
       if (Status checked = cluster_.check_children(io::read_mono()); !checked.ok()) return checked;
       const auto [reason, report] = probe_cluster(cluster_.plan(), password());
-      may_hold_data_ = may_hold_data_ || (report && report->slots_served > 0);
+      may_hold_data_ = may_hold_data_ || (report && report->slots.served > 0);
       if (reason.needs_operator && settings_.text(Setting::on_loss) == "wait") {
         losses_.name_backups(false);
         return Status(ErrorCode::unavailable, reason.what);
@@ -226,7 +226,7 @@ class ClusterRun {
     stop.forced = signals_.forced();
     stop.failed_nodes = cluster_.failed_nodes();
     stop.after = leader_status();
-    if (stop.after && stop.after->stop_state == "saved") tell(stop.after->stop_text, false);
+    if (stop.after && stop.after->stop.state == "saved") tell(stop.after->stop.text, false);
     end(kCoordinatorRole, kStopTimeout);  // last, because stopping nodes and routers still send them messages
     return judge_stop(stop);
   }
@@ -253,8 +253,8 @@ class ClusterRun {
 
   void tell_saving() {
     const std::optional<StatusReport> report = leader_status();
-    const bool saves = report && report->stop_state == "saving";
-    tell(saves ? report->stop_text : concat("waiting for ", join_with(", ", cluster_.running(kNodeRole)), " to exit"),
+    const bool saves = report && report->stop.state == "saving";
+    tell(saves ? report->stop.text : concat("waiting for ", join_with(", ", cluster_.running(kNodeRole)), " to exit"),
          false);
   }
 

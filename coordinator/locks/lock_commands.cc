@@ -40,7 +40,7 @@ bool has_lock_call(CommandId id) {
 // What is refused alone and in a transaction.
 std::string refuse_anywhere(const LockCommand& command) {
   const protocol::CommandSpec& spec = *command.spec;
-  const bool is_own = spec.group == protocol::Group::lock || spec.id == CommandId::watch;
+  const bool is_own = spec.has(protocol::kLockCommand) || spec.id == CommandId::watch;
   if (!protocol::runs_on_locks(spec) || (!is_own && !engine::Database::runs(spec.id))) {
     return concat("ERR '", spec.name, "' is not supported on lock keys, which the coordinators store");
   }

@@ -99,7 +99,7 @@ std::string LockRunner::run_command(const LockRequest& request, bool is_next) {
   const LockCommand command = request.command();
   const CommandId id = command.spec->id;
   if (const std::optional<std::string_view> key = first_that_is_no_lock(command)) {
-    if (request.of_router && command.spec->group != protocol::Group::lock) result_.end = End::misplaced;
+    if (request.of_router && !command.spec->has(protocol::kLockCommand)) result_.end = End::misplaced;
     return protocol::error_reply(protocol::not_a_lock(*key));
   }
   if (id == CommandId::lock_acquire || id == CommandId::lock_renew || id == CommandId::lock_release) {

@@ -6,8 +6,8 @@ namespace chainring::node {
 namespace {
 
 engine::ValueType awaited_type(const protocol::CommandSpec& command) {
-  if (command.group == protocol::Group::stream) return engine::ValueType::stream;
-  return command.group == protocol::Group::sorted_set ? engine::ValueType::zset : engine::ValueType::list;
+  if (command.type == protocol::DataType::stream) return engine::ValueType::stream;
+  return command.type == protocol::DataType::sorted_set ? engine::ValueType::zset : engine::ValueType::list;
 }
 
 KeyWaiters::Waiter waiter_of(const RequestContext& requested) { return {requested.to.link, requested.waiter}; }

@@ -71,7 +71,6 @@ class DirectClients final : private session::Backend, private RequestSource {
     return locate(command, args).place == kLocks;
   }
   void stop_waiting(session::ClientId client) override;
-  [[nodiscard]] bool carries_channels() const override { return true; }
   [[nodiscard]] int64_t memory_limit() const override { return static_cast<int64_t>(store_.memory.max()); }
   [[nodiscard]] bool is_out_of_memory(session::Place place) const override {
     return place < kSlotCount && store_.memory.refuses_growth(static_cast<Slot>(place));

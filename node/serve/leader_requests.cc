@@ -21,7 +21,7 @@ void LeaderRequests::forward(const session::ClientRequest& request) {
   if (writes && request.written != nullptr) request.written->add(kLocks);
   if (request.command->id == protocol::CommandId::script_exists) told_scripts_[request.ticket.client] = told(request);
   const bool of_ring =
-      request.command->routing == protocol::Routing::coordinator && request.command->group != protocol::Group::lock;
+      request.command->routing == protocol::Routing::coordinator && !request.command->has(protocol::kLockCommand);
   submit(request.ticket, of_ring ? session::kRingPlace : kLocks, request.db,
          protocol::request_flags(request.resp, writes), request.bytes);
 }

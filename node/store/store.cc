@@ -24,34 +24,8 @@ using Use = TransactionLocks::Use;
 
 Use use_of(bool writes) { return writes ? Use::write : Use::read; }
 
-enum Trait : uint8_t { kLong = 1, kLongWithOptions = 2, kLongWithString = 3 };
-
-// Redis' "fast" commands look at few elements whatever their keys hold. So do nearly all on strings, and those that
-// drop keys, whose memory is freed later.
-uint8_t traits_of(const protocol::CommandSpec& command) {
-  if (command.name.find("pop") != std::string_view::npos && command.arity == -2) return kLongWithOptions;
-  const bool on_strings = command.group == protocol::Group::string && command.id != protocol::CommandId::lcs;
-  if (on_strings && command.name.find("get") != std::string_view::npos) return kLongWithString;
-  if (command.id == protocol::CommandId::xautoclaim || command.id == protocol::CommandId::xgroup_delconsumer)
-    return kLong;
-  const bool one_slot = command.routing == protocol::Routing::slot;
-  if (command.has(protocol::kFast) || !one_slot || on_strings || command.complexity == "O(1)") return 0;
-  return kLong;
-}
-
-uint8_t traits(const protocol::CommandSpec& command) {
-  static const auto all = [] {
-    std::array<uint8_t, protocol::kCommandCount> found{};
-    for (const protocol::CommandSpec& row : protocol::command_table())
-      found[static_cast<size_t>(row.id)] = traits_of(row);
-    return found;
-  }();
-  return all[static_cast<size_t>(command.id)];
-}
-
 bool is_long(const protocol::CommandSpec& command, size_t args) {
-  const uint8_t trait = traits(command);
-  return trait == kLong || (trait == kLongWithOptions && args > 2);
+  return command.has(protocol::kLongRunning) || (command.has(protocol::kLongWithCount) && args > 2);
 }
 
 bool is_long(const protocol::Transaction& transaction, size_t bytes) {
@@ -260,7 +234,7 @@ bool Store::fits_record(const Execution& execution, uint64_t bytes) const {
 }
 
 bool Store::may_take_long(const Execution& execution) const {
-  if (traits(*execution.command) == kLongWithString &&
+  if (execution.command->has(protocol::kLongWithString) &&
       database_->is_long_string(execution.slot, execution.args[1], execution.db)) {
     return true;
   }

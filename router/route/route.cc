@@ -125,7 +125,7 @@ void route(const CommandSpec& command, Args args, const Placing& placing, Plan& 
     case Routing::channel:
       return route_to_channel(command, args, plan);
     case Routing::coordinator:
-      return send_to(command.group == protocol::Group::lock ? kLockPlace : kRingPlace, plan);
+      return send_to(command.has(protocol::kLockCommand) ? kLockPlace : kRingPlace, plan);
     case Routing::session:
       break;
   }

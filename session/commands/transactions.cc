@@ -51,6 +51,9 @@ std::optional<std::string> bulk_of(std::string_view reply) {
 }  // namespace
 
 std::string not_in_transaction(const CommandSpec& command) {
+  if (command.name.starts_with("lock|")) {
+    return concat("ERR '", command.name, "' cannot be part of a transaction: of the LOCK commands, only GUARD can");
+  }
   return concat("ERR '", command.name, "' cannot be part of a transaction: it does not operate on keys of one slot");
 }
 
@@ -87,9 +90,8 @@ void Transactions::queue(Client& client, const CommandSpec& command, std::span<c
   const bool own = !asks && find_handler(command.id) != nullptr;
   const bool wide = asks || command.has(protocol::kManagesScripts);
   // Its confirmation comes later than the others' replies.
-  const bool subscribes =
-      !own && (command.id == CommandId::client_tracking ||
-               (command.group == protocol::Group::pubsub && command.routing == protocol::Routing::session));
+  const bool subscribes = !own && (command.id == CommandId::client_tracking ||
+                                   (command.has(protocol::kPubSub) && command.routing == protocol::Routing::session));
   if (subscribes || command.has(protocol::kNoMulti | protocol::kNotQueued)) return refuse(kNotAllowed);
   if (wide) {
     if (const std::string refusal = transaction.refuse_wide(command); !refusal.empty()) return refuse(refusal);

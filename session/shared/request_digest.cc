@@ -98,7 +98,7 @@ class RequestHasher {
     mix(count, start.name());
     if (start.is_eval()) {
       add_script(start);
-    } else if (start.name().find('|') == std::string_view::npos) {  // otherwise the name includes the subcommand
+    } else if (start.spec == nullptr || !start.spec->has(protocol::kSubcommand)) {  // a subcommand is in the name
       add_argument(start.args[1]);
     }
     for (size_t i = start.args.size(); i < count; ++i) add_argument(next());

@@ -77,7 +77,7 @@ class CrashCase(unittest.TestCase):
 
     def assert_refused(self, reply, digest):
         self.assertIsInstance(reply, RedisError)
-        self.assertRegex(str(reply), rf"^QUARANTINED an equal request crashed .* RING LIFT {digest}$")
+        self.assertRegex(str(reply), rf"^QUARANTINED an identical request crashed .* RING LIFT {digest}$")
 
     def assert_one_more_crash(self):
         self.expected_crashes += 1

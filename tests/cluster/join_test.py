@@ -47,12 +47,12 @@ class Strangers(unittest.TestCase):
     def test_a_redis_in_the_list_of_coordinators_is_named_once(self):
         with RedisServer() as redis:
             port = free_base_port()
-            line = f"no coordinator is at 127.0.0.1:{redis.port} (told once): what answers there is a Redis server"
+            line = f"no coordinator is at 127.0.0.1:{redis.port} (logged once): what answers there is a Redis server"
             with OneMore("router", f"127.0.0.1:{redis.port}", None) as router, \
                     OneMore("coordinator", f"extra=127.0.0.1:{port},c2=127.0.0.1:{redis.port}", None, port) as other:
                 wait_for("the router to miss a leader", lambda: "no leading coordinator has answered" in router.told())
                 for process in (router, other):
-                    self.assertEqual(process.told().count("told once"), 1, process.told())
+                    self.assertEqual(process.told().count("logged once"), 1, process.told())
                     self.assertIn(line, process.told())
 
 

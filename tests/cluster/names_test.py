@@ -71,7 +71,7 @@ class Names(SharedCluster):
         frozen = [name for name in ("c1", "c2", "c3") if name != left]
         began = {left: "the coordinators have had no leader for", "n1": "no coordinator has granted a lease for",
                  "r1": "no leading coordinator has answered for"}
-        ended = {left: "the coordinators have a leader again", "n1": "the lease is renewed after",
+        ended = {left: "the coordinators have a leader again", "n1": "lease renewed after",
                  "r1": "a coordinator leads again"}
         count = lambda lines: {name: self.log(name).count(line) for name, line in lines.items()}
         before = count(began), count(ended)
@@ -83,7 +83,7 @@ class Names(SharedCluster):
             told = subprocess.run([BINARY, "status", "--port", str(self.port)], capture_output=True, text=True,
                                   timeout=60, check=False)
             self.assertEqual(told.returncode, 1)
-            self.assertIn("1 of 3 coordinators run, and 2 have to", told.stderr)
+            self.assertIn("1 of 3 coordinators are running, and a majority is 2", told.stderr)
             self.assertIn(f"Start {', '.join(frozen)} again", told.stderr)
         finally:
             for name in frozen:

@@ -84,10 +84,10 @@ class LostSlots(unittest.TestCase):
                                                     for m in cluster.status()["members"]))
             refused = operator("serve-empty", "--yes", *port)
             self.assertEqual(refused.returncode, 1)
-            self.assertIn("those who are absent may come back", refused.stderr)
+            self.assertIn("the absent nodes may still come back", refused.stderr)
             untold = operator("serve-empty", "--gone", "n1", *port, stdin="n\n")
             self.assertEqual(untold.returncode, 1)
-            self.assertRegex(untold.stdout, r"\d+ slots are to be served again, EMPTY: ")
+            self.assertRegex(untold.stdout, r"\d+ slots will be served again, EMPTY: ")
             self.assertIn("nothing was done", untold.stderr)
 
             done = operator("serve-empty", "--gone", "n1", *port, stdin="yes\n")
@@ -124,7 +124,7 @@ class WholeClusterEnds(unittest.TestCase):
             cluster.stop()
             cluster.start()
             self.assertEqual(read_all(cluster), [None] * KEYS)
-            self.assertIn("the cluster began again, empty", operator("status", "--port", cluster.port).stdout)
+            self.assertIn("the cluster started empty", operator("status", "--port", cluster.port).stdout)
 
 
 class LostCoordinators(unittest.TestCase):
@@ -169,7 +169,7 @@ class LostCoordinators(unittest.TestCase):
 
             asked = self.recover_when_leases_are_over(cluster, stdin="\n")
             self.assertEqual(asked.returncode, 1, asked.stderr)
-            self.assertIn("generation 2 begins with table", asked.stdout)
+            self.assertIn("generation 2 starts from version", asked.stdout)
             self.assertIn("nothing was done", asked.stderr)
             self.assertIn("NOT ASKED: n3", self.recover(cluster, nodes=("n1", "n2"), stdin="no\n").stdout)
             done = self.recover(cluster, "--yes")
@@ -217,7 +217,7 @@ class LostCoordinators(unittest.TestCase):
             self.lose_coordinators(cluster)
             started = [others.start(name, os.path.join(cluster.directory, f"new-{name}"))[0] for name in COORDINATORS]
             done = self.recover_when_leases_are_over(cluster, "--yes")
-            self.assertIn("generation 2 is founded", done.stdout)
+            self.assertIn("generation 2 is bootstrapped", done.stdout)
             wait_for("all slots to be served", lambda: served(cluster))
             for process in started:
                 process.kill()
@@ -229,7 +229,7 @@ class LostCoordinators(unittest.TestCase):
             wait_for("the old ones to notice that they were replaced", some_ended)
             ended = [log for process, log in old if process.poll() is not None]
             with open(ended[0], encoding="utf-8") as file:
-                self.assertIn("has a table of a later generation", file.read())
+                self.assertIn("has a cluster map of a later generation", file.read())
 
 
 if __name__ == "__main__":

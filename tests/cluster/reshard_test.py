@@ -121,7 +121,7 @@ class Reshard(unittest.TestCase):
         self.reshard("status", "--watch")
         self.reshard("pause")
         self.reshard("copies", 2, "--no-wait")
-        self.assertIn("was undone", self.reshard("cancel"))
+        self.assertIn("was rolled back", self.reshard("cancel"))
         self.assertEqual(self.cluster.status()["copies"], 3)
         self.reshard("copies", 2)
         self.assertEqual(set(before), set(self.members()))

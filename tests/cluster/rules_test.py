@@ -37,7 +37,7 @@ class Rules(SharedCluster):
             try:
                 return (self.client.call("RING", "RULES", verb, pattern),)
             except RedisError as error:
-                if str(error).startswith("TRYAGAIN the keys are still being looked through"):
+                if str(error).startswith("TRYAGAIN the keys are still being checked"):
                     under_way.append(error)
                 elif not str(error).startswith(("TRYAGAIN", "CLUSTERDOWN")):
                     raise
@@ -70,13 +70,13 @@ class Rules(SharedCluster):
             self.assertEqual(slot_at(self.cluster, node, "bull:{x}:1"), slot_at(self.cluster, node, "x"))
 
     def test_control_characters_are_refused(self):
-        with self.assertRaisesRegex(RedisError, r"the rule 'a\\n\\x1b:\(\*\)' holds control characters"):
+        with self.assertRaisesRegex(RedisError, r"the rule 'a\\n\\x1b:\(\*\)' contains control characters"):
             self.change("ADD", "a\n\x1b:(*)")
         self.assertEqual(self.rules(), [])
 
     def test_a_change_is_refused_while_keys_would_move(self):
         self.client.call("SET", "bull:q:1", "old")
-        with self.assertRaisesRegex(RedisError, "elsewhere, as 'bull:q:1'"):
+        with self.assertRaisesRegex(RedisError, "other slots, such as 'bull:q:1'"):
             self.change("ADD", BULL)
         self.assertEqual(self.rules(), [])
         self.assertEqual(self.client.call("GET", "bull:q:1"), b"old")
@@ -85,7 +85,7 @@ class Rules(SharedCluster):
         self.client.call("SET", "bull:{q}:1", "its place is its own")
         self.assertEqual(self.change("ADD", BULL), 1)
         self.client.call("SET", "bull:q:1", "by the rule")
-        with self.assertRaisesRegex(RedisError, "elsewhere, as 'bull:q:1'"):
+        with self.assertRaisesRegex(RedisError, "other slots, such as 'bull:q:1'"):
             self.change("REMOVE", BULL)
         self.assertEqual(self.client.call("GET", "bull:q:1"), b"by the rule")
         self.client.call("DEL", "bull:q:1")
@@ -112,7 +112,7 @@ class Rules(SharedCluster):
         self.client.call("SET", "bull:q:1", "v")
         refused = self.cli("remove", BULL)
         self.assertEqual(refused.returncode, 1)
-        self.assertIn("chainring rules: there are keys that the rules would place elsewhere", refused.stderr)
+        self.assertIn("chainring rules: the rules would move existing keys to other slots", refused.stderr)
         self.client.call("DEL", "bull:q:1")
         self.assertEqual(self.cli("remove", BULL).stdout, "removed\n")
         self.assertEqual(self.cli("list").stdout, "")

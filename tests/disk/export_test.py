@@ -109,7 +109,7 @@ class ExportTest(SharedCluster):
 
     def test_still_fails_after_unpause(self):
         self.fill()
-        with self.assertRaisesRegex(RedisError, "-ERR the pause of writes did not last"):
+        with self.assertRaisesRegex(RedisError, "-ERR the write pause ended early"):
             self.sync("still", 1, meanwhile=lambda: self.client.call("CLIENT", "UNPAUSE"))
 
     def test_when_a_node_dies_meanwhile(self):

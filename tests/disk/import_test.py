@@ -81,7 +81,7 @@ class Import(Transfer):
         self.assertRaisesRegex(RedisError, "NOREPLICAS", self.redis.call, "SET", "late", 1)
         self.assertEqual(run_cli(self.server.port, "--rdb", self.file).returncode, 0)
         told = self.load(port=self.cluster.endpoints()["c1"][1])  # which names a router
-        self.assertIn(f"imported {len(VALUES)} keys, 0 locks and 1 libraries", told)
+        self.assertIn(f"imported {len(VALUES)} keys, 0 locks and 1 function library", told)
         self.assertEqual(self.ours.call("FCALL", "answer", 0), 42)
         for db, (_, read) in enumerate(VALUES.values()):
             for client in (self.ours, self.redis):
@@ -113,7 +113,7 @@ class Import(Transfer):
         self.ours.pipeline([("SET", "lock:held", "old"), ("HSET", "lock:hash", "old", 1),
                             ("FUNCTION", "LOAD", LIBRARY.format(1))])
         told = self.load()
-        for part in ("imported 1 keys, 1 locks and 0 libraries", "expired: 1 ('gone')", "locks that are held: 2",
+        for part in ("imported 1 key, 1 lock and 0 function libraries", "expired: 1 ('gone')", "locks that are held: 2",
                      "too large for a lock: 1 ('lock:large')", "functions exist: 1"):
             self.assertIn(part, told)
         self.assertIn(self.ours.call("TTL", "lock:free"), range(800, 1002))
@@ -138,10 +138,10 @@ class Import(Transfer):
     def test_one_that_broke_off_within_a_list_goes_on(self):
         self.save("DEBUG POPULATE 30000", "SELECT 1", ("RPUSH", "list", *ELEMENTS * 12))
         with cut_after(self.port, 9_000_000) as port:
-            self.assertIn("the same command goes on", self.load(status=1, port=port))
+            self.assertIn("run the same command again", self.load(status=1, port=port))
         self.ours.call("SELECT", 1)
         self.assertIn(self.ours.call("LLEN", "list"), range(1, 12 * len(ELEMENTS)))
-        self.assertGreater(int(re.search(r"going on after (\d+) of 30001", self.load()).group(1)), 10_000)
+        self.assertGreater(int(re.search(r"resuming after (\d+) of 30001", self.load()).group(1)), 10_000)
         self.assertTrue(self.ours.call("LRANGE", "list", 0, -1) == [one.encode() for one in ELEMENTS] * 12)
         self.assertEqual(self.ours.pipeline([("SELECT", 0), ("DBSIZE",)]), ["OK", 30000])
 
@@ -151,10 +151,10 @@ class Import(Transfer):
         with cut_after(self.port, 9_000_000) as port:
             self.load(status=1, port=port)
         self.save("SET one more")
-        self.assertIn("an import of other files broke off", self.load(status=1))
+        self.assertIn("an import of other files was interrupted", self.load(status=1))
         self.file.write_bytes(first)
         self.ours.pipeline([("SELECT", 1), ("FLUSHDB",)])
-        self.assertIn("beginning again", self.load())
+        self.assertIn("starting over", self.load())
         self.assertEqual(self.ours.call("DBSIZE"), 20000)
 
     def test_directories_that_lack_slots_bring_the_others_and_fail(self):
@@ -180,7 +180,7 @@ class Import(Transfer):
         self.assertIn("OOM", self.load(status=1))
         self.ours.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
         # The key with the progress may be evicted, too.
-        self.assertRegex(self.load("--replace"), r"warning: \d+ keys were evicted meanwhile")
+        self.assertRegex(self.load("--replace"), r"warning: \d+ keys were evicted during the import")
 
 
 class Export(Transfer):
@@ -196,9 +196,9 @@ class Export(Transfer):
         self.ours.call("EXPIRE", "lock:hash", 2000)
         self.ours.call("FUNCTION", "LOAD", LIBRARY.format(42))
         for options in ((), ("--still",)):
-            self.assertRegex(self.chainring("export", self.file, *options), r"exported 3 keys .*\n.* of fields: 3;")
+            self.assertRegex(self.chainring("export", self.file, *options), r"exported 3 keys .*\n.* field TTLs: 3;")
             self.flush()
-            self.assertIn("imported 2 keys, 1 locks and 1 libraries", self.load())
+            self.assertIn("imported 2 keys, 1 lock and 1 function library", self.load())
             self.assertIn(self.ours.call("TTL", "lock:hash"), range(1800, 2003))
             for key, more in hashes.items():
                 first, second = self.ours.call("HTTL", key, "FIELDS", 2, "f", more[0])
@@ -210,9 +210,9 @@ class Export(Transfer):
         self.file.write_bytes(b"old")
         with cut_after(self.port, 100_000) as port:
             self.assertIn("backup.rdb was not written", self.chainring("export", self.file, status=1, port=port))
-        self.assertIn("no regular file", self.chainring("export", self.file.parent, status=1))
+        self.assertIn("not a regular file", self.chainring("export", self.file.parent, status=1))
         self.assertIn("there is no directory", self.chainring("export", self.file.parent / "no" / "a.rdb", status=1))
-        self.assertIn("no process of Chainring", self.chainring("export", self.file, status=1, port=self.server.port))
+        self.assertIn("not a Chainring process", self.chainring("export", self.file, status=1, port=self.server.port))
         self.assertEqual([(one, one.read_bytes()) for one in self.file.parent.iterdir()], [(self.file, b"old")])
 
 

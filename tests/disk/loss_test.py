@@ -186,7 +186,7 @@ class AfterALoss(unittest.TestCase):
             cluster.stop()
             os.remove(files_in(os.path.join(cluster.directory, "n1"))[0])
             cluster.launch()
-            wait_for("the reason", lambda: said(cluster, "`chainring serve-empty` gives them up"))
+            wait_for("the reason", lambda: said(cluster, "`chainring serve-empty` accepts the loss"))
             # A command that fell back would otherwise give up slots of whatever listens at the default port.
             self.assertTrue(os.path.exists(os.path.join(cluster.directory, "up.sock")))
             words = ("serve-empty", "--yes", "--dir", cluster.directory)

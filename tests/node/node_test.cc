@@ -357,7 +357,7 @@ TEST_CASE("Node: refuses peers of another cluster, and clients get MOVED for slo
   scene.serve({kOther});
   const ConnId stranger = scene.net.accept("x:1");
   const std::string refusal = scene.dial(stranger, {kCluster + 1, session::PeerRole::router, "r9", 9});
-  CHECK(refusal.starts_with("-ERR peer refused: this is cluster 77, you said 78"));
+  CHECK(refusal.starts_with("-ERR peer refused: this is cluster 77, not 78"));
   const ConnId client = scene.net.accept("y:1");
   scene.net.receive(client, "GET a\r\n");
   scene.turn();
@@ -534,7 +534,7 @@ TEST_CASE("Node: carries a router's link to a member of its table, and to nobody
 
   const Address stranger{"127.0.0.1", 9999};
   const std::string refusal = scene.dial(scene.net.accept("router:1"), router, &stranger);
-  CHECK(refusal.starts_with("-ERR peer refused: who is to be reached"));
+  CHECK(refusal.starts_with("-ERR peer refused: the relay target"));
 }
 
 TEST_CASE("Node: ends when it has lost its place, so that another incarnation can begin", "[new-incarnation]") {

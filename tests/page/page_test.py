@@ -55,7 +55,7 @@ class Page(unittest.TestCase):
     def test_what_happens_is_told_within_two_seconds(self):
         page = self.page
         with Cluster("--no-restart", "--copy-rate", "20kb") as cluster, cluster.client() as client:
-            self.assertIn("look at it: " + url_of(cluster), cluster.lines)
+            self.assertIn("dashboard: " + url_of(cluster), cluster.lines)
             page.open(url_of(cluster))
             self.told("#verdict", "All keys are served, with 3 copies", 30)
             client.pipeline([("SET", f"private:{i}", "v" * 4000) for i in range(400)])
@@ -77,7 +77,7 @@ class Page(unittest.TestCase):
             subprocess.run([BINARY, "reshard", "add", "--no-wait", "--dir", cluster.directory], check=True, timeout=60)
             self.told("#reshard", "Resharding: add n4")
             self.assertIn("n4 has registered", page.text("#events"))
-            self.told("#slots", "on the way")
+            self.told("#slots", "moving")
             self.assertEqual(page.count("#arcs .moving"), 1)
             client.call("CONFIG", "SET", "copy-rate", "150kb")
             page.expect("#reshard", "copied · about ")
@@ -98,7 +98,7 @@ class Page(unittest.TestCase):
 
             page.open(url_of(cluster, "c1"))
             os.kill(cluster.pid("r1"), signal.SIGKILL)
-            self.told("#problems", "No router runs")
+            self.told("#problems", "No router is running")
 
     def test_each_process_has_it_and_it_outlasts_the_leader_and_its_process(self):
         page = self.page
@@ -116,7 +116,7 @@ class Page(unittest.TestCase):
                     for pid in pids:
                         os.kill(pid, signal.SIGSTOP)
                     page.expect("#verdict", verdict)
-                    self.assertIn("What follows is from", page.text("#problems"))
+                    self.assertIn("The data below is from", page.text("#problems"))
                 finally:
                     for pid in pids:
                         os.kill(pid, signal.SIGKILL)  # `up` starts them again
@@ -125,8 +125,8 @@ class Page(unittest.TestCase):
             page.open(url_of(cluster, "n1"))
             with cluster.client() as client:
                 client.call("RING", "SHUTDOWN")
-            page.expect("#verdict", "The cluster is stopped in order")
-            self.assertNotIn("on the way", page.text("#slots"))
+            page.expect("#verdict", "The cluster has shut down gracefully")
+            self.assertNotIn("moving", page.text("#slots"))
 
     def test_two_hundred_odd_names_stay_text_and_are_found_by_keyboard(self):
         page = self.page

@@ -33,7 +33,7 @@ class DeathScene {
   [[nodiscard]] bool victim_outlives_it() {
     const auto is_over = [this](HostId host) {
       const node::Node* const node = hosts_.node(host);
-      return node == nullptr || node->store().parts.decisions().empty();
+      return node == nullptr || node->store().prepared.decisions().empty();
     };
     wait([&] {
       return !world_.running(*victim_) || std::all_of(hosts_.nodes().begin(), hosts_.nodes().end(), is_over);

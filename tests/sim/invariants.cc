@@ -173,8 +173,8 @@ void Invariants::check_pair(HostId host, HostId other, Slot slot, const node::Ch
 // Members that have applied the same records know the same requests as executed, so that no member executes a retry
 // again [run-once].
 void Invariants::check_settled(HostId host, HostId other, Slot slot) {
-  const node::DeduplicationTable& ours = hosts_.node(host)->store().chains().senders().of(slot);
-  const node::DeduplicationTable& theirs = hosts_.node(other)->store().chains().senders().of(slot);
+  const node::SlotDeduplication& ours = hosts_.node(host)->store().chains().senders().of(slot);
+  const node::SlotDeduplication& theirs = hosts_.node(other)->store().chains().senders().of(slot);
   const Micros now = world_.local_now(host).mono, their_now = world_.local_now(other).mono;
   if (ours.covers(theirs, now, their_now) && theirs.covers(ours, their_now, now)) return;
   violate(concat("slot ", slot, ": ", world_.name(host), " and ", world_.name(other),

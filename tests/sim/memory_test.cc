@@ -157,7 +157,7 @@ TEST_CASE("World: a node too small for its slots takes what fits, which costs no
   for (int round = 0; round < 5; ++round) CHECK(memory.write_all() == kKeys);
   CHECK(memory.most_used() > kMemoryMax / 2);
   CHECK(memory.most_used() < kMemoryMax);
-  CHECK(reshard().find("waiting for node n4 to have room") != std::string::npos);
+  CHECK(reshard().find("waiting for node n4 to have free memory") != std::string::npos);
 
   memory.set_max(0);
   memory.run_for(30 * kMicrosPerSecond);

@@ -33,7 +33,7 @@ struct StepScene : Scene {
   [[nodiscard]] bool is_at_rest() const {
     return std::all_of(hosts().nodes().begin(), hosts().nodes().end(), [this](HostId host) {
       const node::Node* const node = hosts().node(host);
-      return node == nullptr || (node->store().locks().empty() && node->store().parts.decisions().empty() &&
+      return node == nullptr || (node->store().locks().empty() && node->store().prepared.decisions().empty() &&
                                  node->store().open_bytes() == 0);
     });
   }

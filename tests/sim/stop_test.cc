@@ -39,7 +39,7 @@ TEST_CASE("Stop: one full disk does no harm, unless it has the only copy") {
     scene.start_all();
     scene.settle();
   } else {
-    CHECK_THAT(answer, Catch::Contains("the cluster serves on: n2 could not save"));
+    CHECK_THAT(answer, Catch::Contains("the cluster keeps running: n2 could not save"));
     for (int again = 0; again < 5; ++again) CHECK(scene.say({"RING", "SHUTDOWN"}).starts_with("ERR"));
   }
   CHECK(scene.keys() == StopScene::kKeys);
@@ -48,7 +48,7 @@ TEST_CASE("Stop: one full disk does no harm, unless it has the only copy") {
 TEST_CASE("Stop: a full disk is named beforehand") {
   StopScene scene;
   scene.disk(1).cut_power_after(0);
-  scene.wait_for_status("too full to keep the data over a stop, at n2");
+  scene.wait_for_status("too full to save the data at shutdown, at n2");
 }
 
 TEST_CASE("Stop: RING SHUTDOWN fails while the only holder of a slot is absent") {
@@ -83,7 +83,7 @@ TEST_CASE("Stop: files of an earlier stop bring nothing back, whatever their nam
   REQUIRE(names.size() == old.size());
   for (size_t i = 0; i < names.size(); ++i) scene.disk(0).replace_contents(names[i], old[i]);
   scene.start_all();
-  scene.wait_for_status("it is of another stop");
+  scene.wait_for_status("it is from another shutdown");
   scene.world().run_until(scene.world().now() + kMicrosPerSecond);
   Command give_up = {"RING", "SERVE-EMPTY"};
   for (const protocol::TableRange& range : scene.ring().ranges()) {

@@ -18,7 +18,7 @@ DISK_BYTES = 64 << 20  # of a coordinator
 ANSWER_SECONDS = 2.0
 HEARD_MS = 150  # of a coordinator that is there
 HEALTHY_EXITS = (0, -signal.SIGKILL)
-HEALTHY_WORDS = ("No space left on device", "its place is another's")  # a full disk; cut off for --repair-after-ms
+HEALTHY_WORDS = ("No space left on device", "has been replaced")  # a full disk; cut off for --repair-after-ms
 
 
 class Server:

@@ -130,11 +130,12 @@ TEST_CASE("totals_text: bytes only when they are known") {
   const auto report =
       parse_reshard(R"({"last":{"change":"add n4","slots":8000,"bytes_copied":41200000,"took_ms":812}})");
   REQUIRE(report.ok());
-  CHECK(report->last.change == "add n4");
-  CHECK(totals_text(report->last) == "8000 slots changed, 41.2 MB copied in 0.8 s");
+  REQUIRE(report->last);
+  CHECK(report->last->change == "add n4");
+  CHECK(totals_text(*report->last) == "8000 slots changed, 41.2 MB copied in 0.8 s");
   const auto without = parse_reshard(R"({"last":{"change":"add n4","slots":8000,"took_ms":812}})");
-  CHECK(totals_text(without->last) == "8000 slots changed in 0.8 s");
-  CHECK(parse_reshard("{}")->last.change.empty());
+  CHECK(totals_text(without->last.value()) == "8000 slots changed in 0.8 s");
+  CHECK_FALSE(parse_reshard("{}")->last);
 }
 
 TEST_CASE("parse_reshard: every field arrives") {

@@ -20,7 +20,7 @@ TEST_CASE("judge_stop: slots are lost when they are not saved and all their node
   facts.failed_nodes = {{"n1", "died"}, {"n2", "died"}};
   CHECK(contains(judge_stop(facts).message(), "up to 100 of 16384 slots"));
   SECTION("unless the coordinators have confirmed the shutdown") { facts.confirmed = true; }
-  SECTION("unless the nodes had saved them before") { facts.after.emplace(two_chains()).slots_saved = 16384; }
+  SECTION("unless the nodes had saved them before") { facts.after.emplace(two_chains()).stop.saved = 16384; }
   SECTION("unless the operator wants it") { facts.before->settings = {{"save-on-stop", "no"}}; }
   CHECK(judge_stop(facts).ok());
 }

@@ -388,7 +388,7 @@ TEST_CASE("Group: who goes round is carried by a coordinator, and to a coordinat
   REQUIRE(carried->link.theirs().id == "c2");
   const Stranger* refused = dial(7401, 9002);
   REQUIRE_FALSE(refused->link.up());
-  REQUIRE(refused->trouble == "refused: ERR peer refused: who is to be reached is not of this cluster");
+  REQUIRE(refused->trouble == "refused: ERR peer refused: the relay target is not part of this cluster");
 }
 
 TEST_CASE("Group: after an orderly stop it begins with empty slots at new epochs, and with the locks",

@@ -97,7 +97,7 @@ TEST_CASE("Group: a coordinator that is started with other lock-prefixes says wh
   Restarting group;
   group.configure(Setting::lock_prefixes, "job:");
   group.restart_coordinators();
-  CHECK(group.warned("which stay in force: 'lock:,redlock:' counts, and 'job:' is ignored"));
+  CHECK(group.warned("was bootstrapped with: 'lock:,redlock:' is used, and 'job:' is ignored"));
 }
 
 }  // namespace chainring::coordinator

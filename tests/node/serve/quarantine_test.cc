@@ -21,7 +21,7 @@ TEST_CASE("Node: a quarantined request is not executed, whoever sends it", "[cra
   scene.send(scene.coordinator, protocol::FrameType::shared,
              protocol::Shared{.revision = 2, .crashes = {crash_of(poison)}});
   const ConnId client = scene.client();
-  CHECK(scene.say(client, "SET a 1").starts_with("-QUARANTINED an equal request crashed node n2"));
+  CHECK(scene.say(client, "SET a 1").starts_with("-QUARANTINED an identical request crashed node n2"));
   scene.ask(router, 1, poison, 1);
   CHECK(scene.replies(router).at(0).starts_with("1 0 1 -QUARANTINED"));
   scene.ask(router, 2, poison,

@@ -182,9 +182,9 @@ TEST_CASE("Commands of Redis that are not here: the error names what there is in
   Rig rig(kNodeTraits);
   const ConnId conn = rig.connect();
   CHECK(rig.ask(conn, "SHUTDOWN NOSAVE") ==
-        "-ERR unknown command 'SHUTDOWN', with args beginning with: 'NOSAVE' (Processes end on SIGTERM, and a whole "
-        "cluster by RING SHUTDOWN.)\r\n");
-  CHECK(rig.ask(conn, "waitaof").starts_with("-ERR unknown command 'waitaof', with args beginning with: (Data lives"));
+        "-ERR unknown command 'SHUTDOWN', with args beginning with: 'NOSAVE' (Send SIGTERM to stop one process, or "
+        "RING SHUTDOWN to stop the whole cluster.)\r\n");
+  CHECK(rig.ask(conn, "waitaof").starts_with("-ERR unknown command 'waitaof', with args beginning with: (There is"));
   CHECK(rig.ask(conn, "REPLICAOF h 1").find("RING COPIES") != std::string::npos);
   CHECK(rig.ask(conn, "CLUSTER FAILOVER")
             .starts_with("-ERR unknown subcommand 'FAILOVER'. Try CLUSTER HELP. (The coordinators decide"));
