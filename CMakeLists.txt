@@ -44,7 +44,7 @@ find_package(PkgConfig REQUIRED)
 include(cmake/modules.cmake)
 
 # Layers are link edges: a folder can include only what it links. Lower ones first.
-foreach(folder base protocol engine raft ring io session node coordinator router cli)
+foreach(folder base protocol engine raft ring io peer session node coordinator router cli)
   if(EXISTS ${PROJECT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()

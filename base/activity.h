@@ -14,7 +14,7 @@
 
 namespace chainring {
 
-// Identifies a client's request without revealing its keys or arguments (session/shared/request_digest.h).
+// Identifies a client's request without revealing its keys or arguments (session/quarantine/request_digest.h).
 struct RequestDigest {
   std::string_view command;  // the name in the command table; empty: there is no request
   uint64_t hash = 0;

@@ -74,8 +74,8 @@ function(chainring_add_cases program prefix)
     list(APPEND arg_PROPERTIES LABELS ${label})  # ctest adds them up; a list would not survive the discovery
   endforeach()
   # A name that matches no case (CMake splits names at ';') must not pass for a test.
-  catch_discover_tests(${program} TEST_PREFIX "${prefix}" TEST_SPEC ${arg_SPEC} EXTRA_ARGS ${CHAINRING_FAIL_WITHOUT_CASES}
-    PROPERTIES TIMEOUT 600 ${arg_PROPERTIES})
+  catch_discover_tests(${program} TEST_PREFIX "${prefix}" TEST_SPEC ${arg_SPEC}
+    EXTRA_ARGS ${CHAINRING_FAIL_WITHOUT_CASES} PROPERTIES TIMEOUT 600 ${arg_PROPERTIES})
 
   get_property(sources TARGET ${program} PROPERTY CHAINRING_SOURCES)
   list(TRANSFORM sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/ REGEX "^[^/]")

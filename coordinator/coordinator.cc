@@ -5,7 +5,7 @@
 
 #include "base/text.h"
 #include "session/client/limits.h"
-#include "session/shared/setting_overrides.h"
+#include "session/settings/setting_overrides.h"
 
 namespace chainring::coordinator {
 namespace {
@@ -185,10 +185,10 @@ void Coordinator::on_peer_event(const NetEvent& event, Peer& peer) {
   if (event.kind == NetEvent::Kind::closed) return drop_peer(event.conn);
   if (event.kind != NetEvent::Kind::input) return;
   peer.heard_at = env_.now.mono;
-  const bool intact = session::consume_frames(
+  const bool intact = peer::consume_frames(
       env_.transport, event.conn, [&](const protocol::Frame& frame) { on_peer_frame(event.conn, peer, frame); });
   if (intact && env_.transport.unsent(event.conn) <= kPeerUnsentBytesMax) return;
-  env_.log.warning(concat("link of ", session::role_name(peer.who.role), " ", peer.who.id,
+  env_.log.warning(concat("link of ", peer::role_name(peer.who.role), " ", peer.who.id,
                           " closed: ", intact ? "it does not read what it is sent" : "it sent malformed bytes"));
   drop_peer(event.conn);
 }

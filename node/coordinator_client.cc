@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "base/text.h"
-#include "session/features/slow_log.h"
-#include "session/peer/peer_secrets.h"
+#include "peer/peer_secrets.h"
+#include "session/diagnostics/slow_log.h"
 
 namespace chainring::node {
 namespace {
@@ -29,7 +29,7 @@ void CoordinatorClient::start() {
 }
 
 void CoordinatorClient::on_event(const NetEvent& event) {
-  if (link_.on_event(event, view_.now.mono, view_.identity) != session::PeerLink::Change::up) return;
+  if (link_.on_event(event, view_.now.mono, view_.identity) != peer::PeerLink::Change::up) return;
   heard();
   send_soon();
   // A new node takes the cluster id from the first coordinator that it reaches [cluster-identity].
@@ -150,7 +150,7 @@ void CoordinatorClient::send_heartbeat() {
   heartbeat.wanted_scripts = store_.scripts.wanted();
   if (const ResumableExecution* run = store_.executions.longest_function())
     heartbeat.functions.push_back(description_of(*run, view_.now.mono));
-  heartbeat.secrets = session::secret_marks(view_.settings);
+  heartbeat.secrets = peer::secret_marks(view_.settings);
   link_.link().send(protocol::FrameType::heartbeat, heartbeat);
 }
 

@@ -13,7 +13,7 @@ namespace chainring::node {
 
 class CoordinatorClient {
  public:
-  CoordinatorClient(NodeView& view, Store& store, session::CoordinatorLink& link, const MemberLinks& member_links,
+  CoordinatorClient(NodeView& view, Store& store, peer::CoordinatorLink& link, const MemberLinks& member_links,
                     AcceptedLinks& accepted_links, SlotFiles& files, const Drain& drain,
                     MovedKeysCheck& moved_keys_check, Log& log)
       : view_(view),
@@ -50,7 +50,7 @@ class CoordinatorClient {
 
   NodeView& view_;
   Store& store_;
-  session::CoordinatorLink& link_;
+  peer::CoordinatorLink& link_;
   const MemberLinks& member_links_;
   AcceptedLinks& accepted_links_;
   SlotFiles& files_;

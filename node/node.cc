@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "base/text.h"
+#include "peer/name_taken.h"
+#include "session/client/blocked_clients.h"
 #include "session/client/limits.h"
-#include "session/features/blocked_clients.h"
-#include "session/peer/name_taken.h"
-#include "session/shared/setting_overrides.h"
+#include "session/settings/setting_overrides.h"
 
 namespace chainring::node {
 namespace {
@@ -174,7 +174,7 @@ void Node::on_event(const NetEvent& event) {
   }
 }
 
-void Node::on_peer_frame(const session::PeerIdentity& peer, MemberId from, ConnId via, const protocol::Frame& frame) {
+void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId via, const protocol::Frame& frame) {
   if (ChannelBroker::handles(frame.type)) return channels_.on_frame(peer.incarnation, via, frame);
   if (TransactionManager::handles(frame.type)) {
     if (from != kNoMember) transactions_.on_frame(via, frame.type, frame.payload);
@@ -209,7 +209,7 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
       return coordinator_.on_crash_report(frame.payload);
     case protocol::FrameType::name_taken:
       if (const auto taken = decode<protocol::NameTaken>(frame.payload); taken && view_.self == kNoMember) {
-        end(session::name_taken(view_.identity, {taken->host, taken->port}));
+        end(peer::name_taken(view_.identity, {taken->host, taken->port}));
       }
       break;
     case protocol::FrameType::level:

@@ -50,8 +50,7 @@ class Node final : public Process, private PeerFrameHandler {
  private:
   // ---- life
   void on_event(const NetEvent& event);
-  void on_peer_frame(const session::PeerIdentity& peer, MemberId from, ConnId via,
-                     const protocol::Frame& frame) override;
+  void on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId via, const protocol::Frame& frame) override;
   void continue_executions();
   void call_waiters();
   void check_drain();
@@ -80,7 +79,7 @@ class Node final : public Process, private PeerFrameHandler {
   const InfoSource info_ = [this](std::string_view section, session::InfoWriter& out) { metrics_.info(section, out); };
   SlotFiles files_;
   DirectClients direct_clients_;
-  session::CoordinatorLink coordinator_link_{transport_, random_, log_, view_.settings};
+  peer::CoordinatorLink coordinator_link_{transport_, random_, log_, view_.settings};
   MemberLinks member_links_{view_, store_, *this, transport_, random_};
   session::Clients& sessions_ = direct_clients_.sessions();
   ChannelBroker channels_{view_, store_, transport_, reply_frames_, member_links_, sessions_};

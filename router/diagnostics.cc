@@ -1,10 +1,10 @@
 #include "router/diagnostics.h"
 
 #include "base/text.h"
+#include "peer/coordinator_list.h"
 #include "ring/explain.h"
 #include "session/client/limits.h"
-#include "session/features/slow_log.h"
-#include "session/peer/coordinator_list.h"
+#include "session/diagnostics/slow_log.h"
 
 namespace chainring::router {
 namespace {
@@ -116,8 +116,7 @@ void Diagnostics::info(std::string_view section, session::InfoWriter& out) const
     }
   } else if (section == "chainring") {
     out.field("chainring_table_version", static_cast<int64_t>(services_.table.version()));
-    out.field(session::kCoordinatorsField,
-              session::coordinator_list(services_.table.message().coordinators, settings_));
+    out.field(peer::kCoordinatorsField, peer::coordinator_list(services_.table.message().coordinators, settings_));
     out.field("chainring_leader_linked", services_.links.leader().open() ? 1 : 0);
     out.field("chainring_nodes", static_cast<int64_t>(services_.links.node_count()));
     out.field("chainring_nodes_linked", static_cast<int64_t>(services_.links.open_node_lanes().size()));

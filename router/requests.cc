@@ -10,8 +10,8 @@
 #include "router/operation/split.h"
 #include "router/peer/every_router.h"
 #include "router/script/scripts_command.h"
-#include "session/features/monitors.h"
-#include "session/features/tracking.h"
+#include "session/diagnostics/monitors.h"
+#include "session/pubsub/tracking.h"
 
 namespace chainring::router {
 namespace {

@@ -1,9 +1,9 @@
 #include "router/router.h"
 
 #include "base/text.h"
+#include "peer/name_taken.h"
 #include "session/client/latency_events.h"
-#include "session/peer/name_taken.h"
-#include "session/shared/setting_overrides.h"
+#include "session/settings/setting_overrides.h"
 
 namespace chainring::router {
 namespace {
@@ -21,7 +21,7 @@ Router::Router(Settings settings, Transport& transport, Random& random, Log& log
     : settings_(std::move(settings)),
       transport_(transport),
       log_(log),
-      identity_(session::own_identity(session::PeerRole::router, settings_, random)),
+      identity_(peer::own_identity(peer::PeerRole::router, settings_, random)),
       services_{links_, dispatcher_, table_, random, clients_},
       requests_(services_, settings_, now_, operations_, holds_, eval_texts_, waiting_keys_, lock_waits_, channels_,
                 other_routers_, diagnostics_),
@@ -151,7 +151,7 @@ void Router::on_reply(Lane& lane, std::string_view payload) {
   if (waits_on) return requests_.extend_deadline(request);
   if (reply.status == protocol::ReplyStatus::not_leader) {
     // When no leader is named, the answer to the next Subscribe tells more.
-    if (Address leader = session::parse_address(body); !leader.host.empty()) links_.set_leader_hint(std::move(leader));
+    if (Address leader = peer::parse_address(body); !leader.host.empty()) links_.set_leader_hint(std::move(leader));
   }
   if (reply.status == protocol::ReplyStatus::done) note_answer(lane, request);
   if (request.place == kLockPlace) requests_.publish_lock_messages(body);
@@ -273,7 +273,7 @@ void Router::apply_table(std::string_view payload) {
 void Router::on_name_taken(std::string_view payload) {
   const auto taken = decode<protocol::NameTaken>(payload);
   if (!taken || table_.version() != 0 || stopping_) return;
-  outcome_ = session::name_taken(identity_, {taken->host, taken->port});
+  outcome_ = peer::name_taken(identity_, {taken->host, taken->port});
   log_.error(outcome_.message());
   request_stop(now_);
 }

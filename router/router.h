@@ -58,7 +58,7 @@ class Router final : public Process, private Links::Handler {
   Settings settings_;
   Transport& transport_;
   Log& log_;
-  session::PeerIdentity identity_;
+  peer::PeerIdentity identity_;
   uint16_t port_ = 0;
   Now now_;  // the time of the present turn
   bool stopping_ = false;

@@ -1,5 +1,6 @@
 #include "session/clients.h"
 
+#include "peer/handshake.h"
 #include "protocol/command/backup.h"
 #include "protocol/command/differences.h"
 #include "protocol/wire/frame.h"
@@ -7,7 +8,6 @@
 #include "session/commands/commands.h"
 #include "session/commands/debug_commands.h"
 #include "session/commands/transactions.h"
-#include "session/peer/handshake.h"
 #include "session/version.h"
 
 namespace chainring::session {
@@ -163,16 +163,16 @@ Clients::Outcome Clients::on_event(const NetEvent& event, Now now) {
 Clients::Verdict Clients::shake_hands(Client& client, std::span<const std::string_view> args) {
   const bool is_second = client.peer_words != nullptr;
   peer_args_ = is_second ? std::move(*client.peer_words) : std::vector<std::string>();
-  if (is_second || !parse_peer_request(args).ok()) {
+  if (is_second || !peer::parse_peer_request(args).ok()) {
     peer_args_.insert(peer_args_.end(), args.begin() + (is_second ? 1 : 0), args.end());
     --connections_->counters().connections;
     return Verdict::peer;
   }
-  const std::string nonce = draw_nonce(PeerSecrets(env_.settings), random_);
+  const std::string nonce = peer::draw_nonce(peer::PeerSecrets(env_.settings), random_);
   client.peer_words = std::make_unique<std::vector<std::string>>(args.begin(), args.end());
   client.peer_words->push_back(nonce);
   limits_->withdraw(client);
-  connections_->answer(client, peer_challenge(nonce));
+  connections_->answer(client, peer::peer_challenge(nonce));
   return Verdict::executed;
 }
 

@@ -24,7 +24,7 @@
 #include "io/logger.h"
 #include "io/loop.h"
 #include "io/real_clock.h"
-#include "session/shared/quarantine.h"
+#include "session/quarantine/quarantine.h"
 #include "session/version.h"
 
 namespace chainring::cli {

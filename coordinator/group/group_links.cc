@@ -35,8 +35,8 @@ std::unique_ptr<GroupLinks::Other> GroupLinks::make(std::string name, const Addr
   auto other = std::make_unique<Other>();
   other->name = std::move(name);
   other->places = {place};
-  const session::PeerTarget target{session::PeerRole::coordinator, other->name};
-  other->link = std::make_unique<session::PeerLink>(transport_, random_, target, place);
+  const peer::PeerTarget target{peer::PeerRole::coordinator, other->name};
+  other->link = std::make_unique<peer::PeerLink>(transport_, random_, target, place);
   other->link->set_keepalive(patience_us_);
   return other;
 }
@@ -143,7 +143,7 @@ void GroupLinks::try_next_address(Other& other) const {
   other.link->redial(*next, other.link->next_tick());
 }
 
-void GroupLinks::tick(Other& other, Micros now, const session::PeerIdentity& ours, const protocol::Probe& probe) {
+void GroupLinks::tick(Other& other, Micros now, const peer::PeerIdentity& ours, const protocol::Probe& probe) {
   const bool had_connection = other.link->conn() != kNoConn;
   other.link->tick(now, ours);
   if (had_connection && other.link->conn() == kNoConn) try_next_address(other);
@@ -151,7 +151,7 @@ void GroupLinks::tick(Other& other, Micros now, const session::PeerIdentity& our
   if (other.link->up() && is_due) send_probe(other, probe, now);
 }
 
-void GroupLinks::tick(Micros now, const session::PeerIdentity& ours, const protocol::Probe& probe) {
+void GroupLinks::tick(Micros now, const peer::PeerIdentity& ours, const protocol::Probe& probe) {
   for (const auto& other : others_) tick(*other, now, ours, probe);
   if (candidate_ != nullptr) tick(*candidate_, now, ours, probe);
 }
@@ -177,14 +177,14 @@ GroupLinks::Other* GroupLinks::owner_of(ConnId conn) const {
 
 bool GroupLinks::owns(ConnId conn) const { return owner_of(conn) != nullptr; }
 
-void GroupLinks::on_event(const NetEvent& event, Micros now, const session::PeerIdentity& ours,
+void GroupLinks::on_event(const NetEvent& event, Micros now, const peer::PeerIdentity& ours,
                           const protocol::Probe& probe, const OnProbe& on_probe, const OnStatus& on_status) {
   Other& other = *owner_of(event.conn);
-  if (other.link->on_event(event, now, ours) == session::PeerLink::Change::up) {
-    const session::PeerIdentity& theirs = other.link->theirs();
-    const bool is_it = theirs.role == session::PeerRole::coordinator && theirs.id == other.name;
+  if (other.link->on_event(event, now, ours) == peer::PeerLink::Change::up) {
+    const peer::PeerIdentity& theirs = other.link->theirs();
+    const bool is_it = theirs.role == peer::PeerRole::coordinator && theirs.id == other.name;
     other.trouble =
-        is_it ? std::string() : concat("its address is used by ", session::role_name(theirs.role), " ", theirs.id);
+        is_it ? std::string() : concat("its address is used by ", peer::role_name(theirs.role), " ", theirs.id);
     if (is_it) {
       send_probe(other, probe, now);
     } else {

@@ -20,9 +20,9 @@
 #include "base/time.h"
 #include "base/world/transport.h"
 #include "coordinator/state/roster.h"
+#include "peer/peer.h"
 #include "protocol/wire/messages.h"
 #include "raft/message.h"
-#include "session/peer/peer.h"
 
 namespace chainring::coordinator {
 
@@ -30,7 +30,7 @@ class GroupLinks {
  public:
   struct Other {
     std::string name;
-    std::unique_ptr<session::PeerLink> link;
+    std::unique_ptr<peer::PeerLink> link;
     // Its possible addresses, tried in turn: announced by itself, from the roster, from the configuration. Never empty.
     std::vector<Address> places;
     raft::ServerId server = raft::kNobody;  // from the roster, or from its newest probe
@@ -65,11 +65,11 @@ class GroupLinks {
   [[nodiscard]] const Other* candidate() const { return candidate_.get(); }
   void stop_lookup() { candidate_.reset(); }
 
-  void tick(Micros now, const session::PeerIdentity& ours, const protocol::Probe& probe);
+  void tick(Micros now, const peer::PeerIdentity& ours, const protocol::Probe& probe);
   [[nodiscard]] Micros next_tick() const;
   [[nodiscard]] bool owns(ConnId conn) const;
   // `on_probe` is called for answers to probes. REQUIRES: owns(event.conn).
-  void on_event(const NetEvent& event, Micros now, const session::PeerIdentity& ours, const protocol::Probe& probe,
+  void on_event(const NetEvent& event, Micros now, const peer::PeerIdentity& ours, const protocol::Probe& probe,
                 const OnProbe& on_probe, const OnStatus& on_status);
 
   // The message is dropped when the link is down or has too much unsent; Raft sends again.
@@ -89,7 +89,7 @@ class GroupLinks {
   [[nodiscard]] bool is_of(const protocol::Probe& probe, const Other& other) const;
   void update_from_probe(Other& other, const protocol::Probe& probe, Micros now);
   [[nodiscard]] Other* owner_of(ConnId conn) const;
-  void tick(Other& other, Micros now, const session::PeerIdentity& ours, const protocol::Probe& probe);
+  void tick(Other& other, Micros now, const peer::PeerIdentity& ours, const protocol::Probe& probe);
   void send_probe(Other& other, const protocol::Probe& probe, Micros now);
   void try_next_address(Other& other) const;
 

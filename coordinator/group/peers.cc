@@ -9,14 +9,14 @@ namespace chainring::coordinator {
 constexpr size_t kPeersMax = 16384;
 
 bool Peers::on_handshake(ConnId conn, std::span<const std::string> said) {
-  const Result<session::PeerIdentity> dialler =
-      session::parse_peer_request(std::vector<std::string_view>(said.begin(), said.end()));
+  const Result<peer::PeerIdentity> dialler =
+      peer::parse_peer_request(std::vector<std::string_view>(said.begin(), said.end()));
   // Coordinators belong to one Raft group. Nodes and routers belong to the cluster, which may have outlived several
   // groups [next-generation].
-  session::PeerIdentity ours = group_.self();
+  peer::PeerIdentity ours = group_.self();
   const bool in_group = !dialler.ok() || dialler->role == PeerRole::coordinator;
   if (!in_group) ours.cluster_id = ring_.cluster_id();
-  if (const std::optional<Address> to = session::relay_target(said)) {
+  if (const std::optional<Address> to = peer::relay_target(said)) {
     const std::vector<ListedCoordinator>& listed = group_.identity().roster.coordinators;
     const bool known =
         std::any_of(listed.begin(), listed.end(), [&](const auto& one) { return Address{one.host, one.port} == *to; });
@@ -24,7 +24,7 @@ bool Peers::on_handshake(ConnId conn, std::span<const std::string> said) {
     return false;
   }
   const auto theirs =
-      session::answer_peer(env_.transport, env_.log, logged_refusals_, conn, said, ours, peers_.size(), kPeersMax);
+      peer::answer_peer(env_.transport, env_.log, logged_refusals_, conn, said, ours, peers_.size(), kPeersMax);
   if (!theirs) return false;
   peers_[conn].who = *theirs;
   return true;
@@ -78,7 +78,7 @@ void Peers::on_coordinator_frame(ConnId conn, Peer& peer, const protocol::Frame&
     return env_.log.info(concat("coordinator ", theirs->name, " is not a member of the group: RING COORDINATOR ADD ",
                                 theirs->name, " ", theirs->host, ":", theirs->port, " would add it"));
   }
-  if (frame.type == FrameType::ping) return session::send_pong(env_.transport, conn);
+  if (frame.type == FrameType::ping) return peer::send_pong(env_.transport, conn);
   if (frame.type != FrameType::raft || !group_.replica().founded()) return;
   const auto message = decode<raft::Message>(frame.payload);
   if (!message) return env_.log.warning(concat("coordinator ", peer.who.id, " sent a malformed message"));
@@ -126,7 +126,7 @@ bool Peers::holds_name(ConnId conn, Peer& newcomer) {
       continue;
     }
     const ListedCoordinator* const listed = find_name(group_.identity().roster, newcomer.who.id);
-    const Address address = listed == nullptr ? session::parse_address(env_.transport.peer_name(other_conn))
+    const Address address = listed == nullptr ? peer::parse_address(env_.transport.peer_name(other_conn))
                                               : Address{listed->host, listed->port};
     claim_name(conn, address, holder.heard_at);
     return false;
@@ -137,10 +137,10 @@ bool Peers::holds_name(ConnId conn, Peer& newcomer) {
 }
 
 void Peers::claim_name(ConnId conn, const Address& holder, Micros renewed_at) {
-  const session::PeerIdentity& who = peers_.at(conn).who;
+  const peer::PeerIdentity& who = peers_.at(conn).who;
   if (!name_claims_.refuses(who.incarnation, renewed_at, env_.now.mono)) return;
   const std::string why = concat("the name belongs to the one at ", holder.host, ":", holder.port);
-  const std::string name = concat(session::role_name(who.role), " ", who.id);
+  const std::string name = concat(peer::role_name(who.role), " ", who.id);
   if (logged_refusals_.is_new(name, why)) {
     env_.log.info(
         concat("another ", name, " at ", env_.transport.peer_name(conn), " is refused: ", why, " (logged once)"));
@@ -178,8 +178,8 @@ void Peers::update_table_feeds() {
 void Peers::log_strangers() {
   for (const auto& other : group_.links().others()) {
     const std::string_view trouble = other->link->trouble();
-    if (!trouble.starts_with(session::kStrangerTrouble) || !logged_refusals_.is_new(other->name, trouble)) continue;
-    env_.log.warning(session::no_coordinator(other->link->address(), trouble));
+    if (!trouble.starts_with(peer::kStrangerTrouble) || !logged_refusals_.is_new(other->name, trouble)) continue;
+    env_.log.warning(peer::no_coordinator(other->link->address(), trouble));
   }
 }
 

@@ -9,12 +9,12 @@
 #include "coordinator/group/name_claims.h"
 #include "coordinator/group/raft_group.h"
 #include "coordinator/group/table_feed.h"
-#include "session/peer/relay.h"
+#include "peer/relay.h"
 
 namespace chainring::coordinator {
 
 struct Peer {
-  session::PeerIdentity who;
+  peer::PeerIdentity who;
   Micros heard_at = 0;
   std::string host;  // the address that it announces
   uint16_t port = 0;
@@ -47,7 +47,7 @@ class Peers {
   [[nodiscard]] ConnId link_of(Incarnation incarnation) const;  // of a node; kNoConn: none
   // Marks the earlier links of the same process as superseded, and returns them.
   [[nodiscard]] std::vector<ConnId> supersede_earlier(ConnId conn);
-  [[nodiscard]] session::Relays& relays() { return relays_; }
+  [[nodiscard]] peer::Relays& relays() { return relays_; }
   [[nodiscard]] Micros next_tick() const { return relays_.next_tick(); }
   [[nodiscard]] const NameClaims& name_claims() const { return name_claims_; }
 
@@ -68,8 +68,8 @@ class Peers {
   const RingState& ring_;
   RaftGroup& group_;
   std::unordered_map<ConnId, Peer> peers_;
-  session::Relays relays_{env_.transport};
-  session::LoggedRefusals logged_refusals_;
+  peer::Relays relays_{env_.transport};
+  peer::LoggedRefusals logged_refusals_;
   NameClaims name_claims_{env_.micros(Setting::lease_ms)};
   std::string table_frame_;  // the newest table as payload
   TableVersion table_frame_version_ = 0;

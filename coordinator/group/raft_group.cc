@@ -4,9 +4,9 @@
 
 #include "base/quantity.h"
 #include "base/text.h"
+#include "peer/name_taken.h"
 #include "raft/configuration.h"
 #include "raft/raft.h"
-#include "session/peer/name_taken.h"
 
 namespace chainring::coordinator {
 namespace {
@@ -30,7 +30,7 @@ std::string host_and_port(const Address& address) {
 RaftGroup::RaftGroup(const Environment& env, const RingState& ring)
     : env_(env),
       ring_(ring),
-      self_(session::own_identity(PeerRole::coordinator, env.settings, env.random)),
+      self_(peer::own_identity(PeerRole::coordinator, env.settings, env.random)),
       configured_(env.settings.addresses(Setting::coordinators)),
       links_(env.transport, env.random, others(env.settings), env.micros(Setting::raft_heartbeat_ms),
              kPatienceLeases * env.micros(Setting::lease_ms)) {}
@@ -143,7 +143,7 @@ void RaftGroup::begin_turn() {
 void RaftGroup::tick_links() {
   // A coordinator that takes part in its group is certainly the holder of its name.
   const std::optional<Address> holder = links_.take_name_holder();
-  if (holder && !leading_ && !has_heard_leader()) end(session::name_taken(self_, *holder));
+  if (holder && !leading_ && !has_heard_leader()) end(peer::name_taken(self_, *holder));
   links_.tick(env_.now.mono, self_, probe());
 }
 

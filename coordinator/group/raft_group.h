@@ -17,7 +17,7 @@
 
 namespace chainring::coordinator {
 
-using session::PeerRole;
+using peer::PeerRole;
 
 // A link from another coordinator counts as broken after so many leases of silence, and the link to it is dialled
 // anew. A coordinator that loads a long snapshot is silent meanwhile.
@@ -40,7 +40,7 @@ class RaftGroup {
   [[nodiscard]] Micros next_tick() const;
   void flush();  // hands changes to the disk, sends messages, and calls the state machine
   void sync_roster();
-  void settings_changed() { secrets_ = session::secret_marks(env_.settings); }
+  void settings_changed() { secrets_ = peer::secret_marks(env_.settings); }
   // As raft::StateMachine::leadership(). REQUIRES: resign() has ended an earlier leadership.
   void set_leader(bool leading, raft::Term term, raft::ServerId leader);
   void resign();
@@ -64,7 +64,7 @@ class RaftGroup {
   [[nodiscard]] raft::Replica& replica() const { return *replica_; }
   [[nodiscard]] GroupLinks& links() { return links_; }
   [[nodiscard]] ClusterClock& clock() { return clock_; }
-  [[nodiscard]] const session::PeerIdentity& self() const { return self_; }
+  [[nodiscard]] const peer::PeerIdentity& self() const { return self_; }
   [[nodiscard]] const Identity& identity() const { return identity_; }
   [[nodiscard]] const protocol::SecretMarks& secrets() const { return secrets_; }
   [[nodiscard]] uint16_t port() const { return port_; }
@@ -96,7 +96,7 @@ class RaftGroup {
 
   const Environment& env_;
   const RingState& ring_;
-  session::PeerIdentity self_;
+  peer::PeerIdentity self_;
   const std::vector<Settings::NamedAddress> configured_;  // coordinators, to find the group by
   protocol::SecretMarks secrets_;                         // of the settings
   uint16_t port_ = 0;

@@ -14,7 +14,7 @@
 #include "coordinator/locks/deduplication_table.h"
 #include "coordinator/locks/lock_commands.h"
 #include "session/client/backend.h"
-#include "session/shared/request_digest.h"
+#include "session/quarantine/request_digest.h"
 
 namespace chainring::coordinator {
 

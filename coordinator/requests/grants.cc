@@ -157,7 +157,7 @@ bool Grants::is_registering(const protocol::Heartbeat& newcomer) const {
 bool Grants::may_register(ConnId conn, const protocol::Heartbeat& newcomer) {
   const Member* const holder = name_holder(newcomer);
   if (holder == nullptr && !is_registering(newcomer)) return true;
-  session::send_pong(env_.transport, conn);  // the leader is here: the newcomer need not look for another one
+  peer::send_pong(env_.transport, conn);  // the leader is here: the newcomer need not look for another one
   if (holder == nullptr) return false;
   // The last heartbeats of a dead process may arrive late. Its link ends behind them.
   const bool is_linked = peers_.link_of(holder->listed.incarnation) != kNoConn;

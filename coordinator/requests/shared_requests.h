@@ -9,7 +9,7 @@
 
 #include "coordinator/requests/replies.h"
 #include "coordinator/ring/lease.h"
-#include "session/shared/quarantine.h"
+#include "session/quarantine/quarantine.h"
 
 namespace chainring::coordinator {
 

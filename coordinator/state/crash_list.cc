@@ -4,7 +4,7 @@
 #include <set>
 
 #include "base/text.h"
-#include "session/shared/request_digest.h"
+#include "session/quarantine/request_digest.h"
 
 namespace chainring::coordinator {
 

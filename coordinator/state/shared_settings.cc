@@ -4,7 +4,7 @@
 
 #include "base/settings/settings.h"
 #include "base/text.h"
-#include "session/shared/pause.h"
+#include "session/settings/pause.h"
 
 namespace chainring::coordinator {
 namespace {

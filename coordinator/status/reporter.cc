@@ -5,10 +5,10 @@
 
 #include "base/text.h"
 #include "coordinator/report/json.h"
+#include "peer/coordinator_list.h"
 #include "raft/configuration.h"
 #include "raft/raft.h"
-#include "session/peer/coordinator_list.h"
-#include "session/shared/request_digest.h"
+#include "session/quarantine/request_digest.h"
 
 namespace chainring::coordinator {
 namespace {
@@ -86,8 +86,8 @@ void Reporter::info(std::string_view section, session::InfoWriter& out) const {
   out.field("chainring_coordinator", group_.self().id);
   out.field("chainring_coordinator_state", group_.state_text());
   out.field("chainring_awaited_coordinators", group_.awaited_founders());
-  out.field(session::kCoordinatorsField,
-            session::coordinator_list(addresses_to_ask(group_.identity().roster), env_.settings));
+  out.field(peer::kCoordinatorsField,
+            peer::coordinator_list(addresses_to_ask(group_.identity().roster), env_.settings));
   out.field("chainring_leader", host_and_port(group_.leading() ? group_.own_address() : group_.leader_address()));
   out.field("chainring_term", static_cast<int64_t>(group_.term()));
   out.field("chainring_applied", static_cast<int64_t>(group_.replica().founded() ? group_.replica().applied() : 0));

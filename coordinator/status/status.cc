@@ -9,7 +9,7 @@
 #include "coordinator/status/status_problems.h"
 #include "protocol/wire/frame.h"
 #include "ring/table.h"
-#include "session/shared/request_digest.h"
+#include "session/quarantine/request_digest.h"
 
 namespace chainring::coordinator {
 namespace {

@@ -9,7 +9,7 @@
 #include "coordinator/group/cluster_clock.h"
 #include "engine/eviction/eviction.h"
 #include "raft/quorum.h"
-#include "session/shared/quarantine.h"
+#include "session/quarantine/quarantine.h"
 
 namespace chainring::coordinator {
 namespace {
@@ -199,7 +199,7 @@ void find_odd_clocks(const StatusFacts& facts, std::vector<StatusProblem>& probl
   }
 }
 
-// While the peer secrets differ, the marks of the passwords say nothing (session/peer/peer_secrets.h).
+// While the peer secrets differ, the marks of the passwords say nothing (peer/peer_secrets.h).
 void find_other_secrets(const StatusFacts& facts, std::vector<StatusProblem>& problems) {
   const bool passwords = facts.other_peer_secret.empty();
   const std::set<std::string>& others = passwords ? facts.other_password : facts.other_peer_secret;

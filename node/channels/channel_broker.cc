@@ -7,8 +7,8 @@
 #include "base/text.h"
 #include "engine/change/told_changes.h"
 #include "protocol/glob.h"
-#include "session/features/subscriptions.h"
-#include "session/features/tracking.h"
+#include "session/pubsub/subscriptions.h"
+#include "session/pubsub/tracking.h"
 
 namespace chainring::node {
 

@@ -24,7 +24,7 @@
 #include "protocol/reply.h"
 #include "protocol/wire/frame.h"
 #include "session/clients.h"
-#include "session/shared/listener_links.h"
+#include "session/pubsub/listener_links.h"
 
 namespace chainring::node {
 

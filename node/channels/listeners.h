@@ -1,7 +1,7 @@
 // Who listens to which channels, as the processes with clients have told this node.
 //
 // Pure. Thread-safety: none; one owner. Limits: what each process's clients may name
-// (session/features/subscriptions.h).
+// (session/pubsub/subscriptions.h).
 #pragma once
 
 #include <array>

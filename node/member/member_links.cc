@@ -37,10 +37,10 @@ void MemberLinks::update() {
   });
   for (const MemberId member : wanted) {
     const protocol::TableMember* listed = view_.table.member(member);
-    std::unique_ptr<session::PeerLink>& link = links_[member];
+    std::unique_ptr<peer::PeerLink>& link = links_[member];
     if (!link) {
-      link = std::make_unique<session::PeerLink>(transport_, random_, session::PeerTarget{session::PeerRole::node},
-                                                 Address{listed->host, listed->port});
+      link = std::make_unique<peer::PeerLink>(transport_, random_, peer::PeerTarget{peer::PeerRole::node},
+                                              Address{listed->host, listed->port});
     }
     link->set_keepalive(view_.lease_length());
     link->tick(view_.now.mono, view_.identity);
@@ -93,10 +93,10 @@ bool MemberLinks::on_event(const NetEvent& event) {
       std::find_if(links_.begin(), links_.end(), [&](const auto& link) { return link.second->conn() == event.conn; });
   if (at == links_.end()) return false;
   const MemberId member = at->first;
-  session::PeerLink& link = *at->second;
-  const session::PeerLink::Change change = link.on_event(event, view_.now.mono, view_.identity);
+  peer::PeerLink& link = *at->second;
+  const peer::PeerLink::Change change = link.on_event(event, view_.now.mono, view_.identity);
   const protocol::TableMember* listed = view_.table.member(member);
-  if (change == session::PeerLink::Change::up) {
+  if (change == peer::PeerLink::Change::up) {
     if (listed == nullptr || link.theirs().incarnation != listed->incarnation) {
       link.drop(view_.now.mono);  // the node was restarted, and is a new, empty member [new-incarnation]
       return true;

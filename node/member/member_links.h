@@ -23,7 +23,7 @@ class PeerFrameHandler {
  public:
   virtual ~PeerFrameHandler() = default;
   // `from` is kNoMember for a router, and for a node that the cluster map does not list.
-  virtual void on_peer_frame(const session::PeerIdentity& peer, MemberId from, ConnId via,
+  virtual void on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId via,
                              const protocol::Frame& frame) = 0;
 };
 
@@ -69,7 +69,7 @@ class MemberLinks {
   Transport& transport_;
   Random& random_;
   std::unordered_map<Incarnation, ConnId> accepted_;
-  std::map<MemberId, std::unique_ptr<session::PeerLink>> links_;
+  std::map<MemberId, std::unique_ptr<peer::PeerLink>> links_;
   std::map<MemberId, CopyWindow> copies_;  // to learners, since their links are up
   std::map<MemberId, ConnId> open_;        // links that were up at the last update()
   std::map<MemberId, Micros> asked_for_;   // by link_to(), and until when

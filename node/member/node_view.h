@@ -9,9 +9,9 @@
 
 #include "base/settings/settings.h"
 #include "node/member/lease.h"
+#include "peer/peer.h"
 #include "ring/table.h"
-#include "session/peer/peer.h"
-#include "session/shared/quarantine.h"
+#include "session/quarantine/quarantine.h"
 
 namespace chainring::node {
 
@@ -20,7 +20,7 @@ inline constexpr Micros kLockWaitTimeouts = 4;
 
 struct NodeView {
   NodeView(Settings initial, Random& random)
-      : settings(std::move(initial)), identity(session::own_identity(session::PeerRole::node, settings, random)) {}
+      : settings(std::move(initial)), identity(peer::own_identity(peer::PeerRole::node, settings, random)) {}
 
   // Whether this node may serve its slots [lease-grant].
   [[nodiscard]] bool serving() const { return lease.valid(now.mono); }
@@ -39,7 +39,7 @@ struct NodeView {
   }
 
   Settings settings;
-  session::PeerIdentity identity;
+  peer::PeerIdentity identity;
   uint16_t port = 0;  // the port that was bound
   Now now;            // read once for each turn of the event loop
   uint64_t turn = 0;

@@ -10,8 +10,8 @@
 #include <string>
 #include <string_view>
 
+#include "peer/pieces.h"
 #include "protocol/wire/channel_messages.h"
-#include "session/peer/pieces.h"
 
 namespace chainring::node {
 
@@ -25,7 +25,7 @@ class ReplyFrames {
     std::string* const out = transport_.output(link);
     if (out == nullptr) return;
     if (body.size() <= kCopiedBytesMax) return protocol::append_frame(*out, type, message, body);
-    links_[link].add(session::PieceSender::kUnordered, type, encode(message), body);
+    links_[link].add(peer::PieceSender::kUnordered, type, encode(message), body);
   }
   // For a reply to a request in `slot`.
   template <class Message>
@@ -49,7 +49,7 @@ class ReplyFrames {
   template <class Message>
   void send_behind_replies(ConnId link, protocol::FrameType type, const Message& message) {
     if (!links_.contains(link)) return send(link, type, message);
-    links_[link].add(session::PieceSender::kBehindAll, type, encode(message), {});
+    links_[link].add(peer::PieceSender::kBehindAll, type, encode(message), {});
   }
 
   // The unsent bytes of a link, without the few replies that are leaving in pieces.
@@ -80,7 +80,7 @@ class ReplyFrames {
   }
 
   Transport& transport_;
-  std::map<ConnId, session::PieceSender> links_;  // none is empty
+  std::map<ConnId, peer::PieceSender> links_;  // none is empty
 };
 
 }  // namespace chainring::node

@@ -29,14 +29,14 @@ static_assert(kRequestTimeoutMsMax * kMicrosPerMilli / 3 < kUnreadMax);
 }  // namespace
 
 void AcceptedLinks::on_handshake(ConnId conn, std::span<const std::string> said) {
-  if (const std::optional<Address> to = session::relay_target(said)) {
+  if (const std::optional<Address> to = peer::relay_target(said)) {
     const std::vector<protocol::TableMember>& members = view_.table.message().members;
     const bool known = std::any_of(members.begin(), members.end(),
                                    [&](const auto& one) { return Address{one.host, one.port} == *to; });
     return relays_.answer(log_, logged_refusals_, conn, said, view_.identity, known, view_.now.mono);
   }
   const auto theirs =
-      session::answer_peer(transport_, log_, logged_refusals_, conn, said, view_.identity, peers_.size(), kPeersMax);
+      peer::answer_peer(transport_, log_, logged_refusals_, conn, said, view_.identity, peers_.size(), kPeersMax);
   if (!theirs) return;
   Peer& peer = peers_.try_emplace(conn, *theirs, requests_.add_sender(conn, theirs->incarnation)).first->second;
   peer.read_at = view_.now.mono;
@@ -193,10 +193,10 @@ void AcceptedLinks::resume(const std::vector<ConnId>& links) {
 }
 
 void AcceptedLinks::on_frame(ConnId conn, Peer& peer, const protocol::Frame& frame) {
-  const MemberId from = peer.who.role == session::PeerRole::node ? view_.member_of(peer.who.incarnation) : kNoMember;
+  const MemberId from = peer.who.role == peer::PeerRole::node ? view_.member_of(peer.who.incarnation) : kNoMember;
   switch (frame.type) {
     case FrameType::ping:
-      return session::send_pong(transport_, conn);
+      return peer::send_pong(transport_, conn);
     case FrameType::piece:  // not the last one
       return;
     case FrameType::request:
@@ -243,7 +243,7 @@ void AcceptedLinks::tell_memory_state(const protocol::MemoryState& memory_state)
 void AcceptedLinks::confirm_alive() {
   if (!store_.memory.backpressure()) return;
   for (const auto& [conn, peer] : peers_) {
-    if (peer.is_router()) session::send_pong(transport_, conn);
+    if (peer.is_router()) peer::send_pong(transport_, conn);
   }
 }
 

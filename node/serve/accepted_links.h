@@ -15,10 +15,10 @@
 
 #include "node/member/member_links.h"
 #include "node/serve/router_requests.h"
+#include "peer/peer.h"
+#include "peer/relay.h"
 #include "protocol/wire/frame.h"
 #include "session/client/turn_share.h"
-#include "session/peer/peer.h"
-#include "session/peer/relay.h"
 
 namespace chainring::node {
 
@@ -66,14 +66,14 @@ class AcceptedLinks {
 
  private:
   struct Peer {
-    Peer(session::PeerIdentity identity, RouterRequests::Sender& as_sender)
+    Peer(peer::PeerIdentity identity, RouterRequests::Sender& as_sender)
         : who(std::move(identity)), sender(as_sender) {}
-    [[nodiscard]] bool is_router() const { return who.role == session::PeerRole::router; }
+    [[nodiscard]] bool is_router() const { return who.role == peer::PeerRole::router; }
 
-    session::PeerIdentity who;
+    peer::PeerIdentity who;
     RouterRequests::Sender& sender;
     session::TurnShare share;
-    session::PieceReceiver pieces;
+    peer::PieceReceiver pieces;
     bool waits_for_turn = false;  // its share of the turn is used up
     // Too many of its replies are unsent, so no more requests are read from it [memory-backpressure].
     bool full = false;
@@ -105,8 +105,8 @@ class AcceptedLinks {
   std::unordered_map<ConnId, Peer> peers_;
   std::vector<ConnId> waiting_;         // they go on in the next turn
   protocol::MemoryState memory_state_;  // as told to routers
-  session::LoggedRefusals logged_refusals_;
-  session::Relays relays_{transport_};
+  peer::LoggedRefusals logged_refusals_;
+  peer::Relays relays_{transport_};
 };
 
 }  // namespace chainring::node

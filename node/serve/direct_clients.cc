@@ -7,9 +7,9 @@
 #include "protocol/command/backup.h"
 #include "protocol/command/command.h"
 #include "protocol/lock_keys.h"
-#include "session/features/monitors.h"
-#include "session/features/slow_log.h"
-#include "session/features/tracking.h"
+#include "session/diagnostics/monitors.h"
+#include "session/diagnostics/slow_log.h"
+#include "session/pubsub/tracking.h"
 
 namespace chainring::node {
 namespace {

@@ -86,7 +86,7 @@ void LeaderRequests::on_reply(std::string_view payload) {
   if (!protocol::split_payload(payload, reply, body)) {
     return log_.warning("a coordinator sent a malformed reply");
   }
-  if (reply.status == protocol::ReplyStatus::not_leader) told_leader_ = session::parse_address(body);
+  if (reply.status == protocol::ReplyStatus::not_leader) told_leader_ = peer::parse_address(body);
   const bool in_line = reply.status == protocol::ReplyStatus::in_line;
   session::Lane& lane = lanes_.leader();
   auto* const request = static_cast<session::Outstanding*>(in_line ? lane.find(reply.id) : lane.take(reply.id));
@@ -106,7 +106,7 @@ void LeaderRequests::publish_messages(std::string_view& reply) {
   }
 }
 
-void LeaderRequests::tick(session::CoordinatorLink& coordinator) {
+void LeaderRequests::tick(peer::CoordinatorLink& coordinator) {
   if (const std::optional<Address> leader = std::exchange(told_leader_, std::nullopt)) {
     coordinator.redirect(*leader, view_.now.mono);
   }

@@ -14,7 +14,7 @@
 
 #include "base/time.h"
 #include "node/channels/channel_broker.h"
-#include "session/peer/coordinator_link.h"
+#include "peer/coordinator_link.h"
 #include "session/sender/dispatcher.h"
 #include "session/sender/lock_waits.h"
 
@@ -42,7 +42,7 @@ class LeaderRequests final : private session::Dispatcher::Receiver {
   // The payload of a `reply` frame of a coordinator.
   void on_reply(std::string_view payload);
   // Follows the link, and gives up what is late. Call it once in a turn.
-  void tick(session::CoordinatorLink& coordinator);
+  void tick(peer::CoordinatorLink& coordinator);
   [[nodiscard]] Micros next_tick() const { return std::min(dispatcher_.next_tick(), lock_waits_.next_tick()); }
   [[nodiscard]] session::LockWaits& lock_waits() { return lock_waits_; }
   void forget(session::ClientId client) { told_scripts_.erase(client); }

@@ -6,7 +6,7 @@
 #include "node/transaction/leader.h"
 #include "protocol/wire/runs.h"
 #include "protocol/wire/transaction.h"
-#include "session/shared/pause.h"
+#include "session/settings/pause.h"
 
 namespace chainring::node {
 namespace {

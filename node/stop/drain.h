@@ -6,7 +6,7 @@
 #pragma once
 
 #include "node/stop/slot_files.h"
-#include "session/peer/coordinator_link.h"
+#include "peer/coordinator_link.h"
 
 namespace chainring::node {
 
@@ -18,7 +18,7 @@ class Drain {
     exit,
   };
 
-  Drain(const NodeView& view, const Store& store, Log& log, const session::CoordinatorLink& coordinator,
+  Drain(const NodeView& view, const Store& store, Log& log, const peer::CoordinatorLink& coordinator,
         const SlotFiles& files)
       : view_(view), store_(store), log_(log), coordinator_(coordinator), files_(files) {}
 
@@ -52,7 +52,7 @@ class Drain {
   const NodeView& view_;
   const Store& store_;
   Log& log_;
-  const session::CoordinatorLink& coordinator_;
+  const peer::CoordinatorLink& coordinator_;
   const SlotFiles& files_;
   Micros leaves_at_ = kNever;  // when it asks others to do without it
   Micros saving_until_ = 0;    // 0: it does not wait for a seal

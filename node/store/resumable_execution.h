@@ -19,7 +19,7 @@
 #include "node/store/script_keys.h"
 #include "protocol/wire/transaction.h"
 #include "protocol/wire/transaction_messages.h"
-#include "session/shared/request_digest.h"
+#include "session/quarantine/request_digest.h"
 
 namespace chainring::node {
 

@@ -97,7 +97,7 @@ struct Frame {
   size_t size = 0;           // header and payload
 };
 
-// A part of a large frame, whose next bytes follow (session/peer/pieces.h).
+// A part of a large frame, whose next bytes follow (peer/pieces.h).
 struct Piece {
   uint8_t stream = 0;  // the same in all pieces of a frame, and free again behind the last one
   FrameType type{};

@@ -121,7 +121,7 @@ struct RunningFunction {
 };
 
 // Numbers that are equal at processes with the same secrets, and tell nobody else anything
-// (session/peer/peer_secrets.h).
+// (peer/peer_secrets.h).
 struct SecretMarks {
   uint64_t peer_secret = 0;
   uint64_t password = 0;

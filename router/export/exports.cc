@@ -1,8 +1,8 @@
 #include "router/export/exports.h"
 
 #include "session/client/connections.h"
-#include "session/features/monitors.h"
-#include "session/features/tracking.h"
+#include "session/diagnostics/monitors.h"
+#include "session/pubsub/tracking.h"
 
 namespace chainring::router {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "base/text.h"
 #include "router/operation/operation.h"
-#include "session/shared/pause.h"
+#include "session/settings/pause.h"
 
 namespace chainring::router {
 

@@ -2,8 +2,8 @@
 
 #include "protocol/resp.h"
 #include "protocol/wire/frame.h"
-#include "session/features/monitors.h"
-#include "session/features/tracking.h"
+#include "session/diagnostics/monitors.h"
+#include "session/pubsub/tracking.h"
 
 namespace chainring::router {
 

@@ -1,7 +1,7 @@
 #include "router/route/leader_link.h"
 
 #include "base/text.h"
-#include "session/peer/peer_secrets.h"
+#include "peer/peer_secrets.h"
 
 namespace chainring::router {
 
@@ -49,7 +49,7 @@ void LeaderLink::subscribe(Micros now) {
   message.host = settings_.announced_host();
   message.port = port_;
   message.version = table_.version();
-  message.secrets = session::secret_marks(settings_);
+  message.secrets = peer::secret_marks(settings_);
   message.shared_revision = shared_revision_;
   for (const Lane* lane : links_.silent_node_lanes(now)) {
     if (dispatcher_.waits_for(*lane)) message.silent_members.push_back(lane->member());

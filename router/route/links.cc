@@ -20,7 +20,7 @@ std::set<MemberId> members_in_chains(const ring::Table& table) {
 
 Links::NodeLink::NodeLink(Transport& transport, Random& random, const protocol::TableMember& member)
     : incarnation(member.incarnation),
-      link(transport, random, session::PeerTarget{session::PeerRole::node}, Address{member.host, member.port}),
+      link(transport, random, peer::PeerTarget{peer::PeerRole::node}, Address{member.host, member.port}),
       lane(transport, member.id) {}
 
 Links::Links(Transport& transport, Random& random, Log& log, const Settings& settings, Handler& handler)
@@ -62,7 +62,7 @@ std::vector<Lane*> Links::open_node_lanes() const {
 bool Links::may_be_about_to_lapse(MemberId member, Micros now) const {
   const auto at = nodes_.find(member);
   if (lease_ == 0 || at == nodes_.end()) return false;
-  const session::PeerLink& link = at->second->link;
+  const peer::PeerLink& link = at->second->link;
   return link.silent(now, lease_ / 2) && !link.silent(now, 2 * lease_);
 }
 
@@ -117,7 +117,7 @@ void Links::apply_table(const ring::Table& table, Micros now) {
   });
 }
 
-bool Links::on_event(const NetEvent& event, Micros now, const session::PeerIdentity& ours) {
+bool Links::on_event(const NetEvent& event, Micros now, const peer::PeerIdentity& ours) {
   if (coordinators_.owns(event.conn)) {
     coordinators_.on_event(event, now, ours);
     update_leader_lane();
@@ -134,7 +134,7 @@ bool Links::on_event(const NetEvent& event, Micros now, const session::PeerIdent
   return true;
 }
 
-void Links::tick(Micros now, const session::PeerIdentity& ours) {
+void Links::tick(Micros now, const peer::PeerIdentity& ours) {
   const std::optional<LeaderHint> hint = std::exchange(leader_hint_, std::nullopt);
   if (hint && hint->by == leader_.conn()) coordinators_.redirect(hint->leader, now);
   coordinators_.tick(now, ours);

@@ -16,10 +16,10 @@
 #include "base/random.h"
 #include "base/world/process.h"
 #include "base/world/transport.h"
+#include "peer/coordinator_link.h"
+#include "peer/peer.h"
 #include "ring/table.h"
 #include "router/route/route.h"
-#include "session/peer/coordinator_link.h"
-#include "session/peer/peer.h"
 #include "session/sender/lanes.h"
 
 namespace chainring::router {
@@ -50,8 +50,8 @@ class Links final : public session::Lanes {
   void apply_table(const ring::Table& table, Micros now);
 
   // Returns whether the event was one of these links'.
-  bool on_event(const NetEvent& event, Micros now, const session::PeerIdentity& ours);
-  void tick(Micros now, const session::PeerIdentity& ours);
+  bool on_event(const NetEvent& event, Micros now, const peer::PeerIdentity& ours);
+  void tick(Micros now, const peer::PeerIdentity& ours);
   [[nodiscard]] Micros next_tick() const;
 
   [[nodiscard]] bool has_lapsed(MemberId member) const override { return !live_.contains(member); }
@@ -93,7 +93,7 @@ class Links final : public session::Lanes {
   struct NodeLink {
     NodeLink(Transport& transport, Random& random, const protocol::TableMember& member);
     const Incarnation incarnation;
-    session::PeerLink link;
+    peer::PeerLink link;
     Lane lane;
     ConnId indexed = kNoConn;   // its key in by_conn_
     unsigned relays_tried = 0;  // members that were tried as relays since it was last dialled directly
@@ -113,7 +113,7 @@ class Links final : public session::Lanes {
   Random& random_;
   Log& log_;
   Handler& handler_;
-  session::CoordinatorLink coordinators_;
+  peer::CoordinatorLink coordinators_;
   std::function<void(const protocol::Frame&)> on_leader_frame_;
   struct LeaderHint {
     ConnId by;

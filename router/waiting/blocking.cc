@@ -8,7 +8,7 @@
 #include "protocol/resp.h"
 #include "protocol/split_replies.h"
 #include "router/operation/lone_request.h"
-#include "session/features/blocked_clients.h"
+#include "session/client/blocked_clients.h"
 
 namespace chainring::router {
 namespace {

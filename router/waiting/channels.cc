@@ -2,8 +2,8 @@
 
 #include "base/text.h"
 #include "router/waiting/blocking.h"
-#include "session/features/subscriptions.h"
-#include "session/features/tracking.h"
+#include "session/pubsub/subscriptions.h"
+#include "session/pubsub/tracking.h"
 
 namespace chainring::router {
 

@@ -9,7 +9,7 @@
 #include <map>
 
 #include "router/operation/operation.h"
-#include "session/shared/listener_links.h"
+#include "session/pubsub/listener_links.h"
 
 namespace chainring::router {
 

@@ -3,15 +3,15 @@
 #pragma once
 
 #include "base/text.h"
+#include "session/client/blocked_clients.h"
 #include "session/client/connections.h"
+#include "session/client/logins.h"
 #include "session/clients.h"
-#include "session/features/blocked_clients.h"
-#include "session/features/logins.h"
-#include "session/features/monitors.h"
-#include "session/features/slow_log.h"
-#include "session/features/tracking.h"
-#include "session/shared/pause.h"
-#include "session/shared/setting_overrides.h"
+#include "session/diagnostics/monitors.h"
+#include "session/diagnostics/slow_log.h"
+#include "session/pubsub/tracking.h"
+#include "session/settings/pause.h"
+#include "session/settings/setting_overrides.h"
 
 namespace chainring::session {
 

@@ -5,7 +5,7 @@
 
 #include <map>
 
-#include "session/features/slow_log.h"
+#include "session/diagnostics/slow_log.h"
 
 namespace chainring::session {
 

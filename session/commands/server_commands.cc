@@ -1,11 +1,11 @@
 // COMMAND, CONFIG, INFO, TIME, ROLE, WAIT, LOLWUT, MEMORY DOCTOR and every HELP.
 #include <algorithm>
 
+#include "peer/secret.h"
 #include "protocol/command/backup.h"
 #include "protocol/command/command_docs.h"
 #include "protocol/glob.h"
 #include "session/commands/commands.h"
-#include "session/peer/secret.h"
 #include "session/version.h"
 
 namespace chainring::session {
@@ -61,7 +61,8 @@ bool may_change_peer_secret(const Settings& settings, std::span<const std::strin
     const std::string_view value = pairs[i + 1];
     const bool is_previous = id == Setting::peer_secret_previous;
     lets_in |= !is_previous || !value.empty();
-    is_named |= secrets_equal(present, value) || (is_previous && !previous.empty() && secrets_equal(previous, value));
+    is_named |= peer::secrets_equal(present, value) ||
+                (is_previous && !previous.empty() && peer::secrets_equal(previous, value));
   }
   return is_named || !lets_in;
 }

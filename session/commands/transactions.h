@@ -4,7 +4,7 @@
 #pragma once
 
 #include "session/client/transaction.h"
-#include "session/features/tracking.h"
+#include "session/pubsub/tracking.h"
 
 namespace chainring::session {
 

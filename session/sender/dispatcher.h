@@ -20,11 +20,11 @@
 #include "base/random.h"
 #include "base/time.h"
 #include "protocol/wire/messages.h"
+#include "session/quarantine/quarantine.h"
 #include "session/sender/lanes.h"
 #include "session/sender/outstanding.h"
 #include "session/sender/reader.h"
 #include "session/sender/slot_queue.h"
-#include "session/shared/quarantine.h"
 
 namespace chainring::session {
 

@@ -13,8 +13,8 @@
 #include "base/fifo.h"
 #include "base/time.h"
 #include "base/world/transport.h"
+#include "peer/pieces.h"
 #include "protocol/wire/frame.h"
-#include "session/peer/pieces.h"
 #include "session/sender/answer_times.h"
 #include "session/sender/outstanding.h"
 
@@ -48,7 +48,7 @@ class Lane {
   // Frames of one `order` do not pass each other [client-order].
   template <class Header>
   void send(InFlight& item, protocol::FrameType type, Header& header, std::string_view tail,
-            PieceSender::Order order = PieceSender::kUnordered) {
+            peer::PieceSender::Order order = peer::PieceSender::kUnordered) {
     header.id = add_in_flight(item);
     write(order, type, header, tail);
   }
@@ -100,7 +100,7 @@ class Lane {
 
  private:
   template <class Message>
-  void write(PieceSender::Order order, protocol::FrameType type, const Message& message, std::string_view tail) {
+  void write(peer::PieceSender::Order order, protocol::FrameType type, const Message& message, std::string_view tail) {
     if (pieces_.takes(order, tail) && member_ != kNoMember) {
       pieces_.add(order, type, encode(message), tail);
       backlog_ = unsent();
@@ -120,7 +120,7 @@ class Lane {
   const MemberId member_;
   ConnId conn_ = kNoConn;
   size_t backlog_ = 0;  // counts what has left, too, until that would make it congested
-  PieceSender pieces_;
+  peer::PieceSender pieces_;
   AnswerTimes times_;
   protocol::MemoryState memory_;
   // By id, from first_id_ on: nullptr for an item that was answered out of order, &forgotten_ for one that was

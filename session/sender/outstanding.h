@@ -14,7 +14,7 @@
 #include "base/time.h"
 #include "protocol/wire/messages.h"
 #include "session/clients.h"
-#include "session/shared/request_digest.h"
+#include "session/quarantine/request_digest.h"
 
 namespace chainring::session {
 

@@ -19,7 +19,7 @@ if [[ $(id -u) -ne 0 ]]; then exec sudo "$0" "$@"; fi
 
 readonly RELEASE=$1
 readonly SYSTEM=$ROOT/build/debian-$RELEASE
-readonly CHECKOUT=/root/chainring
+readonly CHECKOUT=/srv/chainring
 shift
 
 install_debian() {

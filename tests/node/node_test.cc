@@ -356,7 +356,7 @@ TEST_CASE("Node: refuses peers of another cluster, and clients get MOVED for slo
   Scene scene;
   scene.serve({kOther});
   const ConnId stranger = scene.net.accept("x:1");
-  const std::string refusal = scene.dial(stranger, {kCluster + 1, session::PeerRole::router, "r9", 9});
+  const std::string refusal = scene.dial(stranger, {kCluster + 1, peer::PeerRole::router, "r9", 9});
   CHECK(refusal.starts_with("-ERR peer refused: this is cluster 77, not 78"));
   const ConnId client = scene.net.accept("y:1");
   scene.net.receive(client, "GET a\r\n");
@@ -515,7 +515,7 @@ TEST_CASE("Node: accuses a successor that is silent for a lease while it owes an
 TEST_CASE("Node: carries a router's link to a member of its table, and to nobody else", "[gray-failure]") {
   Scene scene;
   scene.serve({kSelf, kOther});
-  const session::PeerIdentity router{kCluster, session::PeerRole::router, "r1", kRouter};
+  const peer::PeerIdentity router{kCluster, peer::PeerRole::router, "r1", kRouter};
   const ConnId direct = scene.router();
   const auto& other = *scene.node.table().member(kOther);
   const ConnId near = scene.net.accept("router:1");

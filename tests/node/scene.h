@@ -29,7 +29,7 @@ class NullLog final : public Log {
 
 inline constexpr Incarnation kRouter = 0xabc, kCoordinator = 0xc0, kSuccessor = 0x52, kThirdIncarnation = 0x53;
 inline constexpr uint64_t kCluster = 0x77;
-inline const session::PeerIdentity kCoordinatorPeer{kCluster, session::PeerRole::coordinator, "c1", kCoordinator};
+inline const peer::PeerIdentity kCoordinatorPeer{kCluster, peer::PeerRole::coordinator, "c1", kCoordinator};
 inline constexpr MemberId kSelf = 1, kOther = 2, kThird = 3;
 inline constexpr Micros kSecond = kMicrosPerSecond;
 inline constexpr uint64_t kHashSeed = 0x5eed;
@@ -64,11 +64,11 @@ class Scene {
   }
   // Finishes the handshake on a connection that the node has dialled, or that dials the node. dial() returns what the
   // node says behind it, or its refusal.
-  session::PeerIdentity accept(ConnId conn, const session::PeerIdentity& as) {
+  peer::PeerIdentity accept(ConnId conn, const peer::PeerIdentity& as) {
     return session::accept_dialler(net, conn, as, [this] { turn(); });
   }
-  std::string dial(ConnId conn, const session::PeerIdentity& as, const Address* relay_to = nullptr) {
-    return session::dial_process(net, conn, as, {session::PeerRole::node}, [this] { turn(); }, relay_to);
+  std::string dial(ConnId conn, const peer::PeerIdentity& as, const Address* relay_to = nullptr) {
+    return session::dial_process(net, conn, as, {peer::PeerRole::node}, [this] { turn(); }, relay_to);
   }
   void advance(Micros by) {
     now.mono += by;
@@ -118,7 +118,7 @@ class Scene {
 
   ConnId router(Incarnation incarnation = kRouter) {
     const ConnId conn = net.accept("router:1");
-    REQUIRE(dial(conn, {kCluster, session::PeerRole::router, "r1", incarnation}).empty());
+    REQUIRE(dial(conn, {kCluster, peer::PeerRole::router, "r1", incarnation}).empty());
     return conn;
   }
 
@@ -187,7 +187,7 @@ class Scene {
   // Runs turns for as long as pieces come, and puts them together.
   std::vector<Frame> whole_frames(ConnId conn) {
     std::vector<Frame> found;
-    session::PieceReceiver pieces;
+    peer::PieceReceiver pieces;
     for (bool more = true; std::exchange(more, false);) {
       for (const Frame& sent : frames(conn)) {
         protocol::Frame frame{sent.type, sent.payload};
@@ -254,14 +254,14 @@ class Scene {
     const ConnId conn = net.dials().back().conn;
     REQUIRE(net.dials().back().address.port == 7400 + id);
     net.establish(conn);
-    accept(conn, {kCluster, session::PeerRole::node, concat('n', id), 0x50 + Incarnation{id}});
+    accept(conn, {kCluster, peer::PeerRole::node, concat('n', id), 0x50 + Incarnation{id}});
     return conn;
   }
   // A member that dials this node, as its predecessor in the chain, and the frames that the node sends it at once.
   ConnId predecessor() { return predecessor_and_frames().first; }
   std::pair<ConnId, std::vector<Frame>> predecessor_and_frames() {
     const ConnId conn = net.accept("n2:1");
-    return {conn, frames_in(dial(conn, {kCluster, session::PeerRole::node, "n2", kSuccessor}))};
+    return {conn, frames_in(dial(conn, {kCluster, peer::PeerRole::node, "n2", kSuccessor}))};
   }
   // The tail has committed the records up to this one, and reaches no router: so the head answers.
   void acknowledge(ConnId conn, Slot slot, Sequence sequence, Epoch epoch = 1) {

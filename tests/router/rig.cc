@@ -174,9 +174,9 @@ void Rig::read_peer(Peer& peer) {
 
 void Rig::shake_hands(Peer& peer) {
   const bool coordinator = peer.port < kNodePort;
-  const session::PeerIdentity ours{
+  const peer::PeerIdentity ours{
       .cluster_id = kClusterId,
-      .role = coordinator ? session::PeerRole::coordinator : session::PeerRole::node,
+      .role = coordinator ? peer::PeerRole::coordinator : peer::PeerRole::node,
       .id = concat("p", peer.port),
       .incarnation = coordinator ? Incarnation{peer.port} : incarnation(static_cast<MemberId>(peer.port - kNodePort))};
   transport.receive(peer.conn, peer.handshake.answer(peer.received, ours));

@@ -147,7 +147,7 @@ class Rig {
     bool shaken = false;
     bool reads = true;
     std::string received;
-    session::PieceReceiver pieces;
+    peer::PieceReceiver pieces;
     std::vector<Arrived> requests;
     std::vector<ArrivedCall> calls;
     std::vector<uint64_t> stopped;

@@ -11,8 +11,8 @@
 
 #include "base/check.h"
 #include "base/random.h"
+#include "peer/handshake.h"
 #include "protocol/resp.h"
-#include "session/peer/handshake.h"
 #include "tests/support/fake_transport.h"
 
 namespace chainring::session {
@@ -27,7 +27,7 @@ class FakeAcceptor {
  public:
   // Takes the next request off the front of `received`, when it is complete, and returns the answer. Empty: there is
   // none.
-  std::string answer(std::string& received, const PeerIdentity& ours) {
+  std::string answer(std::string& received, const peer::PeerIdentity& ours) {
     protocol::RequestParser parser;
     if (parser.parse(received) != protocol::RequestParser::State::ready) return {};
     const std::vector<std::string> args(parser.args().begin(), parser.args().end());
@@ -35,21 +35,21 @@ class FakeAcceptor {
     if (words_.empty()) {
       words_ = args;
       words_.emplace_back("5eed");
-      return peer_challenge(words_.back());
+      return peer::peer_challenge(words_.back());
     }
     words_.insert(words_.end(), args.begin() + 1, args.end());
-    const Result<std::string> reply = accept_peer(ours, words_);
+    const Result<std::string> reply = peer::accept_peer(ours, words_);
     expect_in_handshake(reply.ok(), reply.status().message());
     done_ = true;
     return *reply;
   }
   [[nodiscard]] bool done() const { return done_; }
   // The identity in the first request. REQUIRES: the first request was answered.
-  [[nodiscard]] PeerIdentity theirs() const {
+  [[nodiscard]] peer::PeerIdentity theirs() const {
     const std::vector<std::string_view> views(words_.begin(), words_.end());
-    return *parse_peer_request(views);
+    return *peer::parse_peer_request(views);
   }
-  [[nodiscard]] std::optional<Address> relay_to() const { return relay_target(words_); }
+  [[nodiscard]] std::optional<Address> relay_to() const { return peer::relay_target(words_); }
 
  private:
   std::vector<std::string> words_;
@@ -59,8 +59,8 @@ class FakeAcceptor {
 // Accepts the process under test, which has dialled `conn`, and returns its identity. When the process asks for a
 // relay, this plays the relay and then the other end. `turn` gives the process a turn. REQUIRES: the connection is
 // established.
-inline PeerIdentity accept_dialler(test::FakeTransport& net, ConnId conn, const PeerIdentity& ours,
-                                   const std::function<void()>& turn) {
+inline peer::PeerIdentity accept_dialler(test::FakeTransport& net, ConnId conn, const peer::PeerIdentity& ours,
+                                         const std::function<void()>& turn) {
   FakeAcceptor acceptor;
   while (!acceptor.done()) {
     turn();
@@ -76,10 +76,10 @@ inline PeerIdentity accept_dialler(test::FakeTransport& net, ConnId conn, const 
 
 // Dials the process under test on `conn`. Returns what it has said behind the line that accepts the peer, or the error
 // that refuses it, which begins with '-'.
-inline std::string dial_process(test::FakeTransport& net, ConnId conn, const PeerIdentity& ours,
-                                const PeerTarget& target, const std::function<void()>& turn,
+inline std::string dial_process(test::FakeTransport& net, ConnId conn, const peer::PeerIdentity& ours,
+                                const peer::PeerTarget& target, const std::function<void()>& turn,
                                 const Address* relay_to = nullptr) {
-  DialHandshake handshake;
+  peer::DialHandshake handshake;
   SeededRandom random(conn);
   std::string request = handshake.begin(ours, target, relay_to, random);
   for (;;) {

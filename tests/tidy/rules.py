@@ -23,7 +23,7 @@ from source import (
 LAYERS = [
     {"base"},
     {"protocol"},
-    {"engine", "raft", "ring", "io"},
+    {"engine", "raft", "ring", "io", "peer"},
     {"session"},
     {"node", "router", "coordinator"},
     {"cli"},

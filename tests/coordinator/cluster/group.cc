@@ -18,8 +18,8 @@ constexpr Micros kHeartbeat = 100 * kMicrosPerMilli;
 constexpr Micros kPatience = 200 * kMicrosPerMilli;
 constexpr Micros kRouterPatience = 500 * kMicrosPerMilli;
 
-session::PeerIdentity identity_of(session::PeerRole role, std::string name, Random& random) {
-  return {0, role, std::move(name), random.next() | 1, session::PeerSecrets("secret")};
+peer::PeerIdentity identity_of(peer::PeerRole role, std::string name, Random& random) {
+  return {0, role, std::move(name), random.next() | 1, peer::PeerSecrets("secret")};
 }
 
 }  // namespace
@@ -27,7 +27,7 @@ session::PeerIdentity identity_of(session::PeerRole role, std::string name, Rand
 // ---- node -----------------------------------------------------------------------------------------------------------
 
 FakeNode::FakeNode(std::string name, uint16_t port, const Settings& settings, Transport& transport, Random& random)
-    : identity_(identity_of(session::PeerRole::node, std::move(name), random)),
+    : identity_(identity_of(peer::PeerRole::node, std::move(name), random)),
       port_(port),
       link_(transport, random, log_, settings) {}
 
@@ -42,7 +42,7 @@ void FakeNode::turn(Now now, std::span<const NetEvent> events) {
   now_ = now;
   for (const NetEvent& event : events) {
     if (!link_.owns(event.conn)) continue;
-    if (link_.on_event(event, now.mono, identity_) == session::PeerLink::Change::up) {
+    if (link_.on_event(event, now.mono, identity_) == peer::PeerLink::Change::up) {
       heartbeat_at_ = heard_at_ = now.mono;
     }
     link_.frames(now.mono, [&](const protocol::Frame& frame) { on_frame(frame); });
@@ -133,7 +133,7 @@ bool FakeNode::serves(Slot slot, Micros now) const {
 // ---- router ---------------------------------------------------------------------------------------------------------
 
 FakeRouter::FakeRouter(uint16_t port, const Settings& settings, Transport& transport, Random& random)
-    : identity_(identity_of(session::PeerRole::router, "r1", random)),
+    : identity_(identity_of(peer::PeerRole::router, "r1", random)),
       port_(port),
       link_(transport, random, log_, settings) {}
 
@@ -165,7 +165,7 @@ void FakeRouter::turn(Now now, std::span<const NetEvent> events) {
   for (const NetEvent& event : events) {
     if (!link_.owns(event.conn)) continue;
     const ConnId before = link_.link().conn();
-    if (link_.on_event(event, now.mono, identity_) == session::PeerLink::Change::up) subscribe_at_ = now.mono;
+    if (link_.on_event(event, now.mono, identity_) == peer::PeerLink::Change::up) subscribe_at_ = now.mono;
     link_.frames(now.mono, [&](const protocol::Frame& frame) {
       heard_at_ = now.mono;
       on_frame(frame);

@@ -15,8 +15,8 @@
 #include "base/settings/settings.h"
 #include "base/text.h"
 #include "coordinator/coordinator.h"
+#include "peer/coordinator_link.h"
 #include "ring/table.h"
-#include "session/peer/coordinator_link.h"
 #include "tests/sim/world.h"
 #include "tests/support/sim_disk.h"
 
@@ -78,10 +78,10 @@ class FakeNode final : public Process {
   void heartbeat();
   void state_stops();
 
-  session::PeerIdentity identity_;
+  peer::PeerIdentity identity_;
   uint16_t port_;
   UnheardLog log_;
-  session::CoordinatorLink link_;
+  peer::CoordinatorLink link_;
   ring::Table table_;
   MemberId self_ = kNoMember;
   Now now_;
@@ -137,10 +137,10 @@ class FakeRouter final : public Process {
   void on_frame(const protocol::Frame& frame);
   void send_calls();
 
-  session::PeerIdentity identity_;
+  peer::PeerIdentity identity_;
   uint16_t port_;
   UnheardLog log_;
-  session::CoordinatorLink link_;
+  peer::CoordinatorLink link_;
   protocol::TableMessage table_;
   uint64_t shared_revision_ = 0;
   std::deque<Call> calls_;

@@ -318,7 +318,7 @@ TEST_CASE("Group: a node whose link to the leader is cut goes on with leases and
   REQUIRE(group.within(2 * kMicrosPerSecond, [&] { return group.all_served() && group.chain_of(0).size() == 2; }));
   REQUIRE(node.table().version() == group.leader()->state().ring().version());
   group.world.heal_all();
-  group.pass(session::PeerLink::kRelayDuration);
+  group.pass(peer::PeerLink::kRelayDuration);
   REQUIRE_FALSE(node.is_relayed());
   REQUIRE(group.all_served());
 }
@@ -349,7 +349,7 @@ TEST_CASE("Group: who goes round is carried by a coordinator, and to a coordinat
   class Stranger final : public Process {
    public:
     Stranger(Address to, Transport& transport, Random& random)
-        : link(transport, random, {session::PeerRole::coordinator}, {"127.0.0.1", 7301}) {
+        : link(transport, random, {peer::PeerRole::coordinator}, {"127.0.0.1", 7301}) {
       link.redial({"127.0.0.1", 7301}, 0);
       link.redial(std::move(to), 0, {"127.0.0.1", 7301});
     }
@@ -368,8 +368,8 @@ TEST_CASE("Group: who goes round is carried by a coordinator, and to a coordinat
     void request_stop(Now) override {}
     [[nodiscard]] bool finished() const override { return false; }
     [[nodiscard]] Status outcome() const override { return {}; }
-    session::PeerIdentity self{0, session::PeerRole::router, "r9", 99, session::PeerSecrets("secret")};
-    session::PeerLink link;
+    peer::PeerIdentity self{0, peer::PeerRole::router, "r9", 99, peer::PeerSecrets("secret")};
+    peer::PeerLink link;
     std::string trouble;
   };
   const auto dial = [&](uint16_t to, uint16_t port) {

@@ -25,9 +25,9 @@ class FrameClient final : public Process {
   static constexpr std::string_view kAddress = "10.0.0.7:50000";
 
   FrameClient(uint16_t to, Transport& transport, Random& random)
-      : identity_{0, session::PeerRole::router, concat("frames", random.next() % 1'000'000), random.next() | 1,
-                  session::PeerSecrets("secret")},
-        link_(transport, random, {session::PeerRole::coordinator}, {"127.0.0.1", to}) {}
+      : identity_{0, peer::PeerRole::router, concat("frames", random.next() % 1'000'000), random.next() | 1,
+                  peer::PeerSecrets("secret")},
+        link_(transport, random, {peer::PeerRole::coordinator}, {"127.0.0.1", to}) {}
 
   static FrameClient& connect(sim::World& world, uint16_t to) {
     static uint16_t port = 21'000;  // nobody dials it; hosts of a world have one each
@@ -117,8 +117,8 @@ class FrameClient final : public Process {
     replies_[reply.id] = concat(static_cast<int>(reply.status), " ", has_body ? body : std::string_view());
   }
 
-  session::PeerIdentity identity_;
-  session::PeerLink link_;
+  peer::PeerIdentity identity_;
+  peer::PeerLink link_;
   Micros now_ = 0;
   uint64_t last_request_ = 0;
   size_t tables_ = 0;

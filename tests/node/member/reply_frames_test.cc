@@ -16,8 +16,8 @@ struct LargeValue {
     std::string payload = encode(request);
     protocol::append_request(payload, std::vector<std::string_view>{"SET", "a", value});
     const protocol::Piece piece{0, protocol::FrameType::request, static_cast<uint32_t>(payload.size())};
-    for (size_t at = 0; at < payload.size(); at += session::kPieceBytes) {
-      scene.send(router, protocol::FrameType::piece, piece, payload.substr(at, session::kPieceBytes));
+    for (size_t at = 0; at < payload.size(); at += peer::kPieceBytes) {
+      scene.send(router, protocol::FrameType::piece, piece, payload.substr(at, peer::kPieceBytes));
     }
     scene.settle();
     REQUIRE(scene.replies(router) == Said{"0 0 1 +OK\r\n"});
@@ -26,9 +26,9 @@ struct LargeValue {
   // What the router gets, by no more than so many pieces in a turn.
   Said receive(size_t pieces_max) {
     Said said;
-    session::PieceReceiver pieces;
+    peer::PieceReceiver pieces;
     for (; scene.net.unsent(router) > 0; scene.settle()) {
-      REQUIRE(scene.net.unsent(router) < (pieces_max + 1) * session::kPieceBytes);
+      REQUIRE(scene.net.unsent(router) < (pieces_max + 1) * peer::kPieceBytes);
       for (const Frame& sent : scene.frames(router)) {
         protocol::Frame frame{sent.type, sent.payload};
         std::shared_ptr<const std::string> owner;
@@ -62,13 +62,13 @@ TEST_CASE_METHOD(LargeValue, "Node: other replies pass a large one, and invalida
 TEST_CASE_METHOD(
     LargeValue,
     "Node: a link is not read while large replies wait behind those that are leaving [memory-backpressure]") {
-  constexpr size_t kRequests = session::kStreamsMax + 3;
+  constexpr size_t kRequests = peer::kStreamsMax + 3;
   for (uint64_t id = 1; id <= kRequests; ++id) {
     scene.ask(router, id, {"GET", "a"});
     scene.settle();
-    CHECK(scene.net.reading(router) == (id <= session::kStreamsMax));
+    CHECK(scene.net.reading(router) == (id <= peer::kStreamsMax));
   }
-  SECTION("they leave") { CHECK(receive(2 * session::kStreamsMax) == Said(kRequests, "large")); }
+  SECTION("they leave") { CHECK(receive(2 * peer::kStreamsMax) == Said(kRequests, "large")); }
   SECTION("the link breaks") {
     scene.net.disconnect(router);
     scene.settle();

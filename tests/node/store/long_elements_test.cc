@@ -130,7 +130,7 @@ TEST_CASE("Node: a long message leaves in pieces, and only frames of other slots
              protocol::Listeners{1, true, 0, {{protocol::ChannelKind::pattern, "*", 1}}});
   const std::string message = long_element();
   scene.ask(router, 1, {"PUBLISH", "a", message}, 1);
-  CHECK(scene.net.unsent(router) < 2 * session::kPieceBytes);
+  CHECK(scene.net.unsent(router) < 2 * peer::kPieceBytes);
   scene.ask(router, 2, {"PUBLISH", "a", "behind"}, 2);
   scene.ask(router, 3, {"PUBLISH", "b", "passes"}, 3);
   std::vector<std::string> order;

@@ -16,7 +16,7 @@ TEST_CASE("Router: requests of other slots pass a large one, and those of its sl
   rig.request(behind, {"DEL", "a"});
   const ConnId other = rig.connect();
   rig.request(other, {"GET", "b"});
-  CHECK(rig.transport.unsent(rig.link(1)) < 2 * session::kPieceBytes);
+  CHECK(rig.transport.unsent(rig.link(1)) < 2 * peer::kPieceBytes);
   CHECK(rig.transport.reading(other));
   CHECK_FALSE(rig.transport.reading(behind));
   rig.go_on_reading(1);

@@ -9,7 +9,7 @@
 #include "tests/session/rig.h"
 
 #include <catch2/catch.hpp>
-#include "session/features/subscriptions.h"
+#include "session/pubsub/subscriptions.h"
 
 namespace chainring::session {
 namespace {

@@ -6,7 +6,7 @@
 #include "tests/session/rig.h"
 
 #include <catch2/catch.hpp>
-#include "session/features/slow_log.h"
+#include "session/diagnostics/slow_log.h"
 
 namespace chainring::session {
 

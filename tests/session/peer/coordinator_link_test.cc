@@ -1,5 +1,5 @@
 // Staying in touch with the Raft group's leader.
-#include "session/peer/coordinator_link.h"
+#include "peer/coordinator_link.h"
 
 #include <algorithm>
 #include <string>
@@ -69,7 +69,7 @@ struct Group {
     if (!said.empty() && !link.up()) {
       if (!refusal.empty()) return transport.receive(conn, refusal);
       if (std::exchange(shaking, conn) != conn) acceptor = {};
-      transport.receive(conn, acceptor.answer(said, {0xc1, PeerRole::coordinator, "c", 0x33}));
+      transport.receive(conn, acceptor.answer(said, {0xc1, peer::PeerRole::coordinator, "c", 0x33}));
       if (acceptor.done()) acceptor = {};  // a relayed link has another handshake
     }
     if (!link.up()) return;
@@ -86,12 +86,12 @@ struct Group {
 
   test::FakeTransport transport;
   SeededRandom random;
-  PeerIdentity ours{0, PeerRole::node, "n1", 0x11};
+  peer::PeerIdentity ours{0, peer::PeerRole::node, "n1", 0x11};
   ListedLog log;
   uint64_t generation = 1;  // of who leads
   Micros lease = 450 * kMicrosPerMilli;
   std::string refusal;  // what coordinators answer instead of a welcome
-  CoordinatorLink link;
+  peer::CoordinatorLink link;
   ConnId shaking = kNoConn;
   FakeAcceptor acceptor;  // on that connection
   Micros now = 1000;
@@ -207,7 +207,7 @@ TEST_CASE("CoordinatorLink: a leader that says nothing is reached through a foll
 
   SECTION("and directly again when that can be") {
     group.silent = {};
-    group.run(PeerLink::kRelayDuration + 20 * kMicrosPerMilli);
+    group.run(peer::PeerLink::kRelayDuration + 20 * kMicrosPerMilli);
     CHECK(group.leads());
     CHECK_FALSE(group.link.link().is_relayed());
   }

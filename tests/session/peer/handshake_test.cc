@@ -1,13 +1,13 @@
 // The PEER handshake: what each end proves, and to whom.
-#include "session/peer/handshake.h"
+#include "peer/handshake.h"
 
 #include <string>
 #include <vector>
 
 #include "base/text.h"
+#include "peer/secret.h"
 #include "protocol/resp.h"
 #include "protocol/wire/frame.h"
-#include "session/peer/secret.h"
 #include "tests/session/fake_handshake.h"
 
 #include <catch2/catch.hpp>
@@ -22,7 +22,7 @@ constexpr std::string_view kWrongSecret =
     "ERR peer refused: wrong peer secret; peer-secret must be the same everywhere";
 
 std::string refusal(std::vector<std::string_view> args) {
-  const auto parsed = parse_peer_request(args);
+  const auto parsed = peer::parse_peer_request(args);
   return parsed.ok() ? "accepted" : std::string(parsed.status().message());
 }
 
@@ -35,24 +35,24 @@ Words words_of(std::string_view request) {
 
 std::string_view line_of(const std::string& answer) { return std::string_view(answer).substr(0, answer.size() - 2); }
 
-PeerIdentity peer(PeerRole role, std::string id, std::string secret, uint64_t cluster = 0xc1) {
-  return {cluster, role, std::move(id), 0x22, PeerSecrets(std::move(secret))};
+peer::PeerIdentity peer(peer::PeerRole role, std::string id, std::string secret, uint64_t cluster = 0xc1) {
+  return {cluster, role, std::move(id), 0x22, peer::PeerSecrets(std::move(secret))};
 }
 
 // One handshake, and everything that was said in it.
 struct Handshake {
-  Handshake(const PeerIdentity& dialler, const PeerTarget& target, const PeerIdentity& acceptor,
+  Handshake(const peer::PeerIdentity& dialler, const peer::PeerTarget& target, const peer::PeerIdentity& acceptor,
             const Address* relay_to = nullptr) {
     SeededRandom random(5);
     said = dialling.begin(dialler, target, relay_to, random);
     words = words_of(said);
     words.emplace_back("5eed");
-    const std::string challenge = peer_challenge("5eed");
+    const std::string challenge = peer::peer_challenge("5eed");
     const Result<std::string> proof = dialling.on_line(line_of(challenge), dialler);
     REQUIRE(proof.ok());
     const Words proofs = words_of(*proof);
     words.insert(words.end(), proofs.begin() + 1, proofs.end());
-    const Result<std::string> reply = accept_peer(acceptor, words);
+    const Result<std::string> reply = peer::accept_peer(acceptor, words);
     append_text(said, challenge, *proof, reply.ok() ? *reply : "");
     if (!reply.ok()) {
       refusal = reply.status().message();
@@ -62,7 +62,7 @@ struct Handshake {
     if (!end.ok()) refusal = end.status().message();
   }
 
-  DialHandshake dialling;
+  peer::DialHandshake dialling;
   Words words;          // as the acceptor gets them
   std::string said;     // by both
   std::string refusal;  // empty: both ends accept
@@ -85,7 +85,7 @@ TEST_CASE("secrets_equal: as ==, for all lengths") {
   for (const std::string& expected : texts) {
     for (const std::string& given : texts) {
       INFO(expected << " / " << given);
-      CHECK(secrets_equal(expected, given) == (expected == given));
+      CHECK(peer::secrets_equal(expected, given) == (expected == given));
     }
   }
 }
@@ -93,10 +93,10 @@ TEST_CASE("secrets_equal: as ==, for all lengths") {
 TEST_CASE("parse_peer_request: who it is") {
   const std::vector<std::string_view> args = {"peer", kVersion, "1f", "Router", "r-1", "deadbeef00000001",
                                               "7",    "node",   ""};
-  const auto who = parse_peer_request(args);
+  const auto who = peer::parse_peer_request(args);
   REQUIRE(who.ok());
   CHECK(who->cluster_id == 0x1f);
-  CHECK(who->role == PeerRole::router);
+  CHECK(who->role == peer::PeerRole::router);
   CHECK(who->id == "r-1");
   CHECK(who->incarnation == 0xdeadbeef00000001);
 }
@@ -126,34 +126,34 @@ TEST_CASE("parse_peer_request: refusals say what is wrong") {
 }
 
 TEST_CASE("Handshake: each end learns who the other is, and nobody sends the secret") {
-  const PeerIdentity dialler = peer(PeerRole::router, "r1", "the-secret");
-  const PeerIdentity acceptor = peer(PeerRole::node, "n1", "the-secret");
-  const Handshake handshake(dialler, {PeerRole::node}, acceptor);
+  const peer::PeerIdentity dialler = peer(peer::PeerRole::router, "r1", "the-secret");
+  const peer::PeerIdentity acceptor = peer(peer::PeerRole::node, "n1", "the-secret");
+  const Handshake handshake(dialler, {peer::PeerRole::node}, acceptor);
   CHECK(handshake.refusal.empty());
   CHECK(handshake.dialling.theirs().id == "n1");
-  CHECK(handshake.dialling.theirs().role == PeerRole::node);
+  CHECK(handshake.dialling.theirs().role == peer::PeerRole::node);
   CHECK(handshake.said.find("the-secret") == std::string::npos);
 }
 
 TEST_CASE("Handshake: a process that does not know the secret is refused, and learns nothing of the cluster",
           "[peers-only]") {
-  const PeerIdentity acceptor = peer(PeerRole::node, "n1", "the-secret");
+  const peer::PeerIdentity acceptor = peer(peer::PeerRole::node, "n1", "the-secret");
   for (const std::string guess : {"", "guess", "the-secret "}) {
-    const Handshake handshake(peer(PeerRole::router, "r1", guess, 0xdead), {PeerRole::node}, acceptor);
+    const Handshake handshake(peer(peer::PeerRole::router, "r1", guess, 0xdead), {peer::PeerRole::node}, acceptor);
     CHECK(handshake.refusal == kWrongSecret);
   }
-  Handshake silent(peer(PeerRole::router, "r1", "the-secret"), {PeerRole::node}, acceptor);
+  Handshake silent(peer(peer::PeerRole::router, "r1", "the-secret"), {peer::PeerRole::node}, acceptor);
   silent.words.resize(9);
-  CHECK(accept_peer(acceptor, silent.words).status().message() == kWrongSecret);
+  CHECK(peer::accept_peer(acceptor, silent.words).status().message() == kWrongSecret);
   silent.words.emplace_back("5eed");
-  CHECK(accept_peer(acceptor, silent.words).status().message() == kWrongSecret);
+  CHECK(peer::accept_peer(acceptor, silent.words).status().message() == kWrongSecret);
 }
 
 TEST_CASE("Handshake: a listener that does not know the secret is left") {
-  const PeerIdentity dialler = peer(PeerRole::coordinator, "c1", "the-secret");
+  const peer::PeerIdentity dialler = peer(peer::PeerRole::coordinator, "c1", "the-secret");
   SeededRandom random(5);
-  DialHandshake dialling;
-  const Words words = words_of(dialling.begin(dialler, {PeerRole::coordinator, "x"}, nullptr, random));
+  peer::DialHandshake dialling;
+  const Words words = words_of(dialling.begin(dialler, {peer::PeerRole::coordinator, "x"}, nullptr, random));
   const Result<std::string> proof = dialling.on_line(concat("+PEER ", protocol::kWireVersion, " 5eed"), dialler);
   REQUIRE(proof.ok());
   // It sends back the proof that it was given.
@@ -164,30 +164,31 @@ TEST_CASE("Handshake: a listener that does not know the secret is left") {
 }
 
 TEST_CASE("Handshake: a proof is good for one process and one handshake", "[peers-only]") {
-  const PeerIdentity dialler = peer(PeerRole::coordinator, "c1", "s");
-  const Handshake meant(dialler, {PeerRole::coordinator, "x"}, peer(PeerRole::coordinator, "x", "s"));
+  const peer::PeerIdentity dialler = peer(peer::PeerRole::coordinator, "c1", "s");
+  const Handshake meant(dialler, {peer::PeerRole::coordinator, "x"}, peer(peer::PeerRole::coordinator, "x", "s"));
   REQUIRE(meant.refusal.empty());
   // The process that was dialled passes everything on to another one, which would take it for the dialler.
-  CHECK(accept_peer(peer(PeerRole::node, "x", "s"), meant.words).status().message() ==
+  CHECK(peer::accept_peer(peer(peer::PeerRole::node, "x", "s"), meant.words).status().message() ==
         "ERR peer refused: this is node x, not coordinator/x");
-  CHECK(accept_peer(peer(PeerRole::coordinator, "c2", "s"), meant.words).status().message() ==
+  CHECK(peer::accept_peer(peer(peer::PeerRole::coordinator, "c2", "s"), meant.words).status().message() ==
         "ERR peer refused: this is coordinator c2, not coordinator/x");
   // It changes what was said, so that it would fit.
   for (size_t word = 2; word < 10; ++word) {
     Words changed = meant.words;
     changed[word] = word == 3 ? "node" : word == 7 ? "coordinator/c2" : word == 8 ? "h:1" : "77";
     INFO("word " << word);
-    CHECK(accept_peer(peer(PeerRole::coordinator, "c2", "s"), changed).status().message() == kWrongSecret);
+    CHECK(peer::accept_peer(peer(peer::PeerRole::coordinator, "c2", "s"), changed).status().message() == kWrongSecret);
   }
   // A relay is asked for as a relay.
   const Address to{"10.0.0.9", 7409};
-  CHECK(Handshake(dialler, {PeerRole::node}, peer(PeerRole::node, "n1", "s"), &to).refusal.empty());
+  CHECK(Handshake(dialler, {peer::PeerRole::node}, peer(peer::PeerRole::node, "n1", "s"), &to).refusal.empty());
 }
 
 TEST_CASE("Handshake: only processes of one cluster talk, but for one that does not know its cluster yet") {
-  const PeerIdentity dialler = peer(PeerRole::node, "n1", "s", 0xabc);
+  const peer::PeerIdentity dialler = peer(peer::PeerRole::node, "n1", "s", 0xabc);
   const auto meets = [&](uint64_t cluster) {
-    return Handshake(dialler, {PeerRole::coordinator}, peer(PeerRole::coordinator, "c1", "s", cluster)).refusal;
+    return Handshake(dialler, {peer::PeerRole::coordinator}, peer(peer::PeerRole::coordinator, "c1", "s", cluster))
+        .refusal;
   };
   CHECK(meets(0xabc).empty());
   CHECK(meets(0).empty());
@@ -197,8 +198,9 @@ TEST_CASE("Handshake: only processes of one cluster talk, but for one that does 
 TEST_CASE("PeerSecrets: without a peers' secret the password decides") {
   Settings ours(kNodeRole), theirs(kRouterRole);
   const auto meet = [&] {
-    const PeerIdentity dialler{0, PeerRole::router, "r1", 1, PeerSecrets(theirs)};
-    return Handshake(dialler, {PeerRole::node}, {0, PeerRole::node, "n1", 2, PeerSecrets(ours)}).refusal;
+    const peer::PeerIdentity dialler{0, peer::PeerRole::router, "r1", 1, peer::PeerSecrets(theirs)};
+    return Handshake(dialler, {peer::PeerRole::node}, {0, peer::PeerRole::node, "n1", 2, peer::PeerSecrets(ours)})
+        .refusal;
   };
   CHECK(meet().empty());  // neither has any
   password_and_secret(ours, "pass", "", "", "");
@@ -228,20 +230,20 @@ TEST_CASE("PeerSecrets: processes talk at every step of a change, whichever dial
       return password_and_secret(settings, to.password, to.previous_password, to.secret, to.previous_secret);
     };
     INFO(set(before, change[step]) << " and " << set(after, change[step + 1]));
-    const PeerIdentity one{0, PeerRole::node, "n1", 1, PeerSecrets(before)};
-    const PeerIdentity other{0, PeerRole::node, "n2", 2, PeerSecrets(after)};
-    CHECK(Handshake(one, {PeerRole::node}, other).refusal.empty());
-    CHECK(Handshake(other, {PeerRole::node}, one).refusal.empty());
+    const peer::PeerIdentity one{0, peer::PeerRole::node, "n1", 1, peer::PeerSecrets(before)};
+    const peer::PeerIdentity other{0, peer::PeerRole::node, "n2", 2, peer::PeerSecrets(after)};
+    CHECK(Handshake(one, {peer::PeerRole::node}, other).refusal.empty());
+    CHECK(Handshake(other, {peer::PeerRole::node}, one).refusal.empty());
   }
 }
 
 TEST_CASE("draw_nonce: does not show the numbers that it was drawn from, and none comes twice") {
   SeededRandom random(1), same(1);
-  const PeerSecrets secrets("s");
-  const std::string first = draw_nonce(secrets, random);
+  const peer::PeerSecrets secrets("s");
+  const std::string first = peer::draw_nonce(secrets, random);
   CHECK(first.size() == 32);
-  CHECK(draw_nonce(secrets, random) != first);
-  CHECK(draw_nonce(PeerSecrets("t"), same) != first);
+  CHECK(peer::draw_nonce(secrets, random) != first);
+  CHECK(peer::draw_nonce(peer::PeerSecrets("t"), same) != first);
 }
 
 TEST_CASE("secret_marks: equal where the same secrets are accepted, whichever of them is the previous one") {
@@ -252,7 +254,7 @@ TEST_CASE("secret_marks: equal where the same secrets are accepted, whichever of
     REQUIRE(settings.set(Setting::requirepass_previous, previous).ok());
     REQUIRE(settings.set(Setting::peer_secret, secret).ok());
     REQUIRE(settings.set(Setting::peer_secret_previous, previous_secret).ok());
-    return secret_marks(settings);
+    return peer::secret_marks(settings);
   };
   const protocol::SecretMarks both = marks("p", "q", "s", "t");
   CHECK(both == marks("q", "p", "t", "s"));

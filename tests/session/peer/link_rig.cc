@@ -6,7 +6,7 @@
 
 namespace chainring::session {
 
-LinkRig::LinkRig(uint64_t seed) : random(seed), link(transport, random, {PeerRole::node}, {"10.0.0.2", 7401}) {}
+LinkRig::LinkRig(uint64_t seed) : random(seed), link(transport, random, {peer::PeerRole::node}, {"10.0.0.2", 7401}) {}
 
 ConnId LinkRig::dialled() {
   while (link.conn() == kNoConn) pass(std::max<Micros>(link.next_tick() - now, 0));
@@ -21,8 +21,8 @@ void LinkRig::accept_handshake(ConnId conn) {
 void LinkRig::turn() {
   for (const NetEvent& event : transport.take_events()) {
     if (event.conn != link.conn()) continue;
-    const PeerLink::Change change = link.on_event(event, now, ours);
-    if (change != PeerLink::Change::none) changes.push_back(change);
+    const peer::PeerLink::Change change = link.on_event(event, now, ours);
+    if (change != peer::PeerLink::Change::none) changes.push_back(change);
     link.frames(now, [&](const protocol::Frame& frame) { frames.push_back(frame.type); });
   }
   link.tick(now, ours);

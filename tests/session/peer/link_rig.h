@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "session/peer/peer.h"
+#include "peer/peer.h"
 #include "tests/support/fake_transport.h"
 
 namespace chainring::session {
@@ -23,11 +23,11 @@ struct LinkRig {
 
   test::FakeTransport transport;
   SeededRandom random;
-  PeerIdentity ours{0xc1, PeerRole::node, "n1", 0x11, PeerSecrets("secret")};
-  PeerIdentity theirs{0xc1, PeerRole::node, "n2", 0x22, PeerSecrets("secret")};
-  PeerLink link;
+  peer::PeerIdentity ours{0xc1, peer::PeerRole::node, "n1", 0x11, peer::PeerSecrets("secret")};
+  peer::PeerIdentity theirs{0xc1, peer::PeerRole::node, "n2", 0x22, peer::PeerSecrets("secret")};
+  peer::PeerLink link;
   Micros now = 1000;
-  std::vector<PeerLink::Change> changes;
+  std::vector<peer::PeerLink::Change> changes;
   std::vector<protocol::FrameType> frames;
 };
 

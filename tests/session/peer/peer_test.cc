@@ -1,5 +1,5 @@
 // The PEER handshake and links that are kept.
-#include "session/peer/peer.h"
+#include "peer/peer.h"
 #include "protocol/wire/frame.h"
 
 #include <optional>
@@ -27,7 +27,7 @@ TEST_CASE("PeerLink: shakes hands and carries frames both ways") {
   std::string said = rig.transport.take_output(conn);
   rig.transport.receive(conn, acceptor.answer(said, rig.theirs));
   CHECK(acceptor.theirs().cluster_id == rig.ours.cluster_id);
-  CHECK(acceptor.theirs().role == PeerRole::node);
+  CHECK(acceptor.theirs().role == peer::PeerRole::node);
   CHECK(acceptor.theirs().id == "n1");
   CHECK(acceptor.theirs().incarnation == rig.ours.incarnation);
   rig.turn();
@@ -104,7 +104,7 @@ TEST_CASE("PeerLink: a link that was up tells that it is down and begins again w
   rig.changes.clear();
   rig.transport.disconnect(conn);
   rig.turn();
-  CHECK(rig.changes == std::vector<PeerLink::Change>{PeerLink::Change::down});
+  CHECK(rig.changes == std::vector<peer::PeerLink::Change>{peer::PeerLink::Change::down});
   CHECK(rig.link.trouble() == "connection lost");
   CHECK(rig.link.next_tick() - rig.now <= 40 * kMicrosPerMilli);
 }
@@ -283,8 +283,8 @@ TEST_CASE("PeerLink.redial: through another process, whom it tells where to, and
   accept_dialler(rig.transport, conn, rig.theirs, [&] { rig.turn(); });
   CHECK(rig.link.up());
   CHECK(rig.link.is_relayed());
-  CHECK(rig.link.next_tick() == rig.now + PeerLink::kRelayDuration);
-  rig.pass(PeerLink::kRelayDuration);
+  CHECK(rig.link.next_tick() == rig.now + peer::PeerLink::kRelayDuration);
+  rig.pass(peer::PeerLink::kRelayDuration);
   CHECK(rig.transport.state(conn) == test::FakeTransport::State::closed);
   CHECK(rig.transport.dials().back().address == rig.link.address());
   CHECK_FALSE(rig.link.is_relayed());
@@ -294,9 +294,9 @@ TEST_CASE("PeerLink.redial: through another process, whom it tells where to, and
     REQUIRE(rig.link.up());
     return rig.link.next_tick() - rig.now;
   };
-  for (const int times : {2, 4, 8, 16, 20, 20}) CHECK(reach(carrier) == times * PeerLink::kRelayDuration);
+  for (const int times : {2, 4, 8, 16, 20, 20}) CHECK(reach(carrier) == times * peer::PeerLink::kRelayDuration);
   static_cast<void>(reach({}));  // it is open again
-  CHECK(reach(carrier) == PeerLink::kRelayDuration);
+  CHECK(reach(carrier) == peer::PeerLink::kRelayDuration);
 }
 
 TEST_CASE("PeerLink.dial_via: for one dial, and how it failed is known") {
@@ -316,10 +316,10 @@ TEST_CASE("PeerLink.dial_via: for one dial, and how it failed is known") {
 }
 
 TEST_CASE("parse_address: host and port, or no host") {
-  CHECK(parse_address("10.0.0.1:7301") == Address{"10.0.0.1", 7301});
-  CHECK(parse_address("fe80::1:7301") == Address{"fe80::1", 7301});
+  CHECK(peer::parse_address("10.0.0.1:7301") == Address{"10.0.0.1", 7301});
+  CHECK(peer::parse_address("fe80::1:7301") == Address{"fe80::1", 7301});
   for (const std::string_view text : {"", "10.0.0.1", ":7301", "h:", "h:0", "h:65536", "h:x"}) {
-    CHECK(parse_address(text).host.empty());
+    CHECK(peer::parse_address(text).host.empty());
   }
 }
 
@@ -347,7 +347,7 @@ TEST_CASE("consume_frames: frames may be cut at any byte") {
     std::vector<FrameType> seen;
     for (const std::string& part : {input.substr(0, cut), input.substr(cut)}) {
       transport.receive(conn, part);
-      REQUIRE(consume_frames(transport, conn, [&](const protocol::Frame& frame) {
+      REQUIRE(peer::consume_frames(transport, conn, [&](const protocol::Frame& frame) {
         seen.push_back(frame.type);
         REQUIRE(frame.payload == std::string(static_cast<size_t>(frame.type), 'x'));
       }));
@@ -364,7 +364,7 @@ TEST_CASE("consume_frames: whoever handles a frame may close the connection") {
   for (int i = 0; i < 3; ++i) protocol::append_frame(input, FrameType::ack, [](std::string&) {});
   transport.receive(conn, input);
   int seen = 0;
-  CHECK(consume_frames(transport, conn, [&](const protocol::Frame&) {
+  CHECK(peer::consume_frames(transport, conn, [&](const protocol::Frame&) {
     ++seen;
     transport.close(conn);
   }));
@@ -374,16 +374,16 @@ TEST_CASE("consume_frames: whoever handles a frame may close the connection") {
 TEST_CASE("answer_peer: a refusal is logged once for each peer, never with a secret, and again after it was accepted") {
   test::FakeTransport transport;
   ListedLog log;
-  LoggedRefusals told;
-  const PeerIdentity ours{0xc1, PeerRole::node, "n1", 0x11, PeerSecrets("the-secret")};
+  peer::LoggedRefusals told;
+  const peer::PeerIdentity ours{0xc1, peer::PeerRole::node, "n1", 0x11, peer::PeerSecrets("the-secret")};
   const auto dial = [&](const std::string& id, const std::string& secret) {
     const ConnId conn = transport.accept("10.0.0.9:1234");
     std::vector<std::string> words{"PEER", concat(protocol::kWireVersion), "c1", "router", id, "22", "7", "node", "",
                                    "5eed"};
-    words.push_back(peer_proof(secret, "dialler", words));
-    return answer_peer(transport, log, told, conn, words, ours, 0, 8).has_value();
+    words.push_back(peer::peer_proof(secret, "dialler", words));
+    return peer::answer_peer(transport, log, told, conn, words, ours, 0, 8).has_value();
   };
-  LoggedRefusals in_turn;
+  peer::LoggedRefusals in_turn;
   for (const char* why : {"one reason", "another one"}) CHECK(in_turn.is_new("r1", why));
   for (const char* why : {"one reason", "another one"}) CHECK_FALSE(in_turn.is_new("r1", why));
   for (int i = 0; i < 5; ++i) CHECK_FALSE(dial("r1", "a-guess"));

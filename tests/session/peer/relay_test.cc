@@ -1,5 +1,5 @@
 // Links that are carried for others.
-#include "session/peer/relay.h"
+#include "peer/relay.h"
 
 #include <string>
 #include <vector>
@@ -22,7 +22,7 @@ struct Carrier {
     const ConnId near = transport.accept();
     std::vector<std::string> words{
         "PEER", concat(protocol::kWireVersion), "c1", "router", "r1", "22", "7", "relay", std::move(to), "5eed"};
-    words.push_back(peer_proof(secret, "dialler", words));
+    words.push_back(peer::peer_proof(secret, "dialler", words));
     relays.answer(log, told, near, words, ours, known, now);
     return near;
   }
@@ -36,9 +36,9 @@ struct Carrier {
 
   test::FakeTransport transport;
   ListedLog log;
-  LoggedRefusals told;
-  PeerIdentity ours{0xc1, PeerRole::node, "n1", 0x11, PeerSecrets("s")};
-  Relays relays{transport};
+  peer::LoggedRefusals told;
+  peer::PeerIdentity ours{0xc1, peer::PeerRole::node, "n1", 0x11, peer::PeerSecrets("s")};
+  peer::Relays relays{transport};
   Micros now = 1000;
 };
 
@@ -112,18 +112,18 @@ TEST_CASE("Relays: when one end goes the other is closed, and what the far one s
 TEST_CASE("Relays: an end that cannot be reached, and a dialler that says nothing, are given up") {
   Carrier carrier;
   const ConnId first = carrier.ask();
-  CHECK(carrier.relays.next_tick() == carrier.now + Relays::kReachWithin);
-  carrier.now += Relays::kReachWithin;
+  CHECK(carrier.relays.next_tick() == carrier.now + peer::Relays::kReachWithin);
+  carrier.now += peer::Relays::kReachWithin;
   carrier.turn();
   CHECK(carrier.transport.state(first) == State::closed);
 
   const ConnId second = carrier.ask();
   carrier.transport.establish(carrier.far());
   carrier.turn();
-  carrier.now += Relays::kIdleMax - 1;
+  carrier.now += peer::Relays::kIdleMax - 1;
   carrier.transport.receive(second, "x");
   carrier.turn();
-  carrier.now += Relays::kIdleMax - 1;
+  carrier.now += peer::Relays::kIdleMax - 1;
   carrier.turn();
   CHECK(carrier.relays.count() == 1);
   carrier.now += 1;
@@ -140,15 +140,15 @@ TEST_CASE("Relays: an end that does not read holds up the other, and no more are
   carrier.transport.establish(far);
   carrier.turn();
   carrier.transport.take_output(far);
-  carrier.transport.receive(near, std::string(Relays::kBacklogMax + 1, 'x'));
+  carrier.transport.receive(near, std::string(peer::Relays::kBacklogMax + 1, 'x'));
   carrier.turn();
   CHECK_FALSE(carrier.transport.reading(near));
   CHECK(carrier.transport.reading(far));
-  CHECK(carrier.transport.take_output(far).size() == Relays::kBacklogMax + 1);
+  CHECK(carrier.transport.take_output(far).size() == peer::Relays::kBacklogMax + 1);
   carrier.turn();
   CHECK(carrier.transport.reading(near));
 
-  while (carrier.relays.count() < Relays::kCircuitsMax) carrier.ask();
+  while (carrier.relays.count() < peer::Relays::kCircuitsMax) carrier.ask();
   CHECK(carrier.transport.take_output(carrier.ask()).starts_with("-ERR peer refused: too many peers"));
 }
 

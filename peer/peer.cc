@@ -1,0 +1,280 @@
+#include "peer/peer.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "base/text.h"
+#include "peer/secret.h"
+#include "protocol/resp.h"
+#include "protocol/wire/messages.h"
+
+namespace chainring::peer {
+namespace {
+
+constexpr Micros kBackOffFirst = 40 * kMicrosPerMilli;
+constexpr Micros kPeerBackOffMax = 500 * kMicrosPerMilli;
+constexpr Micros kHandshakeFirst = 200 * kMicrosPerMilli;
+constexpr Micros kHandshakeMax = kMicrosPerSecond;
+constexpr size_t kHandshakeReplyBytesMax = 512;
+
+std::string host_of(const std::string& address) { return address.substr(0, address.rfind(':')); }
+
+}  // namespace
+
+bool LoggedRefusals::is_new(std::string_view peer, std::string_view why) {
+  constexpr size_t kToldMax = 4096;  // as many as a cluster has members
+  std::pair refusal{std::string(peer), std::string(why)};
+  if (told_.contains(refusal)) return false;
+  if (told_.size() >= kToldMax) told_.clear();
+  told_.insert(std::move(refusal));
+  return true;
+}
+
+void LoggedRefusals::accepted(std::string_view peer) {
+  std::erase_if(told_, [peer](const auto& refusal) { return refusal.first == peer; });
+}
+
+std::optional<PeerIdentity> answer_peer(Transport& transport, Log& log, LoggedRefusals& logged, ConnId conn,
+                                        std::span<const std::string> words, const PeerIdentity& ours, size_t peers,
+                                        size_t peers_max, std::string_view objection) {
+  const std::vector<std::string_view> views(words.begin(), words.end());
+  Result<PeerIdentity> theirs = parse_peer_request(views);
+  Result<std::string> reply = accept_peer(ours, words);
+  if (reply.ok() && !objection.empty()) reply = refused_peer(ErrorCode::permission_denied, objection);
+  if (reply.ok() && peers >= peers_max) reply = refused_peer(ErrorCode::resource_exhausted, "too many peers");
+  std::string* out = transport.output(conn);
+  if (out == nullptr) return std::nullopt;
+  if (reply.ok()) {
+    out->append(*reply);
+    if (!relay_target(words)) transport.mark_peer_link(conn);  // a relay carries the bytes of others
+    logged.accepted(concat(role_name(theirs->role), ' ', theirs->id));
+    return *std::move(theirs);
+  }
+  const std::string_view why = reply.status().message();
+  append_text(*out, "-", why, "\r\n");
+  const std::string address = transport.peer_name(conn);
+  const std::string who = theirs.ok() ? concat(role_name(theirs->role), ' ', theirs->id) : host_of(address);
+  if (logged.is_new(who, why))
+    log.stranger_warning(concat("refused ", who, " at ", address, ": ", why, " (logged once)"));
+  transport.close_after_flush(conn);
+  return std::nullopt;
+}
+
+void send_pong(Transport& transport, ConnId conn) {
+  if (std::string* out = transport.output(conn)) {
+    protocol::append_frame(*out, protocol::FrameType::pong, protocol::Ping{}, {});
+  }
+}
+
+bool consume_frames(Transport& transport, ConnId conn, const std::function<void(const protocol::Frame&)>& on_frame,
+                    PieceReceiver* pieces) {
+  // The input is read once. Bytes that arrive later come with a later event, so a peer cannot keep this turn going for
+  // ever.
+  const std::string_view input = transport.input(conn);
+  size_t taken = 0;
+  for (;;) {
+    protocol::Frame frame;
+    const protocol::FrameState state = protocol::parse_frame(input.substr(taken), frame);
+    if (state == protocol::FrameState::error) return false;
+    if (state == protocol::FrameState::need_more) break;
+    std::shared_ptr<const std::string> owner;
+    const bool is_piece = frame.type == protocol::FrameType::piece && pieces != nullptr;
+    if (is_piece && pieces->add(frame, owner) == protocol::FrameState::error) return false;
+    on_frame(frame);
+    if (transport.output(conn) == nullptr) return true;  // on_frame has closed the connection, and its input is gone
+    taken += frame.size;
+  }
+  if (taken > 0) transport.consume(conn, taken);
+  return true;
+}
+
+Micros BackOff::next(Random& random) {
+  bound_us_ = bound_us_ == 0 ? kBackOffFirst : std::min(bound_us_ * 2, most_us_);
+  const Micros half = bound_us_ / 2;
+  return half + static_cast<Micros>(random.below(static_cast<uint64_t>(half) + 1));
+}
+
+PeerLink::PeerLink(Transport& transport, Random& random, PeerTarget target, Address address)
+    : transport_(transport),
+      random_(random),
+      target_(std::move(target)),
+      address_(std::move(address)),
+      back_off_(kPeerBackOffMax),
+      handshake_within_(kHandshakeFirst) {}
+
+PeerLink::~PeerLink() {
+  if (conn_ != kNoConn) transport_.close(conn_);
+}
+
+void PeerLink::set_address(Address address, Micros now) {
+  if (address == address_) return;
+  address_ = std::move(address);
+  dial_anew(now);
+}
+
+void PeerLink::dial_anew(Micros now) {
+  back_off_.reset();
+  handshake_within_ = kHandshakeFirst;
+  redial(std::move(address_), now);
+}
+
+void PeerLink::redial(Address address, Micros dial_at, Address via) {
+  if (conn_ != kNoConn) transport_.close(conn_);
+  conn_ = kNoConn;
+  backlog_sent_ = 0;
+  pieces_.clear();
+  up_ = false;
+  address_ = std::move(address);
+  via_ = std::move(via);
+  dial_at_ = dial_at;
+  direct_at_ = kNever;
+  give_up_at_ = kNever;
+}
+
+void PeerLink::tick(Micros now, const PeerIdentity& ours) {
+  ASSERT(ours.incarnation != 0, "a process draws its incarnation before it speaks to peers");
+  if (keepalive_timeout_ > 0) check_keepalive(now);
+  if (now >= direct_at_) redial(address_, now);
+  if (conn_ == kNoConn) {
+    if (now < dial_at_) return;
+    conn_ = transport_.connect(is_relayed() ? via_ : address_);
+    give_up_at_ = now + handshake_within_;
+  } else if (!up_ && now >= give_up_at_) {
+    fail(concat("no answer to the handshake within ", handshake_within_ / kMicrosPerMilli, " ms"), now, true);
+    handshake_within_ = std::min(2 * handshake_within_, kHandshakeMax);
+  }
+}
+
+void PeerLink::check_keepalive(Micros now) {
+  const Micros third = keepalive_timeout_ / 3;
+  const Micros since_tick = ticked_at_ < 0 ? 0 : now - ticked_at_;
+  ticked_at_ = now;
+  if (heard_at_ < 0) heard_at_ = now;
+  if (since_tick > keepalive_timeout_ / 2) {  // this process itself stood still
+    heard_at_ = std::min(now, heard_at_ + since_tick);
+    pinged_at_ = -1;
+  }
+  if (!up_) return;
+  if (const uint64_t backlog_sent = transport_.backlog_sent(conn_); backlog_sent != backlog_sent_) {
+    backlog_sent_ = backlog_sent;
+    heard_at_ = now;
+  }
+  if (pinged_at_ <= heard_at_) {
+    if (now - heard_at_ < third) return;
+    send(protocol::FrameType::ping, protocol::Ping{});
+    pinged_at_ = now;
+  } else if (now - pinged_at_ >= keepalive_timeout_ - third) {
+    fail(concat("it has been silent for ", (now - heard_at_) / kMicrosPerMilli, " ms"), now, true);
+  }
+}
+
+Micros PeerLink::next_tick() const {
+  const Micros next = conn_ == kNoConn ? dial_at_ : std::min(give_up_at_, direct_at_);
+  return keepalive_timeout_ == 0 ? next : std::min(next, next_keepalive_check());
+}
+
+// Asks for ticks also while there is nothing to do: a longer sleep could not be told from standing still.
+Micros PeerLink::next_keepalive_check() const {
+  const Micros third = keepalive_timeout_ / 3;
+  const Micros next = ticked_at_ + third;
+  if (!up_) return next;
+  return std::min(next, pinged_at_ <= heard_at_ ? heard_at_ + third : pinged_at_ + keepalive_timeout_ - third);
+}
+
+PeerLink::Change PeerLink::on_event(const NetEvent& event, Micros now, const PeerIdentity& ours) {
+  ASSERT(event.conn == conn_ && conn_ != kNoConn, "a link is given the events of its own connection");
+  if (event.kind == NetEvent::Kind::input) heard_at_ = now;
+  switch (event.kind) {
+    case NetEvent::Kind::connected:
+      begin_handshake(ours, is_relayed() ? &address_ : nullptr);
+      return Change::none;
+    case NetEvent::Kind::input:
+      if (up_) return Change::none;
+      continue_handshake(now, ours);
+      return up_ ? Change::up : Change::none;
+    case NetEvent::Kind::closed: {
+      const bool was_up = up_;
+      fail(was_up ? "connection lost" : "connection refused", now);
+      return was_up ? Change::down : Change::none;
+    }
+    case NetEvent::Kind::accepted:
+    case NetEvent::Kind::ended:
+    case NetEvent::Kind::drained:
+      return Change::none;
+  }
+  return Change::none;
+}
+
+void PeerLink::begin_handshake(const PeerIdentity& ours, const Address* relay_to) {
+  asks_relay_ = relay_to != nullptr;
+  if (std::string* out = transport_.output(conn_)) out->append(handshake_.begin(ours, target_, relay_to, random_));
+}
+
+// A relayed link has two handshakes: the relay's, and then the other end's through the relay.
+void PeerLink::continue_handshake(Micros now, const PeerIdentity& ours) {
+  while (!up_) {
+    const std::string_view input = transport_.input(conn_);
+    const size_t end = input.substr(0, kHandshakeReplyBytesMax).find("\r\n");
+    if (end == std::string_view::npos) {
+      if (input.size() >= kHandshakeReplyBytesMax) fail(std::string(not_a_peer(input).message()), now);
+      return;
+    }
+    const Result<std::string> next = handshake_.on_line(input.substr(0, end), ours);
+    if (!next.ok()) return fail(std::string(next.status().message()), now);
+    transport_.consume(conn_, end + 2);
+    if (!handshake_.done()) {
+      if (std::string* out = transport_.output(conn_)) out->append(*next);
+    } else if (clusters_differ(ours, theirs())) {
+      return fail(concat(kRefusedTrouble, "it belongs to cluster ", hex(theirs().cluster_id), ", and this process to ",
+                         hex(ours.cluster_id)),
+                  now);
+    } else if (asks_relay_) {
+      begin_handshake(ours, nullptr);
+      give_up_at_ = now + handshake_within_;
+    } else {
+      finish_handshake(now);
+    }
+  }
+}
+
+void PeerLink::finish_handshake(Micros now) {
+  transport_.mark_peer_link(conn_);
+  up_ = true;
+  trouble_.clear();
+  back_off_.reset();
+  handshake_within_ = kHandshakeFirst;
+  give_up_at_ = kNever;
+  update_relay_history(now);
+}
+
+// Each relay to the same address lasts twice as long as the one before, because trying the direct way again costs a
+// pause.
+void PeerLink::update_relay_history(Micros now) {
+  const bool known = relay_history_.to == address_;
+  if (is_relayed()) {
+    relay_history_ = {address_, known ? std::min(2 * relay_history_.lasts, kRelayDurationMax) : kRelayDuration};
+    direct_at_ = now + relay_history_.lasts;
+  } else if (known) {
+    relay_history_ = {};
+  }
+}
+
+bool PeerLink::frames(Micros now, const std::function<void(const protocol::Frame&)>& on_frame) {
+  if (!up_) return true;
+  if (consume_frames(transport_, conn_, on_frame, &pieces_)) return true;
+  fail("the other end sent a malformed frame", now);
+  return false;
+}
+
+void PeerLink::drop(Micros now) { fail("dropped", now); }
+
+void PeerLink::fail(std::string trouble, Micros now, bool silent) {
+  trouble_ = std::move(trouble);
+  timed_out_ = silent;
+  failed_relayed_ = is_relayed();
+  redial(std::move(address_), now + back_off_.next(random_));
+}
+
+}  // namespace chainring::peer

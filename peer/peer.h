@@ -1,0 +1,178 @@
+// Links between peers, and the frames on them (docs/wire.md). A link begins with the handshake of
+// peer/handshake.h.
+//
+// Thread-safety: none; one owner. The Transport is not owned and outlives these.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/random.h"
+#include "base/time.h"
+#include "base/world/process.h"
+#include "base/world/transport.h"
+#include "peer/handshake.h"
+#include "peer/pieces.h"
+#include "protocol/wire/frame.h"
+
+namespace chainring::peer {
+
+// Remembers which refusals have been logged, because a refused peer dials again and again. Bounded: beyond 4096 of them
+// it forgets all and begins anew.
+class LoggedRefusals {
+ public:
+  // Whether this refusal is new since the peer was last accepted. `peer` is the peer's name for itself, or its host.
+  bool is_new(std::string_view peer, std::string_view why);
+  void accepted(std::string_view peer);
+
+ private:
+  std::set<std::pair<std::string, std::string>> told_;  // peer and reason
+};
+
+// Answers a finished handshake on `conn`: accepts the peer, or sends an error and closes the connection after it.
+// `words` are those of Clients::peer_args(). `peers` of `peers_max` links are open already. `objection` is a reason to
+// refuse even a peer that has proved itself; empty for none. Returns the peer when it was accepted.
+[[nodiscard]] std::optional<PeerIdentity> answer_peer(Transport& transport, Log& log, LoggedRefusals& logged,
+                                                      ConnId conn, std::span<const std::string> words,
+                                                      const PeerIdentity& ours, size_t peers, size_t peers_max,
+                                                      std::string_view objection = {});
+
+// Answers a ping on `conn`, so that the dialler knows that this process is alive.
+void send_pong(Transport& transport, ConnId conn);
+
+// Takes the complete frames from the connection's input and gives them to `on_frame`, which may close the connection.
+// Returns false when the stream is broken (a malformed frame): then the caller must close it. `pieces` puts large
+// frames together, on links that have them.
+bool consume_frames(Transport& transport, ConnId conn, const std::function<void(const protocol::Frame&)>& on_frame,
+                    PieceReceiver* pieces = nullptr);
+
+// Growing waits between attempts. Each is drawn from the upper half of a bound that doubles from 40 ms to `most`, so
+// that processes that lost the same peer do not come back at the same moment.
+class BackOff {
+ public:
+  explicit BackOff(Micros most) : most_us_(most) {}
+  [[nodiscard]] Micros next(Random& random);
+  void reset() { bound_us_ = 0; }
+
+ private:
+  const Micros most_us_;
+  Micros bound_us_ = 0;
+};
+
+// A link that this process dials and keeps up. It connects, shakes hands, and connects again after a growing wait with
+// jitter (20 ms to 500 ms). Frames sent while it is down are dropped.
+class PeerLink {
+ public:
+  // What on_event() has changed.
+  enum class Change { none, up, down };
+
+  PeerLink(Transport& transport, Random& random, PeerTarget target, Address address);
+  ~PeerLink();  // closes
+  PeerLink(const PeerLink&) = delete;
+  PeerLink& operator=(const PeerLink&) = delete;
+
+  [[nodiscard]] const Address& address() const { return address_; }
+  void set_address(Address address, Micros now);  // when it differs, closes the link and dials anew
+  // Closes the link, and dials `address` at that time, even if it is the present one. With a host in `via` the link
+  // goes through that process for kRelayDuration, and then directly again. When the direct way fails then, the next
+  // relay lasts twice as long, up to kRelayDurationMax.
+  static constexpr Micros kRelayDuration = 30 * kMicrosPerSecond;
+  static constexpr Micros kRelayDurationMax = 600 * kMicrosPerSecond;
+  void redial(Address address, Micros dial_at, Address via = {});
+  // The next dial, and only that one, goes through `via`. REQUIRES: conn() == kNoConn.
+  void dial_via(Address via) { via_ = std::move(via); }
+  // Whether the link goes through another process, or will when it is dialled.
+  [[nodiscard]] bool is_relayed() const { return !via_.host.empty(); }
+  // How the link failed last: whether the other end was silent, rather than closing or refusing; and whether the link
+  // was relayed.
+  [[nodiscard]] bool timed_out() const { return timed_out_; }
+  [[nodiscard]] bool failed_relayed() const { return failed_relayed_; }
+
+  // Watches the link from now on. When nothing came from the other end for a third of `timeout`, a `ping` is sent.
+  // Without an answer after all of `timeout` the link is closed and dialled anew. TCP alone would wait for minutes
+  // when a cable is cut or a process is frozen.
+  // Time in which this process itself stood still does not count. next_tick() asks for a tick every third of
+  // `timeout`, so more than half of it without a tick means standing still.
+  // While more bytes wait to leave than the system takes, every byte that it does take counts as a sign of life: the
+  // other end may need long to read what stands before the ping.
+  void set_keepalive(Micros timeout) { keepalive_timeout_ = timeout; }
+  // Whether the other end has been silent or unreachable for `how_long`. False before the first tick().
+  [[nodiscard]] bool silent(Micros now, Micros how_long) const {
+    return heard_at_ >= 0 && now - heard_at_ >= how_long && (!up_ || pinged_at_ > heard_at_);
+  }
+
+  // When the other end was last heard, or first dialled. -1 before the first tick() of a watched link.
+  [[nodiscard]] Micros heard_at() const { return heard_at_; }
+  // Dials directly and at once, with the first timeout and without a wait: earlier failures do not count any more.
+  void dial_anew(Micros now);
+
+  // Dials when it is time to. Gives up a handshake after 200 ms, and later ones after up to 1 s. When the first packet
+  // of a connection is lost, the system sends it again only after a second, and a lease would be over by then.
+  void tick(Micros now, const PeerIdentity& ours);
+  [[nodiscard]] Micros next_tick() const;
+
+  // Handles the events of its connection. `down` comes only for a link that was up. Frames may have come together with
+  // the input that made it `up`, so call frames() then, too. REQUIRES: event.conn == conn().
+  Change on_event(const NetEvent& event, Micros now, const PeerIdentity& ours);
+  // Handles all complete frames; call it after `input` events while up. False: the stream broke and the link is down
+  // now. A frame that came in pieces takes the place of its last one; the others are shown, too, as signs of progress.
+  bool frames(Micros now, const std::function<void(const protocol::Frame&)>& on_frame);
+
+  [[nodiscard]] ConnId conn() const { return conn_; }  // kNoConn while waiting
+  [[nodiscard]] bool up() const { return up_; }
+  [[nodiscard]] const PeerIdentity& theirs() const { return handshake_.theirs(); }  // REQUIRES: up()
+  // Why the link is down, for status and logs: "connection refused", "refused: another cluster" ...
+  [[nodiscard]] std::string_view trouble() const { return trouble_; }
+  void drop(Micros now);  // closes, and dials again after the wait
+
+  // Appends a frame while the link is up. While it is down the frame is dropped silently.
+  template <class Message>
+  void send(protocol::FrameType type, const Message& message, std::string_view tail = {}) {
+    if (std::string* out = up_ ? transport_.output(conn_) : nullptr) protocol::append_frame(*out, type, message, tail);
+  }
+
+ private:
+  void begin_handshake(const PeerIdentity& ours, const Address* relay_to);
+  void continue_handshake(Micros now, const PeerIdentity& ours);
+  void finish_handshake(Micros now);
+  void update_relay_history(Micros now);
+  void fail(std::string trouble, Micros now, bool silent = false);
+  void check_keepalive(Micros now);
+  [[nodiscard]] Micros next_keepalive_check() const;
+
+  Transport& transport_;
+  Random& random_;
+  const PeerTarget target_;
+  Address address_;
+  Address via_;  // without a host the link is direct
+  ConnId conn_ = kNoConn;
+  bool up_ = false;
+  DialHandshake handshake_;
+  PieceReceiver pieces_;
+  bool asks_relay_ = false;  // the present handshake is the relay's, not yet the other end's
+  std::string trouble_;
+  bool timed_out_ = false;
+  bool failed_relayed_ = false;
+  Micros direct_at_ = kNever;  // when a relayed link is closed for a direct one
+  // The last relayed link to an address that was not reached directly since.
+  struct RelayHistory {
+    Address to;
+    Micros lasts = 0;
+  } relay_history_;
+  BackOff back_off_;
+  Micros dial_at_ = 0;            // used while down and not dialling
+  Micros handshake_within_;       // the timeout of the next handshake
+  Micros give_up_at_ = kNever;    // while dialling or shaking hands
+  Micros keepalive_timeout_ = 0;  // 0: the link is not watched
+  Micros heard_at_ = -1;          // when bytes last came from the other end, or when it was first dialled
+  Micros pinged_at_ = -1;         // when the last ping was sent; it is unanswered while this is later than heard_at_
+  Micros ticked_at_ = -1;
+  uint64_t backlog_sent_ = 0;  // Transport::backlog_sent() at the last tick
+};
+
+}  // namespace chainring::peer

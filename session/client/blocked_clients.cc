@@ -1,0 +1,188 @@
+#include "session/client/blocked_clients.h"
+
+#include "session/client/connections.h"
+
+namespace chainring::session {
+namespace {
+
+using protocol::CommandId;
+
+constexpr Micros kFirstPoll = 10 * kMicrosPerMilli;
+constexpr Micros kLastPoll = 200 * kMicrosPerMilli;
+// Of requests that a client sends while it waits. Beyond it, they stay in its socket.
+constexpr size_t kInputWhileBlockedMax = 64 * 1024;
+constexpr int kWaiterProbeSeconds = 10;
+constexpr std::string_view kUnblocked = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
+
+}  // namespace
+
+void BlockedClients::set_timer(ClientId client, Blocked& blocked, Micros at) {
+  if (blocked.timer == at) return;
+  timers_.erase({blocked.timer, client});
+  blocked.timer = at;
+  if (at != kNever) timers_.insert({at, client});
+}
+
+BlockedClients::Blocked& BlockedClients::add(Client& client, const protocol::CommandSpec& command,
+                                             std::span<const std::string_view> args) {
+  const auto [at, added] = clients_.try_emplace(client.id);
+  ASSERT(added, "a client waits in one command at most");
+  at->second.command = &command;
+  at->second.args.assign(args.begin(), args.end());
+  connections_.wait_for_reply(client, {connections_.open_position(client), Awaited::For::blocking});
+  return at->second;
+}
+
+// [waiter-leaves]: a lock should not be granted to a client whose host has died long ago.
+void BlockedClients::wait_for_lock(Client& client, const protocol::CommandSpec& command,
+                                   std::span<const std::string_view> args) {
+  if (!std::exchange(client.state.probed, true)) env_.transport.probe_after(client.conn, kWaiterProbeSeconds);
+  send_try(client, add(client, command, args));
+  if (has(client.id)) watch_for_end(client);
+}
+
+// On a guarded connection each try is a transaction, which waits in no line [guarded-connection].
+void BlockedClients::block(Client& client, const protocol::CommandSpec& command, std::span<const std::string_view> args,
+                           const protocol::BlockingCall& call) {
+  Blocked& blocked = add(client, command, args);
+  blocked.call = call;
+  const bool is_guarded = client.options.guarded && protocol::may_write(command);
+  blocked.poll_after = is_guarded || env_.backend.must_poll(command, args) ? kFirstPoll : 0;
+  if (command.id == CommandId::xread) {
+    for (size_t i = call.first_key + call.keys; i < args.size(); ++i) {
+      if (args[i] == "$") blocked.unknown_ids.push_back(i);
+    }
+  }
+  if (call.timeout != kNever) blocked.until = env_.now.mono + call.timeout;
+  set_timer(client.id, blocked, blocked.until);
+  send_try(client, blocked);
+}
+
+void BlockedClients::forget(ClientId client) {
+  const auto at = clients_.find(client);
+  if (at == clients_.end()) return;
+  timers_.erase({at->second.timer, client});
+  clients_.erase(at);
+}
+
+void BlockedClients::send_try(Client& client, Blocked& blocked) {
+  ASSERT(!blocked.under_way, "one request at a time");
+  blocked.under_way = true;
+  blocked.woken = false;
+  set_timer(client.id, blocked, blocked.until);
+  const bool looks_up = !blocked.unknown_ids.empty();
+  const protocol::CommandSpec& command = looks_up ? protocol::command(CommandId::xrevrange) : *blocked.command;
+  std::vector<std::string_view> args(blocked.args.begin(), blocked.args.end());
+  if (looks_up) args = {"XREVRANGE", args[blocked.unknown_ids.back() - blocked.call.keys], "+", "-", "COUNT", "1"};
+  std::string bytes;
+  protocol::append_request(bytes, args);
+  client.arrivals.restart(client.awaited->position, env_.now.mono);  // durations are those of tries
+  ClientRequest request = connections_.request_of(client, client.awaited->position, command, args, bytes);
+  request.blocks = !looks_up;
+  connections_.ask(client, request);
+}
+
+// Returns false when the reply is an error.
+bool BlockedClients::learn_id(Blocked& blocked, std::string_view reply) {
+  protocol::ReplyValue entries;
+  const protocol::ReplyExtent extent = protocol::parse_reply(reply, entries);
+  using Kind = protocol::ReplyValue::Kind;
+  if (extent.state != protocol::ReplyExtent::State::ready || entries.kind == Kind::error) return false;
+  const bool any = !entries.items.empty() && !entries.items[0].items.empty();
+  blocked.args[blocked.unknown_ids.back()] = any ? entries.items[0].items[0].text : "0-0";
+  blocked.unknown_ids.pop_back();
+  return true;
+}
+
+// Comes in the midst of the Backend's work, so the next try is later in the turn.
+void BlockedClients::on_reply(Client& client, std::string_view reply) {
+  Blocked& blocked = clients_.at(client.id);
+  ASSERT(blocked.under_way, "a reply answers a request");
+  blocked.under_way = false;
+  if (blocked.waits_for_lock()) {
+    client.arrivals.restart(client.awaited->position, env_.now.mono);  // waiting is no work
+    const std::string error = blocked.answer.starts_with('-') ? std::move(blocked.answer) : std::string();
+    return finish(client, !error.empty() && protocol::is_null_reply(reply) ? error : reply);
+  }
+  const bool looked_up = !blocked.unknown_ids.empty();
+  if (!looked_up && !protocol::is_null_reply(reply)) return finish(client, reply);
+  if (!blocked.answer.empty()) {
+    gave_up_.push_back(client.id);
+    return finish(client, std::exchange(blocked.answer, {}));
+  }
+  if (looked_up && !learn_id(blocked, reply)) return finish(client, reply);
+  if (looked_up || blocked.woken) return trying_.push_back(client.id);
+  if (blocked.poll_after != 0)
+    set_timer(client.id, blocked, std::min(blocked.until, env_.now.mono + blocked.poll_after));
+  blocked.poll_after = std::min(2 * blocked.poll_after, kLastPoll);
+  watch_for_end(client);
+}
+
+// The client's connection is read, so that its end is seen: elements must not be taken for a client that is gone.
+void BlockedClients::watch_for_end(Client& client) {
+  if (client.state.ended) return connections_.kill(client);
+  client.state.watched_for_end = true;
+  env_.transport.set_reading(client.conn, env_.transport.input(client.conn).size() < kInputWhileBlockedMax);
+}
+
+void BlockedClients::finish(Client& client, std::string_view reply) {
+  forget(client.id);
+  const uint64_t position = connections_.take_awaited(client).position;
+  if (std::exchange(client.state.watched_for_end, false)) env_.transport.set_reading(client.conn, false);
+  connections_.complete(client, position, reply);
+}
+
+bool BlockedClients::try_again(ClientId client) {
+  const auto at = clients_.find(client);
+  if (at == clients_.end()) return false;
+  at->second.woken = true;
+  if (!at->second.under_way) trying_.push_back(client);
+  return true;
+}
+
+bool BlockedClients::unblock(ClientId id, bool with_error) {
+  Client* const client = connections_.find_alive(id);
+  if (client == nullptr || !has(id)) return false;
+  std::string answer;
+  protocol::ReplyWriter reply(answer, client->options.resp);
+  with_error ? reply.error(kUnblocked) : reply.null_array();
+  if (Blocked& blocked = clients_.at(id); blocked.under_way) {
+    if (blocked.waits_for_lock() && blocked.answer.empty()) gave_up_.push_back(id);
+    blocked.answer = std::move(answer);
+    set_timer(id, blocked, kNever);
+    return true;
+  }
+  forget(id);  // so that the Backend finds that it waits no more
+  client->arrivals.restart(client->awaited->position, env_.now.mono);  // waiting is no work
+  env_.backend.stop_waiting(id);
+  finish(*client, answer);
+  return true;
+}
+
+void BlockedClients::tick(bool writes_paused) {
+  for (const ClientId id : std::exchange(gave_up_, {})) env_.backend.stop_waiting(id);
+  std::vector<ClientId> over, again;
+  while (!timers_.empty() && timers_.begin()->first <= env_.now.mono) {
+    const ClientId client = timers_.begin()->second;
+    Blocked& blocked = clients_.at(client);
+    set_timer(client, blocked, kNever);
+    (blocked.until <= env_.now.mono ? over : again).push_back(client);
+  }
+  for (const ClientId id : over) unblock(id, false);
+  for (const ClientId id : again) try_again(id);
+  for (const ClientId id : std::exchange(trying_, {})) {
+    Client* const client = connections_.find_alive(id);
+    if (client == nullptr || !has(id)) continue;  // it has been answered meanwhile
+    Blocked& blocked = clients_.at(id);
+    blocked.woken = true;
+    if (blocked.under_way) continue;  // it may have been named twice
+    if (writes_paused && protocol::may_write(*blocked.command)) {
+      set_timer(id, blocked, std::min(blocked.until, env_.now.mono + kLastPoll));
+      watch_for_end(*client);
+    } else {
+      send_try(*client, blocked);
+    }
+  }
+}
+
+}  // namespace chainring::session

@@ -1,0 +1,212 @@
+#include "session/pubsub/subscriptions.h"
+
+#include "base/settings/keyspace_events.h"
+#include "session/client/connections.h"
+
+namespace chainring::session {
+namespace {
+
+using protocol::CommandId;
+using protocol::ReplyWriter;
+using protocol::RespVersion;
+using Kind = protocol::ChannelKind;
+
+Kind kind_of(CommandId id) {
+  if (id == CommandId::psubscribe || id == CommandId::punsubscribe) return Kind::pattern;
+  return id == CommandId::ssubscribe || id == CommandId::sunsubscribe ? Kind::shard : Kind::channel;
+}
+
+}  // namespace
+
+// The confirmations wait until all nodes know of the subscriptions.
+void Subscriptions::subscribe(Client& client, const protocol::CommandSpec& command,
+                              std::span<const std::string_view> args) {
+  if (!env_.role.has_pubsub) {
+    return connections_.answer_error(client,
+                                     "ERR coordinators do not support subscriptions; connect to a router or a node");
+  }
+  std::string text;
+  ReplyWriter reply(text, client.options.resp);
+  for (const std::string_view name : args.subspan(1)) {
+    if (add(client, kind_of(command.id), name)) {
+      confirm(client, command, name, reply);
+    } else {
+      reply.error(concat("ERR a client may subscribe to at most ", kNamesMax, " channels"));
+    }
+  }
+  confirm_later({client.id, connections_.open_position(client)}, std::move(text));
+}
+
+void Subscriptions::unsubscribe(Client& client, std::span<const std::string_view> args, ReplyWriter& reply) {
+  const protocol::CommandSpec& command = *protocol::find_command(args);
+  const Kind kind = kind_of(command.id);
+  std::vector<std::string> ended(args.begin() + 1, args.end());
+  if (ended.empty()) ended.assign(names(client.id, kind).begin(), names(client.id, kind).end());
+  for (const std::string& name : ended) {
+    remove(client, kind, name);
+    confirm(client, command, name, reply);
+  }
+  if (ended.empty()) confirm(client, command, std::nullopt, reply);
+}
+
+// The count is that of sharded channels, or of channels and patterns together.
+void Subscriptions::confirm(const Client& client, const protocol::CommandSpec& command,
+                            std::optional<std::string_view> name, ReplyWriter& reply) const {
+  const auto of = [&](Kind kind) { return std::ssize(names(client.id, kind)); };
+  reply.push(3);
+  reply.bulk(command.name);
+  name ? reply.bulk(*name) : reply.null();
+  reply.integer(kind_of(command.id) == Kind::shard ? of(Kind::shard) : of(Kind::channel) + of(Kind::pattern));
+}
+
+bool Subscriptions::add(Client& client, Kind kind, std::string_view name) {
+  const auto index = static_cast<size_t>(kind);
+  auto& own = clients_[client.id];
+  if (own[index].contains(name)) return true;
+  size_t names = 0;
+  for (const auto& of_kind : own) names += of_kind.size();
+  if (names >= kNamesMax) return false;
+  own[index].emplace(name);
+  const auto at = listeners_[index].try_emplace(std::string(name)).first;
+  if (kind == Kind::pattern && !at->second.glob) at->second.glob.emplace(at->first);
+  at->second.clients.emplace(client.id, version_ + 1);
+  if (kind != Kind::prefix) client.listens = true;  // prefixes of keys are no channels
+  changed_.emplace(kind, name);
+  return true;
+}
+
+void Subscriptions::remove(Client& client, Kind kind, std::string_view name) {
+  const auto index = static_cast<size_t>(kind);
+  const auto own = clients_.find(client.id);
+  if (own == clients_.end()) return;
+  const auto named = own->second[index].find(name);
+  if (named == own->second[index].end()) return;
+  changed_.emplace(kind, name);
+  const auto listened = listeners_[index].find(name);
+  listened->second.clients.erase(client.id);
+  if (listened->second.clients.empty()) listeners_[index].erase(listened);
+  own->second[index].erase(named);
+  client.listens =
+      count(client.id, Kind::channel) + count(client.id, Kind::pattern) + count(client.id, Kind::shard) > 0;
+  if (!client.listens && count(client.id, Kind::prefix) == 0) clients_.erase(own);
+}
+
+void Subscriptions::remove_all(Client& client, Kind kind) {
+  for (const std::string& name : Names(names(client.id, kind))) remove(client, kind, name);
+}
+
+void Subscriptions::forget(Client& client) {
+  for (const Kind kind : {Kind::channel, Kind::pattern, Kind::shard, Kind::prefix}) remove_all(client, kind);
+}
+
+const Subscriptions::Names& Subscriptions::names(ClientId client, Kind kind) const {
+  static const Names kNone;
+  const auto own = clients_.find(client);
+  return own == clients_.end() ? kNone : own->second[static_cast<size_t>(kind)];
+}
+
+std::optional<protocol::Listeners> Subscriptions::take_changes() {
+  const uint32_t events_before = events_;
+  if (const std::string_view text = env_.settings.text(Setting::notify_keyspace_events); text != events_text_) {
+    events_text_ = text;
+    events_ = *parse_keyspace_events(text);
+  }
+  if (changed_.empty() && events_ == events_before) {
+    if (unconfirmed_.empty() || unconfirmed_.back().version <= version_) return std::nullopt;
+    // A client has asked again for what it listens to already: there is a confirmation, and no change.
+    for (Unconfirmed& one : unconfirmed_) one.version = std::min(one.version, version_);
+    known(known_);
+    return std::nullopt;
+  }
+  protocol::Listeners told;
+  told.version = ++version_;
+  told.events = events_;
+  for (const auto& [kind, name] : changed_) {
+    const auto& names = listeners_[static_cast<size_t>(kind)];
+    const auto at = names.find(name);
+    told.names.push_back({kind, name, at == names.end() ? 0 : static_cast<uint32_t>(at->second.clients.size())});
+  }
+  changed_.clear();
+  return told;
+}
+
+protocol::Listeners Subscriptions::all() const {
+  protocol::Listeners told;
+  told.version = version_;
+  told.whole = true;
+  told.events = events_;
+  for (const Kind kind : {Kind::channel, Kind::pattern, Kind::shard, Kind::prefix}) {
+    for (const auto& [name, listened] : listeners_[static_cast<size_t>(kind)]) {
+      told.names.push_back({kind, name, static_cast<uint32_t>(listened.clients.size())});
+    }
+  }
+  return told;
+}
+
+void Subscriptions::known(uint64_t version) {
+  known_ = version;
+  while (!unconfirmed_.empty() && unconfirmed_.front().version <= version) {
+    const Unconfirmed confirmed = std::move(unconfirmed_.front());
+    unconfirmed_.pop_front();
+    Client* const client = connections_.find_alive(confirmed.ticket.client);
+    if (client != nullptr) connections_.complete(*client, confirmed.ticket.position, confirmed.reply);
+  }
+}
+
+int64_t Subscriptions::deliver(const protocol::Published& published) {
+  const bool numbered = published.number != 0;
+  uint64_t* const last = numbered ? &last_published_[{published.sender, published.slot}] : nullptr;
+  // It was sent again, or comes late from a head that others have followed.
+  if (numbered && published.number <= *last) return 0;
+  if (numbered) *last = std::max(*last, published.number);
+  if (last_published_.size() > kPublishersMax) last_published_.clear();
+
+  const std::string_view channel = published.channel;
+  const auto& channels = listeners_[static_cast<size_t>(published.kind)];
+  const auto at = channels.find(channel);
+  const std::string_view event = published.kind == Kind::shard ? "smessage" : "message";
+  int64_t reached = at == channels.end() ? 0 : send(at->second, {event, channel, published.message});
+  if (published.kind != Kind::channel) return reached;
+  for (auto& [pattern, listened] : listeners_[static_cast<size_t>(Kind::pattern)]) {
+    if (listened.glob->matches(channel)) reached += send(listened, {"pmessage", pattern, channel, published.message});
+  }
+  return reached;
+}
+
+int64_t Subscriptions::send(const Listened& listened, std::initializer_list<std::string_view> parts) {
+  std::array<std::string, 2> texts;  // in both versions of RESP
+  // The last part is the message. All clients share a long one, so it is not part of the texts.
+  const std::string_view last = *std::prev(parts.end());
+  const bool is_long = last.size() > kCopiedBytesMax;
+  const SharedBytes shared(is_long ? last : std::string_view());
+  for (const auto& [id, since] : listened.clients) {
+    const RespVersion resp = connections_.find(id)->options.resp;  // a client is forgotten here before it goes
+    std::string& text = texts[resp == RespVersion::resp3 ? 1 : 0];
+    if (text.empty()) {
+      ReplyWriter message(text, resp);
+      message.push(parts.size());
+      for (const std::string_view part : std::span(parts).first(parts.size() - 1)) message.bulk(part);
+      is_long ? message.raw(concat('$', last.size(), "\r\n")) : message.bulk(last);
+    }
+    const auto push = [&, client = id, confirmed = since <= known_](std::string_view bytes) {
+      confirmed ? connections_.push(client, bytes) : push_behind_confirmation(client, bytes);
+    };
+    push(text);
+    if (!is_long) continue;
+    push(shared);
+    push("\r\n");
+  }
+  return std::ssize(listened.clients);
+}
+
+// Some node counts the client already, so the message has to arrive.
+void Subscriptions::push_behind_confirmation(ClientId client, std::string_view text) {
+  for (auto one = unconfirmed_.rbegin(); one != unconfirmed_.rend(); ++one) {
+    if (one->ticket.client != client) continue;
+    one->reply.append(text);
+    return;
+  }
+  connections_.push(client, text);
+}
+
+}  // namespace chainring::session

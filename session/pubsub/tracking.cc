@@ -1,0 +1,337 @@
+#include "session/pubsub/tracking.h"
+
+#include <iterator>
+
+#include "session/client/connections.h"
+
+namespace chainring::session {
+namespace {
+
+using protocol::CommandId;
+using protocol::ReplyWriter;
+using protocol::RespVersion;
+using Kind = protocol::ChannelKind;
+
+std::vector<std::string> keys_of(const protocol::CommandSpec& command, std::span<const std::string_view> args) {
+  std::vector<size_t> positions;
+  protocol::key_positions(command, args, positions);
+  std::vector<std::string> keys;
+  for (const size_t position : positions) keys.emplace_back(args[position]);
+  return keys;
+}
+
+}  // namespace
+
+void Tracking::start(Client& client, Mode mode) {
+  const uint64_t position = connections_.open_position(client);
+  if (!mode.elsewhere) return begin(client, position, std::move(mode));
+  const std::string id = concat(mode.redirect);
+  const std::array<std::string_view, 4> args = {"CLIENT", "LIST", "ID", id};
+  std::string bytes;
+  protocol::append_request(bytes, args);
+  starting_[client.id] = std::move(mode);
+  connections_.wait_for_reply(client, {position, Awaited::For::redirect});
+  auto request = connections_.request_of(client, position, protocol::command(CommandId::client_list), args, bytes);
+  request.resp = RespVersion::resp2;
+  request.written = nullptr;
+  connections_.ask(client, request);
+}
+
+void Tracking::on_found(Client& client, std::string_view reply) {
+  const uint64_t position = connections_.take_awaited(client).position;
+  Mode mode = std::move(starting_.extract(client.id).mapped());
+  if (reply.starts_with('$') && !reply.starts_with("$0")) return begin(client, position, std::move(mode));
+  connections_.complete(client, position, protocol::error_reply(kNoSuchClient));
+}
+
+// Who is told of prefixes waits until all nodes know them, like a subscriber.
+void Tracking::begin(Client& client, uint64_t position, Mode mode) {
+  Mode& present = clients_[client.id].mode;
+  if (mode.broadcasts && mode.prefixes.empty()) mode.prefixes.emplace_back();
+  for (const std::string& prefix : mode.prefixes) subscriptions_.add(client, Kind::prefix, prefix);
+  mode.prefixes.insert(mode.prefixes.end(), present.prefixes.begin(), present.prefixes.end());
+  std::sort(mode.prefixes.begin(), mode.prefixes.end());
+  mode.prefixes.erase(std::unique(mode.prefixes.begin(), mode.prefixes.end()), mode.prefixes.end());
+  present = std::move(mode);
+  if (!present.broadcasts) return connections_.complete(client, position, "+OK\r\n");
+  subscriptions_.confirm_later({client.id, position}, "+OK\r\n");
+}
+
+// Its entries in keys_ go with the next change of each key.
+void Tracking::stop(Client& client) {
+  clients_.erase(client.id);
+  starting_.erase(client.id);
+  subscriptions_.remove_all(client, Kind::prefix);
+}
+
+bool Tracking::is_broken(const Mode& mode) const {
+  return mode.elsewhere ? mode.broken : mode.redirect != 0 && connections_.find(mode.redirect) == nullptr;
+}
+
+size_t Tracking::prefixes() const {
+  size_t count = 0;
+  for (const auto& [id, client] : clients_) count += client.mode.prefixes.size();
+  return count;
+}
+
+// CLIENT CACHING counts for one command.
+bool Tracking::caches_reads(ClientId client) {
+  Mode& mode = clients_.at(client).mode;
+  if (mode.broadcasts) return false;
+  const bool said = std::exchange(mode.caching, false);
+  return mode.opts_in ? said : !(mode.opts_out && said);
+}
+
+void Tracking::note_read(Ticket ticket, std::string key) {
+  const auto [reader, is_new] = keys_[key].try_emplace(ticket.client, 0);
+  ++reader->second;
+  items_ += is_new ? 1 : 0;
+  open(ticket).reads.push_back(std::move(key));
+}
+
+bool Tracking::track_request(Ticket ticket, const protocol::CommandSpec& command,
+                             std::span<const std::string_view> args) {
+  if (command.id == CommandId::flushall || command.id == CommandId::flushdb) open(ticket).writes_all = true;
+  if (!protocol::takes_keys(command)) return false;
+  const bool caches = caches_reads(ticket.client);
+  const bool runs_script = protocol::runs_script(command);
+  std::vector<std::string> keys = keys_of(command, args);
+  if (keys.empty() && !runs_script) return false;
+  if (protocol::may_write(command)) open(ticket).writes.insert(keys.begin(), keys.end());
+  if (!caches) return false;
+  if (runs_script) {
+    open(ticket).runs_scripts = true;
+    open(ticket).named = std::move(keys);
+    return true;
+  }
+  if (!command.has(protocol::kReadonly)) return false;
+  for (std::string& key : keys) note_read(ticket, std::move(key));
+  if (protocol::touches_other_keys(command)) distrust(ticket);
+  return true;
+}
+
+bool Tracking::track_transaction(Ticket ticket, std::string_view payload) {
+  const Result<protocol::Transaction> transaction = protocol::parse_transaction(payload, 0);
+  ASSERT(transaction.ok(), "the session queues whole commands");
+  std::vector<std::string> read;
+  std::vector<std::string> named;  // by scripts
+  bool runs_scripts = false;
+  for (const protocol::QueuedCommand& command : transaction->commands) {
+    const std::vector<std::string> keys = keys_of(*command.spec, command.args);
+    if (protocol::runs_script(*command.spec)) {
+      runs_scripts = true;
+      named.insert(named.end(), keys.begin(), keys.end());
+    }
+    if (command.spec->has(protocol::kReadonly)) read.insert(read.end(), keys.begin(), keys.end());
+    if (protocol::may_write(*command.spec) && !keys.empty()) open(ticket).writes.insert(keys.begin(), keys.end());
+  }
+  if (!caches_reads(ticket.client) || (read.empty() && !runs_scripts)) return false;
+  for (std::string& key : read) note_read(ticket, std::move(key));
+  open(ticket).runs_scripts = runs_scripts;
+  open(ticket).named = std::move(named);
+  return true;
+}
+
+Tracking::Request* Tracking::find_open(Ticket ticket) {
+  return tracks(ticket.client) && clients_.at(ticket.client).open.contains(ticket.position) ? &open(ticket) : nullptr;
+}
+
+void Tracking::script_read(Ticket ticket, const protocol::ScriptRan& ran) {
+  Request* const request = find_open(ticket);
+  if (request == nullptr) return;
+  request->runs_scripts = false;
+  request->all_changed = request->all_changed || ran.read_all;
+  for (const std::string_view key : ran.read) note_read(ticket, std::string(key));
+}
+
+void Tracking::distrust(Ticket ticket) {
+  if (Request* const request = find_open(ticket)) request->distrusted = true;
+}
+
+void Tracking::complete(Client& client, uint64_t position, std::string_view reply, std::string* written) {
+  const auto tell = [&] { tell_behind_reply({client.id, position}, reply.starts_with('-')); };
+  const std::function<void()> behind = std::cref(tell);  // allocates nothing
+  connections_.complete(client, position, reply, written, &behind);
+}
+
+// `failed`: the reply is an error, which nobody caches.
+void Tracking::tell_behind_reply(Ticket ticket, bool failed) {
+  if (find_open(ticket) == nullptr) return;
+  const ClientId client = ticket.client;
+  Request done = std::move(clients_.at(client).open.extract(ticket.position).mapped());
+  for (const std::string& key : done.reads) {
+    const auto readers = keys_.find(key);
+    if (readers == keys_.end()) continue;
+    const auto reader = readers->second.find(client);
+    if (reader != readers->second.end() && reader->second > 0) --reader->second;
+  }
+  // An earlier head has run the scripts, and is lost.
+  const bool unknown = done.runs_scripts && !done.distrusted && !failed;
+  if (done.all_changed || unknown) return tell_to_forget(client, nullptr);
+  if (done.runs_scripts && done.distrusted) done.changed.insert(done.named.begin(), done.named.end());
+  if (done.distrusted) done.changed.insert(done.reads.begin(), done.reads.end());
+  if (done.changed.empty() && keys_.size() > kKeysMax) {
+    done.changed.insert(keys_.begin()->first);
+    items_ -= keys_.begin()->second.size();
+    keys_.erase(keys_.begin());
+  }
+  tell_changes(client, {done.changed.begin(), done.changed.end()});
+}
+
+// Who is reading the key stays, and is told again behind the reply. A client that has gone over to BCAST mode since it
+// read the key is told by its prefixes.
+std::vector<ClientId> Tracking::take(std::string_view key, Readers& readers) {
+  std::vector<ClientId> told;
+  items_ -= std::erase_if(readers, [&](const auto& reader) {
+    const auto client = clients_.find(reader.first);
+    if (client == clients_.end() || client->second.mode.broadcasts) return true;
+    told.push_back(reader.first);
+    for (auto& [position, request] : client->second.open) {
+      const std::vector<std::string>& reads = request.reads;
+      if (std::find(reads.begin(), reads.end(), key) != reads.end()) request.changed.emplace(key);
+    }
+    return reader.second == 0;
+  });
+  return told;
+}
+
+// Who has the key or is reading it, and has to read it again to be told again; and who has a prefix of it.
+std::vector<ClientId> Tracking::take_interested(std::string_view key) {
+  std::vector<ClientId> told;
+  if (const auto at = keys_.find(key); at != keys_.end()) {
+    told = take(key, at->second);
+    if (at->second.empty()) keys_.erase(at);
+  }
+  const auto fits = [key](const std::string& prefix) { return key.starts_with(prefix); };
+  for (const auto& [id, client] : clients_) {
+    if (std::ranges::any_of(client.mode.prefixes, fits)) told.push_back(id);
+  }
+  return told;
+}
+
+// The client itself has changed the key, or all keys (nullopt). Returns whether it is told behind the reply to a
+// request that is still open. With several such requests it is the last one: the key may have been read between them.
+bool Tracking::tells_behind(ClientId client, std::optional<std::string_view> key) {
+  auto& [mode, requests] = clients_.at(client);
+  const auto writes = [key](const auto& one) { return key ? one.second.writes.contains(*key) : one.second.writes_all; };
+  const auto last = mode.redirect != 0 ? requests.rend() : std::find_if(requests.rbegin(), requests.rend(), writes);
+  if (last == requests.rend()) return false;
+  if (key) last->second.changed.emplace(*key);
+  last->second.all_changed |= !key;
+  return true;
+}
+
+// One message for each key, as Redis does, or in BCAST mode for all keys with one prefix.
+void Tracking::tell_changes(ClientId client, std::vector<std::string> keys) {
+  const Mode& mode = clients_.at(client).mode;
+  if (!mode.broadcasts) {
+    for (std::string& key : keys) {
+      const std::vector<std::string> one = {std::move(key)};
+      tell_to_forget(client, &one);
+    }
+    return;
+  }
+  std::sort(keys.begin(), keys.end());
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  for (const std::string& prefix : mode.prefixes) {
+    std::vector<std::string> fitting;
+    std::copy_if(keys.begin(), keys.end(), std::back_inserter(fitting),
+                 [&prefix](const std::string& key) { return key.starts_with(prefix); });
+    if (!fitting.empty()) tell_to_forget(client, &fitting);
+  }
+}
+
+// `keys` is nullptr for all keys.
+void Tracking::tell_to_forget(ClientId client, const std::vector<std::string>* keys) {
+  const Mode* const mode = this->mode(client);
+  if (mode == nullptr) return;
+  // FLUSHALL and lost heads concern many slots, one after the other. Who has heard nothing since has nothing to forget.
+  if (Client* const reader = connections_.find(client); keys == nullptr && reader != nullptr) {
+    if (std::exchange(reader->forgot_all_at, reader->completed) == reader->completed) return;
+  }
+  const ClientId told = mode->redirect == 0 ? client : mode->redirect;
+  if (mode->elsewhere) {
+    redirected_.push_back({client, told, keys == nullptr, keys == nullptr ? std::vector<std::string>() : *keys});
+  } else if (const Client* const receiver = connections_.find(told)) {
+    tell_changed(*receiver, mode->redirect != 0, keys);
+  } else {
+    redirect_is_broken({client, told, false, {}});
+  }
+}
+
+// `instead`: of another client, that caches the keys.
+void Tracking::tell_changed(const Client& receiver, bool instead, const std::vector<std::string>* keys) {
+  std::string text;
+  ReplyWriter message(text, receiver.options.resp);
+  if (receiver.options.resp == RespVersion::resp3) {
+    message.push(2);
+    message.bulk("invalidate");
+  } else if (instead && receiver.listens) {
+    message.array(3);
+    message.bulk("message");
+    message.bulk("__redis__:invalidate");
+  } else {
+    return;
+  }
+  if (keys == nullptr) {
+    message.null();
+  } else {
+    message.array(keys->size());
+    for (const std::string& key : *keys) message.bulk(key);
+  }
+  connections_.push(receiver.id, text);
+}
+
+bool Tracking::tell_redirected(const protocol::Redirected& redirected) {
+  const Client* const receiver = connections_.find(redirected.told);
+  if (receiver == nullptr) return false;
+  tell_changed(*receiver, true, redirected.all ? nullptr : &redirected.keys);
+  return true;
+}
+
+void Tracking::invalidate(const protocol::Invalidated& invalidated) {
+  if (invalidated.all) {
+    for (auto& [client, tracker] : clients_) {
+      for (auto& [position, request] : tracker.open) request.distrusted = true;  // also what is being read
+      if (!tells_behind(client, std::nullopt)) tell_to_forget(client, nullptr);
+    }
+    return;
+  }
+  std::map<ClientId, std::vector<std::string>> told;
+  for (const protocol::Invalidated::Key& changed : invalidated.keys) {
+    for (const ClientId client : take_interested(changed.key)) {
+      const bool own = client == changed.by;
+      const bool silent = own && mode(client)->no_loop;
+      if (silent || (own && tells_behind(client, changed.key))) continue;
+      told[client].emplace_back(changed.key);
+    }
+  }
+  for (const auto& [client, keys] : told) tell_changes(client, keys);
+}
+
+void Tracking::redirect_is_broken(const protocol::Redirected& redirected) {
+  Mode* const mode = this->mode(redirected.reader);
+  if (mode == nullptr || mode->redirect != redirected.told) return;
+  mode->broken = true;
+  const Client* const client = connections_.find(redirected.reader);
+  if (client == nullptr || client->options.resp == RespVersion::resp2) return;
+  std::string text;
+  ReplyWriter broken(text, client->options.resp);
+  broken.push(2);
+  broken.bulk("tracking-redir-broken");
+  broken.id(redirected.told);
+  connections_.push(redirected.reader, text);
+}
+
+void Tracking::forget_keys(const std::function<bool(std::string_view key)>& gone) {
+  std::map<ClientId, std::vector<std::string>> told;
+  std::erase_if(keys_, [&](auto& entry) {
+    if (!gone(entry.first)) return false;
+    auto& readers = const_cast<Readers&>(entry.second);
+    for (const ClientId client : take(entry.first, readers)) told[client].push_back(entry.first);
+    return readers.empty();
+  });
+  for (const auto& [client, keys] : told) tell_to_forget(client, &keys);
+}
+
+}  // namespace chainring::session

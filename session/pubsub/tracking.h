@@ -1,0 +1,111 @@
+// Which clients cache which keys (CLIENT TRACKING), so that they can be told to forget them.
+//
+// The head of a key's slot tells this process of the key's next change. That message may overtake the reply to a read,
+// which may wait for earlier requests. So a key that changes while it is being read is told once more, behind the reply
+// [invalidation-order]. What a client changes itself is told behind the reply to that request, as Redis does.
+//
+// Thread-safety: none; owned by the Clients. Limits: kKeysMax keys; beyond it, one is told to be forgotten for
+// each that comes.
+#pragma once
+
+#include <functional>
+#include <utility>
+
+#include "session/pubsub/subscriptions.h"
+
+namespace chainring::session {
+
+class Tracking {
+ public:
+  static constexpr size_t kKeysMax = 1'000'000;
+  static constexpr std::string_view kNoSuchClient = "ERR The client ID you want redirect to does not exist";
+
+  struct Mode {
+    bool broadcasts = false;  // BCAST: it is told of all keys with its prefixes
+    bool opts_in = false;
+    bool opts_out = false;
+    bool no_loop = false;
+    bool caching = false;               // CLIENT CACHING came, for the next command
+    ClientId redirect = 0;              // who is told instead; 0: the client itself
+    bool elsewhere = false;             // that is a client of another process,
+    bool broken = false;                // which was not found
+    std::vector<std::string> prefixes;  // sorted, each once
+  };
+
+  Tracking(Connections& connections, Subscriptions& subscriptions)
+      : connections_(connections), subscriptions_(subscriptions) {}
+
+  // Answers CLIENT TRACKING ON. A client of another process is looked for first: on_found() gets the reply.
+  void start(Client& client, Mode mode);
+  void on_found(Client& client, std::string_view reply);
+  void stop(Client& client);
+  [[nodiscard]] bool tracks(ClientId client) const { return !clients_.empty() && clients_.contains(client); }
+  [[nodiscard]] Mode* mode(ClientId client) { return tracks(client) ? &clients_.at(client).mode : nullptr; }
+  // Whether the client that is told instead is gone, as far as is known.
+  [[nodiscard]] bool is_broken(const Mode& mode) const;
+  [[nodiscard]] size_t clients() const { return clients_.size(); }
+  [[nodiscard]] size_t keys() const { return keys_.size(); }
+  [[nodiscard]] size_t items() const { return items_; }  // each key counts for each of its readers
+  [[nodiscard]] size_t prefixes() const;
+
+  // Note the keys of a request, and return whether its client caches what it reads. REQUIRES: tracks().
+  [[nodiscard]] bool track_request(Ticket ticket, const protocol::CommandSpec& command,
+                                   std::span<const std::string_view> args);
+  [[nodiscard]] bool track_transaction(Ticket ticket, std::string_view payload);
+  // Before the request is completed: what its scripts have read; that nobody tells of changes of what it reads.
+  void script_read(Ticket ticket, const protocol::ScriptRan& ran);
+  void distrust(Ticket ticket);
+  // Completes the request, and tells behind its reply what has changed meanwhile. See Connections::complete().
+  void complete(Client& client, uint64_t position, std::string_view reply, std::string* written = nullptr);
+
+  // These keys have changed: clients that cache them are told to forget them.
+  void invalidate(const protocol::Invalidated& invalidated);
+  // What clients of other processes are to be told instead of those here that cache the keys, since the last call.
+  [[nodiscard]] std::vector<protocol::Redirected> take_redirected() { return std::exchange(redirected_, {}); }
+  // Tells a client of this process. Returns false when it is not here.
+  bool tell_redirected(const protocol::Redirected& redirected);
+  // Nobody has the client that was to be told.
+  void redirect_is_broken(const protocol::Redirected& redirected);
+  // Clients are told to forget the cached keys for which `gone` is true, since nobody tells of their changes any more.
+  void forget_keys(const std::function<bool(std::string_view key)>& gone);
+
+ private:
+  struct Request {
+    std::vector<std::string> reads;
+    std::set<std::string, std::less<>> writes;
+    bool writes_all = false;
+    bool runs_scripts = false;                   // and nobody has told yet what they read
+    std::vector<std::string> named;              // by those
+    bool distrusted = false;                     // all that it reads is told behind the reply,
+    bool all_changed = false;                    // or that all keys have changed,
+    std::set<std::string, std::less<>> changed;  // or else these
+  };
+  struct Tracker {
+    Mode mode;
+    std::map<uint64_t, Request> open;  // by the position of the request
+  };
+  using Readers = std::map<ClientId, uint32_t>;  // with the number of their requests that are reading it now
+
+  void begin(Client& client, uint64_t position, Mode mode);
+  [[nodiscard]] Request& open(Ticket ticket) { return clients_.at(ticket.client).open[ticket.position]; }
+  [[nodiscard]] Request* find_open(Ticket ticket);
+  [[nodiscard]] bool caches_reads(ClientId client);
+  void note_read(Ticket ticket, std::string key);
+  void tell_behind_reply(Ticket ticket, bool failed);
+  [[nodiscard]] std::vector<ClientId> take(std::string_view key, Readers& readers);
+  [[nodiscard]] std::vector<ClientId> take_interested(std::string_view key);
+  [[nodiscard]] bool tells_behind(ClientId client, std::optional<std::string_view> key);
+  void tell_changes(ClientId client, std::vector<std::string> keys);
+  void tell_to_forget(ClientId client, const std::vector<std::string>* keys);
+  void tell_changed(const Client& receiver, bool instead, const std::vector<std::string>* keys);
+
+  Connections& connections_;
+  Subscriptions& subscriptions_;
+  std::unordered_map<ClientId, Tracker> clients_;
+  std::map<ClientId, Mode> starting_;  // until on_found()
+  std::map<std::string, Readers, std::less<>> keys_;
+  size_t items_ = 0;
+  std::vector<protocol::Redirected> redirected_;
+};
+
+}  // namespace chainring::session

@@ -1,0 +1,80 @@
+#include "session/settings/setting_overrides.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "protocol/lock_keys.h"
+
+namespace chainring::session {
+
+bool SettingOverrides::apply(const std::vector<protocol::SharedSetting>& told, Settings& settings, Log& log) {
+  bool changed = false;
+  for (const protocol::SharedSetting& one : told) {
+    const SettingSpec* const spec = find_setting(one.name);
+    if (spec == nullptr || (spec->roles & settings.role()) == 0) continue;
+    const auto at =
+        overrides_.try_emplace(spec->id, Override{std::string(settings.text(spec->id)), std::nullopt}).first;
+    Override& known = at->second;
+    if (known.told == one.value) continue;  // a client may have set another one here meanwhile
+    known.told = one.value;
+    if (settings.text(spec->id) == one.value) continue;
+    if (Status set = settings.set(spec->id, one.value); !set.ok()) {
+      log.warning(concat("cannot apply a cluster-wide setting: ", set.message()));
+      continue;
+    }
+    changed = true;
+    log.info(concat(spec->name, " is '", one.value, "' in the whole cluster, by CONFIG SET at a router; it overrides '",
+                    known.own, "' here, until CONFIG SET ", spec->name, " ", kOwnValue));
+  }
+  std::erase_if(overrides_, [&](const auto& entry) {
+    const SettingSpec& spec = setting_table()[static_cast<size_t>(entry.first)];
+    const bool named = std::any_of(told.begin(), told.end(), [&](const auto& one) { return one.name == spec.name; });
+    if (named || !entry.second.told) return false;
+    changed = true;
+    const bool restored = settings.set(entry.first, entry.second.own).ok();
+    ASSERT(restored, "this process had the value before");
+    log.info(concat(spec.name, " is '", entry.second.own, "' again, this process's own value"));
+    return true;
+  });
+  return changed;
+}
+
+bool SettingOverrides::adopt(Setting id, std::string_view value, Settings& settings) {
+  if (settings.text(id) == value) return false;
+  overrides_.try_emplace(id, Override{std::string(settings.text(id)), std::nullopt});
+  return settings.set(id, value).ok();
+}
+
+void SettingOverrides::adopt_lock_prefixes(const std::vector<std::string>& prefixes, Settings& settings, Log& log) {
+  const std::string own(settings.text(Setting::lock_prefixes));
+  if (protocol::parse_lock_prefixes(own) == prefixes) return;
+  std::string in_force;
+  for (const std::string& prefix : prefixes) append_text(in_force, in_force.empty() ? "" : ",", prefix);
+  if (!adopt(Setting::lock_prefixes, in_force, settings)) return;
+  log.warning(concat("lock-prefixes differs from the value that the cluster was bootstrapped with: '", in_force,
+                     "' is used, and '", own, "' is ignored"));
+}
+
+void SettingOverrides::set_early(Setting id, std::string_view value, Settings& settings) {
+  Override& known = overrides_.try_emplace(id, Override{std::string(settings.text(id)), std::nullopt}).first->second;
+  const bool set = settings.set(id, value == kOwnValue ? std::string_view(known.own) : value).ok();
+  ASSERT(set, "the value was looked at");
+}
+
+void SettingOverrides::note_own(std::span<const std::string_view> pairs, const Settings& settings) {
+  for (size_t i = 0; i + 1 < pairs.size(); i += 2) {
+    const SettingSpec* const spec = find_setting(pairs[i]);
+    const auto known = spec == nullptr ? overrides_.end() : overrides_.find(spec->id);
+    if (known != overrides_.end()) known->second.own = settings.text(spec->id);
+  }
+}
+
+Settings SettingOverrides::own(Settings settings) const {
+  for (const auto& [id, known] : overrides_) {
+    const bool restored = settings.set(id, known.own).ok();
+    ASSERT(restored, "this process had the value before");
+  }
+  return settings;
+}
+
+}  // namespace chainring::session
