@@ -47,14 +47,15 @@ bool can_wait(const Plan& plan, const protocol::CommandSpec& command) {
 
 }  // namespace
 
-Requests::Requests(Services& services, const Settings& settings, const Now& now, Operations& operations, Holds& holds,
-                   EvalTexts& eval_texts, WaitingKeys& waiting_keys, session::LockWaits& lock_waits, Channels& channels,
-                   OtherRouters& other_routers, Diagnostics& diagnostics)
+Requests::Requests(Services& services, const Settings& settings, const Now& now, Operations& operations,
+                   Backpressure& backpressure, EvalTexts& eval_texts, WaitingKeys& waiting_keys,
+                   session::LockWaits& lock_waits, Channels& channels, OtherRouters& other_routers,
+                   Diagnostics& diagnostics)
     : services_(services),
       settings_(settings),
       now_(now),
       operations_(operations),
-      holds_(holds),
+      backpressure_(backpressure),
       eval_texts_(eval_texts),
       waiting_keys_(waiting_keys),
       lock_waits_(lock_waits),
@@ -84,7 +85,7 @@ Micros Requests::deadline() const {
 }
 
 void Requests::request(const session::ClientRequest& request) {
-  holds_.throttle(request.ticket.client, [&] { start(request, deadline()); });
+  backpressure_.throttle(request.ticket.client, [&] { start(request, deadline()); });
 }
 
 void Requests::start(const session::ClientRequest& request, Micros deadline) {
@@ -233,7 +234,7 @@ void Requests::transaction(const session::ClientTransaction& transaction) {
   if (!transaction.guard.empty() && transaction.writes && (is_slot(transaction.place) || transaction.runs_scripts)) {
     request.alone = transaction.alone;
     if (!is_slot(request.place)) request.place = served_slot();
-    return holds_.throttle(client, [&] { submit_guarded(transaction.guard, request); });
+    return backpressure_.throttle(client, [&] { submit_guarded(transaction.guard, request); });
   }
   if (transaction.runs_scripts) {
     const std::optional<Place> place = transaction.spans ? std::nullopt : std::optional(transaction.place);
@@ -241,7 +242,8 @@ void Requests::transaction(const session::ClientTransaction& transaction) {
   }
   const bool may_span = transaction.spans || transaction.runs_scripts;  // scripts may use keys of other slots
   request.alone = may_span && transaction.alone;
-  holds_.throttle(client, [&] { may_span ? submit_alone(request) : services_.dispatcher.submit(request, now_.mono); });
+  backpressure_.throttle(client,
+                         [&] { may_span ? submit_alone(request) : services_.dispatcher.submit(request, now_.mono); });
 }
 
 // It is sent when all earlier requests of its client have been answered.
@@ -320,7 +322,7 @@ bool Requests::is_misplaced(const Outstanding& request) {
 void Requests::find_misplaced() {
   services_.dispatcher.find_misplaced([this](const Outstanding& request) {
     const bool misplaced = is_misplaced(request);
-    if (misplaced) holds_.hold(request.to.ticket.client, {session::HoldReason::placement});
+    if (misplaced) backpressure_.hold(request.to.ticket.client, {session::HoldReason::placement});
     return misplaced;
   });
 }

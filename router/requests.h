@@ -10,9 +10,9 @@
 
 #include <unordered_map>
 
+#include "router/backpressure.h"
 #include "router/diagnostics.h"
 #include "router/export/exports.h"
-#include "router/holds.h"
 #include "router/peer/other_routers.h"
 #include "router/script/eval_texts.h"
 #include "router/script/spanning_scripts.h"
@@ -24,9 +24,9 @@ namespace chainring::router {
 
 class Requests final : public session::Backend, public Dispatcher::Receiver {
  public:
-  Requests(Services& services, const Settings& settings, const Now& now, Operations& operations, Holds& holds,
-           EvalTexts& eval_texts, WaitingKeys& waiting_keys, session::LockWaits& lock_waits, Channels& channels,
-           OtherRouters& other_routers, Diagnostics& diagnostics);
+  Requests(Services& services, const Settings& settings, const Now& now, Operations& operations,
+           Backpressure& backpressure, EvalTexts& eval_texts, WaitingKeys& waiting_keys, session::LockWaits& lock_waits,
+           Channels& channels, OtherRouters& other_routers, Diagnostics& diagnostics);
 
   void begin_turn();
   void end_turn();
@@ -102,7 +102,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
   const Settings& settings_;
   const Now& now_;
   Operations& operations_;
-  Holds& holds_;
+  Backpressure& backpressure_;
   EvalTexts& eval_texts_;
   WaitingKeys& waiting_keys_;
   session::LockWaits& lock_waits_;

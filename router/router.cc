@@ -23,8 +23,8 @@ Router::Router(Settings settings, Transport& transport, Random& random, Log& log
       log_(log),
       identity_(peer::own_identity(peer::PeerRole::router, settings_, random)),
       services_{links_, dispatcher_, table_, random, clients_},
-      requests_(services_, settings_, now_, operations_, holds_, eval_texts_, waiting_keys_, lock_waits_, channels_,
-                other_routers_, diagnostics_),
+      requests_(services_, settings_, now_, operations_, backpressure_, eval_texts_, waiting_keys_, lock_waits_,
+                channels_, other_routers_, diagnostics_),
       clients_(settings_, transport, random, log, requests_, router_facts(std::move(facts), random)),
       links_(transport, random, log, settings_, *this),
       dispatcher_(links_, requests_, quarantine_, random) {}
@@ -52,7 +52,7 @@ void Router::turn(Now now, std::span<const NetEvent> events) {
   links_.tick(now.mono, identity_);
   dispatcher_.tick(now.mono);
   operations_.for_each_wide([&](Operation& operation) { operation.tick(now.mono); });
-  holds_.tick();
+  backpressure_.tick();
   clients_.flush(now);
   channels_.announce_listeners(now.mono);
   other_routers_.tick(now.mono);
@@ -76,8 +76,8 @@ void Router::on_event(const NetEvent& event) {
 
 Micros Router::next_wake() const {
   return std::min({clients_.next_tick(), links_.next_tick(), dispatcher_.next_tick(), operations_.next_tick(),
-                   channels_.next_tick(), other_routers_.next_tick(), leader_.next_tick(), holds_.next_tick(now_.mono),
-                   lock_waits_.next_tick()});
+                   channels_.next_tick(), other_routers_.next_tick(), leader_.next_tick(),
+                   backpressure_.next_tick(now_.mono), lock_waits_.next_tick()});
 }
 
 void Router::request_stop(Now now) {

@@ -72,7 +72,7 @@ class Router final : public Process, private Links::Handler {
   Links links_;
   Dispatcher dispatcher_;
   LeaderLink leader_{links_, dispatcher_, quarantine_, table_, settings_, log_};
-  Holds holds_{services_, settings_};
+  Backpressure backpressure_{services_, settings_};
   EvalTexts eval_texts_{links_};
   WaitingKeys waiting_keys_{links_, table_, clients_};
   session::LockWaits lock_waits_{links_.leader(), clients_};

@@ -16,9 +16,9 @@ struct HoldCause {
   friend auto operator<=>(const HoldCause&, const HoldCause&) = default;
 };
 
-class Holds {
+class Backpressure {
  public:
-  Holds(Services& services, const Settings& settings) : services_(services), settings_(settings) {}
+  Backpressure(Services& services, const Settings& settings) : services_(services), settings_(settings) {}
 
   void hold(session::ClientId client, HoldCause cause) {
     by_cause_[cause].push_back(client);
