@@ -18,21 +18,21 @@ struct HoldCause {
 
 class Backpressure {
  public:
-  Backpressure(Services& services, const Settings& settings) : services_(services), settings_(settings) {}
+  Backpressure(session::Clients& clients, Links& links, Dispatcher& dispatcher, const Settings& settings)
+      : clients_(clients), links_(links), dispatcher_(dispatcher), settings_(settings) {}
 
   void hold(session::ClientId client, HoldCause cause) {
     by_cause_[cause].push_back(client);
-    services_.clients.hold(client, cause.reason);
+    clients_.hold(client, cause.reason);
   }
   // Calls submit(), and holds the client when that has added to what is too much.
   template <class Submit>
   void throttle(session::ClientId client, Submit&& submit) {
-    Dispatcher& dispatcher = services_.dispatcher;
-    static_cast<void>(dispatcher.take_congested_member());  // operations of others have congested that one
-    const size_t parked_before = dispatcher.parked_bytes();
+    static_cast<void>(dispatcher_.take_congested_member());  // operations of others have congested that one
+    const size_t parked_before = dispatcher_.parked_bytes();
     submit();
-    const std::optional<MemberId> congested = dispatcher.take_congested_member();
-    if (dispatcher.parked_bytes() > parked_before && dispatcher.parked_bytes() > parked_bytes_max()) {
+    const std::optional<MemberId> congested = dispatcher_.take_congested_member();
+    if (dispatcher_.parked_bytes() > parked_before && dispatcher_.parked_bytes() > parked_bytes_max()) {
       hold(client, {session::HoldReason::parked});
     } else if (congested) {
       hold(client, {session::HoldReason::link, *congested});
@@ -41,10 +41,10 @@ class Backpressure {
   // Releases all clients whose cause is gone.
   void tick() {
     // The client's next request may use keys of a request that is still to be routed again [client-order].
-    if (services_.dispatcher.misplaced() > 0) return;
+    if (dispatcher_.misplaced() > 0) return;
     std::erase_if(by_cause_, [&](const auto& entry) {
       if (!is_gone(entry.first)) return false;
-      for (const session::ClientId client : entry.second) services_.clients.release(client, entry.first.reason);
+      for (const session::ClientId client : entry.second) clients_.release(client, entry.first.reason);
       return true;
     });
   }
@@ -60,13 +60,14 @@ class Backpressure {
   [[nodiscard]] bool is_gone(const HoldCause& cause) const {
     using session::HoldReason;
     if (cause.reason == HoldReason::placement) return true;
-    if (cause.reason == HoldReason::parked) return services_.dispatcher.parked_bytes() <= parked_bytes_max() / 4 * 3;
-    const Lane* lane =
-        cause.member == kNoMember ? &services_.links.leader() : services_.links.member_lane(cause.member);
+    if (cause.reason == HoldReason::parked) return dispatcher_.parked_bytes() <= parked_bytes_max() / 4 * 3;
+    const Lane* lane = cause.member == kNoMember ? &links_.leader() : links_.member_lane(cause.member);
     return lane == nullptr || lane->unsent() <= session::kLaneBacklogMax / 2;
   }
 
-  Services& services_;
+  session::Clients& clients_;
+  Links& links_;
+  Dispatcher& dispatcher_;
   const Settings& settings_;
   std::map<HoldCause, std::vector<session::ClientId>> by_cause_;
 };

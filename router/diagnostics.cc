@@ -21,22 +21,22 @@ uint64_t served_slots(const Links& links) {
 
 }  // namespace
 
-void Diagnostics::metrics(const Operations& operations, MetricsWriter& out) const {
-  out.value(Metric::table_version, services_.table.version());
-  out.value(Metric::router_outstanding, services_.dispatcher.outstanding());
-  out.value(Metric::router_parked, services_.dispatcher.parked_places());
-  out.value(Metric::router_parked_bytes, services_.dispatcher.parked_bytes());
-  out.value(Metric::router_reads, services_.dispatcher.reads().at_heads, {"head"});
-  out.value(Metric::router_reads, services_.dispatcher.reads().at_others, {"other"});
-  out.value(Metric::router_reads_referred, services_.dispatcher.reads().referred);
-  out.value(Metric::router_retries, services_.dispatcher.retries());
-  out.value(Metric::router_timeouts, services_.dispatcher.timeouts());
-  out.value(Metric::router_wide, operations.wide_count());
-  out.value(Metric::router_slots_served, served_slots(services_.links));
-  out.value(Metric::router_leader_link, services_.links.leader().open() ? 1 : 0);
+void Diagnostics::metrics(MetricsWriter& out) const {
+  out.value(Metric::table_version, table_.version());
+  out.value(Metric::router_outstanding, dispatcher_.outstanding());
+  out.value(Metric::router_parked, dispatcher_.parked_places());
+  out.value(Metric::router_parked_bytes, dispatcher_.parked_bytes());
+  out.value(Metric::router_reads, dispatcher_.reads().at_heads, {"head"});
+  out.value(Metric::router_reads, dispatcher_.reads().at_others, {"other"});
+  out.value(Metric::router_reads_referred, dispatcher_.reads().referred);
+  out.value(Metric::router_retries, dispatcher_.retries());
+  out.value(Metric::router_timeouts, dispatcher_.timeouts());
+  out.value(Metric::router_wide, operations_.wide_count());
+  out.value(Metric::router_slots_served, served_slots(links_));
+  out.value(Metric::router_leader_link, links_.leader().open() ? 1 : 0);
   // A chain that stands still may name an earlier incarnation, too. The later one is the node.
   std::map<std::string_view, const Lane*> nodes;
-  services_.links.for_each_node([&](const Lane& lane) { nodes[services_.table.member(lane.member())->name] = &lane; });
+  links_.for_each_node([&](const Lane& lane) { nodes[table_.member(lane.member())->name] = &lane; });
   for (const auto& [name, lane] : nodes) out.value(Metric::router_node_link, lane->open() ? 1 : 0, {name});
   for (const auto& [name, lane] : nodes) out.value(Metric::router_node_backlog, lane->unsent(), {name});
   for (const auto& [name, lane] : nodes) {
@@ -47,41 +47,41 @@ void Diagnostics::metrics(const Operations& operations, MetricsWriter& out) cons
 
 Status Diagnostics::health(Now now) const {
   const auto unhealthy = [](std::string why) { return Status(ErrorCode::unavailable, std::move(why)); };
-  if (!services_.table.has_ranges())
+  if (!table_.has_ranges())
     return unhealthy("this router has no cluster map yet: the coordinators have no leader, or nodes are missing");
-  if (!services_.links.leader().open()) return unhealthy("this router has no link to a leading coordinator");
-  const uint64_t served = served_slots(services_.links);
+  if (!links_.leader().open()) return unhealthy("this router has no link to a leading coordinator");
+  const uint64_t served = served_slots(links_);
   if (served < kSlotCount) return unhealthy(concat(kSlotCount - served, " of ", kSlotCount, " slots are not served"));
-  return services_.clients.limits().health(now);
+  return clients_.limits().health(now);
 }
 
 void Diagnostics::note_slow(const Outstanding& request, Micros duration) {
   // A command with keys in many slots is one command to its client.
   const std::pair whose(request.to.ticket.client, request.to.ticket.position);
   if (request.to.operation != nullptr && std::exchange(last_slow_, whose) == whose) return;
-  const Lane* const head = services_.links.lane(request.place);
-  const protocol::TableMember* const node = head == nullptr ? nullptr : services_.table.member(head->member());
+  const Lane* const head = links_.lane(request.place);
+  const protocol::TableMember* const node = head == nullptr ? nullptr : table_.member(head->member());
   const std::string_view server = node == nullptr ? std::string_view("the coordinators") : std::string_view(node->name);
   if ((request.flags & protocol::kRequestTransaction) != 0) {
     constexpr std::string_view kExec[] = {"EXEC"};
-    return services_.clients.slow_log().note(request.to.ticket, kExec, duration, server);
+    return clients_.slow_log().note(request.to.ticket, kExec, duration, server);
   }
   protocol::RequestParser parser;
   if (parser.parse(request.bytes) != protocol::RequestParser::State::ready) return;
-  services_.clients.slow_log().note(request.to.ticket, parser.args(), duration, server);
+  clients_.slow_log().note(request.to.ticket, parser.args(), duration, server);
 }
 
 void Diagnostics::explain(const session::ClientRequest& request, Place place, bool any_member) {
   std::string text;
   protocol::ReplyWriter reply(text, request.resp);
-  if (services_.table.has_ranges()) {
+  if (table_.has_ranges()) {
     const std::string_view reads = any_member ? "any member of the chain, by its load" : "the node";
-    const Lane* const reader = is_slot(place) ? services_.dispatcher.next_reader(place, any_member) : nullptr;
-    ring::explain_key(services_.table, request.args[1], reads, reader == nullptr ? kNoMember : reader->member(), reply);
+    const Lane* const reader = is_slot(place) ? dispatcher_.next_reader(place, any_member) : nullptr;
+    ring::explain_key(table_, request.args[1], reads, reader == nullptr ? kNoMember : reader->member(), reply);
   } else {
     reply.error(protocol::errors::kClusterDown);
   }
-  services_.clients.complete(request.ticket, text);
+  clients_.complete(request.ticket, text);
 }
 
 std::unique_ptr<Operation> Diagnostics::node_info(const session::ClientRequest& request, Micros deadline) {
@@ -99,12 +99,12 @@ std::unique_ptr<Operation> Diagnostics::node_info(const session::ClientRequest& 
       protocol::answer_slot_stats(views, figures.slots(), reply);
     } else {
       figures_ = figures;
-      text = services_.clients.run(0, views, resp);
+      text = clients_.run(0, views, resp);
       figures_ = {};
     }
     return text;
   };
-  return std::make_unique<NodeInfo>(services_, request, deadline, std::move(sections), std::move(render));
+  return operations_.make<NodeInfo>(request, deadline, std::move(sections), std::move(render));
 }
 
 void Diagnostics::info(std::string_view section, session::InfoWriter& out) const {
@@ -115,22 +115,22 @@ void Diagnostics::info(std::string_view section, session::InfoWriter& out) const
       out.field(concat("db", db), concat("keys=", sum.keys, ",expires=", sum.expires, ",avg_ttl=", average_ttl));
     }
   } else if (section == "chainring") {
-    out.field("chainring_table_version", static_cast<int64_t>(services_.table.version()));
-    out.field(peer::kCoordinatorsField, peer::coordinator_list(services_.table.message().coordinators, settings_));
-    out.field("chainring_leader_linked", services_.links.leader().open() ? 1 : 0);
-    out.field("chainring_nodes", static_cast<int64_t>(services_.links.node_count()));
-    out.field("chainring_nodes_linked", static_cast<int64_t>(services_.links.open_node_lanes().size()));
-    out.field("chainring_outstanding", static_cast<int64_t>(services_.dispatcher.outstanding()));
-    out.field("chainring_parked_bytes", static_cast<int64_t>(services_.dispatcher.parked_bytes()));
-    out.field("chainring_reads_from_heads", static_cast<int64_t>(services_.dispatcher.reads().at_heads));
-    out.field("chainring_reads_from_others", static_cast<int64_t>(services_.dispatcher.reads().at_others));
-    for (const Lane* const lane : services_.links.open_node_lanes()) {
+    out.field("chainring_table_version", static_cast<int64_t>(table_.version()));
+    out.field(peer::kCoordinatorsField, peer::coordinator_list(table_.message().coordinators, settings_));
+    out.field("chainring_leader_linked", links_.leader().open() ? 1 : 0);
+    out.field("chainring_nodes", static_cast<int64_t>(links_.node_count()));
+    out.field("chainring_nodes_linked", static_cast<int64_t>(links_.open_node_lanes().size()));
+    out.field("chainring_outstanding", static_cast<int64_t>(dispatcher_.outstanding()));
+    out.field("chainring_parked_bytes", static_cast<int64_t>(dispatcher_.parked_bytes()));
+    out.field("chainring_reads_from_heads", static_cast<int64_t>(dispatcher_.reads().at_heads));
+    out.field("chainring_reads_from_others", static_cast<int64_t>(dispatcher_.reads().at_others));
+    for (const Lane* const lane : links_.open_node_lanes()) {
       const protocol::AnswerTimes reads = lane->times().recent(false);
       const protocol::AnswerTimes writes = lane->times().recent(true);
       const auto mean = [](const protocol::AnswerTimes& times) {
         return times.sum_us / std::max<uint64_t>(times.count, 1);
       };
-      out.field(concat("chainring_node_", services_.table.member(lane->member())->name),
+      out.field(concat("chainring_node_", table_.member(lane->member())->name),
                 concat("reads=", reads.count, ",usec_per_read=", mean(reads), ",p99_usec_read=", reads.p99_us,
                        ",writes=", writes.count, ",usec_per_write=", mean(writes), ",p99_usec_write=", writes.p99_us));
     }

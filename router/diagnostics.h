@@ -9,9 +9,16 @@ namespace chainring::router {
 
 class Diagnostics {
  public:
-  Diagnostics(Services& services, const Settings& settings) : services_(services), settings_(settings) {}
+  Diagnostics(session::Clients& clients, Links& links, Dispatcher& dispatcher, const ring::Table& table,
+              Operations& operations, const Settings& settings)
+      : clients_(clients),
+        links_(links),
+        dispatcher_(dispatcher),
+        table_(table),
+        operations_(operations),
+        settings_(settings) {}
 
-  void metrics(const Operations& operations, MetricsWriter& out) const;
+  void metrics(MetricsWriter& out) const;
   [[nodiscard]] Status health(Now now) const;
   void note_slow(const Outstanding& request, Micros duration);
   // Answers EXPLAIN of a key at that place. `any_member`: reads may go to any member of its chain.
@@ -22,7 +29,11 @@ class Diagnostics {
   [[nodiscard]] int64_t memory_limit() const;
 
  private:
-  Services& services_;
+  session::Clients& clients_;
+  Links& links_;
+  Dispatcher& dispatcher_;
+  const ring::Table& table_;
+  Operations& operations_;
   const Settings& settings_;
   NodeFigures figures_;                               // in use only while INFO is written
   std::pair<session::ClientId, uint64_t> last_slow_;  // client and position of the operation that was logged last

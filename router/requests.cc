@@ -47,11 +47,14 @@ bool can_wait(const Plan& plan, const protocol::CommandSpec& command) {
 
 }  // namespace
 
-Requests::Requests(Services& services, const Settings& settings, const Now& now, Operations& operations,
-                   Backpressure& backpressure, EvalTexts& eval_texts, WaitingKeys& waiting_keys,
-                   session::LockWaits& lock_waits, Channels& channels, OtherRouters& other_routers,
-                   Diagnostics& diagnostics)
-    : services_(services),
+Requests::Requests(session::Clients& clients, Links& links, Dispatcher& dispatcher, const ring::Table& table,
+                   const Settings& settings, const Now& now, Operations& operations, Backpressure& backpressure,
+                   EvalTexts& eval_texts, WaitingKeys& waiting_keys, session::LockWaits& lock_waits, Channels& channels,
+                   OtherRouters& other_routers, Diagnostics& diagnostics)
+    : clients_(clients),
+      links_(links),
+      dispatcher_(dispatcher),
+      table_(table),
       settings_(settings),
       now_(now),
       operations_(operations),
@@ -66,17 +69,16 @@ Requests::Requests(Services& services, const Settings& settings, const Now& now,
 
 void Requests::begin_turn() {
   replica_reads_allowed_ = settings_.text(Setting::read_from) == "any";
-  services_.dispatcher.set_read_locality(static_cast<size_t>(settings_.number(Setting::read_locality)));
+  dispatcher_.set_read_locality(static_cast<size_t>(settings_.number(Setting::read_locality)));
   const int64_t slow_after = settings_.number(Setting::slowlog_log_slower_than);
-  services_.dispatcher.set_slow_after(slow_after < 0 ? kNever : slow_after);
-  services_.dispatcher.begin_turn(now_.mono);
-  services_.dispatcher.set_monitored(services_.clients.monitors().active());
+  dispatcher_.set_slow_after(slow_after < 0 ? kNever : slow_after);
+  dispatcher_.begin_turn(now_.mono);
+  dispatcher_.set_monitored(clients_.monitors().active());
 }
 
 void Requests::end_turn() {
-  std::erase_if(scripts_again_, [this](const auto& script) {
-    return !services_.clients.is_held(script.first, session::HoldReason::execution);
-  });
+  std::erase_if(scripts_again_,
+                [this](const auto& script) { return !clients_.is_held(script.first, session::HoldReason::execution); });
   operations_.start_waiting();
 }
 
@@ -95,15 +97,15 @@ void Requests::start(const session::ClientRequest& request, Micros deadline) {
   }
   if (protocol::is_backup(command.id)) return exports_.request(request, deadline);
   if (command.has(protocol::kAllRouters)) {
-    return operations_.begin(std::make_unique<EveryRouter>(services_, request, deadline, other_routers_));
+    return operations_.begin(operations_.make<EveryRouter>(request, deadline, other_routers_));
   }
   if (command.has(protocol::kSetsForAll)) {
-    auto setting = std::make_unique<SettingsCommand>(services_, request, deadline);
+    auto setting = operations_.make<SettingsCommand>(request, deadline);
     return setting->stays_here() ? operations_.begin(std::move(setting)) : operations_.begin_alone(std::move(setting));
   }
   route(command, request.args, placing(), plan_);
   if (request.written != nullptr && protocol::may_write(command)) note_places(plan_, *request.written);
-  if (request.tracks && !can_track(plan_)) services_.clients.tracking().distrust(request.ticket);
+  if (request.tracks && !can_track(plan_)) clients_.tracking().distrust(request.ticket);
   if (session::LockWaits::takes(request)) return lock_waits_.add(request);
   if (!request.guard.empty() && writes_data(command)) {
     const std::string payload = single_transaction(request.bytes);
@@ -124,7 +126,7 @@ void Requests::start(const session::ClientRequest& request, Micros deadline) {
       return start_at_one_place(request, deadline);
     case Plan::Kind::split:
       return operations_.begin(
-          std::make_unique<Split>(services_, request, plan_, deadline, replica_reads_allowed_ && !request.tracks));
+          operations_.make<Split>(request, plan_, deadline, replica_reads_allowed_ && !request.tracks));
     case Plan::Kind::spans:
       return start_spanning(request, deadline);
     case Plan::Kind::all_slots:
@@ -135,7 +137,7 @@ void Requests::start(const session::ClientRequest& request, Micros deadline) {
     case Plan::Kind::info:
       return operations_.begin_alone(diagnostics_.node_info(request, deadline));
     case Plan::Kind::refused:
-      return services_.clients.complete(request.ticket, protocol::error_reply(plan_.refusal));
+      return clients_.complete(request.ticket, protocol::error_reply(plan_.refusal));
   }
 }
 
@@ -160,7 +162,7 @@ void Requests::start_at_one_place(const session::ClientRequest& request, Micros 
   if (anywhere && any_member_answers(command)) flags |= protocol::kRequestAnyMember;
   const Recipient to{request.ticket};
   const uint64_t client = request.names_client ? request.ticket.client : 0;
-  services_.dispatcher.submit({place, request.db, flags, bytes, to, deadline, request.alone, client}, now_.mono);
+  dispatcher_.submit({place, request.db, flags, bytes, to, deadline, request.alone, client}, now_.mono);
 }
 
 // A script may use data whatever keys it names.
@@ -176,9 +178,9 @@ bool Requests::writes_data(const protocol::CommandSpec& command) const {
 void Requests::submit_guarded(std::string_view guard_name, Dispatcher::Submission request) {
   const protocol::ConnectionGuard guard = *protocol::parse_guard_name(guard_name);
   if (placing().place_of(guard.name) != kLockPlace) {
-    return services_.clients.complete(request.to.ticket, protocol::error_reply(protocol::not_a_lock(guard.name)));
+    return clients_.complete(request.to.ticket, protocol::error_reply(protocol::not_a_lock(guard.name)));
   }
-  if ((request.flags & protocol::kRequestTracks) != 0) services_.clients.tracking().distrust(request.to.ticket);
+  if ((request.flags & protocol::kRequestTracks) != 0) clients_.tracking().distrust(request.to.ticket);
   const std::string payload = GuardedWrite::with_guard(guard, request.bytes);
   request.bytes = eval_texts_.with_texts(payload, request.db, std::nullopt);
   request.flags = spanning_flags(request.flags);
@@ -190,27 +192,27 @@ void Requests::publish_lock_messages(std::string_view& reply) {
   for (const protocol::LockMessage& message : protocol::take_messages(reply)) {
     const std::string_view args[] = {message.sharded ? "SPUBLISH" : "PUBLISH", message.channel, message.text};
     const uint16_t flags = protocol::request_flags(protocol::RespVersion::resp2, true);
-    services_.dispatcher.submit(
-        {protocol::slot_of(message.channel), 0, flags, request_bytes(args), {}, deadline(), true}, now_.mono);
+    dispatcher_.submit({protocol::slot_of(message.channel), 0, flags, request_bytes(args), {}, deadline(), true},
+                       now_.mono);
   }
 }
 
 void Requests::answered(const Recipient& to, Ending ending, std::string_view reply) {
-  if (to.operation == nullptr) return services_.clients.complete(to.ticket, reply);
+  if (to.operation == nullptr) return clients_.complete(to.ticket, reply);
   auto& operation = static_cast<Operation&>(*to.operation);
   operation.end_leg(to.leg, ending, reply, now_.mono);
   operations_.retire_if_finished(operation);
 }
 
 void Requests::extend_deadline(Outstanding& request) {
-  services_.dispatcher.wait_on(request, deadline());
+  dispatcher_.wait_on(request, deadline());
   operations_.extend_waiting(request.to.ticket.client, deadline());
 }
 
 // For commands without keys: the first slot whose head is linked.
 Place Requests::served_slot() const {
-  for (const protocol::TableRange& range : services_.table.message().ranges) {
-    const Lane* const lane = services_.links.lane(range.first);
+  for (const protocol::TableRange& range : table_.message().ranges) {
+    const Lane* const lane = links_.lane(range.first);
     if (lane != nullptr && lane->open()) return range.first;
   }
   return 0;
@@ -225,8 +227,7 @@ void Requests::transaction(const session::ClientTransaction& transaction) {
   if (transaction.spans && !transaction.runs_scripts) flags |= protocol::kRequestNoScripts;
   // No head tells of what is read over several slots, nor of what the transaction itself changes behind a read.
   const bool in_one_slot = !transaction.spans && is_slot(transaction.place);
-  if (transaction.tracks && (!in_one_slot || transaction.writes))
-    services_.clients.tracking().distrust(transaction.ticket);
+  if (transaction.tracks && (!in_one_slot || transaction.writes)) clients_.tracking().distrust(transaction.ticket);
   if (transaction.spans) flags = spanning_flags(flags);
   Dispatcher::Submission request{transaction.place,   transaction.db,       flags,
                                  transaction.payload, {transaction.ticket}, deadline()};
@@ -242,8 +243,7 @@ void Requests::transaction(const session::ClientTransaction& transaction) {
   }
   const bool may_span = transaction.spans || transaction.runs_scripts;  // scripts may use keys of other slots
   request.alone = may_span && transaction.alone;
-  backpressure_.throttle(client,
-                         [&] { may_span ? submit_alone(request) : services_.dispatcher.submit(request, now_.mono); });
+  backpressure_.throttle(client, [&] { may_span ? submit_alone(request) : dispatcher_.submit(request, now_.mono); });
 }
 
 // It is sent when all earlier requests of its client have been answered.
@@ -255,7 +255,7 @@ void Requests::submit_alone(const Dispatcher::Submission& request) {
 }
 
 void Requests::start_spanning(const session::ClientRequest& request, Micros deadline) {
-  if (request.tracks) services_.clients.tracking().distrust(request.ticket);  // no head tells of what it reads
+  if (request.tracks) clients_.tracking().distrust(request.ticket);  // no head tells of what it reads
   const uint16_t flags = spanning_flags(flags_of(request) | protocol::kRequestSingle);
   const std::string payload = single_transaction(request.bytes);
   begin_alone<LoneRequest>(request, deadline, home_for(plan_.place), flags,
@@ -274,7 +274,7 @@ Place Requests::home_for(Place place) const {
 
 // The script's earlier attempt has left nothing behind. It begins again when all before it have been answered.
 void Requests::span(const Dispatcher::Submission& request) {
-  if ((request.flags & protocol::kRequestTracks) != 0) services_.clients.tracking().distrust(request.to.ticket);
+  if ((request.flags & protocol::kRequestTracks) != 0) clients_.tracking().distrust(request.to.ticket);
   const bool transaction = (request.flags & protocol::kRequestTransaction) != 0;
   const uint16_t flags = spanning_flags(request.flags | (transaction ? 0 : uint16_t{protocol::kRequestSingle}));
   const std::string payload = transaction ? std::string(request.bytes) : single_transaction(request.bytes);
@@ -288,7 +288,7 @@ void Requests::span(const Dispatcher::Submission& request) {
   anew.place = home_for(request.place);
   anew.flags = flags;
   anew.bytes = whole;
-  if (request.to.operation != nullptr) return services_.dispatcher.submit(anew, now_.mono);  // it runs alone already
+  if (request.to.operation != nullptr) return dispatcher_.submit(anew, now_.mono);  // it runs alone already
   scripts_again_.try_emplace(request.to.ticket.client, request.to.ticket.position);
   submit_alone(anew);
 }
@@ -320,7 +320,7 @@ bool Requests::is_misplaced(const Outstanding& request) {
 }
 
 void Requests::find_misplaced() {
-  services_.dispatcher.find_misplaced([this](const Outstanding& request) {
+  dispatcher_.find_misplaced([this](const Outstanding& request) {
     const bool misplaced = is_misplaced(request);
     if (misplaced) backpressure_.hold(request.to.ticket.client, {session::HoldReason::placement});
     return misplaced;
@@ -333,7 +333,7 @@ void Requests::reroute(const Dispatcher::Submission& request) {
     session::ClientRequest again{request.to.ticket, &command,   parser_.args(),
                                  request.bytes,     request.db, protocol::resp_of(request.flags),
                                  now_.mono};
-    again.guard = services_.clients.guard_of(again.ticket.client);  // its lock may have become data
+    again.guard = clients_.guard_of(again.ticket.client);  // its lock may have become data
     return start(again, request.deadline);
   }
   if (plan_.kind != Plan::Kind::one_place) {  // a leg gets one reply, so it cannot be split
@@ -341,7 +341,7 @@ void Requests::reroute(const Dispatcher::Submission& request) {
   }
   Dispatcher::Submission anew = request;
   anew.place = plan_.place;
-  services_.dispatcher.submit(anew, now_.mono);
+  dispatcher_.submit(anew, now_.mono);
 }
 
 // ---- what the session asks
@@ -384,14 +384,13 @@ bool Requests::must_poll(const protocol::CommandSpec& command, std::span<const s
 
 // As the head decides it.
 bool Requests::is_out_of_memory(session::Place place) const {
-  const std::span<Lane* const> chain = services_.links.chain(place);
+  const std::span<Lane* const> chain = links_.chain(place);
   const auto refuses = [&](Lane* lane) { return lane == chain[0] ? lane->memory().full : lane->memory().near_limit; };
   return is_slot(place) && std::any_of(chain.begin(), chain.end(), refuses);
 }
 
 int64_t Requests::replicas(std::span<const session::Place> written) const {
-  return static_cast<int64_t>(written.empty() ? services_.table.replicas_of_all()
-                                              : services_.table.replicas_of(written));
+  return static_cast<int64_t>(written.empty() ? table_.replicas_of_all() : table_.replicas_of(written));
 }
 
 }  // namespace chainring::router

@@ -24,14 +24,15 @@ namespace chainring::router {
 
 class Requests final : public session::Backend, public Dispatcher::Receiver {
  public:
-  Requests(Services& services, const Settings& settings, const Now& now, Operations& operations,
-           Backpressure& backpressure, EvalTexts& eval_texts, WaitingKeys& waiting_keys, session::LockWaits& lock_waits,
-           Channels& channels, OtherRouters& other_routers, Diagnostics& diagnostics);
+  Requests(session::Clients& clients, Links& links, Dispatcher& dispatcher, const ring::Table& table,
+           const Settings& settings, const Now& now, Operations& operations, Backpressure& backpressure,
+           EvalTexts& eval_texts, WaitingKeys& waiting_keys, session::LockWaits& lock_waits, Channels& channels,
+           OtherRouters& other_routers, Diagnostics& diagnostics);
 
   void begin_turn();
   void end_turn();
   [[nodiscard]] Exports& exports() { return exports_; }
-  [[nodiscard]] Placing placing() const { return {lock_prefixes_, services_.table.placement()}; }
+  [[nodiscard]] Placing placing() const { return {lock_prefixes_, table_.placement()}; }
   void set_lock_prefixes(const std::vector<std::string>& prefixes) { lock_prefixes_ = prefixes; }
   // The placement rules have changed. Holds the clients whose requests have to be routed again.
   void find_misplaced();
@@ -75,9 +76,9 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
   [[nodiscard]] bool is_behind_script(const Recipient& to) const override;
   void postpone(const Dispatcher::Submission& request) override;
   void took_long(const Outstanding& request, Micros duration) override { diagnostics_.note_slow(request, duration); }
-  [[nodiscard]] bool is_next(const Recipient& to) const override { return services_.clients.is_next(to.ticket); }
+  [[nodiscard]] bool is_next(const Recipient& to) const override { return clients_.is_next(to.ticket); }
   [[nodiscard]] std::string address_of(const Recipient& to) const override {
-    return services_.clients.address_of(to.ticket.client);
+    return clients_.address_of(to.ticket.client);
   }
 
   [[nodiscard]] Micros deadline() const;
@@ -92,13 +93,16 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
   void submit_alone(const Dispatcher::Submission& request);
   template <class Kind, class... Args>
   void begin_alone(Args&&... args) {
-    operations_.begin_alone(std::make_unique<Kind>(services_, std::forward<Args>(args)...));
+    operations_.begin_alone(operations_.make<Kind>(std::forward<Args>(args)...));
   }
   [[nodiscard]] Place served_slot() const;
   const protocol::CommandSpec& route_again(std::string_view bytes);
   [[nodiscard]] bool is_misplaced(const Outstanding& request);
 
-  Services& services_;
+  session::Clients& clients_;
+  Links& links_;
+  Dispatcher& dispatcher_;
+  const ring::Table& table_;
   const Settings& settings_;
   const Now& now_;
   Operations& operations_;
@@ -109,7 +113,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
   Channels& channels_;
   OtherRouters& other_routers_;
   Diagnostics& diagnostics_;
-  Exports exports_{services_, operations_};
+  Exports exports_{clients_, operations_};
   bool replica_reads_allowed_ = true;  // whether the setting read-from is "any", as of this turn
   std::vector<std::string> lock_prefixes_;
   Plan plan_;

@@ -22,12 +22,12 @@ Router::Router(Settings settings, Transport& transport, Random& random, Log& log
       transport_(transport),
       log_(log),
       identity_(peer::own_identity(peer::PeerRole::router, settings_, random)),
-      services_{links_, dispatcher_, table_, random, clients_},
-      requests_(services_, settings_, now_, operations_, backpressure_, eval_texts_, waiting_keys_, lock_waits_,
-                channels_, other_routers_, diagnostics_),
+      requests_(clients_, links_, dispatcher_, table_, settings_, now_, operations_, backpressure_, eval_texts_,
+                waiting_keys_, lock_waits_, channels_, other_routers_, diagnostics_),
       clients_(settings_, transport, random, log, requests_, router_facts(std::move(facts), random)),
       links_(transport, random, log, settings_, *this),
-      dispatcher_(links_, requests_, quarantine_, random) {}
+      dispatcher_(links_, requests_, quarantine_, random),
+      operations_({links_, dispatcher_, table_, random, clients_}, now_) {}
 
 Status Router::start(Now now) {
   now_ = now;
@@ -91,7 +91,7 @@ void Router::request_stop(Now now) {
 
 void Router::metrics(Now now, MetricsWriter& out) const {
   clients_.metrics(now, out);
-  diagnostics_.metrics(operations_, out);
+  diagnostics_.metrics(out);
 }
 
 Status Router::health(Now now) const {

@@ -66,20 +66,19 @@ class Router final : public Process, private Links::Handler {
   ring::Table table_;
   session::Quarantine quarantine_;
 
-  Services services_;
   Requests requests_;  // before clients_ and dispatcher_, which call it
   session::Clients clients_;
   Links links_;
   Dispatcher dispatcher_;
   LeaderLink leader_{links_, dispatcher_, quarantine_, table_, settings_, log_};
-  Backpressure backpressure_{services_, settings_};
+  Backpressure backpressure_{clients_, links_, dispatcher_, settings_};
   EvalTexts eval_texts_{links_};
   WaitingKeys waiting_keys_{links_, table_, clients_};
   session::LockWaits lock_waits_{links_.leader(), clients_};
-  Channels channels_{services_, transport_, identity_.incarnation};
+  Channels channels_{clients_, links_, dispatcher_, table_, transport_, identity_.incarnation};
   OtherRouters other_routers_{links_, clients_, identity_.incarnation};
-  Diagnostics diagnostics_{services_, settings_};
-  Operations operations_{clients_, now_};  // last: operations use the other parts when they are destroyed
+  Diagnostics diagnostics_{clients_, links_, dispatcher_, table_, operations_, settings_};
+  Operations operations_;  // last: operations use the other parts when they are destroyed
 };
 
 }  // namespace chainring::router

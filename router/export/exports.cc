@@ -20,7 +20,7 @@ void Exports::request_stop(Micros now) {
 
 void Exports::request(const session::ClientRequest& request, Micros deadline) {
   using protocol::CommandId;
-  const auto answer = [&](std::string_view reply) { services_.clients.complete(request.ticket, reply); };
+  const auto answer = [&](std::string_view reply) { clients_.complete(request.ticket, reply); };
   const CommandId command = request.command->id;
   if (command == CommandId::lastsave) return answer(concat(':', last_save_seconds(), "\r\n"));
   if (command == CommandId::replconf) {
@@ -39,7 +39,7 @@ void Exports::request(const session::ClientRequest& request, Micros deadline) {
   session::ClientRequest plain = request;
   plain.resp = protocol::RespVersion::resp2;
   plain.tracks = plain.names_client = false;
-  operations_.begin_alone(std::make_unique<Export>(services_, plain, deadline, options, state_));
+  operations_.begin_alone(operations_.make<Export>(plain, deadline, options, state_));
 }
 
 std::string Exports::configure(const session::ClientRequest& request) {
@@ -68,7 +68,7 @@ std::string Exports::configure(const session::ClientRequest& request) {
 std::string_view Exports::sync_refusal(session::ClientId id) const {
   const auto said = configured_.find(id);
   if (said == configured_.end() || !said->second.rdb_only || !said->second.knows_end_mark) return kNoReplicas;
-  const session::Clients& clients = services_.clients;
+  const session::Clients& clients = clients_;
   const session::Client& client = *clients.connections().find(id);
   const bool gets_pushes = client.listens || clients.monitors().has(id) || clients.tracking().tracks(id);
   const bool is_muted = client.options.replies_off || client.options.skip_this;
@@ -80,7 +80,7 @@ void Exports::info(session::InfoWriter& out) const {
   const SaveHistory& history = state_.history;
   if (history.running_since) {
     out.field("rdb_bgsave_in_progress", 1);
-    const Micros running_for = services_.clients.env().now.mono - *history.running_since;
+    const Micros running_for = clients_.env().now.mono - *history.running_since;
     out.field("rdb_current_bgsave_time_sec", running_for / kMicrosPerSecond);
   }
   out.field("rdb_last_save_time", last_save_seconds());

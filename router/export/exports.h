@@ -11,7 +11,7 @@ namespace chainring::router {
 
 class Exports {
  public:
-  Exports(Services& services, Operations& operations) : services_(services), operations_(operations) {}
+  Exports(session::Clients& clients, Operations& operations) : clients_(clients), operations_(operations) {}
 
   void start(Now now) { state_.history.saved_at = now.wall; }
   void request_stop(Micros now);  // gives up a BGSAVE, as Redis does
@@ -34,7 +34,7 @@ class Exports {
   [[nodiscard]] std::string_view sync_refusal(session::ClientId id) const;
   [[nodiscard]] int64_t last_save_seconds() const { return state_.history.saved_at / kMillisPerSecond; }
 
-  Services& services_;
+  session::Clients& clients_;
   Operations& operations_;
   std::unordered_map<session::ClientId, Configured> configured_;
   ExportsState state_;

@@ -78,22 +78,22 @@ void Operations::begin(std::unique_ptr<Operation> operation, bool held) {
   Operation& begun = *list.emplace_back(std::move(operation));
   begun.start(now_.mono);
   const session::ClientId client = begun.ticket().client;
-  if (begun.wide && !held && !begun.answered()) clients_.hold(client, session::HoldReason::execution);
+  if (begun.wide && !held && !begun.answered()) services_.clients.hold(client, session::HoldReason::execution);
   retire_if_finished(begun);
 }
 
 void Operations::begin_alone(std::unique_ptr<Operation> operation) {
   if (operation->alone() && waiting_.empty() && has_room(*operation)) return begin(std::move(operation));
-  clients_.hold(operation->ticket().client, session::HoldReason::execution);
+  services_.clients.hold(operation->ticket().client, session::HoldReason::execution);
   waiting_.push_back(std::move(operation));
 }
 
 void Operations::start_waiting() {
   for (std::unique_ptr<Operation>& operation : std::exchange(waiting_, {})) {
-    if (!clients_.has(operation->ticket().client)) continue;
+    if (!services_.clients.has(operation->ticket().client)) continue;
     if (operation->deadline() <= now_.mono) {
       operation->give_up();
-    } else if (has_room(*operation) && clients_.is_next(operation->ticket())) {
+    } else if (has_room(*operation) && services_.clients.is_next(operation->ticket())) {
       begin(std::move(operation), true);
     } else {
       waiting_.push_back(std::move(operation));

@@ -26,7 +26,8 @@ namespace chainring::router {
 
 using session::Dispatcher, session::Ending, session::Outstanding, session::Recipient, session::RetryTimer;
 
-// The means to send requests and to answer clients. The Router owns them.
+// What an Operation uses to send requests and to answer its client. The Router owns all of it. Only operations, which
+// last for one command, get this bundle. The router's components name what they use in their constructors.
 struct Services {
   Links& links;
   Dispatcher& dispatcher;
@@ -150,7 +151,13 @@ class Operations {
   // Cluster-wide commands under way at once; others wait until one of them is done.
   static constexpr size_t kClusterWideMax = 256;
 
-  Operations(session::Clients& clients, const Now& now) : clients_(clients), now_(now) {}
+  Operations(Services services, const Now& now) : services_(services), now_(now) {}
+
+  // Constructs an operation, which has not begun yet.
+  template <class Kind, class... Args>
+  [[nodiscard]] std::unique_ptr<Kind> make(Args&&... args) {
+    return std::make_unique<Kind>(services_, std::forward<Args>(args)...);
+  }
 
   // `held`: its client is held for it already.
   void begin(std::unique_ptr<Operation> operation, bool held = false);
@@ -179,7 +186,7 @@ class Operations {
     return !one.reaches_cluster || cluster_wide_ < kClusterWideMax;
   }
 
-  session::Clients& clients_;
+  Services services_;
   const Now& now_;
   List splits_;  // their legs have deadlines, so they need no timer themselves
   List wide_;

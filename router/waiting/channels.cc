@@ -17,19 +17,19 @@ void Channels::on_frame(Lane& lane, const protocol::Frame& frame, Micros now) {
     if (!invalidated) return;
     for (protocol::Invalidated::Key& changed : invalidated->keys) {
       // Blocking commands name their waiter. No id of a client here is that of a waiter.
-      if (!services_.clients.has(changed.by)) changed.by = WaitingKeys::client_of(changed.by);
+      if (!clients_.has(changed.by)) changed.by = WaitingKeys::client_of(changed.by);
     }
-    services_.clients.tracking().invalidate(*invalidated);
+    clients_.tracking().invalidate(*invalidated);
   } else if (frame.type == protocol::FrameType::script_ran) {
     const auto ran = decode<protocol::ScriptRan>(frame.payload);
     if (!ran) return;
     // When the reply has overtaken it, there are only commands to show.
     const InFlight* const item = lane.find(ran->request);
     const bool waits = item != nullptr && item->kind == InFlight::Kind::request;
-    services_.clients.script_ran(waits ? static_cast<const Outstanding*>(item)->to.ticket : session::Ticket(), *ran);
+    clients_.script_ran(waits ? static_cast<const Outstanding*>(item)->to.ticket : session::Ticket(), *ran);
   } else if (const auto published = decode<protocol::Published>(frame.payload)) {
     if (published->leased && published->sender == self_) take_lease(*published, now);
-    services_.clients.subscriptions().deliver(*published);
+    clients_.subscriptions().deliver(*published);
   }
 }
 
@@ -37,7 +37,7 @@ void Channels::on_frame(Lane& lane, const protocol::Frame& frame, Micros now) {
 void Channels::take_lease(const protocol::Published& message, Micros now) {
   const auto kind = static_cast<size_t>(message.kind);
   if (message.slot >= kSlotCount || kind >= protocol::kChannelKinds) return;
-  const std::optional<Micros> came_at = services_.dispatcher.came_at(message.slot, message.number);
+  const std::optional<Micros> came_at = dispatcher_.came_at(message.slot, message.number);
   if (!came_at) return;
   if (now >= expire_leases_at_) {
     expire_leases_at_ = now + kMicrosPerSecond;
@@ -55,7 +55,7 @@ bool Channels::publish_here(const session::ClientRequest& request, Micros now) {
   const Leases& leases = leases_[static_cast<size_t>(message.kind)];
   const auto lease = leases.find(message.channel);
   if (!request.alone || lease == leases.end() || now >= lease->second) return false;
-  services_.clients.complete(request.ticket, concat(":", services_.clients.subscriptions().deliver(message), "\r\n"));
+  clients_.complete(request.ticket, concat(":", clients_.subscriptions().deliver(message), "\r\n"));
   return true;
 }
 
@@ -64,12 +64,12 @@ bool Channels::publish_here(const session::ClientRequest& request, Micros now) {
 void Channels::forget_keys_of_lost_heads(const Placing& placing) {
   std::vector<SlotHead> heads(kSlotCount);
   for (Place slot = 0; slot < kSlotCount; ++slot) {
-    const Lane* const lane = services_.links.lane(slot);
+    const Lane* const lane = links_.lane(slot);
     heads[slot].link = lane == nullptr ? kNoConn : lane->conn();
-    if (services_.table.has_ranges()) heads[slot].epoch = services_.table.range(static_cast<Slot>(slot)).epoch;
+    if (table_.has_ranges()) heads[slot].epoch = table_.range(static_cast<Slot>(slot)).epoch;
   }
-  if (services_.clients.tracking().keys() > 0) {
-    services_.clients.tracking().forget_keys([&](std::string_view key) {
+  if (clients_.tracking().keys() > 0) {
+    clients_.tracking().forget_keys([&](std::string_view key) {
       const Place place = placing.place_of(key);
       return is_slot(place) &&
              (heads[place].link != heads_[place].link || heads[place].epoch > heads_[place].epoch + 1);
@@ -79,13 +79,13 @@ void Channels::forget_keys_of_lost_heads(const Placing& placing) {
 }
 
 void Channels::announce_listeners(Micros now) {
-  if (const std::optional<protocol::Listeners> changes = services_.clients.subscriptions().take_changes()) {
+  if (const std::optional<protocol::Listeners> changes = clients_.subscriptions().take_changes()) {
     listener_links_.change(*changes, now);
   }
   if (!listener_links_.in_use()) return;
   std::vector<ConnId> open;
-  for (const Lane* const lane : services_.links.open_node_lanes()) open.push_back(lane->conn());
-  listener_links_.update(open, services_.links.node_count(), now);
+  for (const Lane* const lane : links_.open_node_lanes()) open.push_back(lane->conn());
+  listener_links_.update(open, links_.node_count(), now);
 }
 
 }  // namespace chainring::router

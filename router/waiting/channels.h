@@ -15,8 +15,14 @@ namespace chainring::router {
 
 class Channels {
  public:
-  Channels(Services& services, Transport& transport, Incarnation self)
-      : services_(services), self_(self), listener_links_(services.clients.subscriptions(), transport) {}
+  Channels(session::Clients& clients, Links& links, Dispatcher& dispatcher, const ring::Table& table,
+           Transport& transport, Incarnation self)
+      : clients_(clients),
+        links_(links),
+        dispatcher_(dispatcher),
+        table_(table),
+        self_(self),
+        listener_links_(clients.subscriptions(), transport) {}
 
   // REQUIRES: its type is listeners_known, invalidated, script_ran or published.
   void on_frame(Lane& lane, const protocol::Frame& frame, Micros now);
@@ -34,7 +40,10 @@ class Channels {
   };
   void take_lease(const protocol::Published& message, Micros now);
 
-  Services& services_;
+  session::Clients& clients_;
+  Links& links_;
+  Dispatcher& dispatcher_;
+  const ring::Table& table_;
   const Incarnation self_;
   session::ListenerLinks listener_links_;
   std::array<Leases, protocol::kChannelKinds> leases_;
