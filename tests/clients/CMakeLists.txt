@@ -19,3 +19,7 @@ PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster;PYTHONDONTWRITEBYTECODE=1")
   chainring_test_needs("clients: ${name}" PACKAGES python3-redis)
 endforeach()
 chainring_test_needs("clients: nodes" PACKAGES php-cli php-redis ruby-redis)
+cmake_host_system_information(RESULT debian_version QUERY DISTRIB_VERSION_ID)
+if(NOT debian_version STREQUAL 12)  # Debian 12's ruby-redis includes the cluster client
+  chainring_test_needs("clients: nodes" PACKAGES ruby-redis-clustering)
+endif()

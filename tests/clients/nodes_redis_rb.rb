@@ -1,6 +1,10 @@
 # redis-rb's cluster client against nodes: whom it asks, with and without reads from replicas.
 require 'redis'
 
+# Version 5 has moved the cluster client into a library of its own.
+SEPARATE = Redis::VERSION.to_i >= 5
+require 'redis-clustering' if SEPARATE
+
 KEYS = (0...400).map { |i| "redis-rb:#{i}" }.freeze
 PORT = ENV.fetch('NODE_PORTS').split(',').first
 
@@ -11,9 +15,11 @@ def expect(what, got, expected)
   exit 1
 end
 
-# With `replica: true` this version asks replicas alone for SCAN, KEYS and DBSIZE.
-[false, true].each do |replica|
-  redis = Redis.new(cluster: ["redis://127.0.0.1:#{PORT}"], replica: replica)
+# With `replica: true` version 4 asks replicas alone for SCAN, KEYS and DBSIZE.
+# Version 5 cannot even connect with that option, unless the cluster lists a replica.
+(SEPARATE && !ENV.key?('REPLICAS') ? [false] : [false, true]).each do |replica|
+  nodes = ["redis://127.0.0.1:#{PORT}"]
+  redis = SEPARATE ? Redis::Cluster.new(nodes: nodes, replica: replica) : Redis.new(cluster: nodes, replica: replica)
   KEYS.each { |key| expect("SET #{key}", redis.set(key, key), 'OK') }
   KEYS.each { |key| expect("GET #{key}", redis.get(key), key) }
   if !replica || ENV.key?('REPLICAS')

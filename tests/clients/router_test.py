@@ -76,12 +76,12 @@ class RedisCli(unittest.TestCase):
     def test_bigkeys(self):
         printed = run_cli(CLUSTER.port, "--bigkeys").stdout
         self.assertIn("Sampled 300 keys in the keyspace!", printed)
-        self.assertIn("Biggest string found '\"cli:299\"' has 300 bytes", printed)
+        self.assertRegex(printed, r"Biggest string found '?\"cli:299\"'? has 300 bytes")  # redis-cli 8 has fewer quotes
 
     def test_memkeys(self):
         printed = run_cli(CLUSTER.port, "--memkeys").stdout
         self.assertIn("Sampled 300 keys in the keyspace!", printed)
-        self.assertRegex(printed, r"Biggest string found '\"cli:2\d\d\"' has [345]\d\d bytes")
+        self.assertRegex(printed, r"Biggest string found '?\"cli:2\d\d\"'? has [345]\d\d bytes")
 
     def test_scan_with_a_pattern(self):
         printed = run_cli(CLUSTER.port, "--scan", "--pattern", "cli:29?").stdout

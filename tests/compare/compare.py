@@ -28,6 +28,7 @@ PROGRAMS = TESTS.parent / "build/release"
 os.environ.setdefault("CHAINRING_BINARY", str(PROGRAMS / "cli/chainring"))
 sys.path.insert(0, str(TESTS / "cluster"))
 
+import documented
 import grammar
 import lines
 import replies
@@ -154,7 +155,7 @@ class Comparison:
         return spread(requests) if self.several_slots else requests
 
     def _play(self, units, where, version):
-        requests = self._placed([request for unit in units for request in unit.requests()])
+        requests = self._placed([documented.safe_for_reference(one) for unit in units for one in unit.requests()])
         server = self.servers[where]
         for each in (self.redis, server):
             each.begin(version, self._placed(CLEAN) + requests)
@@ -368,6 +369,7 @@ def main():
             parser.error(f"there is no family '{family}'; these are: {', '.join(sequences.FAMILIES)}")
     if os.access(MEMORY, os.W_OK) and shutil.disk_usage(MEMORY).free > MEMORY_MIN:
         tempfile.tempdir = MEMORY
+    documented.reference_is_8 = RedisServer.version().startswith("8.")
     with RedisServer() as server:
         redis = Server(("127.0.0.1", server.port))
         if arguments.engine:

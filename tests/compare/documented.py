@@ -1,4 +1,7 @@
-"""Where Chainring answers otherwise than the redis-server that the sequences are played on, version 7.0.15, and why."""
+"""The known differences between Chainring's replies and those of the reference server, with their reasons.
+
+Chainring follows Redis 7.2. The reference is Debian's redis-server: 7.0.15 on Debian 12, and 8.0 on Debian 13.
+"""
 
 import re
 
@@ -40,6 +43,15 @@ OURS = [
     ({"scan", "sscan", "hscan", "zscan"}, None, rb"ERR invalid cursor.*", "A cursor is written in digits only."),
 ]
 
+# What Redis 8.0 answers differently than both 7.2 and Chainring, in the same form. These differences are accepted only
+# when the reference has version 8.
+REDIS_8 = [
+    ({"lrem"}, rb"ERR value is out of range, value must between .*", None, "It refuses the lowest 64-bit count."),
+    ({"lset"}, rb"OK", rb"ERR index out of range", "It truncates an index to 32 bits in a small list."),
+    ({"xread", "xreadgroup"}, rb"ERR Unbalanced '.*", rb"ERR Unbalanced XREAD .*", "The error has a new text."),
+]
+reference_is_8 = False  # compare.py sets it
+
 
 def _matches(pattern, reply):
     return pattern is None or isinstance(reply[1], bytes) and re.fullmatch(pattern, reply[1], re.DOTALL)
@@ -48,9 +60,44 @@ def _matches(pattern, reply):
 def stays(name, expected, got):
     """Whether this difference is one of these."""
     return any(name in names and _matches(theirs, expected) and _matches(ours, got)
-               for names, theirs, ours, _ in NEWER + OURS)
+               for names, theirs, ours, _ in NEWER + OURS + (REDIS_8 if reference_is_8 else []))
 
 
 def parts_ways(name, expected, got):
     """Whether one server has changed a key and the other has refused, so that what follows cannot be compared."""
-    return name == "xsetid" and expected[0] != got[0] and b"-" in (expected[0], got[0])
+    return name in ("xsetid", "lrem", "lset") and expected[0] != got[0] and b"-" in (expected[0], got[0])
+
+
+def is_changed_in_8(name, request):
+    """Whether the reference has version 8, and treats this request differently than 7.2 does."""
+    words = [word.lower() for word in request]
+    if name == "xread":  # "+" is a new ID, which stands for the last entry
+        return reference_is_8 and b"+" in words
+    # With a negative offset, 7.2 returns nothing, and 8.0 counts from the end of a large sorted set.
+    offsets = [after for word, after in zip(words, words[1:]) if word == b"limit"]
+    return reference_is_8 and name.startswith(("zrange", "zrevrange")) and any(one[:1] == b"-" for one in offsets)
+
+
+def as_in_7(name, reply):
+    """The reply without what version 8 reports differently, if that is the reference.
+
+    Version 8 prints coordinates in their shortest form instead of with 17 decimals. It also estimates differently
+    how many entries a consumer group has read, and how far it lags.
+    """
+    kind, value = reply
+    if not reference_is_8 or value is None:
+        return reply
+    if kind in b"*%":
+        fields = (b"lag", b"entries-read") if name.startswith("xinfo") else ()
+        estimates = {place + 1 for place, item in enumerate(value) if item[1] in fields}
+        return kind, [(b":", b"0") if at in estimates else as_in_7(name, item) for at, item in enumerate(value)]
+    if name.startswith("geo") and kind in b"$," and re.fullmatch(rb"-?\d+\.\d{5,}(e-\d+)?", value):
+        return kind, b"%.17f" % float(value)
+    return reply
+
+
+def safe_for_reference(request):
+    """The request in a form that the reference survives. Debian's 8.0.2 crashes after FUNCTION FLUSH ASYNC."""
+    if reference_is_8 and [word.lower() for word in request] == [b"function", b"flush", b"async"]:
+        return [*request[:2], b"SYNC"]
+    return request

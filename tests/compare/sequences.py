@@ -226,8 +226,11 @@ class _PartedWays(Exception):
 def _differs(request, a, b, before):
     """(name, reply, reply) when the replies to one request differ, else None."""
     name = name_of(request)
+    a, b = documented.as_in_7(name, a), documented.as_in_7(name, b)
     if replies.alike(name, a, b, before, request):
         return None
+    if documented.is_changed_in_8(name, request):
+        raise _PartedWays
     if documented.stays(name, a, b):
         if documented.parts_ways(name, a, b):
             raise _PartedWays
