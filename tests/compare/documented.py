@@ -49,6 +49,7 @@ REDIS_8 = [
     ({"lrem"}, rb"ERR value is out of range, value must between .*", None, "It refuses the lowest 64-bit count."),
     ({"lset"}, rb"OK", rb"ERR index out of range", "It truncates an index to 32 bits in a small list."),
     ({"xread", "xreadgroup"}, rb"ERR Unbalanced '.*", rb"ERR Unbalanced XREAD .*", "The error has a new text."),
+    ({"client|setinfo"}, rb"OK", rb"ERR .* cannot contain .*", "It checks a value only up to its first NUL byte."),
 ]
 reference_is_8 = False  # compare.py sets it
 
@@ -73,6 +74,8 @@ def is_changed_in_8(name, request):
     words = [word.lower() for word in request]
     if name == "xread":  # "+" is a new ID, which stands for the last entry
         return reference_is_8 and b"+" in words
+    if name == "command|getkeysandflags":  # the destination of SINTERSTORE has the flag OW instead of RW
+        return reference_is_8 and b"sinterstore" in words
     # With a negative offset, 7.2 returns nothing, and 8.0 counts from the end of a large sorted set.
     offsets = [after for word, after in zip(words, words[1:]) if word == b"limit"]
     return reference_is_8 and name.startswith(("zrange", "zrevrange")) and any(one[:1] == b"-" for one in offsets)
@@ -97,7 +100,11 @@ def as_in_7(name, reply):
 
 
 def safe_for_reference(request):
-    """The request in a form that the reference survives. Debian's 8.0.2 crashes after FUNCTION FLUSH ASYNC."""
-    if reference_is_8 and [word.lower() for word in request] == [b"function", b"flush", b"async"]:
-        return [*request[:2], b"SYNC"]
-    return request
+    """The request in a form that the reference survives.
+
+    Debian's 8.0.2 crashes in FUNCTION FLUSH if the last redis.call() of a function had nil as an argument. So there a
+    function without a key fails before it makes that call.
+    """
+    if not reference_is_8:
+        return request
+    return [re.sub(rb"(redis\.call\('\w+', )keys\[1\]", rb"\1assert(keys[1])", word) for word in request]
