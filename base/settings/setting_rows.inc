@@ -30,7 +30,7 @@ SETTING(peer_secret, "peer-secret", secret, .live = true,
 SETTING(peer_secret_previous, "peer-secret-previous", secret, .live = true,
     .doc = "A second peer secret that is accepted while you rotate peer-secret.")
 SETTING(failure_host, "failure-host", text, .roles = kNode,
-    .doc = "The host that this node counts as when copies of a slot are spread over different hosts. Empty means the "
+    .doc = "The name of the machine of this node. Copies of a slot go to different machines. Empty means the "
            "announced host.")
 SETTING(failure_zone, "failure-zone", text, .roles = kNode,
     .doc = "The zone of this node. Copies of a slot go to different zones if there are enough zones.")

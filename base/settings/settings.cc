@@ -141,7 +141,7 @@ std::string allowed_values(const SettingSpec& spec) {
     case SettingType::output_limits:
       return "class hard soft seconds, several times";
     case SettingType::bytes_or_percent:
-      return concat(spec.least, " to ", spec.greatest, ", 0% to 100%", spec.choices.empty() ? "" : ", ", spec.choices);
+      return concat("a size such as 512mb, a percentage such as 50%", spec.choices.empty() ? "" : ", ", spec.choices);
     case SettingType::integer:
     case SettingType::milliseconds:
     case SettingType::bytes:

@@ -24,6 +24,7 @@ std::string explain_error(const Status& error) {
            "other. If their disks are lost for good, see `chainring recover --help`";
   }
   if (message.starts_with("NOAUTH")) return concat(message, " Give the password with --password or in REDISCLI_AUTH");
+  if (message.starts_with("WRONGPASS")) return concat(message, " Check --password and REDISCLI_AUTH");
   const bool refused = error.code() == ErrorCode::invalid_argument && !message.starts_with("unknown command");
   if (refused || message.starts_with("TRYAGAIN")) return std::string(message);
   return concat(message, "\ngive a router or a coordinator of a running cluster with --host and --port");

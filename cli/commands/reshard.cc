@@ -48,8 +48,9 @@ std::string outcome_text(const RingChange& change, int64_t held) {
     case RingChange::Kind::copies:
       break;
   }
-  const int64_t copies = held > 0 ? std::min<int64_t>(held, change.number) : change.number;
-  return concat("the ring keeps ", quantity_text(copies, "copy", "copies"), " of each slot");
+  if (held > 0 && held < change.number)
+    return concat("copies is now ", change.number, ", but each slot has only ", held);
+  return concat("the ring keeps ", quantity_text(change.number, "copy", "copies"), " of each slot");
 }
 
 class Reshard {

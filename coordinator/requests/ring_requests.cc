@@ -164,7 +164,7 @@ void RingRequests::run(const LockRequest& request, Millis lock_time) {
     default: {
       std::optional<ReshardEntry> change = parse_ring_request(args);
       if (!change) return replies_.error(request.origin, protocol::errors::kSyntax);
-      env_.log.info(concat("an operator asks: RING", joined(args)));
+      env_.log.info(concat("received RING", joined(args)));
       change->tag = request.tag;
       propose(request.origin, *change);
       return;
@@ -277,8 +277,9 @@ void RingRequests::applied(raft::Index index, const std::optional<LockOutcome>& 
 void RingRequests::on_rules_outcome(const RulesOutcomeEntry& outcome) {
   if (ring_.rules_change().since == outcome.change) return;  // the change goes on
   if (group_.leading()) {
-    env_.log.info(outcome.refusal.empty() ? std::string("new placement rules are in force")
-                                          : concat("the placement rules stay as they are: ", outcome.refusal));
+    env_.log.info(outcome.refusal.empty()
+                      ? std::string("the change of placement rules or lock patterns is complete")
+                      : concat("the change of placement rules or lock patterns was refused: ", outcome.refusal));
   }
   std::erase_if(pending_rules_replies_, [&](const PendingRulesReply& pending) {
     if (pending.change != outcome.change) return false;

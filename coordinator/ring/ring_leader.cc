@@ -183,7 +183,7 @@ std::optional<raft::Index> RingLeader::propose_stop() {
     return group_.propose(CrashSealEntry{static_cast<uint32_t>(env_.random.next()), time});
   }
   if (!seal_planner_.stop_is_over(majority_ends_, env_.now.mono)) return std::nullopt;
-  env_.log.info("the graceful shutdown is over: nodes that hold or have loaded slots serve them again");
+  env_.log.info("resuming after a graceful shutdown: nodes that hold or have loaded slots serve them again");
   return group_.propose(StopLapsedEntry{});
 }
 

@@ -1,5 +1,7 @@
 #include "router/export/export.h"
 
+#include "base/quantity.h"
+
 namespace chainring::router {
 namespace {
 
@@ -169,10 +171,12 @@ void Export::end_round(Micros now) {
 void Export::end(const Status& outcome) {
   const session::Environment& env = services_.clients.env();
   if (outcome.ok()) {
+    const auto hashes = walk_.hashes_with_deadlines();
+    const std::string caveat =
+        hashes == 0 ? "" : concat(", including ", hashes, " with hash field TTLs, which Redis will not load");
     env.log.info(concat("the export to ", sink_->name(), " finished after ",
-                        (env.now.mono - started_at_) / kMicrosPerMilli, " ms: ", walk_.keys(),
-                        walk_.keys() == 1 ? " key" : " keys", ", including ", walk_.hashes_with_deadlines(),
-                        " with hash field TTLs, which Redis will not load"));
+                        (env.now.mono - started_at_) / kMicrosPerMilli, " ms: ", quantity_text(walk_.keys(), "key"),
+                        caveat));
   } else {
     env.log.warning(concat("the export to ", sink_->name(), " has failed: ", outcome.message()));
   }

@@ -144,7 +144,7 @@ class Stop(unittest.TestCase):
             wait_for("the reason", lambda: (cluster.status() or {}).get("stop", {}).get("text", "").endswith("for n3"))
             told = subprocess.run([BINARY, "serve-empty", "--gone", "n3", "--yes", "--port", str(cluster.ports["r1"])],
                                   check=True, timeout=30, capture_output=True, text=True).stdout
-            self.assertIn("16384 slots are saved", told)
+            self.assertIn("16384 slots will be loaded from disk", told)
             self.assertNotIn("empty", told.lower())
             wait_for("the slots", lambda: is_served(cluster), 60)
             self.assertEqual(ask(cluster.ports["r1"], READS), before)

@@ -55,7 +55,7 @@ COMMAND(ring_serve_empty, "ring|serve-empty", "slots [slots ...] [GONE node [nod
   .summary = "Makes slots that have lost all their copies available again, without their data.")
 COMMAND(ring_shutdown, "ring|shutdown", "", 2, kAdmin | kNoScript | kRingCommand, Routing::coordinator,
   .group = Group::ring, .since = "0.1.0", .complexity = "O(N) where N is the number of members",
-  .summary = "Shuts the whole cluster down gracefully.")
+  .summary = "Begins a graceful shutdown: all nodes save their data. Stop the processes afterwards.")
 COMMAND(ring_status, "ring|status", "[JSON]", -2, kAdmin | kNoScript | kRingCommand, Routing::coordinator,
   .group = Group::ring, .since = "0.1.0", .complexity = "O(N) where N is the number of members",
   .summary = "Returns the state of the cluster: members, roles, epochs, leases and slots.")

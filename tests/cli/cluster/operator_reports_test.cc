@@ -57,7 +57,7 @@ TEST_CASE(
   CHECK(report->lease_ms == 450);
   const std::string text = to_text(*report);
   CHECK(contains(text, "cluster c1: generation 2 starts from version 14 of the cluster map"));
-  CHECK(contains(text, "n4    none   0"));
+  CHECK(contains(text, "n4    none  0"));
   CHECK(contains(text, "NOT ASKED: n2, which holds 16384 slots"));
   CHECK(contains(text, "NOT COVERED: 16284 slots, which none of these nodes holds: 100-16383\n"));
   CHECK(contains(text, "LOST: all locks"));

@@ -130,7 +130,7 @@ TEST_CASE_METHOD(Forwarding, "LeaderRequests: takes no more than its limits") {
     request = concat("*3\r\n$3\r\nSET\r\n$6\r\nlock:a\r\n$", half, "\r\n", std::string(half, 'x'));
     ask(request);
   }
-  CHECK(scene.say(scene.client(), request).starts_with("-TRYAGAIN too much"));
+  CHECK(scene.say(scene.client(), request).starts_with("-TRYAGAIN too many requests"));
   reply(1, Status::done, "+OK\r\n");
   ask(request);
 }

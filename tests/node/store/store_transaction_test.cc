@@ -265,8 +265,9 @@ TEST_CASE("Store.watch: a change of a watched key makes EXEC null, and it does n
     head.exec({"SET {t}x 1", "APPEND {t}b text"});
   } else if (change == "flush") {
     const std::string_view args[] = {"FLUSHALL"};
+    const RequestContext requested{.to = {.receiver = &head}};
     head.store.execute_over({{0, kSlotCount - 1}},
-                            Execution{{}, &protocol::command(protocol::CommandId::flushall), args});
+                            Execution{requested, &protocol::command(protocol::CommandId::flushall), args});
   } else {
     head.ask(change);
   }
