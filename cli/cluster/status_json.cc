@@ -55,7 +55,7 @@ bool read_fields(const json::object& from, T& to) {
   bool found = false;
   coordinator::for_each_field(to, [&]<class Field>(std::string_view key, Field& field) {
     if constexpr (coordinator::Flattened<Field>) {
-      if (!read_fields(from, field.emplace())) field.reset();
+      if (typename Field::value_type part; read_fields(from, part)) field = std::move(part);
     } else if (const json::value* value = from.if_contains(key)) {
       found = read_value(*value, field) || found;
     }
