@@ -255,7 +255,7 @@ TEST_CASE("Router.SCAN: goes on with the first slot that was not answered for, t
 TEST_CASE("Router.SCAN: waits for a slot that nobody serves, or returns what it has found before it") {
   Single single;
   single.rig.request(single.client, {"SCAN", "0"});
-  single.rig.answer(1, single.call(), "*0\r\n", {{}});
+  single.rig.answer(1, single.call(), "*0\r\n", std::vector<protocol::SlotRange>());
   CHECK(single.rig.read(single.client).empty());
   single.rig.advance(10);
   single.rig.answer(1, single.call(), scan_reply(Cursor{100, 0}.pack(), {key_in(9)}), {{{0, 99}}});

@@ -83,7 +83,7 @@ TEST_CASE("Router: slots that were not answered for are asked again, and only th
   pair.rig.advance(10);
   ArrivedCall again = pair.call(1);
   CHECK(again.header.slots == std::vector<SlotRange>{{100, 199}});
-  pair.rig.answer(1, again, "*0\r\n", {{}});
+  pair.rig.answer(1, again, "*0\r\n", std::vector<protocol::SlotRange>());
   pair.rig.advance(20);
   again = pair.call(1);
   CHECK(again.header.slots == std::vector<SlotRange>{{100, 199}});
