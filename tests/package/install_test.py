@@ -137,7 +137,8 @@ class Installed(unittest.TestCase):
 
     def test_3_routers_stop_before_nodes_and_nodes_before_coordinators(self):
         told = inside("env", "SYSTEMD_LOG_LEVEL=debug", "systemd-analyze", "verify", "--man=no", *UNITS)
-        after = {unit.split(":")[0]: set(re.findall(r"After: (\S+)", unit)) for unit in told.split("-> Unit ")[1:]}
+        units = re.split("(?:->|→) Unit ", told)[1:]  # newer versions of systemd print a real arrow
+        after = {unit.split(":")[0]: set(re.findall(r"After: (\S+)", unit)) for unit in units}
         for place, unit in enumerate(UNITS):
             self.assertLessEqual({"time-sync.target", *UNITS[:place]}, after[unit], unit)
 

@@ -84,7 +84,8 @@ TEST_CASE("Node: a large value does not make a full cache evict more than is mis
   uint64_t least = UINT64_MAX;
   for (int i = 0; i < 30'000; ++i) {
     REQUIRE(scene.write(concat("SET {t}", i, " ", text(500))) == "+OK\r\n");
-    if (i % 100 == 0) REQUIRE(scene.say(scene.user, "GET {t}large").size() > 3);
+    if (i % 20 == 0) scene.pass(kMicrosPerMilli);  // if no time passed, all keys would be equally cold
+    if (i % 100 == 0) REQUIRE(scene.say(scene.user, "GET {t}large").size() > 3'000'000);
     if (i > 25'000) least = std::min(least, scene.node.store().memory.used_bytes());
   }
   CHECK(least > scene.max * 3 / 4);
