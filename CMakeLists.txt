@@ -4,6 +4,10 @@ string(REGEX MATCH "[0-9]+[.][0-9]+[.][0-9]+" release "${release}")
 project(chainring VERSION ${release} LANGUAGES CXX)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS session/version.h)
 
+if(POLICY CMP0167)
+  cmake_policy(SET CMP0167 NEW)  # find Boost by its own configuration files
+endif()
+
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
