@@ -10,7 +10,7 @@ import itertools
 import os
 import subprocess
 
-from harness import RedisError, RedisServer, wait_for
+from harness import RedisError, wait_for
 from processes import PASSWORD, Cluster, Server
 
 SLOTS = 16384
@@ -144,8 +144,9 @@ class RedisCluster:
     spare = "m4"
     copies = 2
 
-    def __init__(self, network, directory, node_timeout_ms):
-        self.name = f"redis cluster, {node_timeout_ms / 1000:g} s"
+    def __init__(self, network, directory, peer, node_timeout_ms):
+        self.name = f"{peer.name}, {node_timeout_ms / 1000:g} s"
+        self.program = peer.program
         self.hosts, self.directory, self.timeout_ms = network.hosts, directory, node_timeout_ms
         self.masters = [self.server(f"m{i + 1}", host, MASTER_PORT) for i, host in enumerate(self.hosts[:3])]
         self.replicas = [self.server(f"s{i + 1}", self.hosts[(i + 1) % 3], REPLICA_PORT) for i in range(3)]
@@ -153,7 +154,7 @@ class RedisCluster:
         self.joined = []  # the same, when they belong to the cluster
 
     def server(self, name, host, port):
-        return RedisNode(name, host, port, self.directory, self.timeout_ms)
+        return RedisNode(self.program, name, host, port, self.directory, self.timeout_ms)
 
     def start(self):
         for server in (*self.masters, *self.replicas):
@@ -245,18 +246,24 @@ class RedisCluster:
         self.add_replica(replica, master)
         wait_for("everybody to know the new replica", lambda: self.all_know(replica), WHOLE_SECONDS)
         self.joined = self.added
-        return Reshard(self.directory, [("all", master, SLOTS // 4)])
+        return self.reshard([(source, master, SLOTS // 12) for source in self.masters])
 
     def begin_remove(self):
         master = self.added[0]
         count = len(places_of(master, self.places())["head"])
         each = count // 3
-        return Reshard(self.directory, [(master.id(), self.masters[0], each), (master.id(), self.masters[1], each),
-                                        (master.id(), self.masters[2], count - 2 * each)])
+        return self.reshard([(master, self.masters[0], each), (master, self.masters[1], each),
+                             (master, self.masters[2], count - 2 * each)])
 
     def begin_shift(self, count):
         """The first slots of the first master go to the second."""
-        return Reshard(self.directory, [(self.masters[0].id(), self.masters[1], count)])
+        return self.reshard([(self.masters[0], self.masters[1], count)])
+
+    def reshard(self, steps):
+        """Moves the first slots of masters, in the fastest way that the server has. A step is (from, to, count)."""
+        if self.masters[0].ask("COMMAND", "INFO", "cluster|migrateslots") != [None]:
+            return AtomicMigration(self.places(), steps)
+        return Reshard(self.directory, steps)
 
     def moves(self):
         yield "add a node", self.begin_add
@@ -276,12 +283,12 @@ class RedisCluster:
 
 
 class RedisNode(Server):
-    def __init__(self, name, host, port, directory, timeout_ms):
+    def __init__(self, program, name, host, port, directory, timeout_ms):
         super().__init__(name, host, port, directory, lambda own: [
             "redis-server", "--port", str(port), "--bind", host.address, "--protected-mode", "no", "--save", "",
             "--appendonly", "no", "--dir", own, "--cluster-enabled", "yes", "--cluster-node-timeout", str(timeout_ms),
             "--repl-diskless-sync-delay", "0"])
-        self.command = host.inside("bash", "-c", 'exec -a redis-server "$0" "$@"', RedisServer.PROGRAM,
+        self.command = host.inside("bash", "-c", 'exec -a redis-server "$0" "$@"', program,
                                    *self.command[self.command.index("redis-server") + 1:])
         self.address = f"{host.address}:{port}"
 
@@ -306,6 +313,41 @@ class RedisNode(Server):
         return dict(line.split(":", 1) for line in text.decode().splitlines() if ":" in line).get(name)
 
 
+class AtomicMigration(Move):
+    """Valkey's CLUSTER MIGRATESLOTS, for all (from, to, count) at once."""
+
+    ENDED = (b"success", b"failed", b"cancelled")
+
+    def __init__(self, places, steps):
+        super().__init__(self.has_ended)
+        self.sources = {source for source, _, _ in steps}
+        self.earlier = {job[b"name"] for job in self.jobs()}
+        for source in self.sources:
+            slots, words = sorted(places_of(source, places)["head"]), []
+            for _, target, count in (step for step in steps if step[0] is source):
+                words += ["SLOTSRANGE", *range_bounds(slots[:count]), "NODE", target.id()]
+                del slots[:count]
+            source.ask("CLUSTER", "MIGRATESLOTS", *words)
+
+    def jobs(self):
+        return [dict(zip(job[::2], job[1::2]))
+                for source in self.sources for job in source.ask("CLUSTER", "GETSLOTMIGRATIONS")]
+
+    def has_ended(self):
+        jobs = [job for job in self.jobs() if job[b"name"] not in self.earlier]
+        if any(job[b"state"] not in self.ENDED for job in jobs):
+            return False
+        self.trouble += [f"a slot migration ended as {job[b'state'].decode()}: {job[b'message'].decode()}"
+                         for job in jobs if job[b"state"] != b"success"]
+        return True
+
+
+def range_bounds(slots):
+    """The first and the last slot of each run of consecutive slots, in one list. REQUIRES: they are sorted."""
+    runs = [list(run) for _, run in itertools.groupby(enumerate(slots), lambda pair: pair[1] - pair[0])]
+    return [bound for run in runs for bound in (run[0][1], run[-1][1])]
+
+
 class Reshard(Move):
     """redis-cli --cluster reshard, once for each (from, to, count)."""
 
@@ -319,8 +361,8 @@ class Reshard(Move):
         source, master, count = self.steps.pop(0)
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
-                ["redis-cli", "--cluster", "reshard", master.address, "--cluster-from", source, "--cluster-to",
-                 master.id(), "--cluster-slots", str(count), "--cluster-yes"],
+                ["redis-cli", "--cluster", "reshard", master.address, "--cluster-from", source.id(),
+                 "--cluster-to", master.id(), "--cluster-slots", str(count), "--cluster-yes"],
                 stdout=log, stderr=log, stdin=subprocess.DEVNULL)
 
     def has_ended(self):

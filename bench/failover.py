@@ -20,6 +20,7 @@ import time
 
 import changes
 import machine
+import peers
 import results
 from clusters import SLOTS, Chainring, RedisCluster
 from harness import RedisError, RedisServer
@@ -28,6 +29,7 @@ from loader import Loader
 from network import Network
 from results import Record, Results
 from rounds import CHANGES, FAILURES, MOVES, plan, text_of
+from servers import Peer
 
 HOSTS = 5
 CLIENTS = 4  # index of their host
@@ -98,7 +100,7 @@ class Bench:
         """A cluster that has not started; `system` is a rounds.System."""
         if system.node_timeout_ms is None:
             return Chainring(self.network, self.fresh_directory())
-        return RedisCluster(self.network, self.fresh_directory(), system.node_timeout_ms)
+        return RedisCluster(self.network, self.fresh_directory(), self.options.peer, system.node_timeout_ms)
 
     def play_round(self, one):
         """Returns {kind: Results}."""
@@ -306,9 +308,8 @@ def fsync_ms(directory):
     return statistics.median(times) * 1000
 
 
-def environment(directory):
-    return (f"{machine.describe()}; an fsync takes {fsync_ms(directory):.1f} ms; redis-server {RedisServer.version()}; "
-            f"{time.strftime('%F')}")
+def environment(directory, peer):
+    return f"{machine.describe()}; an fsync takes {fsync_ms(directory):.1f} ms; {peer.name}; {time.strftime('%F')}"
 
 
 def parse_options():
@@ -329,6 +330,9 @@ def parse_options():
                         help="one slot of so many is watched around planned changes, and written 100 times a second "
                              "by each kind of client (default: 128)")
     parser.add_argument("--systems", default="chainring,redis", help="chainring, redis or both (default), by commas")
+    parser.add_argument("--peer", metavar="PATH",
+                        help="the server of the other cluster, or 'debian' for Debian's redis-server (default: the "
+                             "current Valkey if it is installed or micromamba is, otherwise Debian's)")
     parser.add_argument("--incidents", help="only these failures, by commas; named as in the table")
     parser.add_argument("--quick", action="store_true", help="one round of each, and a tenth of the keys moves")
     parser.add_argument("--json", metavar="FILE",
@@ -341,6 +345,11 @@ def parse_options():
     options.systems = options.systems.split(",")
     if not set(options.systems) <= {"chainring", "redis"}:
         parser.error("--systems are chainring and redis")
+    program = options.peer or peers.current("valkey") or "debian"
+    try:
+        options.peer = Peer(RedisServer.PROGRAM if program == "debian" else program)
+    except ValueError as error:
+        parser.error(str(error))
     options.incidents = options.incidents.split(",") if options.incidents else []
     if options.quick:
         for name in ("rounds", "other_rounds", "slow_rounds", "move_rounds"):
@@ -362,7 +371,7 @@ def play_all(options, record, directory):
             print(f"{one.name}: {one.seconds:.0f} s", file=sys.stderr)
     if options.plan or not to_play:
         return
-    record.machines.append(environment(directory))
+    record.machines.append(environment(directory, options.peer))
     bench, began = Bench(options, Network(HOSTS), directory), time.monotonic()
     for number, one in enumerate(to_play):
         left = sum(other.seconds for other in to_play[number:])
@@ -378,6 +387,7 @@ def main():
     signal.signal(signal.SIGTERM, interrupt)  # the first process of a namespace would not notice it
     settings = {name: getattr(options, name)
                 for name in ("rate", "keys", "move_keys", "big_mb", "watched_apart", "systems", "incidents")}
+    settings["peer"] = options.peer.name
     try:
         record = Record(options.json, settings, (FAILURES, CHANGES, MOVES))
     except ValueError as error:

@@ -27,6 +27,7 @@ from etcd import Etcd  # noqa: E402
 from harness import Client, Cluster, RedisError, free_base_port  # noqa: E402
 from lock_load import Workload  # noqa: E402
 from results import Results, middle, print_table, total  # noqa: E402
+from peers import current  # noqa: E402
 from servers import Peer, PeerServer, positive  # noqa: E402
 
 PARTS = ("own", "contended", "guarded", "failover", "snapshot")
@@ -175,8 +176,8 @@ def make_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="./dev bench locks", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("parts", nargs="*", metavar="PART")
-    parser.add_argument("--valkey", metavar="PATH", default=shutil.which("valkey-server") or "none",
-                        help="Valkey 9.0 or later, or 'none' (default: valkey-server, if it is installed)")
+    parser.add_argument("--valkey", metavar="PATH",
+                        help="Valkey 9.0 or later, or 'none' (default: the current one, if micromamba is installed)")
     parser.add_argument("--etcd", metavar="PATH", default=shutil.which("etcd") or "none",
                         help="etcd 3.4 or later, or 'none' (default: etcd, if it is installed)")
     parser.add_argument("--quick", action="store_true", help="run one short round, with 100,000 locks in a snapshot")
@@ -210,7 +211,8 @@ def main() -> None:
     tempfile.tempdir = os.path.abspath(options.dir)
     options.port = options.port or free_base_port()
     try:
-        peer = None if options.valkey == "none" else Peer(options.valkey)
+        valkey = options.valkey or current("valkey") or shutil.which("valkey-server") or "none"
+        peer = None if valkey == "none" else Peer(valkey)
         etcd = None if options.etcd == "none" else Etcd(options.etcd, options.port + ETCD_PORT_OFFSET)
     except ValueError as error:
         parser.error(str(error))

@@ -1,15 +1,14 @@
 #!/usr/bin/env bash
-# ./dev bench [--rounds N] [--requests N]: throughput through the router beside one redis-server.
-# ./dev bench writes [--rounds N] [--connections N]: writes on three copies beside redis-server with replicas and WAIT.
+# ./dev bench [PART...] [--quick] [--write]: speed beside the current Redis and Valkey; --help lists the parts.
+# ./dev bench hops: allocations and copies on each hop of a write, and the least that the hops could take.
 # ./dev bench transactions [--rounds N]: EXEC over several slots beside EXEC in one.
 # ./dev bench several [CASE...]: what touches several slots or takes long, and what others wait, beside redis-server.
 # ./dev bench messages [--rounds N]: PUBLISH to many listeners and BLPOP by many workers, beside redis-server.
 # ./dev bench locks [PART...] [--quick]: locks beside --etcd PATH and --valkey PATH, failover, snapshots; see --help.
 # ./dev bench reads [--rounds N] [--seconds S]: reads from any member beside reads from the head.
 # ./dev bench pipe [--rounds N] [--requests N]: what a reader waits while another client fills the server.
-# ./dev bench commands [COMMAND...]: processor time of a node for each request, beside redis-server.
 # ./dev bench memory [WORD...]: bytes that values of every type take, beside redis-server.
-# ./dev bench hits [HISTORY...]: hit ratios of a full cache, beside each --peer PATH (default: Debian's redis-server).
+# ./dev bench hits [HISTORY...]: hit ratios of a full cache, beside each --peer PATH.
 # ./dev bench hits --trace FILE...: the same for real traces on three copies, also beside LRU, S3-FIFO and the optimum.
 # ./dev bench cache [resident|bytes|cpu]: resident memory, bytes for each key and CPU time, beside each --peer PATH.
 # ./dev bench large [KIND...]: what others wait for a value of ten million elements, or for one element of 100 MB.
@@ -29,14 +28,16 @@ if [[ ${1:-} == failover ]]; then
   if [[ -z ${LOAD_BINARY:-} ]]; then cmake --build build/release --target cluster_load >&2; fi
   export LOAD_BINARY=${LOAD_BINARY:-$PWD/build/release/bench/load/cluster_load}
   export PYTHONPATH=$PWD/tests/cluster:$PWD/tests/torture
+  # The namespaces have no network, so the peer is installed before.
+  if [[ " $* " != *" --peer"* ]]; then PYTHONPATH=bench python3 -c 'import peers; peers.current("valkey")'; fi
   exec tests/torture/in_namespaces.sh python3 bench/failover.py "${@:2}"
 fi
 if [[ ${1:-} == page ]]; then
   PYTHONPATH=bench:tests/cluster:tests/page exec /usr/bin/python3 bench/page/cost.py
 fi
-if [[ ${1:-} == writes ]]; then
-  cmake --build build/release --target batches relay write_hops >&2
-  export BATCHES_BINARY=$PWD/build/release/bench/load/batches HOPS_BINARY=$PWD/build/release/tests/sim/write_hops
+if [[ ${1:-} == hops ]]; then
+  cmake --build build/release --target relay write_hops >&2
+  export RELAY_BINARY=$PWD/build/release/bench/load/relay HOPS_BINARY=$PWD/build/release/tests/sim/write_hops
 fi
 if [[ ${1:-} == disk ]]; then
   cmake --build build/release --target batches >&2
@@ -59,8 +60,10 @@ if [[ ${1:-} == several ]]; then
   export NODE_PATH=$PWD/build/clients/node_modules
 fi
 case ${1:-} in
-  writes | transactions | several | messages | locks | reads | pipe | commands | memory | hits | cache | large | disk)
+  hops | transactions | several | messages | locks | reads | pipe | memory | hits | cache | large | disk)
     exec python3 "bench/$1.py" "${@:2}"
     ;;
 esac
-exec python3 bench/throughput.py "$@"
+cmake --build build/release --target batches constant >&2
+export BATCHES_BINARY=$PWD/build/release/bench/load/batches CONSTANT_BINARY=$PWD/build/release/bench/load/constant
+exec python3 bench/rivals.py "$@"

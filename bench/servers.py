@@ -1,4 +1,4 @@
-"""The servers that the cache benchmarks compare: Chainring, and the peers that the user names with --peer.
+"""The servers that the benchmarks compare: Chainring, and the peers of peers.py or those that the user names.
 
 A peer is any program that takes the command line of redis-server. A side is a recipe for a server: each start gives a
 new and empty one.
@@ -13,11 +13,13 @@ import re
 import shutil
 import subprocess
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "cluster"))
 import machine  # noqa: E402
-from harness import BINARY, Client, Cluster, RedisServer, free_base_port  # noqa: E402
+from harness import BINARY, Client, Cluster, RedisServer, free_base_port, wait_for  # noqa: E402
+from peers import all_current  # noqa: E402
+from tables import CONSTANT, OURS  # noqa: E402
 
 
 @dataclasses.dataclass(frozen=True)
@@ -41,6 +43,13 @@ class Server:
 
     port: int
     processes: Sequence[Process]
+    others: Mapping[str, Sequence[int]] = dataclasses.field(default_factory=dict)  # pids without data, by role
+    replicas: int = 0  # for which a client has to WAIT before its writes are on all copies
+
+    def cpu_microseconds(self) -> dict[str, float]:
+        """The CPU time so far, by role. The processes that hold data have the role "node"."""
+        pids: dict[str, Sequence[int]] = {"node": [process.pid for process in self.processes], **self.others}
+        return {role: sum(map(machine.cpu_nanoseconds, of_role)) / 1000 for role, of_role in pids.items()}
 
     def keys(self) -> int:
         with Client(self.port) as client:
@@ -64,7 +73,7 @@ class Chainring(Side):
     """Every node holds a copy of every key. Clients connect to the router, or directly to a lone node."""
 
     def __init__(self, nodes: int, *settings: str) -> None:
-        self.name = "Chainring"
+        self.name = OURS
         self.nodes = nodes
         self.settings = settings
 
@@ -75,7 +84,8 @@ class Chainring(Side):
                      "--save-on-stop", "no", *self.settings, *settings, port=self.port) as cluster:
             nodes = [Process(port, cluster.pid(name))
                      for name, (role, port) in cluster.endpoints().items() if role == "node"]
-            yield Server(nodes[0].port if self.nodes == 1 else cluster.port, nodes)
+            others = {role: [cluster.pid(name)] for name, (role, _) in cluster.endpoints().items() if role != "node"}
+            yield Server(nodes[0].port if self.nodes == 1 else cluster.port, nodes, others)
 
 
 class PeerServer(RedisServer):
@@ -105,14 +115,59 @@ class Peer(Side):
             yield Server(server.port, [Process(server.port, server.process.pid)])
 
 
+class Replicated(Side):
+    """A peer with replicas."""
+
+    def __init__(self, peer: Peer, replicas: int) -> None:
+        self.name = peer.name
+        self.peer = peer
+        self.replicas = replicas
+
+    @contextlib.contextmanager
+    def start(self, *settings: str) -> Iterator[Server]:
+        with contextlib.ExitStack() as stack:
+            master = stack.enter_context(self.peer.start("--repl-diskless-sync-delay", "0", *settings))
+            processes = list(master.processes)
+            for _ in range(self.replicas):
+                replica = stack.enter_context(PeerServer(self.peer.program, free_base_port(),
+                                                         ["--replicaof", "127.0.0.1", str(master.port), *settings]))
+                processes.append(Process(replica.port, replica.process.pid))
+            with Client(master.port) as client:
+                wait_for("the replicas", lambda: client.call("WAIT", self.replicas, 100) == self.replicas)
+            yield Server(master.port, processes, replicas=self.replicas)
+
+
+class Constant(Side):
+    """The server of load/constant.cc, which answers OK to everything."""
+
+    name = CONSTANT
+
+    @contextlib.contextmanager
+    def start(self, *settings: str) -> Iterator[Server]:
+        with subprocess.Popen([os.environ["CONSTANT_BINARY"], str(self.port)]) as process:
+            try:
+                wait_for("the server with a constant answer", self.answers)
+                yield Server(self.port, [Process(self.port, process.pid)])
+            finally:
+                process.terminate()
+
+    def answers(self) -> bool:
+        try:
+            with Client(self.port) as client:
+                return client.call("PING") == "OK"
+        except OSError:
+            return False
+
+
 def add_peer_option(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--peer", action="append", metavar="PATH",
                         help="a redis-server or valkey-server to compare with; repeatable; 'debian' is Debian's "
-                             "redis-server and the default; 'none' runs Chainring alone")
+                             "redis-server; 'none' runs Chainring alone (default: the current Redis and Valkey if "
+                             "micromamba is installed, otherwise Debian's)")
 
 
 def chosen_peers(parser: argparse.ArgumentParser, options: argparse.Namespace) -> list[Peer]:
-    programs = options.peer or ["debian"]
+    programs = options.peer or all_current() or ["debian"]
     if programs == ["none"]:
         return []
     if "none" in programs:

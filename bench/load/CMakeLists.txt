@@ -5,7 +5,7 @@ target_link_libraries(load PUBLIC chainring_protocol)
 add_executable(cluster_load EXCLUDE_FROM_ALL main.cc)
 target_link_libraries(cluster_load PRIVATE load chainring_io)
 
-# The clients of bench/writes.py, bench/transactions.py, bench/messages.py and bench/locks.py.
+# The clients of bench/loads.py, bench/transactions.py, bench/messages.py and bench/locks.py.
 pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
 add_executable(batches EXCLUDE_FROM_ALL batches.cc)
 add_executable(transactions EXCLUDE_FROM_ALL transactions.cc)
@@ -18,5 +18,8 @@ foreach(client batches transactions messages lock_pairs)
 endforeach()
 
 pkg_check_modules(URING REQUIRED IMPORTED_TARGET liburing)
+add_executable(constant EXCLUDE_FROM_ALL constant.cc)
 add_executable(relay EXCLUDE_FROM_ALL relay.cc)
-target_link_libraries(relay PRIVATE PkgConfig::URING)
+foreach(program constant relay)
+  target_link_libraries(${program} PRIVATE PkgConfig::URING)
+endforeach()

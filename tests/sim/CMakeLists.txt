@@ -14,7 +14,7 @@ target_link_libraries(cluster_world PUBLIC histories chainring_node chainring_ro
   raft_simulation sim_disk)
 add_executable(cluster_sim cluster_sim.cc)
 target_link_libraries(cluster_sim PRIVATE cluster_world chainring_allocator)
-# For `./dev bench writes`. The C++ library is linked statically, so that its copies are counted as well.
+# For `./dev bench hops`. The C++ library is linked statically, so that its copies are counted as well.
 add_executable(write_hops EXCLUDE_FROM_ALL write_hops.cc)
 target_link_libraries(write_hops PRIVATE cluster_world)
 target_link_options(write_hops PRIVATE -static-libstdc++ -static-libgcc -Wl,--wrap=malloc,--wrap=memcpy,--wrap=memmove)
