@@ -1,41 +1,34 @@
-"""Draws how Chainring compares with the best peer: plot.py FILE.png, with the rows as JSON on standard input.
+"""Draws with gnuplot how Chainring compares with the best peer, as one bar for each load."""
 
-The input is {title: {row: advantage}}. An advantage above 1 means that Chainring is so many times better. This is a
-program of its own, because it needs Debian's Python with python3-matplotlib.
-"""
+import pathlib
+import subprocess
+from collections.abc import Mapping
 
-import json
-import sys
-
-import matplotlib.figure
-import matplotlib.ticker
-
-BETTER, WORSE = "#1b7f5c", "#c0532b"
-TICKS = (0.25, 0.5, 1, 2, 4)
+BETTER, WORSE = 0x1b7f5c, 0xc0532b
+ROW_PIXELS = 19
 
 
-def main() -> None:
-    panels: dict[str, dict[str, float]] = json.load(sys.stdin)
-    heights = [len(rows) + 1 for rows in panels.values()]
-    figure = matplotlib.figure.Figure(figsize=(8, 0.22 * sum(heights) + 1.6), layout="constrained")
-    axes = figure.subplots(len(panels), sharex=True, gridspec_kw={"height_ratios": heights}, squeeze=False)[:, 0]
-    advantages = [value for rows in panels.values() for value in rows.values()]
-    for axis, (title, rows) in zip(axes, panels.items()):
-        bars = axis.barh(list(rows), [value - 1 for value in rows.values()], left=1,
-                         color=[BETTER if value > 1 else WORSE for value in rows.values()])
-        axis.bar_label(bars, [f"{value:.2f}" for value in rows.values()], padding=3, fontsize=8)
-        axis.set_title(title, loc="left", fontsize=10)
-        axis.set_xscale("log")
-        axis.set_xlim(min(*advantages, 0.5) / 1.3, max(*advantages, 2) * 1.3)
-        axis.xaxis.set_major_locator(matplotlib.ticker.FixedLocator(TICKS))
-        axis.xaxis.set_major_formatter("{x:g}")
-        axis.xaxis.set_minor_locator(matplotlib.ticker.NullLocator())
-        axis.tick_params(labelsize=8)
-        axis.axvline(1, color="black", linewidth=0.8)
-        axis.invert_yaxis()
-    axes[-1].set_xlabel("How many times better Chainring is than the best peer (below 1 it is worse)")
-    figure.savefig(sys.argv[1], dpi=100)
-
-
-if __name__ == "__main__":
-    main()
+def draw(path: pathlib.Path, groups: Mapping[str, Mapping[str, float]]) -> None:
+    """Writes a PNG file. `groups` is {title: {load: how many times better Chainring is}}."""
+    titles, bars, line = [], [], 0
+    for title, loads in groups.items():
+        titles.append(f'set label "{title}" at screen 0.01, first {line + 1} font "sans bold,10" boxed front')
+        line += 2
+        for load, factor in loads.items():
+            bars.append(f'{line} {factor} {BETTER if factor > 1 else WORSE} "{load}"')
+            line += 1
+    factors = [factor for loads in groups.values() for factor in loads.values()]
+    script = [
+        f'set terminal pngcairo noenhanced size 820,{ROW_PIXELS * line + 80} font "sans,9"',
+        "set style textbox opaque noborder",
+        *titles,
+        "$bars << END", *bars, "END",
+        'set xlabel "How many times better Chainring is than the best peer. Below 1 it is worse."',
+        "unset key", "set border 1", "set tics nomirror scale 0", "set logscale x", "set xtics (0.25, 0.5, 1, 2, 4)",
+        f"set xrange [{min(*factors, 0.5) / 1.3}:{max(*factors, 2) * 1.3}]", f"set yrange [{line}:0]",
+        "set arrow from 1, graph 0 to 1, graph 1 nohead",
+        "plot $bars using 2:1:(1):2:($1-0.35):($1+0.35):3:yticlabels(4) with boxxyerror fill solid lc rgb variable, "
+        "$bars using ($2 > 1 ? $2 * 1.08 : $2 / 1.08):1:(sprintf('%.2f', $2)) with labels",
+    ]
+    path.write_bytes(subprocess.run(["gnuplot"], input="\n".join(script).encode(), stdout=subprocess.PIPE,
+                                    check=True).stdout)

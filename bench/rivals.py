@@ -9,14 +9,13 @@ All sides run at the same time and take turns. The output is Markdown, and has t
 """
 
 import argparse
-import json
 import os
 import pathlib
-import subprocess
 import sys
 import textwrap
 from collections.abc import Mapping
 
+import plot
 import servers
 from loads import PARTS, Effort
 from tables import Comparison, Headline, headline_table, replace_parts
@@ -55,9 +54,8 @@ def write_manual(conditions: str, comparisons: Mapping[str, Comparison]) -> None
     for page, parts in ((ROOT / "docs/benchmarks.md", {"conditions": conditions, **tables}),
                         (ROOT / "README.md", {"headlines": headline_table(HEADLINES, comparisons)})):
         page.write_text(replace_parts(page.read_text(encoding="utf-8"), parts), encoding="utf-8")
-    panels = {title: advantages(comparisons[name]) for name, title in PLOTTED.items()}
-    subprocess.run(["/usr/bin/python3", ROOT / "bench/plot.py", ROOT / "docs/pictures/speed.png"],
-                   input=json.dumps(panels), text=True, check=True)
+    groups = {title: advantages(comparisons[name]) for name, title in PLOTTED.items()}
+    plot.draw(ROOT / "docs/pictures/speed.png", groups)
 
 
 def main() -> None:
