@@ -245,6 +245,8 @@ class RedisCluster:
         wait_for("everybody to know the new master", lambda: self.all_know(master), WHOLE_SECONDS)
         self.add_replica(replica, master)
         wait_for("everybody to know the new replica", lambda: self.all_know(replica), WHOLE_SECONDS)
+        wait_for("the new replica to follow its master",
+                 lambda: replica.field("master_link_status", "replication") == "up", WHOLE_SECONDS)
         self.joined = self.added
         return self.reshard([(source, master, SLOTS // 12) for source in self.masters])
 
