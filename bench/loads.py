@@ -4,6 +4,7 @@ import contextlib
 import dataclasses
 import functools
 import os
+import signal
 import subprocess
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -16,6 +17,7 @@ COPIES = 3
 READS_PER_WRITE = 10
 CONNECTIONS = 8  # of the mixed load
 FIXED_RATE = 4000  # requests a second, over all connections
+BATCHES_SECONDS_MAX = 2.5  # a slow side gets fewer requests, so that it does not prolong the run
 
 Row = tuple[str, ...]
 Figures = dict[str, float]
@@ -55,16 +57,20 @@ def send_command(words: Sequence[str], requests: int, pipeline: int, server: Ser
 
 
 def send_batches(server: Server, *, connections: int, batch: int, requests: int, keys: int, value_bytes: int = 64,
-                 reads_per_write: int = 0, rate: float = 0) -> Figures:
+                 reads_per_write: int = 0, rate: float = 0, seconds_max: float = BATCHES_SECONDS_MAX) -> Figures:
     """Runs bench/load/batches.cc. With a `rate` in requests a second, latency counts from when a request was due."""
     numbers = [server.port, connections, batch, requests, keys, server.replicas, rate / connections / batch,
                value_bytes, reads_per_write]
     before = server.cpu_microseconds()
-    run = subprocess.run([os.environ["BATCHES_BINARY"], *map(str, numbers)], capture_output=True, text=True,
-                         timeout=600, check=False)
-    if run.returncode != 0:
-        sys.exit(f"bench: {run.stderr.strip()}")
-    sent, seconds, p50, p99, p999 = map(float, run.stdout.split())
+    with subprocess.Popen([os.environ["BATCHES_BINARY"], *map(str, numbers)], stdout=subprocess.PIPE) as client:
+        try:
+            printed, _ = client.communicate(timeout=seconds_max)
+        except subprocess.TimeoutExpired:
+            client.send_signal(signal.SIGINT)  # it finishes the batches in flight, and reports
+            printed, _ = client.communicate()
+    if client.returncode != 0:
+        sys.exit("bench: the client has failed")
+    sent, seconds, p50, p99, p999 = map(float, printed.split())
     return {"rate": sent / seconds, "p50": p50, "p99": p99, "p99.9": p999, **cpu_per_request(server, before, sent)}
 
 
@@ -77,7 +83,9 @@ def cpu_per_request(server: Server, before: Figures, requests: float) -> Figures
 def fill(servers: Mapping[str, Server], keys: int, value_bytes: int = 64) -> None:
     """Three random writes for each key create 95 % of the keys."""
     for server in servers.values():
-        send_batches(server, connections=1, batch=1000, requests=3 * keys, keys=keys, value_bytes=value_bytes)
+        # The batches are large, because each of them waits for the replicas.
+        send_batches(server, connections=1, batch=20_000, requests=3 * keys, keys=keys, value_bytes=value_bytes,
+                     seconds_max=120)
 
 
 def command_loads(requests: Mapping[str, list[str]], unpipelined: Sequence[str], count: int,

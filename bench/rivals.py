@@ -21,7 +21,7 @@ from loads import PARTS, Effort
 from tables import Comparison, Headline, headline_table, replace_parts
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-FULL, QUICK = Effort(rounds=5, scale=1), Effort(rounds=1, scale=0.5)
+FULL, QUICK = Effort(rounds=3, scale=1), Effort(rounds=1, scale=0.4)
 
 WITH_WAIT = "two replicas, `WAIT 2` after writes"
 ALONE = "one process, no replicas"
