@@ -9,10 +9,13 @@ foreach(rule ${TIDY_RULES})
   chainring_test_needs("tidy: ${rule}")
 endforeach()
 
+set(flags -std=c++20)
+if(Catch2_VERSION VERSION_GREATER_EQUAL 3)
+  list(APPEND flags -isystem${PROJECT_SOURCE_DIR}/tests/support/catch3)
+endif()
 add_test(NAME "tidy: headers compile alone"
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/headers.py --root ${PROJECT_SOURCE_DIR}
-    --compiler ${CMAKE_CXX_COMPILER} --cache ${CMAKE_CURRENT_BINARY_DIR}/headers_that_compile.txt -- -std=c++20
-    "$<$<VERSION_GREATER_EQUAL:${Catch2_VERSION},3>:-isystem${PROJECT_SOURCE_DIR}/tests/support/catch3>" COMMAND_EXPAND_LISTS)
+    --compiler ${CMAKE_CXX_COMPILER} --cache ${CMAKE_CURRENT_BINARY_DIR}/headers_that_compile.txt -- ${flags})
 add_test(NAME "tidy: the rules themselves"
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/self_test.py)
 add_test(NAME "tidy: every rule is a test"
