@@ -12,6 +12,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "cluster"))
 import machine  # noqa: E402
+import peers  # noqa: E402
 from harness import Client, Cluster, RedisError, RedisServer  # noqa: E402
 
 WORDS_AT_ONCE = 500  # in one request
@@ -74,6 +75,7 @@ def main():
     parser.add_argument("shapes", nargs="*", metavar="WORD", help="only shapes whose name has one of these words")
     parser.add_argument("--times", type=int, default=5, help="so many times as many values as a million elements have")
     options = parser.parse_args()
+    RedisServer.PROGRAM = peers.current("redis") or RedisServer.PROGRAM
     print(f"{machine.describe()}; redis-server {RedisServer.version()}; "
           "bytes for each element, in brackets by used_memory")
     print(f"{'values':<26}{'redis-server':>18}{'node':>18}{'ratio':>7}")

@@ -13,6 +13,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "cluster"))
 import machine  # noqa: E402
+import peers  # noqa: E402
 from harness import Cluster, RedisServer  # noqa: E402
 
 PROGRAM = os.environ["MESSAGES_BINARY"]
@@ -44,6 +45,7 @@ def main():
     parser.add_argument("--window", type=int, default=16, help="requests that are under way at a time")
     parser.add_argument("--deliveries", type=int, default=200_000, help="of each measurement, about")
     options = parser.parse_args()
+    RedisServer.PROGRAM = peers.current("redis") or RedisServer.PROGRAM
     rows = [("publish", 1, 1), ("publish", 100, 1), ("publish", 1000, 1), ("publish", 1000, 2), ("hand-over", 100, 1),
             ("hand-over", 100, 2)]
     found = {}

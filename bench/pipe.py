@@ -17,6 +17,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "cluster"))
 import machine  # noqa: E402
+import peers  # noqa: E402
 from harness import Client, Cluster, RedisServer  # noqa: E402
 
 SLOTS = 16384
@@ -85,6 +86,7 @@ def main():
     parser.add_argument("--requests", type=int, default=500_000, help="SETs in each measurement")
     parser.add_argument("--copies", type=int, default=3)
     options = parser.parse_args()
+    RedisServer.PROGRAM = peers.current("redis") or RedisServer.PROGRAM
     figures = {side: [] for side in SIDES}
     with RedisServer() as redis, Cluster("--copies", options.copies) as cluster:
         node = cluster.endpoints()["n1"][1]

@@ -50,8 +50,9 @@ class Comparison:
         return self.ratio(row) < 1 if self.lower_is_better else self.ratio(row) > 1
 
     def spread(self, row: tuple[str, ...]) -> float:
-        """The difference between the highest and the lowest round over the median, on the side where it is largest."""
-        return max((max(values) - min(values)) / statistics.median(values) for values in self.rows[row].values())
+        """The difference between the highest and the lowest round over the median. Only the ratio's sides count."""
+        sides = self.rows[row][OURS], self.rows[row][self.best_peer(row)]
+        return max((max(values) - min(values)) / statistics.median(values) for values in sides)
 
     def table(self) -> str:
         sides = list(next(iter(self.rows.values())))
