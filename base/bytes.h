@@ -11,6 +11,7 @@
 // Thread-safety: none; use each object from one thread.
 #pragma once
 
+#include <bit>
 #include <cstdint>
 #include <cstring>
 #include <optional>
@@ -22,6 +23,12 @@
 
 namespace chainring {
 
+// Whether these fields are encoded as the bytes that they have in memory. A message of such fields, like the header of
+// a request or a record, is then written by one append and read after one check of its length.
+template <class... T>
+concept PlainNumbers = sizeof...(T) > 0 && std::endian::native == std::endian::little &&
+                       (((std::is_integral_v<T> && !std::is_same_v<T, bool>) || std::is_enum_v<T>) && ...);
+
 class ByteWriter {
  public:
   static constexpr bool kReads = false;
@@ -29,7 +36,14 @@ class ByteWriter {
 
   template <class... T>
   void operator()(const T&... values) {
-    (put(values), ...);
+    if constexpr (PlainNumbers<T...>) {
+      char bytes[(sizeof(T) + ...)];
+      size_t size = 0;
+      ((std::memcpy(bytes + size, &values, sizeof(T)), size += sizeof(T)), ...);
+      out_.append(bytes, size);
+    } else {
+      (put(values), ...);
+    }
   }
 
   [[gnu::flatten]] void varint(uint64_t value) {
@@ -86,6 +100,14 @@ class ByteReader {
 
   template <class... T>
   void operator()(T&... values) {
+    if constexpr (PlainNumbers<T...>) {
+      if (in_.size() >= (sizeof(T) + ...)) {
+        const char* bytes = in_.data();
+        in_.remove_prefix((sizeof(T) + ...));
+        ((std::memcpy(&values, bytes, sizeof(T)), bytes += sizeof(T)), ...);
+        return;
+      }
+    }
     (get(values), ...);
   }
 
@@ -95,16 +117,10 @@ class ByteReader {
   [[nodiscard]] std::string_view rest() const { return in_; }
 
   uint64_t varint() {
-    uint64_t value = 0;
-    for (int shift = 0; shift < 64; shift += 7) {
-      if (in_.empty()) break;
-      const auto byte = static_cast<uint8_t>(in_.front());
-      in_.remove_prefix(1);
-      value |= static_cast<uint64_t>(byte & 0x7f) << shift;
-      if (byte < 0x80) return value;
-    }
-    fail();
-    return 0;
+    if (in_.empty() || static_cast<uint8_t>(in_.front()) >= 0x80) return long_varint();
+    const auto value = static_cast<uint8_t>(in_.front());
+    in_.remove_prefix(1);
+    return value;
   }
   // Lifetime of the view: that of the bytes given to the constructor.
   std::string_view raw(uint64_t size) {
@@ -122,6 +138,18 @@ class ByteReader {
   }
 
  private:
+  uint64_t long_varint() {
+    uint64_t value = 0;
+    for (int shift = 0; shift < 64; shift += 7) {
+      if (in_.empty()) break;
+      const auto byte = static_cast<uint8_t>(in_.front());
+      in_.remove_prefix(1);
+      value |= static_cast<uint64_t>(byte & 0x7f) << shift;
+      if (byte < 0x80) return value;
+    }
+    fail();
+    return 0;
+  }
   template <class T>
   void get(T& value) {
     if constexpr (std::is_same_v<T, bool>) {

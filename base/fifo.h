@@ -26,6 +26,7 @@ class Fifo {
   [[nodiscard]] size_t capacity() const { return items_.capacity(); }  // in items, popped ones included
 
   void push_back(T item) { items_.push_back(std::move(item)); }
+  void reserve(size_t count) { items_.reserve(front_ + count); }
 
   // REQUIRES: !empty().
   [[nodiscard]] T& front() {

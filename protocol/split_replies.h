@@ -17,11 +17,10 @@ namespace chainring::protocol {
 
 // An array with the elements of all replies, in the order of the command's keys. `keys_of_part[i]`: which of them part
 // i had. nullopt when a reply does not fit. `Replies` holds strings or views.
-template <class Replies>
-[[nodiscard]] std::optional<std::string> merge_values(const Replies& replies,
-                                                      const std::vector<std::vector<uint32_t>>& keys_of_part) {
+template <class Replies, class Keys>
+[[nodiscard]] std::optional<std::string> merge_values(const Replies& replies, const std::vector<Keys>& keys_of_part) {
   size_t key_count = 0;
-  for (const std::vector<uint32_t>& keys : keys_of_part) key_count += keys.size();
+  for (const Keys& keys : keys_of_part) key_count += keys.size();
   std::vector<std::string_view> values(key_count);
   for (size_t part = 0; part < keys_of_part.size(); ++part) {
     std::string_view reply = replies[part];

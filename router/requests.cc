@@ -86,6 +86,17 @@ Micros Requests::deadline() const {
   return now_.mono + settings_.number(Setting::request_timeout_ms) * kMicrosPerMilli;
 }
 
+void Requests::look_ahead(std::span<session::ParsedRequest> requests) {
+  if (requests.size() < 2) return;
+  std::array<Place, session::RequestBatch::kRequestsMax> slots{};
+  size_t count = 0;
+  for (const session::ParsedRequest& request : requests) {
+    const bool has_key = request.command != nullptr && request.command->first_key == 1 && request.args.size() > 1;
+    if (has_key) slots[count++] = table_.placement().slot_of(request.args[1]);
+  }
+  dispatcher_.look_ahead({slots.data(), count});
+}
+
 void Requests::request(const session::ClientRequest& request) {
   backpressure_.throttle(request.ticket.client, [&] { start(request, deadline()); });
 }

@@ -44,6 +44,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
  private:
   // ---- session::Backend
   void request(const session::ClientRequest& request) override;
+  void look_ahead(std::span<session::ParsedRequest> requests) override;
   [[nodiscard]] session::CommandPlacement placement(const protocol::CommandSpec& command,
                                                     std::span<const std::string_view> args) const override;
   [[nodiscard]] bool joins(session::Place one, session::Place other) const override {

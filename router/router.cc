@@ -58,6 +58,7 @@ void Router::turn(Now now, std::span<const NetEvent> events) {
   other_routers_.tick(now.mono);
   requests_.end_turn();
   lock_waits_.tick(now.mono);
+  links_.end_batches();
 }
 
 void Router::on_event(const NetEvent& event) {
@@ -106,7 +107,7 @@ void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
     case protocol::FrameType::reply:
       return on_reply(lane, frame.payload);
     case protocol::FrameType::write_reply:
-      return on_write_reply(frame.payload);
+      return on_write_replies(frame.payload);
     case protocol::FrameType::lock_wait_reply:
       return lock_waits_.on_reply(frame.payload, now_.mono);
     case protocol::FrameType::slots_reply:
@@ -140,6 +141,7 @@ void Router::on_reply(Lane& lane, std::string_view payload) {
   protocol::Reply reply;
   std::string_view body;
   if (!protocol::split_payload(payload, reply, body)) return log_.warning("a peer sent a reply without a header");
+  dispatcher_.look_ahead(lane, reply.id);
   const bool waits_on = reply.status == protocol::ReplyStatus::in_line;
   InFlight* const item = waits_on ? lane.find(reply.id) : lane.take(reply.id);
   if (item == nullptr) return;  // the request was given up
@@ -158,13 +160,18 @@ void Router::on_reply(Lane& lane, std::string_view payload) {
   dispatcher_.on_reply(request, reply, body, now_.mono);
 }
 
-// Any member may send it. The write may have been answered or sent again meanwhile, so its number is compared, too.
-void Router::on_write_reply(std::string_view payload) {
+void Router::on_write_replies(std::string_view items) {
   protocol::WriteReply reply;
-  std::string_view body;
-  if (!protocol::split_payload(payload, reply, body)) return log_.warning("a peer sent a reply without a header");
+  for (std::string_view body; protocol::take_item(items, reply, body);) on_write_reply(reply, body);
+  if (!items.empty()) log_.warning("a peer sent a reply without a header");
+}
+
+// Any member may send it. The write may have been answered or sent again meanwhile, so its number is compared, too.
+void Router::on_write_reply(const protocol::WriteReply& reply, std::string_view body) {
   Lane* const head = links_.member_lane(reply.head);
-  InFlight* const item = head == nullptr ? nullptr : head->find(reply.id);
+  if (head == nullptr) return;
+  dispatcher_.look_ahead(*head, reply.id);
+  InFlight* const item = head->find(reply.id);
   if (item == nullptr || item->kind != InFlight::Kind::request) return;
   auto& request = static_cast<Outstanding&>(*item);
   if (request.place != reply.slot || request.number != reply.number) return;

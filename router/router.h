@@ -47,7 +47,8 @@ class Router final : public Process, private Links::Handler {
   void on_event(const NetEvent& event);
   void on_leader_frame(const protocol::Frame& frame);
   void on_reply(Lane& lane, std::string_view payload);
-  void on_write_reply(std::string_view payload);
+  void on_write_replies(std::string_view items);
+  void on_write_reply(const protocol::WriteReply& reply, std::string_view body);
   void on_slots_reply(Lane& lane, std::string_view payload);
   void note_answer(Lane& lane, const Outstanding& request);
   void on_item_lost(InFlight& item, const Lane& lane);

@@ -16,6 +16,7 @@
 #include <string_view>
 
 #include "base/result.h"
+#include "base/time.h"
 
 namespace chainring {
 
@@ -24,6 +25,8 @@ inline constexpr ConnId kNoConn = 0;
 
 // A process that pauses its output because unsent() exceeds this gets a `drained` event when it can continue.
 inline constexpr size_t kOutputLowWater = 64 * 1024;
+// See Transport::delay_output(). A shorter timer would cost more CPU time than the packets that it saves.
+inline constexpr Micros kOutputDelayMax = 5 * kMicrosPerMilli;
 
 struct Address {
   std::string host;  // a numeric address or a name that the system resolves
@@ -70,6 +73,11 @@ class Transport {
   virtual void write(ConnId conn, std::string_view bytes) {
     if (std::string* const out = output(conn)) out->append(bytes);
   }
+  // Says that more output will follow the `bytes` that were just appended, so that all of it may leave in one packet.
+  // The output then waits for end_delay(), but for kOutputDelayMax at most. It never delays output that was appended
+  // before the first of these calls, or more than kOutputLowWater bytes.
+  virtual void delay_output(ConnId /*conn*/, size_t /*bytes*/) {}
+  virtual void end_delay(ConnId /*conn*/) {}
   // Bytes appended and not yet handed to the system.
   [[nodiscard]] virtual size_t unsent(ConnId conn) const = 0;
   // How many bytes the system took after it first had no room for them, since the connection was made. While this

@@ -25,6 +25,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/load_ahead.h"
 #include "base/random.h"
 #include "base/world/allocator.h"
 #include "engine/table/hashed_pointer.h"
@@ -37,10 +38,6 @@ namespace chainring::engine {
 // Positions of scans are the leading bits of hashes. A cursor has room for so many of them beside the slot.
 inline constexpr int kPositionBits = 38;
 inline constexpr uint64_t kEndPosition = uint64_t{1} << kPositionBits;
-
-// Brings the memory at this address into the cache, while the processor goes on. A prefetch instruction does less: it
-// is dropped when the address has to be translated first, as it has in a large value.
-inline void load_ahead(const void* address) { static_cast<void>(*static_cast<const volatile char*>(address)); }
 
 template <class Item>
 class HashTable {

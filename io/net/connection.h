@@ -72,6 +72,7 @@ class Connection {
   std::string output;        // leaves behind the sealed parts
   size_t sent = 0;           // of the first sealed part, or else of `output`
   Micros deadline = kNever;  // for connecting, flushing and lingering
+  Micros delayed_until = 0;  // see Transport::delay_output()
   bool reading = true;
   bool wants_input = false;  // reading, or waiting for the end of what is to be discarded
   bool receiving = false;    // a receive by the ring is asked for, or under way

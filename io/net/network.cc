@@ -51,7 +51,7 @@ Network::Network(Poller& poller, Log& log, const NetworkOptions& options)
 // ---- turns of the loop
 
 Micros Network::next_deadline() const {
-  return deadlines_.empty() ? acceptor_.paused_until() : std::min(deadlines_.top().at, acceptor_.paused_until());
+  return std::min({deadlines_.empty() ? kNever : deadlines_.top().at, acceptor_.paused_until(), first_delay_ends_});
 }
 
 std::span<const NetEvent> Network::begin_turn(Micros now) {
@@ -70,7 +70,16 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
 }
 
 void Network::finish_turn() {
+  size_t delayed = 0;
+  first_delay_ends_ = kNever;
   for (Connection* connection : to_flush_) {
+    if (connection->delayed_until > now_ && connection->state == Connection::State::open &&
+        connection->unsent() <= kOutputLowWater) {
+      first_delay_ends_ = std::min(first_delay_ends_, connection->delayed_until);
+      to_flush_[delayed++] = connection;
+      continue;
+    }
+    connection->delayed_until = 0;
     connection->in_flush_list = false;
     if (connection->output.size() > kCopiedBytesMax) connection->seal_output();
     // What is to follow a send, beyond the next turn, is not left to the ring: wait() would not return because of it.
@@ -83,7 +92,7 @@ void Network::finish_turn() {
       flush(*connection);
     }
   }
-  to_flush_.clear();
+  to_flush_.resize(delayed);
   for (Connection* connection : emptied_) {
     connection->in_emptied_list = false;
     if (connection->state != Connection::State::closed) release_input(*connection);
@@ -405,6 +414,17 @@ void Network::write(ConnId conn, std::string_view bytes) {
   if (out == nullptr) return;
   if (bytes.size() > kCopiedBytesMax) return find(conn)->append_shared(bytes);
   out->append(bytes);
+}
+
+void Network::delay_output(ConnId conn, size_t bytes) {
+  Connection* const connection = find(conn);
+  if (connection == nullptr || connection->delayed_until != 0 || connection->unsent() != bytes) return;
+  connection->delayed_until = now_ + kOutputDelayMax;
+  schedule_flush(*connection);
+}
+
+void Network::end_delay(ConnId conn) {
+  if (Connection* const connection = find(conn)) connection->delayed_until = 0;
 }
 
 size_t Network::unsent(ConnId conn) const {

@@ -76,6 +76,8 @@ class Network final : public Transport {
   void consume(ConnId conn, size_t bytes) override;
   [[nodiscard]] std::string* output(ConnId conn) override;
   void write(ConnId conn, std::string_view bytes) override;
+  void delay_output(ConnId conn, size_t bytes) override;
+  void end_delay(ConnId conn) override;
   [[nodiscard]] size_t unsent(ConnId conn) const override;
   [[nodiscard]] uint64_t backlog_sent(ConnId conn) const override;
   [[nodiscard]] bool is_surplus(ConnId conn) const override;
@@ -166,7 +168,8 @@ class Network final : public Transport {
 
   std::vector<NetEvent> pending_events_;  // for the next turn
   std::vector<NetEvent> turn_events_;
-  std::vector<Connection*> to_flush_;
+  std::vector<Connection*> to_flush_;  // between turns, it has the connections whose output is delayed
+  Micros first_delay_ends_ = kNever;
   std::vector<Connection*> emptied_;
   std::vector<std::unique_ptr<Connection>> closed_;
   std::priority_queue<Deadline, std::vector<Deadline>, std::greater<>> deadlines_;

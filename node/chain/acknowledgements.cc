@@ -3,31 +3,62 @@
 #include <algorithm>
 
 namespace chainring::node {
-namespace {
 
-// Takes what is kept for the slot.
-template <class Item>
-std::vector<Item> take_for(std::map<Slot, std::vector<Item>>& kept, Slot slot) {
-  const auto at = kept.find(slot);
-  return at == kept.end() ? std::vector<Item>() : std::move(at->second);
+// The batch counts as one more uncommitted record while it is read, so that it cannot end before that.
+void Acknowledgements::begin_batch(MemberId from, uint64_t number, size_t records) {
+  ASSERT(from != kNoMember, "batches come from members");
+  reading_ = &received_.begin(from, number);
+  reading_->slots.reserve(records);
+  reading_->uncommitted = 1;
 }
 
-}  // namespace
+void Acknowledgements::end_batch(size_t records) {
+  ReceivedBatches::Batch& batch = *std::exchange(reading_, nullptr);
+  if (batch.number == 0 || batch.slots.size() != records) return split(received_.newest());
+  count_down(received_.newest(), batch);
+}
+
+void Acknowledgements::committed(Slot slot, BatchId batch, Micros committed_at) {
+  ReceivedBatches::Batch* const whole = received_.find(batch);
+  if (whole == nullptr || slots_[slot].ack_wanted != 0 || reports_pressure(slot)) add(slot, committed_at);
+  if (whole == nullptr) return;
+  whole->committed_at = committed_at;
+  count_down(batch, *whole);
+}
+
+void Acknowledgements::count_down(BatchId id, ReceivedBatches::Batch& batch) {
+  if (--batch.uncommitted > 0) return;
+  if (!any_due()) first_at_ = batch.committed_at;
+  due_batches_.push_back({batch.from, batch.number, batch.committed_at});
+  received_.end(id);
+}
+
+// Its records that are not committed yet will not find their batch, so committed() adds their slots again.
+void Acknowledgements::split(BatchId id) {
+  for (const Slot slot : received_.find(id)->slots) add(slot, now_);
+  received_.end(id);
+}
+
+void Acknowledgements::split_batches() {
+  while (!received_.empty()) split(received_.oldest());
+}
 
 void Acknowledgements::add(Slot slot, Micros committed_at) {
   SlotState& state = slots_[slot];
   if (state.ack_place != 0) {
     due_[state.ack_place - 1].committed_at = committed_at;
   } else {
-    if (due_.empty()) first_at_ = committed_at;
+    if (!any_due()) first_at_ = committed_at;
     due_.push_back({slot, committed_at});
     state.ack_place = static_cast<uint32_t>(due_.size());
   }
   if (state.ack_wanted != 0) at_once_ = true;
 }
 
+// The item is sent even if the slot stops before that, because the acknowledgement of the record's batch is, too.
 void Acknowledgements::add_unanswered(Slot slot, Sequence record) {
-  unanswered_[slot].push_back(record);
+  const SlotState& state = slots_[slot];
+  unanswered_.emplace_back(state.predecessor, protocol::AckItem{slot, state.epoch, record, false, {record}});
   add_at_once(slot);
 }
 
@@ -55,8 +86,19 @@ void Acknowledgements::send_wanted(Outgoing& out) {
 
 void Acknowledgements::send(Outgoing& out) {
   send_wanted(out);
-  if (due_.empty() || (!at_once_ && now_ < first_at_ + kWait)) return;
+  if (!any_due() || (!at_once_ && now_ < first_at_ + kWait)) return;
   std::vector<std::pair<MemberId, protocol::Ack>> acks;
+  const auto ack_to = [&acks](MemberId to) -> protocol::Ack& {
+    const auto ack = std::find_if(acks.begin(), acks.end(), [to](const auto& one) { return one.first == to; });
+    return (ack != acks.end() ? *ack : acks.emplace_back(to, protocol::Ack())).second;
+  };
+  const auto waited_since = [this](Micros at) {
+    return static_cast<uint32_t>(std::clamp<Micros>(now_ - at, 0, UINT32_MAX));
+  };
+  for (auto& [to, item] : unanswered_) {
+    item.memory_pressure = reports_pressure(item.slot);
+    ack_to(to).items.push_back(std::move(item));
+  }
   for (size_t i = 0; i < due_.size(); ++i) {
     const Due& due = due_[i];
     load_slots_ahead(slots_, i, due_.size(), [&](size_t k) { return due_[k].slot; });
@@ -64,18 +106,18 @@ void Acknowledgements::send(Outgoing& out) {
     state.ack_place = 0;
     if (!state.acknowledges()) continue;
     if (state.acknowledged() >= state.ack_wanted) state.ack_wanted = 0;
-    auto ack = std::find_if(acks.begin(), acks.end(), [&](const auto& a) { return a.first == state.predecessor; });
-    if (ack == acks.end()) ack = acks.insert(acks.end(), {state.predecessor, {}});
-    protocol::AckItem& item = ack->second.items.emplace_back();
+    protocol::AckItem& item = ack_to(state.predecessor).items.emplace_back();
     item.slot = due.slot;
     item.epoch = state.epoch;
     item.committed = state.acknowledged();
     item.memory_pressure = reports_pressure(due.slot);
-    item.waited_us = static_cast<uint32_t>(std::clamp<Micros>(now_ - due.committed_at, 0, UINT32_MAX));
-    if (!unanswered_.empty()) item.unanswered = take_for(unanswered_, due.slot);
+    item.waited_us = waited_since(due.committed_at);
   }
-  due_.clear();
+  for (const DueBatch& due : due_batches_)
+    ack_to(due.to).batches.push_back({due.number, waited_since(due.committed_at)});
   unanswered_.clear();
+  due_.clear();
+  due_batches_.clear();
   at_once_ = false;
   for (auto& [to, ack] : acks) {
     ack.shared_revision = revision_;

@@ -1,6 +1,9 @@
 // What a member tells the members before it: which records are committed [chain-prefix], which writes the tail could
 // not answer [head-owes], and whether it is short of memory [memory-backpressure].
 //
+// A batch of records is acknowledged as a whole, by its number [batch-acks]. A single slot is acknowledged when
+// somebody waits for it, when there is more to say about it, or when its batch was split.
+//
 // An acknowledgement waits for kWait and then for the next turn, up to kWaitMax, so that one message serves many
 // records. Were kWait the end, each turn would wait for it: under load a short wait costs more processor time than the
 // message. An acknowledgement does not wait when somebody needs it [lazy-acks].
@@ -8,7 +11,7 @@
 // Pure: times are of the turn. Thread-safety: none; one owner. The slots are not owned and outlive it.
 #pragma once
 
-#include <map>
+#include <utility>
 #include <vector>
 
 #include "node/chain/memory_pressure.h"
@@ -28,6 +31,22 @@ class Acknowledgements {
 
   // ---- what there is to tell
 
+  // The records of a batch are handled between begin_batch() and end_batch(). add_to_batch() is called for each that
+  // this member has applied as the next record of an active chain. If that was not so for all `records`, the batch is
+  // split, because its acknowledgement would also cover the others.
+  void begin_batch(MemberId from, uint64_t number, size_t records);
+  [[nodiscard]] BatchId add_to_batch(Slot slot) {
+    reading_->slots.push_back(slot);
+    ++reading_->uncommitted;
+    return received_.newest();
+  }
+  void end_batch(size_t records);
+  // A record that came in this batch was committed at `committed_at`.
+  void committed(Slot slot, BatchId batch, Micros committed_at);
+  // From now on, the records of all batches that are not wholly committed are acknowledged slot by slot. Call it before
+  // chains change: a record that leaves its chain would hold up the others of its batch for ever.
+  void split_batches();
+
   // Records of the slot were committed at `committed_at`, or something else has changed.
   void add(Slot slot, Micros committed_at);
   void add_at_once(Slot slot) {
@@ -41,7 +60,7 @@ class Acknowledgements {
   void want(Slot slot, Sequence record);
 
   // When send() has to be called because of an acknowledgement; kNever for none.
-  [[nodiscard]] Micros due() const { return due_.empty() ? kNever : at_once_ ? -kNever : first_at_ + kWaitMax; }
+  [[nodiscard]] Micros due() const { return !any_due() ? kNever : at_once_ ? -kNever : first_at_ + kWaitMax; }
   // Call it behind the turn's records, which it may ask about.
   void send(Outgoing& out);
 
@@ -75,15 +94,27 @@ class Acknowledgements {
     Micros committed_at = 0;
   };
 
+  struct DueBatch {
+    MemberId to = kNoMember;
+    uint64_t number = 0;
+    Micros committed_at = 0;
+  };
+
+  [[nodiscard]] bool any_due() const { return !due_.empty() || !due_batches_.empty(); }
+  void count_down(BatchId id, ReceivedBatches::Batch& batch);
+  void split(BatchId id);
   void send_wanted(Outgoing& out);
 
   std::vector<SlotState>& slots_;
   Micros now_ = 0;
   std::vector<Slot> wanted_;
+  ReceivedBatches received_;
+  ReceivedBatches::Batch* reading_ = nullptr;  // between begin_batch() and end_batch()
   std::vector<Due> due_;
+  std::vector<DueBatch> due_batches_;
   Micros first_at_ = 0;  // when the first of them was added
   bool at_once_ = false;
-  std::map<Slot, std::vector<Sequence>> unanswered_;
+  std::vector<std::pair<MemberId, protocol::AckItem>> unanswered_;  // with their receivers
   MemoryPressure pressure_;
   bool near_limit_ = false;
   uint64_t revision_ = 0;

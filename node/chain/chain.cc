@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/text.h"
-#include "engine/table/hash_table.h"
 #include "protocol/wire/runs.h"
 
 namespace chainring::node {
@@ -78,9 +77,7 @@ Sequence Chains::append(const LocalRecord& record) {
     if (head.sender != 0) senders_.record(head, head.number, body.reply);
   };
   if (state.successor != kNoMember) {
-    std::string& out = out_.begin_record(state.successor);
-    ByteWriter{out}(head);
-    write_body(out, record.key_hashes, body);
+    write_body(out_.begin_record(state.successor, state.position, head), record.key_hashes, body);
     applier_.keep(state, head, body).came_at = record.came_at;
     out_.end_record();
     remember_answer();
@@ -91,7 +88,7 @@ Sequence Chains::append(const LocalRecord& record) {
     write_body(scratch_, record.key_hashes, body);
   }
   remember_answer();
-  commit_as_tail(state, head, body);
+  commit_as_tail(state, head, body, kNoBatch);
   return head.sequence;
 }
 
@@ -161,12 +158,24 @@ Status Chains::on_frame(MemberId from, protocol::FrameType type, std::string_vie
 
 Status Chains::on_records(MemberId from, std::string_view payload) {
   ByteReader reader(payload);
-  for (uint64_t left = reader.varint(); left > 0;) {
-    const size_t count = std::min<uint64_t>(left, read_records_.size());
+  uint64_t number = 0;
+  reader(number);
+  const uint64_t records = reader.varint();
+  if (reader.failed() || records > reader.rest().size()) return Status(ErrorCode::corrupt, "malformed records frame");
+  if (from != kNoMember) acknowledgements_.begin_batch(from, number, records);
+  const bool whole = take_records(from, reader, records);
+  if (from != kNoMember) acknowledgements_.end_batch(records);
+  applier_.answers().end_answers();
+  if (!whole) return Status(ErrorCode::corrupt, "malformed record");
+  if (!reader.complete()) return Status(ErrorCode::corrupt, "malformed records frame");
+  return Status();
+}
+
+bool Chains::take_records(MemberId from, ByteReader& reader, size_t records) {
+  for (size_t left = records; left > 0;) {
+    const size_t count = std::min(left, read_records_.size());
     for (size_t i = 0; i < count; ++i) {
-      if (!read_record(reader, read_records_[i].head, read_records_[i].body)) {
-        return Status(ErrorCode::corrupt, "malformed record");
-      }
+      if (!read_record(reader, read_records_[i].head, read_records_[i].body)) return false;
     }
     if (count > 1) look_ahead_at_records(count);
     for (size_t i = 0; i < count; ++i) {
@@ -174,8 +183,7 @@ Status Chains::on_records(MemberId from, std::string_view payload) {
     }
     left -= count;
   }
-  if (!reader.complete()) return Status(ErrorCode::corrupt, "malformed records frame");
-  return Status();
+  return true;
 }
 
 // Most records touch one key, of the first database.
@@ -191,7 +199,7 @@ void Chains::look_ahead_at_records(size_t count) const {
 
 void Chains::look_ahead(std::span<const engine::KeyPlace> keys) const {
   for (const engine::KeyPlace& key : keys) {
-    load_ahead(slots_[key.slot]);
+    load_whole(slots_[key.slot]);
     senders_.load_table(key.slot);
   }
   for (const engine::KeyPlace& key : keys) senders_.load_senders(key.slot);
@@ -213,9 +221,10 @@ void Chains::on_record(MemberId from, const protocol::RecordHead& head, const Re
   }
   if (!applier_.apply(state, head, body)) return;
   state.gap_requested = false;
-  if (state.successor == kNoMember) return commit_as_tail(state, head, body);
-  applier_.keep(state, head, body);
-  out_.add_record(state.successor, head, body.bytes);
+  const BatchId batch = acknowledgements_.add_to_batch(head.slot);
+  if (state.successor == kNoMember) return commit_as_tail(state, head, body, batch);
+  applier_.keep(state, head, body).batch = batch;
+  out_.add_record(state.successor, state.position, head, body.bytes);
 }
 
 // Records that bring this member to where others are, before the epoch that it has promised is active [stop-promise].
@@ -246,13 +255,13 @@ void Chains::on_record_as_learner(MemberId from, const protocol::RecordHead& hea
 
 // All members have the record that this member has applied last. The tail keeps nothing of it, but sends it to the
 // slot's learners.
-void Chains::commit_as_tail(SlotState& state, const protocol::RecordHead& head, const RecordBody& body) {
+void Chains::commit_as_tail(SlotState& state, const protocol::RecordHead& head, const RecordBody& body, BatchId batch) {
   if (copies_.copies(head.slot)) {
-    copies_.applied(head, body, [&](MemberId learner) { out_.add_record(learner, head, body.bytes); });
+    copies_.applied(head, body, [&](MemberId learner) { out_.add_record(learner, state.position, head, body.bytes); });
   }
   state.committed = state.applied;
   if (state.predecessor != kNoMember) {
-    acknowledgements_.add(head.slot, now_);
+    acknowledgements_.committed(head.slot, batch, now_);
     if (head.request != 0 &&
         !applier_.answers().answer_for(state.head, {head.slot, head.sender, head.number, head.request, body.reply})) {
       acknowledgements_.add_unanswered(head.slot, head.sequence);
@@ -275,7 +284,7 @@ void Chains::send_again(MemberId to, const SlotState& state, Sequence from) {
     if (record->head.sequence < from) continue;
     protocol::RecordHead head = record->head;
     head.epoch = state.epoch;
-    out_.add_record(to, head, record->body());
+    out_.add_record(to, state.position, head, record->body());
   }
 }
 
@@ -292,26 +301,35 @@ Status Chains::on_ack(MemberId from, std::string_view payload) {
     if (from == kNoMember) continue;
     if (state.tail()) copies_.acknowledged(item.slot, item.epoch, from, item.committed);
     acknowledgements_.on_pressure_report(from, item, ack->shared_revision);
-    if (!state.active() || item.epoch != state.epoch || from != state.successor) continue;
+    if (!state.takes_acks(from, item.epoch)) continue;
     if (item.committed > state.applied) return Status(ErrorCode::corrupt, "ack of a record that was never sent");
-    commit_to(item.slot, item.committed, item);
+    commit_to(item.slot, item.committed, now_ - item.waited_us, item.unanswered);
   }
+  for (const protocol::BatchAck& batch : ack->batches) on_batch_ack(from, batch);
+  out_.sent().forget_settled(from, slots_);
   return Status();
 }
 
-void Chains::commit_to(Slot slot, Sequence sequence, const protocol::AckItem& ack) {
+void Chains::on_batch_ack(MemberId from, const protocol::BatchAck& ack) {
+  const std::vector<SentBatches::Record> records = out_.sent().take(from, ack.number);
+  for (size_t i = 0; i < records.size(); ++i) {
+    load_slots_ahead(slots_, i, records.size(), [&](size_t k) { return records[k].slot; });
+    const auto [slot, epoch, sequence] = records[i];
+    if (slots_[slot].takes_acks(from, epoch)) commit_to(slot, sequence, now_ - ack.waited_us, {});
+  }
+}
+
+void Chains::commit_to(Slot slot, Sequence sequence, Micros committed_at, std::span<const Sequence> unanswered) {
   SlotState& state = slots_[slot];
   if (sequence <= state.acknowledged()) return;
-  const Micros committed_at = now_ - ack.waited_us;
   while (!state.pending.empty() && state.pending.first()->head.sequence <= sequence) {
     const RecordQueue::Record& record = *state.pending.first();
-    const bool unanswered =
-        std::find(ack.unanswered.begin(), ack.unanswered.end(), record.head.sequence) != ack.unanswered.end();
-    if (record.head.request != 0) settle_write(slot, record, record.owed || unanswered, committed_at);
+    const bool owed = record.owed || std::ranges::find(unanswered, record.head.sequence) != unanswered.end();
+    if (record.head.request != 0) settle_write(slot, record, owed, committed_at);
+    if (state.predecessor != kNoMember) acknowledgements_.committed(slot, record.batch, committed_at);
     applier_.forget_first(state);
   }
   state.committed = std::max(state.committed, sequence);
-  if (state.predecessor != kNoMember) acknowledgements_.add(slot, committed_at);
   observer_.committed(slot, state.committed);
 }
 

@@ -139,6 +139,7 @@ class Chains {
 
   [[nodiscard]] uint64_t records_sent() const { return out_.records(); }                 // those sent again included
   [[nodiscard]] uint64_t records_applied() const { return applier_.records_applied(); }  // of other members
+  [[nodiscard]] size_t batches_in_flight() const { return out_.sent().size(); }
 
   // The state of a slot, for checkers and INFO.
   struct View {
@@ -157,12 +158,14 @@ class Chains {
   [[nodiscard]] Status on_ack_wanted(MemberId from, std::string_view payload);
   [[nodiscard]] Status on_gap(MemberId from, std::string_view payload);
   [[nodiscard]] Status on_learn(MemberId from, std::string_view payload);
+  [[nodiscard]] bool take_records(MemberId from, ByteReader& reader, size_t records);  // false if they are malformed
   void look_ahead_at_records(size_t count) const;
   void on_record(MemberId from, const protocol::RecordHead& head, const RecordBody& body);
   void on_record_as_learner(MemberId from, const protocol::RecordHead& head, const RecordBody& body);
   void on_levelling(const protocol::RecordHead& head, const RecordBody& body);
-  void commit_as_tail(SlotState& state, const protocol::RecordHead& head, const RecordBody& body);
-  void commit_to(Slot slot, Sequence sequence, const protocol::AckItem& ack);
+  void commit_as_tail(SlotState& state, const protocol::RecordHead& head, const RecordBody& body, BatchId batch);
+  void on_batch_ack(MemberId from, const protocol::BatchAck& ack);
+  void commit_to(Slot slot, Sequence sequence, Micros committed_at, std::span<const Sequence> unanswered);
   void settle_write(Slot slot, const RecordQueue::Record& record, bool owed, Micros committed_at);
   void send_again(MemberId to, const SlotState& state, Sequence from);
 

@@ -26,8 +26,9 @@ class AnswerSink {
  public:
   virtual ~AnswerSink() = default;
   // At the tail: the write is committed. Sends its answer to its sender, which asked `head`. Returns false when there
-  // is no link to the sender, or no room on it.
+  // is no link to the sender, or no room on it. The answers to a batch of records may wait for end_answers().
   [[nodiscard]] virtual bool answer_for(MemberId head, const WriteAnswer& answer) = 0;
+  virtual void end_answers() {}
   // At the head, when nobody can tell whether the tail has answered [head-owes]. The sender may get the answer twice.
   // Without `committed` the write is unsettled.
   virtual void answer_as_head(const WriteAnswer& answer, bool committed) = 0;

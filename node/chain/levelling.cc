@@ -33,7 +33,7 @@ void Levelling::send(const Task& task, Slot slot, Sequence after, Sequence throu
     protocol::RecordHead head = kept;
     head.kind = protocol::RecordKind::levelling;
     head.epoch = task.epoch;
-    out.add_record(task.to, head, body);
+    out.add_record(task.to, slots_[slot].position, head, body);
   };
   // The records that a learner has not acknowledged are older than the pending ones.
   if (const Fifo<StoredRecord>* kept = copies_.kept(slot, task.to)) {

@@ -43,10 +43,12 @@ Status Membership::apply_table(const ring::Table& table, MemberId self, uint64_t
       }
     }
   }
+  if (!changed.empty()) acknowledgements_.split_batches();
   learner_.follow(table, self);
   for (const protocol::TableRange& part : changed) {
     for (uint32_t slot = part.first; slot <= part.last; ++slot) apply_to_slot(static_cast<Slot>(slot), part, self);
   }
+  out_.sent().forget_settled(slots_);
   ranges_ = table.message().ranges;
   table_version_ = table.version();
   refresh_wanted_links();
@@ -101,6 +103,7 @@ void Membership::activate(Slot slot, const protocol::TableRange& range, MemberId
   state.epoch = range.epoch;
   state.member = true;
   state.head = range.chain.front();
+  state.position = static_cast<uint8_t>(place - range.chain.begin());
   state.predecessor = place == range.chain.begin() ? kNoMember : *(place - 1);
   state.successor = place + 1 == range.chain.end() ? kNoMember : *(place + 1);
   if (!was_head) state.heads_since = range.epoch;

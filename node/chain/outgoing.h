@@ -1,4 +1,8 @@
-// The messages of one turn to other members. Records for one member share a frame of about kBatchBytes.
+// The messages of one turn to other members. Records travel in batches of up to about kBatchBytes.
+//
+// A batch has the records for one member from those chains in which this member has one position. Its acknowledgement
+// then depends only on batches from later positions. If positions were mixed, three nodes that each head some chains
+// would wait for each other's batches in a circle [batch-acks].
 //
 // Thread-safety: none; one owner.
 #pragma once
@@ -11,7 +15,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "node/chain/slot_state.h"
+#include "node/chain/batches.h"
 #include "protocol/wire/chain_messages.h"
 #include "protocol/wire/frame.h"
 
@@ -32,15 +36,20 @@ class Outgoing {
  public:
   static constexpr size_t kBatchBytes = 1 << 20;  // a single larger record makes a larger frame
 
-  // The bytes to which the next record for this member is to be appended: its head and its body. end_record() follows.
-  [[nodiscard]] std::string& begin_record(MemberId to) {
+  // Writes the head of a record, and returns the bytes to which its body is to be appended. end_record() follows.
+  // `position`: SlotState::position.
+  [[nodiscard]] std::string& begin_record(MemberId to, uint8_t position, const protocol::RecordHead& head) {
     ASSERT(to != kNoMember, "records go to somebody");
-    auto batch = std::find_if(batches_.begin(), batches_.end(), [&](const Batch& b) { return b.to == to; });
-    if (batch == batches_.end()) batch = batches_.insert(batches_.end(), Batch{to, 0, {}});
-    if (batch->count++ == 0) {
-      batch->payload.reserve(kFirstBytes);
-      batch->payload.assign(kCountBytes, '\0');
+    auto batch = std::find_if(batches_.begin(), batches_.end(),
+                              [&](const Batch& one) { return one.to == to && one.position == position; });
+    if (batch == batches_.end()) batch = batches_.insert(batches_.end(), Batch{to, position});
+    if (batch->records.empty()) {
+      batch->records.reserve(batch->last_records);
+      batch->payload.reserve(std::clamp(2 * batch->last_bytes, kReservedBytesMin, kReservedBytesMax));
+      batch->payload.assign(sizeof(uint64_t) + kCountBytes, '\0');
     }
+    batch->records.push_back({head.slot, head.epoch, head.sequence});
+    ByteWriter{batch->payload}(head);
     ++records_;
     open_ = static_cast<size_t>(batch - batches_.begin());
     return batch->payload;
@@ -48,10 +57,8 @@ class Outgoing {
   void end_record() {
     if (batches_[open_].payload.size() >= kBatchBytes) flush(batches_[open_]);
   }
-  void add_record(MemberId to, const protocol::RecordHead& head, std::string_view body) {
-    ByteWriter writer(begin_record(to));
-    writer(head);
-    writer.raw(body);
+  void add_record(MemberId to, uint8_t position, const protocol::RecordHead& head, std::string_view body) {
+    begin_record(to, position, head).append(body);
     end_record();
   }
   template <class Message>
@@ -74,33 +81,43 @@ class Outgoing {
     return std::exchange(messages_, {});
   }
 
+  [[nodiscard]] SentBatches& sent() { return sent_; }
+  [[nodiscard]] const SentBatches& sent() const { return sent_; }
   [[nodiscard]] uint64_t records() const { return records_; }  // added since the start
 
  private:
-  // A frame's payload begins with the number of its records, which is known last. A varint may have more bytes than it
-  // needs.
+  // A payload begins with the number of the batch and the count of its records, which are known last. A varint may have
+  // more bytes than it needs.
   static constexpr size_t kCountBytes = 4;
-  static constexpr size_t kFirstBytes = 1024;  // of a payload's memory; most take no more
   static constexpr uint64_t kCountMax = uint64_t{1} << (7 * kCountBytes);
   static_assert(kBatchBytes < kCountMax, "each record takes some bytes");
+  static constexpr size_t kReservedBytesMin = 1024;
+  static constexpr size_t kReservedBytesMax = size_t{32} << 10;
   struct Batch {
     MemberId to = kNoMember;
-    uint64_t count = 0;
-    std::string payload;
+    uint8_t position = 0;
+    std::vector<SentBatches::Record> records = {};
+    std::string payload = {};
+    size_t last_records = 0;  // the size of the batch before, so that this one seldom has to grow
+    size_t last_bytes = 0;
   };
 
   void flush(Batch& batch) {
-    if (batch.count == 0) return;
+    if (batch.records.empty()) return;
+    batch.last_records = batch.records.size();
+    batch.last_bytes = batch.payload.size();
+    std::string front = encode(sent_.add(batch.to, std::exchange(batch.records, {})));
     for (size_t i = 0; i < kCountBytes; ++i) {
-      const uint64_t bits = (batch.count >> (7 * i)) & 0x7f;
-      batch.payload[i] = static_cast<char>(i + 1 < kCountBytes ? bits | 0x80 : bits);
+      const uint64_t bits = (batch.last_records >> (7 * i)) & 0x7f;
+      front.push_back(static_cast<char>(i + 1 < kCountBytes ? bits | 0x80 : bits));
     }
+    front.copy(batch.payload.data(), front.size());
     ChainMessage& message = messages_.emplace_back();
     message.to = batch.to;
     message.payload = std::exchange(batch.payload, {});
-    batch.count = 0;
   }
 
+  SentBatches sent_;
   std::vector<Batch> batches_;
   size_t open_ = 0;  // the batch of the record that was begun last
   std::vector<ChainMessage> messages_;

@@ -59,7 +59,7 @@ void RecordQueue::pop_front() {
   }
   keys_ -= hashes.size() / sizeof(uint64_t);
   first_ = record->next;
-  ::operator delete(record);
+  ::operator delete(record, record->bytes());
   if (first_ == nullptr) index_.reset();
 }
 

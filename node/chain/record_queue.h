@@ -19,12 +19,17 @@
 
 namespace chainring::node {
 
+// Names a batch of records that this member has received (node/chain/batches.h).
+using BatchId = uint64_t;
+inline constexpr BatchId kNoBatch = 0;
+
 class RecordQueue {
  public:
   struct Record {
     protocol::RecordHead head;
-    Micros came_at = 0;  // at the head: when the request came
-    bool owed = false;   // nobody can tell whether the tail has answered the write, so the head has to [head-owes]
+    Micros came_at = 0;        // at the head: when the request came
+    BatchId batch = kNoBatch;  // at other members: in which batch the record came
+    bool owed = false;  // nobody can tell whether the tail has answered the write, so the head has to [head-owes]
     uint32_t body_bytes = 0;
     Record* next = nullptr;
 

@@ -7,7 +7,7 @@
 #include <memory>
 #include <vector>
 
-#include "engine/table/hash_table.h"
+#include "base/load_ahead.h"
 #include "node/chain/record_queue.h"
 
 namespace chainring::node {
@@ -32,6 +32,7 @@ struct alignas(64) SlotState {
   MemberId predecessor = kNoMember;  // for a learner: its source
   MemberId successor = kNoMember;
   MemberId head = kNoMember;
+  uint8_t position = 0;  // of this member in the chain; the head has 0
   bool member = false;
   bool gap_requested = false;
   bool dropped_early_record = false;  // a record of an epoch that is not active here yet was dropped
@@ -53,16 +54,15 @@ struct alignas(64) SlotState {
   [[nodiscard]] bool tail() const { return active() && successor == kNoMember; }
   // Whether this member is a learner that accepts what its source sends.
   [[nodiscard]] bool follows() const { return learning && promised <= learning->epoch; }
+  // Whether an acknowledgement that `from` has sent under that epoch commits records.
+  [[nodiscard]] bool takes_acks(MemberId from, Epoch under) const {
+    return active() && under == epoch && from == successor;
+  }
   // Whether this member sends acknowledgements for the slot.
   [[nodiscard]] bool acknowledges() const {
     return predecessor != kNoMember && (learning ? learning->copied : active());
   }
 };
-
-inline void load_ahead(const SlotState& slot) {
-  const auto* const state = reinterpret_cast<const char*>(&slot);
-  for (size_t line = 0; line < sizeof(SlotState); line += alignof(SlotState)) engine::load_ahead(state + line);
-}
 
 // Where many slots are touched one after the other, each is a cache miss. So the next few are loaded at once, with what
 // their first records say. Call it before each item; `slot_of(i)` is the slot of item i of `count`.
@@ -72,11 +72,11 @@ void load_slots_ahead(const std::vector<SlotState>& slots, size_t i, size_t coun
   if (i % kAtOnce != 0) return;
   const size_t end = std::min(count, i + kAtOnce);
   for (size_t k = i; k < end; ++k) {
-    if (slot_of(k) < slots.size()) load_ahead(slots[slot_of(k)]);
+    if (slot_of(k) < slots.size()) load_whole(slots[slot_of(k)]);
   }
   for (size_t k = i; k < end; ++k) {
     if (slot_of(k) < slots.size() && !slots[slot_of(k)].pending.empty()) {
-      engine::load_ahead(slots[slot_of(k)].pending.first());
+      load_whole(*slots[slot_of(k)].pending.first());
     }
   }
 }

@@ -25,8 +25,8 @@ class DeduplicationTables {
   }
 
   // Load what the calls for a slot are going to read: its table, and a while later what that holds of senders.
-  void load_table(Slot slot) const { engine::load_ahead(&tables_[slot]); }
-  void load_senders(Slot slot) const { tables_[slot].load_ahead(); }
+  void load_table(Slot slot) const { load_whole(tables_[slot]); }
+  void load_senders(Slot slot) const { tables_[slot].load_senders(); }
 
   // Remembers the answer to a write that the record carries: its own, or an earlier one's.
   void record(const protocol::RecordHead& head, uint64_t number, std::string_view reply);

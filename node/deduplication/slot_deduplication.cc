@@ -85,8 +85,21 @@ size_t SlotDeduplication::Sender::place_of(uint64_t number) const {
   return first;
 }
 
+// As a rule, a sender has received the only answer that the slot keeps for it, and the next reply is the same: +OK.
+bool SlotDeduplication::Sender::replace_only(const Remembered& answer) {
+  if (answers.size() != 1 || answers[0].number >= answered_below || answer.number < answered_below) return false;
+  Answer& only = answers[0];
+  if (only.reply != answer.reply) return false;
+  only.number = answer.number;
+  only.sequence = answer.sequence;
+  only.recorded = answer.recorded;
+  unrecorded = answer.recorded ? 0 : 1;
+  kept_from = std::min(kept_from, answer.number);
+  return true;
+}
+
 // Numbers come in order, except for retries after a failover. So the place is nearly always the end.
-void SlotDeduplication::Sender::insert(Answer answer) {
+void SlotDeduplication::Sender::insert(const Remembered& answer) {
   // First, so that the queue does not grow for each write.
   while (!answers.empty() && answers[0].number < answered_below) forget_oldest();
   if (answer.number < answered_below) return;
@@ -95,13 +108,14 @@ void SlotDeduplication::Sender::insert(Answer answer) {
   if (!answer.recorded) ++unrecorded;
   reply_bytes += static_cast<uint32_t>(answer.reply.size());
   kept_from = std::min(kept_from, answer.number);
+  Answer copy{answer.number, answer.sequence, answer.recorded, std::string(answer.reply)};
   const bool is_known = place > 0 && answers[place - 1].number == answer.number;
   if (is_known) {  // it was noted here, and has run at another head
     if (!answers[place - 1].recorded) --unrecorded;
     reply_bytes -= static_cast<uint32_t>(answers[place - 1].reply.size());
-    answers[place - 1] = std::move(answer);
+    answers[place - 1] = std::move(copy);
   } else {
-    answers.insert(place, std::move(answer));
+    answers.insert(place, std::move(copy));
   }
   if (answers.size() > kAnswersMax) {
     answered_below = answers[0].number + 1;
@@ -128,25 +142,26 @@ void SlotDeduplication::Sender::drop_reply(size_t place) {
   std::string().swap(answers[place].reply);  // frees the memory
 }
 
-void SlotDeduplication::add(Incarnation sender, uint64_t answered_below, Answer answer, Micros now) {
+void SlotDeduplication::add(Incarnation sender, uint64_t answered_below, const Remembered& answer, Micros now) {
   ASSERT(answer.number != 0, "only numbered writes are remembered");
   Sender& known = sender_for_writing(sender, answer.number, now);
   known.wrote_at = now;
   if (answer.recorded) known.recorded_at = now;
   known.answered_below = std::max(known.answered_below, answered_below);
+  if (known.replace_only(answer)) return;
   bytes_ -= known.bytes();
-  known.insert(std::move(answer));
+  known.insert(answer);
   bytes_ += known.bytes();
 }
 
 void SlotDeduplication::record(Incarnation sender, uint64_t number, uint64_t answered_below, Sequence sequence,
                                std::string_view reply, Micros now) {
-  add(sender, answered_below, {number, sequence, true, std::string(kept(reply))}, now);
+  add(sender, answered_below, {number, sequence, true, kept(reply)}, now);
 }
 
 void SlotDeduplication::note(Incarnation sender, uint64_t number, uint64_t answered_below, Sequence sequence,
                              std::string_view reply, Micros now) {
-  add(sender, answered_below, {number, sequence, false, std::string(kept(reply))}, now);
+  add(sender, answered_below, {number, sequence, false, kept(reply)}, now);
 }
 
 std::vector<protocol::EarlierAnswer> SlotDeduplication::take_unrecorded(Incarnation sender, uint64_t answered_below,

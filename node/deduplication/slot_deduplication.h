@@ -12,8 +12,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/load_ahead.h"
 #include "base/time.h"
-#include "engine/table/hash_table.h"
 #include "node/deduplication/answer_queue.h"
 #include "protocol/wire/chain_messages.h"
 #include "protocol/wire/messages.h"
@@ -93,11 +93,10 @@ class SlotDeduplication {
   // members read their clocks when they apply a record, so one member may drop such a sender before the other.
   [[nodiscard]] bool covers(const SlotDeduplication& other, Micros now, Micros others_now) const;
 
-  // Loads the first sender, who is the only one as a rule.
-  void load_ahead() const {
-    if (senders_.empty()) return;
-    engine::load_ahead(senders_.data());
-    engine::load_ahead(reinterpret_cast<const char*>(senders_.data() + 1) - 1);
+  // Loads the first sender, and the ids of the others.
+  void load_senders() const {
+    if (!senders_.empty()) load_whole(senders_.front());
+    for (size_t place = 1; place < senders_.size(); ++place) load_ahead(&senders_[place].id);
   }
 
   void clear() { *this = SlotDeduplication(); }
@@ -106,6 +105,13 @@ class SlotDeduplication {
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
  private:
+  // An Answer whose reply is not copied yet.
+  struct Remembered {
+    uint64_t number = 0;
+    Sequence sequence = 0;
+    bool recorded = true;
+    std::string_view reply;
+  };
   struct Sender {
     Incarnation id = 0;
     uint64_t answered_below = 0;
@@ -117,7 +123,8 @@ class SlotDeduplication {
     uint64_t kept_from = 0;                                // answers below this number have no reply any more
     [[nodiscard]] size_t place_of(uint64_t number) const;  // the index of the first answer whose number is not below
     [[nodiscard]] size_t bytes() const { return sizeof(Sender) + answers.allocated_bytes() + reply_bytes; }
-    void insert(Answer answer);
+    void insert(const Remembered& answer);
+    [[nodiscard]] bool replace_only(const Remembered& answer);
     void forget_oldest();
     void drop_oldest_replies();
     void drop_reply(size_t place);
@@ -125,7 +132,7 @@ class SlotDeduplication {
   [[nodiscard]] static bool is_silent(const Sender& sender, Micros now) {
     return now - sender.wrote_at >= kSenderSilence;
   }
-  void add(Incarnation sender, uint64_t answered_below, Answer answer, Micros now);
+  void add(Incarnation sender, uint64_t answered_below, const Remembered& answer, Micros now);
   Sender& sender_for_writing(Incarnation sender, uint64_t number, Micros now);
   void forget_oldest_sender(Micros now);
   void drop(std::vector<Sender>::iterator sender);

@@ -109,47 +109,67 @@ void AcceptedLinks::on_peer_event(const NetEvent& event, Peer& peer) {
 // share of the turn is used up. Members have a share too, but are heard under backpressure: their acknowledgements end
 // it.
 bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
-  const bool has_share = peer.is_router();
-  bool share_used_up = false;
+  const bool waited = std::exchange(peer.waits_for_turn, false);
   peer.share.begin(view_.turn);
   const std::string_view input = transport_.input(conn);
   size_t taken = 0;
   size_t member_bytes = 0;  // weighted by what they cost
   protocol::FrameState state = protocol::FrameState::ready;
-  std::span<const RouterRequests::Parsed> parsed;  // the next frames
-  for (;;) {
-    if (has_share) {
-      store_.memory.update_backpressure();
-      peer.full = is_full(conn);
-      if (peer.full || store_.memory.backpressure()) break;
-    }
-    protocol::Frame frame;
+  for (protocol::Frame frame;; taken += frame.size) {
     state = protocol::parse_frame(input.substr(taken), frame);
     if (state != protocol::FrameState::ready) break;
-    share_used_up = has_share ? peer.share.used_up() : member_bytes >= kMemberBytesPerTurn;
-    if (share_used_up) break;
-    if (parsed.empty() && has_share) parsed = requests_.parse_batch(input.substr(taken));
+    peer.waits_for_turn = !peer.is_router() && member_bytes >= kMemberBytesPerTurn;
+    if (peer.waits_for_turn || !may_take(conn, peer)) break;
+    member_bytes += frame.type == FrameType::copy_part ? kCopyWeight * frame.size : frame.size;
+    if (frame.type == FrameType::request) {
+      if (take_requests(conn, peer, frame.payload)) continue;
+      break;
+    }
     const size_t unsent = transport_.unsent(conn);
     std::shared_ptr<const std::string> owner;
     const bool is_piece = frame.type == FrameType::piece;
     if (is_piece && peer.pieces.add(frame, owner) == protocol::FrameState::error) return false;
-    if (parsed.empty()) {
-      on_frame(conn, peer, frame);
-    } else {
-      requests_.submit(peer.sender, parsed.front());
-      parsed = parsed.subspan(1);
-    }
-    taken += frame.size;
-    member_bytes += frame.type == FrameType::copy_part ? kCopyWeight * frame.size : frame.size;
+    on_frame(conn, peer, frame);
     peer.share.add_request(frame.size);
     peer.share.add_reply(std::max(transport_.unsent(conn), unsent) - unsent);
   }
-  if (share_used_up && !peer.waits_for_turn) waiting_.push_back(conn);
-  peer.waits_for_turn = share_used_up;
+  if (peer.is_router()) {
+    store_.memory.update_backpressure();
+    peer.full = is_full(conn);
+  }
+  if (peer.waits_for_turn && !waited) waiting_.push_back(conn);
   note_read(peer, taken, state == protocol::FrameState::need_more ? 0 : input.size() - taken);
   transport_.consume(conn, taken);
   update_reading(conn, peer);
   return state != protocol::FrameState::error;
+}
+
+bool AcceptedLinks::may_take(ConnId conn, Peer& peer) {
+  if (!peer.is_router()) return true;
+  store_.memory.update_backpressure();
+  if (is_full(conn) || store_.memory.backpressure()) return false;
+  peer.waits_for_turn = peer.share.used_up();
+  return !peer.waits_for_turn;
+}
+
+// Returns false if some requests of the batch have to wait. Its frame then stays in the input. The limits are checked
+// between the requests, because each of them may have a long reply.
+bool AcceptedLinks::take_requests(ConnId conn, Peer& peer, std::string_view items) {
+  size_t unsent = transport_.unsent(conn);
+  while (peer.batch_taken < items.size()) {
+    const std::span<const RouterRequests::Parsed> requests = requests_.parse_batch(items.substr(peer.batch_taken));
+    if (requests.empty()) break;  // the rest is malformed
+    for (const RouterRequests::Parsed& request : requests) {
+      requests_.submit(peer.sender, request);
+      peer.batch_taken += request.size;
+      const size_t before = std::exchange(unsent, transport_.unsent(conn));
+      peer.share.add_request(request.size);
+      peer.share.add_reply(std::max(unsent, before) - before);
+      if (peer.batch_taken < items.size() && !may_take(conn, peer)) return false;
+    }
+  }
+  peer.batch_taken = 0;
+  return true;
 }
 
 // `left`: the bytes of whole frames that were not handled. A link that is always busy may never be read to its end. So
@@ -199,8 +219,11 @@ void AcceptedLinks::on_frame(ConnId conn, Peer& peer, const protocol::Frame& fra
       return peer::send_pong(transport_, conn);
     case FrameType::piece:  // not the last one
       return;
-    case FrameType::request:
-      return requests_.on_request(peer.sender, frame.payload);
+    case FrameType::request:  // one large request, which came in pieces
+      for (const RouterRequests::Parsed& request : requests_.parse_batch(frame.payload)) {
+        requests_.submit(peer.sender, request);
+      }
+      return;
     case FrameType::slots_request:
       return requests_.on_slots_request(conn, frame.payload);
     case FrameType::stop_waiting:

@@ -75,6 +75,7 @@ class AcceptedLinks {
     session::TurnShare share;
     peer::PieceReceiver pieces;
     bool waits_for_turn = false;  // its share of the turn is used up
+    size_t batch_taken = 0;       // bytes of the requests in the first frame of its input that are submitted already
     // Too many of its replies are unsent, so no more requests are read from it [memory-backpressure].
     bool full = false;
     Micros read_at = 0;  // all bytes that had arrived by this time have been handled
@@ -86,6 +87,8 @@ class AcceptedLinks {
 
   void on_peer_event(const NetEvent& event, Peer& peer);
   [[nodiscard]] bool take_frames(ConnId conn, Peer& peer);  // false when they are malformed
+  [[nodiscard]] bool may_take(ConnId conn, Peer& peer);
+  [[nodiscard]] bool take_requests(ConnId conn, Peer& peer, std::string_view items);
   void on_frame(ConnId conn, Peer& peer, const protocol::Frame& frame);
   void pass_on(ConnId conn, const Peer& peer, const protocol::Frame& frame);  // what a router says to others
   void update_reading(ConnId conn, const Peer& peer);

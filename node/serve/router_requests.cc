@@ -43,13 +43,14 @@ std::string malformed(const Request& request) {
 
 }  // namespace
 
-std::span<const RouterRequests::Parsed> RouterRequests::parse_batch(std::string_view frames) {
+std::span<const RouterRequests::Parsed> RouterRequests::parse_batch(std::string_view items) {
   batch_.clear();
   size_t count = 0;
-  for (protocol::Frame frame; count < parsed_.size(); ++count, frames.remove_prefix(frame.size)) {
-    auto& [head, payload, batched] = parsed_[count];
-    if (protocol::parse_frame(frames, frame) != protocol::FrameState::ready) break;
-    if (frame.type != protocol::FrameType::request || !protocol::split_payload(frame.payload, head, payload)) break;
+  for (; count < parsed_.size() && !items.empty(); ++count) {
+    auto& [head, payload, batched, size] = parsed_[count];
+    const size_t before = items.size();
+    if (!protocol::take_item(items, head, payload)) break;
+    size = before - items.size();
     const bool is_command = (head.flags & protocol::kRequestTransaction) == 0 && head.db < engine::kDatabaseCount;
     std::string_view rest = payload;
     batched = is_command && batch_.add(rest, head.db) && rest.empty() ? &batch_.requests().back() : nullptr;
@@ -72,11 +73,6 @@ bool RouterRequests::parse(Request& request, const session::ParsedRequest* batch
   }
   return request.command != nullptr && protocol::arity_fits(*request.command, request.args.size()) &&
          request.db < engine::kDatabaseCount;
-}
-
-void RouterRequests::on_request(const Sender& sender, std::string_view payload) {
-  Parsed parsed;
-  if (protocol::split_payload(payload, parsed.head, parsed.payload)) submit(sender, parsed);
 }
 
 void RouterRequests::submit(const Sender& sender, const Parsed& parsed) {
@@ -279,8 +275,7 @@ std::string* RouterRequests::begin_reply(const RequestContext& requested) {
   if (out == nullptr) return nullptr;
   frame_begin_ = out->size();
   const protocol::Reply reply{requested.to.request, store_.chains().epoch(requested.slot), ReplyStatus::done};
-  protocol::append_frame(*out, protocol::FrameType::reply,
-                         [&](std::string& body) { protocol::MessageWriter{body}.write(reply); });
+  protocol::append_frame(*out, protocol::FrameType::reply, [&](std::string& body) { ByteWriter{body}(reply); });
   return out;
 }
 
@@ -298,25 +293,29 @@ void RouterRequests::release(Slot slot, const Destination& to, std::string_view 
 // The tail answers only while the sender takes its replies [tail-answers]. Otherwise the head does, which also stops
 // reading that sender's requests [memory-backpressure].
 bool RouterRequests::answer_for(MemberId head, const WriteAnswer& answer) {
-  const ConnId link = links_.link_from(answer.sender);
-  if (link == kNoConn || transport_.unsent(link) > kReplyBacklogMax) return false;
-  return send_write_reply(link, head, answer, ReplyStatus::done);
+  if (answer.sender != answers_to_ || answers_.full()) end_answers();
+  if (answers_.empty()) {
+    const ConnId link = links_.link_from(answer.sender);
+    if (transport_.output(link) == nullptr || transport_.unsent(link) > kReplyBacklogMax) return false;
+    answers_to_ = answer.sender;
+  }
+  answers_.add(write_reply(head, answer, ReplyStatus::done), answer.reply);
+  return true;
+}
+
+void RouterRequests::end_answers() {
+  if (!answers_.empty()) answers_.end(transport_.output(links_.link_from(answers_to_)));
 }
 
 void RouterRequests::answer_as_head(const WriteAnswer& answer, bool committed) {
-  const ConnId link = links_.link_from(answer.sender);
-  if (link == kNoConn) return;  // the sender asks again by the number of the write
+  std::string* const out = transport_.output(links_.link_from(answer.sender));
+  if (out == nullptr) return;  // the sender asks again by the number of the write
   const auto status = committed ? ReplyStatus::done : ReplyStatus::unsettled;
-  static_cast<void>(send_write_reply(link, view_.self, answer, status));
+  protocol::append_frame(*out, protocol::FrameType::write_reply, write_reply(view_.self, answer, status), answer.reply);
 }
 
-bool RouterRequests::send_write_reply(ConnId link, MemberId head, const WriteAnswer& answer, ReplyStatus status) {
-  std::string* const out = transport_.output(link);
-  if (out == nullptr) return false;
-  const protocol::WriteReply reply{
-      head, answer.request, answer.slot, answer.number, store_.chains().epoch(answer.slot), status};
-  protocol::append_frame(*out, protocol::FrameType::write_reply, reply, answer.reply);
-  return true;
+protocol::WriteReply RouterRequests::write_reply(MemberId head, const WriteAnswer& answer, ReplyStatus status) const {
+  return {head, answer.request, answer.slot, answer.number, store_.chains().epoch(answer.slot), status};
 }
 
 void RouterRequests::unsettled(Slot slot, const Destination& to) {

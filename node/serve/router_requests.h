@@ -16,6 +16,7 @@
 #include "base/time.h"
 #include "node/serve/request_scheduler.h"
 #include "protocol/command/command.h"
+#include "protocol/wire/batch.h"
 #include "session/client/request_batch.h"
 
 namespace chainring::node {
@@ -61,19 +62,18 @@ class RouterRequests final : private RequestSource, private AnswerSink {
     store_.blocking.waiters().forget_link(link);
   }
 
-  // A `request` frame.
+  // One request of a batch.
   struct Parsed {
     protocol::Request head;
     std::string_view payload;
     const session::ParsedRequest* batched = nullptr;  // nullptr: the payload is not parsed yet
+    size_t size = 0;                                  // in its frame, in bytes
   };
-  // Parses the `request` frames at the front of `frames`, and loads their keys. Lifetime of the result: that of the
-  // frames, and until the next call or table.
-  [[nodiscard]] std::span<const Parsed> parse_batch(std::string_view frames);
+  // Parses the first requests in `items`, the payload of a `request` frame, and loads their keys. The result is empty
+  // if there is no whole request. Lifetime: that of `items`, and until the next call or table.
+  [[nodiscard]] std::span<const Parsed> parse_batch(std::string_view items);
   void submit(const Sender& sender, const Parsed& parsed);
 
-  // Payloads of `request` and `slots_request` frames.
-  void on_request(const Sender& sender, std::string_view payload);
   void on_slots_request(ConnId link, std::string_view payload);
   void on_stop_waiting(ConnId link, std::string_view payload);
 
@@ -91,6 +91,7 @@ class RouterRequests final : private RequestSource, private AnswerSink {
  private:
   // ---- AnswerSink
   [[nodiscard]] bool answer_for(MemberId head, const WriteAnswer& answer) override;
+  void end_answers() override;
   void answer_as_head(const WriteAnswer& answer, bool committed) override;
   void request_took(Micros took) override;
 
@@ -119,8 +120,8 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   void try_early(KeyWaiters::Turn turn);
 
   void answer(ConnId link, uint64_t request, Slot slot, protocol::ReplyStatus status, std::string_view body);
-  [[nodiscard]] bool send_write_reply(ConnId link, MemberId head, const WriteAnswer& answer,
-                                      protocol::ReplyStatus status);
+  [[nodiscard]] protocol::WriteReply write_reply(MemberId head, const WriteAnswer& answer,
+                                                 protocol::ReplyStatus status) const;
 
   const NodeView& view_;
   Store& store_;
@@ -140,6 +141,8 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   protocol::RequestParser parser_;
   session::RequestBatch batch_;
   std::array<Parsed, session::RequestBatch::kRequestsMax> parsed_;
+  protocol::Batch answers_{protocol::FrameType::write_reply};  // of the tail, until end_answers()
+  Incarnation answers_to_ = 0;
   Counts counts_;
 };
 

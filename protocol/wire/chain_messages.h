@@ -51,9 +51,11 @@ struct Record : RecordHead {
     a(key_hashes, earlier, reply, ops);
   }
 };
+// A batch. Its records belong to chains in which the sender has the same position [batch-acks].
 struct Records {
   std::vector<Record> records;
-  void fields(auto& a) { a(records); }
+  uint64_t number = 0;  // ascends at the sender; with 0, the receiver acknowledges each slot instead of the batch
+  void fields(auto& a) { a(number, records); }
 };
 
 struct AckItem {
@@ -67,11 +69,19 @@ struct AckItem {
   uint32_t waited_us = 0;  // since the last of these records was committed
   void fields(auto& a) { a(slot, epoch, committed, memory_pressure, unanswered, waited_us); }
 };
+// All members from the sender to the tails have applied all records of this batch [batch-acks].
+struct BatchAck {
+  uint64_t number = 0;
+  uint32_t waited_us = 0;  // since the last of its records was committed
+  void fields(auto& a) { a(number, waited_us); }
+};
+// The receiver handles the items first, in their order, because they name the writes that the tail has not answered.
 struct Ack {
   std::vector<AckItem> items;
   uint64_t shared_revision =
       0;  // Shared::revision, as the sender knows it: by which maxmemory it speaks [shared-settings]
-  void fields(auto& a) { a(items, shared_revision); }
+  std::vector<BatchAck> batches = {};
+  void fields(auto& a) { a(items, shared_revision, batches); }
 };
 
 // Asks the predecessor to send this slot's records again, from `expected` on.

@@ -4,13 +4,10 @@
 // Thread-safety: none needed; functions over the caller's buffers.
 #pragma once
 
-#include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <cstring>
 #include <string>
 #include <string_view>
-#include <type_traits>
 
 #include "base/bytes.h"
 #include "base/check.h"
@@ -20,7 +17,7 @@ namespace chainring::protocol {
 
 // Both ends of a link must have the same one. A change of the messages, or of the entries of the coordinators' log,
 // takes the next number; tests compare recorded bytes of both.
-inline constexpr uint32_t kWireVersion = 23;
+inline constexpr uint32_t kWireVersion = 24;
 
 // Pinned: a number on the wire never changes its meaning.
 enum class FrameType : uint16_t {
@@ -42,11 +39,11 @@ enum class FrameType : uint16_t {
   rules_checked = 17,  // node -> coordinator: RulesChecked
   shared = 18,         // coordinator -> node, router: Shared
   crashed = 19,        // dying process -> every peer; node, router -> coordinator: CrashReport
-  request = 20,        // router or node -> node or coordinator: Request
+  request = 20,        // router or node -> node or coordinator: Request, or to a node a batch of them
   reply = 21,          // the other way: Reply
   slots_request = 22,  // router -> node: SlotsRequest
   slots_reply = 23,    // the other way: SlotsReply
-  write_reply = 24,    // tail -> router: WriteReply
+  write_reply = 24,    // tail -> router: a batch of WriteReply
   try_again = 25,      // node -> router: TryAgain
   stop_waiting = 26,   // router -> node: StopWaiting
   piece = 27,          // router <-> node: Piece
@@ -120,32 +117,6 @@ template <class Message>
   return !reader.failed();
 }
 
-// Encodes as ByteWriter does. A message of numbers alone, as before each request and reply, takes a single append.
-struct MessageWriter {
-  static constexpr bool kReads = false;
-  std::string& out;
-
-  template <class Message>
-  void write(const Message& message) {
-    if constexpr (requires(Message& one) { one.fields(*this); }) {
-      const_cast<Message&>(message).fields(*this);  // it only reads them
-    } else {
-      (*this)(message);
-    }
-  }
-  template <class... T>
-  void operator()(const T&... values) {
-    if constexpr (std::endian::native == std::endian::little && ((std::is_integral_v<T> || std::is_enum_v<T>) && ...)) {
-      char bytes[(sizeof(T) + ...)];
-      size_t size = 0;
-      ((std::memcpy(bytes + size, &values, sizeof(T)), size += sizeof(T)), ...);
-      out.append(bytes, size);
-    } else {
-      ByteWriter{out}(values...);
-    }
-  }
-};
-
 // The frame that begins at `start` goes up to the end of `out`.
 inline void end_frame(std::string& out, size_t start) {
   const size_t payload = out.size() - start - kFrameHeaderBytes;
@@ -164,7 +135,7 @@ void append_frame(std::string& out, FrameType type, Write&& write) {
 template <class Message>
 void append_frame(std::string& out, FrameType type, const Message& message, std::string_view tail) {
   append_frame(out, type, [&](std::string& body) {
-    MessageWriter{body}.write(message);
+    ByteWriter{body}(message);
     body.append(tail);
   });
 }

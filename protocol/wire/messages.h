@@ -353,6 +353,9 @@ enum class Sent : uint8_t { once = 0, again = 1 };
   return (flags & kRequestResent) != 0 ? Sent::again : Sent::once;
 }
 
+// The length of a body that fills the rest of its frame, see protocol/wire/batch.h.
+inline constexpr uint32_t kRestOfFrame = UINT32_MAX;
+
 // The command's own bytes follow: one RESP request, or the transaction that protocol/wire/transaction.h describes.
 struct Request {
   uint64_t id = 0;  // unique on this link; the reply repeats it
@@ -364,7 +367,8 @@ struct Request {
   uint64_t number = 0;          // numbers the sender's writes to this slot, from 1; 0 for a read
   uint64_t answered_below = 0;  // all writes of the sender to this slot with lower numbers are answered
   uint64_t client = 0;          // a waiter, or a client that tracks keys
-  void fields(auto& a) { a(id, slot, db, flags, attempt, epoch, number, answered_below, client); }
+  uint32_t body_bytes = kRestOfFrame;
+  void fields(auto& a) { a(id, slot, db, flags, attempt, epoch, number, answered_below, client, body_bytes); }
 };
 
 enum class ReplyStatus : uint8_t {
@@ -399,7 +403,8 @@ struct WriteReply {
   uint64_t number = 0;                     // of the write
   Epoch epoch = 0;                         // of the slot when the reply left [lease-check]
   ReplyStatus status = ReplyStatus::done;  // or `unsettled`
-  void fields(auto& a) { a(head, id, slot, number, epoch, status); }
+  uint32_t body_bytes = kRestOfFrame;
+  void fields(auto& a) { a(head, id, slot, number, epoch, status, body_bytes); }
 };
 
 // There is something for clients that wait: their blocking commands have to be tried again [waiters-queue].

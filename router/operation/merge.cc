@@ -22,12 +22,12 @@ bool is_null(std::string_view reply) { return reply == "_\r\n" || reply == "$-1\
 
 }  // namespace
 
-SplitMerge::SplitMerge(Kind kind, bool write, std::vector<std::vector<uint32_t>> keys_of_leg, size_t reply_bytes_max)
+SplitMerge::SplitMerge(Kind kind, bool write, std::vector<Keys> keys_of_leg, size_t reply_bytes_max)
     : kind_(kind),
       write_(write),
       keys_of_leg_(std::move(keys_of_leg)),
       reply_bytes_max_(reply_bytes_max),
-      replies_(keys_of_leg_.size()),
+      replies_(kind == Kind::values || kind == Kind::marks ? keys_of_leg_.size() : 0),
       missing_(keys_of_leg_.size()) {}
 
 void SplitMerge::fail(std::string_view error) {

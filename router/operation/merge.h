@@ -11,6 +11,8 @@
 #include <string_view>
 #include <vector>
 
+#include <boost/container/small_vector.hpp>
+
 #include "base/random.h"
 #include "protocol/reply.h"
 #include "protocol/slot_figures.h"
@@ -25,11 +27,11 @@ using session::Ending;
 class SplitMerge {
  public:
   enum class Kind : uint8_t { sum, values, ok, marks };
+  using Keys = boost::container::small_vector<uint32_t, 2>;
 
   // `keys_of_leg[i]`: which of the request's keys leg i carries, in the leg's order. When the values are longer than
   // `reply_bytes_max`, they are dropped and the whole reply is an error.
-  SplitMerge(Kind kind, bool write, std::vector<std::vector<uint32_t>> keys_of_leg,
-             size_t reply_bytes_max = protocol::kReplyBytesMax);
+  SplitMerge(Kind kind, bool write, std::vector<Keys> keys_of_leg, size_t reply_bytes_max = protocol::kReplyBytesMax);
 
   // REQUIRES: called once for each leg.
   void add(uint32_t leg, Ending ending, std::string_view reply);
@@ -44,7 +46,7 @@ class SplitMerge {
 
   const Kind kind_;
   const bool write_;
-  const std::vector<std::vector<uint32_t>> keys_of_leg_;
+  const std::vector<Keys> keys_of_leg_;
   const size_t reply_bytes_max_;
   std::vector<std::string> replies_;
   size_t reply_bytes_ = 0;

@@ -6,7 +6,7 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <deque>
+#include <list>
 #include <memory>
 #include <span>
 #include <string>
@@ -125,7 +125,7 @@ class Operation : public session::LegOwner {
   void submit_leg(uint32_t leg, Place place, uint16_t flags, std::string_view bytes, Micros now, uint64_t client = 0);
   // Calls one head for many slots, with a command that writes nothing. REQUIRES: lane.open().
   void send_call(Lane& lane, uint32_t tag, std::vector<protocol::SlotRange> slots, std::string_view bytes);
-  [[nodiscard]] std::deque<SlotsCall>& calls() { return calls_; }  // those that are not in flight any more included
+  [[nodiscard]] std::list<SlotsCall>& calls() { return calls_; }  // those that are not in flight any more included
   void forget_calls();
 
   Services& services_;
@@ -140,7 +140,7 @@ class Operation : public session::LegOwner {
  private:
   void reply_to_client(std::string_view reply);
 
-  std::deque<SlotsCall> calls_;  // their addresses stay
+  std::list<SlotsCall> calls_;  // their addresses stay
   uint32_t open_legs_ = 0;
   bool answered_ = false;
 };

@@ -23,10 +23,11 @@ SplitMerge::Kind merge_of(const protocol::CommandSpec& command) {
   return SplitMerge::Kind::ok;
 }
 
-std::vector<std::vector<uint32_t>> keys_by_leg(const Plan& plan) {
-  std::vector<std::vector<uint32_t>> keys_of_leg;
+std::vector<SplitMerge::Keys> keys_by_leg(const Plan& plan) {
+  std::vector<SplitMerge::Keys> keys_of_leg;
+  keys_of_leg.reserve(std::min<size_t>(plan.keys.size(), session::kPlaceCount));
   for_each_place(plan, [&](std::span<const Plan::Key> keys) {
-    std::vector<uint32_t>& leg = keys_of_leg.emplace_back();
+    SplitMerge::Keys& leg = keys_of_leg.emplace_back();
     for (const Plan::Key& key : keys) leg.push_back(key.order);
   });
   return keys_of_leg;
@@ -40,13 +41,16 @@ Split::Split(Services& services, const session::ClientRequest& request, const Pl
       kind_(kind_of(*request.command, allow_replica_reads)),
       merge_(merge_of(*request.command), kind_ == Leg::write, keys_by_leg(plan)) {
   const auto step = static_cast<size_t>(request.command->step);  // a key and its value, if it has one
-  std::vector<std::string_view> args;
+  requests_.reserve(request.bytes.size() + kUsualLegs * (request.args[0].size() + 16));
+  boost::container::small_vector<std::string_view, 8> args;
   for_each_place(plan, [&](std::span<const Plan::Key> keys) {
     args.assign(1, request.args[0]);
     for (const Plan::Key& key : keys) {
       for (size_t i = 0; i < step; ++i) args.push_back(request.args[key.argument + i]);
     }
-    parts_.push_back({keys.front().place, request_bytes(args)});
+    protocol::append_request(requests_, {args.data(), args.size()});
+    places_.push_back(keys.front().place);
+    ends_.push_back(requests_.size());
   });
 }
 
@@ -56,8 +60,16 @@ Operation::Leg Split::kind_of(const protocol::CommandSpec& command, bool allow_r
 }
 
 void Split::start(Micros now) {
-  const std::vector<Part> parts = std::exchange(parts_, {});
-  for (uint32_t leg = 0; leg < parts.size(); ++leg) submit_leg(leg, parts[leg].place, kind_, parts[leg].bytes, now);
+  const auto places = std::exchange(places_, {});
+  const auto ends = std::exchange(ends_, {});
+  const std::string requests = std::exchange(requests_, {});
+  size_t begin = 0;
+  for (uint32_t leg = 0; leg < places.size(); begin = ends[leg++]) {
+    if (leg % kUsualLegs == 0) {
+      services_.dispatcher.look_ahead({&places[leg], std::min(kUsualLegs, places.size() - leg)});
+    }
+    submit_leg(leg, places[leg], kind_, std::string_view(requests).substr(begin, ends[leg] - begin), now);
+  }
 }
 
 void Split::leg_ended(uint32_t leg, Ending ending, std::string_view reply, Micros) {

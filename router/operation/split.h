@@ -1,5 +1,7 @@
-// A command whose keys are in several places: MGET, MSET, DEL, UNLINK, EXISTS, TOUCH. One request goes to each place.
-// Not atomic.
+// A command whose keys are in several places: MGET, MSET, DEL, UNLINK, EXISTS, TOUCH. It is not atomic.
+//
+// Each place gets a request of its own, since slots move and fail over one by one. The requests for one node travel in
+// one batch.
 //
 // Thread-safety: none.
 #pragma once
@@ -19,16 +21,17 @@ class Split final : public Operation {
   void start(Micros now) override;
 
  private:
-  struct Part {
-    Place place;
-    std::string bytes;
-  };
+  static constexpr size_t kUsualLegs = 16;
+
   void leg_ended(uint32_t leg, Ending ending, std::string_view reply, Micros now) override;
 
   [[nodiscard]] static Leg kind_of(const protocol::CommandSpec& command, bool allow_replica_reads);
 
   const Leg kind_;
-  std::vector<Part> parts_;  // one for each leg; empty after start()
+  // The requests of all legs, one after the other, and the place and the end of each. They are empty after start().
+  std::string requests_;
+  boost::container::small_vector<Place, kUsualLegs> places_;
+  boost::container::small_vector<size_t, kUsualLegs> ends_;
   SplitMerge merge_;
 };
 

@@ -177,10 +177,14 @@ void Links::check_reachability(Micros now) {
   }
 }
 
+void Links::end_batches() {
+  for (const auto& [id, node] : nodes_) node->lane.end_batch();
+}
+
 Micros Links::next_tick() const {
   Micros next = coordinators_.next_tick();
   for (const auto& [id, node] : nodes_) {
-    if (node->lane.has_pieces_due()) return 0;
+    if (node->lane.has_pieces_due() || node->lane.has_batch()) return 0;
     if (!node->gone) next = std::min({next, node->link.next_tick(), node->lane.next_silence_check()});
   }
   return next;

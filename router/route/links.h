@@ -52,6 +52,8 @@ class Links final : public session::Lanes {
   // Returns whether the event was one of these links'.
   bool on_event(const NetEvent& event, Micros now, const peer::PeerIdentity& ours);
   void tick(Micros now, const peer::PeerIdentity& ours);
+  // Sends the requests of this turn, in one batch for each node.
+  void end_batches();
   [[nodiscard]] Micros next_tick() const;
 
   [[nodiscard]] bool has_lapsed(MemberId member) const override { return !live_.contains(member); }

@@ -47,9 +47,13 @@ class Arrivals {
       const uint64_t end = std::min(batch.end, head);
       count(batch.command, now - batch.at, end - first_);
       first_ = end;
+      last_left_came_at_ = batch.at;
       if (first_ == batch.end) batches_.pop_front();
     }
   }
+
+  // Whether the first unanswered request came in the same turn as the one whose reply has left last.
+  [[nodiscard]] bool is_within_pipeline() const { return !batches_.empty() && batches_[0].at == last_left_came_at_; }
 
  private:
   struct Batch {
@@ -58,6 +62,7 @@ class Arrivals {
     protocol::CommandId command = protocol::CommandId::count_;  // count_: of a request that was refused
   };
   Fifo<Batch> batches_;
+  Micros last_left_came_at_ = kNever;
   uint64_t first_ = 0;  // the first position whose reply has not left
 };
 

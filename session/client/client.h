@@ -77,6 +77,7 @@ struct Client {
     bool watched_for_end = false;  // it waits in a blocking command, and is read only to see whether it closes
     bool probed = false;           // it has waited for a lock, so the system probes it soon
     bool stalled = false;          // nothing is read or executed: from its first hold until it is resumed
+    bool output_delayed = false;   // its replies wait for the rest of their pipeline
     bool resuming = false;         // is in the list of clients that will be resumed
   } state;
 

@@ -75,6 +75,13 @@ void Connections::complete(Client& client, uint64_t position, std::string_view r
           if (duration < kMicrosPerMilli || command == CommandId::count_) return;
           latency_.note(protocol::command(command).has(protocol::kFast) ? "fast-command" : "command", {}, duration);
         });
+    // The replies to a pipeline come from several nodes. They leave in one packet, as they would from Redis.
+    if (client.arrivals.is_within_pipeline() && !client.state.stalled) {
+      client.state.output_delayed = true;
+      env_.transport.delay_output(client.conn, added);
+    } else {
+      end_delay(client);
+    }
     client.memory.output_bytes += added;
     add_memory(client, added);
     counters_.net_output_bytes += added;
@@ -87,6 +94,10 @@ void Connections::complete(Client& client, uint64_t position, std::string_view r
   if (client.state.stalled) release_for_backlog(client);
 }
 
+void Connections::end_delay(Client& client) {
+  if (std::exchange(client.state.output_delayed, false)) env_.transport.end_delay(client.conn);
+}
+
 void Connections::push(ClientId id, std::string_view bytes) {
   Client* const client = find_alive(id);
   if (client == nullptr) return;
@@ -94,6 +105,7 @@ void Connections::push(ClientId id, std::string_view bytes) {
   if (out == nullptr) return;  // the connection is gone, and its `closed` event is about to come
   ReplyOutput output{env_.transport, client->conn, out};
   client->replies.push(bytes, output);
+  end_delay(*client);
   client->memory.output_bytes += output.added;
   counters_.net_output_bytes += output.added;
   add_memory(*client, bytes.size());
@@ -139,6 +151,7 @@ void Connections::check_output(Client& client) {
 
 void Connections::hold(Client& client, HoldReason reason) {
   client.holds.add(reason);
+  end_delay(client);
   if (!std::exchange(client.state.stalled, true)) env_.transport.set_reading(client.conn, false);
 }
 

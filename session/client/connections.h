@@ -112,6 +112,7 @@ class Connections {
   [[nodiscard]] RecentLoad& recent() { return recent_; }
 
  private:
+  void end_delay(Client& client);
   // With so many requests under way a client is not read any more, until half of them have been answered.
   static constexpr size_t kPendingRepliesMax = 1024;
   // While a client leaves so many bytes of replies unread, none of its requests are executed, whatever

@@ -10,6 +10,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -20,6 +21,7 @@
 #include "base/fifo.h"
 #include "base/shared_bytes.h"
 #include "base/world/transport.h"
+#include "session/client/turn_share.h"
 
 namespace chainring::session {
 
@@ -115,6 +117,7 @@ class ReplyQueue {
   }
   Waiting& waiting_at(uint64_t position) {
     const size_t index = position - head_;
+    if (waiting_.empty()) waiting_.reserve(std::min(pending(), kTurnRequestsMax));
     while (waiting_.size() <= index) waiting_.push_back({});
     return waiting_[index];
   }

@@ -85,6 +85,25 @@ void Dispatcher::discard(SlotQueue& queue, Outstanding& request) {
   misplaced_ -= request.misplaced ? 1 : 0;
 }
 
+void Dispatcher::look_ahead(std::span<const Place> places) {
+  for (const Place place : places) load_ahead(&queues_[place]);
+  pool_.load_next(places.size());
+}
+
+void Dispatcher::look_ahead(Lane& lane, uint64_t id) {
+  const std::span<InFlight* const> items = lane.next_answered(id);
+  const auto for_each_request = [items](auto&& load) {
+    for (const InFlight* const item : items) {
+      // A placeholder for a forgotten request is on no lane.
+      if (item != nullptr && item->kind == InFlight::Kind::request && item->lane != nullptr) {
+        load(static_cast<const Outstanding&>(*item));
+      }
+    }
+  };
+  for_each_request([](const Outstanding& request) { load_whole(request); });
+  for_each_request([this](const Outstanding& request) { load_ahead(&queues_[request.place]); });
+}
+
 void Dispatcher::submit(const Submission& submission, Micros now) {
   const bool is_transaction = (submission.flags & protocol::kRequestTransaction) != 0;
   if (const Quarantine::Entry* const crash = quarantine_.find(RawRequest{submission.bytes, is_transaction})) {
@@ -110,6 +129,7 @@ void Dispatcher::send(SlotQueue& queue, Outstanding& request, Lane& lane) {
   request.tail = head_answers ? lane.member() : tail.member();
   if (request.is_write() && head_answers) header.flags |= protocol::kRequestHeadAnswers;
   if (!request.is_write()) ++(&lane == lanes_.lane(request.place) ? reads_.at_heads : reads_.at_others);
+  if (is_slot(request.place)) return lane.send_in_batch(request, header, request.bytes);
   if (request.place == kLockPlace && request.is_write()) {
     AddressedRequest addressed{header, receiver_.address_of(request.to)};
     addressed.flags |= protocol::kRequestAddressed;

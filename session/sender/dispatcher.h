@@ -80,6 +80,11 @@ class Dispatcher {
   // Whether somebody sees what scripts call.
   void set_monitored(bool monitored) { more_flags_ = monitored ? protocol::kRequestMonitored : 0; }
 
+  // These two load what a batch is going to touch, so that the waits for memory overlap. The first is for requests to
+  // these places. The second is for the reply with this id, and for those that are likely to follow it.
+  void look_ahead(std::span<const Place> places);
+  void look_ahead(Lane& lane, uint64_t id);
+
   void submit(const Submission& submission, Micros now);
   // The member that would be asked for a read of the slot now; nullptr while nobody can be asked.
   [[nodiscard]] const Lane* next_reader(Place place, bool any_member) {

@@ -21,9 +21,30 @@ std::vector<InFlight*> Lane::close() {
   window_.clear();
   conn_ = kNoConn;
   backlog_ = 0;
+  batch_.end(nullptr);
   pieces_ = {};
   unanswered_ = 0;
   return items;
+}
+
+void Lane::send_in_batch(InFlight& item, protocol::Request& header, std::string_view bytes) {
+  if (bytes.size() >= protocol::Batch::kFullBytes || pieces_.takes(header.slot, bytes)) {
+    return send(item, protocol::FrameType::request, header, bytes, header.slot);
+  }
+  header.id = add_in_flight(item);
+  const size_t before = batch_.bytes();
+  batch_.add(header, bytes);
+  backlog_ += protocol::kFrameHeaderBytes + batch_.bytes() - before;
+  if (batch_.full()) end_batch();
+  if (is_congested()) backlog_ = transport_.unsent(conn_) + batch_.bytes();
+}
+
+std::span<InFlight* const> Lane::next_answered(uint64_t id) {
+  constexpr size_t kAtOnce = 16;
+  if (id < std::max(loaded_below_, first_id_) || id - first_id_ >= window_.size()) return {};
+  const size_t count = std::min<size_t>(kAtOnce, window_.size() - (id - first_id_));
+  loaded_below_ = id + count;
+  return {&window_[id - first_id_], count};
 }
 
 uint64_t Lane::add_in_flight(InFlight& item) {

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,7 +15,7 @@
 #include "base/time.h"
 #include "base/world/transport.h"
 #include "peer/pieces.h"
-#include "protocol/wire/frame.h"
+#include "protocol/wire/batch.h"
 #include "session/sender/answer_times.h"
 #include "session/sender/outstanding.h"
 
@@ -53,6 +54,14 @@ class Lane {
     write(order, type, header, tail);
   }
 
+  // The same for a request to a node. It joins the lane's batch, which leaves at end_batch() or before any other frame.
+  void send_in_batch(InFlight& item, protocol::Request& header, std::string_view bytes);
+  // Call it at the end of each turn.
+  void end_batch() {
+    if (has_batch()) batch_.end(transport_.output(conn_));
+  }
+  [[nodiscard]] bool has_batch() const { return !batch_.empty(); }
+
   // Sends a message about a slot that has no reply. REQUIRES: open().
   template <class Message>
   void tell(protocol::FrameType type, const Message& message) {
@@ -66,13 +75,19 @@ class Lane {
   void note_piece() { active_since_check_ = true; }
 
   // Where to append a frame that has no reply; nullptr when the connection is dead.
-  [[nodiscard]] std::string* output() { return open() ? transport_.output(conn_) : nullptr; }
+  [[nodiscard]] std::string* output() {
+    end_batch();
+    return open() ? transport_.output(conn_) : nullptr;
+  }
 
   // The item to which the reply with this id belongs. It is not in flight any more. nullptr when the id was forgotten
   // or never given.
   [[nodiscard]] InFlight* take(uint64_t id);
   // The item that is in flight with this id; nullptr for none.
   [[nodiscard]] InFlight* find(uint64_t id) const;
+  // The items from this id on whose replies are likely to come next, so that the caller can load them into the cache.
+  // No item is returned twice, and some may be nullptr. Lifetime: until the next change.
+  [[nodiscard]] std::span<InFlight* const> next_answered(uint64_t id);
   // Takes the item out of flight; its reply will be ignored. `owed`: a reply will come by this link all the same. Those
   // to writes may come from elsewhere [tail-answers]. REQUIRES: item.lane == this.
   void forget(InFlight& item, bool owed);
@@ -96,11 +111,14 @@ class Lane {
   // Whether the frame of the last send() waits among more than kLaneBacklogMax bytes. Those that it passes do not
   // count.
   [[nodiscard]] bool is_congested() const { return backlog_ > kLaneBacklogMax; }
-  [[nodiscard]] size_t unsent() const { return open() ? transport_.unsent(conn_) + pieces_.bytes() : 0; }
+  [[nodiscard]] size_t unsent() const {
+    return open() ? transport_.unsent(conn_) + pieces_.bytes() + batch_.bytes() : 0;
+  }
 
  private:
   template <class Message>
   void write(peer::PieceSender::Order order, protocol::FrameType type, const Message& message, std::string_view tail) {
+    end_batch();
     if (pieces_.takes(order, tail) && member_ != kNoMember) {
       pieces_.add(order, type, encode(message), tail);
       backlog_ = unsent();
@@ -120,6 +138,7 @@ class Lane {
   const MemberId member_;
   ConnId conn_ = kNoConn;
   size_t backlog_ = 0;  // counts what has left, too, until that would make it congested
+  protocol::Batch batch_{protocol::FrameType::request};
   peer::PieceSender pieces_;
   AnswerTimes times_;
   protocol::MemoryState memory_;
@@ -128,6 +147,7 @@ class Lane {
   Fifo<InFlight*> window_;
   InFlight forgotten_{InFlight::Kind::request};
   uint64_t first_id_ = 1;
+  uint64_t loaded_below_ = 0;  // see next_answered()
   size_t unanswered_ = 0;
   Micros inactive_since_ = 0;        // the turn of its last answer, or of a request after it owed nothing
   bool active_since_check_ = false;  // one of these two has happened since the last check_silence()

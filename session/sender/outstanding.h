@@ -6,10 +6,12 @@
 #include <array>
 #include <cstdint>
 #include <deque>
+#include <span>
 
 #include <boost/intrusive/list.hpp>
 
 #include "base/ids.h"
+#include "base/load_ahead.h"
 #include "base/shared_bytes.h"
 #include "base/time.h"
 #include "protocol/wire/messages.h"
@@ -108,6 +110,12 @@ class RequestPool {
     free_.pop_back();
     insert(request, deadline);
     return request;
+  }
+  // Loads the memory that the next calls of add() are going to use.
+  void load_next(size_t count) const {
+    const auto next = std::span(free_).last(std::min(count, free_.size()));
+    for (const Outstanding* const request : next) load_whole(*request);
+    for (const Outstanding* const request : next) load_ahead(request->bytes.view().data());
   }
   void extend(Outstanding& request, Micros deadline) {
     by_deadline_.erase(by_deadline_.iterator_to(request));

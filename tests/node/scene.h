@@ -213,8 +213,9 @@ class Scene {
       protocol::Reply reply;
       protocol::WriteReply to_write;
       if (frame.type == protocol::FrameType::write_reply) {
-        REQUIRE(protocol::split_payload(frame.payload, to_write, body));
-        add(to_write, body);
+        for (std::string_view items = frame.payload; !items.empty(); add(to_write, body)) {
+          REQUIRE(protocol::take_item(items, to_write, body));
+        }
       } else {
         REQUIRE(frame.type == protocol::FrameType::reply);
         REQUIRE(protocol::split_payload(frame.payload, reply, body));

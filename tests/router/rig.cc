@@ -189,6 +189,19 @@ void Rig::shake_hands(Peer& peer) {
   }
 }
 
+void Rig::take_request(std::string_view& items, Arrived& arrived) {
+  std::string_view body;
+  const bool whole = protocol::take_item(items, arrived.header, body);
+  ASSERT(whole, "a batch has whole requests");
+  ByteReader reader(body);
+  if ((arrived.header.flags & protocol::kRequestAddressed) != 0) reader(arrived.address);
+  if ((arrived.header.flags & protocol::kRequestTransaction) != 0) {
+    arrived.transaction = reader.rest();
+  } else {
+    arrived.args = parse_args(reader.rest());
+  }
+}
+
 void Rig::take_frames(Peer& peer) {
   for (;;) {
     protocol::Frame frame;
@@ -201,14 +214,8 @@ void Rig::take_frames(Peer& peer) {
     }
     ByteReader reader(frame.payload);
     if (frame.type == protocol::FrameType::request) {
-      Arrived& arrived = peer.requests.emplace_back();
-      reader(arrived.header);
-      if ((arrived.header.flags & protocol::kRequestAddressed) != 0) reader(arrived.address);
-      if ((arrived.header.flags & protocol::kRequestTransaction) != 0) {
-        arrived.transaction = reader.rest();
-      } else {
-        arrived.args = parse_args(reader.rest());
-      }
+      ++peer.request_frames;
+      for (std::string_view items = frame.payload; !items.empty();) take_request(items, peer.requests.emplace_back());
     } else if (frame.type == protocol::FrameType::slots_request) {
       ArrivedCall& arrived = peer.calls.emplace_back();
       reader(arrived.header);

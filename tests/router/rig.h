@@ -95,6 +95,7 @@ class Rig {
   // ---- nodes; kNoMember is the coordinators' leader
   [[nodiscard]] ConnId link(MemberId member) const;  // kNoConn while down
   [[nodiscard]] std::vector<Arrived> requests(MemberId member);
+  [[nodiscard]] size_t request_frames(MemberId member) const { return find(member)->request_frames; }  // ever
   [[nodiscard]] std::vector<ArrivedCall> calls(MemberId member);
   void reply(MemberId member, uint64_t id, std::string_view body, Epoch epoch = 1,
              protocol::ReplyStatus status = protocol::ReplyStatus::done);
@@ -149,6 +150,7 @@ class Rig {
     std::string received;
     peer::PieceReceiver pieces;
     std::vector<Arrived> requests;
+    size_t request_frames = 0;
     std::vector<ArrivedCall> calls;
     std::vector<uint64_t> stopped;
     std::vector<LockFrame> lock_frames;
@@ -158,6 +160,7 @@ class Rig {
   void meet_dials();
   void read_peer(Peer& peer);
   void shake_hands(Peer& peer);
+  static void take_request(std::string_view& items, Arrived& arrived);
   void take_frames(Peer& peer);
   template <class Message>
   void send_frame(ConnId conn, protocol::FrameType type, const Message& message, std::string_view tail = {});

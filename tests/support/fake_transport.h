@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -49,6 +50,8 @@ class FakeTransport final : public Transport {
   [[nodiscard]] bool reading(ConnId conn) const;
   // What probe_after() has set; 0 if it was not called.
   [[nodiscard]] int probe_seconds(ConnId conn) const { return known(conn).probe_seconds; }
+  // Whether delay_output() was called after end_delay(). The test can take the output all the same.
+  [[nodiscard]] bool is_delayed(ConnId conn) const { return delayed_.contains(conn); }
   // Bytes that wait in the system because reading is off.
   [[nodiscard]] size_t unread(ConnId conn) const;
   // Every connect(), in order.
@@ -67,6 +70,8 @@ class FakeTransport final : public Transport {
   [[nodiscard]] std::string_view input(ConnId conn) const override;
   void consume(ConnId conn, size_t bytes) override;
   [[nodiscard]] std::string* output(ConnId conn) override;
+  void delay_output(ConnId conn, size_t /*bytes*/) override { delayed_.insert(conn); }
+  void end_delay(ConnId conn) override { delayed_.erase(conn); }
   [[nodiscard]] size_t unsent(ConnId conn) const override;
   [[nodiscard]] uint64_t backlog_sent(ConnId conn) const override;
   [[nodiscard]] bool is_surplus(ConnId /*conn*/) const override { return is_full; }
@@ -97,6 +102,7 @@ class FakeTransport final : public Transport {
   [[nodiscard]] const Connection& known(ConnId conn) const;
 
   std::map<ConnId, Connection> connections_;
+  std::set<ConnId> delayed_;
   std::vector<NetEvent> events_;
   std::vector<Dial> dials_;
   std::vector<Address> listeners_;

@@ -108,6 +108,7 @@ class ChainWorld {
     message_.ranges = {{0, kSlotCount - 1, epoch, std::move(chain), next_epoch, std::move(next), std::move(goal)}};
   }
   const protocol::TableRange& range() const { return message_.ranges[0]; }
+  std::vector<protocol::TableRange>& ranges() { return message_.ranges; }
   void show(MemberId id) {
     if (!member(id).alive) return;
     const auto table = ring::Table::from_message(message_);

@@ -19,8 +19,11 @@ TEST_CASE("Node: a router's link has its share of each turn, and others are serv
   std::string command;
   protocol::append_request(command, std::vector<std::string_view>{"GET", "a"});
   constexpr size_t kRequests = 500;
+  const size_t per_batch = GENERATE(1, 100);  // a share may end in the middle of a batch
+  protocol::Batch batch(protocol::FrameType::request);
   for (request.id = 1; request.id <= kRequests; ++request.id) {
-    protocol::append_frame(requests, protocol::FrameType::request, request, command);
+    batch.add(request, command);
+    if (request.id % per_batch == 0) batch.end(&requests);
   }
   scene.net.receive(router, requests);
   size_t answered = 0;
