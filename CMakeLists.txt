@@ -37,6 +37,14 @@ elseif(CHAINRING_PROFILE STREQUAL use)
   add_link_options(-Wno-stringop-overflow -Wno-stringop-overread)  # the same
 endif()
 
+# On x86-64, g++ clears and copies a struct of more than 80 bytes with `rep stos` and `rep movs`. These instructions
+# take dozens of cycles to start, and each request passes several of them. The C library's functions are faster, above
+# all when they are called without a PLT. The tools of clang do not know the first flag.
+option(CHAINRING_TUNE "use the flags that make the code of g++ faster" ON)
+if(CHAINRING_TUNE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  add_compile_options("$<$<NOT:$<CONFIG:Debug>>:-mstringop-strategy=libcall;-fno-plt>")
+endif()
+
 # A compiler that we have not tried may have new warnings, and these must not keep anybody from building.
 option(CHAINRING_WERROR "treat warnings as errors, as the presets do" OFF)
 add_compile_options(-Wall -Wextra -Wshadow -Wnon-virtual-dtor $<$<BOOL:${CHAINRING_WERROR}>:-Werror>

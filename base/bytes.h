@@ -23,10 +23,12 @@
 
 namespace chainring {
 
+static_assert(std::endian::native == std::endian::little, "integers are copied as they lie in memory");
+
 // Whether these fields are encoded as the bytes that they have in memory. A message of such fields, like the header of
 // a request or a record, is then written by one append and read after one check of its length.
 template <class... T>
-concept PlainNumbers = sizeof...(T) > 0 && std::endian::native == std::endian::little &&
+concept PlainNumbers = sizeof...(T) > 0 &&
                        (((std::is_integral_v<T> && !std::is_same_v<T, bool>) || std::is_enum_v<T>) && ...);
 
 class ByteWriter {
@@ -62,14 +64,10 @@ class ByteWriter {
       out_.push_back(value ? '\1' : '\0');
     } else if constexpr (std::is_enum_v<T>) {
       put(static_cast<std::underlying_type_t<T>>(value));
+    } else if constexpr (std::is_integral_v<T> && sizeof(T) == 1) {
+      out_.push_back(static_cast<char>(value));
     } else if constexpr (std::is_integral_v<T>) {
-      auto bits = static_cast<std::make_unsigned_t<T>>(value);
-      char bytes[sizeof(T)];
-      for (size_t i = 0; i < sizeof(T); ++i) {
-        bytes[i] = static_cast<char>(bits & 0xff);
-        if constexpr (sizeof(T) > 1) bits = static_cast<decltype(bits)>(bits >> 8);
-      }
-      out_.append(bytes, sizeof(T));
+      out_.append(reinterpret_cast<const char*>(&value), sizeof(T));
     } else {
       const_cast<T&>(value).fields(*this);  // fields() serves both archives; this one only reads them
     }
@@ -163,12 +161,8 @@ class ByteReader {
       value = static_cast<T>(number);  // the receiver decides what to do with an unknown number
     } else if constexpr (std::is_integral_v<T>) {
       const std::string_view bytes = raw(sizeof(T));
-      std::make_unsigned_t<T> bits = 0;
-      for (size_t i = bytes.size(); i-- > 0;) {
-        if constexpr (sizeof(T) > 1) bits = static_cast<decltype(bits)>(bits << 8);
-        bits = static_cast<decltype(bits)>(bits | static_cast<uint8_t>(bytes[i]));
-      }
-      value = static_cast<T>(bits);
+      value = 0;
+      if (!bytes.empty()) std::memcpy(&value, bytes.data(), sizeof(T));
     } else {
       value.fields(*this);
     }

@@ -7,7 +7,7 @@
 
 namespace chainring {
 
-[[noreturn]] void check_failed(const char* file, int line, const char* condition, const char* why) noexcept;
+[[noreturn, gnu::cold]] void check_failed(const char* file, int line, const char* condition, const char* why) noexcept;
 
 }  // namespace chainring
 

@@ -57,7 +57,7 @@ class Log {
     LogLevel level = LogLevel::info;
     std::string last;  // the text that was left out last
   };
-  void limit(LogLevel level, std::string_view text, const From& from, uint64_t lines_max);
+  [[gnu::cold]] void limit(LogLevel level, std::string_view text, const From& from, uint64_t lines_max);
   void write_count(const Written& written);
 
   std::map<Place, Written> written_;  // as many as there are places in the code that log

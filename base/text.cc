@@ -6,14 +6,16 @@ namespace {
 char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c; }
 char upper(char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - ('a' - 'A')) : c; }
 
-template <class Int>
-std::optional<Int> parse_strict(std::string_view text) {
-  const std::string_view digits = text.starts_with('-') ? text.substr(1) : text;
-  if (digits.empty() || (digits.front() == '0' && text.size() > 1)) return std::nullopt;
-  Int value{};
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return value;
+// Reads digits without a leading zero.
+inline bool parse_digits(std::string_view digits, uint64_t& value) {
+  if (digits.empty() || (digits.front() == '0' && digits.size() > 1)) return false;
+  uint64_t sum = 0;
+  for (const char c : digits) {
+    const auto digit = static_cast<unsigned char>(c - '0');
+    if (digit > 9 || __builtin_mul_overflow(sum, 10U, &sum) || __builtin_add_overflow(sum, digit, &sum)) return false;
+  }
+  value = sum;
+  return true;
 }
 
 }  // namespace
@@ -23,8 +25,20 @@ std::string hex(uint64_t value) {
   return {digits, std::to_chars(digits, digits + sizeof digits, value, 16).ptr};
 }
 
-std::optional<int64_t> parse_int(std::string_view text) { return parse_strict<int64_t>(text); }
-std::optional<uint64_t> parse_uint(std::string_view text) { return parse_strict<uint64_t>(text); }
+bool text_detail::parse_signed(std::string_view text, int64_t& value) {
+  const bool negative = text.starts_with('-');
+  if (negative) text.remove_prefix(1);
+  uint64_t magnitude = 0;
+  if (!parse_digits(text, magnitude)) return false;
+  value = static_cast<int64_t>(negative ? 0 - magnitude : magnitude);
+  return (value < 0) == negative;  // otherwise it is out of range, or "-0"
+}
+
+std::optional<uint64_t> parse_uint(std::string_view text) {
+  uint64_t value = 0;
+  if (!parse_digits(text, value)) return std::nullopt;
+  return value;
+}
 
 bool equals_ignoring_case(std::string_view a, std::string_view b) {
   if (a.size() != b.size()) return false;

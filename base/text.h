@@ -21,6 +21,7 @@ void append_one(std::string& out, Int part) {
   const auto end = std::to_chars(digits, digits + sizeof digits, part).ptr;
   out.append(digits, static_cast<size_t>(end - digits));
 }
+[[nodiscard]] bool parse_signed(std::string_view text, int64_t& value);
 }  // namespace text_detail
 
 // Appends strings, characters and integers to `out`.
@@ -29,8 +30,9 @@ void append_text(std::string& out, const Parts&... parts) {
   (text_detail::append_one(out, parts), ...);
 }
 
+// It is not inlined, because most callers make an error text with it, and their usual path should stay short.
 template <class... Parts>
-[[nodiscard]] std::string concat(const Parts&... parts) {
+[[nodiscard, gnu::noinline]] std::string concat(const Parts&... parts) {
   std::string out;
   append_text(out, parts...);
   return out;
@@ -40,7 +42,12 @@ template <class... Parts>
 [[nodiscard]] std::string hex(uint64_t value);
 
 // Redis' strict rule for integers: no spaces, no '+', no leading zeros, the whole text. "-0" is refused.
-[[nodiscard]] std::optional<int64_t> parse_int(std::string_view text);
+[[nodiscard]] inline std::optional<int64_t> parse_int(std::string_view text) {
+  // Every stored text is tried as a number. The first byte settles it for most of them.
+  int64_t value = 0;
+  if (text.empty() || text.front() > '9' || !text_detail::parse_signed(text, value)) return std::nullopt;
+  return value;
+}
 [[nodiscard]] std::optional<uint64_t> parse_uint(std::string_view text);
 
 // ASCII only, as command and option names are.

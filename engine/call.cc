@@ -66,7 +66,8 @@ void Call::bulk_paced(std::string_view text) {
                                    std::string_view more_payload) {
   std::string& out = ops.bytes_of(key.slot);
   const size_t payload_bytes = payload.size() + more_payload.size();
-  if (out.empty()) out.reserve(kShortOpHeaderBytes + key.text.size() + payload_bytes);  // most commands have one op
+  const size_t bytes = kShortOpHeaderBytes + key.text.size() + payload_bytes;
+  if (out.empty() && out.capacity() < bytes) out.reserve(bytes);  // most commands have one op
   append_op_header(out, code, key.db, key.text, payload_bytes);
   out.append(payload);
   if (!more_payload.empty()) out.append(more_payload);

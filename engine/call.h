@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -41,9 +42,14 @@ struct Call {
   std::string& scratch;                     // for payloads; empty when a handler begins
   std::shared_ptr<ScriptRuntime>& scripts;  // made by the first script
   size_t unpaced = 0;                       // elements that step() has counted since the last pace
+  // The hash of args[1], if it is known. The commands that this one calls share its context, but not this.
+  std::optional<uint64_t> first_hash = {};
 
   [[nodiscard]] Key key(size_t arg) const { return key(arg, context.db); }
   [[nodiscard]] Key key(size_t arg, uint8_t db) const {
+    if (arg == 1 && first_hash && context.slot && context.guests == nullptr) {
+      return {args[1], *first_hash, *context.slot, db};
+    }
     return context.slot ? key_in(*context.slot, args[arg], db) : store.key(args[arg], db);
   }
   [[nodiscard]] Key key_in(Slot slot, std::string_view name, uint8_t db) const {

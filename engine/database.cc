@@ -31,6 +31,9 @@ constexpr uint64_t kCompressedAtOnceMax = 128 << 10;
 // A reply with a longer string or element is written in parts.
 constexpr uint64_t kPacedBytes = uint64_t{8} << 20;
 
+// An element takes two bytes or more, so such a value has fewer elements than a command looks at between two paces.
+constexpr uint64_t kSmallValueBytesMax = 2 * kElementsPerPace;
+
 // The sizes are hashed too, so that two different contents never give the same bytes to hash.
 uint64_t digest_of(uint8_t db, const Entry& entry) {
   const std::string_view key = entry.key();
@@ -90,17 +93,22 @@ void Database::execute(const protocol::CommandSpec& command, std::span<const std
   ASSERT(handler != nullptr, "the caller asks runs() first");
   ASSERT(context.db < kDatabaseCount, "the caller judges SELECT");
   const auto is_too_long = [](std::string_view arg) { return arg.size() > kStringBytesMax; };
-  if (std::any_of(args.begin(), args.end(), is_too_long)) return reply.error(kStringTooLong);
+  if (std::ranges::any_of(args, is_too_long)) return reply.error(kStringTooLong);
   state_->store.uses().set_clock(context.now);
   state_->store.uses().set_at_head(context.at_head);
   ASSERT(context.pacer == nullptr || context.scratch != nullptr, "others execute while this command is suspended");
   std::string& scratch = context.scratch != nullptr ? *context.scratch : state_->scratch;
   scratch.clear();
   Call call{command, args, context, reply, state_->store, state_->statistics, ops, scratch, state_->scripts};
+  call.first_hash = context.key_hash;
   run_with_events(call, handler);
 }
 
 void Database::look_ahead(std::span<const KeyPlace> keys) const { state_->store.look_ahead(keys); }
+
+void Database::look_ahead(const KeyPlace& key, std::span<const std::string_view> elements) const {
+  state_->store.look_ahead(key, elements);
+}
 
 KeyStore& Database::store() { return state_->store; }
 
@@ -398,6 +406,13 @@ bool Database::is_long_string(Slot slot, std::string_view key, uint8_t db) const
   if (slot_bytes(slot, db) < kPacedBytes) return false;
   const Entry* const entry = state_->store.find(state_->store.key_in(slot, key, db));
   return entry != nullptr && entry->type() == ValueType::string && entry->text_size() > kPacedBytes;
+}
+
+bool Database::is_small(const KeyPlace& key, std::string_view name) const {
+  const Entry* const entry = state_->store.find({name, key.hash, key.slot, key.db});
+  if (entry == nullptr) return true;
+  const bool compressed = entry->encoding() == Encoding::compressed || entry->has_compressed_elements();
+  return !compressed && entry->memory_bytes() <= kSmallValueBytesMax;
 }
 
 bool Database::may_have_long_elements(Slot slot, uint8_t db) const {

@@ -54,6 +54,7 @@ struct ExecContext {
   uint8_t db = 0;
   // The slot of the command's keys by the placement rules. Without it the engine uses Redis' rule.
   std::optional<Slot> slot;
+  std::optional<uint64_t> key_hash;  // Database::hash_of() the command's first argument, if the caller has it already
   // For commands of Routing::all_slots and `scan`: the slots to cover, ascending. engine/generic/cursor.h has SCAN's
   // answer at the end of these slots.
   std::span<const protocol::SlotRange> slots;
@@ -125,6 +126,8 @@ class Database {
   // Loads what commands on these keys, or records of them, are going to read. It pays for several at once. REQUIRES:
   // kLookedAheadMax at most.
   void look_ahead(std::span<const KeyPlace> keys) const;
+  // The same for members of the key's set, or fields of its hash. The key may be absent, or have any type.
+  void look_ahead(const KeyPlace& key, std::span<const std::string_view> elements) const;
 
   // From now on the changes of execute() are added to `undo`, which the caller owns, until this is called with nullptr.
   void record(Undo* undo);
@@ -235,6 +238,9 @@ class Database {
   [[nodiscard]] uint64_t slot_bytes(Slot slot, uint8_t db) const;  // of its keys and values
   // Whether the key holds a string whose reply is better written in parts. In most slots that needs no search.
   [[nodiscard]] bool is_long_string(Slot slot, std::string_view key, uint8_t db) const;
+  // Whether the key is absent, or has so small a value that reading all of it needs no pacer. REQUIRES: key.hash is
+  // hash_of(name).
+  [[nodiscard]] bool is_small(const KeyPlace& key, std::string_view name) const;
   // Whether a value of the slot may have an element so long that any command on it should run with a pacer.
   [[nodiscard]] bool may_have_long_elements(Slot slot, uint8_t db) const;
   // The payload of the staged op in the ops that were applied last. Lifetime: until the next apply() or free_some().

@@ -6,6 +6,7 @@
 
 #include <array>
 
+#include "base/check.h"
 #include "engine/call.h"
 #include "protocol/command/command.h"
 
@@ -18,7 +19,10 @@ class Dispatch {
   // REQUIRES: no handler for this id yet.
   void add(protocol::CommandId id, Handler handler);
   // nullptr when the engine does not run it.
-  [[nodiscard]] Handler find(protocol::CommandId id) const;
+  [[nodiscard]] Handler find(protocol::CommandId id) const {
+    ASSERT(id < protocol::CommandId::count_, "ids come from the command table");
+    return handlers_[static_cast<size_t>(id)];
+  }
 
  private:
   std::array<Handler, protocol::kCommandCount> handlers_{};
@@ -46,6 +50,10 @@ void register_geo_commands(Dispatch& dispatch);   // zset/
 void register_dump_commands(Dispatch& dispatch);  // rdb/
 void register_script_commands(Dispatch& dispatch);
 
-[[nodiscard]] const Dispatch& dispatch();
+[[nodiscard]] Dispatch make_dispatch();
+[[nodiscard]] inline const Dispatch& dispatch() {
+  static const Dispatch all = make_dispatch();
+  return all;
+}
 
 }  // namespace chainring::engine

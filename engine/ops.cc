@@ -25,7 +25,7 @@ void KeyOps::add_long(OpCode code, std::string_view payload) {
   add(code, shared);
 }
 
-std::string& Ops::bytes_of(Slot slot) {
+std::string& Ops::find_or_add(Slot slot) {
   ASSERT(slot < kSlotCount, "slots come from keys and judged ranges");
   if (index_.empty()) {
     for (OfSlot& of_slot : slots_) {
@@ -39,7 +39,11 @@ std::string& Ops::bytes_of(Slot slot) {
     return slots_[index_[slot]].bytes;
   }
   if (!index_.empty()) index_[slot] = static_cast<uint16_t>(slots_.size());
-  return slots_.emplace_back(OfSlot{slot, {}}).bytes;
+  spare_.clear();
+  OfSlot& added = slots_.emplace_back();
+  added.slot = slot;
+  added.bytes = std::move(spare_);
+  return added.bytes;
 }
 
 Ops::Sizes Ops::sizes() const {

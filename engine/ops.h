@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.h"
@@ -176,7 +177,9 @@ class Ops {
 
   void add(Slot slot, const Op& op) { append_op(bytes_of(slot), op); }
   // The bytes of one slot's ops, to append to. Lifetime: until another slot is touched.
-  [[nodiscard]] std::string& bytes_of(Slot slot);
+  [[nodiscard]] std::string& bytes_of(Slot slot) {
+    return !slots_.empty() && slots_.back().slot == slot ? slots_.back().bytes : find_or_add(slot);
+  }
   [[nodiscard]] bool empty() const { return slots_.empty(); }
   // What came of the command beside its changes. It moves with them, since a command may be suspended.
   enum Note : uint8_t {
@@ -191,7 +194,9 @@ class Ops {
   using Sizes = std::vector<size_t>;
   [[nodiscard]] Sizes sizes() const;
   void cut_back(const Sizes& sizes);
+  // A little memory is kept, so that the next short command allocates nothing.
   void clear() {
+    if (!slots_.empty() && slots_.front().bytes.capacity() <= kKeptBytesMax) spare_ = std::move(slots_.front().bytes);
     slots_.clear();
     index_.clear();
     marked_.clear();
@@ -205,7 +210,12 @@ class Ops {
   }
 
  private:
+  static constexpr size_t kKeptBytesMax = size_t{64} << 10;
+
+  [[nodiscard]] std::string& find_or_add(Slot slot);
+
   std::vector<OfSlot> slots_;
+  std::string spare_;  // only its memory counts
   std::vector<size_t> marked_;
   uint8_t notes_ = 0;
   std::vector<uint16_t> index_;  // by slot, the index in slots_; used only when there are many slots

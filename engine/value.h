@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -84,6 +85,9 @@ struct TypeOps {
   size_t (*expire)(const Value& value, Millis now, size_t elements_max, KeyOps& out);
   // Whether each element has expired, and there is one: the key counts as expired then.
   bool (*all_expired)(const Value& value, Millis now) = nullptr;
+  // Loads what look-ups of these elements are going to read (engine/table/elements_ahead.h). It may be nullptr.
+  void (*look_ahead)(const ValueContext& context, const Value& value,
+                     std::span<const std::string_view> elements) = nullptr;
 };
 
 [[nodiscard]] bool has_type_ops(ValueType type);

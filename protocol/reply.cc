@@ -19,6 +19,22 @@ void append_line(std::string& out, std::string_view text) {
   out.append("\r\n");
 }
 
+constexpr size_t kHeaderBytesMax = 23;  // the type, "-9223372036854775808" and the line end
+
+char* write_line_end(char* at) {
+  at[0] = '\r';
+  at[1] = '\n';
+  return at + kLineEndBytes;
+}
+
+// Writes "<type><value>\r\n", and returns its end. REQUIRES: there is room for kHeaderBytesMax.
+char* write_header(char* at, char type, int64_t value) {
+  *at = type;
+  if (value < 0 || value > 9) return write_line_end(std::to_chars(at + 1, at + kHeaderBytesMax - 2, value).ptr);
+  at[1] = static_cast<char>('0' + value);
+  return write_line_end(at + 2);
+}
+
 // The significant digits of a finite number, and the power of ten of the last digit.
 struct Decimal {
   char digits[24];
@@ -83,7 +99,10 @@ void append_number(std::string& out, double value) {
   }
 }
 
-void ReplyWriter::header(char type, int64_t value) { append_text(out_, type, value, "\r\n"); }
+[[gnu::flatten]] void ReplyWriter::header(char type, int64_t value) {
+  char line[kHeaderBytesMax];
+  out_.append(line, static_cast<size_t>(write_header(line, type, value) - line));
+}
 
 void ReplyWriter::simple(std::string_view text) {
   out_.push_back('+');
@@ -98,10 +117,17 @@ void ReplyWriter::error(std::string_view text) {
 
 void ReplyWriter::integer(int64_t value) { header(':', value); }
 
-void ReplyWriter::bulk(std::string_view bytes) {
-  header('$', static_cast<int64_t>(bytes.size()));
-  out_.append(bytes);
-  out_.append("\r\n");
+// A short string is put together first, because one append costs more than copying it twice.
+[[gnu::flatten]] void ReplyWriter::bulk(std::string_view bytes) {
+  constexpr size_t kShortBytesMax = 128;
+  char whole[kHeaderBytesMax + kShortBytesMax + kLineEndBytes];
+  char* end = write_header(whole, '$', static_cast<int64_t>(bytes.size()));
+  if (bytes.size() > kShortBytesMax) {
+    out_.append(whole, static_cast<size_t>(end - whole)).append(bytes).append("\r\n");
+    return;
+  }
+  end = write_line_end(std::copy(bytes.begin(), bytes.end(), end));
+  out_.append(whole, static_cast<size_t>(end - whole));
 }
 
 void ReplyWriter::bulk_integer(int64_t value) {

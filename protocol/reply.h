@@ -28,7 +28,7 @@ class ReplyWriter {
   void ok() { out_.append("+OK\r\n"); }
   void simple(std::string_view text);
   // `text` begins with its code: "ERR ...", "WRONGTYPE ...". Line ends in it become spaces.
-  void error(std::string_view text);
+  [[gnu::cold]] void error(std::string_view text);
   void integer(int64_t value);
   void bulk(std::string_view bytes);
   void bulk_integer(int64_t value);  // as a bulk string
@@ -111,6 +111,6 @@ inline constexpr std::string_view kClusterDown =
 }  // namespace errors
 
 // An error as a whole reply. It has the same bytes in RESP2 and RESP3.
-[[nodiscard]] std::string error_reply(std::string_view text);
+[[nodiscard, gnu::cold]] std::string error_reply(std::string_view text);
 
 }  // namespace chainring::protocol

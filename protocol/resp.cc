@@ -105,7 +105,7 @@ RequestParser::State RequestParser::parse(std::string_view input) {
   return parse_multibulk(input);
 }
 
-void RequestParser::next() {
+void RequestParser::reset() {
   position_ = 0;
   scanned_ = 0;
   bytes_needed_ = 1;

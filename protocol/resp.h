@@ -58,7 +58,9 @@ class RequestParser {
   // Length of the request in bytes. REQUIRES: the same.
   [[nodiscard]] size_t size() const { return position_; }
   // Forgets the request. The caller then passes the input that follows it.
-  void next();
+  void next() {
+    if (position_ != 0 || scanned_ != 0) reset();  // otherwise it has not seen a byte of the request
+  }
 
   // While `need_more`: the least total input that the request needs, in bytes (a hint for the buffer's size).
   [[nodiscard]] size_t bytes_needed() const { return bytes_needed_; }
@@ -76,6 +78,7 @@ class RequestParser {
   // The result of looking for a line "<number>\r\n".
   enum class Line { need_more, number, malformed, too_long };
 
+  void reset();
   State parse_multibulk(std::string_view input);
   State parse_inline(std::string_view input);
   State parse_bulk_header(std::string_view input);

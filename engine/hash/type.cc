@@ -20,7 +20,7 @@ constexpr size_t kExpiredFieldBytesMax = size_t{1} << 20;
 
 Status malformed_hash(const char* why) { return {ErrorCode::corrupt, why}; }
 
-bool next_text(ByteReader& reader, std::string_view& text) {
+[[gnu::flatten]] inline bool next_text(ByteReader& reader, std::string_view& text) {
   reader(text);
   return !reader.failed() && text.size() <= kStringBytesMax;
 }
@@ -205,6 +205,10 @@ Value clone_hash(const ValueContext& context, const Value& value) {
   return copy.value();
 }
 
+void load_fields(const ValueContext& context, const Value& value, std::span<const std::string_view> fields) {
+  HashValue(context, value).elements_ahead().load(fields);
+}
+
 uint64_t digest_of_hash(const Value& value) {
   uint64_t sum = 0;  // in any order
   HashIterator all(value);
@@ -244,6 +248,7 @@ const TypeOps* hash_ops() {
       .next_deadline = HashValue::next_deadline,
       .expire = expire_fields,
       .all_expired = HashValue::all_expired,
+      .look_ahead = load_fields,
   };
   return &kOps;
 }

@@ -80,13 +80,21 @@ Entry::LongString* Entry::LongString::make(std::string_view text, size_t capacit
   return made;
 }
 
+bool Entry::LongString::replace(std::string_view text) {
+  const uint64_t needed = long_string_bytes(sizeof(LongString) + text.size());
+  if (text.size() > capacity || needed != long_string_bytes(allocation_bytes())) return false;
+  size = static_cast<uint32_t>(text.size());
+  put_bytes(bytes, text);
+  return true;
+}
+
 Entry::Shape Entry::shape_of_characters(size_t key_size, size_t text_size, bool timed) {
   if (text_size > kPackedBytesMax) return {key_size, timed, ValueType::string, Encoding::raw, 0};
   const Encoding encoding = text_size <= kEmbeddedBytesMax ? Encoding::embedded : Encoding::packed;
   return {key_size, timed, ValueType::string, encoding, text_size};
 }
 
-Entry::Shape Entry::shape_of_text(std::string_view key, std::string_view text, bool timed, int64_t& integer) {
+inline Entry::Shape Entry::shape_of_text(std::string_view key, std::string_view text, bool timed, int64_t& integer) {
   if (text.size() <= kIntegerDigitsMax) {
     if (const auto number = parse_int(text)) {
       integer = *number;
@@ -268,7 +276,7 @@ uint64_t Entry::elements() const {
   return has_compressed_elements() ? compressed_value(*this)->elements() : type_ops(type()).elements(value());
 }
 
-Entry::Shape Entry::shape() const {
+inline Entry::Shape Entry::shape() const {
   const bool compressed = encoding() == Encoding::compressed;
   const size_t beside_key = compressed ? sizeof(CompressedSizes) + compressed_sizes().compressed : value_size_;
   return {key().size(), timed(), type(), encoding(), beside_key};
@@ -316,6 +324,10 @@ Entry* Entry::with_text(Entry* entry, std::string_view text, Millis deadline) {
   const Shape old = entry->shape();
   const bool same_place = shape.timed == old.timed && shape.has_pointer() == old.has_pointer() &&
                           block_bytes(allocation_bytes(shape)) == block_bytes(allocation_bytes(old));
+  if (same_place && old.encoding == Encoding::raw && entry->long_string()->replace(text)) {
+    entry->write_deadline(deadline);
+    return entry;
+  }
   if (same_place) {
     entry->release_value();
     entry->type_ = static_cast<uint8_t>(ValueType::string);

@@ -22,6 +22,7 @@
 #include "base/time.h"
 #include "base/world/allocator.h"
 #include "engine/keyspace/dictionary.h"
+#include "engine/table/load_ahead.h"
 #include "engine/value.h"
 #include "engine/value_type.h"
 
@@ -128,9 +129,17 @@ class Entry {
 
   // Its memory with its value, rounded up as allocators do.
   [[nodiscard]] uint64_t memory_bytes() const;
-  // Starts to load what memory_bytes() reads beside the entry.
-  void prefetch_value() const {
-    if (has_pointer()) __builtin_prefetch(pointer());
+  // Starts to load the beginning of the value, which memory_bytes() reads too. Returns whether it is a long string.
+  // A while later, load_long_string() starts to load more of such a string.
+  bool load_value() const {
+    if (has_pointer()) load_lines_ahead(pointer(), 2);
+    return encoding() == Encoding::raw;
+  }
+  void load_long_string() const {
+    constexpr size_t kLoadedBytesMax = 2048;  // the processor foresees the rest of a longer copy by itself
+    const size_t bytes = sizeof(LongString) + std::min<size_t>(long_string()->size, kLoadedBytesMax);
+    load_ahead(static_cast<const char*>(pointer()) + bytes - 1);  // it may be in the next page
+    load_lines_ahead(pointer(), bytes / kCacheLineBytes + 1);
   }
   // The memory of an entry with a string that is no number. `timed`: it has a deadline.
   [[nodiscard]] static uint64_t string_memory_bytes(size_t key_size, size_t text_size, bool timed);
@@ -159,6 +168,8 @@ class Entry {
     [[nodiscard]] static LongString* make(std::string_view text, size_t capacity);
     // Moves the string to an allocation for `capacity` bytes. For nullptr it makes one whose size is not set.
     [[nodiscard]] static LongString* with_capacity(LongString* old, size_t capacity);
+    // Puts the text in the place of the string. Returns false if it does not fit, or if it would waste memory here.
+    [[nodiscard]] bool replace(std::string_view text);
     [[nodiscard]] size_t allocation_bytes() const { return sizeof(LongString) + capacity; }
   };
   struct Shape {

@@ -113,7 +113,7 @@ std::vector<SampledKey> sample_keys(const KeyStore& store, std::span<const proto
   sample.reserve(std::min(total, wanted) + 4 * kSampledRunKeys);
   for (const SampledPart& part : parts) add_sampled(part, which, random, sample);
   for (const SampledKey& key : sample) load_ahead(key.entry);
-  for (const SampledKey& key : sample) key.entry->prefetch_value();
+  for (const SampledKey& key : sample) key.entry->load_value();
   return sample;
 }
 

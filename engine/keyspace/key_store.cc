@@ -51,18 +51,14 @@ KeyStore::~KeyStore() {
 
 Key KeyStore::key(std::string_view text, uint8_t db) const { return key_in(protocol::slot_of(text), text, db); }
 
-Key KeyStore::key_in(Slot slot, std::string_view text, uint8_t db) const { return {text, hash_of(text), slot, db}; }
-
-Keyspace* KeyStore::keyspace(Slot slot, uint8_t db) const {
-  SlotKeys* keys = slots_[slot].get();
-  if (keys == nullptr) return nullptr;
-  if (db == 0) return &keys->first;
-  return keys->others == nullptr ? nullptr : (*keys->others)[db - 1].get();
-}
-
 Keyspace& KeyStore::keyspace_for_writing(Slot slot, uint8_t db) {
   ASSERT(slot < kSlotCount && db < kKeyspaceCount, "slot and database are judged by the caller");
   if (db == kNotesDatabase) ++note_changes_;
+  Keyspace* const keys = keyspace(slot, db);
+  return keys != nullptr ? *keys : make_keyspace(slot, db);
+}
+
+Keyspace& KeyStore::make_keyspace(Slot slot, uint8_t db) {
   auto& keys = slots_[slot];
   if (keys == nullptr) keys = std::make_unique<SlotKeys>(context_.hash_seed);
   if (db == 0) return keys->first;
@@ -71,10 +67,8 @@ Keyspace& KeyStore::keyspace_for_writing(Slot slot, uint8_t db) {
     memory_bytes_ += sizeof(OtherKeyspaces);
   }
   auto& other = (*keys->others)[db - 1];
-  if (other == nullptr) {
-    other = std::make_unique<Keyspace>(context_.hash_seed);
-    memory_bytes_ += sizeof(Keyspace);
-  }
+  other = std::make_unique<Keyspace>(context_.hash_seed);
+  memory_bytes_ += sizeof(Keyspace);
   return *other;
 }
 
@@ -98,32 +92,53 @@ Entry* KeyStore::first_deadline(Slot slot, uint8_t& db) const {
   return first == nullptr ? nullptr : first->deadlines.first(first->table);
 }
 
-Entry* KeyStore::find(const Key& key) const {
+[[gnu::flatten]] Entry* KeyStore::find(const Key& key) const {
   const Keyspace* keys = keyspace(key.slot, key.db);
   return keys == nullptr ? nullptr : keys->table.find(key.hash, key.text);
 }
 
 // Each loop reads what the one before it has loaded.
-void KeyStore::look_ahead(std::span<const KeyPlace> keys) const {
+[[gnu::flatten]] void KeyStore::look_ahead(std::span<const KeyPlace> keys) const {
   ASSERT(keys.size() <= kLookedAheadMax, "the caller looks ahead in steps");
-  std::array<const Keyspace*, kLookedAheadMax> keyspaces{};
+  struct Search {
+    const Table* table;
+    uint64_t hash;
+    const Entry* entry;
+  };
+  std::array<Search, kLookedAheadMax> all;
   size_t count = 0;
   for (const KeyPlace& key : keys) {
     const Keyspace* const found = keyspace(key.slot, key.db);
-    if (found != nullptr) {
-      load_ahead(found);
-      load_ahead(reinterpret_cast<const char*>(found + 1) - 1);
-    }
-    keyspaces[count++] = found;
+    if (found == nullptr) continue;
+    const auto* const bytes = reinterpret_cast<const char*>(found);
+    for (size_t at = 0; at < sizeof(Keyspace); at += kCacheLineBytes) load_ahead(bytes + at);
+    load_ahead(bytes + sizeof(Keyspace) - 1);
+    all[count++] = {&found->table, key.hash, nullptr};
   }
-  const auto for_each = [&](auto&& load) {
-    for (size_t i = 0; i < count; ++i) {
-      if (keyspaces[i] != nullptr && keyspaces[i]->table.size() > 0) load(keyspaces[i]->table, keys[i].hash);
+  // Each step returns whether the search goes on.
+  const auto for_each = [&](auto&& step) {
+    const std::span<Search> searches(all.data(), std::exchange(count, 0));
+    for (Search& search : searches) {
+      if (step(search)) all[count++] = search;
     }
   };
-  for_each([](const Table& table, uint64_t hash) { table.load_segment(hash); });
-  for_each([](const Table& table, uint64_t hash) { table.load_bucket(hash); });
-  for_each([](const Table& table, uint64_t hash) { table.load_item(hash); });
+  for_each([](const Search& search) {
+    if (search.table->size() == 0) return false;
+    search.table->load_segment(search.hash);
+    return true;
+  });
+  for (size_t i = 0; i < count; ++i) all[i].table->load_bucket(all[i].hash);
+  for_each([](Search& search) { return (search.entry = search.table->load_item(search.hash)) != nullptr; });
+  for_each([](const Search& search) { return search.entry->load_value(); });
+  for (size_t i = 0; i < count; ++i) all[i].entry->load_long_string();
+}
+
+void KeyStore::look_ahead(const KeyPlace& key, std::span<const std::string_view> elements) const {
+  const Keyspace* const keys = keyspace(key.slot, key.db);
+  const Entry* const entry = keys == nullptr || keys->table.size() == 0 ? nullptr : keys->table.load_item(key.hash);
+  if (entry == nullptr || entry->encoding() != Encoding::hashtable) return;
+  const auto load_elements = type_ops(entry->type()).look_ahead;
+  if (load_elements != nullptr) load_elements(context_, entry->value(), elements);
 }
 
 void KeyStore::insert(const Key& key, Entry* entry) {
@@ -157,7 +172,10 @@ void KeyStore::set(const Key& key, std::string_view text, Millis deadline) {
   const bool seldom_used = place == nullptr || ((*place)->encoding() == Encoding::compressed && !expands_one());
   Entry* const compressed = compresses_new_ && seldom_used ? make_compressed(key, text, deadline) : nullptr;
   if (compressed != nullptr) return install(key, compressed);
-  if (place == nullptr || undo_ != nullptr || (*place)->type() != ValueType::string) {
+  // For an undo log, a short string is copied and a long one is kept. Freeing a new copy later touches no cold page.
+  const bool in_place = place != nullptr && (*place)->type() == ValueType::string &&
+                        (undo_ == nullptr || ((*place)->encoding() < Encoding::raw && keep_copy(key, **place)));
+  if (!in_place) {
     return install(key, Entry::make_string(key.text, text, deadline));
   }
   Change change(*this, key, keys);

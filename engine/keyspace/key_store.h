@@ -70,12 +70,16 @@ class KeyStore {
   [[nodiscard]] uint64_t hash_of(std::string_view text) const { return hash_key(text, context_.hash_seed); }
   // REQUIRES: db < kDatabaseCount.
   [[nodiscard]] Key key(std::string_view text, uint8_t db) const;
-  [[nodiscard]] Key key_in(Slot slot, std::string_view text, uint8_t db) const;  // when the slot is known
+  // The same when the slot is known.
+  [[nodiscard]] Key key_in(Slot slot, std::string_view text, uint8_t db) const {
+    return {text, hash_of(text), slot, db};
+  }
 
   [[nodiscard]] Entry* find(const Key& key) const;
-  // Loads what find() is going to read for these keys, so that the waits for memory overlap. REQUIRES: kLookedAheadMax
-  // at most.
+  // These load keys with their values, and elements of one value, so that the waits for memory overlap. REQUIRES:
+  // kLookedAheadMax at most.
   void look_ahead(std::span<const KeyPlace> keys) const;
+  void look_ahead(const KeyPlace& key, std::span<const std::string_view> elements) const;
 
   // Makes `text` the key's value, whatever it was; kNoDeadline for none.
   void set(const Key& key, std::string_view text, Millis deadline);
@@ -145,7 +149,12 @@ class KeyStore {
   void note_access(Entry* entry) { uses_.note(*entry, all_.keys); }
 
   // nullptr when the slot and database have never had a key.
-  [[nodiscard]] Keyspace* keyspace(Slot slot, uint8_t db) const;
+  [[nodiscard]] Keyspace* keyspace(Slot slot, uint8_t db) const {
+    SlotKeys* keys = slots_[slot].get();
+    if (keys == nullptr) return nullptr;
+    if (db == 0) return &keys->first;
+    return keys->others == nullptr ? nullptr : (*keys->others)[db - 1].get();
+  }
   [[nodiscard]] const SlotMinimum& earliest() const { return earliest_; }
   [[nodiscard]] Entry* first_deadline(Slot slot, uint8_t& db) const;
   // It leaves out the slots' own structures, which take at most 2 MiB whatever is stored.
@@ -188,6 +197,7 @@ class KeyStore {
   class Change;  // engine/keyspace/keyspace_change.h
 
   [[nodiscard]] Keyspace& keyspace_for_writing(Slot slot, uint8_t db);
+  [[nodiscard, gnu::noinline]] Keyspace& make_keyspace(Slot slot, uint8_t db);
   void install(const Key& key, Entry* entry);  // whatever the key held
   // Whether a compressed string is to be expanded now: its use is one of many.
   [[nodiscard]] bool expands_one();

@@ -89,7 +89,7 @@ class TextList {
 };
 
 // The arguments from `from` on, every `step`-th, as the payload of an op.
-[[nodiscard]] inline std::string_view args_as_texts(Call& call, size_t from, size_t step = 1) {
+[[nodiscard, gnu::flatten]] inline std::string_view args_as_texts(Call& call, size_t from, size_t step = 1) {
   call.scratch.clear();
   for (size_t i = from; i < call.args.size(); i += step) call.append_with_length(call.scratch, call.args[i]);
   return call.scratch;

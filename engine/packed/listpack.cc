@@ -44,6 +44,13 @@ struct Start {
   void add(uint64_t value, int count) {
     for (int i = 0; i < count; ++i) bytes[size++] = static_cast<uint8_t>(value >> (8 * i));
   }
+  // A start has mostly one byte, for which a loop costs less than a call of memcmp().
+  [[nodiscard]] bool is_at(const uint8_t* element) const {
+    for (uint8_t i = 0; i < size; ++i) {
+      if (element[i] != bytes[i]) return false;
+    }
+    return true;
+  }
 };
 
 Start start_of_integer(int64_t value) {
@@ -70,7 +77,7 @@ Start start_of_integer(int64_t value) {
   return start;
 }
 
-Start start_of_text(size_t size) {
+inline Start start_of_text(size_t size) {
   Start start;
   if (size < 64) {
     start.add(0x80 | size, 1);
@@ -122,10 +129,8 @@ struct Extent {
   uint32_t start = 0;
   uint64_t text = 0;
 };
-Extent extent_of(const uint8_t* at) {
+Extent extent_of_other(const uint8_t* at) {
   const uint8_t first = *at;
-  if (first < 0x80) return {1, 0};
-  if (first < 0xc0) return {1, first & 0x3fu};
   if (first < 0xe0) return {2, 0};
   if (first < 0xf0) return {2, (first & 0x0fu) << 8 | at[1]};
   switch (first) {
@@ -144,6 +149,13 @@ Extent extent_of(const uint8_t* at) {
     default:
       return {};
   }
+}
+
+inline Extent extent_of(const uint8_t* at) {
+  const uint8_t first = *at;
+  if (first < 0x80) return {1, 0};
+  if (first < 0xc0) return {1, first & 0x3fu};
+  return extent_of_other(at);  // than a small integer or a short text
 }
 
 // Of an element with the size behind it.
@@ -387,15 +399,14 @@ Listpack::Element Listpack::get(Position at) const {
   return {false, 0, {reinterpret_cast<const char*>(data) + extent.start, extent.text}};
 }
 
-Listpack::Position Listpack::find(std::string_view text, Position from, uint32_t step) const {
+[[gnu::flatten]] Listpack::Position Listpack::find(std::string_view text, Position from, uint32_t step) const {
   const Encoded wanted(text);
   uint32_t skip = 0;
   while (from != kEnd) {
     const Extent extent = extent_of(data_ + from);
     const auto size = static_cast<uint32_t>(extent.start + extent.text);
     if (skip == 0) {
-      const bool equal = size == wanted.size() &&
-                         std::memcmp(data_ + from, wanted.start.bytes, wanted.start.size) == 0 &&
+      const bool equal = size == wanted.size() && wanted.start.is_at(data_ + from) &&
                          (wanted.text.empty() ||
                           std::memcmp(data_ + from + extent.start, wanted.text.data(), wanted.text.size()) == 0);
       if (equal) return from;
@@ -413,7 +424,7 @@ size_t Listpack::element_bytes(std::string_view text) {
   return size + size_bytes(size);
 }
 
-void Listpack::resize_gap(Position at, size_t removed, size_t added) {
+[[gnu::noinline]] void Listpack::resize_gap(Position at, size_t removed, size_t added) {
   if (removed > 0 && shares()) release_shares(at, static_cast<Position>(at + removed));
   const size_t old_total = stored_bytes();
   const size_t total = old_total - removed + added;
@@ -427,7 +438,8 @@ void Listpack::resize_gap(Position at, size_t removed, size_t added) {
 
 void Listpack::write(Position at, size_t removed, std::string_view start, std::string_view text) {
   const size_t size = start.size() + text.size();
-  resize_gap(at, removed, size + size_bytes(size));
+  const size_t added = size + size_bytes(size);
+  if (added != removed || shares()) resize_gap(at, removed, added);
   std::memcpy(data_ + at, start.data(), start.size());
   if (!text.empty()) std::memcpy(data_ + at + start.size(), text.data(), text.size());
   write_size(data_ + at + size, size);
@@ -456,7 +468,7 @@ void Listpack::append_integer(int64_t value) {
   set_size(1);
 }
 
-Listpack::Position Listpack::replace(Position at, std::string_view text) {
+[[gnu::flatten]] Listpack::Position Listpack::replace(Position at, std::string_view text) {
   const Encoded element(text);
   write(at, whole_bytes(data_ + at), element.start_bytes(), element.text);
   return at;

@@ -193,9 +193,9 @@ class Interpreter {
   static int note_failure(lua_State* lua);
   static int prepare(lua_State* lua);
   void drop_arguments();
-  [[nodiscard]] void* grow_in_parts(void* block, size_t old_size, size_t new_size);
+  [[nodiscard, gnu::noinline]] void* grow_in_parts(void* block, size_t old_size, size_t new_size);
   void count_next_instruction();
-  bool tell_work();
+  [[gnu::noinline]] bool tell_work();
 
   lua_State* lua_ = nullptr;
   lua_State* thread_ = nullptr;

@@ -135,6 +135,10 @@ Value clone_set(const ValueContext& context, const Value& value) {
   return copy.value();
 }
 
+void load_members(const ValueContext& context, const Value& value, std::span<const std::string_view> members) {
+  SetValue(context, value).elements_ahead().load(members);
+}
+
 uint64_t digest_of_set(const Value& value) {
   uint64_t sum = 0;  // in any order
   SetIterator members(value);
@@ -159,6 +163,7 @@ const TypeOps* set_ops() {
       .next_deadline = nullptr,
       .expire = nullptr,
       .all_expired = nullptr,
+      .look_ahead = load_members,
   };
   return &kOps;
 }

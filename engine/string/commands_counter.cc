@@ -17,7 +17,7 @@ void increment(Call& call, int64_t by) {
   if (entry != nullptr) {
     // A text may be a number without being stored as one, for example after APPEND.
     TextScratch scratch;
-    const auto parsed = parse_int(entry->text(scratch));
+    const auto parsed = entry->encoding() == Encoding::integer ? entry->integer() : parse_int(entry->text(scratch));
     if (!parsed) return call.reply.error(protocol::errors::kNotInteger);
     value = *parsed;
     deadline = entry->deadline();

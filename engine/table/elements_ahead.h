@@ -1,5 +1,5 @@
-// Loads what a command on many elements of one large value is going to look up, sixteen of them at a time, so that the
-// waits for memory overlap.
+// Loads the elements of one large value that a command or a pipeline is going to look up, sixteen at a time, so that
+// the waits for memory overlap.
 //
 // Thread-safety: none. The table outlives it.
 #pragma once
@@ -7,8 +7,10 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string_view>
 
+#include "base/check.h"
 #include "engine/table/hash_table.h"
 #include "engine/table/key_place.h"
 
@@ -26,13 +28,26 @@ class ElementsAhead {
   template <class NextKey>
   void before_one(NextKey&& next_key) {
     if (table_ == nullptr || looked_up_++ % kLookedAheadMax != 0) return;
+    std::string_view first;
+    std::string_view second;
+    if (!next_key(first) || !next_key(second)) return;  // one gains nothing
+    std::array<std::string_view, kLookedAheadMax> keys{first, second};
+    size_t count = 2;
+    while (count < keys.size() && next_key(keys[count])) ++count;
+    load({keys.data(), count});
+  }
+
+  // Loads these keys now. REQUIRES: kLookedAheadMax at most.
+  void load(std::span<const std::string_view> keys) const {
+    ASSERT(keys.size() <= kLookedAheadMax, "the caller looks ahead in steps");
+    if (table_ == nullptr || table_->size() == 0) return;
     std::array<uint64_t, kLookedAheadMax> hashes{};
-    size_t count = 0;
-    for (std::string_view key; count < hashes.size() && next_key(key);) hashes[count++] = hash_key(key, hash_seed_);
-    if (count < 2 || table_->size() == 0) return;  // one gains nothing
-    for (size_t i = 0; i < count; ++i) table_->load_segment(hashes[i]);
-    for (size_t i = 0; i < count; ++i) table_->load_bucket(hashes[i]);
-    for (size_t i = 0; i < count; ++i) table_->load_item(hashes[i]);
+    for (size_t i = 0; i < keys.size(); ++i) {
+      hashes[i] = hash_key(keys[i], hash_seed_);
+      table_->load_segment(hashes[i]);
+    }
+    for (size_t i = 0; i < keys.size(); ++i) table_->load_bucket(hashes[i]);
+    for (size_t i = 0; i < keys.size(); ++i) table_->load_item(hashes[i]);
   }
 
  private:

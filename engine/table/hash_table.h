@@ -29,6 +29,7 @@
 #include "base/random.h"
 #include "base/world/allocator.h"
 #include "engine/table/hashed_pointer.h"
+#include "engine/table/load_ahead.h"
 
 namespace chainring::engine {
 
@@ -68,7 +69,8 @@ class HashTable {
   // known long before what will be looked up. REQUIRES: size() > 0.
   void load_segment(uint64_t hash) const { load_ahead(segment(hash)); }
   void load_bucket(uint64_t hash) const;
-  void load_item(uint64_t hash) const;
+  // Returns the item that it loads. That is most likely the one with this hash, but may be another one, or nullptr.
+  const Item* load_item(uint64_t hash) const;
   // REQUIRES: the key is not there.
   void insert(uint64_t hash, Item* item);
   // Takes the item out of the table; the caller owns it then. REQUIRES: it is there.

@@ -178,17 +178,16 @@ void HashTable<Item>::load_bucket(uint64_t hash) const {
   load_ahead(segment(hash)->bucket(hash));
 }
 
-// Most items take up to three lines.
 template <class Item>
-void HashTable<Item>::load_item(uint64_t hash) const {
-  const Bucket* const bucket = segment(hash)->bucket(hash);
-  const uint64_t found = bucket->candidates(hash_table_detail::tag_of(hash));
-  if (found == 0) return;
-  const Item* const found_item = bucket->places[std::countr_zero(found) / 8].item;
-  const auto* const item = reinterpret_cast<const char*>(found_item);
-  load_ahead(item);
-  __builtin_prefetch(item + 64);
-  __builtin_prefetch(item + 128);
+const Item* HashTable<Item>::load_item(uint64_t hash) const {
+  for (Bucket* bucket = segment(hash)->bucket(hash); bucket != nullptr; bucket = bucket->next()) {
+    const uint64_t found = bucket->candidates(hash_table_detail::tag_of(hash));
+    if (found == 0) continue;
+    const Item* const item = bucket->places[std::countr_zero(found) / 8].item;
+    load_lines_ahead(item, 3);  // most items take up to three lines
+    return item;
+  }
+  return nullptr;
 }
 
 template <class Item>

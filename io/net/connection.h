@@ -5,6 +5,7 @@
 
 #include <sys/types.h>
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -44,6 +45,10 @@ class Connection {
   void append_shared(std::string_view bytes);
   // How much memory the next receive() may add to the input buffer.
   [[nodiscard]] size_t growth() const { return input.capacity_for(wanted_space()) - input.capacity(); }
+  // The same for take().
+  [[nodiscard]] size_t growth_by(const Block& block, size_t count) const {
+    return std::max(input.size() == 0 ? block.size : input.capacity_for(count), input.capacity()) - input.capacity();
+  }
 
   // One recv() into the input buffer. Its size adapts to how much this connection has lately received at once.
   Received receive(BlockPool& pool);

@@ -194,7 +194,7 @@ void Network::on_ring_received(SocketRing::Received& received) {
 }
 
 void Network::take_block(Connection& connection, Block block, size_t count) {
-  if (!has_room_for_input(connection)) return;
+  if (!has_room_for_input(connection, connection.growth_by(block, count))) return;
   const size_t capacity_before = connection.input.capacity();
   const bool is_full = count == block.size;
   connection.take(std::move(block), count, pool_);
@@ -306,7 +306,7 @@ void Network::on_ready(Connection& connection, int events) {
 
 void Network::receive(Connection& connection) {
   if (connection.state != Connection::State::open) return on_discarded(connection, connection.discard());
-  if (!has_room_for_input(connection)) return;
+  if (!has_room_for_input(connection, connection.growth())) return;
   const size_t capacity_before = connection.input.capacity();
   const Connection::Received received = connection.receive(pool_);
   input_capacity_ += connection.input.capacity() - capacity_before;
@@ -314,8 +314,8 @@ void Network::receive(Connection& connection) {
 }
 
 // Closes the connection when there is none.
-bool Network::has_room_for_input(Connection& connection) {
-  if (input_capacity_ + connection.growth() <= options_.input_bytes_max) return true;
+bool Network::has_room_for_input(Connection& connection, size_t more_bytes) {
+  if (input_capacity_ + more_bytes <= options_.input_bytes_max) return true;
   log_.stranger_warning(concat("closing the connection of ", connection.peer_name,
                                ": the input of all connections reached ", options_.input_bytes_max, " bytes"));
   close_with_event(connection);

@@ -120,7 +120,7 @@ class Network final : public Transport {
   bool on_accepted(Accepted accepted);  // an Acceptor::Taker
   void on_ready(Connection& connection, int events);
   void receive(Connection& connection);
-  [[nodiscard]] bool has_room_for_input(Connection& connection);
+  [[nodiscard]] bool has_room_for_input(Connection& connection, size_t more_bytes);
   void on_received(Connection& connection, Connection::Received received);
   void on_input_end(Connection& connection);
   void on_discarded(Connection& connection, Connection::Received received);

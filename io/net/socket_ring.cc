@@ -20,6 +20,9 @@ namespace {
 constexpr unsigned kEntries = 256;       // asked for at once; more take another system call
 constexpr unsigned kCompletions = 1024;  // more wait in the system, and are fetched behind these
 constexpr size_t kBlocks = 64;           // received into in one turn; others find out that there is none left
+// What one receive takes. A full block costs another system call and a copy, so it holds as much as a client may have
+// executed in one turn.
+constexpr size_t kReceivedBytesMax = 2 * kBlockBytesMin;
 constexpr int kBlockGroup = 0;
 
 // The upper bits of what a completion is known by. A ConnId never has them.
@@ -93,7 +96,7 @@ void SocketRing::RingDeleter::operator()(io_uring* ring) const {
 }
 
 void SocketRing::offer(size_t index) {
-  blocks_[index] = pool_.take(kBlockBytesMin);
+  blocks_[index] = pool_.take(kReceivedBytesMax);
   io_uring_buf_ring_add(offered_, blocks_[index].memory.get(), static_cast<unsigned>(blocks_[index].size),
                         static_cast<uint16_t>(index), io_uring_buf_ring_mask(kBlocks), 0);
   io_uring_buf_ring_advance(offered_, 1);
@@ -120,7 +123,7 @@ void SocketRing::send(uint64_t called, int fd, std::string_view bytes) {
 
 void SocketRing::receive(ConnId conn, int fd) {
   io_uring_sqe& entry = next_entry();
-  io_uring_prep_recv(&entry, fd, nullptr, kBlockBytesMin, 0);
+  io_uring_prep_recv(&entry, fd, nullptr, kReceivedBytesMax, 0);
   entry.ioprio |= IORING_RECVSEND_POLL_FIRST;  // mostly nothing is there yet
   entry.flags |= IOSQE_BUFFER_SELECT;
   entry.buf_group = kBlockGroup;

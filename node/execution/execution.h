@@ -99,7 +99,7 @@ class ReplyReceiver {
 struct Execution : RequestContext {
   const protocol::CommandSpec* command = nullptr;
   std::span<const std::string_view> args;
-  std::optional<uint64_t> key_hash = {};  // the command has_one_key(), which is served in `slot` and has this hash
+  std::optional<uint64_t> key_hash = {};  // the hash of only_key_of() the request, which is served in `slot`
 };
 
 // Who has sent a request: a router's link, or kNoConn for this node's own clients. `client`: which of them, when it
@@ -122,9 +122,15 @@ class KeyObserver : public ReplyReceiver {
   virtual void script_ran(const Destination& to, protocol::ScriptRan&& ran) = 0;
 };
 
-// Whether the first argument is the command's only key, as it is for most.
-[[nodiscard]] inline bool has_one_key(const protocol::CommandSpec& command) {
-  return command.first_key == 1 && command.last_key == 1 && command.search.kind == protocol::KeySearch::Kind::none;
+// The position of the request's key if it names exactly one, as most do; otherwise 0. The arity need not fit.
+[[nodiscard]] inline size_t only_key_of(const protocol::CommandSpec& command, std::span<const std::string_view> args) {
+  if (protocol::runs_script(command)) {
+    const size_t count_at = command.search.from;
+    return args.size() > count_at + 1 && args[count_at] == "1" ? count_at + 1 : 0;
+  }
+  const bool is_first =
+      command.first_key == 1 && command.last_key == 1 && command.search.kind == protocol::KeySearch::Kind::none;
+  return is_first && args.size() > 1 ? 1 : 0;
 }
 
 }  // namespace chainring::node

@@ -108,7 +108,7 @@ void DirectClients::request(const session::ClientRequest& asked) {
   if (command.routing == Routing::all_slots || command.routing == Routing::scan) {
     submit_to_all_slots(request);
   } else {
-    if (asked.key_hash && !view_.table.is_lock(asked.args[1])) {
+    if (asked.key_hash && !view_.table.is_lock(asked.args[only_key_of(command, asked.args)])) {
       request.slot = asked.slot;
       request.key_hash = asked.key_hash;
     }

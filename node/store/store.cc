@@ -115,18 +115,41 @@ void Store::look_ahead_at(std::span<session::ParsedRequest> requests) const {
   std::array<engine::KeyPlace, engine::kLookedAheadMax> keys;
   size_t count = 0;
   std::string_view before;
+  bool repeats = false;
   for (session::ParsedRequest& request : requests) {
-    if (request.command == nullptr || request.command->first_key != 1 || request.args.size() < 2) continue;
-    const std::string_view key = request.args[1];
-    if (count == 0 || key != before) {  // it is the same when a list is filled
+    if (request.command == nullptr || request.args.size() < 2) continue;
+    const size_t only_key = only_key_of(*request.command, request.args);
+    if (only_key == 0 && request.command->first_key != 1) continue;
+    const std::string_view key = request.args[std::max<size_t>(only_key, 1)];
+    if (count > 0 && key == before) {  // it is the same when a list is filled
+      repeats = true;
+    } else {
       keys[count++] = {database_->hash_of(key), rules_.placement.slot_of(key), request.db};
     }
     before = key;
     request.slot = keys[count - 1].slot;
     const bool is_settled = !rules_.placement.changing() && !rules_.placement.makes_lock(key);
-    if (has_one_key(*request.command) && is_settled) request.key_hash = keys[count - 1].hash;
+    if (only_key != 0 && is_settled) request.key_hash = keys[count - 1].hash;
   }
   if (count > 1) chains_.look_ahead({keys.data(), count});
+  if (repeats) look_ahead_at_elements(requests);
+}
+
+// Consecutive requests for one large set or hash wait for its elements instead. Most name one behind the key.
+void Store::look_ahead_at_elements(std::span<const session::ParsedRequest> requests) const {
+  std::array<std::string_view, engine::kLookedAheadMax> elements;
+  size_t count = 0;
+  for (size_t i = 0; i < requests.size(); ++i) {
+    const session::ParsedRequest& request = requests[i];
+    if (!request.key_hash) continue;
+    const protocol::DataType type = request.command->type;
+    if ((type == protocol::DataType::set || type == protocol::DataType::hash) && request.args.size() > 2) {
+      elements[count++] = request.args[2];
+    }
+    if (i + 1 < requests.size() && requests[i + 1].key_hash == request.key_hash) continue;
+    if (count > 1) database_->look_ahead({*request.key_hash, request.slot, request.db}, {elements.data(), count});
+    count = 0;
+  }
 }
 
 Store::KeysAt Store::find_keys(const protocol::CommandSpec& command, std::span<const std::string_view> args,
@@ -152,7 +175,7 @@ bool Store::find_keys(const Execution& execution) {
   if (!execution.key_hash) return find_keys(*execution.command, execution.args, execution.slot) == KeysAt::here;
   key_hashes_.push_back(*execution.key_hash);
   key_positions_.clear();
-  key_positions_.push_back(1);
+  key_positions_.push_back(only_key_of(*execution.command, execution.args));
   return true;
 }
 
@@ -233,12 +256,19 @@ bool Store::fits_record(const Execution& execution, uint64_t bytes) const {
   return bytes <= kOpsBytesMax;
 }
 
+// Without further arguments, the work of a read follows from the size of the value alone.
+bool Store::reads_small_value(const Execution& execution) const {
+  return execution.args.size() == 2 && key_hashes_.size() == 1 && protocol::reads_named_keys(*execution.command) &&
+         database_->is_small({key_hashes_.front(), execution.slot, execution.db}, execution.args[1]);
+}
+
 bool Store::may_take_long(const Execution& execution) const {
   if (execution.command->has(protocol::kLongWithString) &&
       database_->is_long_string(execution.slot, execution.args[1], execution.db)) {
     return true;
   }
-  return is_long(*execution.command, execution.args.size()) || execution.bytes > kShortRequestBytesMax ||
+  return (is_long(*execution.command, execution.args.size()) && !reads_small_value(execution)) ||
+         execution.bytes > kShortRequestBytesMax ||
          (database_->may_have_long_elements(execution.slot, execution.db) && !key_positions_.empty());
 }
 
@@ -292,6 +322,7 @@ void Store::run(const Execution& execution) {
   if (may_take_long(execution)) return executions.start(execution, context, key_hashes_, false);
   context.slots = here;  // for FLUSHALL
   context.may_keep_results = true;
+  if (!protocol::runs_script(*execution.command)) context.key_hash = execution.key_hash;
   if (!run_and_reply(execution, context)) committer.settle(execution, context.now, ops_, key_hashes_, reply_);
 }
 

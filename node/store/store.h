@@ -110,6 +110,8 @@ class Store final : private ChainObserver {
   uint32_t copy_out(Slot slot, engine::CopyCursor& cursor, size_t bytes_max, std::string& ops) override;
   void copy_ops(Slot slot, engine::CopyCursor& cursor, std::string_view record_ops, std::string& out) override;
 
+  void look_ahead_at_elements(std::span<const session::ParsedRequest> requests) const;
+
   // The place of a command's keys by the placement rules [agreed-slot].
   enum class KeysAt : uint8_t {
     here,       // in the slot of the request
@@ -132,9 +134,9 @@ class Store final : private ChainObserver {
                                                 TransactionLocks::Use use);  // for key_hashes_
   // Whether the command's ops fit a record. REQUIRES: find_keys() has found its keys.
   [[nodiscard]] bool fits_record(const Execution& execution, uint64_t bytes) const;
-  // Whether it may look at so many elements that it gets a stack of its own. That costs less than looking up how large
-  // its keys' values are.
+  // Whether it may look at so many elements that it gets a stack of its own. REQUIRES: find_keys() has found its keys.
   [[nodiscard]] bool may_take_long(const Execution& execution) const;
+  [[nodiscard]] bool reads_small_value(const Execution& execution) const;
   // Whether a blocking command may take elements now. If not, it is answered, or has come early.
   [[nodiscard]] bool has_turn(const Execution& execution);
   void run(const Execution& execution);  // after all checks

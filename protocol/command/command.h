@@ -189,11 +189,15 @@ struct CommandSpec {
 [[nodiscard]] inline bool is_function(const CommandSpec& command) {
   return command.id == CommandId::fcall || command.id == CommandId::fcall_ro;
 }
-// Whether the command only reads, and only the keys that key_positions() finds. Members that follow may then answer it.
-[[nodiscard]] bool reads_named_keys(const CommandSpec& command);
 // Whether the command may touch keys that no argument names: scripts, and patterns of SORT.
 [[nodiscard]] inline bool touches_other_keys(const CommandSpec& command) {
   return command.has(kNoMandatoryKeys) || command.search.kind == KeySearch::Kind::sort;
+}
+// Whether the command only reads, and only the keys that key_positions() finds. Members that follow may then answer it.
+// PFCOUNT is marked as read-only, but it may cache its result in the value.
+[[nodiscard]] inline bool reads_named_keys(const CommandSpec& command) {
+  return command.has(kReadonly) && takes_keys(command) && command.id != CommandId::pfcount &&
+         !touches_other_keys(command);
 }
 
 // All rows, sorted by name.
@@ -207,7 +211,10 @@ struct CommandSpec {
 [[nodiscard]] const CommandSpec* find_command(std::span<const std::string_view> args);
 [[nodiscard]] const CommandSpec* find_command(std::string_view name);  // top level, or "client|id"
 
-[[nodiscard]] bool arity_fits(const CommandSpec& command, size_t arg_count);
+[[nodiscard]] inline bool arity_fits(const CommandSpec& command, size_t arg_count) {
+  const auto count = static_cast<int64_t>(arg_count);
+  return command.arity >= 0 ? count == command.arity : count >= -command.arity;
+}
 
 // Finds the positions of the keys in args; none for commands without keys. Returns false when the arguments do not fit
 // together, such as a number of keys that is greater than what follows. `out` then has the keys that are sure, and the

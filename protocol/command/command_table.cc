@@ -46,10 +46,11 @@ static_assert(std::adjacent_find(kTable.begin(), kTable.end(), same_name) == kTa
 
 constexpr char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c; }
 
-// FNV-1a over the name in lower case. A subcommand is hashed as "container|name", continued from the container's hash.
+// FNV-1a over the name, without the bit that tells the case of a letter. A subcommand is hashed as "container|name",
+// continued from the container's hash.
 constexpr uint32_t kHashBasis = 2166136261u;
 constexpr uint32_t hash_more(uint32_t hash, std::string_view text) {
-  for (const char c : text) hash = (hash ^ static_cast<uint8_t>(lower(c))) * 16777619u;
+  for (const char c : text) hash = (hash ^ static_cast<uint8_t>(c | 0x20)) * 16777619u;
   return hash;
 }
 
@@ -101,7 +102,7 @@ std::span<const CommandSpec> command_table() { return kTable; }
 
 const CommandSpec& command(CommandId id) { return kTable[kPositionOf[static_cast<size_t>(id)]]; }
 
-const CommandSpec* find_command(std::span<const std::string_view> args) {
+[[gnu::flatten]] const CommandSpec* find_command(std::span<const std::string_view> args) {
   const std::string_view name = args.front();
   const uint32_t hash = hash_more(kHashBasis, name);
   const CommandSpec* found = lookup(hash, {}, name);
@@ -112,10 +113,5 @@ const CommandSpec* find_command(std::span<const std::string_view> args) {
 }
 
 const CommandSpec* find_command(std::string_view name) { return lookup(hash_more(kHashBasis, name), {}, name); }
-
-bool arity_fits(const CommandSpec& command, size_t arg_count) {
-  const auto count = static_cast<int64_t>(arg_count);
-  return command.arity >= 0 ? count == command.arity : count >= -command.arity;
-}
 
 }  // namespace chainring::protocol

@@ -82,10 +82,4 @@ std::vector<std::string_view> key_patterns(const CommandSpec& command, Args args
   return patterns;
 }
 
-// PFCOUNT is marked as read-only, but it may cache its result in the value.
-bool reads_named_keys(const CommandSpec& command) {
-  return command.has(kReadonly) && takes_keys(command) && command.id != CommandId::pfcount &&
-         !touches_other_keys(command);
-}
-
 }  // namespace chainring::protocol

@@ -123,9 +123,20 @@ void Connections::on_drained(Client& client) {
 // The figure that is known without asking the Transport is never too small, so most calls do not ask.
 void Connections::check_output(Client& client) {
   const OutputLimit& limit = env_.settings.output_limit(client.listens ? ClientClass::pubsub : ClientClass::normal);
+  const uint64_t bytes = client.memory.output_bytes + client.replies.waiting_bytes();
+  recent_.output_buffer.see(bytes, env_.now.mono);
+  const auto is_below = [bytes](uint64_t bound) { return bound == 0 || bytes < bound; };
+  if (bytes < (client.login.authenticated ? kOutputBytesSoftMax : kOutputBeforeLoginMax) &&
+      is_below(limit.soft_bytes) && is_below(limit.hard_bytes)) {
+    client.memory.over_soft_since = kNever;
+  } else {
+    enforce_output_limit(client, limit);
+  }
+}
+
+void Connections::enforce_output_limit(Client& client, const OutputLimit& limit) {
   const auto waiting = [&client] { return client.memory.output_bytes + client.replies.waiting_bytes(); };
   const auto reaches = [&](uint64_t bound) { return bound > 0 && waiting() >= bound; };
-  recent_.output_buffer.see(waiting(), env_.now.mono);
   if (must_log_in(client) && reaches(kOutputBeforeLoginMax)) {
     client.memory.output_bytes = env_.transport.unsent(client.conn);
     if (reaches(kOutputBeforeLoginMax) && !client.state.dead)

@@ -124,6 +124,7 @@ class Connections {
     bool flushes;  // closes only after its output has left
   };
 
+  [[gnu::cold]] void enforce_output_limit(Client& client, const OutputLimit& limit);
   void release_for_backlog(Client& client);
   void add_memory(Client& client, size_t bytes);
 

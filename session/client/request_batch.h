@@ -23,7 +23,7 @@ struct ParsedRequest {
   std::span<const std::string_view> args;
   const protocol::CommandSpec* command = nullptr;  // nullptr: unknown
   uint8_t db = 0;                                  // a hint for loading the key
-  // Set by a node that looks ahead: args[1] is the only key, has this hash, and is served in `slot`.
+  // Set by a node that looks ahead: the request names only one key, which has this hash and is served in `slot`.
   std::optional<uint64_t> key_hash = {};
   Slot slot = 0;
 };
@@ -44,6 +44,8 @@ class RequestBatch {
   void clear() { count_ = arg_count_ = 0; }
 
  private:
+  [[nodiscard]] const protocol::CommandSpec* command_of(std::span<const std::string_view> args) const;
+
   std::array<ParsedRequest, kRequestsMax> requests_;
   std::array<std::string_view, kArgsMax> args_;
   size_t count_ = 0;

@@ -28,6 +28,18 @@ std::string put(std::string_view key, std::string_view text, Millis deadline) {
   return encoded(OpCode::put, key, payload(text, deadline, ValueType::string));
 }
 
+TEST_CASE("Ops.clear: keeps the memory of short ops and not that of long ones, and none of their bytes") {
+  Ops ops;
+  for (const size_t size : {size_t{1000}, size_t{1} << 20}) {
+    ops.add(1, {OpCode::set, 0, "a", std::string(size, 'x')});
+    ops.clear();
+    CHECK(ops.empty());
+    CHECK(ops.bytes_of(2).empty());
+    CHECK((ops.bytes_of(2).capacity() >= size) == (size == 1000));
+    ops.clear();
+  }
+}
+
 TEST_CASE("Ops: one entry for each slot, in order of first touch, for few slots and for all") {
   Ops ops;
   CHECK(ops.empty());

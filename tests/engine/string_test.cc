@@ -21,6 +21,21 @@ TEST_CASE("SET and GET: a value comes back, as number, short and long text") {
   CHECK(session.Run({"get", "k"}) == "$100000\r\n" + large + "\r\n");
 }
 
+TEST_CASE("SET: a long string that replaces another one takes the memory of a new one, and has its own TTL") {
+  Session session;
+  char letter = 'a';
+  for (const size_t size : {1000, 1000, 990, 1005, 1024, 300, 5000, 10}) {
+    const std::string value(size, letter++);
+    const std::string seconds = std::to_string(size);
+    session.Run({"set", "k", value, "ex", seconds});
+    CHECK(session.Run({"get", "k"}) == "$" + seconds + "\r\n" + value + "\r\n");
+    CHECK(session.Line("ttl k") == ":" + seconds + "\r\n");
+    Session fresh;
+    fresh.Run({"set", "k", value, "ex", seconds});
+    CHECK(session.database.memory_bytes() == fresh.database.memory_bytes());
+  }
+}
+
 TEST_CASE("SET IFEQ: sets only over the value expected") {
   Session session;
   CHECK(session.Line("set k new ifeq old") == "$-1\r\n");

@@ -29,6 +29,13 @@ std::string number(double value) {
 
 }  // namespace
 
+TEST_CASE("ReplyWriter.bulk: short and long strings have the same form") {
+  for (std::string text; text.size() <= 300; text.push_back(static_cast<char>(text.size()))) {
+    CHECK(written(RespVersion::resp2, [&](ReplyWriter& r) { r.bulk(text); }) ==
+          "$" + std::to_string(text.size()) + "\r\n" + text + "\r\n");
+  }
+}
+
 TEST_CASE("ReplyWriter: types that both versions have") {
   check([](ReplyWriter& r) { r.ok(); }, "+OK\r\n", "+OK\r\n");
   check([](ReplyWriter& r) { r.simple("PONG"); }, "+PONG\r\n", "+PONG\r\n");

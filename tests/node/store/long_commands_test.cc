@@ -68,6 +68,39 @@ TEST_CASE("Long commands: requests for the slot wait for it, in their order", "[
   CHECK(scene.net.take_output(client) == kLcs);
 }
 
+TEST_CASE("Long commands: a read of a whole value is suspended when the value is large", "[long-command]") {
+  LongScene scene;
+  const ConnId client = scene.client();
+  scene.say(client, "HSET {t}h f v");
+  CHECK(scene.say(client, "HVALS {t}h") == "*1\r\n$1\r\nv\r\n");
+  for (int request = 0; request < 200; ++request) {
+    std::string line = "HSET {t}h";
+    for (int field = 0; field < 100; ++field) append_text(line, ' ', 100 * request + field, " v");
+    REQUIRE(scene.say(client, line) == ":100\r\n");
+  }
+  CHECK(scene.say(client, "HVALS {t}h").empty());
+  REQUIRE(scene.busy());
+  scene.finish();
+  CHECK(scene.net.take_output(client).starts_with("*20001\r\n"));
+}
+
+TEST_CASE("Long commands: each script of a pipeline runs in the slot of its own key") {
+  LongScene scene;
+  const ConnId client = scene.client();
+  std::string pipeline;
+  for (const std::string_view key : {"a", "b", "b", "a"}) {
+    protocol::append_request(pipeline,
+                             std::vector<std::string_view>{"EVAL", "return redis.call('INCR', KEYS[1])", "1", key});
+  }
+  protocol::append_request(pipeline, std::vector<std::string_view>{"EVAL", "return ARGV[1]", "0", "a"});
+  protocol::append_request(pipeline, std::vector<std::string_view>{"EVAL", "return 1", "1"});
+  protocol::append_request(pipeline, std::vector<std::string_view>{"GET", "b"});
+  scene.net.receive(client, pipeline);
+  scene.turn();
+  CHECK(scene.net.take_output(client) ==
+        ":1\r\n:1\r\n:2\r\n:2\r\n$1\r\na\r\n-ERR Number of keys can't be greater than number of args\r\n$1\r\n2\r\n");
+}
+
 TEST_CASE("Long commands: routers are told that a request is under way, so their clients wait on") {
   LongScene scene;
   const ConnId router = scene.router();

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "protocol/resp.h"
@@ -44,6 +45,22 @@ TEST_CASE("RequestBatch: whatever it takes, RequestParser reads alike") {
       takes(std::string(whole).replace(at, 1, 1, other));
       takes(std::string(whole).insert(at, 1, other));
     }
+  }
+}
+
+TEST_CASE("RequestBatch: requests with the same first word may have different commands") {
+  using protocol::CommandId;
+  const std::vector<std::pair<std::vector<std::string_view>, CommandId>> requests = {
+      {{"GET", "a"}, CommandId::get},           {{"GET", "b"}, CommandId::get},
+      {{"SET", "a", "1"}, CommandId::set},      {{"CLIENT"}, CommandId::client},
+      {{"CLIENT", "ID"}, CommandId::client_id}, {{"CLIENT", "LIST"}, CommandId::client_list}};
+  std::string bytes;
+  for (const auto& [args, id] : requests) protocol::append_request(bytes, args);
+  RequestBatch batch;
+  std::string_view rest = bytes;
+  for (const auto& [args, id] : requests) {
+    REQUIRE(batch.add(rest, 0));
+    CHECK(batch.requests().back().command == &protocol::command(id));
   }
 }
 
