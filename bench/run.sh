@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # ./dev bench [PART...] [--quick] [--write]: speed beside the current Redis and Valkey; --help lists the parts.
 # ./dev bench hops: allocations and copies on each hop of a write, and the least that the hops could take.
-# ./dev bench transactions [--rounds N]: EXEC over several slots beside EXEC in one.
+# ./dev bench transactions [--rounds N]: EXEC and scripts over several slots, beside those in one.
 # ./dev bench several [CASE...]: what touches several slots or takes long, and what others wait, beside redis-server.
 # ./dev bench messages [--rounds N]: PUBLISH to many listeners and BLPOP by many workers, beside redis-server.
 # ./dev bench locks [PART...] [--quick]: locks beside --etcd PATH and --valkey PATH, failover, snapshots; see --help.

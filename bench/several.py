@@ -98,19 +98,17 @@ class Requests:
 class Jobs:
     """All jobs together count as one request."""
     title: str
-    rule: str = ""
+    prefix: str  # of the queue's keys
 
     @contextlib.contextmanager
     def prepared(self, side):
         def play():
-            run = subprocess.run(["node", os.path.join(HERE, "load", "jobs.js"), str(side.port), str(JOBS)],
-                                 capture_output=True, text=True, timeout=ANSWER_SECONDS, check=False)
+            command = ["node", os.path.join(HERE, "load", "jobs.js"), str(side.port), str(JOBS), self.prefix]
+            run = subprocess.run(command, capture_output=True, text=True, timeout=ANSWER_SECONDS, check=False)
             if run.returncode != 0:
                 raise RedisError(run.stderr.strip())
             return [float(run.stdout)], f"{JOBS / float(run.stdout):,.0f} jobs a second"
 
-        if self.rule and side.has_rules:
-            side.insist("RING", "RULES", "ADD", self.rule)  # it stays: no later case has such keys
         yield play
 
 
@@ -152,8 +150,8 @@ CASES = {
     "calls-one": calls("one slot", "{queue}"),
     "finds-500": finds(500),
     "finds-2000": finds(2000),
-    "bull-plain": Jobs(f"BullMQ, {JOBS:,} jobs without a rule"),
-    "bull-rule": Jobs(f"BullMQ, {JOBS:,} jobs with bull:(*):**", "bull:(*):**"),
+    "bull-plain": Jobs(f"BullMQ, {JOBS:,} jobs with a prefix that has no rule", "herd"),
+    "bull-rule": Jobs(f"BullMQ, {JOBS:,} jobs with its own prefix, for which a new cluster has a rule", "bull"),
     "set-10mb": Requests("SET of 10 MB", lambda n: [["SET", "long", b"v" * 10_000_000]], count=5),
     "set-100mb": Requests("SET of 100 MB", lambda n: [["SET", "long", b"v" * 100_000_000]], count=2),
     "sunionstore": Requests("SUNIONSTORE of 1,500,000 members in one slot",
@@ -172,7 +170,6 @@ class Side:
     name: str
     port: int
     pids: typing.Callable
-    has_rules: bool = False
 
     def client(self):
         return Client(self.port, ANSWER_SECONDS)
@@ -241,7 +238,7 @@ def main():
             parser.error(f"there is no case '{word}'; these are: {', '.join(CASES)}")
     with RedisServer() as redis, Cluster("--copies", 3) as cluster:
         sides = [Side("redis-server", redis.port, lambda: [redis.process.pid]),
-                 Side("Chainring", cluster.port, cluster.pids, has_rules=True)]
+                 Side("Chainring", cluster.port, cluster.pids)]
         print(f"{machine.describe()}; 3 nodes, 3 copies")
         print(f"{'in ms':<16}" + "".join(f"{column:>12}" for column in ("median", "p99", "processor", "others wait")))
         for name, case in CASES.items():

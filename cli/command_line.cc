@@ -17,6 +17,7 @@
 #include "cli/host/system.h"
 #include "cli/lock/lock_arguments.h"
 #include "cli/up/cluster_plan.h"
+#include "protocol/placement_rules.h"
 #include "protocol/wire/frame.h"
 #include "session/version.h"
 
@@ -84,7 +85,8 @@ class SettingOptions {
       }
       given.insert(id);
     }
-    return settings.validate();
+    const auto rules = protocol::parse_placement_rules(settings.text(Setting::placement_rules));
+    return rules ? settings.validate() : rules.status();
   }
 
   [[nodiscard]] const std::string& config_file() const { return config_file_; }

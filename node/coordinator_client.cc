@@ -178,6 +178,7 @@ const protocol::NodeLoad& CoordinatorClient::load() {
     const auto& counted = store_.database()->statistics();
     load_ = store_.statistics.sample(view_.now.mono, {counted.hits, counted.misses, counted.evicted});
     load_.repeated_acquires = counted.repeated_acquires;
+    load_.rule_candidates = transactions_.rule_candidates();
     load_.protected_keys = store_.database()->protected_keys().keys;
     load_.protected_bytes = store_.database()->protected_keys().bytes;
     load_.keys = store_.count_keys(store_.chains().headed(view_.table.headed_by(view_.self)));

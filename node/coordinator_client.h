@@ -8,6 +8,7 @@
 #include "node/keys/moved_keys_check.h"
 #include "node/serve/accepted_links.h"
 #include "node/stop/drain.h"
+#include "node/transaction/leader.h"
 
 namespace chainring::node {
 
@@ -15,7 +16,7 @@ class CoordinatorClient {
  public:
   CoordinatorClient(NodeView& view, Store& store, peer::CoordinatorLink& link, const MemberLinks& member_links,
                     AcceptedLinks& accepted_links, SlotFiles& files, const Drain& drain,
-                    MovedKeysCheck& moved_keys_check, Log& log)
+                    MovedKeysCheck& moved_keys_check, const TransactionLeader& transactions, Log& log)
       : view_(view),
         store_(store),
         link_(link),
@@ -24,6 +25,7 @@ class CoordinatorClient {
         files_(files),
         drain_(drain),
         moved_keys_check_(moved_keys_check),
+        transactions_(transactions),
         log_(log) {}
 
   void start();
@@ -56,6 +58,7 @@ class CoordinatorClient {
   SlotFiles& files_;
   const Drain& drain_;
   MovedKeysCheck& moved_keys_check_;
+  const TransactionLeader& transactions_;
   Log& log_;
   Micros heartbeat_at_ = 0;  // of the next regular one
   bool heartbeat_due_ = false;

@@ -90,8 +90,8 @@ class Node final : public Process, private PeerFrameHandler {
   AcceptedLinks accepted_links_{view_, store_, member_links_, router_requests_, reply_frames_, *this, transport_, log_};
   MovedKeysCheck moved_keys_check_;
   Drain drain_{view_, store_, log_, coordinator_link_, files_};
-  CoordinatorClient coordinator_{view_,  store_, coordinator_link_, member_links_, accepted_links_,
-                                 files_, drain_, moved_keys_check_, log_};
+  CoordinatorClient coordinator_{view_,  store_, coordinator_link_, member_links_,          accepted_links_,
+                                 files_, drain_, moved_keys_check_, transactions_.leader(), log_};
   NodeMetrics metrics_{view_,         store_,        requests_,      direct_clients_, router_requests_,
                        transactions_, member_links_, accepted_links_};
 

@@ -115,6 +115,12 @@ std::optional<std::string_view> PlacementRule::tag_of(std::string_view key) cons
   return key.substr(now.open, now.close - now.open);
 }
 
+std::bitset<256> PlacementRule::first_bytes() const {
+  const Part& first = parts_.at(parts_.front().kind == Kind::open ? 1 : 0);
+  std::bitset<256> bytes;
+  return first.kind == Kind::literal ? bytes.set(static_cast<uint8_t>(first.byte)) : bytes.set();
+}
+
 Result<PlacementRules> PlacementRules::compile(const std::vector<std::string>& patterns) {
   if (patterns.size() > kPlacementRulesMax) {
     return Status(ErrorCode::invalid_argument, concat("there can be ", kPlacementRulesMax, " rules at most"));
@@ -124,6 +130,7 @@ Result<PlacementRules> PlacementRules::compile(const std::vector<std::string>& p
     if (std::find(patterns.begin(), pattern, *pattern) != pattern) return refused(*pattern, "is there already");
     Result<PlacementRule> rule = PlacementRule::compile(*pattern);
     if (!rule) return rule.status();
+    if (!is_lock_rule(*pattern)) rules.first_bytes_ |= rule->first_bytes();
     (is_lock_rule(*pattern) ? rules.lock_rules_ : rules.rules_).push_back(*std::move(rule));
   }
   return rules;
@@ -143,6 +150,24 @@ std::string_view PlacementRules::tag_of(std::string_view key) const {
     if (const auto tag = rule.tag_of(key)) return *tag;
   }
   return key;
+}
+
+Result<std::vector<std::string>> parse_placement_rules(std::string_view setting) {
+  const auto invalid = [](std::string_view why) {
+    return Status(ErrorCode::invalid_argument, concat("placement-rules: ", why));
+  };
+  std::vector<std::string> patterns;
+  while (!setting.empty()) {
+    const size_t comma = std::min(setting.find(','), setting.size());
+    std::string_view pattern = setting.substr(0, comma);
+    while (pattern.starts_with(' ')) pattern.remove_prefix(1);
+    while (pattern.ends_with(' ')) pattern.remove_suffix(1);
+    if (is_lock_rule(pattern)) return invalid("a rule cannot begin with ')'");
+    if (!pattern.empty()) patterns.emplace_back(pattern);
+    setting.remove_prefix(std::min(comma + 1, setting.size()));
+  }
+  if (const auto rules = PlacementRules::compile(patterns); !rules) return invalid(rules.status().message());
+  return patterns;
 }
 
 }  // namespace chainring::protocol

@@ -9,10 +9,11 @@
 // A lock pattern is a rule of another kind [lock-patterns]. It has no parentheses, and the keys that match it, whole or
 // by their {tag}, are in no slot but at the coordinators. Lists of rules have it with kLockRuleMark in front.
 //
-// Thread-safety: immutable values. Cost: none without rules. A rule with wildcards takes at most kPlacementKeyBytesMax
-// squared steps, and hardly ever more than the key's length.
+// Thread-safety: immutable values. Cost: none for a key whose first byte begins no rule. A rule with wildcards takes at
+// most kPlacementKeyBytesMax squared steps, and hardly ever more than the key's length.
 #pragma once
 
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -43,6 +44,8 @@ class PlacementRule {
 
   // The tag of a key that matches. Lifetime: the key's.
   [[nodiscard]] std::optional<std::string_view> tag_of(std::string_view key) const;
+  // The bytes with which a key that matches can begin.
+  [[nodiscard]] std::bitset<256> first_bytes() const;
 
  private:
   enum class Kind : uint8_t { literal, within_segment, anything, open, close };
@@ -64,7 +67,8 @@ class PlacementRules {
   // The bytes that decide the slot: the {tag}, else the tag of the first rule that matches, else the whole key.
   [[nodiscard]] std::string_view tag_of(std::string_view key) const;
   [[nodiscard]] Slot slot_of(std::string_view key) const {
-    return empty() ? protocol::slot_of(key) : protocol::slot_of_tag(tag_of(key));
+    const bool may_match = !key.empty() && first_bytes_[static_cast<uint8_t>(key[0])];
+    return may_match ? protocol::slot_of_tag(tag_of(key)) : protocol::slot_of(key);
   }
   // Whether a lock pattern matches. Keys that begin with a lock prefix are locks, too (protocol/lock_keys.h).
   [[nodiscard]] bool makes_lock(std::string_view key) const { return !lock_rules_.empty() && matches_lock_rule(key); }
@@ -74,7 +78,11 @@ class PlacementRules {
 
   std::vector<PlacementRule> rules_;
   std::vector<PlacementRule> lock_rules_;
+  std::bitset<256> first_bytes_;  // of rules_; nearly every cluster has rules, and few keys match them
 };
+
+// The rules of the setting placement-rules, which separates them by commas. The error is for the operator.
+[[nodiscard]] Result<std::vector<std::string>> parse_placement_rules(std::string_view setting);
 
 // The rules in force, and the next rules while a change is under way.
 class Placement {

@@ -269,8 +269,9 @@ void Requests::start_spanning(const session::ClientRequest& request, Micros dead
   if (request.tracks) clients_.tracking().distrust(request.ticket);  // no head tells of what it reads
   const uint16_t flags = spanning_flags(flags_of(request) | protocol::kRequestSingle);
   const std::string payload = single_transaction(request.bytes);
-  begin_alone<LoneRequest>(request, deadline, home_for(plan_.place), flags,
-                           eval_texts_.with_texts(payload, request.db, std::nullopt));
+  Place home = home_for(plan_.place);
+  if (protocol::runs_script(*request.command)) home = contended_keys_.choose_home(plan_.keys, request.args, home);
+  begin_alone<LoneRequest>(request, deadline, home, flags, eval_texts_.with_texts(payload, request.db, std::nullopt));
 }
 
 // The lock keyspace leads no transaction. A slot of the request that was routed last does, if it has one.

@@ -14,6 +14,7 @@
 #include "router/diagnostics.h"
 #include "router/export/exports.h"
 #include "router/peer/other_routers.h"
+#include "router/script/contended_keys.h"
 #include "router/script/eval_texts.h"
 #include "router/script/spanning_scripts.h"
 #include "router/waiting/blocking.h"
@@ -120,6 +121,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
   Plan plan_;
   protocol::RequestParser parser_;  // for requests that are routed again
   SpanningScripts spanning_scripts_;
+  ContendedKeys contended_keys_;
   // By client: the position of the first script that has to begin again. Until its client is not held any more.
   std::unordered_map<session::ClientId, uint64_t> scripts_again_;
 };

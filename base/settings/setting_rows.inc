@@ -46,6 +46,10 @@ SETTING(on_loss, "on-loss", choice, .roles = kCoordinator | kUpCommand, .initial
            "cluster that has lost all slots always restarts empty.")
 SETTING(founding, "founding", choice, .roles = kCoordinator, .initial = "new", .choices = "new|recover",
     .doc = "What coordinators with empty directories do: bootstrap a new cluster, or wait for chainring recover.")
+SETTING(placement_rules, "placement-rules", text, .roles = kCoordinator | kUpCommand,
+    .initial = "bull:(*):**,bq:(*):**",
+    .doc = "The comma-separated placement rules of a new cluster. Empty means none. An existing cluster keeps its "
+           "rules, which chainring rules lists and changes.")
 SETTING(lock_prefixes, "lock-prefixes", text, .initial = "lock:,redlock:",
     .doc = "Comma-separated prefixes of the keys that are locks. Use the same value on all processes.")
 SETTING(heartbeat_ms, "heartbeat-ms", milliseconds, .initial = "100", .least = 5, .greatest = 60000,

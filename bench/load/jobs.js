@@ -1,10 +1,11 @@
-// jobs.js PORT COUNT: adds so many jobs to a queue of BullMQ, one by one, while four workers take them. Prints the
-// seconds from the first job to the end of the last one. For several.py.
+// jobs.js PORT COUNT PREFIX: adds so many jobs to a queue of BullMQ, one by one, while four workers take them. Prints
+// the seconds from the first job to the end of the last one. The queue's keys begin with PREFIX. For several.py.
 'use strict';
 
 const { Queue, Worker } = require('bullmq');
 
 const [port, count] = process.argv.slice(2).map(Number);
+const prefix = process.argv[4];
 const connection = { host: '127.0.0.1', port, maxRetriesPerRequest: null };
 
 function fail(error) {
@@ -13,8 +14,8 @@ function fail(error) {
 }
 
 async function main() {
-  const queue = new Queue('jobs', { connection });
-  const workers = Array.from({ length: 4 }, () => new Worker('jobs', async (job) => job.data.n, { connection }));
+  const queue = new Queue('jobs', { connection, prefix });
+  const workers = Array.from({ length: 4 }, () => new Worker('jobs', async (job) => job.data.n, { connection, prefix }));
   await Promise.all([queue, ...workers].map((each) => each.on('error', fail).waitUntilReady()));
   const began = performance.now();
   let done = 0;

@@ -1,5 +1,6 @@
 // transactions: MULTI, SETs and EXEC to one server, for bench/transactions.py. Every connection waits for its EXEC
 // before it begins the next transaction, and has keys of its own, in as many slots as there are SETs or all in one.
+// With 0 SETs, each transaction is a script that increments a key of its own and then one key that all share.
 //
 // Prints: transactions, seconds, and the median and 99th percentile of a transaction in microseconds.
 
@@ -20,6 +21,8 @@
 namespace {
 
 using Clock = std::chrono::steady_clock;
+
+constexpr const char* kScript = "redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])";
 
 struct Options {
   int port = 0;
@@ -70,7 +73,22 @@ class Load {
  private:
   void send(Connection& to) {
     redisContext* const context = to.context.get();
-    const std::string tag = "t" + std::to_string(to.number) + "." + std::to_string(to.sent_before++ % 1000);
+    if (options_.sets == 0) {
+      append_script(context, "own" + std::to_string(to.number));
+    } else {
+      append_sets(context, "t" + std::to_string(to.number) + "." + std::to_string(to.sent_before++ % 1000));
+    }
+    to.replies_left = options_.sets == 0 ? 1 : options_.sets + 2;
+    to.sent = Clock::now();
+    for (int done = 0; done == 0;) check(redisBufferWrite(context, &done) == REDIS_OK, context);
+  }
+
+  void append_script(redisContext* context, const std::string& tag) const {
+    const std::string own = options_.together ? "{shared}" + tag : tag;
+    check(redisAppendCommand(context, "EVAL %s 2 %s shared", kScript, own.c_str()) == REDIS_OK, context);
+  }
+
+  void append_sets(redisContext* context, const std::string& tag) const {
     check(redisAppendCommand(context, "MULTI") == REDIS_OK, context);
     for (size_t i = 0; i < options_.sets; ++i) {
       const std::string key = options_.together ? "{" + tag + "}" + std::to_string(i) : tag + "." + std::to_string(i);
@@ -78,9 +96,6 @@ class Load {
             context);
     }
     check(redisAppendCommand(context, "EXEC") == REDIS_OK, context);
-    to.replies_left = options_.sets + 2;
-    to.sent = Clock::now();
-    for (int done = 0; done == 0;) check(redisBufferWrite(context, &done) == REDIS_OK, context);
   }
 
   void receive(Connection& from) {
@@ -118,7 +133,7 @@ int main(int argc, char** argv) {
   Options options;
   options.port = static_cast<int>(number(1));
   options.connections = std::max<size_t>(number(2), 1);
-  options.sets = std::max<size_t>(number(3), 1);
+  options.sets = number(3);
   options.together = number(4) != 0;
   options.transactions = std::max<uint64_t>(number(5), 1);
   try {

@@ -17,7 +17,8 @@ const namesOf = members => [listed(members.slice(0, NAMES_MAX).map(member => nam
 const loadOf = member => isAlive(member) ? member : {};
 const isDown = member => !isAlive(member) && (member.placed || member.slots > 0);
 const isSilent = router => router.last_heard_ms > PATIENCE_MS;
-const COMMAND = /(chainring (?:reshard \w+(?: \d+)?|[a-z-]+)|CONFIG SET [a-z-]+(?: no)?|CLIENT UNPAUSE)/;
+const COMMAND =
+  /(chainring (?:reshard \w+(?: \d+)?|rules add '[^']+'|[a-z-]+)|CONFIG SET [a-z-]+(?: no)?|CLIENT UNPAUSE)/;
 const withCommands = text => [text].flat().map(part =>
   part.split?.(COMMAND).map((words, i) => i % 2 ? el('code', {}, words) : words) ?? part);
 
@@ -42,7 +43,7 @@ function drawHealth(level, verdict, problems) {
   problems.length > ROWS_MAX && el('li', {}, `chainring status lists ${problems.length - ROWS_MAX} more.`));
 }
 
-// The leader's PROBLEM lines, and then what the cluster lives with.
+// The leader's PROBLEM lines, then what the cluster lives with, and last the suggestions.
 function findProblems(down) {
   const {copies, stop, pause_ms, process, reshard, routers} = status;
   const living = [...nodes.values()].filter(isAlive);
@@ -72,6 +73,7 @@ function findProblems(down) {
     pause_ms > 0 &&
       {what: `Clients are paused for ${duration(pause_ms)} more`, next: 'CLIENT UNPAUSE at a router ends that'},
     process.trouble && {what: [`At ${process.role} `, named(process.name), ': ', process.trouble]},
+    ...status.suggestions.map(({what, next}) => ({what: `Suggestion: ${what}`, next})),
   ].filter(Boolean);
 }
 

@@ -130,6 +130,11 @@ struct StatusSummary {
     std::string kind;        // for programs
     std::string what, next;  // the problem and the next step, each without a final full stop
   };
+  // Something that would make a healthy cluster faster. The first three fields are those of a problem.
+  struct Suggestion {
+    std::string kind, what, next;
+    std::vector<std::string> rules;  // the placement rules to add
+  };
 
   std::string cluster_id;
   uint64_t generation = 0, version = 0;
@@ -151,6 +156,7 @@ struct StatusSummary {
   int64_t pause_ms = 0;           // the remaining time of CLIENT PAUSE
   std::vector<Quarantined> quarantine;
   std::vector<Problem> problems;
+  std::vector<Suggestion> suggestions;
   bool shut_down = false;  // not in the JSON, so only the text of RING STATUS shows it
 };
 BOOST_DESCRIBE_STRUCT(StatusSummary::Coordinator, (),
@@ -170,10 +176,11 @@ BOOST_DESCRIBE_STRUCT(StatusSummary::Stop, (), (state, sealed, saved, on_one_dis
 BOOST_DESCRIBE_STRUCT(StatusSummary::Loss, (), (version, slots, last_member))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Quarantined, (), (command, digest, process, left_ms))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Problem, (), (kind, what, next))
+BOOST_DESCRIBE_STRUCT(StatusSummary::Suggestion, (), (kind, what, next, rules))
 BOOST_DESCRIBE_STRUCT(StatusSummary, (),
                       (cluster_id, generation, version, leader, term, copies, wire_version, coordinators, members,
                        routers, slots, load, hot_slots, reshard, locks, settings, stop, last_loss, pause_ms, quarantine,
-                       problems))
+                       problems, suggestions))
 
 // The reply to RING STATUS.
 struct StatusReport : StatusSummary {

@@ -1,8 +1,10 @@
 #include "coordinator/requests/cluster_founder.h"
 
+#include "base/check.h"
 #include "base/text.h"
 #include "coordinator/requests/recovery.h"
 #include "protocol/lock_keys.h"
+#include "protocol/placement_rules.h"
 
 namespace chainring::coordinator {
 
@@ -21,7 +23,7 @@ void ClusterFounder::tick() {
   if (waits_for_recovery()) return check_recovery();
   std::optional<raft::Index> index;
   if (!ring_.founded()) {
-    index = group_.propose(founding_entry());
+    index = group_.propose(FoundWithRulesEntry{founding_entry(), founding_rules()});
   } else if (SettingsEntry own = own_settings(); own != ring_.settings()) {
     index = group_.propose(own);
   }
@@ -38,6 +40,13 @@ FoundEntry ClusterFounder::founding_entry() const {
   entry.settings = own_settings();
   entry.coordinators = group_.identity().roster;
   return entry;
+}
+
+// Only a new cluster gets them. A recovered one has the rules of its cluster map [founding-rules].
+std::vector<std::string> ClusterFounder::founding_rules() const {
+  const auto rules = protocol::parse_placement_rules(env_.settings.text(Setting::placement_rules));
+  ASSERT(rules.ok(), "the setting was checked when it was read");
+  return *rules;
 }
 
 bool ClusterFounder::waits_for_recovery() const {

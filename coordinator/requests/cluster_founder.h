@@ -10,6 +10,7 @@ namespace chainring::coordinator {
 
 class ClusterFounder {
  public:
+  // REQUIRES: protocol::parse_placement_rules() accepts the setting placement-rules.
   ClusterFounder(const Environment& env, const RingState& ring, RaftGroup& group, RingRequests& requests,
                  Replies& replies)
       : env_(env), ring_(ring), group_(group), requests_(requests), replies_(replies) {}
@@ -30,6 +31,7 @@ class ClusterFounder {
 
   [[nodiscard]] SettingsEntry own_settings() const;
   [[nodiscard]] FoundEntry founding_entry() const;
+  [[nodiscard]] std::vector<std::string> founding_rules() const;
   [[nodiscard]] bool waits_for_recovery() const;
   void check_recovery();
 

@@ -61,6 +61,7 @@ enum class EntryType : uint8_t {
   crash_seal = 45,
   quarantine = 48,
   lock_batch = 49,
+  found_with_rules = 56,
 };
 
 // Settings that an operator changes by restarting the coordinators with other values; the leader proposes its own.
@@ -89,6 +90,15 @@ struct FoundEntry {
   SettingsEntry settings;
   protocol::CoordinatorList coordinators;
   void fields(auto& a) { a(cluster_id, generation, hash_seed, copies, lock_prefixes, settings, coordinators); }
+};
+
+// Replaces FoundEntry in new clusters. The rules are in the entry, so that a replay of the log does not depend on the
+// settings or defaults of the program that replays it [founding-rules].
+struct FoundWithRulesEntry {
+  static constexpr EntryType kType = EntryType::found_with_rules;
+  FoundEntry found;
+  std::vector<std::string> rules;  // placement rules
+  void fields(auto& a) { a(found, rules); }
 };
 
 // The first entry of the next generation of a cluster that has lost all its coordinators [next-generation]. It replaces

@@ -61,6 +61,12 @@ void RingState::apply(const FoundEntry& entry) {
   ++version_;
 }
 
+void RingState::apply(const FoundWithRulesEntry& entry) {
+  if (founded()) return;
+  apply(entry.found);
+  if (founded()) rules_ = entry.rules;
+}
+
 // Every slot passes a barrier from its chain to the same chain. Afterwards no message of the last generation is
 // applied, wherever it comes from, and no acknowledged write is lost. A member that does not return is left out after
 // one lease, as usual.

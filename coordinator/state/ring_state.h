@@ -39,6 +39,7 @@ class RingState {
  public:
   // Each call increases the version when it changes anything in the table.
   void apply(const FoundEntry& entry);
+  void apply(const FoundWithRulesEntry& entry);
   void apply(const RecoverEntry& entry);
   void apply(const SettingsEntry& entry);
   void apply(const LongestLeaseEntry& entry) { longest_lease_ = entry.length; }

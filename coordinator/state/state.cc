@@ -76,7 +76,7 @@ Result<Applied> State::apply(uint64_t index, std::string_view entry) {
                         SettingsEntry, LongestLeaseEntry, RegisterEntry, MemberStatesEntry, IntentionEntry,
                         ActivationEntry, ShutdownEntry, ReshardEntry, ServeEmptyEntry, TargetEntry, GoalsEntry,
                         CoordinatorsEntry, StopLapsedEntry, RulesEntry, RulesOutcomeEntry, StopEntry, SealEntry,
-                        SavedEntry, LogsFoundEntry, CrashSealEntry, QuarantineEntry>(
+                        SavedEntry, LogsFoundEntry, CrashSealEntry, QuarantineEntry, FoundWithRulesEntry>(
                  type, reader, [&](const auto& decoded) { return run(index, decoded, applied); })) {
     return corrupt(index, "it is malformed, or of a type that this program does not know");
   }

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "coordinator/status/load.h"
+#include "coordinator/status/rule_suggestions.h"
 #include "coordinator/status/status_problems.h"
 #include "protocol/wire/frame.h"
 #include "ring/table.h"
@@ -142,6 +143,7 @@ StatusSummary status_summary(const RingState& ring, const StatusFacts& facts) {
     status.quarantine.push_back({crash.command, session::digest_text(crash.digest), crash.process, crash.left_ms});
   }
   status.problems = find_problems(ring, facts);
+  status.suggestions = suggest_rules(ring.rules(), facts);
   status.shut_down = ring.stopped();
   return status;
 }

@@ -1,6 +1,7 @@
 #include "node/keys/transaction_locks.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 
@@ -43,9 +44,15 @@ bool TransactionLocks::is_locked(const State& state, std::span<const uint64_t> k
 // Reads pass those in line. Writes pass reads, but transactions do not: they would hide the keys again and again.
 bool TransactionLocks::is_free(const State& state, std::span<const uint64_t> keys, Use use, uint64_t ticket) {
   if (is_locked(state, keys, use)) return false;
-  return use == Use::read || std::none_of(state.line.begin(), state.line.end(), [&](const Waiter& waiter) {
-           return waiter.ticket < ticket && (waiter.use != Use::read || use == Use::lock) && overlap(waiter.keys, keys);
-         });
+  if (use == Use::read) return true;
+  return !state.writers.has_before(ticket, keys) && (use != Use::lock || !state.readers.has_before(ticket, keys));
+}
+
+// [wake-next]: a transaction passes nobody, so only the first writer of a key can gain from a change of that key.
+void TransactionLocks::wake_next(const State& state, std::span<const uint64_t> keys) {
+  state.writers.for_each_first(keys, [&](uint64_t ticket) {
+    if (const auto& wake = state.waiters.at(ticket).wake) wake();
+  });
 }
 
 bool TransactionLocks::is_free(Slot slot, std::span<const uint64_t> keys, Use use) const {
@@ -53,31 +60,35 @@ bool TransactionLocks::is_free(Slot slot, std::span<const uint64_t> keys, Use us
   return state == nullptr || is_free(*state, keys, use, kBehindAll);
 }
 
-uint64_t TransactionLocks::join(Slot slot, std::span<const uint64_t> keys, Use use) {
+uint64_t TransactionLocks::join(Slot slot, std::span<const uint64_t> keys, Use use, std::function<void()> wake) {
   known_[slot] = true;
-  Hashes ascending(keys.begin(), keys.end());
-  std::sort(ascending.begin(), ascending.end());
-  slots_[slot].line.push_back({++last_ticket_, std::move(ascending), use});
+  State& state = slots_[slot];
+  state.waiters[++last_ticket_] = {Hashes(keys.begin(), keys.end()), use, std::move(wake)};
+  state.line_for(use).add(last_ticket_, keys);
   return last_ticket_;
 }
 
 bool TransactionLocks::may_go(Slot slot, uint64_t ticket) const {
+  ++looks_;
   const State* state = find(slot);
   if (state == nullptr) return true;
-  const auto waiter = std::partition_point(state->line.begin(), state->line.end(),
-                                           [ticket](const Waiter& one) { return one.ticket < ticket; });
-  return waiter == state->line.end() || waiter->ticket != ticket || is_free(*state, waiter->keys, waiter->use, ticket);
+  const auto waiter = state->waiters.find(ticket);
+  return waiter == state->waiters.end() || is_free(*state, waiter->second.keys, waiter->second.use, ticket);
 }
 
 void TransactionLocks::leave(Slot slot, uint64_t ticket) {
   if (!known_[slot]) return;
-  std::erase_if(slots_[slot].line, [ticket](const Waiter& one) { return one.ticket == ticket; });
+  State& state = slots_[slot];
+  if (const auto left = state.waiters.extract(ticket)) {
+    state.line_for(left.mapped().use).remove(ticket, left.mapped().keys);
+    wake_next(state, left.mapped().keys);
+  }
   changed(slot);
 }
 
 size_t TransactionLocks::waiting() const {
   size_t count = 0;
-  for (const auto& [slot, state] : slots_) count += state.line.size();
+  for (const auto& [slot, state] : slots_) count += state.waiters.size();
   return count;
 }
 
@@ -161,6 +172,7 @@ void TransactionLocks::release(Slot slot, const TransactionId& id) {
   if (!known_[slot]) return;
   State& state = slots_[slot];
   Claim* const own = find_lock(state.claims, id);
+  if (own != nullptr && !state.waiters.empty()) wake_next(state, claimed(slot, id));
   if (own != nullptr && is_recorded(slot, id)) state.voted.push_back(std::move(*own));
   std::erase_if(state.claims, [&](const Claim& lock) { return lock.id == id; });
   changed(slot);
@@ -170,6 +182,7 @@ void TransactionLocks::set_recorded(Slot slot, std::vector<Recorded> locks) {
   if (locks.empty() && !known_[slot]) return;
   known_[slot] = true;
   State& state = slots_[slot];
+  for (const Recorded& before : state.recorded) wake_next(state, before.keys);
   state.recorded = std::move(locks);
   std::erase_if(state.voted, [&](const Claim& claim) { return find_lock(state.recorded, claim.id) == nullptr; });
   changed(slot);
@@ -195,6 +208,9 @@ bool TransactionLocks::hides(Slot slot, std::span<const uint64_t> keys) const {
 
 void TransactionLocks::forget(Slot slot) {
   if (!known_[slot]) return;
+  for (const auto& [ticket, waiter] : slots_[slot].waiters) {
+    if (waiter.wake) waiter.wake();
+  }
   slots_.erase(slot);
   known_[slot] = false;
   ++changes_;
@@ -203,7 +219,7 @@ void TransactionLocks::forget(Slot slot) {
 void TransactionLocks::changed(Slot slot) {
   ++changes_;
   const State& state = slots_[slot];
-  if (!state.claims.empty() || !state.recorded.empty() || !state.line.empty()) return;
+  if (!state.claims.empty() || !state.recorded.empty() || !state.waiters.empty()) return;
   slots_.erase(slot);
   known_[slot] = false;
 }

@@ -14,6 +14,7 @@
 
 #include <bitset>
 #include <boost/unordered/unordered_flat_map.hpp>
+#include <functional>
 #include <map>
 #include <optional>
 #include <span>
@@ -21,6 +22,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "node/keys/ticket_line.h"
 #include "protocol/wire/messages.h"
 #include "protocol/wire/transaction_messages.h"
 
@@ -50,7 +52,9 @@ class TransactionLocks {
   // ---- the line -----------------------------------------------------------------------------------------------------
 
   // Waits for these keys. Returns the ticket in line, which is never 0; tickets ascend in the order of arrival.
-  uint64_t join(Slot slot, std::span<const uint64_t> keys, Use use);
+  // `wake` is called whenever may_go() may have become true, and only for the next in line for a key [wake-next].
+  // REQUIRES: `wake` is given only with Use::lock, and does not call this object.
+  uint64_t join(Slot slot, std::span<const uint64_t> keys, Use use, std::function<void()> wake = {});
   // Whether the one with this ticket can use its keys now. True when the slot has forgotten its line.
   [[nodiscard]] bool may_go(Slot slot, uint64_t ticket) const;
   void leave(Slot slot, uint64_t ticket);
@@ -58,6 +62,7 @@ class TransactionLocks {
   [[nodiscard]] uint64_t changes() const { return changes_; }
   void note_change() { ++changes_; }  // of something else that transactions kept them from
   [[nodiscard]] size_t waiting() const;
+  [[nodiscard]] uint64_t looks() const { return looks_; }  // the number of calls of may_go() so far
 
   // A script of one slot has come to a key that it did not name. Returns false when that is locked. Then it is among
   // met(), for which scripts of the slot wait in line at their next try.
@@ -102,9 +107,9 @@ class TransactionLocks {
 
  private:
   struct Waiter {
-    uint64_t ticket = 0;
-    Hashes keys;  // ascending
+    Hashes keys;
     Use use = Use::write;
+    std::function<void()> wake;
   };
   struct Claim {
     TransactionId id;
@@ -123,13 +128,17 @@ class TransactionLocks {
     Hashes met;
     std::vector<Claim> claims;
     std::vector<Recorded> recorded;
-    std::vector<Claim> voted;  // the claims that have become recorded locks, for their times
-    std::vector<Waiter> line;  // by ticket
+    std::vector<Claim> voted;            // the claims that have become recorded locks, for their times
+    std::map<uint64_t, Waiter> waiters;  // by ticket
+    TicketLine readers, writers;         // of `waiters`; transactions count as writers
+
+    [[nodiscard]] TicketLine& line_for(Use use) { return use == Use::read ? readers : writers; }
   };
 
   [[nodiscard]] static bool is_locked(const State& state, std::span<const uint64_t> keys, Use use,
                                       const Claim* own = nullptr);
   [[nodiscard]] static bool is_free(const State& state, std::span<const uint64_t> keys, Use use, uint64_t ticket);
+  static void wake_next(const State& state, std::span<const uint64_t> keys);
   [[nodiscard]] const State* find(Slot slot) const;
   void changed(Slot slot);
 
@@ -137,6 +146,7 @@ class TransactionLocks {
   std::bitset<kSlotCount> known_;  // of slots_
   uint64_t last_ticket_ = 0;
   uint64_t changes_ = 0;
+  mutable uint64_t looks_ = 0;
 };
 
 }  // namespace chainring::node

@@ -24,6 +24,7 @@ bool may_change(const protocol::Step& step) {
 
 void Attempt::begin(PacedFiber& fiber) {
   fiber_ = &fiber;
+  task_ = tasks_.current();
   now_ = view_.key_time();
 }
 
@@ -39,8 +40,17 @@ Slot Attempt::locate(std::string_view key) {
   if (!is_lock && placement.would_move(key)) give_up({protocol::Vote::Verdict::moved, {}, true});
   const Slot slot = is_lock ? protocol::kLockPart : placement.slot_of(key);
   const uint64_t hash = is_lock ? protocol::key_hash(key) : store_.database()->hash_of(key);
-  if (known_.hashes[slot].insert(hash).second) ++known_.count;
+  if (!known_.hashes[slot].insert(hash).second) return slot;
+  ++known_.count;
+  count_bytes();
+  known_.prefix.add(key, hash, slot);
   return slot;
+}
+
+void Attempt::count_bytes() {
+  all_bytes_ -= counted_bytes_;
+  counted_bytes_ = result_bytes_ + known_.count * kBytesPerKey;
+  all_bytes_ += counted_bytes_;
 }
 
 Attempt::Part Attempt::reach(Slot slot) {
@@ -133,12 +143,13 @@ void Attempt::flush() {
   }
 }
 
+// Only on_results() and on_yes() can make the condition true.
 template <class Condition>
 void Attempt::wait_until(const Condition& holds) {
   if (holds()) return;
   flush();
   waits_since_ = view_.now.mono;
-  fiber_->wait_until(holds);
+  tasks_.sleep_until(holds);
   waits_since_ = kNever;
 }
 
@@ -154,6 +165,7 @@ Attempt::Ticket Attempt::send(Step step) {
 
 Attempt::Ticket Attempt::keep(std::string reply) {
   result_bytes_ += reply.size();
+  count_bytes();
   results_[++last_ticket_].reply = std::move(reply);
   return last_ticket_;
 }
@@ -162,6 +174,7 @@ protocol::StepResult Attempt::take(Ticket ticket) {
   wait_until([&] { return results_.contains(ticket); });
   protocol::StepResult result = std::move(results_.extract(ticket).mapped());
   result_bytes_ -= result.reply.size();
+  count_bytes();
   fiber_->pace(cost_of(result.reply.size()) / 4);
   return result;
 }
@@ -195,6 +208,7 @@ void Attempt::check_time() {
 }
 
 void Attempt::on_results(ConnId via, protocol::StepResults results) {
+  tasks_.wake(task_);
   Peer& peer = peers_.at(via);
   valid_from_ = std::max(valid_from_, results.valid_from);
   valid_until_ = std::min(valid_until_, results.valid_until);
@@ -213,11 +227,13 @@ void Attempt::on_results(ConnId via, protocol::StepResults results) {
     records_ = records_ || result.changed;
     if (step.ticket == 0) continue;
     result_bytes_ += result.reply.size();
+    count_bytes();
     results_.emplace(step.ticket, std::move(result));
   }
 }
 
 void Attempt::on_yes(ConnId via, const protocol::Vote& vote) {
+  tasks_.wake(task_);
   Peer& peer = peers_.at(via);
   if (!prepared_ || !peer.unanswered.empty() || std::exchange(peer.voted, true)) return;
   peer.holds = records_ || !vote.recorded.empty();

@@ -16,6 +16,8 @@
 #include "node/member/node_view.h"
 #include "node/store/store.h"
 #include "node/transaction/messenger.h"
+#include "node/transaction/shared_prefix.h"
+#include "node/transaction/tasks.h"
 #include "protocol/wire/transaction_messages.h"
 
 namespace chainring::node {
@@ -25,6 +27,7 @@ struct KnownKeys {
   std::map<Slot, boost::unordered_flat_set<uint64_t>> hashes;  // as in protocol::Step
   size_t count = 0;
   bool all_slots = false;  // as a whole
+  SharedPrefix prefix;
 };
 
 class Attempt {
@@ -39,9 +42,21 @@ class Attempt {
     bool expired = false;   // a key expired before the attempt had claimed all its keys [transaction-time]
   };
 
-  Attempt(const NodeView& view, const Store& store, Messenger& messenger, const protocol::TransactionId& id,
-          KnownKeys& known)
-      : view_(view), store_(store), messenger_(messenger), id_(id), known_(known) {}
+  // `all_bytes` is the memory of all attempts. This one adds its own for as long as it exists.
+  Attempt(const NodeView& view, const Store& store, Messenger& messenger, Tasks& tasks,
+          const protocol::TransactionId& id, KnownKeys& known, uint64_t& all_bytes)
+      : view_(view),
+        store_(store),
+        messenger_(messenger),
+        tasks_(tasks),
+        id_(id),
+        known_(known),
+        all_bytes_(all_bytes) {
+    count_bytes();
+  }
+  ~Attempt() { all_bytes_ -= counted_bytes_; }
+  Attempt(const Attempt&) = delete;
+  Attempt& operator=(const Attempt&) = delete;
 
   [[nodiscard]] const protocol::TransactionId& id() const { return id_; }
   // The time by which all steps judge what has expired. It does not change after lock() [transaction-time].
@@ -50,7 +65,7 @@ class Attempt {
 
   // ---- on the fiber. Each may suspend it, and gives it up when the attempt fails.
 
-  void begin(PacedFiber& fiber);
+  void begin(PacedFiber& fiber);  // REQUIRES: it is that of the current task
   [[nodiscard]] PacedFiber& fiber() { return *fiber_; }
   // The key's slot, or protocol::kLockPart. The key is known from now on.
   Slot locate(std::string_view key);
@@ -58,8 +73,7 @@ class Attempt {
   // Locks the keys of the marks before any step.
   enum class Locking : uint8_t {
     marked,    // steps lock their keys as they come
-    at_once,   // also the known keys, if they are free
-    in_order,  // the same, and it waits for them [no-deadlock]
+    in_order,  // also the known keys, and it waits for them [no-deadlock]
   };
   void lock(Locking locking, const std::vector<std::string>& marks);
 
@@ -85,7 +99,6 @@ class Attempt {
   [[nodiscard]] const std::vector<Slot>& recorded() const { return recorded_; }  // see protocol::Vote
   [[nodiscard]] Micros waits_since() const { return waits_since_; }              // kNever while it computes
   [[nodiscard]] uint64_t result_bytes() const { return result_bytes_; }
-  [[nodiscard]] uint64_t bytes() const { return result_bytes_ + known_.count * kBytesPerKey; }
   // Tells all that it was not committed.
   void release();
 
@@ -121,12 +134,17 @@ class Attempt {
   void wait_until(const Condition& holds);
   void wait_for_results();
   void check_time();
+  void count_bytes();
 
   const NodeView& view_;
   const Store& store_;
   Messenger& messenger_;
+  Tasks& tasks_;
   const protocol::TransactionId id_;
   KnownKeys& known_;
+  uint64_t& all_bytes_;
+  uint64_t counted_bytes_ = 0;  // its share of all_bytes_
+  Tasks::Id task_ = 0;
   RequestDigest request_;
   PacedFiber* fiber_ = nullptr;
   std::map<ConnId, Peer> peers_;

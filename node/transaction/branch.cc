@@ -222,15 +222,15 @@ bool Branch::lock(const Step& step, std::span<const uint64_t> keys) {
   if (keys.empty() && view_.table.placement().changing()) give_up(Verdict::moved);
   if (!locks.may_claim(step.slot, id_, keys)) {
     if (!step.may_wait) give_up(Verdict::busy);
-    const uint64_t ticket = locks.join(step.slot, keys, TransactionLocks::Use::lock);
+    const auto wake = [this, task = tasks_.current()] { tasks_.wake(task); };
+    const uint64_t ticket = locks.join(step.slot, keys, TransactionLocks::Use::lock, wake);
     const AtExit leave([&] { locks.leave(step.slot, ticket); });
-    uint64_t in_vain_at = locks.changes();  // hundreds may wait, and are asked often
-    fiber_->wait_until([&] {
-      if (in_vain_at == locks.changes() || store_.busy.contains(step.slot)) return false;
-      if (locks.may_go(step.slot, ticket)) return true;
-      in_vain_at = locks.changes();
-      return false;
-    });
+    const auto is_idle = [&] { return !store_.busy.contains(step.slot); };
+    for (;;) {
+      tasks_.sleep_until([&] { return locks.may_go(step.slot, ticket); });
+      if (is_idle()) break;
+      fiber_->wait_until(is_idle);
+    }
     check_head(step.slot, step.epoch);
   }
   if (!locks.claim(step.slot, id_, keys, clock_of(step.slot))) return false;

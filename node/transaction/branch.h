@@ -16,19 +16,21 @@
 #include "node/member/node_view.h"
 #include "node/store/store.h"
 #include "node/transaction/messenger.h"
+#include "node/transaction/tasks.h"
 #include "protocol/wire/transaction_messages.h"
 
 namespace chainring::node {
 
 class Branch {
  public:
-  Branch(const NodeView& view, NodeLease& lease, Store& store, Random& random, Messenger& messenger, ConnId via,
-         const protocol::TransactionId& id)
+  Branch(const NodeView& view, NodeLease& lease, Store& store, Random& random, Messenger& messenger, Tasks& tasks,
+         ConnId via, const protocol::TransactionId& id)
       : view_(view),
         lease_(lease),
         store_(store),
         random_(random),
         messenger_(messenger),
+        tasks_(tasks),
         via_(via),
         id_(id),
         results_{id} {}
@@ -37,6 +39,7 @@ class Branch {
   // Takes a frame of home, `steps` or `prepare`.
   void enqueue(protocol::FrameType type, std::string_view payload) { inbox_.push_back({type, std::string(payload)}); }
   // Answers the frames that have come. Gives the fiber up when the attempt cannot go on.
+  // REQUIRES: the fiber is that of the current task.
   void work(PacedFiber& fiber);
   // Whether there is nothing more to do but release(): it has voted no, or yes and its parts are records.
   [[nodiscard]] bool is_over() const { return over_; }
@@ -83,6 +86,7 @@ class Branch {
   Store& store_;
   Random& random_;
   Messenger& messenger_;
+  Tasks& tasks_;
   const ConnId via_;
   const protocol::TransactionId id_;
   PacedFiber* fiber_ = nullptr;  // during work()

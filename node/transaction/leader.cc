@@ -50,55 +50,80 @@ void TransactionLeader::begin(const RequestContext& requested, std::string_view 
   running.seed = inputs_.random.next();
   running.waits_from = running.told_at = requested.to.came_at;
   running.lines_up = store_.locks().any(requested.slot);  // most likely its first key is locked
-  work_at_ = std::min(work_at_, view_.now.mono + kCheckInterval);
-  if (!crowded_) start_attempt(running);
+  check_at_ = std::min(check_at_, view_.now.mono + kCheckInterval);
+  if (requested.number != 0) {
+    const bool is_new = writes_.emplace(write_of(requested), &running).second;
+    ASSERT(is_new, "a request that comes again is attached to its transaction");
+  }
+  if (due_.empty()) return start_attempt(running);
+  due_.insert(running.number);
 }
 
 bool TransactionLeader::attach_retry(const RequestContext& again) {
   if (again.number == 0) return false;
-  for (auto& [number, running] : running_) {
-    RequestContext& known = running.requested;
-    if (known.number == 0 || known.slot != again.slot || known.sender != again.sender) continue;
-    running.given_up = running.given_up || known.number < again.answered_below;
-    if (known.number != again.number) continue;
-    const Micros came_at = known.to.came_at;
-    known = again;
-    known.to.came_at = came_at;
-    return true;
+  const Write answered{again.slot, again.sender, again.answered_below};
+  for (auto at = writes_.lower_bound({again.slot, again.sender, 0}); at != writes_.end() && at->first < answered;
+       ++at) {
+    at->second->given_up = true;
   }
-  return false;
+  const auto same = writes_.find(write_of(again));
+  if (same == writes_.end()) return false;
+  RequestContext& known = same->second->requested;
+  const Micros came_at = known.to.came_at;
+  known = again;
+  known.to.came_at = came_at;
+  return true;
 }
 
 bool TransactionLeader::leads_write(Slot home) const {
-  return std::ranges::any_of(running_, [home](const auto& one) {
-    return one.second.requested.slot == home && one.second.requested.number != 0;
-  });
+  const auto first = writes_.lower_bound({home, 0, 0});
+  return first != writes_.end() && first->second->requested.slot == home;
+}
+
+void TransactionLeader::forget(Running& running) {
+  const uint64_t number = running.number;
+  writes_.erase(write_of(running.requested));
+  paused_.erase({running.begins_at, number});
+  due_.erase(number);
+  running_.erase(number);
 }
 
 // ---- an attempt -----------------------------------------------------------------------------------------------------
+
+// The oldest transaction begins first.
+void TransactionLeader::start_due() {
+  for (; !paused_.empty() && paused_.begin()->first <= view_.now.mono; paused_.erase(paused_.begin())) {
+    due_.insert(paused_.begin()->second);
+  }
+  while (!due_.empty() && has_room()) {
+    Running& running = running_.at(*due_.begin());
+    is_out_of_patience(running) ? refuse(running, running.obstacle) : start_attempt(running);
+  }
+}
 
 void TransactionLeader::start_attempt(Running& running) {
   const Slot home = running.requested.slot;
   if (!view_.serving() || !store_.chains().heads(home, 0)) {  // its sender asks the next head
     const Destination to = running.requested.to;
-    running_.erase(running.number);
+    forget(running);
     return to.receiver->undone(home, to, std::nullopt);
   }
   if (const session::Quarantine::Entry* const crash = view_.quarantine.find(running.request)) {
     store_.committer.refuse(running.requested, session::Quarantine::unknown_outcome(*crash));
-    running_.erase(running.number);
+    forget(running);
     return;
   }
-  if (attempts_.size() >= kAttemptsMax || store_.executions.is_crowded()) {
-    crowded_ = true;
+  paused_.erase({running.begins_at, running.number});
+  if (!has_room()) {
     running.obstacle = kTooMany;
-    work_at_ = std::min(work_at_, view_.now.mono + kPause);
+    due_.insert(running.number);
     return;
   }
+  due_.erase(running.number);
   const TransactionId id{home, store_.chains().epoch(home), ++last_number_};
   attempts_[id] = &running;
   ++counts_.attempts;
-  running.attempt = std::make_unique<Attempt>(view_, store_, messenger_, id, running.known);
+  running.attempt = std::make_unique<Attempt>(view_, store_, messenger_, tasks_, id, running.known, bytes_);
   const auto work = [this, &running](PacedFiber& fiber) {
     running.attempt->begin(fiber);
     const RequestDigest request = identify(running);
@@ -122,7 +147,7 @@ RequestDigest TransactionLeader::identify(Running& running) {
   return running.request;
 }
 
-// A script's named keys are locked before it runs, so that it seldom runs in vain.
+// A script waits in line for its named keys before it runs. So it does not run in vain, and no Lua state waits with it.
 void TransactionLeader::lock_keys(Running& running) {
   Attempt& attempt = *running.attempt;
   if (!running.transaction) {
@@ -133,17 +158,17 @@ void TransactionLeader::lock_keys(Running& running) {
           {Verdict::refused, concat("ERR a peer forwarded an invalid transaction: ", parsed.status().message())});
     running.transaction = *std::move(parsed);
   }
-  auto locking = Attempt::Locking::marked;
+  bool in_order = running.lines_up;
   std::vector<size_t> positions;
   for (const protocol::QueuedCommand& command : running.transaction->commands) {
     if (command.db >= engine::kDatabaseCount)
       attempt.give_up({Verdict::refused, std::string(protocol::errors::kDbIndex)});
-    if (protocol::runs_script(*command.spec)) locking = Attempt::Locking::at_once;
+    if (protocol::runs_script(*command.spec)) in_order = true;
     if (!protocol::takes_keys(*command.spec)) continue;
     protocol::key_positions(*command.spec, command.args, positions);
     for (const size_t position : positions) attempt.locate(command.args[position]);
   }
-  attempt.lock(running.lines_up ? Attempt::Locking::in_order : locking, running.transaction->marks);
+  attempt.lock(in_order ? Attempt::Locking::in_order : Attempt::Locking::marked, running.transaction->marks);
 }
 
 DeferredReply TransactionLeader::start(Running& running, const protocol::QueuedCommand& command) {
@@ -223,8 +248,9 @@ void TransactionLeader::conclude(Running& running) {
   } else {
     store_.committer.answer(running.requested, 0, std::move(running.reply));
   }
+  if (running.known.hashes.size() > 1) candidates_.count(running.known.prefix, view_.now.mono);
   end_attempt(running, commits);
-  running_.erase(running.number);
+  forget(running);
 }
 
 void TransactionLeader::end_attempt(Running& running, bool committed) {
@@ -245,7 +271,7 @@ void TransactionLeader::fail(Running& running, const Attempt::Failure& failure) 
     std::string null;
     protocol::ReplyWriter(null, running.requested.resp).null_array();
     store_.committer.answer(running.requested, 0, null);
-    running_.erase(running.number);
+    forget(running);
     return;
   }
   if (!running.has_failed || (failure.expired && !running.met_expiry)) running.waits_from = view_.now.mono;
@@ -257,7 +283,7 @@ void TransactionLeader::fail(Running& running, const Attempt::Failure& failure) 
   running.lines_up = running.lines_up || met_lock || failure.expired;
   running.unserved = failure.unserved;
   running.begins_at = view_.now.mono + (met_lock ? 0 : kPause);
-  work_at_ = std::min(work_at_, running.begins_at);
+  paused_.emplace(running.begins_at, running.number);
 }
 
 void TransactionLeader::refuse(Running& running, std::string_view error) {
@@ -269,7 +295,7 @@ void TransactionLeader::refuse(Running& running, std::string_view error) {
   }
   end_attempt(running);
   store_.committer.refuse(running.requested, text);
-  running_.erase(running.number);
+  forget(running);
 }
 
 // ---- what happens besides -------------------------------------------------------------------------------------------
@@ -302,12 +328,6 @@ size_t TransactionLeader::kill_scripts(std::span<const protocol::SlotRange> slot
   return killed.size();
 }
 
-uint64_t TransactionLeader::bytes() const {
-  uint64_t bytes = 0;
-  for (const auto& [id, running] : attempts_) bytes += running->attempt->bytes();
-  return bytes;
-}
-
 void TransactionLeader::list_holders(std::vector<MemoryHolder>& holders) {
   for (const auto& attempt : attempts_) {
     Running& running = *attempt.second;
@@ -324,13 +344,21 @@ bool TransactionLeader::may_wait_on(const Running& running) const {
   return !running.unserved && view_.now.mono < running.waits_from + patience;
 }
 
+bool TransactionLeader::is_out_of_patience(const Running& running) const {
+  return running.attempt == nullptr &&
+         view_.now.mono >= running.waits_from + kLockWaitTimeouts * view_.request_timeout();
+}
+
+void TransactionLeader::work() {
+  if (view_.now.mono >= check_at_) check_timeouts();
+  start_due();
+}
+
 // A sender gives its request up after request-timeout-ms without a message, and then nobody knows whether it ran. So it
 // is told in time that the transaction is under way, or that is refused before [abort-is-told].
-void TransactionLeader::work() {
+void TransactionLeader::check_timeouts() {
   const Micros now = view_.now.mono;
-  if (now < work_at_) return;
-  work_at_ = running_.empty() ? kNever : now + kCheckInterval;
-  crowded_ = false;
+  check_at_ = running_.empty() ? kNever : now + kCheckInterval;
   const Micros timeout = view_.request_timeout();
   for (auto at = running_.begin(); at != running_.end();) {
     Running& running = (at++)->second;
@@ -344,15 +372,17 @@ void TransactionLeader::work() {
                                  protocol::ReplyStatus::in_line};
       messenger_.send(to.link, protocol::FrameType::reply, encode(told));
     }
-    const bool out_of_patience = running.attempt == nullptr && now >= running.waits_from + kLockWaitTimeouts * timeout;
-    if (out_of_patience || running.told_at + timeout / 4 * 3 <= now) {
+    if (is_out_of_patience(running) || running.told_at + timeout / 4 * 3 <= now) {
       refuse(running, running.attempt == nullptr || running.unserved ? running.obstacle : kStillWaits);
     } else if (running.attempt == nullptr && running.begins_at <= now) {
-      start_attempt(running);
-    } else if (running.attempt == nullptr) {
-      work_at_ = std::min(work_at_, running.begins_at);
+      start_attempt(running);  // also without room, because its home may have moved
     }
   }
+}
+
+Micros TransactionLeader::next_tick() const {
+  if (!due_.empty() && has_room()) return view_.now.mono;
+  return paused_.empty() ? check_at_ : std::min(check_at_, paused_.begin()->first);
 }
 
 }  // namespace chainring::node

@@ -4,7 +4,10 @@
 //
 // A transaction is attempted until it is decided or answered. When a key is locked, or expires before it is claimed,
 // the next attempt first claims all keys that are known by then, in order, and waits in line for them. The transaction
-// is also retried when a slot has moved or a link has closed.
+// is also retried when a slot has moved or a link has closed. A script claims its named keys in that way from its first
+// attempt on.
+//
+// Only the check for timeouts, every 50 ms, and a change of the cluster visit all transactions [wake-next].
 //
 // Pure. Thread-safety: none; one owner. What the constructor gets is not owned and outlives it. Limits: those of one
 // transaction (protocol/wire/transaction.h), kAttemptsMax, maxmemory-transactions.
@@ -13,15 +16,19 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
+#include <tuple>
+#include <utility>
 #include <vector>
 
 #include "base/shared_bytes.h"
 #include "node/execution/execution.h"
 #include "node/transaction/attempt.h"
 #include "node/transaction/participant.h"
+#include "node/transaction/rule_candidates.h"
 #include "node/transaction/spanning_script.h"
 
 namespace chainring::node {
@@ -60,17 +67,21 @@ class TransactionLeader {
   // SCRIPT KILL, FUNCTION KILL: ends the long scripts of these homes [kill-long]. Returns how many.
   size_t kill_scripts(std::span<const protocol::SlotRange> slots, bool functions);
 
-  [[nodiscard]] uint64_t bytes() const;  // of all attempts
+  [[nodiscard]] uint64_t bytes() const { return bytes_; }  // of all attempts
   void list_holders(std::vector<MemoryHolder>& holders);
 
   // Begins the attempts that are due, and gives up what has waited too long.
   void work();
-  [[nodiscard]] Micros next_tick() const { return work_at_; }
+  [[nodiscard]] Micros next_tick() const;
 
   [[nodiscard]] size_t under_way() const { return running_.size(); }
   // Whether an undecided transaction of this home may write.
   [[nodiscard]] bool leads_write(Slot home) const;
   [[nodiscard]] const Counts& counts() const { return counts_; }
+  // The placement rules that would have kept recent transactions in one slot.
+  [[nodiscard]] std::vector<protocol::RuleCandidate> rule_candidates() const {
+    return candidates_.frequent(view_.now.mono);
+  }
 
  private:
   struct Running {
@@ -102,6 +113,13 @@ class TransactionLeader {
     std::string reply;
   };
 
+  using Write = std::tuple<Slot, Incarnation, uint64_t>;  // its home, its sender and its number
+  [[nodiscard]] static Write write_of(const RequestContext& request) {
+    return {request.slot, request.sender, request.number};
+  }
+
+  [[nodiscard]] bool has_room() const { return attempts_.size() < kAttemptsMax && !store_.executions.is_crowded(); }
+  void start_due();
   void start_attempt(Running& running);
   // On the fiber.
   [[nodiscard]] RequestDigest identify(Running& running);
@@ -114,6 +132,9 @@ class TransactionLeader {
   void fail_if(const std::function<bool(const Attempt&)>& concerned);
   void end_attempt(Running& running, bool committed = false);
   void refuse(Running& running, std::string_view error);
+  void forget(Running& running);  // destroys it
+  void check_timeouts();
+  [[nodiscard]] bool is_out_of_patience(const Running& running) const;
   [[nodiscard]] bool may_wait_on(const Running& running) const;
   [[nodiscard]] Running* find(ConnId via, const TransactionId& id) const;
 
@@ -123,11 +144,16 @@ class TransactionLeader {
   Participant& participant_;
   Messenger& messenger_;
   Tasks& tasks_;
+  uint64_t bytes_ = 0;                   // outlives the attempts
   std::map<uint64_t, Running> running_;  // by arrival
+  std::map<Write, Running*> writes_;     // those with a request number
+  // Each transaction is in one of the next three.
   std::map<TransactionId, Running*> attempts_;
+  std::set<std::pair<Micros, uint64_t>> paused_;  // begins_at and number of those whose attempt has failed
+  std::set<uint64_t> due_;                        // the numbers of those that wait for room
   uint64_t last_number_ = 0;
-  Micros work_at_ = kNever;
-  bool crowded_ = false;  // some wait for others to end
+  Micros check_at_ = kNever;
+  RuleCandidates candidates_;
   Counts counts_;
 };
 

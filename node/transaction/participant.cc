@@ -22,7 +22,7 @@ void Participant::on_frame(ConnId via, FrameType type, std::string_view payload)
     const bool begins =
         before == 0 && view_.table.range(id.home).epoch <= id.epoch && open_.size() < kBranchesMax && !full_;
     if (!begins) return messenger_.send(via, FrameType::vote, encode(protocol::Vote{id, kMoved}));
-    open_[id] = {std::make_shared<Branch>(view_, lease_, store_, random_, messenger_, via, id), view_.now.mono};
+    open_[id] = {std::make_shared<Branch>(view_, lease_, store_, random_, messenger_, tasks_, via, id), view_.now.mono};
   }
   Open& open = open_.at(id);
   open.branch->enqueue(type, payload);

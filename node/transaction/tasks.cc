@@ -1,6 +1,7 @@
 #include "node/transaction/tasks.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace chainring::node {
@@ -14,13 +15,20 @@ constexpr size_t kIdleFibersMax = 128;
 
 Tasks::Id Tasks::start(std::function<void(PacedFiber&)> work, std::function<void()> ended) {
   tasks_.emplace(++last_, Task{std::move(work), std::move(ended), nullptr});
+  awake_.insert(last_);
   return last_;
+}
+
+void Tasks::wake(Id id) {
+  if (tasks_.contains(id)) awake_.insert(id);
 }
 
 void Tasks::cancel(Id id) {
   const auto at = tasks_.find(id);
   if (at == tasks_.end()) return;
+  current_ = id;
   if (at->second.fiber != nullptr) at->second.fiber->cancel();
+  current_ = 0;
   remove(id);
 }
 
@@ -29,6 +37,7 @@ void Tasks::cancel_all() {
 }
 
 void Tasks::remove(Id id) {
+  awake_.erase(id);
   std::unique_ptr<PacedFiber> fiber = std::move(tasks_.extract(id).mapped().fiber);
   if (fiber != nullptr && idle_.size() < kIdleFibersMax) idle_.push_back(std::move(fiber));
 }
@@ -43,28 +52,31 @@ bool Tasks::go_on(Task& task, size_t budget) {
 
 bool Tasks::run(size_t& budget) {
   bool any = interrupted_ != 0;
-  for (auto at = tasks_.upper_bound(std::exchange(interrupted_, 0)); at != tasks_.end() && budget > 0;) {
-    if (!at->second.is_ready()) {
-      ++at;
+  for (auto at = awake_.upper_bound(std::exchange(interrupted_, 0)); at != awake_.end() && budget > 0;) {
+    const Id id = *at;
+    Task& task = tasks_.at(id);
+    if (!task.is_ready()) {
+      at = task.sleeps ? awake_.erase(at) : std::next(at);
       continue;
     }
     any = true;
-    const Id id = at->first;
-    const bool has_ended = go_on(at->second, kSliceElements);
-    budget -= std::min(budget, cost_of() + at->second.fiber->used());
+    current_ = id;
+    const bool has_ended = go_on(task, kSliceElements);
+    current_ = 0;
+    budget -= std::min(budget, cost_of() + task.fiber->used());
     if (has_ended) {
-      const std::function<void()> ended = std::move(at->second.ended);
+      const std::function<void()> ended = std::move(task.ended);
       remove(id);
       ended();
     }
     if (budget == 0) interrupted_ = id;
-    at = tasks_.upper_bound(id);
+    at = awake_.upper_bound(id);
   }
   return any;
 }
 
 bool Tasks::any_ready() const {
-  return std::any_of(tasks_.begin(), tasks_.end(), [](const auto& task) { return task.second.is_ready(); });
+  return std::ranges::any_of(awake_, [this](Id id) { return tasks_.at(id).is_ready(); });
 }
 
 }  // namespace chainring::node

@@ -1,11 +1,15 @@
 // The fibers on which transactions are led, run and carried out. They take turns within one budget [short-turns].
 //
+// A task that waits by PacedFiber::wait_until() is asked in every round whether it can go on. A task that sleeps costs
+// nothing until it is woken, so all waits that may be long or many are sleeps [wake-next].
+//
 // Pure. Thread-safety: none; one owner. Limits: those who start tasks bound their number.
 #pragma once
 
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "node/execution/paced_fiber.h"
@@ -27,11 +31,25 @@ class Tasks {
   bool run(size_t& budget);
   [[nodiscard]] bool any_ready() const;
 
+  // The task whose work calls this.
+  [[nodiscard]] Id current() const { return current_; }
+  // Like PacedFiber::wait_until(), for the current task. REQUIRES: whoever makes the condition true calls wake().
+  template <class Condition>
+  void sleep_until(const Condition& holds) {
+    Task& task = tasks_.at(current_);
+    task.sleeps = true;
+    task.fiber->wait_until(holds);
+    task.sleeps = false;
+  }
+  // The task looks at its condition again in run(). Nothing happens if it has ended.
+  void wake(Id id);
+
  private:
   struct Task {
     std::function<void(PacedFiber&)> work;
     std::function<void()> ended;
     std::unique_ptr<PacedFiber> fiber;  // nullptr before it begins
+    bool sleeps = false;
 
     [[nodiscard]] bool is_ready() const { return fiber == nullptr || fiber->is_ready(); }
   };
@@ -40,6 +58,8 @@ class Tasks {
   void remove(Id id);
 
   std::map<Id, Task> tasks_;
+  std::set<Id> awake_;  // all tasks but those that sleep and were not woken since they last looked
+  Id current_ = 0;
   std::vector<std::unique_ptr<PacedFiber>> idle_;
   Id last_ = 0;
   Id interrupted_ = 0;  // the task that used up the last budget: the next round begins behind it

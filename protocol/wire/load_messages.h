@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "base/ids.h"
@@ -15,6 +16,14 @@ struct HotSlot {
   Slot slot = 0;
   uint32_t busy_us = 0;  // of a second
   void fields(auto& a) { a(slot, busy_us); }
+};
+
+// A placement rule that would have kept recent transactions of a node in one slot [no-key-shown].
+struct RuleCandidate {
+  std::string rule;           // it ends with ":**"
+  bool has_bare_key = false;  // some keys end before that, and need the rule without it
+  uint64_t transactions = 0;  // in the last one to two minutes
+  void fields(auto& a) { a(rule, has_bare_key, transactions); }
 };
 
 // At most a second old.
@@ -36,9 +45,10 @@ struct NodeLoad {
   uint64_t protected_bytes = 0;
   bool evicts = false;             // by its policy
   uint64_t repeated_acquires = 0;  // so far; see engine::Database::Statistics
+  std::vector<RuleCandidate> rule_candidates = {};
   void fields(auto& a) {
     a(keys, memory, memory_max, refuses_writes, requests, busy_us, hot_slots, writes, hits, misses, evictions,
-      fitting_max, protected_keys, protected_bytes, evicts, repeated_acquires);
+      fitting_max, protected_keys, protected_bytes, evicts, repeated_acquires, rule_candidates);
   }
 };
 

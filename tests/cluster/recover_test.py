@@ -158,7 +158,8 @@ class LostCoordinators(unittest.TestCase):
         return wait_for("the leases to end", run)
 
     def test_all_coordinators_lost_data_kept_tokens_grow_old_ones_refused(self):
-        with Cluster(*OPTIONS) as cluster, Coordinators(cluster, "--founding", "recover") as new:
+        without_rules = (*OPTIONS, "--placement-rules", "")
+        with Cluster(*without_rules) as cluster, Coordinators(cluster, "--founding", "recover") as new:
             write_all(cluster, "v")
             with cluster.client() as client:
                 token = client.call("LOCK", "ACQUIRE", "lock:a", "me", "TTL", 600_000)[0]
@@ -179,6 +180,7 @@ class LostCoordinators(unittest.TestCase):
             self.assertEqual(cluster.status()["generation"], 2)
             with cluster.client() as client:
                 self.assertGreater(client.call("LOCK", "ACQUIRE", "lock:a", "you", "TTL", 1000)[0], token)
+                self.assertEqual(client.call("RING", "RULES", "LIST"), [])  # not the default of the new coordinators
             write_all(cluster, "w")
 
             # An old coordinator, from its directory, at another port: it is of another group, and grants nothing.

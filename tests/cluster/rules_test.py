@@ -3,10 +3,11 @@
 import os
 import signal
 import subprocess
+import tempfile
 import threading
 import unittest
 
-from harness import BINARY, Client, RedisError, SharedCluster, wait_for
+from harness import BINARY, Client, Cluster, RedisError, SharedCluster, wait_for
 
 BULL = "bull:(*):**"
 
@@ -169,6 +170,48 @@ class Rules(SharedCluster):
             self.client.call("DEL", f"bull:w{i}:n")
         self.assertEqual(self.client.call("DBSIZE"), 0)
         self.assertTrue(outcomes)
+
+
+class NewClusters(unittest.TestCase):
+    PATIENT = ("--lease-ms", 2000, "--nodes", 2, "--coordinators", 1)
+
+    def rules(self, cluster):
+        with cluster.client() as client:
+            return [rule.decode() for rule in client.call("RING", "RULES", "LIST")]
+
+    def test_job_queues_are_in_one_slot_and_tags_keep_theirs(self):
+        with Cluster(*self.PATIENT) as cluster:
+            self.assertEqual(self.rules(cluster), [BULL, "bq:(*):**"])
+            for key in ("bull:mail:17", "bq:mail:jobs", "bull:{mail}:wait", "bull:other:{mail}", "{mail}:other:wait"):
+                self.assertEqual(slot_at(cluster, "n1", key), slot_at(cluster, "n1", "mail"), key)
+
+    def test_the_setting_counts_only_for_a_new_cluster(self):
+        for rules in ([], ["a:(*):**", "(b):*"]):
+            with Cluster(*self.PATIENT, "--placement-rules", ",".join(rules)) as cluster:
+                self.assertEqual(self.rules(cluster), rules)
+                cluster.stop()
+                cluster.options = [str(option) for option in self.PATIENT]
+                cluster.start()
+                self.assertEqual(self.rules(cluster), rules)
+
+    def test_a_wrong_rule_is_refused_before_anything_starts(self):
+        with self.assertRaisesRegex(AssertionError, "placement-rules: the rule 'bull' needs one part in parentheses"):
+            with tempfile.TemporaryDirectory() as directory:
+                Cluster("--placement-rules", "bull", directory=directory).start()
+
+    def test_the_status_suggests_a_rule_and_shows_no_key(self):
+        with Cluster(*self.PATIENT) as cluster, cluster.client() as client:
+            script = "redis.call('get', KEYS[1]) return redis.call('exists', KEYS[2])"
+            client.pipeline([("EVAL", script, 2, f"shop:secret{i}:cart", f"shop:secret{i}:sum") for i in range(1100)])
+            suggestions = wait_for("a suggestion", lambda: cluster.status()["suggestions"])
+            self.assertEqual([one["rules"] for one in suggestions], [["shop:(*):**"]])
+            self.assertEqual(cluster.status()["problems"], [])
+            text = subprocess.run([BINARY, "status", "--port", str(cluster.port)], capture_output=True, text=True,
+                                  timeout=30, check=True).stdout
+            self.assertIn("chainring rules add 'shop:(*):**'", text)
+            self.assertNotRegex(text + str(suggestions), r"secret\d|cart")
+            self.assertEqual(client.call("RING", "RULES", "ADD", "shop:(*):**"), 1)
+            wait_for("the suggestion to end", lambda: not cluster.status()["suggestions"])
 
 
 if __name__ == "__main__":

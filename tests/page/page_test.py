@@ -100,6 +100,14 @@ class Page(unittest.TestCase):
             os.kill(cluster.pid("r1"), signal.SIGKILL)
             self.told("#problems", "No router is running")
 
+    def test_it_suggests_a_rule_without_a_key_or_a_warning(self):
+        with Cluster("--lease-ms", 2000) as cluster, cluster.client() as client:
+            client.pipeline([("EVAL", "return 1", 2, f"shop:private{i}:a", f"shop:private{i}:b") for i in range(1100)])
+            self.page.open(url_of(cluster))
+            self.told("#problems", "chainring rules add 'shop:(*):**'", 30)
+            self.assertIn("All keys are served, with 3 copies", self.page.text("#verdict"))
+            self.assertNotIn(b"private", fetch(url_of(cluster) + "status.json"))
+
     def test_each_process_has_it_and_it_outlasts_the_leader_and_its_process(self):
         page = self.page
         with Cluster("--nodes", 1, "--copies", 1, "--lease-ms", 2000) as cluster:

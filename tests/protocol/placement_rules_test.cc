@@ -172,6 +172,23 @@ TEST_CASE("PlacementRules: a lock pattern matches the whole key or its tag, and 
   CHECK(rules.slot_of("bull:q:1") == slot_of("q"));
 }
 
+TEST_CASE("PlacementRules.slot_of: a key matches whatever its rule begins with") {
+  for (const char* pattern : {"a:(*)", "(a):*", "*:(*)", "(*):b", "**(b)", "\\a:(*)"}) {
+    const PlacementRules rules = rules_of({"other:(*)", pattern});
+    CHECK(rules.tag_of("a:b") != "a:b");
+    CHECK(rules.slot_of("a:b") == slot_of_tag(rules.tag_of("a:b")));
+    CHECK(rules.slot_of("") == slot_of(""));
+  }
+}
+
+TEST_CASE("parse_placement_rules: commas separate the rules, and a wrong one is named") {
+  CHECK(parse_placement_rules("")->empty());
+  CHECK(*parse_placement_rules("a:(*):**, b:(*),") == std::vector<std::string>{"a:(*):**", "b:(*)"});
+  CHECK(contains(std::string(parse_placement_rules("a:(*),b").status().message()), "placement-rules: the rule 'b'"));
+  CHECK_FALSE(parse_placement_rules("a:(*),a:(*)").ok());
+  CHECK_FALSE(parse_placement_rules(")**:lock").ok());
+}
+
 TEST_CASE("PlacementRule: a lock pattern is not empty, and escapes its parentheses", "[lock-patterns]") {
   CHECK(contains(complaint(")"), "the lock pattern '' must be 1 to"));
   CHECK(contains(complaint(")job:(*)"), "the lock pattern 'job:(*)' has parentheses"));

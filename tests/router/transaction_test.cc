@@ -69,6 +69,21 @@ std::vector<std::string> run_again(Rig& rig, size_t argument) {
 
 }  // namespace
 
+TEST_CASE("Router: a script over several slots is led by the head of the key that the last one named too",
+          "[leader-at-shared-key]") {
+  Rig rig;
+  const auto run = [&](const std::string& own, MemberId leader) {
+    rig.request(rig.connect(), {"EVAL", "return 1", "2", own, kHighKey});
+    const auto arrived = rig.requests(leader);
+    REQUIRE(arrived.size() == 1);
+    return arrived[0].header.slot;
+  };
+  CHECK(run(key_in(1), 1) == 1);
+  CHECK(run(key_in(2), 2) == 16000);
+  CHECK(run(key_in(1), 2) == 16000);
+  CHECK(run(key_in(1), 1) == 1);  // both keys are equally recent, so the first one decides
+}
+
 TEST_CASE("Router.transaction: it is one request, and a write when one of its commands is") {
   Rig rig;
   rig.publish(rig.table({1, 2}));

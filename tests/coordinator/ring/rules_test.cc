@@ -199,6 +199,16 @@ TEST_CASE("RulesCheck.decide: a change is given up at once when the copies of so
   CHECK(contains_text(outcome->refusal, "serve-empty"));
 }
 
+TEST_CASE("State.apply: only the entry that founds a cluster brings rules", "[founding-rules]") {
+  const std::string with_rules = encode_entry(FoundWithRulesEntry{found_entry(), {kAdd.pattern}});
+  State fresh, released;
+  REQUIRE(fresh.apply(1, with_rules).ok());
+  CHECK(fresh.ring().table().rules == std::vector{kAdd.pattern});
+  REQUIRE(released.apply(1, encode_entry(found_entry())).ok());
+  REQUIRE(released.apply(2, with_rules).ok());
+  CHECK(released.ring().rules().empty());
+}
+
 TEST_CASE("State.apply: a wish for a rule is answered at once when there is nothing to change, or when it cannot be") {
   State state;
   uint64_t index = 0;

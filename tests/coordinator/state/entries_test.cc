@@ -41,6 +41,8 @@ std::string sample(EntryType type) {
   switch (type) {
     case EntryType::found:
       return numbered_entry<FoundEntry>();
+    case EntryType::found_with_rules:
+      return numbered_entry<FoundWithRulesEntry>();
     case EntryType::settings:
       return numbered_entry<SettingsEntry>();
     case EntryType::longest_lease:

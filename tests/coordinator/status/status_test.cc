@@ -4,6 +4,7 @@
 #include "coordinator/report/status_text.h"
 #include "coordinator/status/load.h"
 #include "coordinator/status/reshard_plan.h"
+#include "coordinator/status/rule_suggestions.h"
 #include "coordinator/status/status_problems.h"
 #include "protocol/wire/frame.h"
 #include "tests/coordinator/ring/ring_fixture.h"
@@ -63,14 +64,14 @@ TEST_CASE("status_report: the documented object, word for word") {
       R"("on_one_disk":0,"missing":0,"keys":0,"bytes":0,"text":""},)"
       R"("pause_ms":0,"quarantine":[],"problems":[{"kind":"coordinator_missing",)"
       R"("what":"coordinator c2 at 127.0.0.1:7302 does not answer: 1 of 2 are available, and 2 are needed",)"
-      R"("next":"restart it; if its disk is lost, start it with an empty directory"}],)"
+      R"("next":"restart it; if its disk is lost, start it with an empty directory"}],"suggestions":[],)"
       R"("ranges":[{"first":0,"last":99,"epoch":1,"chain":["n1","n2","n3"],"next_epoch":2,"next_chain":["n1","n2"],)"
       R"("goal":[]},)"
       R"({"first":100,"last":16383,"epoch":1,"chain":["n1","n2","n3"],"next_epoch":0,"next_chain":[],)"
       R"("goal":[]}]})");
   REQUIRE(json_of(status_report(f.ring, f.facts)) == expected);
   CHECK(mentions(json_of(compact_status(f.ring, f.facts)),
-                 R"(directory"}],"runs":[100,3,1,2,3,2,1,2,16284,3,1,2,3,0]})"));
+                 R"(directory"}],"suggestions":[],"runs":[100,3,1,2,3,2,1,2,16284,3,1,2,3,0]})"));
 }
 
 TEST_CASE("find_problems: refused writes, and a coordinator with an empty directory, with the next step") {
@@ -186,6 +187,21 @@ TEST_CASE("find_problems: protected keys beyond their share where keys are evict
   CHECK(mentions(problems[0].next, "chainring lock pattern add"));
   CHECK(problems[1].kind == "redlock_on_one_cluster");
   CHECK(mentions(problems[1].next, "one address"));
+}
+
+TEST_CASE("status_report: it suggests a rule for many transactions of all nodes together, until that is in force") {
+  StatusFixture f;
+  f.facts.loads[1].rule_candidates = {{"shop:(*):**", false, 600}, {"rare:(*):**", false, 999}};
+  CHECK(status_report(f.ring, f.facts).suggestions.empty());
+  f.facts.loads[2].rule_candidates = {{"(job):**", false, 2000}, {"shop:(*):**", true, 400}};
+  const StatusReport report = status_report(f.ring, f.facts);
+  REQUIRE(report.suggestions.size() == 2);
+  CHECK(mentions(report.suggestions[0].next, "'(job):**', if all of them fit on one node"));
+  CHECK(mentions(json_of(report), R"json("rules":["shop:(*):**","shop:(*)"]})json"));
+  CHECK(mentions(to_text(report), "\nSUGGESTION: many transactions span slots"));
+  CHECK(mentions(to_text(report), "run chainring rules add 'shop:(*):**' and chainring rules add 'shop:(*)'.\n"));
+  CHECK(report.problems.size() == 1);  // the missing coordinator
+  CHECK(suggest_rules({"(job):**"}, f.facts).size() == 1);
 }
 
 TEST_CASE("plan_json: how many copies there will really be") {

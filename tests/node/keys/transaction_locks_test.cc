@@ -1,5 +1,12 @@
 #include "node/keys/transaction_locks.h"
 
+#include <iterator>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "base/random.h"
+
 #include <catch2/catch.hpp>
 
 namespace chainring::node {
@@ -57,6 +64,63 @@ TEST_CASE("TransactionLocks: who needs the same keys goes in the order of arriva
   CHECK(locks.may_go(kSlot, second));
   locks.forget(kSlot);
   CHECK(locks.may_go(kSlot, second));
+}
+
+TEST_CASE("TransactionLocks: a release wakes only the next transaction for each key", "[wake-next]") {
+  TransactionLocks locks;
+  std::string woken;
+  const auto join = [&](char name, const Keys& keys) {
+    return locks.join(kSlot, keys, Use::lock, [&woken, name] { woken += name; });
+  };
+  locks.claim(kSlot, kOne, Keys{1});
+  locks.set_recorded(kSlot, {{kTwo, Keys{2}}});
+  const uint64_t first = join('a', Keys{1});
+  join('b', Keys{1});
+  join('c', Keys{1});
+  join('d', Keys{2});
+  join('e', Keys{2});
+  locks.release(kSlot, kOne);
+  CHECK(std::exchange(woken, {}) == "a");
+  locks.leave(kSlot, first);
+  CHECK(std::exchange(woken, {}) == "b");
+  locks.set_recorded(kSlot, {});
+  CHECK(std::exchange(woken, {}) == "d");
+  locks.forget(kSlot);
+  CHECK(woken == "bcde");
+}
+
+TEST_CASE("TransactionLocks: every transaction that may go has been woken", "[wake-next]") {
+  struct Waiting {
+    uint64_t ticket = 0;
+    bool sleeps = false;
+  };
+  SeededRandom random(1);
+  const auto some_keys = [&] { return random.percent(10) ? Keys{} : Keys{random.below(3), 3 + random.below(3)}; };
+  TransactionLocks locks;
+  std::map<int, Waiting> line;
+  size_t gone = 0;
+  for (int step = 0; step < 20'000; ++step) {
+    const uint64_t action = random.below(7);
+    const protocol::TransactionId id = random.percent(50) ? kOne : kTwo;
+    if (action == 0) locks.claim(kSlot, id, some_keys());
+    if (action == 1) locks.release(kSlot, id);
+    if (action == 2) locks.set_recorded(kSlot, {{id, some_keys()}});
+    if (action == 3) locks.set_recorded(kSlot, {});
+    if (action == 4) line[step].ticket = locks.join(kSlot, some_keys(), random.percent(50) ? Use::read : Use::write);
+    if (action == 5) {
+      const uint64_t ticket =
+          locks.join(kSlot, some_keys(), Use::lock, [&line, step] { line.at(step).sleeps = false; });
+      line[step] = {ticket, !locks.may_go(kSlot, ticket)};
+    }
+    if (line.size() > 4 || (action == 6 && !line.empty())) {
+      const auto leaving = std::next(line.begin(), static_cast<std::ptrdiff_t>(random.below(line.size())));
+      locks.leave(kSlot, leaving->second.ticket);
+      line.erase(leaving);
+      ++gone;
+    }
+    for (const auto& [since, waiting] : line) REQUIRE_FALSE((waiting.sleeps && locks.may_go(kSlot, waiting.ticket)));
+  }
+  CHECK(gone > 1000);
 }
 
 TEST_CASE("TransactionLocks: who has a claim in the slot passes the line, and nobody else a reader", "[no-deadlock]") {
