@@ -100,7 +100,7 @@ Micros Coordinator::next_wake() const {
   const Micros next = std::min({group_.next_tick(), clients_.next_tick(), peers_.next_tick(), end});
   if (!group_.leading()) return next;
   return std::min({next, founder_.next_tick(), leader_.next_tick(), locks_.next_tick(), group_changes_.next_tick(),
-                   ring_requests_.next_tick(), shared_.next_tick()});
+                   ring_requests_.next_tick(), shared_.next_tick(), group_.ready() ? grants_.next_tick() : kNever});
 }
 
 void Coordinator::request_stop(Now now) {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "base/beat.h"
 #include "base/text.h"
-#include "peer/peer_secrets.h"
 #include "session/diagnostics/slow_log.h"
 
 namespace chainring::node {
@@ -97,7 +97,7 @@ void CoordinatorClient::tick(bool stopping) {
   }
   const bool regular = view_.now.mono >= heartbeat_at_;
   if (regular) {
-    heartbeat_at_ = view_.now.mono + interval;
+    heartbeat_at_ = next_beat(view_.now.mono, interval);
     if (!files_.is_final()) log_outage();
     accepted_links_.confirm_alive();
   }
@@ -150,7 +150,7 @@ void CoordinatorClient::send_heartbeat() {
   heartbeat.wanted_scripts = store_.scripts.wanted();
   if (const ResumableExecution* run = store_.executions.longest_function())
     heartbeat.functions.push_back(description_of(*run, view_.now.mono));
-  heartbeat.secrets = peer::secret_marks(view_.settings);
+  heartbeat.secrets = secret_marks_.of(view_.settings);
   link_.link().send(protocol::FrameType::heartbeat, heartbeat);
 }
 
@@ -171,7 +171,18 @@ void CoordinatorClient::log_outage() {
                       trouble.empty() ? "" : ", ", trouble, "; `chainring status` shows which coordinators run"));
 }
 
-// Counting the keys walks all slots, so the figures are reused for a second.
+// Counting walks the slots that this node heads. An idle node does not count again: without a new cluster map or a
+// record of another head, the count changes only together with the number of all keys.
+uint64_t CoordinatorClient::count_headed_keys() {
+  const Chains& chains = store_.chains();
+  const KeyCount::Basis basis{view_.table.version(), chains.records_applied(), store_.database()->counts().keys};
+  if (std::exchange(key_count_.basis, basis) != basis) {
+    key_count_.headed = store_.count_keys(chains.headed(view_.table.headed_by(view_.self)));
+  }
+  return key_count_.headed;
+}
+
+// The figures are reused for a second.
 const protocol::NodeLoad& CoordinatorClient::load() {
   if (view_.now.mono >= load_until_ && store_.database() != nullptr) {
     load_until_ = view_.now.mono + kMicrosPerSecond;
@@ -181,7 +192,7 @@ const protocol::NodeLoad& CoordinatorClient::load() {
     load_.rule_candidates = transactions_.rule_candidates();
     load_.protected_keys = store_.database()->protected_keys().keys;
     load_.protected_bytes = store_.database()->protected_keys().bytes;
-    load_.keys = store_.count_keys(store_.chains().headed(view_.table.headed_by(view_.self)));
+    load_.keys = count_headed_keys();
   }
   load_.memory = store_.memory.used_bytes();
   load_.memory_max = store_.memory.max();

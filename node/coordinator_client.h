@@ -9,6 +9,7 @@
 #include "node/serve/accepted_links.h"
 #include "node/stop/drain.h"
 #include "node/transaction/leader.h"
+#include "peer/secret_marks_cache.h"
 
 namespace chainring::node {
 
@@ -45,10 +46,22 @@ class CoordinatorClient {
   void confirm_table();  // when all components have applied that map
 
  private:
+  struct KeyCount {
+    struct Basis {
+      TableVersion table = 0;
+      uint64_t records_applied = 0;
+      uint64_t all_keys = 0;
+      friend bool operator==(const Basis&, const Basis&) = default;
+    };
+    Basis basis;  // when the keys were counted
+    uint64_t headed = 0;
+  };
+
   void abort_quarantined();
   void send_heartbeat();
   void log_outage();
   [[nodiscard]] const protocol::NodeLoad& load();
+  [[nodiscard]] uint64_t count_headed_keys();  // REQUIRES: the store has a database
 
   NodeView& view_;
   Store& store_;
@@ -65,6 +78,8 @@ class CoordinatorClient {
   Micros heard_at_ = 0;
   protocol::NodeLoad load_;  // cached until load_until_
   Micros load_until_ = 0;
+  KeyCount key_count_;
+  peer::SecretMarksCache secret_marks_;
   Outage lease_outage_{kMicrosPerSecond, 5 * kMicrosPerSecond};
 };
 

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/beat.h"
 #include "base/text.h"
 #include "peer/name_taken.h"
+#include "ring/table_change.h"
 #include "session/client/blocked_clients.h"
 #include "session/client/limits.h"
 #include "session/settings/setting_overrides.h"
@@ -15,6 +17,7 @@ namespace {
 constexpr size_t kExpiredKeysPerTurnMax = 1000;
 constexpr size_t kCheckedKeysPerTurnMax = 5000;  // for a change of the placement rules
 constexpr Micros kExpireInterval = 100 * kMicrosPerMilli;
+constexpr Millis kExpirySleepMsMax = 60 * kMillisPerSecond;
 constexpr size_t kSlotsSweptAtOnce = 64;  // for silent senders; all slots take half a minute
 
 session::RoleFacts node_facts(session::RoleFacts facts, Random& random) {
@@ -100,7 +103,7 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
 Micros Node::next_wake() const {
   const Micros now = view_.now.mono;
   Micros next =
-      std::min({coordinator_.next_tick(), direct_clients_.next_tick(), requests_.next_tick(), expire_at_,
+      std::min({coordinator_.next_tick(), direct_clients_.next_tick(), requests_.next_tick(), next_expiry(),
                 drain_.next_tick(), files_.next_tick(), accepted_links_.next_tick(), member_links_.next_tick(),
                 transactions_.next_tick(), channels_.next_tick(), router_requests_.next_give_up(),
                 store_.chains().next_message_at(), store_.blocking.waiters().next_call()});
@@ -196,7 +199,7 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
     case protocol::FrameType::grant:
       return coordinator_.on_grant(frame.payload);
     case protocol::FrameType::table:
-      if (const auto message = decode<protocol::TableMessage>(frame.payload)) apply_table(*message);
+      if (const auto message = ring::decode_table(frame.payload, view_.table.message())) apply_table(*message);
       break;
     case protocol::FrameType::shared:
       if (const auto said = decode<protocol::Shared>(frame.payload)) {
@@ -256,10 +259,19 @@ std::string Node::why_gone() const {
   return "this node was unreachable for longer than repair-after-ms and has been replaced; exiting, restart it";
 }
 
+// When expire() has work. Keys with far deadlines do not wake the node.
+Micros Node::next_expiry() const {
+  if (store_.chains().remembered_bytes() != 0) return expire_at_;
+  if (store_.database() == nullptr) return kNever;
+  const Millis now = view_.key_time();
+  const Millis left = std::clamp(store_.database()->earliest_deadline(), now, now + kExpirySleepMsMax) - now;
+  return std::max(expire_at_, view_.now.mono + left * kMicrosPerMilli);
+}
+
 void Node::expire() {
   if (view_.now.mono < expire_at_) return;
-  expire_at_ = view_.now.mono + kExpireInterval;
-  store_.chains().senders().drop_silent(kSlotsSweptAtOnce);
+  expire_at_ = next_beat(view_.now.mono, kExpireInterval);
+  if (store_.chains().remembered_bytes() != 0) store_.chains().senders().drop_silent(kSlotsSweptAtOnce);
   if (!view_.serving() || !view_.table.has_ranges()) return;
   store_.database()->note_time(view_.key_time());
   if (view_.now.mono < view_.paused_until) return;  // as in Redis [still-export]

@@ -63,6 +63,7 @@ class Node final : public Process, private PeerFrameHandler {
   [[nodiscard]] std::string why_gone() const;
 
   // ---- keys and memory
+  [[nodiscard]] Micros next_expiry() const;
   void expire();
   void evict();
   [[nodiscard]] bool may_change_values() const;

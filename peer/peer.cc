@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/beat.h"
 #include "base/text.h"
 #include "peer/secret.h"
 #include "protocol/resp.h"
@@ -18,6 +19,18 @@ constexpr Micros kPeerBackOffMax = 500 * kMicrosPerMilli;
 constexpr Micros kHandshakeFirst = 200 * kMicrosPerMilli;
 constexpr Micros kHandshakeMax = kMicrosPerSecond;
 constexpr size_t kHandshakeReplyBytesMax = 512;
+
+// A process that has nothing else to do sends its pings on a beat, so that it wakes once for all its quiet links.
+constexpr Micros kPingBeatsPerTimeout = 9;
+
+Micros ping_time(Micros heard_at, Micros timeout) {
+  return next_beat(heard_at + timeout / 3 - 1, std::max<Micros>(1, timeout / kPingBeatsPerTimeout));
+}
+
+// The wait for the beat does not delay the end of a silent link. A ping that was later still gets its time.
+Micros silence_limit(Micros heard_at, Micros pinged_at, Micros timeout) {
+  return std::max(heard_at + timeout, pinged_at + timeout - timeout / 3 - timeout / kPingBeatsPerTimeout);
+}
 
 std::string host_of(const std::string& address) { return address.substr(0, address.rfind(':')); }
 
@@ -148,7 +161,6 @@ void PeerLink::tick(Micros now, const PeerIdentity& ours) {
 }
 
 void PeerLink::check_keepalive(Micros now) {
-  const Micros third = keepalive_timeout_ / 3;
   const Micros since_tick = ticked_at_ < 0 ? 0 : now - ticked_at_;
   ticked_at_ = now;
   if (heard_at_ < 0) heard_at_ = now;
@@ -162,10 +174,10 @@ void PeerLink::check_keepalive(Micros now) {
     heard_at_ = now;
   }
   if (pinged_at_ <= heard_at_) {
-    if (now - heard_at_ < third) return;
+    if (now - heard_at_ < keepalive_timeout_ / 3) return;
     send(protocol::FrameType::ping, protocol::Ping{});
     pinged_at_ = now;
-  } else if (now - pinged_at_ >= keepalive_timeout_ - third) {
+  } else if (now >= silence_limit(heard_at_, pinged_at_, keepalive_timeout_)) {
     fail(concat("it has been silent for ", (now - heard_at_) / kMicrosPerMilli, " ms"), now, true);
   }
 }
@@ -180,7 +192,8 @@ Micros PeerLink::next_keepalive_check() const {
   const Micros third = keepalive_timeout_ / 3;
   const Micros next = ticked_at_ + third;
   if (!up_) return next;
-  return std::min(next, pinged_at_ <= heard_at_ ? heard_at_ + third : pinged_at_ + keepalive_timeout_ - third);
+  return std::min(next, pinged_at_ <= heard_at_ ? ping_time(heard_at_, keepalive_timeout_)
+                                                : silence_limit(heard_at_, pinged_at_, keepalive_timeout_));
 }
 
 PeerLink::Change PeerLink::on_event(const NetEvent& event, Micros now, const PeerIdentity& ours) {

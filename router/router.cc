@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "peer/name_taken.h"
+#include "ring/table_change.h"
 #include "session/client/latency_events.h"
 #include "session/settings/setting_overrides.h"
 
@@ -50,6 +51,7 @@ void Router::turn(Now now, std::span<const NetEvent> events) {
   for (const NetEvent& event : events) on_event(event);
   leader_.tick(now.mono);
   links_.tick(now.mono, identity_);
+  if (std::exchange(links_opened_, false)) retry_operations();  // once, since it looks at all slots
   dispatcher_.tick(now.mono);
   operations_.for_each_wide([&](Operation& operation) { operation.tick(now.mono); });
   backpressure_.tick();
@@ -216,7 +218,7 @@ void Router::on_item_lost(InFlight& item, const Lane& lane) {
 void Router::on_open(Lane& lane) {
   if (&lane == &links_.leader()) leader_.subscribe(now_.mono);
   dispatcher_.on_open(now_.mono);
-  retry_operations();
+  links_opened_ = true;
 }
 
 void Router::on_broken(Lane& lane, const std::vector<InFlight*>& items) {
@@ -254,7 +256,7 @@ void Router::on_leader_frame(const protocol::Frame& frame) {
 }
 
 void Router::apply_table(std::string_view payload) {
-  const auto message = decode<protocol::TableMessage>(payload);
+  const auto message = ring::decode_table(payload, table_.message());
   if (!message) return log_.warning("the leader sent a truncated cluster map");
   const protocol::TableMessage& present = table_.message();
   const bool anew = message->generation != present.generation;

@@ -61,7 +61,8 @@ class Router final : public Process, private Links::Handler {
   Log& log_;
   peer::PeerIdentity identity_;
   uint16_t port_ = 0;
-  Now now_;  // the time of the present turn
+  Now now_;                    // the time of the present turn
+  bool links_opened_ = false;  // in this turn
   bool stopping_ = false;
   Status outcome_;
   ring::Table table_;

@@ -27,11 +27,15 @@ bool Peers::on_handshake(ConnId conn, std::span<const std::string> said) {
       peer::answer_peer(env_.transport, env_.log, logged_refusals_, conn, said, ours, peers_.size(), kPeersMax);
   if (!theirs) return false;
   peers_[conn].who = *theirs;
+  if (theirs->role == PeerRole::node) node_links_.emplace(theirs->incarnation, conn);
   return true;
 }
 
 void Peers::drop(ConnId conn) {
-  if (peers_.erase(conn) != 0) env_.transport.close(conn);
+  const auto dropped = peers_.extract(conn);
+  if (dropped.empty()) return;
+  node_links_.erase({dropped.mapped().who.incarnation, conn});
+  env_.transport.close(conn);
 }
 
 Peer* Peers::find(ConnId conn) {
@@ -41,10 +45,9 @@ Peer* Peers::find(ConnId conn) {
 
 ConnId Peers::link_of(Incarnation incarnation) const {
   ConnId latest = kNoConn;  // it may have dialled again; connection ids grow
-  for (const auto& [conn, peer] : peers_) {
-    if (peer.who.role == PeerRole::node && peer.who.incarnation == incarnation) {
-      latest = std::max(latest, conn);
-    }
+  for (auto at = node_links_.lower_bound({incarnation, kNoConn}); at != node_links_.end() && at->first == incarnation;
+       ++at) {
+    latest = at->second;
   }
   return latest;
 }
@@ -97,6 +100,8 @@ void Peers::resign() {
     if (peer.tables.wanted()) send_not_leader(conn);
     peer.tables.leadership_ended();
   }
+  tables_ = {};
+  tables_due_.clear();
 }
 
 // A router that has a table has held its name before. It keeps it when it comes to a new leader second.
@@ -148,20 +153,31 @@ void Peers::claim_name(ConnId conn, const Address& holder, Micros renewed_at) {
   env_.send(conn, FrameType::name_taken, protocol::NameTaken{holder.host, holder.port});
 }
 
+void Peers::on_table_version(ConnId conn, Peer& peer, TableVersion has) {
+  peer.tables.on_version_reported(has, env_.now.mono, env_.micros(Setting::heartbeat_ms));
+  if (peer.tables.is_due(ring_.version())) tables_due_.push_back(conn);
+}
+
+// Only a new version makes this look at all peers.
 void Peers::push_tables() {
-  const TableVersion version = ring_.version();
-  for (auto& [conn, peer] : peers_) {
-    if (!peer.tables.is_due(version)) continue;
-    if (table_frame_version_ != version) {
-      table_frame_ = encode(ring_.table());
-      table_frame_version_ = version;
-    }
-    std::string* out = env_.transport.output(conn);
-    if (out == nullptr) continue;
-    protocol::append_frame(*out, FrameType::table, [&](std::string& body) { body.append(table_frame_); });
-    peer.tables.sent(version, env_.now.mono);
-    tables_in_transit_.push_back(conn);
+  if (tables_.newest() != ring_.version()) {
+    tables_.add(ring_.table());
+    for (auto& [conn, peer] : peers_) push_table(conn, peer);
   }
+  for (const ConnId conn : tables_due_) {
+    if (Peer* const peer = find(conn)) push_table(conn, *peer);
+  }
+  tables_due_.clear();
+}
+
+void Peers::push_table(ConnId conn, Peer& peer) {
+  if (!peer.tables.is_due(tables_.newest())) return;
+  std::string* const out = env_.transport.output(conn);
+  if (out == nullptr) return;
+  const std::string& payload = tables_.payload_for(peer.tables.base());
+  protocol::append_frame(*out, FrameType::table, [&](std::string& body) { body.append(payload); });
+  peer.tables.sent(tables_.newest(), env_.now.mono);
+  tables_in_transit_.push_back(conn);
 }
 
 // REQUIRES: nothing was written to any link in this turn.
@@ -170,6 +186,7 @@ void Peers::update_table_feeds() {
     const auto peer = peers_.find(conn);
     if (peer == peers_.end()) return true;
     peer->second.tables.on_turn_begin(env_.transport.unsent(conn), env_.transport.backlog_sent(conn), env_.now.mono);
+    if (peer->second.tables.is_due(ring_.version())) tables_due_.push_back(conn);
     return !peer->second.tables.is_leaving();
   });
 }

@@ -4,11 +4,13 @@
 // Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once
 
+#include <set>
 #include <unordered_map>
 
 #include "coordinator/group/name_claims.h"
 #include "coordinator/group/raft_group.h"
 #include "coordinator/group/table_feed.h"
+#include "coordinator/group/table_history.h"
 #include "peer/relay.h"
 
 namespace chainring::coordinator {
@@ -55,6 +57,8 @@ class Peers {
   // The peer asks for a name that `holder` has renewed at that time. It is refused once the holder is certainly alive.
   void claim_name(ConnId conn, const Address& holder, Micros renewed_at);
 
+  // The peer has this version of the table, and wants newer ones from now on.
+  void on_table_version(ConnId conn, Peer& peer, TableVersion has);
   void update_table_feeds();
   void push_tables();
   void send_not_leader(ConnId conn);
@@ -63,16 +67,18 @@ class Peers {
 
  private:
   [[nodiscard]] bool holds_name(ConnId conn, Peer& newcomer);
+  void push_table(ConnId conn, Peer& peer);
 
   const Environment& env_;
   const RingState& ring_;
   RaftGroup& group_;
   std::unordered_map<ConnId, Peer> peers_;
+  std::set<std::pair<Incarnation, ConnId>> node_links_;  // an index of peers_
   peer::Relays relays_{env_.transport};
   peer::LoggedRefusals logged_refusals_;
   NameClaims name_claims_{env_.micros(Setting::lease_ms)};
-  std::string table_frame_;  // the newest table as payload
-  TableVersion table_frame_version_ = 0;
+  TableHistory tables_;
+  std::vector<ConnId> tables_due_;         // links that may need the newest table, although it is not new in this turn
   std::vector<ConnId> tables_in_transit_;  // links whose table may still wait to leave
 };
 

@@ -16,6 +16,7 @@ void TableFeed::on_version_reported(TableVersion has, Micros now, Micros patienc
   patience_ = std::max(patience_, patience);
   if (leaving_ || now - sent_at_ < patience_) return;
   sent_ = 0;  // it has not arrived
+  unconfirmed_ = true;
   patience_ = std::min(2 * patience_, std::max(patience, kPatienceMost));
 }
 
@@ -32,6 +33,7 @@ void TableFeed::sent(TableVersion version, Micros now) {
   sent_ = version;
   sent_at_ = now;
   leaving_ = true;
+  unconfirmed_ = false;
   left_when_late_.reset();
 }
 

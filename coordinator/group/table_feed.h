@@ -9,6 +9,7 @@
 // Pure: time and the transport's counts are arguments. Thread-safety: none; one owner.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -31,6 +32,9 @@ class TableFeed {
   [[nodiscard]] bool is_due(TableVersion version) const {
     return wanted_ && !leaving_ && sent_ < version && has_ < version;
   }
+  // The version that the peer will have when the next table arrives, so that the change from it is enough. It is 0
+  // after a table was not confirmed in time, since the peer may have been unable to apply a change.
+  [[nodiscard]] TableVersion base() const { return unconfirmed_ ? 0 : std::max(sent_, has_); }
   // This version was written to the link. REQUIRES: is_due(version).
   void sent(TableVersion version, Micros now);
   // The peer has to find another leader, so tables sent before do not count any more.
@@ -44,6 +48,7 @@ class TableFeed {
  private:
   bool wanted_ = false;
   bool leaving_ = false;
+  bool unconfirmed_ = false;                // the patience for the last table has run out
   TableVersion has_ = 0;                    // reported by the peer
   TableVersion sent_ = 0;                   // on this link; 0: to be sent again
   Micros sent_at_ = 0;                      // when it was written, later when it had left

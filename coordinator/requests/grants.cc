@@ -9,6 +9,9 @@ namespace chainring::coordinator {
 namespace {
 
 constexpr size_t kNameBytesMax = 128;  // of names, hosts and zones in a heartbeat
+// Heartbeats share read rounds, so the traffic among the coordinators does not grow with the number of nodes. Requests
+// for locks never wait for this limit.
+constexpr Micros kRoundsPerHeartbeatMax = 50;
 
 // Whether operators can be shown this text.
 bool is_showable(std::string_view text) { return text.size() <= kNameBytesMax && !has_control_characters(text); }
@@ -34,7 +37,7 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, std::string_view payload) {
   if (group_.ended()) return;
   peer.host = heartbeat->host;
   peer.port = heartbeat->port;
-  peer.tables.on_version_reported(heartbeat->applied, env_.now.mono, env_.micros(Setting::heartbeat_ms));
+  peers_.on_table_version(conn, peer, heartbeat->applied);
   // All coordinators were down, and the nodes went on.
   if (!group_.clock().known() && heartbeat->time_ms != 0) group_.clock().follow(heartbeat->time_ms, env_.now.mono);
   const Member* const member = ring_.members().find(heartbeat->incarnation);
@@ -63,7 +66,7 @@ void Grants::on_subscribe(ConnId conn, Peer& peer, std::string_view payload) {
   peer.secrets = subscribe->secrets;
   if (subscribe->tells_times) peer.times = subscribe->times;
   if (peers_.may_subscribe(conn, peer, subscribe->version)) {
-    peer.tables.on_version_reported(subscribe->version, env_.now.mono, env_.micros(Setting::heartbeat_ms));
+    peers_.on_table_version(conn, peer, subscribe->version);
   }
   leader_.accuse({true, subscribe->incarnation}, subscribe->silent_members);
   peer.shared_revision = known_revision(subscribe->shared_revision);
@@ -84,8 +87,10 @@ void Grants::check_generation(std::string_view peer, TableVersion applied) {
 
 // One read round confirms the leadership for all heartbeats and requests that arrived before it began [lease-grant].
 void Grants::begin_round() {
-  Round round{std::exchange(pending_grants_, {}), locks_.take_round()};
-  if (round.grants.empty() && round.requests == 0) return;
+  Round round{{}, locks_.take_round()};
+  if (round.requests == 0 && env_.now.mono < next_tick()) return;
+  round.grants = std::exchange(pending_grants_, {});
+  next_round_at_ = env_.now.mono + env_.micros(Setting::heartbeat_ms) / kRoundsPerHeartbeatMax;
   const uint64_t context = ++last_round_;
   if (group_.replica().read(context).ok()) {
     rounds_.emplace(context, std::move(round));

@@ -19,7 +19,8 @@ class Grants {
 
   void on_heartbeat(ConnId conn, Peer& peer, std::string_view payload);
   void on_subscribe(ConnId conn, Peer& peer, std::string_view payload);
-  void begin_round();
+  void begin_round();  // if one is due; call it in each turn
+  [[nodiscard]] Micros next_tick() const { return pending_grants_.empty() ? kNever : next_round_at_; }
   void end_round(uint64_t context, bool confirmed);
   void table_changed();
   void resign();
@@ -63,6 +64,7 @@ class Grants {
   std::vector<PendingGrant> pending_grants_;  // for the next round
   std::map<uint64_t, Round> rounds_;          // by the context of Raft's read
   uint64_t last_round_ = 0;
+  Micros next_round_at_ = 0;  // heartbeats alone begin no round before that
   std::map<Incarnation, Registration> registering_;
   std::map<Incarnation, raft::Index> draining_requests_;  // proposed for nodes that were asked to end
 };

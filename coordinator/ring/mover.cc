@@ -136,6 +136,7 @@ void Mover::begin(MemberId newest) {
 }
 
 void Mover::on_learned(const protocol::Learned& statement) {
+  check_at(statements_wait_until_);
   if (statement.applied < min_statement_version_) return;
   const auto [known, is_first] = learners_.try_emplace(statement.member);
   Learner& learner = known->second;
@@ -192,6 +193,7 @@ TargetEntry Mover::target_of(const RingState& ring) {
 
 Mover::Plan Mover::plan(const RingState& ring, const LeaseBook& leases, Micros now) {
   next_check_ = kNever;
+  statements_wait_until_ = now + static_cast<Micros>(ring.ranges().size()) * kStatementWaitPerRange;
   check_withdrawn_goals(ring);
   Plan plan;
   if (ring.ranges().empty() || ring.stopped()) return plan;
@@ -288,6 +290,7 @@ Mover::Work Mover::collect_work(const RingState& ring, const LeaseBook& leases, 
   for_each_part(ring.ranges(), ring.target(),
                 [&](Slot first, Slot last, const protocol::TableRange& range, const IntendedRun& run) {
                   if (range.next_epoch != 0) return classify(ring, leases, now, first, last, range, run.chain, work);
+                  if (range.chain == run.chain && range.goal.empty()) return;
                   const Chain target = reachable_target(ring, leases, now, range, run.chain);
                   for (uint32_t at = first; at <= last;) {
                     Chain wanted;

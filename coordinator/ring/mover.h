@@ -35,6 +35,9 @@ class Mover {
   static constexpr Micros kPatienceMax = 2 * kMicrosPerSecond;
   // How long slots that are ready wait for others that are being copied.
   static constexpr Micros kReadyWait = 250 * kMicrosPerMilli;
+  // A plan looks at every range, and learners report often. So their statements wait this long for each range after a
+  // plan, and share the next one.
+  static constexpr Micros kStatementWaitPerRange = 10;
 
   struct Plan {
     std::optional<TargetEntry> target;
@@ -59,7 +62,7 @@ class Mover {
   // Leadership began; `newest` is the newest member at that time.
   void begin(MemberId newest);
   // A learner's statement of what it has copied. Ignored when the learner did not know yet that goals were taken back:
-  // it forgets what it copied for them, although the same goals may be set again.
+  // it forgets what it copied for them, although the same goals may be set again. next_check() tells when to plan.
   void on_learned(const protocol::Learned& statement);
   // A member's heartbeat says for which copies of further slots it has room. Returns whether that has changed.
   bool on_room_report(MemberId member, protocol::CopyRoom room);
@@ -121,6 +124,7 @@ class Mover {
   Micros patience_ = kPatience;
   Micros retry_at_ = 0;  // after a withdrawal
   Micros ready_since_ = kNever;
+  Micros statements_wait_until_ = 0;
   Micros next_check_ = kNever;
   Progress progress_;
 };

@@ -13,6 +13,12 @@ bool is_live(const RingState& ring, const LeaseBook& leases, MemberId id, Micros
   return member != nullptr && !member->gone() && !leases.lapsed(id, now);
 }
 
+bool is_healthy(const RingState& ring, const LeaseBook& leases, Micros now) {
+  return !ring.stopped() && std::ranges::all_of(ring.members(), [&](const Member& member) {
+    return member.gone() || (member.is_there() && !leases.lapsed(member.listed.id, now));
+  });
+}
+
 // Members that can begin slots now, by ascending id; only ids above `after`.
 enum class Eligible { all, placed };
 std::vector<ring::Candidate> candidates(const RingState& ring, const LeaseBook& leases, Micros now, MemberId after,
@@ -75,12 +81,19 @@ std::vector<IntendedRun> chains_from_empty(const RingState& ring, const LeaseBoo
 void Planner::begin() {
   std::fill(settled_at_.begin(), settled_at_.end(), kSettled);
   expected_since_.clear();
-  next_check_ = kNever;
+  next_check_ = lease_check_ = kNever;
+  healthy_at_.reset();
+}
+
+void Planner::skip_renewed_leases(const LeaseBook& leases, Micros now) {
+  if (healthy_at_ && now >= lease_check_) lease_check_ = leases.next_end(*healthy_at_);
 }
 
 Plan Planner::plan(const RingState& ring, const LeaseBook& leases, Micros now, Millis lock_time) {
   Plan plan;
-  next_check_ = leases.next_end(now);
+  next_check_ = kNever;
+  lease_check_ = leases.next_end(now);
+  healthy_at_ = is_healthy(ring, leases, now) ? std::optional(now) : std::nullopt;
   plan_states(ring, leases, now, lock_time, plan);
   if (ring.ranges().empty() || (ring.stopped() && !ring.stop().saves)) {
     plan_first_table(ring, leases, now, plan);

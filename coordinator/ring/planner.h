@@ -54,7 +54,10 @@ class Planner {
   // The next proposals, at this lock time. REQUIRES: everything proposed from earlier plans has been applied or lost.
   [[nodiscard]] Plan plan(const RingState& ring, const LeaseBook& leases, Micros now, Millis lock_time);
   // When plan() may return something else although neither state nor leases have changed; kNever: not by time alone.
-  [[nodiscard]] Micros next_check() const { return next_check_; }
+  [[nodiscard]] Micros next_check() const { return std::min(next_check_, lease_check_); }
+  // Call it before next_check() is compared with `now`. While all members renew their leases in time, it moves the
+  // check on to the next end of a lease, so that a healthy cluster is not planned again and again.
+  void skip_renewed_leases(const LeaseBook& leases, Micros now);
 
  private:
   using Chain = std::vector<MemberId>;
@@ -80,6 +83,8 @@ class Planner {
   // When each member was first seen that has registered and was never granted a lease.
   std::map<MemberId, Micros> expected_since_;
   Micros next_check_ = kNever;
+  Micros lease_check_ = kNever;       // the next end of a lease or of an exclusion
+  std::optional<Micros> healthy_at_;  // the time of the last plan, if all members were there and had leases then
 };
 
 }  // namespace chainring::coordinator

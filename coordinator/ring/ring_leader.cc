@@ -88,7 +88,6 @@ void RingLeader::on_statement(const Peer& peer, const protocol::Frame& frame) {
   } else if (frame.type == FrameType::learned) {
     const auto learned = statement_of<protocol::Learned>(peer, frame.payload);
     if (learned) mover_.on_learned(*learned);
-    plan_due_ |= learned.has_value();
   } else if (frame.type == FrameType::rules_checked) {
     const auto checked = statement_of<protocol::RulesChecked>(peer, frame.payload);
     if (checked) rules_check_.on_statement(*checked);
@@ -122,6 +121,7 @@ void RingLeader::advance(Millis lock_time) {
   check_suspects();
   const bool majority_ends = group_.majority_ends();
   plan_due_ |= std::exchange(majority_ends_, majority_ends) != majority_ends;
+  planner_.skip_renewed_leases(leases_, env_.now.mono);
   if (plan_due_ || env_.now.mono >= next_plan()) propose_plan(lock_time);
   if (barrier_due_ || env_.now.mono >= barrier_.next_repeat()) advance_barrier();
   check_rules_change();

@@ -8,20 +8,26 @@ namespace chainring::coordinator {
 
 using protocol::MemberState;
 
+// Ids ascend with few gaps, so the distance from the last id tells where the search can begin. The member is often
+// there.
 const Member* Members::by_id(MemberId id) const {
-  const auto at = std::lower_bound(members_.begin(), members_.end(), id,
-                                   [](const Member& member, MemberId wanted) { return member.listed.id < wanted; });
+  if (members_.empty() || id > last_id()) return nullptr;
+  auto at = members_.end() - 1 - static_cast<ptrdiff_t>(std::min<size_t>(last_id() - id, members_.size() - 1));
+  if (at->listed.id == id) return &*at;
+  at = std::lower_bound(at, members_.end(), id,
+                        [](const Member& member, MemberId wanted) { return member.listed.id < wanted; });
   return at != members_.end() && at->listed.id == id ? &*at : nullptr;
 }
 
 const Member* Members::find(Incarnation incarnation) const {
-  for (const Member& member : members_) {
-    if (member.listed.incarnation == incarnation) return &member;
-  }
-  return nullptr;
+  const auto at = by_incarnation_.find(incarnation);
+  return at == by_incarnation_.end() ? nullptr : by_id(at->second);
 }
 
 const Member* Members::newest(std::string_view name) const {
+  const auto last = last_by_name_.find(std::string(name));
+  if (last == last_by_name_.end()) return nullptr;
+  if (const Member* const member = by_id(last->second); member != nullptr && !member->gone()) return member;
   for (auto member = members_.rbegin(); member != members_.rend(); ++member) {
     if (member->listed.name == name && !member->gone()) return &*member;
   }
@@ -29,9 +35,19 @@ const Member* Members::newest(std::string_view name) const {
 }
 
 bool Members::superseded(const Member& older) const {
-  return std::any_of(members_.begin(), members_.end(), [&](const Member& member) {
-    return member.listed.id > older.listed.id && member.listed.name == older.listed.name;
-  });
+  const auto last = last_by_name_.find(older.listed.name);
+  return last != last_by_name_.end() && last->second > older.listed.id;
+}
+
+void Members::index(const Member& member) {
+  by_incarnation_.try_emplace(member.listed.incarnation, member.listed.id);
+  last_by_name_[member.listed.name] = member.listed.id;
+}
+
+void Members::index_all() {
+  by_incarnation_.clear();
+  last_by_name_.clear();
+  for (const Member& member : members_) index(member);
 }
 
 bool Members::full() const {
@@ -76,6 +92,7 @@ void Members::forget_gone(const Ranges& ranges) {
     if (!members_[i].gone() || is_named(ranges, members_[i].listed.id)) continue;
     if (++kept > kGoneMembersMax) members_.erase(members_.begin() + static_cast<ptrdiff_t>(i));
   }
+  if (kept > kGoneMembersMax) index_all();
 }
 
 // A node that returns gets its earlier place in the ring: its slots, which are copied to it, and its weight.
@@ -89,6 +106,7 @@ uint64_t Members::add(Member member) {
     member.placed = true;
     ++changes;
   }
+  index(member);
   members_.push_back(std::move(member));
   return changes;
 }
@@ -114,6 +132,7 @@ void Members::recover(const protocol::TableMessage& table) {
   }
   std::sort(members_.begin(), members_.end(),
             [](const Member& a, const Member& b) { return a.listed.id < b.listed.id; });
+  index_all();
   std::set<MemberId> wanted;
   for (const protocol::TableRange& range : table.ranges) {
     wanted.insert(range.chain.begin(), range.chain.end());

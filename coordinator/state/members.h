@@ -5,7 +5,10 @@
 
 #include <map>
 #include <optional>
+#include <type_traits>
+#include <unordered_map>
 
+#include "base/bytes.h"
 #include "coordinator/state/ranges.h"
 
 namespace chainring::coordinator {
@@ -38,7 +41,7 @@ struct Member {
 
 using SlotsByMember = std::map<MemberId, uint32_t>;
 
-// By ascending id.
+// By ascending id. The id, the name and the incarnation of a member must not be changed, because they are indexed.
 class Members {
  public:
   [[nodiscard]] auto begin() const { return members_.begin(); }
@@ -74,12 +77,21 @@ class Members {
   void refresh_states(const SlotsByMember& held);
   void forget_gone(const Ranges& ranges);
 
-  void fields(auto& a) { a(members_); }
+  template <class Archive>
+  void fields(Archive& a) {
+    a(members_);
+    if constexpr (std::is_same_v<Archive, ByteReader>) index_all();
+  }
 
  private:
   [[nodiscard]] bool holds_alone(const Member& leaving, const Ranges& ranges) const;
+  void index(const Member& member);
+  void index_all();
 
   std::vector<Member> members_;
+  // Each heartbeat looks its member up in both.
+  std::unordered_map<Incarnation, MemberId> by_incarnation_;
+  std::unordered_map<std::string, MemberId> last_by_name_;
 };
 
 // How many slots a node had in its place, by its name. A later incarnation may take as many again into the last of its

@@ -19,10 +19,10 @@
 #include <string_view>
 #include <utility>
 
+#include "base/load_ahead.h"
 #include "base/time.h"
 #include "base/world/allocator.h"
 #include "engine/keyspace/dictionary.h"
-#include "engine/table/load_ahead.h"
 #include "engine/value.h"
 #include "engine/value_type.h"
 

@@ -29,7 +29,6 @@
 #include "base/random.h"
 #include "base/world/allocator.h"
 #include "engine/table/hashed_pointer.h"
-#include "engine/table/load_ahead.h"
 
 namespace chainring::engine {
 

@@ -18,6 +18,10 @@ void SlotStatistics::begin_turn(Micros worked) {
   for (const Noted& noted : noted_) {
     const uint64_t nanos = noted.work * price >> kFraction;
     Use& use = uses_[noted.slot];
+    if (!is_sampled_[noted.slot]) {
+      is_sampled_[noted.slot] = true;
+      sampled_.push_back({noted.slot, 0, use.cpu_ns});
+    }
     use.cpu_ns += nanos;
     use.bytes_in += noted.bytes_in;
     use.bytes_out += noted.bytes_out;
@@ -46,14 +50,15 @@ protocol::NodeLoad SlotStatistics::sample(Micros now, const Keys& keys) {
   rates.hits = growth(earlier.hits, keys.hits);
   rates.misses = growth(earlier.misses, keys.misses);
   rates.evictions = growth(earlier.evictions, keys.evictions);
-  for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
-    Sampled& before = sampled_[slot];
+  for (Sampled& before : sampled_) {
+    const Slot slot = before.slot;
     const uint64_t used = uses_[slot].cpu_ns - std::exchange(before.cpu_ns, uses_[slot].cpu_ns);
-    if (used == 0 && before.us_per_second == 0) continue;
     // Half of it is from earlier, so that a moment's pause does not hide a slot.
     before.us_per_second = static_cast<uint32_t>((before.us_per_second + per_second(used) / 1000) / 2);
-    if (before.us_per_second > 0) rates.hot_slots.push_back({static_cast<Slot>(slot), before.us_per_second});
+    if (before.us_per_second > 0) rates.hot_slots.push_back({slot, before.us_per_second});
+    is_sampled_[slot] = before.us_per_second > 0;
   }
+  std::erase_if(sampled_, [](const Sampled& one) { return one.us_per_second == 0; });
   const size_t shown = std::min(kHottestMax, rates.hot_slots.size());
   std::partial_sort(rates.hot_slots.begin(), rates.hot_slots.begin() + static_cast<ptrdiff_t>(shown),
                     rates.hot_slots.end(), [](const auto& a, const auto& b) { return a.busy_us > b.busy_us; });

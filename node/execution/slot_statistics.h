@@ -4,11 +4,13 @@
 // what was executed in it: by requests, bytes, and the elements that commands say they look at. The shares are added in
 // the next turn, all at once, so that the waits for memory overlap.
 //
-// Thread-safety: none; one owner. Limits: 40 bytes for each slot, and 20 for each request of a turn.
+// Thread-safety: none; one owner. Limits: 24 bytes for each slot, 16 more while it is in use, and 20 for each request
+// of a turn.
 #pragma once
 
 #include <algorithm>
 #include <array>
+#include <bitset>
 #include <vector>
 
 #include "base/ids.h"
@@ -87,10 +89,12 @@ class SlotStatistics {
 
   // As of the last sample().
   struct Sampled {
-    uint64_t cpu_ns = 0;
+    Slot slot = 0;
     uint32_t us_per_second = 0;
+    uint64_t cpu_ns = 0;
   };
-  std::vector<Sampled> sampled_ = std::vector<Sampled>(kSlotCount);
+  std::vector<Sampled> sampled_;        // the slots that were used since then, or whose rate is not yet 0
+  std::bitset<kSlotCount> is_sampled_;  // by slot: whether sampled_ has it
   Keys sampled_keys_;
   Micros sampled_at_ = 0;
 };

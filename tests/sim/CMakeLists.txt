@@ -14,6 +14,13 @@ target_link_libraries(cluster_world PUBLIC histories chainring_node chainring_ro
   raft_simulation sim_disk)
 add_executable(cluster_sim cluster_sim.cc)
 target_link_libraries(cluster_sim PRIVATE cluster_world chainring_allocator)
+add_executable(large_sim)
+chainring_compile_together(large_sim SOURCES large/counting_client.cc large/large_cluster.cc large/large_sim.cc
+  large/leader_meter.cc)
+target_link_libraries(large_sim PRIVATE cluster_world chainring_allocator)
+add_test(NAME "large cluster simulation" COMMAND large_sim --nodes 100 --routers 4)
+set_tests_properties("large cluster simulation" PROPERTIES TIMEOUT 600 COST 10)
+chainring_test_needs("large cluster simulation" TARGETS large_sim)
 # For `./dev bench hops`. The C++ library is linked statically, so that its copies are counted as well.
 add_executable(write_hops EXCLUDE_FROM_ALL write_hops.cc)
 target_link_libraries(write_hops PRIVATE cluster_world)

@@ -20,6 +20,7 @@ constexpr uint16_t kCoordinatorPorts = 7301;
 constexpr uint16_t kClientPorts = 9000;
 constexpr uint16_t kOperatorPort = 8999;
 constexpr uint16_t kRescuerPort = 8998;
+constexpr uint16_t kManyRouterPorts = 6000;  // for more routers than fit below kNodePorts
 constexpr int32_t kUsualDriftPpm = 50;
 
 void must(const Status& status) { ASSERT(status.ok(), "the simulator's settings are valid"); }
@@ -72,9 +73,9 @@ Hosts::Hosts(World& world, const Shape& shape, Notebook& notebook, const Micros&
   nodes_ = add_processes<node::Node>(
       kNodeRole, {.prefix = "n", .first_port = kNodePorts, .count = shape.nodes, .has_own_clock = true});
   routers_ = add_processes<router::Router>(
-      kRouterRole, {.prefix = "r", .first_port = kRouterPorts, .count = shape.routers, .has_own_clock = true});
+      kRouterRole, {.prefix = "r", .first_port = router_port(0), .count = shape.routers, .has_own_clock = true});
   clients_ = add_clients<Client>({.prefix = "client", .first_port = kClientPorts, .count = shape.clients},
-                                 {.routers = addresses_from(kRouterPorts, shape.routers),
+                                 {.routers = addresses_from(router_port(0), shape.routers),
                                   .long_per_mille = shape.long_per_mille,
                                   .flushes = shape.flushes,
                                   .slow_commands = shape.slow_commands,
@@ -92,13 +93,13 @@ Hosts::Hosts(World& world, const Shape& shape, Notebook& notebook, const Micros&
        .first_number = shape.clients + shape.node_clients + 1,
        .first_port = port_from(kClientPorts, shape.clients + shape.node_clients),
        .count = shape.flushes ? 0 : shape.spanning_clients},
-      {.routers = addresses_from(kRouterPorts, shape.routers), .slow_commands = shape.slow_commands}, notebook,
+      {.routers = addresses_from(router_port(0), shape.routers), .slow_commands = shape.slow_commands}, notebook,
       world_time);
   const auto add_router_clients = [&]<class Runs>(size_t count, std::vector<HostId>& row) {
     const size_t before = clients_.size() + node_clients_.size() + router_clients().size();
     row = add_clients<Runs>(
         {.prefix = "client", .first_number = before + 1, .first_port = port_from(kClientPorts, before), .count = count},
-        {.routers = addresses_from(kRouterPorts, shape.routers)}, notebook, world_time);
+        {.routers = addresses_from(router_port(0), shape.routers)}, notebook, world_time);
   };
   add_router_clients.operator()<QueueClient>(shape.flushes ? 0 : shape.queue_clients, queue_clients_);
   add_router_clients.operator()<ListeningClient>(shape.listening_clients, listening_clients_);
@@ -116,11 +117,20 @@ Hosts::Hosts(World& world, const Shape& shape, Notebook& notebook, const Micros&
   add_operator(shape);
 }
 
+uint16_t Hosts::router_port(size_t router) const {
+  return port_from(kRouterPorts + shape_.routers <= kNodePorts ? kRouterPorts : kManyRouterPorts, router);
+}
+
 Settings Hosts::settings(Role role, const std::string& name, uint16_t port) const {
   Settings settings(role);
   must(settings.set(Setting::name, name));
   must(settings.set(Setting::port, concat(port)));
   must(settings.set(Setting::coordinators, coordinator_list_));
+  if (shape_.lease != 0) {
+    must(settings.set(Setting::lease_ms, concat(shape_.lease)));
+    must(
+        settings.set(Setting::request_timeout_ms, concat(shape_.lease + settings.number(Setting::request_timeout_ms))));
+  }
   if (role == kRouterRole && !shape_.reads_keep_to_heads) must(settings.set(Setting::read_locality, "0"));
   if (role == kRouterRole && shape_.listening_clients > 0) must(settings.set(Setting::notify_keyspace_events, "K$"));
   if (role == kNodeRole) must(settings.set(Setting::maxmemory, concat(shape_.maxmemory)));
@@ -192,7 +202,7 @@ std::vector<HostId> Hosts::add_clients(const Row& row, typename Runs::Plan plan,
 
 void Hosts::add_operator(const Shape& shape) {
   Operator::Plan plan;
-  plan.routers = addresses_from(kRouterPorts, shape.routers);
+  plan.routers = addresses_from(router_port(0), shape.routers);
   for (const HostId host : nodes_) plan.nodes.push_back(world_.name(host));
   operator_ = world_.add_host(
       "operator", kOperatorPort,

@@ -49,6 +49,7 @@ struct Shape {
   Millis repair_after = 60'000;  // the default
   uint64_t maxmemory = 0;        // of each node; 0: no limit
   bool saves = false;            // nodes have disks
+  Millis lease = 0;              // 0: the default
 };
 
 inline constexpr Micros kDiskJobTakes = 300;       // usually, on average
@@ -89,6 +90,7 @@ class Hosts {
   [[nodiscard]] bool is_coordinator(HostId host) const { return host <= coordinators_.back(); }
 
   [[nodiscard]] const std::string& name(HostId host) const { return world_.name(host); }
+  [[nodiscard]] uint16_t router_port(size_t router) const;  // `router` counts from 0
 
   // The process on this host; nullptr while none runs. REQUIRES: the host is of that kind.
   [[nodiscard]] const node::Node* node(HostId host) const;

@@ -20,6 +20,8 @@ constexpr size_t kTakenAtOnce = kOutputLowWater;  // by the system, of one write
 constexpr size_t kSegmentBytes = 256 * 1024;      // longer writes arrive in segments
 constexpr Micros kTurnTakesLeast = 20;            // of a slowed host
 constexpr Micros kTurnTakesMost = 100;
+constexpr size_t kStreamsAlwaysSwept = 1000;
+constexpr size_t kInputKeptBytesMax = 16 * 1024;  // of the buffer of an end that has consumed everything
 
 }  // namespace
 
@@ -55,6 +57,7 @@ void SimTransport::consume(ConnId conn, size_t bytes) {
   if (end->taken == end->in.size()) {
     end->in.clear();
     end->taken = 0;
+    if (end->in.capacity() > kInputKeptBytesMax) end->in.shrink_to_fit();
   }
 }
 
@@ -182,9 +185,9 @@ void World::kill(HostId id) {
   host.process.reset();
   host.listening = false;
   host.events.clear();
-  for (auto& [stream, state] : streams_) {
+  for (const uint64_t stream : stream_ids()) {
     for (int side = 0; side < 2; ++side) {
-      End& end = state.ends[side];
+      End& end = streams_.at(stream).ends[side];
       if (end.host != id || end.life != life || !end.open) continue;
       end.open = false;
       const int other = 1 - side;
@@ -224,10 +227,7 @@ void World::cut(HostId from, HostId to, bool cut) {
   cuts_[{from, to}] = cut;
   if (verbose_) say(hosts_[from].name, concat(cut ? "is cut from " : "is joined again to ", hosts_[to].name));
   if (cut) return;
-  std::vector<uint64_t> ids;
-  for (const auto& [stream, state] : streams_) ids.push_back(stream);
-  std::sort(ids.begin(), ids.end());
-  for (const uint64_t stream : ids) {
+  for (const uint64_t stream : stream_ids()) {
     for (int side = 0; side < 2; ++side) {
       const auto at_stream = streams_.find(stream);
       if (at_stream == streams_.end()) break;
@@ -291,6 +291,7 @@ void World::send(uint64_t stream, int from_side, Micros leaves) {
   End& from = state.ends[from_side];
   std::string bytes = std::exchange(from.out, {});
   if (state.broken) return;
+  if (on_send) on_send(from.host, state.ends[1 - from_side].host, bytes);
   if (faults_.breaks_per_100k + faults_.late_per_100k > 0) {
     const uint64_t chance = random_.below(100'000);
     if (chance < faults_.breaks_per_100k) return break_stream(stream);
@@ -500,9 +501,20 @@ void World::lose_some(HostId id, const std::vector<uint64_t>& written) {
   }
 }
 
+std::vector<uint64_t> World::stream_ids() const {
+  std::vector<uint64_t> ids;
+  ids.reserve(streams_.size());
+  for (const auto& [stream, state] : streams_) ids.push_back(stream);
+  std::sort(ids.begin(), ids.end());
+  return ids;
+}
+
+// A large world is swept only when its streams have doubled, since a sweep for each new stream takes quadratic time.
 void World::sweep() {
+  if (streams_.size() > kStreamsAlwaysSwept && streams_.size() < 2 * swept_size_) return;
   std::erase_if(streams_,
                 [](const auto& stream) { return !stream.second.ends[0].open && !stream.second.ends[1].open; });
+  swept_size_ = streams_.size();
 }
 
 void World::schedule_wake(HostId id) {

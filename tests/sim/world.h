@@ -18,6 +18,7 @@
 #include <memory>
 #include <queue>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 #include "base/random.h"
@@ -121,6 +122,8 @@ class World {
   std::function<Micros(HostId)> turn_cost;
   std::function<void(HostId)> on_end;  // called when a process ended by itself
   std::function<void(HostId)> after_start, before_kill;
+  // Called with all that a turn has written to one stream; may be empty.
+  std::function<void(HostId from, HostId to, std::string_view bytes)> on_send;
   // Whether the process dies while it sends what its turn has written, by stream. Then some of it does not leave; the
   // caller kills the host. May be empty.
   std::function<bool(HostId, const std::vector<std::string_view>&)> dies_sending;
@@ -200,7 +203,8 @@ class World {
   void send_written(HostId host, Micros leaves);
   void lose_some(HostId host, const std::vector<uint64_t>& written);
   [[nodiscard]] Micros cost_of_turn(HostId host);
-  void sweep();  // removes streams that both ends have closed
+  void sweep();                                            // removes streams that both ends have closed
+  [[nodiscard]] std::vector<uint64_t> stream_ids() const;  // ascending
   [[nodiscard]] Micros delay();
   [[nodiscard]] bool is_cut(HostId from, HostId to) const;
 
@@ -212,7 +216,8 @@ class World {
   NetworkFaults faults_;
   FaultCounts counts_;
   std::vector<Host> hosts_;
-  std::map<uint64_t, Stream> streams_;  // ordered, so that a seed always plays the same
+  std::unordered_map<uint64_t, Stream> streams_;  // walked by stream_ids(), so that a seed always plays the same
+  size_t swept_size_ = 0;                         // of streams_, after the last sweep
   std::map<std::pair<HostId, HostId>, bool> cuts_;
   std::priority_queue<Action, std::vector<Action>, std::greater<>> actions_;
 };

@@ -7,6 +7,7 @@
 #include "protocol/command/command.h"
 #include "protocol/resp.h"
 #include "ring/table.h"
+#include "ring/table_change.h"
 
 namespace chainring::coordinator {
 namespace {
@@ -90,7 +91,7 @@ void FakeNode::state_stops() {
 void FakeNode::on_frame(const protocol::Frame& frame) {
   heard_at_ = now_.mono;
   if (frame.type == protocol::FrameType::table && !mute) {
-    const auto message = decode<protocol::TableMessage>(frame.payload);
+    const auto message = ring::decode_table(frame.payload, table_.message());
     if (!message || message->version <= table_.version()) return;
     table_ = *ring::Table::from_message(*message);
     link_.set_generation(message->generation);
@@ -216,7 +217,7 @@ void FakeRouter::send_calls() {
 
 void FakeRouter::on_frame(const protocol::Frame& frame) {
   if (frame.type == protocol::FrameType::table) {
-    if (const auto table = decode<protocol::TableMessage>(frame.payload)) table_ = *table;
+    if (const auto table = ring::decode_table(frame.payload, table_)) table_ = *table;
     link_.set_generation(table_.generation);
     link_.follow(table_.coordinators, now_.mono);
     return;

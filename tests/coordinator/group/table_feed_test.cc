@@ -27,6 +27,20 @@ struct Link {
   uint64_t late = 0;
 };
 
+TEST_CASE("TableFeed.base: a change builds on the last table, unless that was not confirmed in time") {
+  Link link;
+  link.says(3);
+  REQUIRE(link.feed.base() == 3);
+  REQUIRE(link.turn(1, 3, 4));
+  REQUIRE_FALSE(link.turn(2, 3, 4));
+  REQUIRE(link.feed.base() == 4);
+  link.now += kFeedPatience;
+  link.says(3);
+  REQUIRE(link.feed.base() == 0);
+  REQUIRE(link.turn(link.now, 3, 4));
+  REQUIRE(link.feed.base() == 4);
+}
+
 TEST_CASE("TableFeed: who has said which table it has gets newer ones, each once") {
   TableFeed unheard;
   REQUIRE_FALSE(unheard.is_due(1));

@@ -138,6 +138,21 @@ struct RepairFixture : MoverFixture {
 
 }  // namespace
 
+TEST_CASE("Mover.on_learned: asks for a plan, which later statements share") {
+  MoverFixture f;
+  f.add("n4");
+  f.grant_all();
+  f.set_goals();
+  REQUIRE(MoverFixture::idle(f.step()));
+  REQUIRE(f.mover.next_check() == kNever);
+  const Micros due = f.now + static_cast<Micros>(f.ring.ranges().size()) * Mover::kStatementWaitPerRange;
+  f.learn();
+  REQUIRE(f.mover.next_check() == due);
+  ++f.now;
+  f.learn();
+  REQUIRE(f.mover.next_check() == due);
+}
+
 TEST_CASE("Mover.plan: who is set aside is not taught before its time is over", "[gray-failure]") {
   MoverFixture f(2);
   const MemberId third = f.add("n3");

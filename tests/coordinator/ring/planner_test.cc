@@ -63,6 +63,25 @@ TEST_CASE("Planner.plan: the first table waits for as many nodes with leases as 
   REQUIRE_FALSE(f.step());
 }
 
+TEST_CASE("Planner.skip_renewed_leases: a check is due only when a lease has really ended", "[only-a-pause]") {
+  PlannerFixture f(3);
+  f.place({1, 2, 3});
+  f.grant({1, 2, 3});
+  f.settle();
+  const auto is_due_after_renewal_of = [&](std::initializer_list<MemberId> members) {
+    f.now += RingFixture::kLease / 2;
+    f.grant(members);
+    f.planner.skip_renewed_leases(f.leases, f.now);
+    return f.now >= f.planner.next_check();
+  };
+  for (int i = 0; i < 10; ++i) REQUIRE_FALSE(is_due_after_renewal_of({1, 2, 3}));
+  REQUIRE_FALSE(is_due_after_renewal_of({1, 2}));
+  REQUIRE_FALSE(is_due_after_renewal_of({1, 2}));
+  REQUIRE(is_due_after_renewal_of({1, 2}));
+  REQUIRE(f.step());
+  REQUIRE(f.state(3) == MemberState::absent);
+}
+
 TEST_CASE("Planner.plan: without a number of nodes the first table waits for those that an operator adds") {
   PlannerFixture f(5, 0);
   f.grant({1, 2, 3, 4, 5});

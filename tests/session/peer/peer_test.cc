@@ -238,6 +238,21 @@ TEST_CASE("PeerLink.set_keepalive: while what waits to leave leaves bit by bit, 
   CHECK_FALSE(rig.link.up());
 }
 
+TEST_CASE("PeerLink.next_tick: links that were heard at nearly the same time ask for the same tick") {
+  const auto tick_after_pong = [](Micros delay) {
+    WatchedLink rig;
+    std::string pong;
+    protocol::append_frame(pong, FrameType::pong, protocol::Ping{}, {});
+    rig.transport.receive(rig.conn, pong);
+    rig.now += delay;
+    rig.turn();
+    rig.now = kPatience / 4;
+    rig.turn();
+    return rig.link.next_tick();
+  };
+  CHECK(tick_after_pong(100) == tick_after_pong(3000));
+}
+
 TEST_CASE("PeerLink.set_keepalive: time in which this process stood still is nobody else's silence") {
   WatchedLink rig;
   rig.now += kMicrosPerSecond;
