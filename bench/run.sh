@@ -16,6 +16,7 @@
 # ./dev bench page: what open pages cost a router, and a cluster of 200 members the browser.
 # ./dev bench ring [ARGS]: how good the placement of slots is; a wrong argument prints the right ones.
 # ./dev bench failover [--rounds N] [--quick]: what clients see when something fails and while slots move; see --help.
+# ./dev bench failover --under-up [--rounds N]: the pause of writes when a node of `chainring up` is killed or frozen.
 set -euo pipefail
 cd -- "$(dirname -- "${BASH_SOURCE[0]}")/.."
 
@@ -24,6 +25,9 @@ if [[ ${1:-} == ring ]]; then
   exec build/release/bench/ring/ring_quality "${@:2}"
 fi
 export CHAINRING_BINARY=${CHAINRING_BINARY:-$PWD/build/release/cli/chainring} PYTHONDONTWRITEBYTECODE=1
+if [[ ${1:-} == failover && ${2:-} == --under-up ]]; then
+  PYTHONPATH=tests/cluster exec python3 bench/failover_under_up.py "${@:3}"
+fi
 if [[ ${1:-} == failover ]]; then
   if [[ -z ${LOAD_BINARY:-} ]]; then cmake --build build/release --target cluster_load >&2; fi
   export LOAD_BINARY=${LOAD_BINARY:-$PWD/build/release/bench/load/cluster_load}

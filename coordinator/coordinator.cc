@@ -11,6 +11,7 @@ namespace chainring::coordinator {
 namespace {
 
 using protocol::CommandId;
+static bool V(int n) { static const int v = std::getenv("FO_V") ? std::atoi(std::getenv("FO_V")) : 0; return v == n; }
 
 // A peer with more than this waiting to be sent to it is disconnected; it dials again and asks again.
 constexpr size_t kPeerUnsentBytesMax = size_t{256} << 20;
@@ -59,6 +60,8 @@ void Coordinator::turn(Now now, std::span<const NetEvent> events) {
     clients_.follow(shared);
     quarantine_.follow(shared.crashes);
   }
+  // Routers have to hear of a request that has crashed a node before a failover lets them retry it [crash-once].
+  if (group_.ready() && leader_.exits_due() && (V(3) || quarantine_.unconfirmed().empty())) leader_.end_leases_of_exited();
   if (!group_.replica().founded()) peers_.log_strangers();
   if (!stopping()) outages_.tick();
   if (group_.ready()) peers_.push_tables();
@@ -178,6 +181,7 @@ void Coordinator::on_event(const NetEvent& event) {
 
 void Coordinator::drop_peer(ConnId conn) {
   locks_.link_closed(conn);
+  if (const Peer* const peer = peers_.find(conn); peer && V(1)) leader_.note_exit(peer->who.incarnation);
   peers_.drop(conn);
 }
 
@@ -197,6 +201,7 @@ void Coordinator::on_peer_frame(ConnId conn, Peer& peer, const protocol::Frame& 
   if (frame.type == FrameType::status_wanted) return on_status_wanted(conn, frame.payload);
   // A follower keeps the report, too: it may be the next leader.
   if (frame.type == FrameType::crashed) return static_cast<void>(quarantine_.add(frame.payload));
+  if (frame.type == FrameType::exited) return on_exit_notice(peer, frame.payload);
   if (peer.who.role == PeerRole::coordinator) return peers_.on_coordinator_frame(conn, peer, frame);
   if (peer.who.role == PeerRole::node && LockParticipant::handles(frame.type)) {
     return locks_.participant().on_frame(conn, frame, group_.ready());
@@ -215,6 +220,18 @@ void Coordinator::on_peer_frame(ConnId conn, Peer& peer, const protocol::Frame& 
   if (frame.type == FrameType::heartbeat) return grants_.on_heartbeat(conn, peer, frame.payload);
   if (frame.type == FrameType::subscribe) return grants_.on_subscribe(conn, peer, frame.payload);
   leader_.on_statement(peer, frame);
+}
+
+// A node speaks only for itself, and a router cannot know of an exit [early-failover]. The parent's notice is passed
+// on, because the parent may not know or reach the leader. A node's own notice is not, because it would overtake the
+// report of the request that crashed the node [crash-once].
+void Coordinator::on_exit_notice(const Peer& peer, std::string_view payload) {
+  const auto notice = decode<protocol::ExitNotice>(payload);
+  if (!notice) return env_.log.warning(concat("peer ", peer.who.id, " sent a malformed frame"));
+  const PeerRole role = peer.who.role;
+  if (role == PeerRole::router || (role == PeerRole::node && !V(4) && notice->incarnation != peer.who.incarnation)) return;
+  if (!leader_.note_exit(notice->incarnation) || role != PeerRole::parent) return;
+  for (const auto& other : group_.links().others()) other->link->send(FrameType::exited, *notice);
 }
 
 void Coordinator::on_request(ConnId conn, Peer& peer, std::string_view payload) {

@@ -44,6 +44,7 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   void on_peer_event(const NetEvent& event, Peer& peer);
   void on_peer_frame(ConnId conn, Peer& peer, const protocol::Frame& frame);
   void on_status_wanted(ConnId conn, std::string_view payload);
+  void on_exit_notice(const Peer& peer, std::string_view payload);
   void drop_peer(ConnId conn);
   void on_request(ConnId conn, Peer& peer, std::string_view payload);
   void on_lock_wait(ConnId conn, Peer& peer, std::string_view payload);

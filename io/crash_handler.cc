@@ -23,10 +23,14 @@ namespace {
 
 constexpr Millis kReportWithinMs = 1000;
 constexpr unsigned kHandlerSecondsMax = 5;
+constexpr size_t kReportBytesMax = 512;
+constexpr int kSignalStatusBase = 128;  // as a shell reports a process that a signal has ended
 
 std::atomic<CrashHandler*> installed_crash_handler = nullptr;
 std::array<char, size_t{256} << 10> signal_stack;  // send_last_words() alone takes 64 KiB
 volatile sig_atomic_t is_reading_request = 0;
+thread_local volatile sig_atomic_t is_in_turn = 0;
+volatile sig_atomic_t last_words_signal = 0;  // the signal after which last words were sent
 sigjmp_buf after_unreadable_request;
 
 // The bug may have destroyed the request, so that reading it faults. Returns nullopt then.
@@ -105,8 +109,19 @@ class CrashLine {
 
 }  // namespace
 
-CrashHandler::CrashHandler(std::string_view name, std::string_view log_file, Report report)
-    : report_(std::move(report)) {
+CrashHandler::Turn::Turn() { is_in_turn = 1; }
+
+// A raised signal does not end a process that ignores it, or that is the first process of a container.
+CrashHandler::Turn::~Turn() {
+  is_in_turn = 0;
+  if (last_words_signal != 0) ::_exit(kSignalStatusBase + last_words_signal);
+}
+
+CrashHandler::CrashHandler(std::string_view name, std::string_view log_file, std::string_view exit_notice,
+                           Report report)
+    : exit_notice_size_(exit_notice.size()), report_(std::move(report)) {
+  ASSERT(exit_notice.size() <= kExitNoticeBytesMax, "an exit notice is one short frame");
+  exit_notice.copy(exit_notice_.data(), exit_notice_.size());
   name.copy(name_.data(), name_.size() - 1);
   log_file.copy(log_file_.data(), log_file_.size() - 1);
   const CrashHandler* const other = installed_crash_handler.exchange(this);
@@ -160,14 +175,25 @@ void CrashHandler::report(int signal, const siginfo_t& info) {
   if (request.command.empty()) {
     if (!readable) line.text(" while executing a request that cannot be read any more");
     if (!Activity::applying().empty()) line.text(" while applying ").text(Activity::applying());
-    return write_log(line.text("; no request is blamed\n").view());
+    line.text("; no request is blamed\n");
+  } else {
+    line.text(" while executing a request (command ").text(request.command).text(", digest ");
+    line.number(request.hash, 16, 16).text(")\n");
   }
-  // Requests run only on the loop's thread and during a turn, so the network is not in the middle of a send.
-  const std::string_view words = report_(request);
+  // During a turn, the network is not in the middle of a send. Requests run only then.
+  std::array<char, kReportBytesMax + kExitNoticeBytesMax> bytes{};
+  size_t size = request.command.empty() ? 0 : report_(request).copy(bytes.data(), kReportBytesMax);
+  if (is_in_turn != 0) {
+    size += std::string_view(exit_notice_.data(), exit_notice_size_).copy(bytes.data() + size, kExitNoticeBytesMax);
+  }
+  if (size == 0) return write_log(line.view());
+  last_words_signal = signal;
+  const std::string_view words(bytes.data(), size);
   const Millis deadline = clock_ms(CLOCK_MONOTONIC) + kReportWithinMs;
-  bool done = send_last_words(words);
-  line.text(" while executing a request (command ").text(request.command).text(", digest ");
-  write_log(line.number(request.hash, 16, 16).text(")\n").view());
+  // A log that blocks must not delay the report of a request. Without a report, the line is written before the
+  // failover.
+  bool done = !request.command.empty() && send_last_words(words);
+  write_log(line.view());
   while (!done && clock_ms(CLOCK_MONOTONIC) < deadline) {
     ::poll(nullptr, 0, 1);
     done = send_last_words(words);

@@ -4,6 +4,10 @@
 // reports that request to all peers [crash-once]. Then it raises the signal again, so that the exit status and the core
 // dump are what they would be without it. A signal that another process has sent blames no request.
 //
+// A node that crashes during a turn also tells its peers that it has exited [early-failover]. No output of that turn
+// leaves, and no further turn begins, even if the signal fails to end the process. Outside a turn the handler sends
+// nothing, because a link may be in the middle of a send, or the event loop may be running on in another thread.
+//
 // The handler runs on its own stack, allocates no memory and takes no lock. Its own state is not on the heap, which the
 // bug may have overwritten. It waits for at most a second for the peers to read the report. If it hangs, SIGALRM kills
 // the process after five seconds.
@@ -23,13 +27,25 @@ namespace chainring::io {
 
 class CrashHandler {
  public:
-  // Returns the bytes that report a request to a peer. REQUIRES: it is async-signal-safe, and reads nothing on the
-  // heap.
+  // Returns the bytes that report a request to a peer. REQUIRES: it is async-signal-safe, reads nothing on the heap,
+  // and returns at most 512 bytes.
   using Report = std::function<std::string_view(const RequestDigest&)>;
 
+  static constexpr size_t kExitNoticeBytesMax = 64;
+
+  // Marks a turn of the event loop on this thread. Its destructor ends a process that has outlived its last words.
+  class Turn {
+   public:
+    Turn();
+    ~Turn();
+    Turn(const Turn&) = delete;
+    Turn& operator=(const Turn&) = delete;
+  };
+
   // Installs the handler. `name` is that of the process in its log. `log_file` gets the line in addition to standard
-  // error, and may be empty. REQUIRES: this object is a local variable, and no other CrashHandler exists.
-  CrashHandler(std::string_view name, std::string_view log_file, Report report);
+  // error. `exit_notice` is sent to the peers after the report. These two may be empty. REQUIRES: this object is a
+  // local variable, no other CrashHandler exists, and `exit_notice` has at most kExitNoticeBytesMax bytes.
+  CrashHandler(std::string_view name, std::string_view log_file, std::string_view exit_notice, Report report);
   ~CrashHandler();  // restores the previous handlers
   CrashHandler(const CrashHandler&) = delete;
   CrashHandler& operator=(const CrashHandler&) = delete;
@@ -44,6 +60,8 @@ class CrashHandler {
 
   std::array<char, 256> name_{};  // these two end with a zero byte
   std::array<char, PATH_MAX> log_file_{};
+  std::array<char, kExitNoticeBytesMax> exit_notice_{};
+  size_t exit_notice_size_ = 0;
   const Report report_;
   stack_t previous_stack_{};
   std::array<struct sigaction, kSignals.size()> previous_{};

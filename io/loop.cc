@@ -6,6 +6,7 @@
 #include <csignal>
 #include <utility>
 
+#include "io/crash_handler.h"
 #include "io/real_clock.h"
 #include "io/stop_signal.h"
 
@@ -96,6 +97,7 @@ void Loop::turn(Process& process, Micros wait_max) {
   }
   if (!events.empty() || now.mono >= process.next_wake()) {
     turned_at_ = now.mono;
+    const CrashHandler::Turn marked;
     process.turn(now, events);
   }
   network_->finish_turn();

@@ -32,7 +32,7 @@ Node::Node(Settings settings, Transport& transport, Random& random, Log& log, se
     : transport_(transport),
       random_(random),
       log_(log),
-      view_(std::move(settings), random),
+      view_(std::move(settings), random, facts.incarnation),
       files_(view_, store_, log, facts.disk),
       direct_clients_(view_, view_.settings, store_, requests_, channels_, info_, transport, random, log,
                       node_facts(std::move(facts), random)) {

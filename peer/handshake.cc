@@ -23,7 +23,7 @@ constexpr std::string_view kDialler = "dialler", kAcceptor = "acceptor";
 constexpr std::string_view kRefusal = "ERR peer refused: ";
 constexpr std::string_view kFull = "ERR max number of clients";  // said before it is known who comes
 
-constexpr std::array kRoles = {PeerRole::node, PeerRole::router, PeerRole::coordinator};
+constexpr std::array kRoles = {PeerRole::node, PeerRole::router, PeerRole::coordinator, PeerRole::parent};
 
 std::optional<uint64_t> parse_hex(std::string_view text) {
   uint64_t value = 0;
@@ -59,7 +59,7 @@ Result<PeerIdentity> parse_identity(std::span<const std::string_view> words) {
   const auto cluster_id = parse_hex(words[1]);
   if (!cluster_id) return refused_peer(ErrorCode::invalid_argument, "the cluster id is not a hexadecimal number");
   const auto role = parse_role(words[2]);
-  if (!role) return refused_peer(ErrorCode::invalid_argument, "the role must be node, router or coordinator");
+  if (!role) return refused_peer(ErrorCode::invalid_argument, "the role must be node, router, coordinator or parent");
   if (!is_peer_id(words[3])) {
     return refused_peer(ErrorCode::invalid_argument, "the id must be 1 to 128 printable characters without spaces");
   }
@@ -126,14 +126,17 @@ std::string_view role_name(PeerRole role) {
       return "router";
     case PeerRole::coordinator:
       return "coordinator";
+    case PeerRole::parent:
+      return "parent";
   }
-  check_failed(__FILE__, __LINE__, "role", "a PeerRole is one of three");
+  check_failed(__FILE__, __LINE__, "role", "a PeerRole is one of four");
 }
 
-PeerIdentity own_identity(PeerRole role, const Settings& settings, Random& random) {
+PeerIdentity own_identity(PeerRole role, const Settings& settings, Random& random, Incarnation chosen) {
   PeerIdentity self;
   self.role = role;
   self.id = settings.text(Setting::name);
+  self.incarnation = chosen;
   while (self.incarnation == 0) self.incarnation = random.next();
   self.secrets = PeerSecrets(settings);
   return self;

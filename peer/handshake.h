@@ -38,7 +38,8 @@
 
 namespace chainring::peer {
 
-enum class PeerRole : uint8_t { node, router, coordinator };
+// A parent is a process that has started nodes. It only tells coordinators of their exits (peer/exit_notifier.h).
+enum class PeerRole : uint8_t { node, router, coordinator, parent };
 [[nodiscard]] std::string_view role_name(PeerRole role);
 
 // The identity of a process, as the handshake tells it.
@@ -51,8 +52,9 @@ struct PeerIdentity {
 };
 
 // The identity of this process: its configured name and secrets, and an incarnation that is drawn for this start
-// [new-incarnation]. The settings outlive it.
-[[nodiscard]] PeerIdentity own_identity(PeerRole role, const Settings& settings, Random& random);
+// [new-incarnation], unless `chosen` is not 0. The settings outlive it.
+[[nodiscard]] PeerIdentity own_identity(PeerRole role, const Settings& settings, Random& random,
+                                        Incarnation chosen = 0);
 
 // The process that a dialler means to reach.
 struct PeerTarget {

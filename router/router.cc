@@ -245,6 +245,8 @@ void Router::on_leader_frame(const protocol::Frame& frame) {
   if (frame.type == protocol::FrameType::name_taken) return on_name_taken(frame.payload);
   if (frame.type == protocol::FrameType::grant) {
     if (const auto grant = decode<protocol::Grant>(frame.payload)) links_.on_grant(grant->lease_us, now_.mono);
+  } else if (frame.type == protocol::FrameType::exited) {
+    if (const auto notice = decode<protocol::ExitNotice>(frame.payload)) links_.on_exit(notice->incarnation, now_.mono);
   } else if (frame.type == protocol::FrameType::shared) {
     const auto shared = decode<protocol::Shared>(frame.payload);
     if (!shared) return;

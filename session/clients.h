@@ -37,7 +37,8 @@ class Transactions;
 // Facts of the role and its process. The views and `figures` outlive the Clients.
 struct RoleFacts {
   RoleTraits role;
-  std::string run_id;  // 40 hex digits
+  std::string run_id;           // 40 hex digits
+  Incarnation incarnation = 0;  // of a node; 0: the node draws one
   // Ids of clients are greater. Each process has others, so that CLIENT UNBLOCK at one router meets no client of
   // another.
   uint64_t client_ids_from = 0;

@@ -13,6 +13,7 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
+#include "cli/cluster/exit_notices.h"
 #include "cli/config/config_rewrite.h"
 #include "cli/host/service_manager.h"
 #include "cli/host/system.h"
@@ -24,6 +25,7 @@
 #include "io/logger.h"
 #include "io/loop.h"
 #include "io/real_clock.h"
+#include "protocol/wire/frame.h"
 #include "session/quarantine/quarantine.h"
 #include "session/version.h"
 
@@ -211,6 +213,13 @@ void reopen_log(io::Logger& log, const Settings& settings) {
   log.info(concat(introduction(settings), "; log file reopened"));
 }
 
+// What a node tells its peers when it crashes [early-failover]. It is empty for the incarnation 0.
+std::string exit_frame(Incarnation node) {
+  std::string frame;
+  if (node != 0) protocol::append_frame(frame, protocol::FrameType::exited, protocol::ExitNotice{node}, {});
+  return frame;
+}
+
 int fail(const Status& status, Log* log) {
   if (log != nullptr) log->error(status.message());
   std::fputs(concat("chainring: ", printable(status.message()), '\n').c_str(), stderr);
@@ -240,7 +249,8 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   network.lookup = io::look_up_beside(bind);
   io::Loop loop(log, network);
   session::CrashFrame crash_frame(io::read_entropy(), concat(role_name(settings.role()), ' ', name));
-  const io::CrashHandler crash_handler(name, log_file,
+  const Incarnation incarnation = settings.role() == kNodeRole ? own_incarnation() : 0;
+  const io::CrashHandler crash_handler(name, log_file, exit_frame(incarnation),
                                        [&](const RequestDigest& request) { return crash_frame.build(request); });
   loop.watch_signals();
   loop.watch_hangup([&] { reopen_log(log, settings); });
@@ -254,6 +264,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   session::ProcessFigures figures;
   ConfigRewriter rewriter(command.config_file, settings, command.from_environment);
   session::RoleFacts facts = facts_of_this_process(command.config_file, figures);
+  facts.incarnation = incarnation;
   for (const Setting id : command.from_environment) {
     append_text(facts.from_environment, facts.from_environment.empty() ? "" : ",",
                 setting_table()[static_cast<size_t>(id)].name);

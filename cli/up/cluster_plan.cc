@@ -100,17 +100,6 @@ bool add_process(ClusterPlan& plan, Role role, const std::string& name, int port
   return true;
 }
 
-std::string coordinator_list(const ClusterPlan& plan) {
-  const bool v6 = plan.host.find(':') != std::string::npos;
-  std::string list;
-  for (const PlannedProcess& process : plan.processes) {
-    if (process.role != kCoordinatorRole) continue;
-    append_text(list, list.empty() ? "" : ",", process.name, '=', v6 ? "[" : "", plan.host, v6 ? "]:" : ":",
-                process.port);
-  }
-  return list;
-}
-
 // Settings of a child process that come from the plan and not from the options of `up`.
 bool is_planned(Setting id) {
   return id == Setting::name || id == Setting::port || id == Setting::dir || id == Setting::logfile ||
@@ -238,6 +227,17 @@ int64_t memory_share(const ClusterPlan& plan, Role role, const Settings& setting
   const int64_t router = std::max(12 / count(kRouterRole), 3 * kOtherProcessBaseBytes / 2 / percent + 1);
   const int64_t node = (100 - others - router * count(kRouterRole)) / count(kNodeRole);
   return std::clamp<int64_t>(role == kRouterRole ? router : node, 1, 100);
+}
+
+std::string coordinator_list(const ClusterPlan& plan) {
+  const bool v6 = plan.host.find(':') != std::string::npos;
+  std::string list;
+  for (const PlannedProcess& process : plan.processes) {
+    if (process.role != kCoordinatorRole) continue;
+    append_text(list, list.empty() ? "" : ",", process.name, '=', v6 ? "[" : "", plan.host, v6 ? "]:" : ":",
+                process.port);
+  }
+  return list;
 }
 
 ChildSettings child_settings(const ClusterPlan& plan, const PlannedProcess& process, const UpCommand& up) {

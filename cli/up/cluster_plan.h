@@ -64,6 +64,9 @@ struct ClusterPlan {
 [[nodiscard]] Result<ClusterPlan> plan_cluster(const ClusterShape& shape, const Settings& up,
                                                const std::string& directory);
 
+// The value of the setting `coordinators` for all processes of the plan.
+[[nodiscard]] std::string coordinator_list(const ClusterPlan& plan);
+
 // How one process gets its settings: those from the plan, and those given to `up` that its role has. TOML is UTF-8
 // only, but passwords and paths may be any bytes. So values that are not UTF-8 go another way.
 struct ChildSettings {

@@ -52,8 +52,12 @@ std::vector<std::string> environment_without_secrets() {
 
 }  // namespace
 
-LocalCluster::LocalCluster(ClusterPlan plan, bool restart, LinePrinter print)
-    : plan_(std::move(plan)), print_(std::move(print)), executable_(own_executable()), restart_(restart) {
+LocalCluster::LocalCluster(ClusterPlan plan, const Settings& settings, bool restart, LinePrinter print)
+    : plan_(std::move(plan)),
+      settings_(settings),
+      print_(std::move(print)),
+      executable_(own_executable()),
+      restart_(restart) {
   for (const PlannedProcess& process : plan_.processes) members_.push_back({process});
 }
 
@@ -146,6 +150,7 @@ Status LocalCluster::start(Member& member, Micros now) {
   std::vector<std::string> arguments{"chainring", std::string(role_name(process.role)), "--config",
                                      config_path(process)};
   arguments.insert(arguments.end(), member.options.begin(), member.options.end());
+  if (process.role == kNodeRole) member.incarnation = choose_child_incarnation(member.environment);
   const Result<pid_t> pid = start_child({executable_, std::move(arguments), member.environment, output_path(process)});
   if (!pid) return pid.status();
   member.pid = *pid;
@@ -224,6 +229,11 @@ Status LocalCluster::on_child_exit(Member& member, const ChildExit& end, Micros 
 }
 
 void LocalCluster::note_exit(Member& member, const ChildExit& end) {
+  if (member.process.role == kNodeRole) {
+    Settings settings = settings_;
+    if (settings.set(Setting::coordinators, coordinator_list(plan_)).ok())
+      exit_notices_.tell(member.incarnation, settings);
+  }
   member.pid = 0;
   member.last_exit = end;
   ::unlink(pid_path(member.process).c_str());

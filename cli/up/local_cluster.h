@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "cli/cluster/exit_notices.h"
 #include "cli/host/child.h"
 #include "cli/up/cluster_plan.h"
 
@@ -21,7 +22,8 @@ using LinePrinter = std::function<void(const std::string& line)>;  // prints a l
 
 class LocalCluster {
  public:
-  LocalCluster(ClusterPlan plan, bool restart, LinePrinter print);
+  // `settings` are those of `up`, and outlive it.
+  LocalCluster(ClusterPlan plan, const Settings& settings, bool restart, LinePrinter print);
   ~LocalCluster();
   LocalCluster(const LocalCluster&) = delete;
   LocalCluster& operator=(const LocalCluster&) = delete;
@@ -66,7 +68,8 @@ class LocalCluster {
     // Beside its configuration file; see ChildSettings.
     std::vector<std::string> options = {};
     std::vector<std::string> environment = {};
-    pid_t pid = 0;  // 0: not running
+    pid_t pid = 0;                // 0: not running
+    Incarnation incarnation = 0;  // of a node's last process
     std::optional<ChildExit> last_exit = {};
     Micros started_at = 0;
     Micros restart_delay = 0;  // the delay before the last restart
@@ -87,6 +90,8 @@ class LocalCluster {
   void note_exit(Member& member, const ChildExit& end);
 
   ClusterPlan plan_;
+  const Settings& settings_;  // the secrets in it may change
+  ExitNotices exit_notices_;
   const LinePrinter print_;
   // Where the program lies. After it was built again, or upgraded, the new one is there.
   const std::string executable_;

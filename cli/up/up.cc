@@ -323,7 +323,7 @@ int run_up(UpCommand command) {
   Signals signals;
   Result<ControlSocket> control = ControlSocket::open(directory);
   if (!control) return fail(control.status());
-  LocalCluster cluster(*std::move(plan), !command.no_restart, print_progress);
+  LocalCluster cluster(*std::move(plan), command.settings, !command.no_restart, print_progress);
   NodeManager nodes(cluster, command, directory, *shape, print_progress, print_line);
   ClusterRun run(cluster, nodes, signals, *control, command.settings, directory, std::move(service_socket));
   auto children_lock = run.await_earlier_children();

@@ -146,6 +146,7 @@ void Grants::register_member(ConnId conn, const protocol::Heartbeat& heartbeat) 
 const Member* Grants::name_holder(const protocol::Heartbeat& newcomer) const {
   const Member* const holder = ring_.members().newest(newcomer.name);
   if (holder == nullptr || holder->listed.incarnation == newcomer.incarnation) return nullptr;
+  if (leader_.has_exited(*holder) && leases_.lapsed(holder->listed.id, env_.now.mono)) return nullptr;
   const auto registered = registering_.find(holder->listed.incarnation);
   const bool is_expected = registered != registering_.end() && env_.now.mono < registered->second.holds_until;
   return is_expected || !leases_.lapsed(holder->listed.id, env_.now.mono) ? holder : nullptr;

@@ -37,6 +37,12 @@ void LeaseBook::grant(MemberId member, Micros now) {
   end = std::max(end, now + lease_us_ + margin_us_);
 }
 
+bool LeaseBook::end_early(MemberId member, Micros at) {
+  if (lapsed(member, at)) return false;
+  ends_[member] = at;
+  return true;
+}
+
 bool LeaseBook::lapsed(MemberId member, Micros now) const { return now >= ends(member); }
 
 Micros LeaseBook::held_for(MemberId member, Micros now) const {

@@ -44,6 +44,9 @@ class LeaseBook {
   // A grant is sent in this turn. The member counts its lease from when it sent its heartbeat, which was earlier. So
   // its lease is over before it counts as lapsed here.
   void grant(MemberId member, Micros now);
+  // The member's process has exited, so its lease ends at this time [early-failover]. Returns false when the lease ends
+  // by then anyway, or when the member has never had one.
+  bool end_early(MemberId member, Micros at);
   void forget(MemberId member) { ends_.erase(member); }
   void exclude(MemberId member, Micros until) { excluded_until_[member] = until; }
 

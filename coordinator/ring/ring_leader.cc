@@ -4,13 +4,18 @@
 
 #include "base/quantity.h"
 #include "base/text.h"
+#include "protocol/wire/channel_messages.h"
 
 namespace chainring::coordinator {
 
 // The longest time until a node of a recovered cluster reaches a coordinator: half a second between two attempts, and
 // the handshake.
 constexpr Micros kFoundAgain = kMicrosPerSecond;
+// A channel lease may outlive the node that granted it, so subscriptions have to wait for that node until then
+// [subscribe-confirmed]. The clock of the router that holds the channel lease may be a little slower than this one.
+constexpr Micros kChannelLeasesEndWithin = protocol::kChannelLease + protocol::kChannelLease / 10;
 
+static bool V(int n) { static const int v = std::getenv("FO_V") ? std::atoi(std::getenv("FO_V")) : 0; return v == n; }
 RingLeader::RingLeader(const Environment& env, const RingState& ring, RaftGroup& group, const Peers& peers)
     : env_(env),
       ring_(ring),
@@ -53,6 +58,7 @@ void RingLeader::on_founded() { leases_.begin(ring_, env_.now.mono, kFoundAgain)
 // Input of the planners or of the barrier has changed.
 void RingLeader::schedule_checks() {
   plan_due_ = barrier_due_ = rules_due_ = true;
+  exits_due_ = !exits_.empty();  // a member may have registered, or have inherited a lease, since its notice came
   group_.ask_for_turn();
 }
 
@@ -102,6 +108,28 @@ bool RingLeader::note_logs(const protocol::Heartbeat& newcomer) {
 
 void RingLeader::accuse(SuspectTracker::Accuser by, const std::vector<MemberId>& silent) {
   suspects_due_ |= suspects_.accused(by, silent, env_.now.mono);
+}
+
+bool RingLeader::note_exit(Incarnation exited) {
+  const bool is_news = exits_.add(exited);
+  exits_due_ |= is_news;
+  return is_news;
+}
+
+// A router may get the next map before it sees the member's link close. It has to know that the member has died, and
+// was not merely cut off from the coordinators, because a request may have killed it [short-turns].
+void RingLeader::end_leases_of_exited() {
+  for (const Member& member : ring_.members()) {
+    const protocol::TableMember& listed = member.listed;
+    if ((V(2) ? std::ranges::none_of(ring_.members(), [&](const Member& other) { return other.listed.name == listed.name && has_exited(other); }) : !has_exited(member)) || !leases_.end_early(listed.id, env_.now.mono + kChannelLeasesEndWithin)) continue;
+    env_.log.info(concat("node ", listed.name, " (member ", listed.id, ") has exited, so its lease ends early"));
+    for (const auto& [conn, peer] : peers_.all()) {
+      if (peer.who.role == PeerRole::router)
+        env_.send(conn, FrameType::exited, protocol::ExitNotice{listed.incarnation});
+    }
+    schedule_checks();
+  }
+  exits_due_ = false;
 }
 
 // The time at which this leader may replicate the length of its own leases [longest-lease]. A longer one is due at
@@ -356,6 +384,7 @@ bool RingLeader::begin_time(MemberId for_whom) {
 
 bool RingLeader::grant_lease(const Member& member, TableVersion applied) {
   if (!may_be_granted(ring_, member, applied)) return false;
+  if (has_exited(member)) return false;  // its last heartbeat may come later than the notice
   // The next leader would not know that it has to wait for this lease [longest-lease].
   if (ring_.longest_lease() < leases_.length()) return false;
   const MemberId id = member.listed.id;

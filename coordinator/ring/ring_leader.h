@@ -1,5 +1,6 @@
 // The leader's work on the ring (docs/design/ring-changes.md). It gives members' statements to the pure deciders of
-// this folder, and proposes what they decide. What it knows begins anew with each leadership.
+// this folder, and proposes what they decide. What it knows begins anew with each leadership, except for the exits of
+// nodes.
 //
 // Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once
@@ -9,6 +10,7 @@
 #include "coordinator/group/peers.h"
 #include "coordinator/ring/barrier.h"
 #include "coordinator/ring/change_meter.h"
+#include "coordinator/ring/exit_list.h"
 #include "coordinator/ring/orderly_stop.h"
 #include "coordinator/ring/planner.h"
 #include "coordinator/ring/rules_check.h"
@@ -35,6 +37,15 @@ class RingLeader {
   // be registered then [log-noted-first].
   [[nodiscard]] bool note_logs(const protocol::Heartbeat& newcomer);
   void accuse(SuspectTracker::Accuser by, const std::vector<MemberId>& silent);
+
+  // Notes that this incarnation will never serve again, also while another coordinator leads [early-failover]. Returns
+  // whether that is news.
+  bool note_exit(Incarnation exited);
+  [[nodiscard]] bool has_exited(const Member& member) const { return exits_.contains(member.listed.incarnation); }
+  // Whether end_leases_of_exited() may have work.
+  [[nodiscard]] bool exits_due() const { return exits_due_; }
+  // Ends the leases of the members that have exited, and tells the routers of them. REQUIRES: RaftGroup::ready().
+  void end_leases_of_exited();
 
   // Each turn. REQUIRES: RaftGroup::ready().
   void check_orderly_stop();
@@ -98,6 +109,7 @@ class RingLeader {
   const Peers& peers_;
   LeaseBook leases_{env_.micros(Setting::lease_ms), env_.micros(Setting::drift_margin_ms)};
   std::map<MemberId, raft::Index> leases_denied_;  // declared gone by an entry that is proposed: no lease meanwhile
+  ExitList exits_;
   Barrier barrier_{env_.micros(Setting::heartbeat_ms)};
   Planner planner_;
   SealPlanner seal_planner_{ring_, leases_};
@@ -109,6 +121,7 @@ class RingLeader {
   PatternVerdict pattern_verdict_;
   Proposed proposed_;
   bool majority_ends_ = false;  // as of the last turn
+  bool exits_due_ = false;
   bool plan_due_ = false;
   bool suspects_due_ = false;
   bool barrier_due_ = false;

@@ -19,8 +19,8 @@ namespace chainring::node {
 inline constexpr Micros kLockWaitTimeouts = 4;
 
 struct NodeView {
-  NodeView(Settings initial, Random& random)
-      : settings(std::move(initial)), identity(peer::own_identity(peer::PeerRole::node, settings, random)) {}
+  NodeView(Settings initial, Random& random, Incarnation chosen = 0)
+      : settings(std::move(initial)), identity(peer::own_identity(peer::PeerRole::node, settings, random, chosen)) {}
 
   // Whether this node may serve its slots [lease-grant].
   [[nodiscard]] bool serving() const { return lease.valid(now.mono); }

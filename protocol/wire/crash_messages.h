@@ -1,4 +1,4 @@
-// The report of a request that crashed a process [crash-once].
+// The report of a request that crashed a process [crash-once], and the notice that a node has exited [early-failover].
 //
 // Thread-safety: plain values.
 #pragma once
@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <string>
 
+#include "base/ids.h"
 #include "base/time.h"
 
 namespace chainring::protocol {
@@ -16,8 +17,8 @@ inline constexpr Millis kQuarantineMs = Millis{10} * 60 * 1000;
 // The number of reports that are kept. One more evicts the oldest.
 inline constexpr size_t kCrashReportsMax = 64;
 
-// The dying process sends this as the last frame on each of its links. Its peers forward it to the coordinators' leader
-// until it comes back to them in Shared.
+// The dying process sends this on each of its links before it closes them. Its peers forward it to the coordinators'
+// leader until it comes back to them in Shared.
 struct CrashReport {
   uint64_t id = 0;      // random; identifies the crash, since many peers forward the same report
   std::string process;  // role and name: "node n1"
@@ -26,6 +27,12 @@ struct CrashReport {
   Millis left_ms = 0;   // until the quarantine expires
   bool lifted = false;  // by an operator; the report is kept so that a late copy of it has no effect
   void fields(auto& a) { a(id, process, command, digest, left_ms, lifted); }
+};
+
+// This incarnation of a node will never serve again. Only the process itself and its parent can know that.
+struct ExitNotice {
+  Incarnation incarnation = 0;
+  void fields(auto& a) { a(incarnation); }
 };
 
 }  // namespace chainring::protocol

@@ -29,6 +29,7 @@ enum class FrameType : uint16_t {
   name_taken = 6,      // coordinator -> node, router, coordinator: NameTaken
   status_wanted = 7,   // node, router, coordinator -> coordinator: StatusHead
   status = 8,          // the other way: StatusHead, then JSON
+  exited = 9,          // dying node or its parent -> coordinator -> coordinator, router: ExitNotice
   heartbeat = 10,      // node -> coordinator: Heartbeat
   grant = 11,          // coordinator -> node: Grant
   table = 12,          // coordinator -> node, router: TableMessage

@@ -117,6 +117,14 @@ void Links::apply_table(const ring::Table& table, Micros now) {
   });
 }
 
+void Links::on_exit(Incarnation exited, Micros now) {
+  for (const auto& [id, node] : nodes_) {
+    if (node->incarnation != exited || node->link.conn() == kNoConn) continue;
+    node->link.drop(now);
+    update_connection(*node, now);
+  }
+}
+
 bool Links::on_event(const NetEvent& event, Micros now, const peer::PeerIdentity& ours) {
   if (coordinators_.owns(event.conn)) {
     coordinators_.on_event(event, now, ours);

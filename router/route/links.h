@@ -49,6 +49,9 @@ class Links final : public session::Lanes {
   // incarnation at its address takes each link for the only one from this router, and would close the earlier one.
   void apply_table(const ring::Table& table, Micros now);
 
+  // The leader says that this process has exited [early-failover]. Its link counts as broken from now on.
+  void on_exit(Incarnation exited, Micros now);
+
   // Returns whether the event was one of these links'.
   bool on_event(const NetEvent& event, Micros now, const peer::PeerIdentity& ours);
   void tick(Micros now, const peer::PeerIdentity& ours);

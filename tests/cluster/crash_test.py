@@ -1,7 +1,8 @@
 """A request that crashes a process costs one process, once. CHAINRING_BINARY must be chainring_crashing, in which
 commands on strings crash for certain keys (crashing_commands.cc).
 
-[crash-once]"""
+[crash-once]
+[early-failover]"""
 
 import binascii
 import itertools
@@ -183,6 +184,32 @@ class Nodes(CrashCase):
         wait_for("the next head", lambda: self.chain("a")[0] == tail and self.ask("GET", "{a}1", at=tail) is None)
         self.assert_refused(self.ask(*request, at=tail), digest)
         self.assert_one_more_crash()
+
+
+class LastWords(CrashCase):
+    """`up` is suspended, so only the node itself can tell of its exit. Its lease is far longer than the tests wait."""
+
+    def start_without_parent(self, **more):
+        times = ("--lease-ms", 290_000, "--request-timeout-ms", 300_000, "--repair-after-ms", 600_000)
+        self.cluster = self.enterContext(Cluster("--copies", 2, "--no-restart", *times, **more))
+        os.kill(self.cluster.process.pid, signal.SIGSTOP)
+        self.addCleanup(os.kill, self.cluster.process.pid, signal.SIGCONT)
+
+    def test_a_node_that_blames_no_request_is_replaced_at_once(self):
+        self.start_without_parent()
+        head, _ = self.chain("a")
+        self.assertEqual(self.ask("SET", "{a}1", "crash-replica"), "OK")
+        self.assertEqual(self.chain("a"), [head])
+
+    def test_a_node_that_ignores_the_signal_exits_all_the_same(self):
+        self.start_without_parent(run_by=("sh", "-c", 'trap "" FPE; exec "$@"', "sh"))
+        head, tail = self.chain("a")
+        pid = self.cluster.pid(head)
+        self.assertRegex(str(self.ask("SET", "{a}crash-fpe", 1)), UNKNOWN.format(role="node", command="set"))
+        self.assertEqual(self.ask("SET", "{a}1", 1), "OK")
+        self.assertEqual(self.chain("a"), [tail])
+        wait_for("the node to exit", lambda: not alive(pid))
+        self.assertEqual(len(self.crashes()), 1)
 
 
 class Coordinators(CrashCase):

@@ -1,6 +1,7 @@
 """Nodes that die and stay away. What comes back, or dies while clients work, is tests/torture's.
 
-[self-repair]"""
+[self-repair]
+[early-failover]"""
 
 import os
 import signal
@@ -33,6 +34,43 @@ class LoseNodes(unittest.TestCase):
     def check(self, cluster):
         with cluster.client() as client:
             self.assertEqual(client.call("MGET", *self.KEYS), [f"value of {key}".encode() for key in self.KEYS])
+
+
+class ExitsUnderUp(unittest.TestCase):
+    """The lease is far longer than these tests wait for anything."""
+
+    OPTIONS = ("--lease-ms", 290_000, "--request-timeout-ms", 300_000, "--repair-after-ms", 600_000)
+
+    @staticmethod
+    def holders(cluster):
+        """{name: incarnation} of the members that have slots."""
+        return {member["name"]: member["incarnation"]
+                for member in wait_for("a status", cluster.status)["members"] if member["slots"]}
+
+    def test_a_killed_node_is_replaced_at_once_and_its_next_process_gets_its_name(self):
+        with Cluster(*self.OPTIONS) as cluster, cluster.client(timeout=60) as client:
+            for count in (1, 2):
+                killed = self.holders(cluster)["n1"]
+                os.kill(cluster.pid("n1"), signal.SIGKILL)
+                self.assertEqual(client.call("INCR", "counter"), count)
+                wait_for("the next process of n1 to get slots",
+                         lambda killed=killed: self.holders(cluster).get("n1", killed) != killed, 60)
+
+    def test_a_stopped_node_keeps_its_lease_while_a_killed_one_loses_it(self):
+        with Cluster("--nodes", 4, "--no-restart", *self.OPTIONS) as cluster:
+            def states():
+                return {member["name"]: member["state"] for member in wait_for("a status", cluster.status)["members"]}
+            stopped = cluster.pid("n1")
+            os.kill(stopped, signal.SIGSTOP)
+            try:
+                os.kill(cluster.pid("n2"), signal.SIGKILL)
+                wait_for("n2 to be absent", lambda: states()["n2"] == "absent", 60)
+                self.assertEqual(states()["n1"], "up")
+            finally:
+                os.kill(stopped, signal.SIGCONT)
+            with cluster.client(timeout=60) as client:
+                self.assertEqual(client.call("SET", "key", 1), "OK")
+            self.assertIn("n1", self.holders(cluster))
 
 
 if __name__ == "__main__":

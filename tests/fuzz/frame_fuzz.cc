@@ -43,6 +43,8 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       return check_message<protocol::StatusHead>(payload);
     case crashed:
       return check_message<protocol::CrashReport>(payload);
+    case exited:
+      return check_message<protocol::ExitNotice>(payload);
     case not_leader:
       return check_message<protocol::NotLeader>(payload);
     case heartbeat:

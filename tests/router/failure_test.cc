@@ -478,13 +478,15 @@ TEST_CASE("Router: what had run before the head stopped does not let the parked 
 
 // ---- the end of patience
 
-TEST_CASE("Router: a request under which two members lapsed is not tried at a third", "[short-turns]") {
+TEST_CASE("Router: a request under which two members lapsed is not tried at a third", "[short-turns][early-failover]") {
   const auto [deadly, reply] = GENERATE(table<std::vector<std::string_view>, std::string>({
       {{"SET", kKey, "1"}, kUnknown},
       {{"GETDEL", kKey}, kUnknown},
       {{"GET", kKey}, kDown},
   }));
-  const bool hangs = GENERATE(false, true);  // else it ends them
+  // The leader may tell of an exit before the router sees the link close.
+  enum class End { hangs, link_closes, leader_tells };
+  const End end = GENERATE(End::hangs, End::link_closes, End::leader_tells);
   Rig rig;
   rig.publish(rig.chain_table({1, 2, 3}));
   rig.accept_links(false);
@@ -499,9 +501,11 @@ TEST_CASE("Router: a request under which two members lapsed is not tried at a th
   MemberId at = asked();
   for (int i = 0; i < 2; ++i) {
     REQUIRE(at != kNoMember);
-    if (hangs) {
+    if (end == End::hangs) {
       rig.stop_reading(at);
       rig.advance(60);
+    } else if (end == End::leader_tells) {
+      rig.report_exit(rig.chain_table({at}).members.front().incarnation);
     } else {
       rig.break_link(at);
     }

@@ -360,6 +360,11 @@ void Rig::report_crash(MemberId member, const protocol::CrashReport& report) {
   turn();
 }
 
+void Rig::report_exit(Incarnation exited) {
+  send_frame(leader(), protocol::FrameType::exited, protocol::ExitNotice{exited});
+  turn();
+}
+
 std::vector<ArrivedCall> Rig::calls(MemberId member) {
   Peer* peer = find(member);
   return peer == nullptr ? std::vector<ArrivedCall>() : std::exchange(peer->calls, {});

@@ -126,6 +126,7 @@ class Rig {
   // The member says that it crashes. forwarded_crashes() counts what the leader has got of that since the last call.
   void report_crash(MemberId member, const protocol::CrashReport& report);
   [[nodiscard]] size_t forwarded_crashes() { return std::exchange(forwarded_crashes_, 0); }
+  void report_exit(Incarnation exited);  // by the leader
   void break_link(MemberId member);
   void stop_reading(MemberId member);  // like a frozen process, until go_on_reading()
   void go_on_reading(MemberId member);

@@ -9,7 +9,7 @@ add_library(cluster_world STATIC
   clients/node_client.cc clients/operator.cc clients/queue_client.cc clients/recovery_operator.cc
   clients/expiry_client.cc clients/router_client.cc clients/spanning_client.cc clients/waiting_client.cc)
 chainring_compile_together(cluster_world SOURCES cluster.cc hosts.cc invariants.cc lock_invariants.cc world.cc
-  faults/fault_injector.cc faults/last_words.cc faults/recovery_duties.cc faults/restarts.cc)
+  faults/fault_injector.cc faults/last_words.cc faults/parent.cc faults/recovery_duties.cc faults/restarts.cc)
 target_link_libraries(cluster_world PUBLIC histories chainring_node chainring_router chainring_coordinator
   raft_simulation sim_disk)
 add_executable(cluster_sim cluster_sim.cc)

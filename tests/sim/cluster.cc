@@ -95,6 +95,7 @@ Cluster::Cluster(const ClusterPlan& plan)
   };
   world_.before_kill = [this](HostId host) {
     if (hosts_.is_coordinator(host)) invariants_.coordinator_killed(host);
+    parent_.on_exit(host);
   };
   world_.on_end = [this](HostId host) {
     const Status outcome = world_.process(host)->outcome();
@@ -154,6 +155,7 @@ RunReport Cluster::run() {
     if (plan_.scenario != Scenario::restart) notebook_.no_errors_from = 0;
     notebook_.memory_is_short = false;
   }
+  parent_.begin();
   for (const HostId host : hosts_.coordinators()) world_.start(host);
   for (const HostId host : hosts_.nodes()) world_.start(host);
   for (const HostId host : hosts_.routers()) world_.start(host);

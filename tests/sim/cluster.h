@@ -9,6 +9,7 @@
 
 #include "tests/sim/clients/client.h"
 #include "tests/sim/faults/fault_injector.h"
+#include "tests/sim/faults/parent.h"
 #include "tests/sim/faults/recovery_duties.h"
 #include "tests/sim/faults/restarts.h"
 #include "tests/sim/hosts.h"
@@ -95,6 +96,7 @@ class Cluster {
   LockInvariants lock_invariants_{hosts_, invariants_, notebook_};
   RecoveryDuties duties_;
   FaultInjector fault_injector_;
+  Parent parent_{world_, hosts_};
   Restarts restarts_{world_, hosts_};
   HostId recovery_operator_;
   std::string violation_;

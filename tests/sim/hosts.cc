@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "peer/exit_notifier.h"
 #include "raft/configuration.h"
 #include "router/router.h"
 #include "tests/sim/clients/expiry_client.h"
@@ -21,6 +22,7 @@ constexpr uint16_t kClientPorts = 9000;
 constexpr uint16_t kOperatorPort = 8999;
 constexpr uint16_t kRescuerPort = 8998;
 constexpr uint16_t kManyRouterPorts = 6000;  // for more routers than fit below kNodePorts
+constexpr uint16_t kParentPort = 8996;
 constexpr int32_t kUsualDriftPpm = 50;
 
 void must(const Status& status) { ASSERT(status.ok(), "the simulator's settings are valid"); }
@@ -228,6 +230,15 @@ void Hosts::add_second_node() {
       "second node", kSecondNodePort,
       [this](Transport& transport, Random& random, Log& log) {
         return std::make_unique<node::Node>(settings(kNodeRole, second_name_, kSecondNodePort), transport, random, log);
+      },
+      0);
+}
+
+HostId Hosts::add_parent() {
+  return world_.add_host(
+      "parent", kParentPort,
+      [own = settings(kNodeRole, "parent", kParentPort)](Transport& transport, Random& random, Log&) {
+        return std::make_unique<peer::ExitNotifier>(own, transport, random);
       },
       0);
 }

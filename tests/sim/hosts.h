@@ -82,6 +82,8 @@ class Hosts {
   // others, too.
   void add_second_node();
   [[nodiscard]] HostId second_node() const { return second_node_; }
+  // Adds the host of a peer::ExitNotifier, and does not start it. It comes after all others, too.
+  [[nodiscard]] HostId add_parent();
   // The name of the second node from its next start on.
   void name_second_node(HostId after) { second_name_ = world_.name(after); }
   [[nodiscard]] bool is_node(HostId host) const {

@@ -216,6 +216,8 @@ void FakeRouter::send_calls() {
 }
 
 void FakeRouter::on_frame(const protocol::Frame& frame) {
+  if (frame.type == FrameType::shared || frame.type == FrameType::exited || frame.type == FrameType::table)
+    heard.push_back(frame.type);
   if (frame.type == protocol::FrameType::table) {
     if (const auto table = ring::decode_table(frame.payload, table_)) table_ = *table;
     link_.set_generation(table_.generation);

@@ -70,6 +70,8 @@ class FakeNode final : public Process {
   bool unaware = false;  // never says that it knows what all processes share
   [[nodiscard]] const protocol::Shared& shared() const { return shared_; }
   void forward(const protocol::CrashReport& report) { link_.link().send(protocol::FrameType::crashed, report); }
+  [[nodiscard]] Incarnation incarnation() const { return identity_.incarnation; }
+  void say_exited(Incarnation who) { link_.link().send(protocol::FrameType::exited, protocol::ExitNotice{who}); }
   TableVersion applied_before = 0;  // the version that it reports until it applies a table
   std::function<void(const protocol::LevelItem&)> on_level;
 
@@ -130,7 +132,9 @@ class FakeRouter final : public Process {
   bool forget_answers = false;              // it never acknowledges answers
   bool unaware = false;                     // as a FakeNode
   Micros patience = 200 * kMicrosPerMilli;  // for a reply, before it sends the request again
-  std::vector<MemberId> accused;            // sent with its subscriptions
+  std::vector<protocol::FrameType> heard;   // the frames about crashes, exits and tables, in their order
+  void say_exited(Incarnation who) { link_.link().send(protocol::FrameType::exited, protocol::ExitNotice{who}); }
+  std::vector<MemberId> accused;  // sent with its subscriptions
   [[nodiscard]] bool is_relayed() { return link_.link().is_relayed(); }
 
  private:

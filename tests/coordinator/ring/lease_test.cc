@@ -31,6 +31,17 @@ TEST_CASE("LeaseBook.grant: prolongs, and an earlier grant does not shorten") {
   REQUIRE(f.leases.ends(1) == end + 100);
 }
 
+TEST_CASE("LeaseBook.end_early: shortens a lease, and never prolongs or creates one", "[early-failover]") {
+  RingFixture f(2);
+  f.grant({1});
+  REQUIRE(f.leases.end_early(1, f.now + 10));
+  CHECK(f.leases.next_end(f.now) == f.now + 10);
+  CHECK_FALSE(f.leases.end_early(1, f.now + 20));
+  CHECK(f.leases.lapsed(1, f.now + 10));
+  CHECK_FALSE(f.leases.end_early(2, f.now + 10));
+  CHECK(f.leases.lapsed(2, f.now));
+}
+
 TEST_CASE("LeaseBook.lapsed: a member that was never granted a lease has none") {
   RingFixture f(1);
   REQUIRE(f.leases.lapsed(1, f.now));

@@ -30,6 +30,7 @@ void for_each_message(Visit visit) {
   visit("Shared", FrameType::shared,
         Shared{.settings = {SharedSetting{}}, .readers = {{}}, .crashes = {CrashReport{}}});
   visit("CrashReport", FrameType::crashed, CrashReport{});
+  visit("ExitNotice", FrameType::exited, ExitNotice{});
   visit("TableMessage", FrameType::table, TableMessage{});
   visit("Stopped", FrameType::stopped, Stopped{});
   visit("Learned", FrameType::learned, Learned{});

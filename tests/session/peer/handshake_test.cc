@@ -112,7 +112,7 @@ TEST_CASE("parse_peer_request: refusals say what is wrong") {
   CHECK(refusal({"PEER", kVersion, "11112222333344445", "node", "n", "1", "7", "node", ""}) ==
         "ERR peer refused: the cluster id is not a hexadecimal number");
   CHECK(refusal({"PEER", kVersion, "0", "boss", "n", "1", "7", "node", ""}) ==
-        "ERR peer refused: the role must be node, router or coordinator");
+        "ERR peer refused: the role must be node, router, coordinator or parent");
   const std::string long_id(129, 'n');
   for (const std::string_view id :
        {std::string_view(""), std::string_view("a b"), std::string_view("a\r\nb"), std::string_view(long_id)}) {

@@ -43,6 +43,10 @@ enum class Fault : uint8_t {
   router_paused,
   client_killed,
   client_paused,
+  exit_notice_prompt,  // the parent of a node tells the coordinators of its exit
+  exit_notice_late,
+  exit_notice_repeated,
+  exit_notice_lost,
   count_,
 };
 inline constexpr size_t kFaultKinds = static_cast<size_t>(Fault::count_);
@@ -78,7 +82,11 @@ inline constexpr std::array<std::string_view, kFaultKinds> kFaultNames = {"strea
                                                                           "router killed",
                                                                           "router paused",
                                                                           "client killed",
-                                                                          "client paused"};
+                                                                          "client paused",
+                                                                          "exit notice prompt",
+                                                                          "exit notice late",
+                                                                          "exit notice repeated",
+                                                                          "exit notice lost"};
 
 class FaultCounts {
  public:
