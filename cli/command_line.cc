@@ -46,6 +46,8 @@ std::string value_name(const SettingSpec& spec) {
       return "LIMITS";
     case SettingType::derived_port:
       return "auto|none|N";
+    case SettingType::count_or_auto:
+      return "N|auto";
     case SettingType::secret:
     case SettingType::text:
       break;

@@ -15,6 +15,7 @@
 #include "cli/transfer/export.h"
 #include "cli/transfer/import.h"
 #include "cli/up/up.h"
+#include "cli/workers/parent.h"
 
 namespace chainring::cli {
 namespace {
@@ -24,7 +25,10 @@ struct Runner {
     print_now(show.text);
     return kDone;
   }
-  int operator()(const RoleCommand& role) const { return run_role(role, factory_of(role.settings.role())); }
+  int operator()(const RoleCommand& role) const {
+    return needs_workers(role.settings) ? run_workers(role, arguments)
+                                        : run_role(role, factory_of(role.settings.role()));
+  }
   int operator()(const UpCommand& up) const { return run_up(up); }
   int operator()(const StatusCommand& status) const { return run_status(status); }
   int operator()(const RulesCommand& rules) const { return run_rules(rules); }
@@ -36,11 +40,13 @@ struct Runner {
   int operator()(const ExportCommand& command) const { return run_export(command); }
   int operator()(const LockCommand& command) const { return run_lock(command); }
   int operator()(const LockRunCommand& command) const { return run_under_lock(command); }
+
+  const std::vector<std::string>& arguments;
 };
 
 int run(const std::vector<std::string>& arguments) {
   const Result<Invocation> invocation = parse_command_line(arguments);
-  if (invocation) return std::visit(Runner{}, *invocation);
+  if (invocation) return std::visit(Runner{arguments}, *invocation);
   const std::string message(invocation.status().message());
   std::fprintf(stderr, "chainring: %s\n", message.c_str());
   return kUsedWrongly;

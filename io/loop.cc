@@ -55,6 +55,13 @@ void Loop::watch_hangup(std::function<void()> on_hangup) {
   signals_.emplace_back(poller_, SIGHUP, [call = std::move(on_hangup)](int) { call(); }).set(EV_SIGNAL);
 }
 
+void Loop::watch_readable(int fd, std::function<bool()> on_readable) {
+  const auto call = [this, read = std::move(on_readable)](int) {
+    if (!read() && readable_watch_) readable_watch_->set(0);
+  };
+  readable_watch_.emplace(poller_, fd, call).set(EV_READ);
+}
+
 std::function<void()> Loop::waker() {
   if (!wake_watch_) {
     wake_fd_ = Fd(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));

@@ -39,6 +39,10 @@ class Loop {
   // From now on SIGHUP calls this, between turns, and does nothing else. REQUIRES: called at most once.
   void watch_hangup(std::function<void()> on_hangup);
 
+  // From now on this is called between turns while the descriptor is readable, until it returns false. The descriptor
+  // outlives the Loop. REQUIRES: called at most once.
+  void watch_readable(int fd, std::function<bool()> on_readable);
+
   // Returns a function that ends the present or the next wait, so that the process is asked for next_wake() again.
   // Any thread may call that function while the Loop lives.
   [[nodiscard]] std::function<void()> waker();
@@ -67,6 +71,7 @@ class Loop {
   std::unique_ptr<Network> network_;
   std::unique_ptr<HttpEndpoint> http_;  // nullptr: HTTP is off
   std::list<Watch> signals_;
+  std::optional<Watch> readable_watch_;
   Fd wake_fd_;  // from the first waker() on
   std::optional<Watch> wake_watch_;
   Micros turned_at_ = 0;         // when the turn began that has not ended yet; 0: there is none

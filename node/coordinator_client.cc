@@ -199,6 +199,7 @@ const protocol::NodeLoad& CoordinatorClient::load() {
   load_.evicts = store_.memory.evicts();
   load_.refuses_writes = store_.memory.refuses_writes();
   load_.fitting_max = static_cast<uint64_t>(view_.settings.fitting_maxmemory());
+  load_.workers = static_cast<uint32_t>(view_.settings.number(Setting::workers));
   return load_;
 }
 

@@ -104,7 +104,9 @@ Clients::Clients(Settings& settings, Transport& transport, Random& random, Log& 
       sleepers_(std::make_unique<Sleepers>(env_, *connections_)),
       transactions_(std::make_unique<Transactions>(
           env_, *connections_, *tracking_,
-          [this](const Client& client, auto args) { return run(client.id, args, client.options.resp); })) {}
+          [this](const Client& client, auto args) { return run(client.id, args, client.options.resp); })) {
+  if (facts_.take_config_setter) facts_.take_config_setter([this](auto pairs) { set_own_settings(pairs); });
+}
 
 Clients::~Clients() = default;
 
@@ -497,6 +499,16 @@ void Clients::follow(const protocol::Shared& shared) {
   if (overrides_->apply(shared.settings, env_.settings, env_.log)) settings_changed();
   if (std::exchange(resets_, shared.resets) != shared.resets) reset_statistics();
   pauses_->apply(shared);
+}
+
+void Clients::set_own_settings(RoleFacts::SettingPairs pairs) {
+  for (size_t i = 0; i + 1 < pairs.size(); i += 2) {
+    const SettingSpec* const spec = find_setting(pairs[i]);
+    ASSERT(spec != nullptr, "another worker has accepted the name");
+    if (const Status set = env_.settings.set(spec->id, pairs[i + 1]); !set.ok()) env_.log.warning(set.message());
+  }
+  overrides_->note_own(pairs, env_.settings);
+  settings_changed();
 }
 
 void Clients::settings_changed() {

@@ -55,6 +55,12 @@ struct RoleFacts {
   std::function<Status(const Settings&)> rewrite_config;
   // CONFIG SET: for what concerns the process beside its role, such as its log. May be empty.
   std::function<void(const Settings&)> settings_changed;
+  // The next two keep the settings of workers equal, and may be empty. The first is called after a client's CONFIG SET,
+  // with the names and values that it gave. The second is called once, with a function that sets valid names and values
+  // as such a command would. That function may be called between turns, while the role exists.
+  using SettingPairs = std::span<const std::string_view>;
+  std::function<void(const Settings&, SettingPairs)> on_config_set;
+  std::function<void(std::function<void(SettingPairs)>)> take_config_setter;
   // Takes the payload of a frame `status`: see Process::ask_status().
   std::function<void(std::string_view, Micros)> on_status = [](std::string_view, Micros) {};
   Micros started_at = 0;  // monotonic
@@ -143,6 +149,7 @@ class Clients {
   void follow(const protocol::Shared& shared);
   // Call it after settings were changed: gives all clients the new limits, and tells the role and the process.
   void settings_changed();
+  void set_own_settings(RoleFacts::SettingPairs pairs);  // see RoleFacts::take_config_setter
   void reset_statistics();
 
   [[nodiscard]] const Environment& env() const { return env_; }

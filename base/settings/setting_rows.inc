@@ -8,6 +8,9 @@ SETTING(port, "port", integer, .initial = "0", .greatest = 65535,
     .doc = "The port for clients and peers. With 0, the system chooses one.")
 SETTING(http_port, "http-port", derived_port, .roles = kRoles, .initial = "auto", .greatest = 65535,
     .doc = "The HTTP port for the dashboard, /metrics and /healthz. auto is port + 1000, and none disables HTTP.")
+SETTING(workers, "workers", count_or_auto, .roles = kDataPath, .initial = "1", .least = 1, .greatest = kWorkersMax,
+    .doc = "The number of processes of a node or router, each of which uses one core. auto is one for each core. The "
+           "workers of a router share its port, and those of a node take the ports from port on.")
 SETTING(replica_port_offset, "replica-port-offset", integer, .roles = kNode | kUpCommand, .initial = "0",
     .greatest = 65534,
     .doc = "Makes a node also listen on port + this offset, which CLUSTER SLOTS lists as its replica. It is for "
@@ -35,7 +38,7 @@ SETTING(failure_host, "failure-host", text, .roles = kNode,
 SETTING(failure_zone, "failure-zone", text, .roles = kNode,
     .doc = "The zone of this node. Copies of a slot go to different zones if there are enough zones.")
 SETTING(weight, "weight", integer, .roles = kNode, .initial = "100", .least = 1, .greatest = kNodeWeightMax,
-    .doc = "The node's share of the slots, relative to the weights of the other nodes.")
+    .doc = "The node's share of the slots, relative to the weights of the other nodes. Each worker has this weight.")
 SETTING(copies, "copies", integer, .roles = kCoordinator | kUpCommand, .initial = "3", .least = 1,
     .greatest = kCopiesMax, .doc = "The number of nodes that hold each slot, if the cluster has that many.")
 SETTING(initial_nodes, "initial-nodes", integer, .roles = kCoordinator, .initial = "0", .greatest = 1000,
@@ -93,12 +96,12 @@ SETTING(maxclients, "maxclients", integer, .initial = "10000", .least = 1, .grea
     .doc = "The maximum number of clients that are connected to one process.")
 SETTING(maxmemory, "maxmemory", bytes_or_percent, .roles = kDataPath, .initial = "0", .choices = "auto", .live = true,
     .shared = true,
-    .doc = "A node's memory limit for data, in bytes; 0 means no limit. A percentage refers to the memory available to "
-           "the node. auto is the most that leaves enough for its buffers.")
+    .doc = "A node's memory limit for data, in bytes, for all its workers together; 0 means no limit. A percentage "
+           "refers to the memory available to the node. auto is the most that leaves enough for its buffers.")
 SETTING(memory_share, "memory-share", integer, .roles = kNode | kRouter, .initial = "100", .least = 1, .greatest = 100,
     .live = true,
-    .doc = "The percentage of the cgroup's or machine's memory that this process may use. Lower it if other processes "
-           "share that memory.")
+    .doc = "The percentage of the cgroup's or machine's memory that this node or router may use, with all its workers. "
+           "Lower it if other processes share that memory.")
 SETTING(cgroup_dir, "cgroup-dir", text, .initial = "/sys/fs/cgroup",
     .doc = "Where cgroups are mounted. The process reads its memory limit there when it starts.")
 SETTING(activedefrag, "activedefrag", boolean, .initial = "yes", .live = true, .shared = true,

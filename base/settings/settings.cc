@@ -150,6 +150,8 @@ std::string allowed_values(const SettingSpec& spec) {
       return "addresses";
     case SettingType::derived_port:
       return concat("auto, none, ", spec.least, " to ", spec.greatest);
+    case SettingType::count_or_auto:
+      return concat("auto, ", spec.least, " to ", spec.greatest);
     case SettingType::secret:
     case SettingType::text:
       break;
@@ -230,6 +232,15 @@ Status Settings::set(Setting id, std::string_view value) {
         return refuse(spec, value, "expected ", allowed_values(spec));
       }
       break;
+    case SettingType::count_or_auto:
+      canonical = to_lower(value);
+      if (canonical == kAutomatic) break;
+      number = parse_int(canonical);
+      if (!number || *number < spec.least || *number > spec.greatest) {
+        return refuse(spec, value, "expected ", allowed_values(spec));
+      }
+      canonical = std::to_string(*number);
+      break;
     case SettingType::output_limits:
       if (const std::string_view wrong = merge_output_limits(value, output_limits_); !wrong.empty()) {
         return refuse(spec, value, wrong);
@@ -268,7 +279,7 @@ Status Settings::set(Setting id, std::string_view value) {
   }
   values_[static_cast<size_t>(id)] = std::move(canonical);
   numbers_[static_cast<size_t>(id)] = number.value_or(0);
-  if (id == S::maxmemory || id == S::memory_share) update_budget();
+  if (id == S::maxmemory || id == S::memory_share || id == S::workers) update_budget();
   return {};
 }
 
@@ -277,14 +288,16 @@ void Settings::set_system_memory(const SystemMemory& memory) {
   update_budget();
 }
 
-int64_t Settings::memory_limit() const { return system_memory_.bytes / 100 * number(S::memory_share); }
+int64_t Settings::memory_parts() const { return std::max<int64_t>(number(S::workers), 1); }
+
+int64_t Settings::memory_limit() const { return system_memory_.bytes / 100 * number(S::memory_share) / memory_parts(); }
 
 void Settings::update_budget() {
   const int64_t given = number(S::maxmemory);
   const bool is_automatic = text(S::maxmemory) == kAutomatic;
   const int64_t limit = memory_limit();
   if ((given >= 0 && !is_automatic) || limit == 0) {
-    budget_ = {.data = std::max<int64_t>(given, 0)};
+    budget_ = {.data = given <= 0 ? 0 : std::max<int64_t>(given / memory_parts(), 1)};  // 0 would mean no limit
   } else if (role_ == kNodeRole) {
     budget_ = node_budget(limit, is_automatic ? automatic_maxmemory(limit) : limit / 100 * -given);
   } else {
@@ -294,7 +307,7 @@ void Settings::update_budget() {
 
 int64_t Settings::fitting_maxmemory() const {
   const int64_t fitting = automatic_maxmemory(memory_limit());
-  return system_memory_.is_cgroup_limit && (budget_.data == 0 || budget_.data > fitting) ? fitting : 0;
+  return system_memory_.is_cgroup_limit && (budget_.data == 0 || budget_.data > fitting) ? fitting * memory_parts() : 0;
 }
 
 void Settings::limit_clients(int64_t most) {

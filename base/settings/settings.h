@@ -37,6 +37,7 @@ enum class SettingType : uint8_t {
   choice,
   address_list,
   derived_port,      // a port, "auto" or "none"
+  count_or_auto,     // a number, or "auto", which is stored as 0
   bytes_or_percent,  // a percentage is stored as a negative number, and maxmemory takes "auto" too
   output_limits,     // client-output-buffer-limit
   secret,            // a text that is never shown; the environment may give it, too
@@ -78,6 +79,7 @@ struct SettingAlias {
 // would be visible in `ps`.
 [[nodiscard]] std::string environment_name(const SettingSpec& spec);
 
+inline constexpr int kWorkersMax = 256;       // of one node or router
 inline constexpr int kHttpPortOffset = 1000;  // http-port "auto" is port plus this
 // The greatest request-timeout-ms. It must stay below the time for which nodes and coordinators remember the outcome of
 // requests [run-once].
@@ -96,7 +98,7 @@ class Settings {
   void limit_clients(int64_t most);
   // Tells what `auto` and percentages in maxmemory refer to. Until then they mean no limit.
   void set_system_memory(const SystemMemory& memory);
-  // maxmemory in bytes, and the limits that follow from it.
+  // This process' part of maxmemory in bytes, and the limits that follow from it. Workers have equal parts.
   [[nodiscard]] const MemoryBudget& memory_budget() const { return budget_; }
   // The greatest maxmemory that fits a node's cgroup, if the present one does not; otherwise 0.
   [[nodiscard]] int64_t fitting_maxmemory() const;
@@ -127,6 +129,7 @@ class Settings {
 
  private:
   [[nodiscard]] int64_t memory_limit() const;  // of this process alone
+  [[nodiscard]] int64_t memory_parts() const;  // among how many workers the memory is divided
   void update_budget();
 
   Role role_;

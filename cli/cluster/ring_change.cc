@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/settings/worker_name.h"
 #include "base/text.h"
 
 namespace chainring::cli {
@@ -30,6 +31,17 @@ bool is_out(const StatusReport::Member& member) {
   return member.state == "gone" || ((member.state == "joining" || is_dead) && member.slots == 0);
 }
 
+// The incarnations of a node and of its workers. The leader does not know that members are workers when none of them
+// runs, so then their names decide.
+std::vector<const StatusReport::Member*> members_named(const StatusReport& report, const std::string& name) {
+  std::vector<const StatusReport::Member*> named, alike;
+  for (const auto& member : report.members) {
+    if (member.name == name || member.worker_of == name) named.push_back(&member);
+    if (member.state == "absent" && worker_number(member.name, name) != 0) alike.push_back(&member);
+  }
+  return named.empty() ? alike : named;
+}
+
 }  // namespace
 
 std::string RingChange::text() const {
@@ -48,10 +60,7 @@ std::vector<std::string> RingChange::words() const {
 
 bool is_in_effect(const RingChange& change, const StatusReport& report) {
   if (change.kind == RingChange::Kind::copies) return report.copies == change.number;
-  std::vector<const StatusReport::Member*> named;  // its incarnations
-  for (const auto& member : report.members) {
-    if (member.name == change.name) named.push_back(&member);
-  }
+  const std::vector<const StatusReport::Member*> named = members_named(report, change.name);
   if (change.kind == RingChange::Kind::remove) {
     return std::all_of(named.begin(), named.end(), [](const auto* member) { return is_out(*member); });
   }
@@ -79,18 +88,19 @@ bool is_part_of(const RingChange& change, std::string_view named) {
 
 std::string idle_node(const StatusReport& report, const std::vector<std::string>& nodes) {
   for (const std::string& name : nodes) {
-    const StatusReport::Member* idle = nullptr;
-    bool has_older_incarnation =
-        false;  // another incarnation is still in the ring; the node takes its old places by itself
-    for (const auto& member : report.members) {
-      if (member.name != name || member.state == "gone") continue;
-      if (is_out(member) && member.lease_ms > 0) {
-        idle = &member;
+    int64_t idle = 0, workers = 1;
+    // Another incarnation is still in the ring; the node takes its old places by itself.
+    bool has_older_incarnation = false;
+    for (const StatusReport::Member* const member : members_named(report, name)) {
+      if (member->state == "gone") continue;
+      workers = std::max(workers, member->workers.value_or(1));
+      if (is_out(*member) && member->lease_ms > 0) {
+        ++idle;
       } else {
         has_older_incarnation = true;
       }
     }
-    if (idle != nullptr && !has_older_incarnation) return name;
+    if (idle >= workers && !has_older_incarnation) return name;
   }
   return "";
 }

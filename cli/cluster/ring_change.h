@@ -35,7 +35,7 @@ struct RingChange {
 // n1 200".
 [[nodiscard]] bool is_part_of(const RingChange& change, std::string_view named);
 
-// The first of `nodes` that has registered and is not in the ring, or an empty text.
+// The first of `nodes` that has registered, with all its workers, and is not in the ring, or an empty text.
 [[nodiscard]] std::string idle_node(const StatusReport& report, const std::vector<std::string>& nodes);
 
 // Follows a change that was sent, with the reports of the coordinators.

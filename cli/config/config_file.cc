@@ -18,7 +18,8 @@ constexpr size_t kFileBytesMax = 1024 * 1024;
 
 bool takes_number(SettingType type) {
   return type == SettingType::integer || type == SettingType::milliseconds || type == SettingType::bytes ||
-         type == SettingType::derived_port || type == SettingType::bytes_or_percent;
+         type == SettingType::derived_port || type == SettingType::count_or_auto ||
+         type == SettingType::bytes_or_percent;
 }
 
 bool takes_text(SettingType type) {
@@ -38,6 +39,8 @@ std::string_view expected_type(SettingType type) {
       return "a whole number, or a string such as \"64mb\" or \"5%\"";
     case SettingType::derived_port:
       return "a whole number, \"auto\" or \"none\"";
+    case SettingType::count_or_auto:
+      return "a whole number, or \"auto\"";
     case SettingType::address_list:
       return "a string in quotes, or a list of strings";
     case SettingType::text:

@@ -1,7 +1,12 @@
 #include "cli/config/config_rewrite.h"
 
+#include <fcntl.h>
+#include <sys/file.h>
+
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
+#include <filesystem>
 #include <set>
 #include <system_error>
 #include <vector>
@@ -12,6 +17,7 @@
 #include "cli/config/config_file.h"
 #include "cli/config/toml_text.h"
 #include "cli/host/system.h"
+#include "io/fd.h"
 
 namespace chainring::cli {
 namespace {
@@ -41,7 +47,18 @@ bool has_secret(std::string_view text, const std::string& file) {
          });
 }
 
+// Workers share one file, so they rewrite it one at a time. The lock is on the folder, because the file is replaced.
+io::Fd lock_folder_of(const std::string& file) {
+  std::error_code missing;
+  const std::filesystem::path folder = std::filesystem::canonical(file, missing).parent_path();
+  io::Fd fd(::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  while (fd.is_open() && ::flock(fd.number(), LOCK_EX) != 0 && errno == EINTR) {
+  }
+  return fd;
+}
+
 Status write_changes(const std::string& file, const Settings& before, const Settings& now) {
+  const io::Fd lock = lock_folder_of(file);
   const Result<std::string> text = read_file(file);
   if (!text) return text.status();
   const Result<std::string> rewritten = rewritten_config(config_text(*text), file, before, now);

@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <csignal>
 #include <cstring>
+#include <span>
 
 #include "base/text.h"
 #include "io/fd.h"
@@ -21,9 +22,11 @@ struct Prepared {
   char* const* arguments;
   char* const* environment;
   int input;
-  int output;
+  int output;  // -1: the child keeps those of its parent
   int report;  // receives errno when exec fails
   pid_t parent;
+  std::span<const int> inherited;
+  bool own_group;
 };
 
 // Runs in the child between fork and exec, so it makes only calls that are safe there.
@@ -33,12 +36,15 @@ struct Prepared {
   sigprocmask(SIG_SETMASK, &none, nullptr);
   ::signal(SIGPIPE, SIG_DFL);
   ::signal(io::kStopSignal, SIG_DFL);  // ends a child that is too young to handle it, and so holds no data
-  ::setpgid(0, 0);
+  if (child.own_group) ::setpgid(0, 0);
   ::prctl(PR_SET_PDEATHSIG, io::kStopSignal);
   if (::getppid() != child.parent) ::_exit(1);  // the parent died before prctl()
   ::dup2(child.input, STDIN_FILENO);
-  ::dup2(child.output, STDOUT_FILENO);
-  ::dup2(child.output, STDERR_FILENO);
+  if (child.output >= 0) {
+    ::dup2(child.output, STDOUT_FILENO);
+    ::dup2(child.output, STDERR_FILENO);
+  }
+  for (const int fd : child.inherited) ::fcntl(fd, F_SETFD, 0);
   ::execve(child.executable, child.arguments, child.environment);
   const int error = errno;
   static_cast<void>(!::write(child.report, &error, sizeof error));
@@ -62,16 +68,21 @@ Result<pid_t> start_child(const ChildCommand& command) {
   const std::vector<char*> arguments = exec_list(command.arguments);
   const std::vector<char*> environment = exec_list(command.environment);
   const io::Fd input(::open("/dev/null", O_RDONLY | O_CLOEXEC));
-  const io::Fd output(::open(command.output_file.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600));
-  int ends[2];
-  if (!input.is_open() || !output.is_open() || ::pipe2(ends, O_CLOEXEC) != 0) {
+  const bool redirects = !command.output_file.empty();
+  const io::Fd output(redirects ? ::open(command.output_file.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600)
+                                : -1);
+  if (redirects && !output.is_open()) {
     return Status(ErrorCode::io_error, concat("cannot write ", command.output_file, ": ", std::strerror(errno)));
+  }
+  int ends[2];
+  if (!input.is_open() || ::pipe2(ends, O_CLOEXEC) != 0) {
+    return Status(ErrorCode::resource_exhausted, concat("cannot start a process: ", std::strerror(errno)));
   }
   const io::Fd reading(ends[0]);
   io::Fd writing(ends[1]);
   const Prepared prepared{
-      command.executable.c_str(), arguments.data(), environment.data(), input.number(), output.number(),
-      writing.number(),           ::getpid()};
+      command.executable.c_str(), arguments.data(), environment.data(), input.number(),   output.number(),
+      writing.number(),           ::getpid(),       command.inherited,  command.own_group};
   const pid_t pid = ::fork();
   if (pid == 0) exec_child(prepared);
   if (pid < 0) return Status(ErrorCode::resource_exhausted, concat("cannot start a process: ", std::strerror(errno)));

@@ -16,14 +16,17 @@ struct ChildCommand {
   std::string executable;
   std::vector<std::string> arguments;    // with the program's name first
   std::vector<std::string> environment;  // "NAME=value"; all that the child gets
-  std::string output_file;               // standard output and error are appended here
+  std::string output_file;               // standard output and error are appended here; empty: they are inherited
+  std::vector<int> inherited = {};       // further descriptors that the child gets, under the same numbers
+  // With a process group of its own, a Ctrl-C in the terminal reaches only this process, which then stops its children
+  // in order. Without one, what is sent to the group of this process reaches the child too.
+  bool own_group = true;
 };
 
 // The null-terminated list of pointers that exec() takes. The strings must outlive it.
 [[nodiscard]] std::vector<char*> exec_list(const std::vector<std::string>& strings);
 
-// The child has its own process group. So a Ctrl-C in the terminal reaches only this process, which then stops its
-// children in order. When this process dies, the kernel sends the child io::kStopSignal [one-shutdown].
+// When this process dies, the kernel sends the child io::kStopSignal [one-shutdown].
 [[nodiscard]] Result<pid_t> start_child(const ChildCommand& command);
 
 // How a child ended. text() is "was killed by signal 9" or "exited with status 1".

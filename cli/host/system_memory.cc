@@ -10,16 +10,6 @@
 namespace chainring::cli {
 namespace {
 
-// A container often has its own cgroup mounted at the top, so that the folders of `path` do not exist.
-void lower_by_cgroups(const std::string& top, std::string_view path, std::string_view file, SystemMemory& memory) {
-  for (bool at_top = false; !at_top; path = path.substr(0, path.rfind('/'))) {
-    at_top = !path.starts_with('/');
-    const Result<std::string> text = read_file(concat(top, at_top ? "" : path, '/', file));
-    const std::optional<int64_t> limit = text ? parse_int(text->substr(0, text->find('\n'))) : std::nullopt;
-    if (limit && *limit > 0 && *limit < memory.bytes) memory = {*limit, true};
-  }
-}
-
 // Each line is "number:controllers:path". The line of version 2 has no controllers.
 std::string_view cgroup_path(std::string_view membership, std::string_view controller) {
   while (!membership.empty()) {
@@ -36,10 +26,28 @@ std::string_view cgroup_path(std::string_view membership, std::string_view contr
 
 }  // namespace
 
+// A container often has its own cgroup mounted at the top, so that the folders of the path do not exist.
+std::vector<std::string> cgroup_values(const std::string& top, std::string_view membership, std::string_view controller,
+                                       std::string_view file) {
+  std::vector<std::string> values;
+  std::string_view path = cgroup_path(membership, controller);
+  for (bool at_top = false; !at_top; path = path.substr(0, path.rfind('/'))) {
+    at_top = !path.starts_with('/');
+    const Result<std::string> text = read_file(concat(top, at_top ? "" : path, '/', file));
+    if (text) values.push_back(text->substr(0, text->find('\n')));
+  }
+  return values;
+}
+
 SystemMemory find_system_memory(const std::string& root, std::string_view membership, int64_t machine_bytes) {
   SystemMemory memory{machine_bytes, false};
-  lower_by_cgroups(root, cgroup_path(membership, ""), "memory.max", memory);
-  lower_by_cgroups(root + "/memory", cgroup_path(membership, "memory"), "memory.limit_in_bytes", memory);
+  for (const auto& values : {cgroup_values(root, membership, "", "memory.max"),
+                             cgroup_values(root + "/memory", membership, "memory", "memory.limit_in_bytes")}) {
+    for (const std::string& value : values) {
+      const int64_t limit = parse_int(value).value_or(0);
+      if (limit > 0 && limit < memory.bytes) memory = {limit, true};
+    }
+  }
   return memory;
 }
 

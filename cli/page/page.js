@@ -200,14 +200,14 @@ const COLUMNS = Object.entries({
 });
 
 function nodeRow(member) {
-  const {name, zone} = member;
+  const {name, zone, worker_of} = member;
   const tag =
     el('span', {class: `tag ${colourOf(name)}`, 'aria-hidden': true}, labelOf(name) !== name && labelOf(name));
   const button =
     {type: 'button', value: name, 'aria-pressed': name === view.chosen, title: 'Show its slots and its load'};
   return el('tr', {},
     el('th', {scope: 'row'}, el('button', button, tag, named(name)),
-      small(address(member), zone && [' · ', named(zone)])),
+      small(address(member), worker_of && [' · worker of ', named(worker_of)], zone && [' · ', named(zone)])),
     COLUMNS.map(([label, cell]) => el('td', {'data-label': label}, cell(member, loadOf(member)))));
 }
 
@@ -237,7 +237,8 @@ function drawLists() {
     items.length > ROWS_MAX && el('li', {}, `and ${items.length - ROWS_MAX} more`),
     items.length === 0 && el('li', {class: 'faint'}, 'None.'));
   const row = (process, level, state) =>
-    [el('b', {}, named(process.name)), ' ', stated(level, state), small(address(process))];
+    [el('b', {}, named(process.name)), ' ', stated(level, state),
+      small(address(process), process.worker_of && [' · worker of ', named(process.worker_of)])];
   list('hot', status.hot_slots.slice(0, 5), ({slot, head, busy_us_per_s}) =>
     [el('b', {}, `${slot}`), ' at ', named(head), ` · ${micros(busy_us_per_s)} of work/s`]);
   list('coordinators', status.coordinators, one =>

@@ -20,6 +20,7 @@
 #include "cli/host/system_memory.h"
 #include "cli/page/pages.h"
 #include "cli/up/cluster_plan.h"
+#include "cli/workers/parent_link.h"
 #include "io/crash_handler.h"
 #include "io/entropy.h"
 #include "io/logger.h"
@@ -70,14 +71,17 @@ void count_files(session::ProcessFigures& figures) {
 
 // Does beside a role what a Process cannot do itself. It refreshes the system's figures for INFO (processor time,
 // memory), opens HTTP once the role listens, and tells the log and the service manager when the role begins to serve.
+// A worker tells its parent instead of the service manager.
 class MeasuredProcess final : public Process {
  public:
   using OnStarted = std::function<Status()>;
-  MeasuredProcess(Process& process, session::ProcessFigures& figures, Pages& pages, Log& log, OnStarted on_started)
+  MeasuredProcess(Process& process, session::ProcessFigures& figures, Pages& pages, Log& log, ParentLink* parent,
+                  OnStarted on_started)
       : process_(process),
         figures_(figures),
         pages_(pages),
         log_(log),
+        parent_(parent),
         on_started_(std::move(on_started)),
         service_socket_(take_service_socket()),
         service_(io::read_mono()) {}
@@ -94,8 +98,9 @@ class MeasuredProcess final : public Process {
     refresh(figures_);
     refresh_at_ = now.mono + kFiguresEvery;
     if (!serves_) figures_.startup_bytes = figures_.rss_bytes;
-    if (serves_ && service_socket_.empty()) return;
+    if (serves_ && service_socket_.empty() && parent_ == nullptr) return;
     const Status health = process_.health(now);
+    if (parent_ != nullptr) parent_->report(health, stop_progress());
     if (!service_socket_.empty()) {
       const auto send = [&](std::string_view text) { return tell_service_manager(service_socket_, text); };
       service_.update(health, now.mono, send);
@@ -106,8 +111,8 @@ class MeasuredProcess final : public Process {
     log_.info("serving");
   }
   Micros next_wake() const override {
-    const bool told =
-        serves_ && (service_socket_.empty() || (service_.told_ready() && service_.told_progress(stop_progress())));
+    const bool told = serves_ && (parent_ == nullptr || parent_->has_reported(stop_progress())) &&
+                      (service_socket_.empty() || (service_.told_ready() && service_.told_progress(stop_progress())));
     return std::min({process_.next_wake(), pages_.next_tick(), told ? kNever : refresh_at_});
   }
   void request_stop(Now now) override { process_.request_stop(now); }
@@ -125,6 +130,7 @@ class MeasuredProcess final : public Process {
   session::ProcessFigures& figures_;
   Pages& pages_;
   Log& log_;
+  ParentLink* const parent_;  // nullptr: this process is not a worker
   const OnStarted on_started_;
   const std::string service_socket_;  // empty: no service manager waits for this process
   ServiceReport service_;
@@ -220,6 +226,14 @@ std::string exit_frame(Incarnation node) {
   return frame;
 }
 
+// Makes CONFIG SET at this worker reach the other workers, and the reverse [workers-agree].
+void share_settings(ParentLink& parent, io::Loop& loop, session::RoleFacts& facts) {
+  facts.on_config_set = [&parent](const Settings& now, auto pairs) { parent.on_config_set(now, pairs); };
+  facts.take_config_setter = [&parent, &loop](ParentLink::Setter set) {
+    loop.watch_readable(parent.fd(), [&parent, setter = std::move(set)] { return parent.receive(setter); });
+  };
+}
+
 int fail(const Status& status, Log* log) {
   if (log != nullptr) log->error(status.message());
   std::fputs(concat("chainring: ", printable(status.message()), '\n').c_str(), stderr);
@@ -230,6 +244,12 @@ int fail(const Status& status, Log* log) {
 
 int run_role(const RoleCommand& command, const RoleFactory& make) {
   Settings settings = command.settings;
+  std::unique_ptr<ParentLink> parent;
+  if (is_worker_process()) {
+    Result<std::unique_ptr<ParentLink>> inherited = ParentLink::inherit(settings);
+    if (!inherited) return fail(inherited.status(), nullptr);
+    parent = *std::move(inherited);
+  }
   settings.set_system_memory(own_system_memory(std::string(settings.text(Setting::cgroup_dir))));
   const std::string log_file(settings.text(Setting::logfile));
   const std::string name(settings.text(Setting::name));
@@ -247,6 +267,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   network.local_sockets = settings.number(Setting::local_sockets) != 0;
   const std::string bind(settings.text(Setting::bind));
   network.lookup = io::look_up_beside(bind);
+  if (parent) network.open_listener = [&](const Address& address) { return parent->take_listener(address); };
   io::Loop loop(log, network);
   session::CrashFrame crash_frame(io::read_entropy(), concat(role_name(settings.role()), ' ', name));
   const Incarnation incarnation = settings.role() == kNodeRole ? own_incarnation() : 0;
@@ -262,7 +283,8 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
 
   SeededRandom random(io::read_entropy());
   session::ProcessFigures figures;
-  ConfigRewriter rewriter(command.config_file, settings, command.from_environment);
+  // What a restarted worker has inherited from CONFIG SET is not in the file yet.
+  ConfigRewriter rewriter(command.config_file, parent ? command.settings : settings, command.from_environment);
   session::RoleFacts facts = facts_of_this_process(command.config_file, figures);
   facts.incarnation = incarnation;
   for (const Setting id : command.from_environment) {
@@ -277,12 +299,14 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
     log.set_min_level(io::log_level(now.text(Setting::loglevel)));
     loop.transport().set_keepalive(static_cast<int>(now.number(Setting::tcp_keepalive)));
   };
+  if (parent) share_settings(*parent, loop, facts);
   Pages pages(std::string(role_name(settings.role())), name);
   facts.on_status = [&](std::string_view payload, Micros now) { pages.on_status(payload, now); };
   const auto role =
       make(RoleParts{settings, loop.transport(), random, log, std::move(facts), [&] { return loop.waker(); }});
   if (!role) return fail(role.status(), log_beside_stderr);
-  MeasuredProcess process(**role, figures, pages, log, [&] { return serve_http(loop, settings, process, pages, log); });
+  MeasuredProcess process(**role, figures, pages, log, parent.get(),
+                          [&] { return serve_http(loop, settings, process, pages, log); });
   const Status outcome = loop.run(process);
   log.write_counts();
   if (!outcome.ok()) return fail(outcome, log_beside_stderr);

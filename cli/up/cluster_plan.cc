@@ -1,13 +1,14 @@
 #include "cli/up/cluster_plan.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <numeric>
 
+#include "base/settings/worker_name.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/config/config_file.h"
 #include "cli/config/toml_text.h"
+#include "cli/host/core_count.h"
 #include "cli/host/system_memory.h"
 
 namespace chainring::cli {
@@ -90,20 +91,26 @@ std::string_view how_to_change(std::string_view field) {
   return "; leave the option out,";
 }
 
-// Adds a process to the plan. Returns false when its port or its HTTP port is invalid or already taken.
-bool add_process(ClusterPlan& plan, Role role, const std::string& name, int port, const std::string& directory) {
-  const auto collides = [port](const PlannedProcess& other) {
-    return other.port == port || std::abs(other.port - port) == kHttpPortOffset;
-  };
-  if (port <= 0 || port + kHttpPortOffset > 65535 || std::ranges::any_of(plan.processes, collides)) return false;
-  plan.processes.push_back({role, name, static_cast<uint16_t>(port), concat(directory, '/', name)});
-  return true;
+// The HTTP ports of the first router's workers count up from its own, so the nodes begin above them.
+int node_port(int number, const ClusterShape& shape, int workers) {
+  return shape.port + std::max(kNodePortOffset + 1, workers) + (number - 1) * workers;
+}
+
+// Adds a process to the plan, and its ports to `taken`. Returns false when one of them is invalid or already taken.
+bool add_process(ClusterPlan& plan, std::set<int>& taken, Role role, const std::string& name, int port,
+                 const std::string& directory) {
+  if (port <= 0 || port > 65535) return false;
+  plan.processes.push_back({role, name, static_cast<uint16_t>(port), concat(directory, '/', name),
+                            role == kCoordinatorRole ? 1 : plan.workers});
+  return std::ranges::all_of(ports_of(plan.processes.back()),
+                             [&](int one) { return one <= 65535 && taken.insert(one).second; });
 }
 
 // Settings of a child process that come from the plan and not from the options of `up`.
 bool is_planned(Setting id) {
   return id == Setting::name || id == Setting::port || id == Setting::dir || id == Setting::logfile ||
-         id == Setting::coordinators || id == Setting::initial_nodes || id == Setting::copies || id == Setting::bind;
+         id == Setting::coordinators || id == Setting::initial_nodes || id == Setting::copies || id == Setting::bind ||
+         id == Setting::workers;
 }
 
 }  // namespace
@@ -167,9 +174,24 @@ Result<ClusterShape> resolve_shape(const UpCommand& up, const std::optional<Clus
   return shape;
 }
 
-PlannedProcess planned_node(int number, const ClusterShape& shape, const std::string& directory) {
-  return {kNodeRole, node_name(number), static_cast<uint16_t>(shape.port + kNodePortOffset + number),
-          concat(directory, '/', node_name(number))};
+PlannedProcess planned_node(int number, const ClusterShape& shape, const std::string& directory, int workers) {
+  const int port = std::min(node_port(number, shape, workers), 65535);
+  return {kNodeRole, node_name(number), static_cast<uint16_t>(port), concat(directory, '/', node_name(number)),
+          workers};
+}
+
+std::vector<int> ports_of(const PlannedProcess& process) {
+  std::vector<int> ports;
+  for (int i = 0; i < process.workers; ++i) {
+    if (i == 0 || process.role == kNodeRole) ports.push_back(process.port + i);
+    ports.push_back(process.port + kHttpPortOffset + i);
+  }
+  return ports;
+}
+
+std::string node_of_member(const std::string& member) {
+  const std::optional<WorkerName> worker = parse_worker_name(member);
+  return worker ? std::string(worker->parent) : member;
 }
 
 std::string_view role_name(Role role) {
@@ -197,15 +219,18 @@ Result<ClusterPlan> plan_cluster(const ClusterShape& shape, const Settings& up, 
   plan.shape = shape;
   plan.bind = up.text(Setting::bind);
   plan.host = up.announced_host();
+  plan.workers = worker_count(up, static_cast<int>(shape.nodes.size()));
+  std::set<int> taken;
   bool fits = true;
   for (int i = 0; i < shape.coordinators; ++i) {
-    fits &= add_process(plan, kCoordinatorRole, concat('c', i + 1), shape.port + kCoordinatorPortOffset + i, directory);
+    fits &= add_process(plan, taken, kCoordinatorRole, concat('c', i + 1), shape.port + kCoordinatorPortOffset + i,
+                        directory);
   }
   for (const int number : shape.nodes) {
-    fits &= add_process(plan, kNodeRole, node_name(number), shape.port + kNodePortOffset + number, directory);
+    fits &= add_process(plan, taken, kNodeRole, node_name(number), node_port(number, shape, plan.workers), directory);
   }
   for (int i = 0; i < shape.routers; ++i) {
-    fits &= add_process(plan, kRouterRole, concat('r', i + 1), shape.port - i, directory);
+    fits &= add_process(plan, taken, kRouterRole, concat('r', i + 1), shape.port - i * plan.workers, directory);
   }
   if (!fits) {
     return Status(ErrorCode::invalid_argument,
@@ -224,7 +249,7 @@ int64_t memory_share(const ClusterPlan& plan, Role role, const Settings& setting
     return std::max<int64_t>(std::ranges::count(plan.processes, of, &PlannedProcess::role), 1);
   };
   const int64_t others = (count(kCoordinatorRole) + 1) * kOtherProcessBaseBytes / 2 / percent + 1;
-  const int64_t router = std::max(12 / count(kRouterRole), 3 * kOtherProcessBaseBytes / 2 / percent + 1);
+  const int64_t router = std::max(12 / count(kRouterRole), plan.workers * 3 * kOtherProcessBaseBytes / 2 / percent + 1);
   const int64_t node = (100 - others - router * count(kRouterRole)) / count(kNodeRole);
   return std::clamp<int64_t>(role == kRouterRole ? router : node, 1, 100);
 }
@@ -257,6 +282,7 @@ ChildSettings child_settings(const ClusterPlan& plan, const PlannedProcess& proc
   add(Setting::name, process.name);
   add(Setting::bind, plan.bind);
   add(Setting::port, std::to_string(process.port));
+  if (process.workers > 1) add(Setting::workers, std::to_string(process.workers));
   add(Setting::coordinators, coordinator_list(plan));
   add(Setting::dir, data_directory(process));
   add(Setting::logfile, concat(process.directory, "/log"));

@@ -1,7 +1,8 @@
 // Plans the processes of `chainring up`: names, ports, directories, configuration files. Pure.
 //
 // Ports (P is the first router's): routers P, P-1, P-2 ...; node nK P+21+K; coordinators from P-78. Each process
-// answers HTTP at its port + 1000. Thread-safety: pure functions.
+// answers HTTP at its port + 1000. With N workers, each node and router takes N times as many ports.
+// Thread-safety: pure functions.
 #pragma once
 
 #include <optional>
@@ -42,12 +43,17 @@ struct PlannedProcess {
   std::string name;
   uint16_t port;
   std::string directory;  // belongs to this process alone
+  int workers = 1;
 };
+[[nodiscard]] std::vector<int> ports_of(const PlannedProcess& process);  // with those for HTTP; they may exceed 65535
+// The name of the process of `up` that runs this member of the ring: "n1" for n1, and for its worker n1-2.
+[[nodiscard]] std::string node_of_member(const std::string& member);
 [[nodiscard]] std::string_view role_name(Role role);
 [[nodiscard]] std::string data_directory(const PlannedProcess& process);  // its setting `dir`
 
 // The node nK of a cluster, where K is `number`.
-[[nodiscard]] PlannedProcess planned_node(int number, const ClusterShape& shape, const std::string& directory);
+[[nodiscard]] PlannedProcess planned_node(int number, const ClusterShape& shape, const std::string& directory,
+                                          int workers = 1);
 
 struct ClusterPlan {
   std::string bind;
@@ -55,6 +61,7 @@ struct ClusterPlan {
   // In starting order: coordinators, nodes, routers.
   std::vector<PlannedProcess> processes;
   ClusterShape shape;
+  int workers = 1;  // of each node and router
 };
 
 // "node n1 127.0.0.1:7401", as `up` prints it.

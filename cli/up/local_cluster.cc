@@ -15,15 +15,13 @@
 namespace chainring::cli {
 namespace {
 
-constexpr Micros kFirstRestartDelay = kMicrosPerSecond / 2;
-constexpr Micros kLongestRestartDelay = 30 * kMicrosPerSecond;
-constexpr Micros kStableAfter = 60 * kMicrosPerSecond;  // a child that ran this long restarts after the shortest delay
 constexpr Micros kNodeStopTimeout = 10 * kMicrosPerSecond;
 constexpr size_t kOutputTailBytesMax = 2000;
 
 std::string config_path(const PlannedProcess& process) { return process.directory + "/config.toml"; }
 std::string output_path(const PlannedProcess& process) { return process.directory + "/output"; }
 std::string pid_path(const PlannedProcess& process) { return process.directory + "/pid"; }
+void remove_pid_file(const PlannedProcess& process) { ::unlink(pid_path(process).c_str()); }
 
 // The end of the child's output.
 std::string output_tail(const PlannedProcess& process) {
@@ -66,7 +64,7 @@ LocalCluster::~LocalCluster() {
 }
 
 Status LocalCluster::check_ports(const PlannedProcess& process) const {
-  for (const int port : {int{process.port}, process.port + kHttpPortOffset}) {
+  for (const int port : ports_of(process)) {
     const auto listener = io::open_listener({plan_.bind, static_cast<uint16_t>(port)});
     if (listener) continue;
     return Status(listener.status().code(), concat(role_name(process.role), ' ', process.name, ": ",
@@ -120,8 +118,8 @@ void LocalCluster::stop_node(const std::string& name, Micros now) {
   for (Member& member : members_) {
     if (member.process.name != name || member.is_leaving()) continue;
     member.kill_at = now + kNodeStopTimeout;
-    member.restart_at = kNever;
-    if (member.pid != 0) ::kill(member.pid, io::kStopSignal);
+    member.child.cancel_restart();
+    member.child.signal(io::kStopSignal);
   }
   remove_stopped_members();  // it may not be running
 }
@@ -131,7 +129,7 @@ bool LocalCluster::has(const std::string& name) const {
 }
 
 void LocalCluster::remove_stopped_members() {
-  std::erase_if(members_, [](const Member& member) { return member.is_leaving() && member.pid == 0; });
+  std::erase_if(members_, [](const Member& member) { return member.is_leaving() && !member.child.runs(); });
   std::erase_if(plan_.processes, [&](const PlannedProcess& process) { return !has(process.name); });
 }
 
@@ -141,7 +139,7 @@ void LocalCluster::start_all(Micros now) {
 
 void LocalCluster::start_again(Role role, Micros now) {
   for (Member& member : members_) {
-    if (member.pid == 0 && member.process.role == role) start_or_wait(member, now);
+    if (!member.child.runs() && member.process.role == role) start_or_wait(member, now);
   }
 }
 
@@ -151,12 +149,7 @@ Status LocalCluster::start(Member& member, Micros now) {
                                      config_path(process)};
   arguments.insert(arguments.end(), member.options.begin(), member.options.end());
   if (process.role == kNodeRole) member.incarnation = choose_child_incarnation(member.environment);
-  const Result<pid_t> pid = start_child({executable_, std::move(arguments), member.environment, output_path(process)});
-  if (!pid) return pid.status();
-  member.pid = *pid;
-  member.started_at = now;
-  member.restart_at = kNever;
-  return {};
+  return member.child.start({executable_, std::move(arguments), member.environment, output_path(process)}, now);
 }
 
 // The program may be missing while it is built again, and the system may lack processes or space on the disk. The
@@ -172,16 +165,14 @@ bool LocalCluster::start_or_wait(Member& member, Micros now) {
 }
 
 void LocalCluster::start_later(Member& member, std::string_view why, Micros now) {
-  member.restart_delay =
-      member.restart_delay == 0 ? kFirstRestartDelay : std::min(2 * member.restart_delay, kLongestRestartDelay);
-  member.restart_at = now + member.restart_delay;
+  const Micros delay = member.child.schedule_restart(now);
   print_(concat(role_name(member.process.role), ' ', member.process.name, " will be started again in ",
-                member.restart_delay / kMicrosPerMilli, " ms; ", why));
+                delay / kMicrosPerMilli, " ms; ", why));
 }
 
 // The file is for the operator. While it cannot be written, check_child() tries again.
 void LocalCluster::note_pid(Member& member) {
-  const Status noted = write_file(pid_path(member.process), concat(member.pid, '\n'));
+  const Status noted = write_file(pid_path(member.process), concat(member.child.pid(), '\n'));
   const bool was_told = std::exchange(member.lacks_pid_file, !noted.ok());
   if (!noted.ok() && !was_told) print_(concat(noted.message(), "; retrying"));
 }
@@ -196,23 +187,24 @@ Status LocalCluster::check_children(Micros now) {
 
 Status LocalCluster::check_child(Member& member, Micros now) {
   const PlannedProcess& process = member.process;
-  if (member.pid != 0) {
-    const pid_t pid = member.pid;
-    const std::optional<ChildExit> end = reap_child(pid);
+  if (member.child.runs()) {
+    const pid_t pid = member.child.pid();
+    const std::optional<ChildExit> end = member.child.poll();
     if (!end) {
-      if (member.kill_at <= now) ::kill(pid, SIGKILL);
+      if (member.kill_at <= now) member.child.signal(SIGKILL);
       if (member.lacks_pid_file) note_pid(member);
       return {};
     }
-    note_exit(member, *end);
+    tell_of_exit(member);
+    remove_pid_file(process);
     if (member.is_leaving()) return {};
     if (process.role == kNodeRole) ++node_exits_;
     print_(concat(role_name(process.role), ' ', process.name, " (pid ", pid, ") ", end->text()));
     return on_child_exit(member, *end, now);
   }
-  if (member.restart_at > now) return {};
+  if (member.child.restart_at() > now) return {};
   if (start_or_wait(member, now)) {
-    print_(concat(role_name(process.role), ' ', process.name, " was started again, pid ", member.pid));
+    print_(concat(role_name(process.role), ' ', process.name, " was started again, pid ", member.child.pid()));
   }
   return {};
 }
@@ -223,25 +215,13 @@ Status LocalCluster::on_child_exit(Member& member, const ChildExit& end, Micros 
                   concat(member.process.name, " could not start: ", output_tail(member.process)));
   }
   if (!restart_) return {};
-  if (now - member.started_at >= kStableAfter) member.restart_delay = 0;
   start_later(member, concat("its log is ", member.process.directory, "/log"), now);
   return {};
 }
 
-void LocalCluster::note_exit(Member& member, const ChildExit& end) {
-  if (member.process.role == kNodeRole) {
-    Settings settings = settings_;
-    if (settings.set(Setting::coordinators, coordinator_list(plan_)).ok())
-      exit_notices_.tell(member.incarnation, settings);
-  }
-  member.pid = 0;
-  member.last_exit = end;
-  ::unlink(pid_path(member.process).c_str());
-}
-
 void LocalCluster::signal_all(int number, Role role) {
   for (const Member& member : members_) {
-    if (member.pid != 0 && member.process.role == role) ::kill(member.pid, number);
+    if (member.process.role == role) member.child.signal(number);
   }
 }
 
@@ -249,12 +229,20 @@ void LocalCluster::signal_all(int number) {
   for (const Role role : {kCoordinatorRole, kNodeRole, kRouterRole}) signal_all(number, role);
 }
 
+void LocalCluster::tell_of_exit(const Member& member) {
+  if (member.process.role != kNodeRole) return;
+  Settings settings = settings_;
+  if (!settings.set(Setting::coordinators, coordinator_list(plan_)).ok()) return;
+  exit_notices_.tell(member.incarnation, settings);
+}
+
 int LocalCluster::count_running(Role role) {
   int running = 0;
   for (Member& member : members_) {
-    if (member.pid == 0 || member.process.role != role) continue;
-    if (const std::optional<ChildExit> end = reap_child(member.pid)) {
-      note_exit(member, *end);
+    if (!member.child.runs() || member.process.role != role) continue;
+    if (member.child.poll()) {
+      tell_of_exit(member);
+      remove_pid_file(member.process);
     } else {
       ++running;
     }
@@ -265,14 +253,16 @@ int LocalCluster::count_running(Role role) {
 void LocalCluster::kill_all(Role role) {
   signal_all(SIGKILL, role);
   for (Member& member : members_) {
-    if (member.pid != 0 && member.process.role == role) note_exit(member, await_child(member.pid));
+    if (!member.child.runs() || member.process.role != role) continue;
+    member.child.kill();
+    remove_pid_file(member.process);
   }
 }
 
 std::set<std::string> LocalCluster::running(Role role) const {
   std::set<std::string> names;
   for (const Member& member : members_) {
-    if (member.pid != 0 && member.process.role == role) names.insert(member.process.name);
+    if (member.child.runs() && member.process.role == role) names.insert(member.process.name);
   }
   return names;
 }
@@ -280,10 +270,8 @@ std::set<std::string> LocalCluster::running(Role role) const {
 std::map<std::string, std::string> LocalCluster::failed_nodes() const {
   std::map<std::string, std::string> failed;
   for (const Member& member : members_) {
-    if (member.process.role != kNodeRole || member.pid != 0 || !member.last_exit) continue;
-    // The stop signal kills only a process that has just been started.
-    const int harmless = member.last_exit->by_signal ? io::kStopSignal : 0;
-    if (member.last_exit->number != harmless) failed[member.process.name] = member.last_exit->text();
+    const std::optional<ChildExit> failure = member.child.failure();
+    if (member.process.role == kNodeRole && failure) failed[member.process.name] = failure->text();
   }
   return failed;
 }

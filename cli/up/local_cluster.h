@@ -13,7 +13,7 @@
 
 #include "base/time.h"
 #include "cli/cluster/exit_notices.h"
-#include "cli/host/child.h"
+#include "cli/host/supervised_child.h"
 #include "cli/up/cluster_plan.h"
 
 namespace chainring::cli {
@@ -30,7 +30,7 @@ class LocalCluster {
 
   [[nodiscard]] const ClusterPlan& plan() const { return plan_; }
 
-  // Returns an error if one of the two ports of this process is in use.
+  // Returns an error if one of the ports of this process is in use.
   [[nodiscard]] Status check_ports(const PlannedProcess& process) const;
   // Checks that all ports are free, and then creates the directories and configuration files.
   [[nodiscard]] Status prepare(const UpCommand& up);
@@ -63,17 +63,15 @@ class LocalCluster {
   [[nodiscard]] uint64_t node_exits() const { return node_exits_; }  // that nobody asked for
 
  private:
+  static constexpr RestartPolicy kRestarts{kMicrosPerSecond / 2, 30 * kMicrosPerSecond, 60 * kMicrosPerSecond};
+
   struct Member {
     PlannedProcess process;
     // Beside its configuration file; see ChildSettings.
     std::vector<std::string> options = {};
     std::vector<std::string> environment = {};
-    pid_t pid = 0;                // 0: not running
-    Incarnation incarnation = 0;  // of a node's last process
-    std::optional<ChildExit> last_exit = {};
-    Micros started_at = 0;
-    Micros restart_delay = 0;  // the delay before the last restart
-    Micros restart_at = kNever;
+    SupervisedChild child{kRestarts};
+    Incarnation incarnation = 0;  // of a node's last process; if it has workers, no member has this incarnation
     Micros kill_at = kNever;      // set while stop_node() waits for its end
     bool lacks_pid_file = false;  // it could not be written, and the operator was told
     [[nodiscard]] bool is_leaving() const { return kill_at != kNever; }
@@ -86,8 +84,8 @@ class LocalCluster {
   void note_pid(Member& member);
   [[nodiscard]] Status check_child(Member& member, Micros now);
   void remove_stopped_members();
+  void tell_of_exit(const Member& member);  // [early-failover]
   [[nodiscard]] Status on_child_exit(Member& member, const ChildExit& end, Micros now);
-  void note_exit(Member& member, const ChildExit& end);
 
   ClusterPlan plan_;
   const Settings& settings_;  // the secrets in it may change

@@ -18,6 +18,7 @@ namespace chainring::cli {
 namespace {
 
 constexpr Micros kLossCheckInterval = kMicrosPerSecond;
+constexpr Micros kWorkerLossCheckInterval = 5 * kMicrosPerSecond;  // `up` does not see the exit of a worker
 constexpr size_t kBackupsNamedMax = 4;
 
 // The files of SAVE and BGSAVE at all routers, with those that were kept. The newest comes first.
@@ -51,11 +52,12 @@ void LossNotice::check_start(const StatusReport& report) {
   const StatusReport::Loss loss = report.last_loss.value_or(StatusReport::Loss());
   known_version_ = loss.version;
   node_exits_ = cluster_.node_exits();
+  if (cluster_.plan().workers > 1) ask_at_ = io::read_mono() + kWorkerLossCheckInterval;
   warn_of_single_copies(report);
   for (const std::string& name : cluster_.running(kNodeRole)) {
     int64_t newest = 0;
     for (const StatusReport::Member& member : report.members) {
-      if (member.name == name) newest = std::max(newest, member.id);
+      if (node_of_member(member.name) == name) newest = std::max(newest, member.id);
     }
     if (newest != 0 && newest <= loss.last_member) return tell(loss);
   }
@@ -79,7 +81,8 @@ void LossNotice::check_running(Micros now) {
   const Result<StatusReport> report =
       ring_status(cluster_.plan(), std::string(settings_.text(Setting::requirepass)), kCoordinatorRole);
   const bool is_over = report && report->slots.served == kSlotCount && now >= lapsed_by_;
-  ask_at_ = is_over ? kNever : io::read_mono() + kLossCheckInterval;
+  ask_at_ = io::read_mono() + (is_over ? kWorkerLossCheckInterval : kLossCheckInterval);
+  if (is_over && cluster_.plan().workers == 1) ask_at_ = kNever;
   if (!report || !report->last_loss || report->last_loss->version <= known_version_) return;
   known_version_ = report->last_loss->version;
   tell(*report->last_loss);

@@ -18,7 +18,7 @@ class LossNotice {
   // Reports a loss that happened during this start. `report` is from when the cluster was ready.
   void check_start(const StatusReport& report);
   // Reports a loss while the cluster serves; call it regularly. It asks the coordinators only after a node has exited,
-  // until all slots are served again. That blocks for a bounded time.
+  // until all slots are served again, and every few seconds if nodes have workers. That blocks for a bounded time.
   void check_running(Micros now);
 
   // `all_slots`: no other keys are left, so an import overwrites nothing.

@@ -68,8 +68,8 @@ std::string NodeManager::answer(std::span<const std::string_view> words, UpPhase
 Result<ClusterShape> NodeManager::one_more() const {
   for (int number = 1; number <= kNodesMax; ++number) {
     if (std::find(shape_.nodes.begin(), shape_.nodes.end(), number) != shape_.nodes.end()) continue;
-    const PlannedProcess node = planned_node(number, shape_, directory_);
-    const bool fits = node.port > shape_.port && node.port + kHttpPortOffset <= 65535;  // no overflow of 16 bits
+    const PlannedProcess node = planned_node(number, shape_, directory_, cluster_.plan().workers);
+    const bool fits = std::ranges::max(ports_of(node)) <= 65535;
     if (!fits || cluster_.has(node.name) || !cluster_.check_ports(node).ok()) continue;
     ClusterShape shape = shape_;
     shape.nodes.insert(std::upper_bound(shape.nodes.begin(), shape.nodes.end(), number), number);
@@ -83,7 +83,7 @@ Result<std::string> NodeManager::add_node(Micros now) {
   const Result<ClusterShape> shape = one_more();
   if (!shape) return shape.status();
   const auto added = std::mismatch(shape_.nodes.begin(), shape_.nodes.end(), shape->nodes.begin()).second;
-  const PlannedProcess node = planned_node(*added, shape_, directory_);
+  const PlannedProcess node = planned_node(*added, shape_, directory_, cluster_.plan().workers);
   const ClusterShape before = shape_;
   if (Status saved = save_shape(*shape); !saved.ok()) return saved;
   if (Status started = cluster_.add_node(node, up_, now); !started.ok()) {

@@ -62,7 +62,7 @@ Result<Probe> ask_router(const RedisEndpoint& router, int nodes) {
 }  // namespace
 
 Probe probe_cluster(const ClusterPlan& plan, const std::string& password) {
-  const auto nodes = static_cast<int>(plan.shape.nodes.size());
+  const auto nodes = static_cast<int>(plan.shape.nodes.size()) * plan.workers;
   Probe probe;
   for (const PlannedProcess& process : plan.processes) {
     if (process.role != kRouterRole) continue;
@@ -112,9 +112,12 @@ std::vector<protocol::TableStatement> node_statements(const ClusterPlan& plan, c
   std::vector<protocol::TableStatement> statements;
   for (const PlannedProcess& process : plan.processes) {
     if (process.role != kNodeRole) continue;
-    const Result<RedisReply> answer = ask_once(endpoint(plan, process, password), {"RING", "TABLE"});
-    if (!answer) continue;
-    if (auto statement = decode<protocol::TableStatement>(answer->text)) statements.push_back(*std::move(statement));
+    RedisEndpoint worker = endpoint(plan, process, password);
+    for (int i = 0; i < process.workers; ++i, ++worker.port) {
+      const Result<RedisReply> answer = ask_once(worker, {"RING", "TABLE"});
+      if (!answer) continue;
+      if (auto statement = decode<protocol::TableStatement>(answer->text)) statements.push_back(*std::move(statement));
+    }
   }
   return statements;
 }

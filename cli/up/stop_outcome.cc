@@ -4,6 +4,7 @@
 
 #include "base/ids.h"
 #include "base/text.h"
+#include "cli/up/cluster_plan.h"
 
 namespace chainring::cli {
 namespace {
@@ -26,7 +27,7 @@ bool has_each_chain_saved(const StopFacts& facts) {
   for (const protocol::TableMember& member : newest->table.members) {
     const bool ran =
         std::ranges::count(facts.statements, member.incarnation, &protocol::TableStatement::incarnation) > 0;
-    if (ran && !facts.failed_nodes.contains(member.name)) saved.insert(member.id);
+    if (ran && !facts.failed_nodes.contains(node_of_member(member.name))) saved.insert(member.id);
   }
   return std::ranges::all_of(newest->table.ranges, [&](const protocol::TableRange& range) {
     return std::ranges::any_of(range.chain, [&](MemberId member) { return saved.contains(member); });
@@ -63,7 +64,7 @@ Status judge_stop(const StopFacts& facts) {
   }
   int64_t lost = kSlotCount - (facts.after ? facts.after->stop.saved : 0);
   if (facts.refusal.empty() || !facts.after) {
-    const auto has_failed = [&](const std::string& name) { return facts.failed_nodes.contains(name); };
+    const auto has_failed = [&](const std::string& name) { return facts.failed_nodes.contains(node_of_member(name)); };
     lost = std::min(lost, slots_held_only_by(*report, has_failed));
   }
   if (lost == 0) return {};
@@ -74,7 +75,8 @@ Status judge_stop(const StopFacts& facts) {
 
 bool can_be_rescued(const StatusReport& report, const std::set<std::string>& running) {
   if (std::ranges::count(report.problems, "disk_without_room", &StatusReport::Problem::kind) > 0) return true;
-  return slots_held_only_by(report, [&](const std::string& name) { return !running.contains(name); }) == 0;
+  return slots_held_only_by(report, [&](const std::string& name) { return !running.contains(node_of_member(name)); }) ==
+         0;
 }
 
 int64_t slots_with_one_copy(const StatusReport& report) {

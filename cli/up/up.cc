@@ -14,12 +14,12 @@
 #include "cli/console/print.h"
 #include "cli/console/secret_input.h"
 #include "cli/host/service_manager.h"
+#include "cli/host/signals.h"
 #include "cli/host/system.h"
 #include "cli/up/local_cluster.h"
 #include "cli/up/loss_notice.h"
 #include "cli/up/node_manager.h"
 #include "cli/up/probe.h"
-#include "cli/up/signals.h"
 #include "cli/up/stop_outcome.h"
 #include "io/directory_lock.h"
 #include "io/real_clock.h"
@@ -320,7 +320,7 @@ int run_up(UpCommand command) {
   for (const std::string& warning : command.warnings) print_error("up", warning);
   if (Status chosen = choose_peer_secret(command, directory); !chosen.ok()) return fail(chosen);
 
-  Signals signals;
+  Signals signals(Signals::ClosedTerminal::asks_to_stop);
   Result<ControlSocket> control = ControlSocket::open(directory);
   if (!control) return fail(control.status());
   LocalCluster cluster(*std::move(plan), command.settings, !command.no_restart, print_progress);

@@ -82,12 +82,15 @@ struct StatusSummary {
     std::string failure_host, zone;
     std::optional<MemberLoad> load;
     std::optional<Latency> reads, writes;
+    std::optional<std::string> worker_of = {};  // the name of its node, if that runs as several workers
+    std::optional<int64_t> workers = {};        // how many that node runs
   };
   struct Router {
     std::string name, host;
     int64_t port = 0;
     uint64_t version = 0;
     int64_t last_heard_ms = 0;
+    std::optional<std::string> worker_of = {};  // the name of its router, if that runs as several workers
   };
   // A slot may count in several of these states.
   struct SlotCounts {
@@ -166,8 +169,8 @@ BOOST_DESCRIBE_STRUCT(StatusSummary::MemberLoad, (Figures),
 BOOST_DESCRIBE_STRUCT(StatusSummary::Latency, (), (count, mean_us, p99_us))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Member, (),
                       (id, name, incarnation, host, port, state, lease_ms, renewed, head_slots, slots, weight, placed,
-                       failure_host, zone, load, reads, writes))
-BOOST_DESCRIBE_STRUCT(StatusSummary::Router, (), (name, host, port, version, last_heard_ms))
+                       failure_host, zone, load, reads, writes, worker_of, workers))
+BOOST_DESCRIBE_STRUCT(StatusSummary::Router, (), (name, host, port, version, last_heard_ms, worker_of))
 BOOST_DESCRIBE_STRUCT(StatusSummary::SlotCounts, (), (assigned, served, changing, lost, standing, short_of))
 BOOST_DESCRIBE_STRUCT(StatusSummary::HotSlot, (), (slot, busy_us_per_s, head))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Locks, (), (count, token, waiters, without_ttl, protected_keys))

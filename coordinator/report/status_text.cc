@@ -1,6 +1,8 @@
 #include "coordinator/report/status_text.h"
 
 #include <algorithm>
+#include <map>
+#include <set>
 
 #include "base/ids.h"
 #include "base/quantity.h"
@@ -70,6 +72,35 @@ std::string explanations_text(const StatusReport& report) {
   for (const auto& member : report.members) {
     const std::string explanation = explain_state(member);
     if (!explanation.empty()) append_text(out, "  ", member.name, ' ', explanation, '\n');
+  }
+  return out;
+}
+
+// One line for each node with workers, with the totals of its rows in the table.
+std::string workers_text(const StatusReport& report) {
+  struct Totals {
+    int64_t workers = 0, slots = 0;
+    std::set<std::string_view> running;
+    uint64_t keys = 0;
+    Figures load;
+  };
+  std::map<std::string_view, Totals> nodes;
+  for (const auto& member : report.members) {
+    if (!member.worker_of) continue;
+    Totals& node = nodes[*member.worker_of];
+    node.workers = member.workers.value_or(0);
+    node.slots += member.slots;
+    if (member.lease_ms > 0) node.running.insert(member.name);
+    if (!member.load) continue;
+    node.keys += member.load->keys;
+    node.load.memory_bytes += member.load->memory_bytes;
+    node.load.memory_max += member.load->memory_max;
+  }
+  std::string out;
+  for (const auto& [name, node] : nodes) {
+    append_text(out, "  ", name, " has ", node.workers, " workers (", node.running.size(), " running) with ",
+                quantity_text(node.slots, "slot"), ", ", quantity_text(node.keys, "key"), " and ",
+                memory_text(node.load), '\n');
   }
   return out;
 }
@@ -161,7 +192,8 @@ std::string to_text(const StatusReport& report) {
   std::string out = concat("cluster ", report.cluster_id, "  generation ", report.generation, "  map ", report.version,
                            "  copies ", report.copies, "  leader ", report.leader.empty() ? "NONE" : report.leader,
                            " (term ", report.term, ")", report.shut_down ? "  SHUT DOWN" : "", "\n\n");
-  append_text(out, coordinators_text(report), '\n', members_text(report), explanations_text(report), '\n');
+  append_text(out, coordinators_text(report), '\n', members_text(report), workers_text(report),
+              explanations_text(report), '\n');
   if (!report.routers.empty()) append_text(out, routers_text(report), '\n');
   append_text(out, slots_text(report), problems_text(report), "reshard: ", reshard_text(report.reshard), '\n',
               moves_text(report), locks_text(report), settings_text(report));

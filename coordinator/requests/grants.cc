@@ -45,6 +45,7 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, std::string_view payload) {
   if (heartbeat->leaving) start_draining(*member);
   leader_.accuse({false, member->listed.id}, heartbeat->silent_members);
   leader_.on_room_report(member->listed.id, heartbeat->room);
+  leader_.on_workers_report(member->listed.id, heartbeat->load.workers);
   leader_.on_disk_report(member->listed.id, heartbeat->disk);
   peer.load = heartbeat->load;
   peer.secrets = heartbeat->secrets;

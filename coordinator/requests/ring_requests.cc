@@ -138,9 +138,9 @@ void RingRequests::run(const LockRequest& request, Millis lock_time) {
       writer.bulk(json_of(reshard_report(ring_, reporter_.status_facts(lock_time))));
       break;
     case CommandId::ring_plan: {
-      const std::optional<ReshardEntry> change =
-          args.size() == 1 ? ReshardEntry() : parse_ring_request(args.subspan(1));
+      std::optional<ReshardEntry> change = args.size() == 1 ? ReshardEntry() : parse_ring_request(args.subspan(1));
       if (!change) return replies_.error(request.origin, protocol::errors::kSyntax);
+      change = for_workers(*change, ring_.members(), reporter_.workers_of(change->name));
       const Result<std::string> plan = plan_json(ring_, args.size() == 1 ? nullptr : &*change);
       if (plan.ok()) writer.bulk(*plan);
       if (!plan.ok()) writer.error(concat("ERR ", plan.status().message()));
@@ -166,7 +166,7 @@ void RingRequests::run(const LockRequest& request, Millis lock_time) {
       if (!change) return replies_.error(request.origin, protocol::errors::kSyntax);
       env_.log.info(concat("received RING", joined(args)));
       change->tag = request.tag;
-      propose(request.origin, *change);
+      propose(request.origin, for_workers(*change, ring_.members(), reporter_.workers_of(change->name)));
       return;
     }
   }

@@ -81,6 +81,7 @@ std::vector<IntendedRun> chains_from_empty(const RingState& ring, const LeaseBoo
 void Planner::begin() {
   std::fill(settled_at_.begin(), settled_at_.end(), kSettled);
   expected_since_.clear();
+  workers_.clear();
   next_check_ = lease_check_ = kNever;
   healthy_at_.reset();
 }
@@ -177,7 +178,7 @@ void Planner::plan_first_table(const RingState& ring, const LeaseBook& leases, M
   }
   const std::vector<ring::Candidate> members =
       candidates(ring, leases, now, before, by_place ? Eligible::placed : Eligible::all);
-  if (members.size() < needed) return;
+  if ((by_place ? members.size() : count_nodes(members)) < needed) return;
   const std::vector<ring::Chain> target = ring::target_table(members, ring.copies(), {});
   IntentionEntry entry;
   entry.from_empty = true;
@@ -189,6 +190,18 @@ void Planner::plan_first_table(const RingState& ring, const LeaseBook& leases, M
   for (const Member& member : ring.members()) {
     if (member.listed.id <= before && !member.gone()) plan.gone.push_back(member.listed.id);
   }
+}
+
+// Each of N workers counts as one Nth of a node.
+size_t Planner::count_nodes(const std::vector<ring::Candidate>& members) const {
+  std::map<uint32_t, size_t> by_workers;
+  for (const ring::Candidate& member : members) {
+    const auto known = workers_.find(member.id);
+    ++by_workers[known == workers_.end() ? 1 : known->second];
+  }
+  size_t nodes = 0;
+  for (const auto& [workers, count] : by_workers) nodes += count / workers;
+  return nodes;
 }
 
 void Planner::plan_failover(const RingState& ring, const LeaseBook& leases, Micros now, Plan& plan) {

@@ -51,6 +51,11 @@ class Planner {
 
   // Leadership began.
   void begin();
+  // The member is one of so many workers, which together count as one of the initial nodes. Call it only before the
+  // first table. Returns whether this is news.
+  [[nodiscard]] bool note_workers(MemberId member, uint32_t workers) {
+    return workers > 1 && workers_.try_emplace(member, workers).second;
+  }
   // The next proposals, at this lock time. REQUIRES: everything proposed from earlier plans has been applied or lost.
   [[nodiscard]] Plan plan(const RingState& ring, const LeaseBook& leases, Micros now, Millis lock_time);
   // When plan() may return something else although neither state nor leases have changed; kNever: not by time alone.
@@ -63,6 +68,7 @@ class Planner {
   using Chain = std::vector<MemberId>;
   void plan_states(const RingState& ring, const LeaseBook& leases, Micros now, Millis lock_time, Plan& plan);
   void plan_first_table(const RingState& ring, const LeaseBook& leases, Micros now, Plan& plan) const;
+  [[nodiscard]] size_t count_nodes(const std::vector<ring::Candidate>& members) const;
   void plan_failover(const RingState& ring, const LeaseBook& leases, Micros now, Plan& plan);
   void plan_refounding(const RingState& ring, const LeaseBook& leases, Micros now, Plan& plan);
   [[nodiscard]] static Chain serving(const RingState& ring, const LeaseBook& leases, const Chain& chain, Micros now);
@@ -82,6 +88,7 @@ class Planner {
   std::vector<Micros> settled_at_ = std::vector<Micros>(kSlotCount, kSettled);
   // When each member was first seen that has registered and was never granted a lease.
   std::map<MemberId, Micros> expected_since_;
+  std::map<MemberId, uint32_t> workers_;  // see note_workers()
   Micros next_check_ = kNever;
   Micros lease_check_ = kNever;       // the next end of a lease or of an exclusion
   std::optional<Micros> healthy_at_;  // the time of the last plan, if all members were there and had leases then

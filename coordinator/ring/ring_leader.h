@@ -30,6 +30,9 @@ class RingLeader {
   // A member's statement about itself. Frames of other types are ignored: a later version may say more.
   void on_statement(const Peer& peer, const protocol::Frame& frame);
   void on_room_report(MemberId member, protocol::CopyRoom room) { plan_due_ |= mover_.on_room_report(member, room); }
+  void on_workers_report(MemberId member, uint32_t workers) {
+    if (ring_.ranges().empty()) plan_due_ |= planner_.note_workers(member, workers);
+  }
   void on_disk_report(MemberId member, const protocol::DiskReport& report) {
     plan_due_ |= seal_planner_.on_report(member, report, env_.now.mono);
   }

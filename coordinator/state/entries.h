@@ -180,7 +180,19 @@ struct ActivationEntry {
 };
 
 // An operator's request to change the ring; RingState::check() says whether it is allowed.
-enum class ReshardVerb : uint8_t { add = 1, remove = 2, weight = 3, copies = 4, pause = 5, resume = 6, cancel = 7 };
+enum class ReshardVerb : uint8_t {
+  add = 1,
+  remove = 2,
+  weight = 3,
+  copies = 4,
+  pause = 5,
+  resume = 6,
+  cancel = 7,
+  // The first three, for all workers of the named node. For add_workers, `value` is the number of its workers.
+  add_workers = 8,
+  remove_workers = 9,
+  weight_workers = 10,
+};
 struct ReshardEntry {
   static constexpr EntryType kType = EntryType::reshard;
   ReshardVerb verb = ReshardVerb::add;

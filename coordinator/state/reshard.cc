@@ -1,5 +1,8 @@
 #include "coordinator/state/reshard.h"
 
+#include <set>
+
+#include "base/settings/worker_name.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "coordinator/state/refusal.h"
@@ -10,10 +13,13 @@ namespace {
 std::string text_of(const ReshardEntry& entry) {
   switch (entry.verb) {
     case ReshardVerb::add:
+    case ReshardVerb::add_workers:
       return concat("add ", entry.name);
     case ReshardVerb::remove:
+    case ReshardVerb::remove_workers:
       return concat("remove ", entry.name);
     case ReshardVerb::weight:
+    case ReshardVerb::weight_workers:
       return concat("weight ", entry.name, " ", entry.value);
     case ReshardVerb::copies:
       return concat("copies ", entry.value);
@@ -44,7 +50,75 @@ Status unknown_new_node(std::string_view name) {
       name, concat(": start it with --name ", printable(name.substr(0, 128)), " and the coordinators' addresses"));
 }
 
+Status last_of_ring(std::string_view name) {
+  return refused(concat("node '", name,
+                        "' is the last of the ring: add another one first, or stop the cluster with RING SHUTDOWN"));
+}
+
+// One request for each member that the entry concerns, or the entry itself if it is not for workers. The node may have
+// run as one process before, whose member has the node's own name. That member is weighted and removed together with
+// the workers, and it is removed when they are added, because they replace it.
+std::vector<ReshardEntry> parts_of(const ReshardEntry& entry, const Members& members) {
+  const bool adds = entry.verb == ReshardVerb::add_workers;
+  const bool removes = entry.verb == ReshardVerb::remove_workers;
+  if (!adds && !removes && entry.verb != ReshardVerb::weight_workers) return {entry};
+  const ReshardVerb verb = adds ? ReshardVerb::add : removes ? ReshardVerb::remove : ReshardVerb::weight;
+  std::set<std::string> names;
+  for (const Member& member : members) {
+    const auto number = static_cast<uint32_t>(worker_number(member.listed.name, entry.name));
+    const bool belongs = adds ? number != 0 && number <= entry.value : number != 0 || member.listed.name == entry.name;
+    if (belongs && !member.gone()) names.insert(member.listed.name);
+  }
+  std::vector<ReshardEntry> parts;
+  parts.reserve(names.size());
+  for (const std::string& name : names) parts.push_back({verb, name, entry.value});
+  if (adds && !parts.empty()) parts.push_back({ReshardVerb::remove, entry.name});
+  return parts;
+}
+
+// Whether the members with the names of this node's workers look like the workers of a dead machine: all are absent,
+// and they share a failure host.
+bool has_absent_workers(std::string_view node, const Members& members) {
+  std::set<std::string_view> hosts;
+  for (const Member& member : members) {
+    if (member.gone() || worker_number(member.listed.name, node) == 0) continue;
+    if (member.is_there()) return false;
+    hosts.insert(member.listed.failure_host);
+  }
+  return hosts.size() == 1;
+}
+
 }  // namespace
+
+ReshardEntry for_workers(ReshardEntry entry, const Members& members, uint32_t workers) {
+  if (workers == 0) {
+    const Member* const named = members.newest(entry.name);
+    const bool means_one = named != nullptr && (named->placed || named->is_there());
+    if (means_one || !has_absent_workers(entry.name, members)) return entry;
+  }
+  if (entry.verb == ReshardVerb::add && workers != 0) {
+    entry.verb = ReshardVerb::add_workers;
+    entry.value = workers;
+  }
+  if (entry.verb == ReshardVerb::remove) entry.verb = ReshardVerb::remove_workers;
+  if (entry.verb == ReshardVerb::weight) entry.verb = ReshardVerb::weight_workers;
+  return entry;
+}
+
+// The request is allowed if it is for one worker at least. Otherwise it is refused for the reason of the first one.
+Status Reshard::check_workers(const ReshardEntry& entry, const Members& members) const {
+  const std::vector<ReshardEntry> parts = parts_of(entry, members);
+  if (parts.empty()) return unknown_node(entry.name);
+  if (entry.verb == ReshardVerb::remove_workers) {
+    const auto placed = static_cast<size_t>(std::ranges::count_if(parts, [&](const ReshardEntry& part) {
+      const Member* const member = members.newest(part.name);
+      return member->placed && !member->dropped_from_target;
+    }));
+    if (placed > 0 && placed == members.placed_count()) return last_of_ring(entry.name);
+  }
+  const auto is_allowed = [&](const ReshardEntry& part) { return check(part, members).ok(); };
+  return std::ranges::any_of(parts, is_allowed) ? Status() : check(parts.front(), members);
+}
 
 Status Reshard::check(const ReshardEntry& entry, const Members& members) const {
   const Member* const member = members.newest(entry.name);
@@ -60,10 +134,7 @@ Status Reshard::check(const ReshardEntry& entry, const Members& members) const {
     case ReshardVerb::remove:
       if (member == nullptr) return unknown_node(entry.name);
       if (!member->placed) return refused(concat("node '", entry.name, "' is not in the ring"));
-      if (!member->dropped_from_target && members.placed_count() == 1) {
-        return refused(concat("node '", entry.name, "' is the last of the ring: add another one first, or stop the ",
-                              "cluster with RING SHUTDOWN"));
-      }
+      if (!member->dropped_from_target && members.placed_count() == 1) return last_of_ring(entry.name);
       return {};
     case ReshardVerb::weight:
       if (member == nullptr) return unknown_node(entry.name);
@@ -82,21 +153,34 @@ Status Reshard::check(const ReshardEntry& entry, const Members& members) const {
       if (change_.text.empty()) return refused("no change is under way");
       if (change_.undo_copies == 0) return refused("the change is being undone already");
       return {};
+    case ReshardVerb::add_workers:
+    case ReshardVerb::remove_workers:
+    case ReshardVerb::weight_workers:
+      return check_workers(entry, members);
   }
   return refused("unknown change of the ring");
 }
 
 bool Reshard::apply(const ReshardEntry& entry, Members& members, uint32_t& copies) {
-  begin_change(entry, members, copies);
-  Member* const member = members.newest(entry.name);
+  begin_change(entry, copies);
   switch (entry.verb) {
     case ReshardVerb::add:
     case ReshardVerb::remove:
-      member->placed = entry.verb == ReshardVerb::add;
-      break;
     case ReshardVerb::weight:
-      member->listed.weight = entry.value;
-      member->weight_overridden = true;
+    case ReshardVerb::add_workers:
+    case ReshardVerb::remove_workers:
+    case ReshardVerb::weight_workers:
+      for (const ReshardEntry& part : parts_of(entry, members)) {
+        if (!check(part, members).ok()) continue;
+        Member* const member = members.newest(part.name);
+        remember_for_undo(*member);
+        if (part.verb == ReshardVerb::weight) {
+          member->listed.weight = part.value;
+          member->weight_overridden = true;
+        } else {
+          member->placed = part.verb == ReshardVerb::add;
+        }
+      }
       break;
     case ReshardVerb::copies:
       copies = entry.value;
@@ -113,7 +197,7 @@ bool Reshard::apply(const ReshardEntry& entry, Members& members, uint32_t& copie
 }
 
 // Requests that arrive during a change become a part of it, and are undone with it.
-void Reshard::begin_change(const ReshardEntry& entry, const Members& members, uint32_t copies) {
+void Reshard::begin_change(const ReshardEntry& entry, uint32_t copies) {
   const std::string text = text_of(entry);
   if (text.empty()) return;
   if (change_.text.empty() || change_.undo_copies == 0) {
@@ -122,11 +206,11 @@ void Reshard::begin_change(const ReshardEntry& entry, const Members& members, ui
     append_text(change_.text, kPartSeparator, text);
     keep_latest(change_.text);
   }
-  const Member* const named = members.newest(entry.name);
-  const bool known = std::any_of(change_.undo.begin(), change_.undo.end(),
-                                 [&](const RingChange::Undo& before) { return before.name == entry.name; });
-  if (named == nullptr || known) return;
-  change_.undo.push_back({entry.name, named->placed, named->weight_overridden, named->listed.weight});
+}
+
+void Reshard::remember_for_undo(const Member& member) {
+  if (std::ranges::count(change_.undo, member.listed.name, &RingChange::Undo::name) != 0) return;
+  change_.undo.push_back({member.listed.name, member.placed, member.weight_overridden, member.listed.weight});
 }
 
 void Reshard::undo_change(Members& members, uint32_t& copies) {

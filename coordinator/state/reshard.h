@@ -25,6 +25,11 @@ struct RingChange {
   void fields(auto& a) { a(text, undo, undo_copies); }
 };
 
+// Turns a request that names a node with workers into one for all of them, and returns any other request unchanged.
+// `workers` is the number that the node's running workers report, or 0 if none does. The leader calls this before it
+// proposes the entry, because heartbeats are not replicated.
+[[nodiscard]] ReshardEntry for_workers(ReshardEntry entry, const Members& members, uint32_t workers);
+
 class Reshard {
  public:
   [[nodiscard]] Status check(const ReshardEntry& entry, const Members& members) const;
@@ -37,7 +42,9 @@ class Reshard {
   void fields(auto& a) { a(paused_, change_); }
 
  private:
-  void begin_change(const ReshardEntry& entry, const Members& members, uint32_t copies);
+  [[nodiscard]] Status check_workers(const ReshardEntry& entry, const Members& members) const;
+  void remember_for_undo(const Member& member);
+  void begin_change(const ReshardEntry& entry, uint32_t copies);
   void undo_change(Members& members, uint32_t& copies);
 
   bool paused_ = false;

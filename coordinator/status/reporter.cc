@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <array>
+#include <tuple>
 
+#include "base/settings/worker_name.h"
 #include "base/text.h"
 #include "coordinator/report/json.h"
 #include "peer/coordinator_list.h"
@@ -48,7 +50,33 @@ void quarantine_metrics(const StatusFacts& facts, MetricsWriter& out) {
 // The number of grants so far: the part of the last fencing token below the cluster's generation [token-counter].
 uint64_t grants_of(uint64_t token) { return token & ((uint64_t{1} << kTokenGenerationShift) - 1); }
 
+// The name of the node of which this peer is a worker, or an empty text.
+std::string_view node_of_worker(const Peer& peer) {
+  const std::optional<WorkerName> name = parse_worker_name(peer.who.id);
+  return name && peer.who.role == PeerRole::node && peer.load.workers > 1 ? name->parent : std::string_view();
+}
+
+// Only the workers of one router can share an address.
+void mark_router_workers(std::vector<StatusReport::Router>& routers) {
+  std::map<std::tuple<std::string, std::string, int64_t>, std::vector<StatusReport::Router*>> groups;
+  for (StatusReport::Router& router : routers) {
+    const std::optional<WorkerName> name = parse_worker_name(router.name);
+    if (name) groups[{std::string(name->parent), router.host, router.port}].push_back(&router);
+  }
+  for (const auto& [key, workers] : groups) {
+    if (workers.size() < 2) continue;
+    for (StatusReport::Router* const worker : workers) worker->worker_of = std::get<0>(key);
+  }
+}
+
 }  // namespace
+
+uint32_t Reporter::workers_of(std::string_view node) const {
+  for (const auto& [conn, peer] : peers_.all()) {
+    if (!node.empty() && node_of_worker(peer) == node) return peer.load.workers;
+  }
+  return 0;
+}
 
 void Reporter::metrics(Now now, Millis lock_time, MetricsWriter& out) const {
   out.value(Metric::table_version, ring_.version());
@@ -168,6 +196,7 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
   for (const auto& [conn, peer] : peers_.all()) {
     const Member* const member = peer.who.role == PeerRole::node ? ring_.members().find(peer.who.incarnation) : nullptr;
     if (member != nullptr) facts.loads[member->listed.id] = peer.load;
+    if (const auto node = node_of_worker(peer); !node.empty()) facts.workers.emplace(node, peer.load.workers);
     if (peer.secrets != protocol::SecretMarks{}) {  // it has told
       if (peer.secrets.peer_secret != group_.secrets().peer_secret) facts.other_peer_secret.insert(peer.who.id);
       if (peer.secrets.password != group_.secrets().password) facts.other_password.insert(peer.who.id);
@@ -177,6 +206,7 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
     facts.routers.push_back({peer.who.id, peer.host, peer.port, peer.tables.has(), age_ms(peer.heard_at)});
   }
   std::ranges::sort(facts.routers, {}, &StatusReport::Router::name);
+  mark_router_workers(facts.routers);
   facts.locks.count = state_.locks().count();
   facts.locks.without_ttl = state_.locks().count_without_ttl();
   facts.locks.waiters = locks_.waiters();

@@ -20,6 +20,8 @@ class Reporter {
 
   void end_turn() { memory_peak_ = std::max(memory_peak_, state_.snapshot_bytes()); }
   [[nodiscard]] StatusFacts status_facts(Millis lock_time) const;  // REQUIRES: RaftGroup::ready()
+  // The number of workers of this node, as those report it that have a link to this coordinator; 0: none of them has.
+  [[nodiscard]] uint32_t workers_of(std::string_view node) const;
   void info(std::string_view section, session::InfoWriter& out) const;
   void metrics(Now now, Millis lock_time, MetricsWriter& out) const;
   // REQUIRES: RaftGroup::ready().

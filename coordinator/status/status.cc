@@ -4,6 +4,7 @@
 #include <unordered_map>
 
 #include "base/check.h"
+#include "base/settings/worker_name.h"
 #include "base/text.h"
 #include "coordinator/status/load.h"
 #include "coordinator/status/rule_suggestions.h"
@@ -86,6 +87,12 @@ std::vector<StatusReport::Member> member_reports(const RingState& ring, const St
     out.placed = member.placed && !member.dropped_from_target;
     out.failure_host = listed.failure_host;
     out.zone = listed.failure_zone;
+    const std::optional<WorkerName> worker = parse_worker_name(listed.name);
+    if (const auto node = worker ? facts.workers.find(worker->parent) : facts.workers.end();
+        node != facts.workers.end()) {
+      out.worker_of = node->first;
+      out.workers = node->second;
+    }
     if (const auto known = facts.loads.find(listed.id); known != facts.loads.end()) {
       const protocol::NodeLoad& load = known->second;
       out.load = {figures_of(listed.id, facts), load.keys,           load.protected_keys,

@@ -50,6 +50,7 @@ struct StatusFacts {
   std::map<MemberId, protocol::NodeLoad> loads;  // of members that this leader has heard
   std::map<MemberId, NodeAnswers> times;         // of members that routers have asked of late
   std::vector<StatusReport::Router> routers;
+  std::map<std::string, uint32_t, std::less<>> workers;  // by the name of each node whose workers this leader hears
   // Names of processes whose secrets are not those of the leader.
   std::set<std::string> other_password, other_peer_secret;
   StatusReport::Locks locks;                       // without protected_keys, which comes from `loads`

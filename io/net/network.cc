@@ -207,10 +207,10 @@ void Network::take_block(Connection& connection, Block block, size_t count) {
 // ---- listening
 
 Result<uint16_t> Network::listen(const Address& address) {
-  Result<Listener> listener = open_listener(address);
+  Result<Listener> listener = options_.open_listener(address);
   if (!listener) return listener.status();
   const uint16_t port = listener->port;
-  if (options_.local_sockets) {
+  if (options_.local_sockets && !listener->shared) {  // one process would get all local connections of a shared port
     if (Fd local = listen_locally(listener->bound); local.is_open()) acceptor_.add(std::move(local));
   }
   acceptor_.add(std::move(listener->fd));

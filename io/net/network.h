@@ -43,6 +43,8 @@ struct NetworkOptions {
   int accepts_below = 1 << 30;
   // Finds the addresses of host names, on threads beside the loop.
   HostLookup lookup = look_up_host;
+  // Provides the socket for Network::listen(). A worker gets it from its parent.
+  std::function<Result<Listener>(const Address&)> open_listener = io::open_listener;
 };
 
 class Network final : public Transport {

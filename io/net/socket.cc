@@ -76,6 +76,25 @@ Status listen_error(const Address& address, int error) {
   }
 }
 
+Result<Listener> listen_at(const Address& address, bool shared) {
+  const Result<SocketAddress> found = resolve(address.host, AI_PASSIVE);
+  if (!found) {
+    return Status(found.status().code(),
+                  concat("cannot listen on ", describe(address), ": ", found.status().message(), "; check bind"));
+  }
+  const SocketAddress wanted = with_port(*found, address.port);
+  Fd fd(::socket(wanted.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  if (!fd.is_open()) return listen_error(address, errno);
+  set_option(fd.number(), SOL_SOCKET, SO_REUSEADDR, 1);  // a restart must not wait for connections in TIME_WAIT
+  if (shared) set_option(fd.number(), SOL_SOCKET, SO_REUSEPORT, 1);
+  if (::bind(fd.number(), &wanted.any, size_of(wanted)) != 0) return listen_error(address, errno);
+  if (::listen(fd.number(), kListenBacklog) != 0) return listen_error(address, errno);
+  SocketAddress bound{};
+  socklen_t size = sizeof bound;
+  if (::getsockname(fd.number(), &bound.any, &size) != 0) return listen_error(address, errno);
+  return Listener{std::move(fd), port_of(bound), bound, shared};
+}
+
 Status connect_error(const SocketAddress& address, int error) {
   return Status(ErrorCode::unavailable, concat("cannot connect to ", to_text(address), ": ", std::strerror(error)));
 }
@@ -136,22 +155,20 @@ bool is_private_name(const std::string& host) {
   return found.ok() && is_loopback(*found);
 }
 
-Result<Listener> open_listener(const Address& address) {
-  const Result<SocketAddress> found = resolve(address.host, AI_PASSIVE);
-  if (!found) {
-    return Status(found.status().code(),
-                  concat("cannot listen on ", describe(address), ": ", found.status().message(), "; check bind"));
-  }
-  const SocketAddress wanted = with_port(*found, address.port);
-  Fd fd(::socket(wanted.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-  if (!fd.is_open()) return listen_error(address, errno);
-  set_option(fd.number(), SOL_SOCKET, SO_REUSEADDR, 1);  // a restart must not wait for connections in TIME_WAIT
-  if (::bind(fd.number(), &wanted.any, size_of(wanted)) != 0) return listen_error(address, errno);
-  if (::listen(fd.number(), kListenBacklog) != 0) return listen_error(address, errno);
+Result<Listener> open_listener(const Address& address) { return listen_at(address, false); }
+
+Result<Listener> open_shared_listener(const Address& address) { return listen_at(address, true); }
+
+Result<Listener> inherit_listener(Fd fd) {
   SocketAddress bound{};
   socklen_t size = sizeof bound;
-  if (::getsockname(fd.number(), &bound.any, &size) != 0) return listen_error(address, errno);
-  return Listener{std::move(fd), port_of(bound), bound};
+  int shared = 0;
+  socklen_t shared_size = sizeof shared;
+  if (::getsockname(fd.number(), &bound.any, &size) != 0 ||
+      ::getsockopt(fd.number(), SOL_SOCKET, SO_REUSEPORT, &shared, &shared_size) != 0) {
+    return Status(ErrorCode::io_error, concat("cannot use an inherited listening socket: ", std::strerror(errno)));
+  }
+  return Listener{std::move(fd), port_of(bound), bound, shared != 0};
 }
 
 void keep_alive(int fd, int seconds) {

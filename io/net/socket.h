@@ -44,9 +44,14 @@ struct Listener {
   Fd fd;
   uint16_t port = 0;      // the port that was bound
   SocketAddress bound{};  // the same, with its host
+  bool shared = false;    // other sockets listen on the same port
 };
 // Blocks when the host is a name.
 [[nodiscard]] Result<Listener> open_listener(const Address& address);
+// The same with SO_REUSEPORT: the system spreads new connections over all such sockets of the port, by a hash.
+[[nodiscard]] Result<Listener> open_shared_listener(const Address& address);
+// For a listening socket that the parent process has opened.
+[[nodiscard]] Result<Listener> inherit_listener(Fd fd);
 
 struct Accepted {
   Fd fd;

@@ -115,6 +115,7 @@ void config_set(CommandContext& call) {
   settings = std::move(changed);
   call.clients.overrides().note_own(call.args.subspan(2), settings);
   call.clients.settings_changed();
+  if (const auto& notify = call.clients.facts().on_config_set) notify(settings, call.args.subspan(2));
   call.reply.ok();
 }
 

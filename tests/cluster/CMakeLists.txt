@@ -2,14 +2,14 @@
 # run the modules that they name.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 foreach(name up shared coordinators failure secrets reshard moves recover routers upgrade long_elements cache memory
-             locks protected)
+             locks protected workers)
   add_test(NAME "cluster: ${name}" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   set_tests_properties("cluster: ${name}" PROPERTIES TIMEOUT 900 COST 15
     ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
   chainring_test_needs("cluster: ${name}")
 endforeach()
 set_tests_properties("cluster: shared" "cluster: cache" "cluster: memory" PROPERTIES COST 60)
-set_tests_properties("cluster: locks" PROPERTIES COST 30)
+set_tests_properties("cluster: locks" "cluster: workers" PROPERTIES COST 30)
 chainring_test_needs("cluster: shared" PACKAGES prometheus)
 # By Debian's Python, whichever comes first in the path: it is the one that sees Debian's python3-redis.
 add_test(NAME "cluster: scripts" COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/scripts_test.py)

@@ -125,6 +125,24 @@ TEST_CASE("Settings: auto and percentages in maxmemory refer to the process's sh
   CHECK_FALSE(settings.set(Setting::maxmemory_clients, "auto").ok());
 }
 
+TEST_CASE("Settings.memory_budget: workers share maxmemory equally", "[auto-fits]") {
+  constexpr int64_t kLimit = 4'000'000'000;
+  Settings settings(kNodeRole);
+  settings.set_system_memory({kLimit, true});
+  for (const char* wrong : {"0", "257", "many"}) CHECK_FALSE(settings.set(Setting::workers, wrong).ok());
+  REQUIRE(settings.set(Setting::workers, "4").ok());
+  CHECK(settings.fitting_maxmemory() == 4 * automatic_maxmemory(kLimit / 4));
+  const auto part_of = [&](const char* maxmemory) {
+    REQUIRE(settings.set(Setting::maxmemory, maxmemory).ok());
+    return settings.memory_budget().data;
+  };
+  CHECK(part_of("4000") == 1000);
+  CHECK(part_of("1") == 1);
+  CHECK(part_of("0") == 0);
+  CHECK(part_of("50%") == kLimit / 8);
+  CHECK(part_of("auto") == automatic_maxmemory(kLimit / 4));
+}
+
 TEST_CASE("Settings.set: dbfilename is a name, and no path") {
   Settings settings(kRouterRole);
   CHECK(settings.set(Setting::dbfilename, "my cache.rdb").ok());

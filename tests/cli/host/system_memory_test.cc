@@ -3,6 +3,7 @@
 #include <filesystem>
 
 #include "base/text.h"
+#include "cli/host/core_count.h"
 #include "cli/host/system.h"
 #include "tests/cli/program.h"
 
@@ -47,6 +48,14 @@ TEST_CASE_METHOD(MadeUpCgroups, "find_system_memory: version 1, and a container'
   put("memory/docker/one/memory.limit_in_bytes", "2000\n");
   CHECK(limit(kMembership) == 2000);
   CHECK(limit("nonsense") == 4000);
+}
+
+TEST_CASE_METHOD(MadeUpCgroups, "find_core_count: the lowest quota on the way up counts, rounded up") {
+  put("pods/one/cpu.max", "max 100000\n");
+  CHECK(find_core_count(root.path(), "0::/pods/one\n", 64) == 64);
+  put("pods/cpu.max", "250000 100000\n");
+  CHECK(find_core_count(root.path(), "0::/pods/one\n", 64) == 3);
+  CHECK(find_core_count(root.path(), "0::/pods/one\n", 2) == 2);
 }
 
 }  // namespace chainring::cli

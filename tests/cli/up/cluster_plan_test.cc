@@ -142,4 +142,12 @@ TEST_CASE("child_settings: what is not UTF-8 goes beside the file, and no secret
   }
 }
 
+TEST_CASE("plan_cluster: workers get ports of their own") {
+  ClusterShape shape{.nodes = {1, 3}, .coordinators = 1, .routers = 2};
+  CHECK(endpoints(planned(shape, up_command({"--workers", "4"}))) == "c1:7301 n1:7401 n3:7409 r1:7379 r2:7375 ");
+  CHECK(endpoints(planned(shape, up_command({"--workers", "30"}))) == "c1:7301 n1:7409 n3:7469 r1:7379 r2:7349 ");
+  shape.routers = 4;
+  CHECK_FALSE(plan_cluster(shape, up_command({"--workers", "30"}).settings, "/d").ok());
+}
+
 }  // namespace chainring::cli

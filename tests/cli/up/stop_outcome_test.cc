@@ -72,4 +72,11 @@ TEST_CASE("can_be_rescued: not when dead nodes explain the refusal, unless a dis
   CHECK(can_be_rescued(report, {"n3"}));
 }
 
+TEST_CASE("judge_stop: the exit of a node stands for its workers", "[loss-is-reported]") {
+  StatusReport report;
+  report.ranges = {{0, 99, 1, {"n1-1", "n1-2"}, 0, {}}, {100, 16383, 1, {"n1-2", "n2-1"}, 0, {}}};
+  CHECK(contains(judge_stop({.before = report, .failed_nodes = {{"n1", "died"}}}).message(), "up to 100 of"));
+  CHECK(can_be_rescued(report, {"n1"}));
+}
+
 }  // namespace chainring::cli

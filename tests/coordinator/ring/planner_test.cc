@@ -599,4 +599,13 @@ TEST_CASE("Planner.plan: members of the first table that lapse before it is acti
 }
 
 }  // namespace
+TEST_CASE("Planner.plan: the workers of a node count as one of the initial nodes") {
+  PlannerFixture f(4, 2);
+  for (const MemberId member : {1, 2, 3, 4}) REQUIRE(f.planner.note_workers(member, 2));
+  f.grant({1, 2, 3});
+  CHECK_FALSE(f.plan().intention.has_value());
+  f.grant({4});
+  CHECK(f.plan().intention.has_value());
+}
+
 }  // namespace chainring::coordinator

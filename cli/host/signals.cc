@@ -1,4 +1,4 @@
-#include "cli/up/signals.h"
+#include "cli/host/signals.h"
 
 #include <sys/signalfd.h>
 #include <unistd.h>
@@ -6,6 +6,7 @@
 #include <csignal>
 
 #include "base/check.h"
+#include "io/stop_signal.h"
 
 namespace chainring::cli {
 namespace {
@@ -15,12 +16,12 @@ bool has_terminal() { return ::isatty(STDIN_FILENO) == 1 || ::isatty(STDERR_FILE
 
 }  // namespace
 
-Signals::Signals() : had_terminal_(has_terminal()) {
+Signals::Signals(ClosedTerminal closed_terminal) : closed_terminal_(closed_terminal), had_terminal_(has_terminal()) {
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGCHLD, SIG_DFL);  // an inherited SIG_IGN would discard the children's exit statuses
   sigset_t set;
   sigemptyset(&set);
-  for (const int number : {SIGINT, SIGTERM, SIGHUP, SIGCHLD}) sigaddset(&set, number);
+  for (const int number : {SIGINT, SIGTERM, SIGHUP, SIGCHLD, io::kStopSignal}) sigaddset(&set, number);
   sigprocmask(SIG_BLOCK, &set, nullptr);
   fd_ = io::Fd(::signalfd(-1, &set, SFD_NONBLOCK | SFD_CLOEXEC));
   ASSERT(fd_.is_open(), "Linux has signalfd");
@@ -40,10 +41,12 @@ int Signals::read_pending() {
   while (::read(fd_.number(), &signal, sizeof signal) == sizeof signal) {
     if (signal.ssi_signo == SIGINT) {
       ++interrupts;
-    } else if (signal.ssi_signo == SIGHUP && had_terminal_ == has_terminal()) {
+    } else if (signal.ssi_signo == SIGHUP &&
+               (closed_terminal_ == ClosedTerminal::is_hangup || had_terminal_ == has_terminal())) {
       hangup_ = true;
     } else if (signal.ssi_signo != SIGCHLD) {
       terminated_ = true;
+      if (signal.ssi_signo == SIGTERM) ++terminations_;
     }
   }
   return interrupts;

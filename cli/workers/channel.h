@@ -1,0 +1,71 @@
+// The socket between a worker and its parent, and the messages on it. Both ends are the same program file.
+//
+// Thread-safety: none; one owner. No call blocks.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "cli/workers/worker_plan.h"
+#include "io/fd.h"
+
+namespace chainring::cli {
+
+// Tells a process that it is a worker. The value lists descriptors: its end of the channel, then its listening sockets.
+inline constexpr char kWorkerVariable[] = "CHAINRING_WORKER";
+
+// Names and values of settings in turn, as CONFIG SET takes them.
+using SettingList = std::vector<std::string>;
+[[nodiscard]] SettingList to_list(const SettingValues& values);
+
+// The first one has the settings with which the worker starts. Later ones have what was set at other workers.
+struct MessageToWorker {
+  bool acknowledges = false;  // the parent has taken the worker's last settings, before those of this message
+  SettingList settings;
+  void fields(auto& a) { a(acknowledges, settings); }
+};
+
+struct MessageToParent {
+  std::string trouble;         // why the worker does not serve; empty: it serves
+  uint64_t stop_progress = 0;  // Process::stop_progress()
+  SettingList settings;        // that clients have set at this worker; no more follow until they are acknowledged
+  void fields(auto& a) { a(trouble, stop_progress, settings); }
+};
+
+class WorkerChannel {
+ public:
+  static constexpr size_t kMessageBytesMax = size_t{128} * 1024;  // far more than all settings together
+
+  WorkerChannel() = default;  // closed
+  explicit WorkerChannel(io::Fd fd) : fd_(std::move(fd)) {}
+  // Returns the two ends of a new channel.
+  [[nodiscard]] static Result<std::pair<WorkerChannel, WorkerChannel>> open();
+
+  // Returns false if the message has to be sent again later. A message for an end that was closed is dropped.
+  [[nodiscard]] bool send(const auto& message) { return send_bytes(encode(message)); }
+  // Returns nullopt if no message is waiting.
+  template <class Message>
+  [[nodiscard]] std::optional<Message> receive() {
+    const std::string bytes = receive_bytes();
+    if (bytes.empty()) return std::nullopt;
+    auto message = decode<Message>(bytes);
+    return message ? std::optional<Message>(*std::move(message)) : std::nullopt;
+  }
+
+  // False after receive() has found the other end closed.
+  [[nodiscard]] bool is_open() const { return fd_.is_open() && !has_ended_; }
+  [[nodiscard]] int fd() const { return fd_.number(); }
+
+ private:
+  [[nodiscard]] bool send_bytes(std::string_view bytes);
+  [[nodiscard]] std::string receive_bytes();
+
+  io::Fd fd_;
+  bool has_ended_ = false;
+};
+
+}  // namespace chainring::cli

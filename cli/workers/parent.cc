@@ -1,0 +1,153 @@
+#include "cli/workers/parent.h"
+
+#include <algorithm>
+#include <csignal>
+#include <cstdio>
+
+#include "base/quantity.h"
+#include "base/text.h"
+#include "base/utf8.h"
+#include "cli/host/core_count.h"
+#include "cli/host/service_manager.h"
+#include "cli/host/signals.h"
+#include "cli/up/cluster_plan.h"
+#include "cli/workers/parent_link.h"
+#include "cli/workers/takeover.h"
+#include "cli/workers/worker_pool.h"
+#include "io/directory_lock.h"
+#include "io/logger.h"
+#include "io/real_clock.h"
+#include "session/version.h"
+
+namespace chainring::cli {
+namespace {
+
+constexpr Micros kParentCheckInterval = kMicrosPerSecond;  // for notices that the service manager has not taken
+constexpr Micros kEarlierWorkersPoll = 100 * kMicrosPerMilli;
+
+class WorkerParent {
+ public:
+  WorkerParent(const Settings& settings, const std::vector<std::string>& arguments, io::Logger& log)
+      : log_(log), service_socket_(take_service_socket()), pool_(settings, arguments, log) {}
+
+  Status run(std::vector<PlannedWorker> plan) {
+    const bool is_node = pool_.settings().role() == kNodeRole;
+    if (Status locked = is_node ? lock_directory() : Status(); !locked.ok() || signals_.stop_asked()) return locked;
+    const auto workers = static_cast<int>(plan.size());
+    for (PlannedWorker& worker : plan) {
+      if (Status added = pool_.add(std::move(worker)); !added.ok()) return added;
+    }
+    if (is_node) takeover_.emplace(pool_, workers, log_);
+    const Status served = serve();
+    const Status stopped = shut_down();
+    return served.ok() ? stopped : served;
+  }
+
+ private:
+  // The workers of a parent that was killed may still be saving, and they hold the second lock [one-shutdown]. A node
+  // also serves when it cannot write in its directory, so only a lock that another process holds is an obstacle.
+  Status lock_directory() {
+    const std::string directory(pool_.settings().text(Setting::dir));
+    const std::string_view name = pool_.settings().text(Setting::name);
+    Result<io::DirectoryLock> own = io::DirectoryLock::take(directory, concat('.', name, ".lock"));
+    if (!own) return own.status().code() == ErrorCode::already_exists ? own.status() : Status();
+    locks_.push_back(*std::move(own));
+    const Status waiting(ErrorCode::unavailable, "the workers of an earlier process are still shutting down");
+    for (bool is_first = true; !signals_.stop_asked(); is_first = false) {
+      Result<io::DirectoryLock> shared = io::DirectoryLock::take(directory, concat('.', name, ".workers.lock"));
+      if (shared) locks_.emplace_back(*std::move(shared)).share_with_children();
+      if (shared || shared.status().code() != ErrorCode::already_exists) break;
+      if (is_first) log_.info(concat("waiting: ", waiting.message()));
+      notify(waiting);
+      signals_.wait(kEarlierWorkersPoll);
+    }
+    return {};
+  }
+
+  Status serve() {
+    for (bool has_served = false; !signals_.stop_asked();) {
+      if (Status checked = pool_.check(io::read_mono()); !checked.ok()) return checked;
+      if (takeover_) takeover_->advance(io::read_mono());
+      const Status health = pool_.health();
+      if (health.ok() && !std::exchange(has_served, true)) log_.info("all workers are serving");
+      notify(health);
+      wait(std::min(pool_.next_restart(), takeover_ ? takeover_->next_step() : kNever));
+    }
+    return {};
+  }
+
+  // A worker is never killed for being slow, because it may be saving. It has time limits of its own.
+  Status shut_down() {
+    pool_.stop();
+    log_.info("stopping all workers: a second SIGTERM or Ctrl-C would kill them at once, without saving anything");
+    for (;;) {
+      const Status checked = pool_.check(io::read_mono());
+      ASSERT(checked.ok(), "no worker is started any more");
+      if (!pool_.any_runs()) return pool_.outcome();
+      if (signals_.repeated()) break;
+      notify(Status(ErrorCode::unavailable, "the workers are stopping"));
+      wait(kNever);
+    }
+    pool_.kill();
+    return {ErrorCode::outcome_unknown,
+            "a second signal ended the workers before their graceful shutdown was complete"};
+  }
+
+  void wait(Micros until) {
+    const Micros left = std::clamp<Micros>(until - io::read_mono(), 0, kParentCheckInterval);
+    signals_.wait(left + kMicrosPerMilli - 1, pool_.poll_fds());  // rounded up, for it waits whole milliseconds
+    log_.set_min_level(io::log_level(pool_.settings().text(Setting::loglevel)));
+    if (!signals_.take_hangup()) return;
+    if (const Status reopened = log_.reopen(); !reopened.ok()) log_.warning(reopened.message());
+    pool_.signal(SIGHUP);
+  }
+
+  void notify(const Status& health) {
+    if (service_socket_.empty()) return;
+    const auto send = [&](std::string_view text) { return tell_service_manager(service_socket_, text); };
+    service_.update(health, io::read_mono(), send);
+    service_.extend_stop(pool_.stop_progress(), send);
+  }
+
+  io::Logger& log_;
+  Signals signals_{Signals::ClosedTerminal::is_hangup};
+  const std::string service_socket_;  // empty: no service manager waits for this process
+  ServiceReport service_{io::read_mono()};
+  std::vector<io::DirectoryLock> locks_;
+  WorkerPool pool_;
+  std::optional<Takeover> takeover_;  // of a node
+};
+
+int parent_failed(const Status& status, int exit_status) {
+  std::fputs(concat("chainring: ", printable(status.message()), '\n').c_str(), stderr);
+  return exit_status;
+}
+
+}  // namespace
+
+bool needs_workers(const Settings& settings) {
+  if (settings.role() == kCoordinatorRole || is_worker_process()) return false;
+  return worker_count(settings) > 1 || (settings.role() == kNodeRole && remembered_workers(settings) > 1);
+}
+
+int run_workers(const RoleCommand& command, const std::vector<std::string>& arguments) {
+  const Settings& settings = command.settings;
+  Result<std::vector<PlannedWorker>> plan = plan_workers(settings, worker_count(settings));
+  if (!plan) return parent_failed(plan.status(), kUsedWrongly);
+  const std::string name(settings.text(Setting::name));
+  const std::string log_file(settings.text(Setting::logfile));
+  const auto logger = io::open_logger({name, log_file, io::log_level(settings.text(Setting::loglevel))});
+  if (!logger) return parent_failed(logger.status(), kFailed);
+  io::Logger& log = **logger;
+  log.info(concat("chainring ", session::kChainringVersion, ": ", role_name(settings.role()), ' ', name, " with ",
+                  quantity_text(plan->size(), "worker")));
+  const Status outcome = WorkerParent(settings, arguments, log).run(*std::move(plan));
+  if (outcome.ok()) {
+    log.info("graceful shutdown complete");
+    return kDone;
+  }
+  if (!log_file.empty()) log.error(outcome.message());
+  return parent_failed(outcome, kFailed);
+}
+
+}  // namespace chainring::cli

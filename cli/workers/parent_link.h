@@ -1,0 +1,55 @@
+// A worker's link to its parent. The worker gets its name and its listening sockets from the parent, and reports
+// whether it serves. What a client changes by CONFIG SET at one worker reaches all others through the parent, which
+// puts concurrent changes into one order [workers-agree].
+//
+// Thread-safety: none; the thread of the event loop owns it.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <span>
+#include <vector>
+
+#include "cli/workers/channel.h"
+#include "io/net/socket.h"
+
+namespace chainring::cli {
+
+// Whether a parent has started this process as one of its workers.
+[[nodiscard]] bool is_worker_process();
+
+class ParentLink {
+ public:
+  using Setter = std::function<void(std::span<const std::string_view> pairs)>;
+
+  // Takes over what the parent has passed to this process, and changes `settings` to those of this worker.
+  // REQUIRES: is_worker_process().
+  [[nodiscard]] static Result<std::unique_ptr<ParentLink>> inherit(Settings& settings);
+  ParentLink(WorkerChannel channel, std::vector<io::Listener> listeners)
+      : channel_(std::move(channel)), listeners_(std::move(listeners)) {}
+
+  [[nodiscard]] int fd() const { return channel_.fd(); }
+  // Hands out the parent's socket for this port, once.
+  [[nodiscard]] Result<io::Listener> take_listener(const Address& address);
+
+  // Sends what has changed since the last call, and what could not be sent before.
+  void report(const Status& health, uint64_t stop_progress);
+  [[nodiscard]] bool has_reported(uint64_t stop_progress) const { return !is_due_ && stop_progress == stop_progress_; }
+
+  // A client has set these names and values at this worker, which now has `settings`.
+  void on_config_set(const Settings& settings, std::span<const std::string_view> pairs);
+  // Reads the parent's messages, and gives `set` what was set at other workers. Returns false once the parent is gone.
+  [[nodiscard]] bool receive(const Setter& set);
+
+ private:
+  void flush();
+
+  WorkerChannel channel_;
+  std::vector<io::Listener> listeners_;
+  std::string trouble_ = "it is starting";
+  uint64_t stop_progress_ = 0;
+  bool is_due_ = false;  // a message has to be sent
+  SettingValues unsent_, unacknowledged_;
+};
+
+}  // namespace chainring::cli

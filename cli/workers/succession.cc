@@ -1,0 +1,91 @@
+#include "cli/workers/succession.h"
+
+#include <algorithm>
+
+#include "base/settings/worker_name.h"
+
+namespace chainring::cli {
+namespace {
+
+// The newest incarnation of this name that is not gone, or nullptr.
+const StatusReport::Member* newest_member(const StatusReport& report, const std::string& name) {
+  const StatusReport::Member* newest = nullptr;
+  for (const StatusReport::Member& member : report.members) {
+    if (member.name == name && member.state != "gone") newest = &member;
+  }
+  return newest;
+}
+
+bool has_own_lease(const StatusReport::Member* member) {
+  return member != nullptr && member->lease_ms > 0 && member->renewed;
+}
+
+bool is_in_a_chain(const StatusReport& report, const std::string& name) {
+  return std::ranges::any_of(report.ranges, [&](const StatusReport::Range& range) {
+    return std::ranges::count(range.chain, name) + std::ranges::count(range.next_chain, name) > 0;
+  });
+}
+
+// If any member of the node is in the ring, all present workers are to be in it, and no former one.
+// REQUIRES: all present workers are listed.
+std::vector<RingChange> changes_of_place(const NodeMembers& members, const StatusReport& report) {
+  const StatusReport::Member* holder = nullptr;  // of the node's place, whose weight new workers get
+  std::vector<const StatusReport::Member*> idle;
+  for (const std::string& name : members.present) {
+    const StatusReport::Member* const member = newest_member(report, name);
+    if (!member->placed) idle.push_back(member);
+    if (member->placed && holder == nullptr) holder = member;
+  }
+  std::vector<RingChange> removals;
+  bool replaces_single = false;  // adding a node's workers also removes the member that has the node's own name
+  for (const std::string& name : members.former) {
+    const StatusReport::Member* const member = newest_member(report, name);
+    if (member == nullptr || !member->placed) continue;
+    if (holder == nullptr) holder = member;
+    replaces_single = replaces_single || name == members.node;
+    if (name != members.node) removals.push_back({RingChange::Kind::remove, name, 0});
+  }
+  std::vector<RingChange> changes;
+  if (holder == nullptr) return changes;
+  for (const StatusReport::Member* const member : idle) {
+    if (member->weight != holder->weight) changes.push_back({RingChange::Kind::weight, member->name, holder->weight});
+  }
+  if (!idle.empty() || replaces_single) changes.push_back({RingChange::Kind::add, members.node, 0});
+  changes.insert(changes.end(), removals.begin(), removals.end());
+  return changes;
+}
+
+}  // namespace
+
+NodeMembers node_members(const std::string& node, int workers, int most_before) {
+  NodeMembers members{node, {}, {}, {}};
+  for (int number = 1; number <= std::max(workers > 1 ? workers : 0, most_before); ++number) {
+    (workers > 1 && number <= workers ? members.present : members.former).push_back(worker_name(node, number));
+  }
+  (workers == 1 ? members.present : members.former).push_back(node);
+  return members;
+}
+
+SuccessionStep succession_step(const NodeMembers& members, const StatusReport& report) {
+  SuccessionStep step;
+  bool waits = !std::ranges::all_of(
+      members.present, [&](const std::string& name) { return has_own_lease(newest_member(report, name)); });
+  for (const std::string& name : members.former) {
+    const StatusReport::Member* const member = newest_member(report, name);
+    const bool has_slots = is_in_a_chain(report, name);
+    if (members.started.contains(name)) {
+      // It deletes its saved files when all chains are complete, so it runs until nothing moves any more.
+      if (has_own_lease(member) && !member->placed && !has_slots && report.reshard.idle()) step.stop.push_back(name);
+    } else if (member != nullptr && member->lease_ms > 0) {
+      waits = true;  // a process that the parent has not started may be running under this name
+    } else if (has_slots) {
+      step.start.push_back(name);
+    }
+  }
+  if (waits) return step;
+  step.changes = changes_of_place(members, report);
+  step.is_complete = step.changes.empty() && step.start.empty() && members.started.empty();
+  return step;
+}
+
+}  // namespace chainring::cli

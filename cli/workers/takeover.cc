@@ -1,0 +1,101 @@
+#include "cli/workers/takeover.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "cli/host/system.h"
+#include "io/real_clock.h"
+
+namespace chainring::cli {
+namespace {
+
+constexpr Micros kTakeoverStepInterval = kMicrosPerSecond / 4;
+constexpr Millis kTakeoverReplyTimeout = 1000;
+
+std::string workers_file(const Settings& node) {
+  return concat(node.text(Setting::dir), '/', node.text(Setting::name), ".workers");
+}
+
+}  // namespace
+
+// A damaged file stands for any number.
+int remembered_workers(const Settings& node) {
+  const Result<std::string> text = read_file(workers_file(node));
+  if (!text) return 0;
+  const uint64_t number = parse_uint(text->substr(0, text->find('\n'))).value_or(kWorkersMax);
+  return static_cast<int>(std::min<uint64_t>(number, kWorkersMax));
+}
+
+Takeover::Takeover(WorkerPool& pool, int workers, Log& log)
+    : pool_(pool),
+      workers_(workers),
+      log_(log),
+      remembered_(remembered_workers(pool.settings())),
+      members_(node_members(std::string(pool.settings().text(Setting::name)), workers, remembered_)) {
+  remember(std::max(remembered_, workers));
+}
+
+void Takeover::remember(int workers) {
+  const std::string file = workers_file(pool_.settings());
+  if (workers == 1) {
+    ::unlink(file.c_str());
+  } else if (workers != remembered_) {
+    const Status written = write_file(file, concat(workers, '\n'));
+    if (!written.ok()) log_.warning(concat(written.message(), "; a start with fewer workers will miss the others"));
+  }
+  remembered_ = workers;
+}
+
+void Takeover::advance(Micros now) {
+  if (now < next_step_) return;
+  const std::optional<Address> worker = pool_.serving_address();
+  const Status status = worker ? step(*worker) : Status();
+  if (std::exchange(trouble_, status.message()) != status.message() && !status.ok()) {
+    log_.warning(concat("cannot update the node's members in the ring yet: ", without_error_code(status.message())));
+  }
+  if (next_step_ != kNever) next_step_ = io::read_mono() + kTakeoverStepInterval;
+}
+
+Status Takeover::step(const Address& worker) {
+  const std::string password(pool_.settings().text(Setting::requirepass));
+  Result<RedisClient> client = RedisClient::connect({worker.host, worker.port, password}, kTakeoverReplyTimeout);
+  if (!client) return client.status();
+  const Result<RedisReply> reply = client->command({"RING", "STATUS", "JSON"});
+  if (!reply) return reply.status();
+  const Result<StatusReport> report = parse_status(reply->text);
+  if (!report) return report.status();
+
+  std::erase_if(members_.started, [&](const std::string& name) { return !pool_.has(name); });
+  const SuccessionStep next = succession_step(members_, *report);
+  for (const std::string& name : next.stop) pool_.retire(name);
+  for (const std::string& name : next.start) {
+    if (Status started = start_former(name); !started.ok()) return started;
+  }
+  for (const RingChange& change : next.changes) {
+    std::vector<std::string> words = change.words();
+    words.insert(words.begin(), "RING");
+    if (const Result<RedisReply> changed = client->command(words); !changed) return changed.status();
+    log_.info(concat("the number of workers has changed; resharding: ", change.text()));
+  }
+  if (!next.is_complete) return {};
+  remember(workers_);
+  next_step_ = kNever;
+  return {};
+}
+
+// The ports after those of the present workers are the likeliest to be open in a firewall, but any port will do.
+Status Takeover::start_former(const std::string& name) {
+  const int position = workers_ + static_cast<int>(std::ranges::find(members_.former, name) - members_.former.begin());
+  PlannedWorker plan = plan_former_worker(pool_.settings(), name, position);
+  if (!pool_.add(plan).ok()) {
+    plan.port = 0;
+    if (Status added = pool_.add(std::move(plan)); !added.ok()) return added;
+  }
+  members_.started.insert(name);
+  log_.info(concat("the former member ", name, " still has slots; it runs until it has handed them over"));
+  return {};
+}
+
+}  // namespace chainring::cli

@@ -1,0 +1,235 @@
+#include "cli/workers/worker_pool.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "io/stop_signal.h"
+
+namespace chainring::cli {
+
+Result<std::vector<io::Listener>> WorkerPool::open_listeners(uint16_t port) const {
+  const std::string host(settings_.text(Setting::bind));
+  std::vector<io::Listener> listeners;
+  if (settings_.role() == kRouterRole && !workers_.empty()) {
+    port = workers_.front().plan.port;
+  } else {
+    // This fails if the port is in use. A shared socket would silently join those of another router.
+    Result<io::Listener> own = io::open_listener({host, port});
+    if (!own) return own.status();
+    port = own->port;
+    if (settings_.role() == kNodeRole) listeners.push_back(*std::move(own));
+  }
+  const int64_t offset = settings_.number(Setting::replica_port_offset);
+  if (settings_.role() == kNodeRole && offset == 0) return listeners;
+  if (port + offset > UINT16_MAX) {
+    return Status(ErrorCode::invalid_argument, "port plus replica-port-offset exceeds 65535");
+  }
+  // With a socket for each worker of a router, the system spreads the connections. On a common socket, the worker that
+  // wakes first would take all that are waiting.
+  Result<io::Listener> next = settings_.role() == kRouterRole
+                                  ? io::open_shared_listener({host, port})
+                                  : io::open_listener({host, static_cast<uint16_t>(port + offset)});
+  if (!next) return next.status();
+  listeners.push_back(*std::move(next));
+  return listeners;
+}
+
+Status WorkerPool::add(PlannedWorker plan) {
+  Result<std::vector<io::Listener>> listeners = open_listeners(plan.port);
+  if (!listeners) return listeners.status();
+  plan.port = listeners->front().port;
+  plan.settings["port"] = concat(plan.port);
+  // The worker reads the configuration file again, which may have been edited since these sockets were opened.
+  plan.settings["bind"] = settings_.text(Setting::bind);
+  plan.settings["dir"] = settings_.text(Setting::dir);
+  plan.settings["replica-port-offset"] = settings_.text(Setting::replica_port_offset);
+  workers_.push_back({std::move(plan), *std::move(listeners)});
+  return {};
+}
+
+void WorkerPool::retire(const std::string& name) {
+  for (Worker& worker : workers_) {
+    if (worker.plan.name == name && !worker.is_stopping) stop(worker);
+  }
+}
+
+bool WorkerPool::has(const std::string& name) const {
+  return std::ranges::any_of(workers_, [&](const Worker& worker) { return worker.plan.name == name; });
+}
+
+// A worker is the parent's own program file, even if an upgrade has replaced that file since.
+Status WorkerPool::start(Worker& worker, Micros now) {
+  auto ends = WorkerChannel::open();
+  if (!ends) return ends.status();
+  SettingValues settings = worker.plan.settings;
+  settings.insert(changed_.begin(), changed_.end());
+  if (!ends->first.send(MessageToWorker{false, to_list(settings)})) {
+    return {ErrorCode::resource_exhausted, "cannot send its settings to it"};
+  }
+  ChildCommand command{.executable = "/proc/self/exe",
+                       .arguments = {concat("chainring[", worker.plan.name, ']')},
+                       .environment = {},
+                       .output_file = "",
+                       .inherited = {ends->second.fd()},
+                       .own_group = false};
+  command.arguments.insert(command.arguments.end(), arguments_.begin(), arguments_.end());
+  for (const io::Listener& listener : worker.listeners) command.inherited.push_back(listener.fd.number());
+  for (char** variable = environ; *variable != nullptr; ++variable) command.environment.emplace_back(*variable);
+  std::string& descriptors = command.environment.emplace_back(concat(kWorkerVariable, '='));
+  for (const int fd : command.inherited) append_text(descriptors, fd, ' ');
+  if (settings_.role() == kNodeRole) worker.incarnation = choose_child_incarnation(command.environment);
+  if (Status started = worker.child.start(command, now); !started.ok()) return started;
+  worker.channel = std::move(ends->first);
+  worker.unsent.clear();
+  worker.owes_acknowledgement = false;
+  worker.trouble = "it is starting";
+  log_.info(concat("started worker ", worker.plan.name, " on port ", worker.plan.port, ", pid ", worker.child.pid()));
+  return {};
+}
+
+Status WorkerPool::check(Micros now) {
+  for (Worker& worker : workers_) receive(worker);
+  Status status;
+  for (Worker& worker : workers_) {
+    if (Status checked = check_process(worker, now); status.ok()) status = std::move(checked);
+  }
+  for (Worker& worker : workers_) {
+    if (worker.unsent.empty() && !worker.owes_acknowledgement) continue;
+    if (!worker.channel.send(MessageToWorker{worker.owes_acknowledgement, to_list(worker.unsent)})) continue;
+    worker.unsent.clear();
+    worker.owes_acknowledgement = false;
+  }
+  if (!is_stopping_)
+    workers_.remove_if([](const Worker& worker) { return worker.is_stopping && !worker.child.runs(); });
+  return status;
+}
+
+void WorkerPool::receive(Worker& worker) {
+  while (std::optional<MessageToParent> message = worker.channel.receive<MessageToParent>()) {
+    worker.trouble = std::move(message->trouble);
+    worker.has_served = worker.has_served || worker.trouble.empty();
+    worker.stop_progress = message->stop_progress;
+    for (size_t i = 0; i + 1 < message->settings.size(); i += 2) {
+      const std::string &name = message->settings[i], &value = message->settings[i + 1];
+      const SettingSpec* const spec = find_setting(name);
+      const bool is_valid = spec != nullptr && settings_.set(spec->id, value).ok();
+      ASSERT(is_valid, "the worker is the same program, and has accepted the value");
+      changed_[name] = value;
+      for (Worker& other : workers_) other.unsent[name] = value;
+      worker.unsent.erase(name);
+      worker.owes_acknowledgement = true;
+    }
+  }
+}
+
+Status WorkerPool::check_process(Worker& worker, Micros now) {
+  const std::string& name = worker.plan.name;
+  const pid_t pid = worker.child.pid();
+  if (const std::optional<ChildExit> exit = worker.child.poll()) {
+    receive(worker);
+    if (worker.incarnation != 0) exit_notices_.tell(worker.incarnation, settings_);  // [early-failover]
+    worker.trouble = concat("it ", exit->text());
+    const std::string event = concat("worker ", name, " (pid ", pid, ") ", exit->text());
+    if (worker.is_stopping) {
+      log_.info(event);
+      return {};
+    }
+    if (!worker.has_served && !exit->by_signal && exit->number != 0) {
+      return {ErrorCode::unavailable, concat(event, " before it served; its log has the reason")};
+    }
+    return restart_later(worker, event, now);
+  }
+  if (worker.is_stopping || !(std::exchange(worker.is_new, false) || worker.child.restart_at() <= now)) return {};
+  const Status started = start(worker, now);
+  return started.ok() ? started : restart_later(worker, concat("worker ", name, ": ", started.message()), now);
+}
+
+// Connections would wait forever for a worker that never runs. So the parent exits, and its own supervisor decides.
+Status WorkerPool::restart_later(Worker& worker, const std::string& why, Micros now) {
+  const Micros delay = worker.child.schedule_restart(now);
+  if (worker.child.restarts_in_a_row() > kRestartsInARowMax) {
+    return {ErrorCode::unavailable, concat(why, "; giving up after ", kRestartsInARowMax, " restarts in a row")};
+  }
+  log_.warning(concat(why, "; it will be started again in ", delay / kMicrosPerMilli, " ms"));
+  return {};
+}
+
+std::vector<pollfd> WorkerPool::poll_fds() const {
+  std::vector<pollfd> fds;
+  for (const Worker& worker : workers_) {
+    if (!worker.channel.is_open()) continue;
+    const bool has_output = !worker.unsent.empty() || worker.owes_acknowledgement;
+    fds.push_back({worker.channel.fd(), static_cast<short>(has_output ? POLLIN | POLLOUT : POLLIN), 0});
+  }
+  return fds;
+}
+
+Micros WorkerPool::next_restart() const {
+  Micros next = kNever;
+  for (const Worker& worker : workers_) {
+    if (!worker.is_stopping) next = std::min(next, worker.is_new ? 0 : worker.child.restart_at());
+  }
+  return next;
+}
+
+// The parent closes its sockets, so that new connections are refused as soon as the worker closes its own.
+void WorkerPool::stop(Worker& worker) {
+  worker.is_stopping = true;
+  worker.listeners.clear();
+  worker.child.signal(io::kStopSignal);
+}
+
+void WorkerPool::stop() {
+  is_stopping_ = true;
+  for (Worker& worker : workers_) stop(worker);
+}
+
+void WorkerPool::kill() {
+  signal(SIGKILL);
+  for (Worker& worker : workers_) worker.child.kill();
+}
+
+void WorkerPool::signal(int number) const {
+  for (const Worker& worker : workers_) worker.child.signal(number);
+}
+
+bool WorkerPool::any_runs() const {
+  return std::ranges::any_of(workers_, [](const Worker& worker) { return worker.child.runs(); });
+}
+
+Status WorkerPool::health() const {
+  for (const Worker& worker : workers_) {
+    if (worker.trouble.empty() || (worker.is_stopping && !is_stopping_)) continue;
+    return {ErrorCode::unavailable, concat("worker ", worker.plan.name, ": ", worker.trouble)};
+  }
+  return {};
+}
+
+uint64_t WorkerPool::stop_progress() const {
+  uint64_t progress = 0;
+  for (const Worker& worker : workers_) progress += worker.stop_progress;
+  return is_stopping_ ? progress : 0;
+}
+
+Status WorkerPool::outcome() const {
+  std::string failures;
+  for (const Worker& worker : workers_) {
+    const std::optional<ChildExit> failure = worker.child.failure();
+    if (failure) append_text(failures, failures.empty() ? "" : ", ", "worker ", worker.plan.name, ' ', failure->text());
+  }
+  return failures.empty() ? Status() : Status(ErrorCode::io_error, concat(failures, "; see the workers' logs"));
+}
+
+std::optional<Address> WorkerPool::serving_address() const {
+  for (const Worker& worker : workers_) {
+    if (!worker.trouble.empty() || worker.is_stopping) continue;
+    const io::SocketAddress& bound = worker.listeners.front().bound;
+    const std::string_view loopback = bound.any.sa_family == AF_INET6 ? "::1" : "127.0.0.1";
+    return Address{std::string(io::is_wildcard(bound) ? loopback : settings_.text(Setting::bind)), worker.plan.port};
+  }
+  return std::nullopt;
+}
+
+}  // namespace chainring::cli

@@ -1,0 +1,93 @@
+// The worker processes of one node or router, as their parent sees them. The parent keeps each worker's listening
+// sockets, so connections wait for a worker that is being restarted instead of being refused [workers-keep-sockets].
+//
+// Thread-safety: none; used only on the thread that created it. Workers shut down gracefully when that thread exits.
+#pragma once
+
+#include <poll.h>
+
+#include <list>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/log.h"
+#include "cli/cluster/exit_notices.h"
+#include "cli/host/supervised_child.h"
+#include "cli/workers/channel.h"
+#include "io/net/socket.h"
+
+namespace chainring::cli {
+
+class WorkerPool {
+ public:
+  // The delays are short, because connections wait meanwhile.
+  static constexpr RestartPolicy kRestarts{100 * kMicrosPerMilli, 5 * kMicrosPerSecond, 10 * kMicrosPerSecond};
+  static constexpr int kRestartsInARowMax = 8;
+
+  // `arguments` is the parent's command line without the program's name. `log` outlives the pool.
+  WorkerPool(Settings settings, std::vector<std::string> arguments, Log& log)
+      : settings_(std::move(settings)), arguments_(std::move(arguments)), log_(log) {}
+
+  // The parent's settings, with what clients have set at its workers.
+  [[nodiscard]] const Settings& settings() const { return settings_; }
+
+  // Opens the listening sockets of a worker, which the next check() starts.
+  [[nodiscard]] Status add(PlannedWorker plan);
+  // Asks one worker for a graceful shutdown. It leaves the pool when it has exited.
+  void retire(const std::string& name);
+  [[nodiscard]] bool has(const std::string& name) const;
+
+  // Exchanges messages with the workers, notices their exits, and starts those that are due. Returns an error when a
+  // worker cannot run: it has failed before it ever served, or it has used up kRestartsInARowMax.
+  [[nodiscard]] Status check(Micros now);
+  // check() is due when one of these is ready, when a child has exited, and at next_restart().
+  [[nodiscard]] std::vector<pollfd> poll_fds() const;
+  [[nodiscard]] Micros next_restart() const;
+
+  // Asks all workers for a graceful shutdown. None is started afterwards.
+  void stop();
+  void kill();  // and waits until all have exited
+  void signal(int number) const;
+  [[nodiscard]] bool any_runs() const;
+
+  [[nodiscard]] Status health() const;           // ok if all workers serve
+  [[nodiscard]] uint64_t stop_progress() const;  // of all workers together
+  // An error that names the workers whose last process failed or was killed.
+  [[nodiscard]] Status outcome() const;
+  // Where this machine reaches a worker that serves, if there is one.
+  [[nodiscard]] std::optional<Address> serving_address() const;
+
+ private:
+  struct Worker {
+    PlannedWorker plan;
+    std::vector<io::Listener> listeners;
+    SupervisedChild child{kRestarts};
+    Incarnation incarnation = 0;  // of the last process of a node's worker
+    WorkerChannel channel = {};
+    SettingValues unsent = {};  // what was set at other workers
+    bool owes_acknowledgement = false;
+    std::string trouble = "it is starting";  // empty: it serves
+    uint64_t stop_progress = 0;
+    bool is_new = true;  // no start was attempted yet
+    bool has_served = false;
+    bool is_stopping = false;
+  };
+
+  [[nodiscard]] Result<std::vector<io::Listener>> open_listeners(uint16_t port) const;
+  [[nodiscard]] Status start(Worker& worker, Micros now);
+  [[nodiscard]] Status check_process(Worker& worker, Micros now);
+  [[nodiscard]] Status restart_later(Worker& worker, const std::string& why, Micros now);
+  void receive(Worker& worker);
+  static void stop(Worker& worker);
+
+  Settings settings_;
+  const std::vector<std::string> arguments_;
+  Log& log_;
+  std::list<Worker> workers_;
+  ExitNotices exit_notices_;
+  SettingValues changed_;  // by CONFIG SET at any worker; workers that start later get these
+  bool is_stopping_ = false;
+};
+
+}  // namespace chainring::cli

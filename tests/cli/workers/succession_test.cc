@@ -1,0 +1,84 @@
+#include "cli/workers/succession.h"
+
+#include "cli/console/phrases.h"
+#include "tests/cli/program.h"
+
+namespace chainring::cli {
+namespace {
+
+struct SuccessionFixture {
+  using Names = std::vector<std::string>;
+
+  StatusReport::Member& list(const std::string& name, bool runs, bool placed) {
+    std::erase_if(report.members, [&](const auto& member) { return member.name == name; });
+    StatusReport::Member& member = report.members.emplace_back();
+    member.name = name;
+    member.state = runs ? "up" : "absent";
+    member.lease_ms = runs ? 400 : 0;
+    member.renewed = runs;
+    member.placed = placed;
+    member.weight = 100;
+    return member;
+  }
+  void give_slots(const Names& chain) { report.ranges = {{0, 16383, 1, chain, 0, {}}}; }
+  [[nodiscard]] SuccessionStep step() const { return succession_step(members, report); }
+  [[nodiscard]] std::string changes() const {
+    Names texts;
+    for (const RingChange& change : step().changes) texts.push_back(change.text());
+    return join_with(", ", texts);
+  }
+
+  NodeMembers members;
+  StatusReport report;
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(SuccessionFixture, "succession_step: a former member runs until it has no slots",
+                 "[workers-take-over]") {
+  members = node_members("n1", 2, 3);
+  list("n1-1", true, true);
+  list("n1-2", true, true);
+  list("n1-3", false, true);
+  give_slots({"n1-3"});
+  CHECK(step().start == Names{"n1-3"});
+  CHECK(changes() == "remove n1-3");
+
+  members.started = {"n1-3"};
+  list("n1-3", true, false);
+  CHECK(step().stop.empty());
+  give_slots({"n1-1"});
+  CHECK(step().stop == Names{"n1-3"});
+  CHECK_FALSE(step().is_complete);
+
+  members.started.clear();
+  list("n1-3", false, false);
+  CHECK(step().is_complete);
+}
+
+TEST_CASE_METHOD(SuccessionFixture, "succession_step: new workers get the place and the weight of their node") {
+  members = node_members("n1", 2, 0);
+  list("n1", false, true).weight = 200;
+  list("n1-1", true, false);
+  CHECK(changes().empty());  // until all have registered
+  CHECK_FALSE(step().is_complete);
+  list("n1-2", true, false);
+  CHECK(changes() == "weight n1-1 200, weight n1-2 200, add n1");
+}
+
+TEST_CASE_METHOD(SuccessionFixture, "succession_step: other nodes and idle nodes are left alone") {
+  members = node_members("n1", 2, 2);
+  list("n1-1", true, false);
+  list("n1-2", true, false);
+  list("n1-3", false, true);  // this node never had three workers
+  give_slots({"n1-3"});
+  CHECK(step().is_complete);
+
+  list("n1", true, true);  // somebody else runs it
+  give_slots({"n1"});
+  CHECK(step().start.empty());
+  CHECK(changes().empty());
+  CHECK_FALSE(step().is_complete);
+}
+
+}  // namespace chainring::cli
