@@ -20,6 +20,7 @@ import typing
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "tests", "cluster"))
 import machine  # noqa: E402
+import peers  # noqa: E402
 from harness import Client, Cluster, RedisError, RedisServer, wait_for  # noqa: E402
 
 ANSWER_SECONDS = 20

@@ -54,6 +54,7 @@ bool CoordinatorClient::adopt_table(const protocol::TableMessage& message) {
   }
   view_.identity.cluster_id = message.cluster_id;
   view_.table = *std::move(table);
+  chains_change_ = std::ranges::any_of(message.ranges, [](const auto& range) { return range.next_epoch != 0; });
   view_.self = view_.member_of(view_.identity.incarnation);
   return true;
 }
@@ -109,7 +110,7 @@ void CoordinatorClient::tick(bool stopping) {
   if (std::exchange(heartbeat_due_, false) || regular) send_heartbeat();
   Chains& chains = store_.chains();
   // A statement might give slots to a process that is about to be gone, and make their files void.
-  if ((chains.membership().take_stopped_due() || regular) && !stopping) {
+  if ((chains.membership().take_stopped_due() || (regular && chains_change_)) && !stopping) {
     for (protocol::Stopped& statement : chains.membership().stopped()) {
       statement.member = view_.self;
       link_.link().send(protocol::FrameType::stopped, statement);

@@ -75,6 +75,7 @@ class CoordinatorClient {
   Log& log_;
   Micros heartbeat_at_ = 0;  // of the next regular one
   bool heartbeat_due_ = false;
+  bool chains_change_ = false;  // the cluster map intends new chains
   Micros heard_at_ = 0;
   protocol::NodeLoad load_;  // cached until load_until_
   Micros load_until_ = 0;

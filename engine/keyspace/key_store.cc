@@ -175,9 +175,7 @@ void KeyStore::set(const Key& key, std::string_view text, Millis deadline) {
   // For an undo log, a short string is copied and a long one is kept. Freeing a new copy later touches no cold page.
   const bool in_place = place != nullptr && (*place)->type() == ValueType::string &&
                         (undo_ == nullptr || ((*place)->encoding() < Encoding::raw && keep_copy(key, **place)));
-  if (!in_place) {
-    return install(key, Entry::make_string(key.text, text, deadline));
-  }
+  if (!in_place) return install(key, Entry::make_string(key.text, text, deadline));
   Change change(*this, key, keys);
   change.forget(*place);
   *place = Entry::with_text(*place, text, deadline);

@@ -47,24 +47,28 @@ double per_second(uint64_t count, const LeaderCost& cost) {
 
 void print_cost(const char* phase, const LeaderCost& cost) {
   const auto real = [](Micros time) { return static_cast<double>(time); };
-  std::printf("%-11s%8.2f%8.2f%13.1f%9.0f%11.0f%11.0f%10.0f%10.0f%8.0f%10.0f\n", phase,
-              real(cost.length) / kMicrosPerSecond, 100 * real(cost.cpu) / real(cost.length),
-              real(cost.longest_turn) / kMicrosPerMilli, per_second(cost.turns, cost),
-              per_second(cost.received.messages, cost), per_second(cost.sent.messages, cost),
-              per_second(cost.received.bytes, cost) / 1000, per_second(cost.sent.bytes, cost) / 1000,
-              static_cast<double>(cost.tables.messages), static_cast<double>(cost.tables.bytes) / 1000);
+  std::printf("%-11s%8.2f%8.0f%8.2f%13.1f%9.0f%11.0f%11.0f%10.0f%10.0f%8.0f%10.0f\n", phase,
+              real(cost.length) / kMicrosPerSecond, real(cost.cpu) / kMicrosPerMilli,
+              100 * real(cost.cpu) / real(cost.length), real(cost.longest_turn) / kMicrosPerMilli,
+              per_second(cost.turns, cost), per_second(cost.received.messages, cost),
+              per_second(cost.sent.messages, cost), per_second(cost.received.bytes, cost) / 1000,
+              per_second(cost.sent.bytes, cost) / 1000, static_cast<double>(cost.tables.messages),
+              static_cast<double>(cost.tables.bytes) / 1000);
 }
 
 // Returns what is wrong with the leader's traffic; empty if nothing is.
 std::string judge_traffic(const LargePlan& plan, const LargeReport& report) {
   constexpr double kHeartbeatsPerSecond = 10;
   constexpr double kRaftMessagesPerSecondMax = 1200;  // 500 read rounds with two followers, and Raft's heartbeats
-  constexpr uint64_t kBytesPerMessageMax = 400;       // on average
-  const uint64_t receivers = plan.nodes + plan.routers;
-  const double messages_max = static_cast<double>(receivers) * kHeartbeatsPerSecond * 1.05 + kRaftMessagesPerSecondMax;
+  constexpr double kBytesPerMessageMax = 300;         // on average
+  constexpr double kLatencyReportBytesMax = 150;      // a second, of one router about one node
+  const double messages_max =
+      static_cast<double>(plan.nodes + plan.routers) * kHeartbeatsPerSecond * 1.05 + kRaftMessagesPerSecondMax;
+  const double bytes_max =
+      messages_max * kBytesPerMessageMax + static_cast<double>(plan.nodes * plan.routers) * kLatencyReportBytesMax;
   for (const Traffic& traffic : {report.rest.sent, report.rest.received}) {
     if (per_second(traffic.messages, report.rest) > messages_max) return "the leader has too many messages at rest";
-    if (traffic.bytes > traffic.messages * kBytesPerMessageMax) return "the leader's messages are too long at rest";
+    if (per_second(traffic.bytes, report.rest) > bytes_max) return "the leader's traffic has too many bytes at rest";
   }
   if (report.rest.tables.messages != 0) return "the leader sends the cluster map at rest";
   // A change of one node in a hundred concerns a few percent of the slots.
@@ -88,8 +92,8 @@ int run_large(int argc, char** argv) {
     std::puts(concat(plan->nodes, " nodes, ", plan->routers, " routers, lease-ms ", plan->lease, ": ", report.writes,
                      " writes were answered correctly, and the cluster map has ", report.table_bytes, " bytes")
                   .c_str());
-    std::printf("%-11s%8s%8s%13s%9s%11s%11s%10s%10s%8s%10s\n", "leader", "seconds", "CPU %", "longest, ms", "turns/s",
-                "msgs in/s", "msgs out/s", "kB in/s", "kB out/s", "maps", "their kB");
+    std::printf("%-11s%8s%8s%8s%13s%9s%11s%11s%10s%10s%8s%10s\n", "leader", "seconds", "CPU, ms", "CPU %",
+                "longest, ms", "turns/s", "msgs in/s", "msgs out/s", "kB in/s", "kB out/s", "maps", "their kB");
     print_cost("at rest", report.rest);
     print_cost("failure", report.failure);
     print_cost("resharding", report.resharding);
