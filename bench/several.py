@@ -234,6 +234,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("cases", nargs="*", metavar="CASE", help="names or their beginnings: " + ", ".join(CASES))
     wanted = tuple(parser.parse_args().cases) or ("",)
+    RedisServer.PROGRAM = peers.current("redis") or RedisServer.PROGRAM
     for word in wanted:
         if not any(name.startswith(word) for name in CASES):
             parser.error(f"there is no case '{word}'; these are: {', '.join(CASES)}")

@@ -1,0 +1,120 @@
+// The part of Network that waits, receives and sends through io_uring.
+#include <algorithm>
+#include <cerrno>
+
+#include "base/check.h"
+#include "base/text.h"
+#include "io/net/network.h"
+
+namespace chainring::io {
+namespace {
+
+Connection::Received outcome_of(int result) {
+  if (result > 0) return Connection::Received::bytes;
+  return result == 0 ? Connection::Received::end : Connection::Received::failed;
+}
+
+}  // namespace
+
+void Network::open_ring() {
+  ring_trouble_.clear();
+  if (!options_.ring) return;
+  Result<std::unique_ptr<SocketRing>> ring = SocketRing::open(pool_, poller_.find_descriptor());
+  if (ring.ok()) {
+    ring_ = *std::move(ring);
+  } else {
+    ring_trouble_ = ring.status().message();
+  }
+}
+
+void Network::wait(Micros at_most) {
+  if (ring_ == nullptr) return poller_.wait(at_most);
+  ask_ring();
+  ring_->wait(at_most);
+  if (ring_->has_lost_any()) return leave_ring();
+  take_from_ring();
+  if (ring_->has_other_events()) poller_.wait(0);
+}
+
+void Network::ask_ring() {
+  std::erase_if(leaving_, [](const Leaving& one) { return one.connection->state == Connection::State::closed; });
+  for (size_t i = 0; i < leaving_.size(); ++i) {
+    const Connection& connection = *leaving_[i].connection;
+    leaving_[i].result = static_cast<ssize_t>(connection.next_output().size());  // unless the ring says otherwise
+    ring_->send(i, connection.fd.number(), connection.next_output());
+  }
+  for (const ConnId conn : to_cancel_) ring_->cancel_receive(conn);
+  to_cancel_.clear();
+  for (const ConnId conn : to_receive_) {
+    Connection* const connection = find_any(conn);
+    if (connection == nullptr) continue;
+    // Only now, since views of the input were valid until the end of the turn.
+    if (connection->held_bytes > 0 && connection->state == Connection::State::open) {
+      take_block(*connection, std::move(connection->held), std::exchange(connection->held_bytes, 0));
+    }
+    if (connection->state != Connection::State::closed) ring_->receive(conn, connection->fd.number());
+  }
+  to_receive_.clear();
+}
+
+void Network::take_from_ring() {
+  for (const SocketRing::Unsent& unsent : ring_->unsent()) leaving_[unsent.send].result = unsent.result;
+  for (const auto& [connection, result] : leaving_) {
+    const size_t unsent = connection->unsent();
+    on_sent(*connection, unsent, connection->note_sent(result));
+  }
+  leaving_.clear();
+  for (SocketRing::Received& received : ring_->received()) on_ring_received(received);
+}
+
+// Whose bytes were lost is unknown, so that no stream can be trusted any more.
+void Network::leave_ring() {
+  size_t ended = 0;
+  for (size_t i = 0; i < connections_.size(); ++i) {
+    Connection* const connection = connections_[i].get();
+    if (connection == nullptr || connection->state == Connection::State::connecting) continue;
+    close_with_event(*connection);
+    ++ended;
+  }
+  leaving_.clear();
+  to_receive_.clear();
+  to_cancel_.clear();
+  ring_.reset();
+  open_ring();
+  log_.warning(
+      concat("io_uring lost socket completions because the kernel was out of memory; connections closed: ", ended));
+}
+
+void Network::on_ring_received(SocketRing::Received& received) {
+  Connection* const connection = find_any(received.conn);
+  if (connection == nullptr) return pool_.give(std::move(received.block));
+  connection->receiving = false;
+  if (received.result == -ENOBUFS) {  // many connections had something at once
+    if (connection->wants_input) receive(*connection);
+  } else if (connection->state != Connection::State::open) {
+    pool_.give(std::move(received.block));
+    on_discarded(*connection, outcome_of(received.result));
+  } else if (!connection->reading) {
+    // set_reading(false) came too late. An end or an error is found again by the next receive.
+    connection->held = std::move(received.block);
+    connection->held_bytes = static_cast<size_t>(std::max(received.result, 0));
+  } else if (received.result <= 0) {
+    on_received(*connection, outcome_of(received.result));
+  } else {
+    take_block(*connection, std::move(received.block), static_cast<size_t>(received.result));
+  }
+  if (connection->state != Connection::State::closed) update_watch(*connection);
+}
+
+void Network::take_block(Connection& connection, Block block, size_t count) {
+  if (!has_room_for_input(connection, connection.growth_by(block, count))) return;
+  const size_t capacity_before = connection.input.capacity();
+  const bool is_full = count == block.size;
+  connection.take(std::move(block), count, pool_);
+  // More is likely to wait. Whatever else this finds, the ring finds it again, in the next turn.
+  if (is_full) static_cast<void>(connection.receive(pool_));
+  input_capacity_ += connection.input.capacity() - capacity_before;
+  queue_input_event(connection);
+}
+
+}  // namespace chainring::io

@@ -1,0 +1,51 @@
+// The part of Dispatcher that keeps a request from stopping or crashing one member after the other.
+#include <algorithm>
+
+#include "session/sender/dispatcher.h"
+
+namespace chainring::session {
+
+// A request that has crashed a process is not tried again [crash-once]. A request under which two members lapsed may be
+// what stopped them, and is not tried again either [short-turns]. A member may be silent while others serve the place
+// without it. Then it is about to lapse, or will turn out to be alive; the router waits for that.
+Dispatcher::PoisonCheck Dispatcher::check_poison(Outstanding& request, Micros now) const {
+  if (is_quarantined(request)) return PoisonCheck::confirmed;
+  PoisonCheck poison = PoisonCheck::confirmed;
+  for (const MemberId member : request.lost_at) {
+    if (member == kNoMember) return PoisonCheck::clear;
+    if (lanes_.has_lapsed(member)) continue;
+    const Lane* const head = lanes_.lane(request.place);
+    const bool replaced = head == nullptr || head->member() != member;
+    if (!replaced || !lanes_.may_be_about_to_lapse(member, now)) return PoisonCheck::clear;
+    poison = PoisonCheck::suspected;
+  }
+  return poison;
+}
+
+// A parked request is checked often, so it is hashed only once for each version of the list.
+bool Dispatcher::look_up_crash(Outstanding& request) const {
+  if (std::exchange(request.quarantine_version, quarantine_.version()) != quarantine_.version()) {
+    request.quarantined = quarantine_.find(request.raw()) != nullptr;
+  }
+  return request.quarantined;
+}
+
+// These requests need not wait until the place is served again. There may be thousands of equal ones.
+void Dispatcher::give_up_quarantined(SlotQueue& queue) {
+  std::vector<Outstanding*> poison;
+  for (Outstanding& request : queue.requests()) {
+    if (request.waits() && is_quarantined(request)) poison.push_back(&request);
+  }
+  for (Outstanding* const request : poison) {
+    parked_bytes_ -= request->cost();
+    finish_unanswered(queue, *request);
+  }
+}
+
+void Dispatcher::schedule_recheck(SlotQueue& queue, Micros now) {
+  RetryTimer& retry = queues_.retry_of(queue);
+  if (now >= retry.due() || retry.due() == kNever) retry.schedule(now);
+  next_retry_ = std::min(next_retry_, retry.due());
+}
+
+}  // namespace chainring::session
