@@ -11,7 +11,6 @@ namespace chainring::coordinator {
 namespace {
 
 using protocol::CommandId;
-static bool V(int n) { static const int v = std::getenv("FO_V") ? std::atoi(std::getenv("FO_V")) : 0; return v == n; }
 
 // A peer with more than this waiting to be sent to it is disconnected; it dials again and asks again.
 constexpr size_t kPeerUnsentBytesMax = size_t{256} << 20;
@@ -61,7 +60,7 @@ void Coordinator::turn(Now now, std::span<const NetEvent> events) {
     quarantine_.follow(shared.crashes);
   }
   // Routers have to hear of a request that has crashed a node before a failover lets them retry it [crash-once].
-  if (group_.ready() && leader_.exits_due() && (V(3) || quarantine_.unconfirmed().empty())) leader_.end_leases_of_exited();
+  if (group_.ready() && leader_.exits_due() && quarantine_.unconfirmed().empty()) leader_.end_leases_of_exited();
   if (!group_.replica().founded()) peers_.log_strangers();
   if (!stopping()) outages_.tick();
   if (group_.ready()) peers_.push_tables();
@@ -181,7 +180,6 @@ void Coordinator::on_event(const NetEvent& event) {
 
 void Coordinator::drop_peer(ConnId conn) {
   locks_.link_closed(conn);
-  if (const Peer* const peer = peers_.find(conn); peer && V(1)) leader_.note_exit(peer->who.incarnation);
   peers_.drop(conn);
 }
 
@@ -229,7 +227,7 @@ void Coordinator::on_exit_notice(const Peer& peer, std::string_view payload) {
   const auto notice = decode<protocol::ExitNotice>(payload);
   if (!notice) return env_.log.warning(concat("peer ", peer.who.id, " sent a malformed frame"));
   const PeerRole role = peer.who.role;
-  if (role == PeerRole::router || (role == PeerRole::node && !V(4) && notice->incarnation != peer.who.incarnation)) return;
+  if (role == PeerRole::router || (role == PeerRole::node && notice->incarnation != peer.who.incarnation)) return;
   if (!leader_.note_exit(notice->incarnation) || role != PeerRole::parent) return;
   for (const auto& other : group_.links().others()) other->link->send(FrameType::exited, *notice);
 }

@@ -15,7 +15,6 @@ constexpr Micros kFoundAgain = kMicrosPerSecond;
 // [subscribe-confirmed]. The clock of the router that holds the channel lease may be a little slower than this one.
 constexpr Micros kChannelLeasesEndWithin = protocol::kChannelLease + protocol::kChannelLease / 10;
 
-static bool V(int n) { static const int v = std::getenv("FO_V") ? std::atoi(std::getenv("FO_V")) : 0; return v == n; }
 RingLeader::RingLeader(const Environment& env, const RingState& ring, RaftGroup& group, const Peers& peers)
     : env_(env),
       ring_(ring),
@@ -121,7 +120,7 @@ bool RingLeader::note_exit(Incarnation exited) {
 void RingLeader::end_leases_of_exited() {
   for (const Member& member : ring_.members()) {
     const protocol::TableMember& listed = member.listed;
-    if ((V(2) ? std::ranges::none_of(ring_.members(), [&](const Member& other) { return other.listed.name == listed.name && has_exited(other); }) : !has_exited(member)) || !leases_.end_early(listed.id, env_.now.mono + kChannelLeasesEndWithin)) continue;
+    if (!has_exited(member) || !leases_.end_early(listed.id, env_.now.mono + kChannelLeasesEndWithin)) continue;
     env_.log.info(concat("node ", listed.name, " (member ", listed.id, ") has exited, so its lease ends early"));
     for (const auto& [conn, peer] : peers_.all()) {
       if (peer.who.role == PeerRole::router)
