@@ -70,14 +70,14 @@ def main():
                     if number >= 0:
                         found.setdefault((connections, sets), {}).setdefault(together, []).append(result)
     print(f"{machine.describe()}; 3 nodes, 3 copies, 64-byte values, {options.rounds} rounds")
-    print(f"{'connections, SETs':<20}{'':<14}{'one slot':<26}{'a slot each':<26}ratio")
+    print(f"{'connections, SETs':<20}{'':<14}{'one slot':<34}{'a slot each':<34}ratio")
     for (connections, sets), sides in found.items():
         row = f"{connections}, {'shared key' if sets == SCRIPT else sets}"
         rate = "scripts/s" if sets == SCRIPT else "EXECs/s"
         for column, name in enumerate((rate, "median, us", "p99, us", "CPU, us")):
             one, many = ([result[column] for result in sides[together]] for together in (True, False))
             ratio = statistics.median(many) / statistics.median(one)
-            print(f"{row:<20}{name:<14}{spread(one):<26}{spread(many):<26}{ratio:.2f}")
+            print(f"{row:<20}{name:<14}{spread(one):<34}{spread(many):<34}{ratio:.2f}")
 
 
 if __name__ == "__main__":
