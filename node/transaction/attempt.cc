@@ -149,7 +149,7 @@ void Attempt::wait_until(const Condition& holds) {
   if (holds()) return;
   flush();
   waits_since_ = view_.now.mono;
-  tasks_.sleep_until(holds);
+  tasks_.park_until(holds);
   waits_since_ = kNever;
 }
 

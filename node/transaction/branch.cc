@@ -227,7 +227,7 @@ bool Branch::lock(const Step& step, std::span<const uint64_t> keys) {
     const AtExit leave([&] { locks.leave(step.slot, ticket); });
     const auto is_idle = [&] { return !store_.busy.contains(step.slot); };
     for (;;) {
-      tasks_.sleep_until([&] { return locks.may_go(step.slot, ticket); });
+      tasks_.park_until([&] { return locks.may_go(step.slot, ticket); });
       if (is_idle()) break;
       fiber_->wait_until(is_idle);
     }

@@ -33,9 +33,9 @@ class Tasks {
 
   // The task whose work calls this.
   [[nodiscard]] Id current() const { return current_; }
-  // Like PacedFiber::wait_until(), for the current task. REQUIRES: whoever makes the condition true calls wake().
+  // The current task sleeps until the condition holds. REQUIRES: whoever makes the condition true calls wake().
   template <class Condition>
-  void sleep_until(const Condition& holds) {
+  void park_until(const Condition& holds) {
     Task& task = tasks_.at(current_);
     task.sleeps = true;
     task.fiber->wait_until(holds);

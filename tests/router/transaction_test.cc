@@ -72,6 +72,7 @@ std::vector<std::string> run_again(Rig& rig, size_t argument) {
 TEST_CASE("Router: a script over several slots is led by the head of the key that the last one named too",
           "[leader-at-shared-key]") {
   Rig rig;
+  rig.publish(rig.table({1, 2}));
   const auto run = [&](const std::string& own, MemberId leader) {
     rig.request(rig.connect(), {"EVAL", "return 1", "2", own, kHighKey});
     const auto arrived = rig.requests(leader);

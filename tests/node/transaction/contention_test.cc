@@ -68,7 +68,7 @@ TEST_CASE("Tasks: one that sleeps does not look at its condition until it is wok
   size_t looks = 0;
   bool holds = false, has_ended = false;
   const auto sleep = [&](PacedFiber&) {
-    tasks.sleep_until([&] {
+    tasks.park_until([&] {
       ++looks;
       return holds;
     });
