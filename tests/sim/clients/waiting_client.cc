@@ -84,6 +84,7 @@ void WaitingClient::call_as_holder() {
 // The guard of a connection names no token. So it also holds for a later grant to the same owner.
 void WaitingClient::write_guarded() {
   const std::string token = concat(claim_.grant.token), name(kWaitedLocks[0]);
+  claim_.has_guarded = true;
   const Command write = {"RPUSH", std::string(kGuardedList), token};
   if (!claim_.is_unsure && random_.percent(40)) {
     set_up({"CLIENT", "SETNAME", concat("guard/", claim_.grant.owner, "/", name)});
@@ -156,7 +157,9 @@ void WaitingClient::take_held(Call what, const protocol::ReplyValue& reply) {
 
 void WaitingClient::note_gone() {
   const bool was_released = std::exchange(claim_.has_ended, true) && noted_grants().front().given_back < asked_at_;
-  if (!claim_.is_unsure) notebook_.locks.denied.insert(claim_.grant.owner);
+  // A guarded write keeps its lock from expiring until the transaction is over, but not the claim's other lock.
+  const bool may_keep_one = claim_.has_guarded && claim_.names.size() > 1;
+  if (!claim_.is_unsure && !may_keep_one) notebook_.locks.denied.insert(claim_.grant.owner);
   if (was_released) return;
   for (Grant& grant : noted_grants()) {
     grant.gone = std::min(grant.gone, world_time_);

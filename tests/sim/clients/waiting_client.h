@@ -34,8 +34,9 @@ class WaitingClient final : public RouterClient {
     Micros wait = 0;
     bool is_unsure = false;  // a request for it had no certain answer, so it may be granted at any later time
     bool lets_expire = false;
-    bool has_ended = false;  // it was released or lost
-    size_t noted_at = 0;     // the index of its first grant in the notebook
+    bool has_guarded = false;  // it has sent a guarded write
+    bool has_ended = false;    // it was released or lost
+    size_t noted_at = 0;       // the index of its first grant in the notebook
   };
 
   void call() override;
