@@ -19,13 +19,13 @@ NODES = 3
 INCIDENTS = {"nothing": None, "killed": signal.SIGKILL, "frozen": signal.SIGSTOP}
 
 
-def is_whole(cluster):
+def is_whole(cluster: Cluster) -> bool:
     status = cluster.status()
-    return (status and not status["slots"]["short"] and status["reshard"]["state"] == "idle"
-            and sum(member["state"] == "up" for member in status["members"]) == NODES)
+    return bool(status and not status["slots"]["short"] and status["reshard"]["state"] == "idle"
+                and sum(member["state"] == "up" for member in status["members"]) == NODES)
 
 
-def pause_ms(cluster, name, incident):
+def pause_ms(cluster: Cluster, name: str, incident: signal.Signals | None) -> float:
     """The signal is sent while a batch is in flight."""
     pid, longest = cluster.pid(name), 0.0
     with cluster.client() as client:
@@ -44,7 +44,7 @@ def pause_ms(cluster, name, incident):
     return longest * 1000
 
 
-def main():
+def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev bench failover --under-up", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rounds", type=int, default=9, help="of each incident (default: 9)")
