@@ -62,12 +62,17 @@ void RecoveryDuties::check_begun_slots() {
 
 // A cluster that has lost every copy of all slots begins again without the operator.
 void RecoveryDuties::note_new_beginning() {
-  const Micros begun = seen_.begun_empty(0);
-  if (std::exchange(last_beginning_, begun) == begun) return;
+  const Micros at = seen_.begun_empty(0);
+  if (std::exchange(last_beginning_, at) == at) return;
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
-    if (seen_.begun_empty(static_cast<Slot>(slot)) != begun) return;
+    if (seen_.begun_empty(static_cast<Slot>(slot)) != at) return;
   }
-  notebook_.lost_slots.push_back({Slots().set(), {.called = begun, .returned = begun, .certain = true}});
+  // What the operator has asked for meanwhile is the same loss. A second one would multiply the judge's work.
+  Slots fresh = Slots().set();
+  for (const SlotLoss& loss : notebook_.lost_slots) {
+    if (!loss.when.certain && begun(loss) == loss.slots) fresh &= ~loss.slots;
+  }
+  if (fresh.any()) notebook_.lost_slots.push_back({fresh, {.called = at, .returned = at, .certain = true}});
 }
 
 RecoveryDuties::Slots RecoveryDuties::begun(const SlotLoss& loss) const {
