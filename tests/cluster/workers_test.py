@@ -1,6 +1,6 @@
 """Nodes and routers that run as several processes: --workers.
 
-[workers-take-over] [workers-keep-sockets] [workers-agree]
+[workers-take-over] [workers-keep-sockets] [workers-agree] [early-failover]
 """
 
 import contextlib
@@ -13,6 +13,7 @@ import subprocess
 import tempfile
 import threading
 import unittest
+from unittest import mock
 
 import harness
 from harness import BINARY, Client, Cluster, alive, port_is_free, wait_for
@@ -20,6 +21,8 @@ from harness import BINARY, Client, Cluster, alive, port_is_free, wait_for
 KEYS = [f"key:{number}" for number in range(500)]
 # Patient on a busy machine. A restarted node waits this long for its name.
 TIMES = ("--lease-ms", 1500, "--request-timeout-ms", 20000)
+# Far longer than any test waits for anything.
+LONG_LEASE = ("--lease-ms", 290_000, "--request-timeout-ms", 300_000)
 
 
 def children(parent):
@@ -35,6 +38,14 @@ def children(parent):
     return found
 
 
+def suspend(pid):
+    def is_suspended():
+        with open(f"/proc/{pid}/stat", encoding="ascii") as file:
+            return file.read().rsplit(")", 1)[1].split()[0] == "T"
+    os.kill(pid, signal.SIGSTOP)
+    wait_for("the worker to be suspended", is_suspended)
+
+
 def process_id(client):
     return int(client.call("INFO", "server").split(b"process_id:")[1].split()[0])
 
@@ -42,21 +53,27 @@ def process_id(client):
 class Machines:
     """A coordinator, and nodes and a router that are started by hand. Each node has a failure host of its own."""
 
-    def __init__(self, nodes, copies):
+    def __init__(self, nodes, copies, options=TIMES):
+        self.options = options  # of all processes
         self.port = harness.free_base_port()
         self.node_ports = {"n1": self.port + 22, "n2": self.port + 28}
         self.directory = tempfile.mkdtemp(prefix="chainring-test-")
         self.processes = {}
-        self.start("coordinator", "c1", "--port", self.port - 78, "--initial-nodes", nodes, "--copies", copies)
+        self.start("coordinator", "c1", "--port", self.port - 78, "--initial-nodes", nodes, "--copies", copies,
+                   "--repair-after-ms", 600_000)
 
     def path(self, *parts):
         return os.path.join(self.directory, *parts)
+
+    def log(self, name):
+        with open(self.path(f"{name}.log"), encoding="utf-8", errors="replace") as file:
+            return file.read()
 
     def command(self, role, name, *options):
         http = () if "--http-port" in options else ("--http-port", "none")
         return [str(word) for word in (
             BINARY, role, "--name", name, "--coordinators", f"c1=127.0.0.1:{self.port - 78}", "--dir", self.path(name),
-            "--logfile", self.path(f"{name}.log"), *http, *TIMES, *options)]
+            "--logfile", self.path(f"{name}.log"), *http, *self.options, *options)]
 
     def start(self, role, name, *options, environment=None):
         self.processes[name] = subprocess.Popen(self.command(role, name, *options), start_new_session=True,
@@ -73,9 +90,9 @@ class Machines:
     def workers(self, name):
         return children(self.processes[name].pid)
 
-    def run(self, *words):
+    def run(self, *words, typed=None):
         return subprocess.run([BINARY, *words, "--host", "127.0.0.1", "--port", str(self.port - 78)],
-                              capture_output=True, text=True, timeout=60, check=False)
+                              input=typed, capture_output=True, text=True, timeout=60, check=False)
 
     def status(self):
         run = self.run("status", "--json")
@@ -223,8 +240,7 @@ class TwoMachines(unittest.TestCase):
     def test_connections_spread_and_wait_for_a_router_worker_that_is_killed(self):
         machines = self.machines
         before = machines.workers("r1")
-        os.kill(before["r1-1"], signal.SIGSTOP)
-        wait_for("the worker to be suspended", lambda: state_of(before["r1-1"]) == "T")
+        suspend(before["r1-1"])
         with contextlib.ExitStack() as stack:
             clients = [stack.enter_context(Client(machines.port)) for _ in range(100)]
             os.kill(before["r1-1"], signal.SIGKILL)
@@ -250,18 +266,6 @@ class TwoMachines(unittest.TestCase):
             with open(self.machines.path("router.toml"), encoding="ascii") as file:
                 return file.read().split() == "workers = 2 timeout = 777".split()
         wait_for("the rewritten file", rewritten)
-
-    def test_a_node_worker_that_is_killed_is_restarted(self):
-        machines = self.machines
-        before = machines.workers("n2")
-        with counting(machines):
-            os.kill(before["n2-2"], signal.SIGKILL)
-            wait_for("the worker to exit", lambda: not alive(before["n2-2"]))
-            with Client(machines.node_ports["n2"] + 1) as client:
-                self.assertEqual(process_id(client), machines.workers("n2")["n2-2"])
-            self.assertEqual(machines.read(), KEYS)
-            machines.settle(*self.ALL)
-        self.assertEqual(machines.workers("n2")["n2-1"], before["n2-1"])
 
     def test_reshard_takes_the_name_of_the_node_for_all_its_workers(self):
         machines = self.machines
@@ -300,9 +304,79 @@ class TwoMachines(unittest.TestCase):
             self.assertIn(reason, run.stderr)
 
 
-def state_of(pid):
-    with open(f"/proc/{pid}/stat", encoding="ascii") as file:
-        return file.read().rsplit(")", 1)[1].split()[0]
+class LongLease(unittest.TestCase):
+    def test_a_node_worker_that_is_killed_is_replaced_at_once_and_restarted(self):
+        names = ("n1-1", "n1-2", "n2-1", "n2-2")
+        with Machines(nodes=2, copies=2, options=LONG_LEASE) as machines:
+            machines.start("router", "r1", "--port", machines.port)
+            machines.start_node("n1", 2)
+            machines.start_node("n2", 2)
+            machines.settle(*names)
+            machines.write()
+            before = machines.workers("n2")
+            with counting(machines):
+                os.kill(before["n2-2"], signal.SIGKILL)
+                wait_for("the worker to exit", lambda: not alive(before["n2-2"]))
+                with Client(machines.node_ports["n2"] + 1) as client:
+                    self.assertEqual(process_id(client), machines.workers("n2")["n2-2"])
+                machines.write()
+                machines.settle(*names)
+            self.assertEqual(machines.read(), KEYS)
+            self.assertEqual(machines.workers("n2")["n2-1"], before["n2-1"])
+
+    def test_a_router_answers_requests_in_flight_and_a_second_sigterm_kills_workers(self):
+        with Machines(nodes=1, copies=1, options=LONG_LEASE) as machines, contextlib.ExitStack() as stack:
+            machines.start("router", "r1", "--port", machines.port, "--workers", 2)
+            machines.start_node("n1", 2)
+            machines.settle("n1-1", "n1-2")
+            wait_for("both workers of the router", lambda: len(machines.status()["routers"]) == 2)
+            machines.write()
+            workers = machines.workers("n1").values()
+            for pid in workers:
+                suspend(pid)
+            clients = [stack.enter_context(Client(machines.port)) for _ in range(12)]
+            for client in clients:
+                client.send(client.encode(("PING",)) + client.encode(("INCR", "counter")))
+                self.assertEqual(client.read(), "PONG")  # so the router has read the other request too
+            machines.processes["r1"].terminate()
+            wait_for("the router to close its port", lambda: port_is_free(machines.port))
+            for pid in workers:
+                os.kill(pid, signal.SIGCONT)
+            self.assertCountEqual([client.read() for client in clients], range(1, 13))
+            self.assertEqual(machines.processes["r1"].wait(30), 0)
+
+            for pid in workers:
+                suspend(pid)
+            machines.processes["n1"].terminate()
+            wait_for("the shutdown to begin", lambda: "stopping all workers" in machines.log("n1"))
+            self.assertEqual(machines.stop("n1"), 1)
+            self.assertFalse(any(map(alive, workers)))
+
+    def test_a_new_password_reaches_all_workers_also_restarted_ones(self):
+        with mock.patch.dict(os.environ, CHAINRING_REQUIREPASS="old"), \
+                Machines(nodes=1, copies=1, options=LONG_LEASE) as machines:
+            machines.start("router", "r1", "--port", machines.port, "--workers", 2)
+            machines.start_node("n1", 2)
+            machines.settle("n1-1", "n1-2")
+            wait_for("both workers of the router", lambda: len(machines.status()["routers"]) == 2)
+            run = machines.run("password", "--yes", typed="new\n")
+            self.assertEqual(run.returncode, 0, run.stderr)
+            os.environ["CHAINRING_REQUIREPASS"] = "new"
+            killed = machines.workers("r1")["r1-2"], machines.workers("n1")["n1-2"]
+            for pid in killed:
+                os.kill(pid, signal.SIGKILL)
+            wait_for("the workers to exit", lambda: not any(map(alive, killed)))
+            reached = set()
+
+            def check(port):
+                with Client(port) as client:
+                    old, new = client.pipeline([("AUTH", "old"), ("AUTH", "new")])
+                    self.assertEqual((str(old)[:9], new), ("WRONGPASS", "OK"))
+                    reached.add(process_id(client))
+                return len(reached)
+            check(machines.node_ports["n1"])
+            check(machines.node_ports["n1"] + 1)
+            wait_for("connections to both workers of the router", lambda: check(machines.port) == 4, every=0)
 
 
 class SavedSlots(unittest.TestCase):
