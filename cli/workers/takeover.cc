@@ -3,6 +3,9 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <chrono>
+#include <system_error>
+#include <utility>
 
 #include "base/text.h"
 #include "cli/host/system.h"
@@ -12,10 +15,25 @@ namespace chainring::cli {
 namespace {
 
 constexpr Micros kTakeoverStepInterval = kMicrosPerSecond / 4;
+constexpr Micros kTakeoverAnswerPoll = 20 * kMicrosPerMilli;
 constexpr Millis kTakeoverReplyTimeout = 1000;
 
 std::string workers_file(const Settings& node) {
   return concat(node.text(Setting::dir), '/', node.text(Setting::name), ".workers");
+}
+
+// Sends the changes in their order, and returns the status after them. It blocks.
+Result<StatusReport> change_and_report(const RedisEndpoint& worker, const std::vector<RingChange>& changes) {
+  Result<RedisClient> client = RedisClient::connect(worker, kTakeoverReplyTimeout);
+  if (!client) return client.status();
+  for (const RingChange& change : changes) {
+    std::vector<std::string> words = change.words();
+    words.insert(words.begin(), "RING");
+    if (const Result<RedisReply> changed = client->command(words); !changed) return changed.status();
+  }
+  const Result<RedisReply> reply = client->command({"RING", "STATUS", "JSON"});
+  if (!reply) return reply.status();
+  return parse_status(reply->text);
 }
 
 }  // namespace
@@ -50,22 +68,38 @@ void Takeover::remember(int workers) {
 
 void Takeover::advance(Micros now) {
   if (now < next_step_) return;
-  const std::optional<Address> worker = pool_.serving_address();
-  const Status status = worker ? step(*worker) : Status();
-  if (std::exchange(trouble_, status.message()) != status.message() && !status.ok()) {
+  next_step_ = now + kTakeoverStepInterval;
+  Status status;
+  if (!answer_.valid()) {
+    if (const std::optional<Address> worker = pool_.serving_address()) status = ask(*worker);
+  } else if (answer_.wait_for(std::chrono::seconds(0)) == std::future_status::ready) {
+    status = step(answer_.get());
+    if (status.ok()) trouble_.clear();
+  }
+  if (answer_.valid()) next_step_ = now + kTakeoverAnswerPoll;
+  if (!status.ok() && std::exchange(trouble_, status.message()) != status.message()) {
     log_.warning(concat("cannot update the node's members in the ring yet: ", without_error_code(status.message())));
   }
-  if (next_step_ != kNever) next_step_ = io::read_mono() + kTakeoverStepInterval;
 }
 
-Status Takeover::step(const Address& worker) {
-  const std::string password(pool_.settings().text(Setting::requirepass));
-  Result<RedisClient> client = RedisClient::connect({worker.host, worker.port, password}, kTakeoverReplyTimeout);
-  if (!client) return client.status();
-  const Result<RedisReply> reply = client->command({"RING", "STATUS", "JSON"});
-  if (!reply) return reply.status();
-  const Result<StatusReport> report = parse_status(reply->text);
+// The thread inherits the parent's blocked signals.
+Status Takeover::ask(const Address& worker) {
+  RedisEndpoint endpoint{worker.host, worker.port, std::string(pool_.settings().text(Setting::requirepass))};
+  try {
+    answer_ = std::async(std::launch::async, change_and_report, std::move(endpoint), changes_);
+  } catch (const std::system_error& error) {
+    changes_.clear();
+    return {ErrorCode::resource_exhausted, concat("cannot start a thread: ", error.what())};
+  }
+  return {};
+}
+
+Status Takeover::step(const Result<StatusReport>& report) {
+  const std::vector<RingChange> sent = std::exchange(changes_, {});
   if (!report) return report.status();
+  for (const RingChange& change : sent) {
+    log_.info(concat("the number of workers has changed; resharding: ", change.text()));
+  }
 
   std::erase_if(members_.started, [&](const std::string& name) { return !pool_.has(name); });
   const SuccessionStep next = succession_step(members_, *report);
@@ -73,12 +107,8 @@ Status Takeover::step(const Address& worker) {
   for (const std::string& name : next.start) {
     if (Status started = start_former(name); !started.ok()) return started;
   }
-  for (const RingChange& change : next.changes) {
-    std::vector<std::string> words = change.words();
-    words.insert(words.begin(), "RING");
-    if (const Result<RedisReply> changed = client->command(words); !changed) return changed.status();
-    log_.info(concat("the number of workers has changed; resharding: ", change.text()));
-  }
+  changes_ = next.changes;
+  if (!changes_.empty()) next_step_ = 0;  // they are sent before the report grows old
   if (!next.is_complete) return {};
   remember(workers_);
   next_step_ = kNever;
