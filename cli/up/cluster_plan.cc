@@ -239,6 +239,16 @@ Result<ClusterPlan> plan_cluster(const ClusterShape& shape, const Settings& up, 
                          kNodePortOffset + 1, ", coordinators up from port - ", -kCoordinatorPortOffset,
                          ", routers down from port); choose another port or fewer processes"));
   }
+  const auto offset = static_cast<int>(up.number(Setting::replica_port_offset));
+  for (const PlannedProcess& process : plan.processes) {
+    for (int i = 0; offset != 0 && process.role == kNodeRole && i < process.workers; ++i) {
+      const int port = process.port + i + offset;
+      if (port <= UINT16_MAX && !taken.contains(port)) continue;
+      return Status(ErrorCode::invalid_argument,
+                    concat("replica-port-offset: node ", process.name, " would need port ", port,
+                           ", which is out of range or belongs to another process; choose another offset"));
+    }
+  }
   return plan;
 }
 

@@ -150,4 +150,15 @@ TEST_CASE("plan_cluster: workers get ports of their own") {
   CHECK_FALSE(plan_cluster(shape, up_command({"--workers", "30"}).settings, "/d").ok());
 }
 
+TEST_CASE("plan_cluster: a replica port must not be the port of another process") {
+  const ClusterShape shape{.nodes = {1, 2}, .coordinators = 1, .routers = 1};
+  const auto fits = [&](const char* offset) {
+    return plan_cluster(shape, up_command({"--workers", "2", "--replica-port-offset", offset}).settings, "/d").ok();
+  };
+  CHECK_FALSE(fits("3"));
+  CHECK(fits("4"));
+  CHECK_FALSE(fits("1000"));  // the HTTP ports
+  CHECK_FALSE(fits("60000"));
+}
+
 }  // namespace chainring::cli
