@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <utility>
 
 #include "base/ids.h"
 #include "base/quantity.h"
+#include "base/settings/worker_name.h"
 #include "base/text_table.h"
 #include "coordinator/report/progress.h"
 
@@ -40,10 +42,23 @@ std::string memory_text(const Figures& load) {
   return load.memory_max == 0 ? used : concat(used, " of ", bytes_text(static_cast<int64_t>(load.memory_max)));
 }
 
+// The workers of a node are adjacent, and n1-2 comes before n1-10.
+std::vector<const StatusReport::Member*> members_by_name(const StatusReport& report) {
+  std::vector<const StatusReport::Member*> members;
+  members.reserve(report.members.size());
+  for (const auto& member : report.members) members.push_back(&member);
+  std::ranges::stable_sort(members, {}, [](const StatusReport::Member* member) {
+    const WorkerName name = parse_worker_name(member->name).value_or(WorkerName{member->name, 0});
+    return std::pair(name.parent, name.number);
+  });
+  return members;
+}
+
 std::string members_text(const StatusReport& report) {
   TextTable table(
       {"NODE", "ADDRESS", "STATE", "INCARNATION", "LEASE", "HEAD OF", "SLOTS", "WEIGHT", "DOMAIN", "KEYS", "MEMORY"});
-  for (const auto& one : report.members) {
+  for (const StatusReport::Member* const member : members_by_name(report)) {
+    const StatusReport::Member& one = *member;
     table.add({one.name, address(one.host, one.port), one.state, one.incarnation.substr(0, kIncarnationDigits),
                one.lease_ms > 0 ? concat(one.lease_ms, " ms") : "lapsed", concat(one.head_slots), concat(one.slots),
                concat(one.weight), one.zone.empty() ? one.failure_host : concat(one.zone, '/', one.failure_host),
@@ -62,6 +77,7 @@ std::string explain_state(const StatusReport::Member& member) {
   if (member.state == "leaving") return "is handing over its slots, and then leaves the ring";
   if (member.state == "gone") return "will not come back; the chains that contain it are waiting to be changed";
   if (member.state != "absent") return "";
+  if (member.slots == 0 && !member.placed) return "has lost its lease; it is not in the ring, and will be forgotten";
   return member.slots == 0
              ? "has lost its lease; its chains continue without it, and it is removed unless it comes back"
              : "has lost its lease; its chains continue without it, but slots whose only copy it has are unavailable";

@@ -135,9 +135,18 @@ TEST_CASE("to_text: every state of a member but up is explained") {
                  "\n  the-joining has registered and is not in the ring; `chainring reshard add` gives it slots\n"));
   CHECK(contains(text, "\n  the-receiving is receiving slots\n"));
   CHECK(contains(text, "\n  the-placed has a place in the ring, and waits for its slots\n"));
-  CHECK(contains(text, "\n  the-absent has lost its lease; "));
+  CHECK(contains(text, "\n  the-absent has lost its lease; it is not in the ring"));
   CHECK(contains(text, "\n  the-leaving is handing over its slots"));
   CHECK(contains(text, "\n  the-gone will not come back"));
+}
+
+TEST_CASE("to_text: members are sorted by name, and workers by number") {
+  StatusReport report;
+  for (const char* name : {"n2-1", "n1-10", "n1-2", "n1"}) report.members.emplace_back().name = name;
+  const std::string text = to_text(report);
+  CHECK(text.find("\nn1 ") < text.find("\nn1-2 "));
+  CHECK(text.find("\nn1-2 ") < text.find("\nn1-10 "));
+  CHECK(text.find("\nn1-10 ") < text.find("\nn2-1 "));
 }
 
 TEST_CASE("to_text: of very many moves some are shown and the rest counted") {
