@@ -158,9 +158,11 @@ void Coordinator::ask_status(StatusKind kind) {
 
 // Grants use the same link. Where it is slow, answers must not pile up before them.
 void Coordinator::on_status_wanted(ConnId conn, std::string_view payload) {
-  const auto head = decode<protocol::StatusHead>(payload);
-  if (!head || !head->is_known() || !group_.ready() || env_.transport.unsent(conn) > kStatusBacklogBytesMax) return;
-  env_.send(conn, FrameType::status, *head, reporter_.status(head->kind, locks_.time()));
+  protocol::StatusHead head;
+  std::string_view rest;
+  if (!protocol::split_payload(payload, head, rest) || !rest.empty() || !head.is_known()) return;
+  if (!group_.ready() || env_.transport.unsent(conn) > kStatusBacklogBytesMax) return;
+  env_.send(conn, FrameType::status, head, reporter_.status(head.kind, locks_.time()));
 }
 
 void Coordinator::on_event(const NetEvent& event) {
