@@ -23,6 +23,7 @@ std::string Session::run(std::span<const std::string_view> args) {
                             .random = &random,
                             .db = db,
                             .slot = slot,
+                            .key_hash = {},
                             .slots = slots,
                             .scan_ends = false,
                             .reply_bytes_max = reply_bytes_max,

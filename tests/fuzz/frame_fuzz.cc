@@ -21,9 +21,11 @@ void check_message(std::string_view payload) {
   if (reader.failed()) return;
   ASSERT(reader.rest().size() <= payload.size(), "a message takes bytes that are there");
   const std::string bytes = encode(message);
-  const auto back = decode<Message>(bytes);
-  ASSERT(back.has_value(), "our own messages are well-formed");
-  ASSERT(encode(*back) == bytes, "a message survives");
+  Message back{};
+  ByteReader again(bytes);
+  again(back);
+  ASSERT(again.complete(), "our own messages are well-formed");
+  ASSERT(encode(back) == bytes, "a message survives");
 }
 
 void check_payload(protocol::FrameType type, std::string_view payload) {
