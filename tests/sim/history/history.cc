@@ -144,7 +144,9 @@ class Search {
     }
     if (!open) return true;
     // Those of unknown outcome come last: most need not have happened, and each one that has makes all orders anew.
-    return try_each(Operation::Outcome::returned, bound, now) || try_each(Operation::Outcome::unknown, bound, now);
+    // A loss comes first, because what was in flight during a loss has mostly run after it.
+    return try_each(Turn::losses, bound, now) || try_each(Turn::returned, bound, now) ||
+           try_each(Turn::unknown, bound, now);
   }
   [[nodiscard]] bool gave_up() const { return gave_up_; }
   // What `op` would answer behind the order that go() found.
@@ -176,9 +178,14 @@ class Search {
       return i == one.second && done_[one.first] && !done_[one.loss];
     });
   }
-  bool try_each(Operation::Outcome outcome, Micros bound, Micros now) {
+  enum class Turn : uint8_t { losses, returned, unknown };
+  [[nodiscard]] static Turn turn_of(const Operation& op) {
+    if (op.outcome != Operation::Outcome::returned) return Turn::unknown;
+    return op.kind == Operation::Kind::loss ? Turn::losses : Turn::returned;
+  }
+  bool try_each(Turn turn, Micros bound, Micros now) {
     for (size_t i = 0; i < ops_.size(); ++i) {
-      if (done_[i] || ops_[i].outcome != outcome || ops_[i].called > bound) continue;
+      if (done_[i] || turn_of(ops_[i]) != turn || ops_[i].called > bound) continue;
       if (is_too_late(i, now) || !is_first_of_client(i) || is_against_loss(i)) continue;
       // The key may have expired before this operation: that is a delete at an unknown moment.
       const bool may_end = state_.ends_least != kNever && state_.ends_least <= ops_[i].returned;
