@@ -162,7 +162,7 @@ class ByteReader {
     } else if constexpr (std::is_integral_v<T>) {
       const std::string_view bytes = raw(sizeof(T));
       value = 0;
-      if (!bytes.empty()) std::memcpy(&value, bytes.data(), sizeof(T));
+      if (!bytes.empty()) std::memcpy(&value, bytes.data(), sizeof(T));  // NOLINT(*-stringview-data-usage)
     } else {
       value.fields(*this);
     }

@@ -172,15 +172,13 @@ void CoordinatorClient::log_outage() {
                       trouble.empty() ? "" : ", ", trouble, "; `chainring status` shows which coordinators run"));
 }
 
-// Counting walks the slots that this node heads. An idle node does not count again: without a new cluster map or a
-// record of another head, the count changes only together with the number of all keys.
+// Counting walks the slots that this node heads, so it is done only once for each cluster map.
 uint64_t CoordinatorClient::count_headed_keys() {
-  const Chains& chains = store_.chains();
-  const KeyCount::Basis basis{view_.table.version(), chains.records_applied(), store_.database()->counts().keys};
-  if (std::exchange(key_count_.basis, basis) != basis) {
-    key_count_.headed = store_.count_keys(chains.headed(view_.table.headed_by(view_.self)));
+  if (key_count_.table != view_.table.version() || files_.is_at_work()) {
+    key_count_ = {files_.is_at_work() ? 0 : view_.table.version(), store_.keys_by_own_writes(),
+                  store_.count_keys(store_.chains().headed(view_.table.headed_by(view_.self)))};
   }
-  return key_count_.headed;
+  return key_count_.headed + store_.keys_by_own_writes() - key_count_.by_own_writes;
 }
 
 // The figures are reused for a second.

@@ -47,13 +47,8 @@ class CoordinatorClient {
 
  private:
   struct KeyCount {
-    struct Basis {
-      TableVersion table = 0;
-      uint64_t records_applied = 0;
-      uint64_t all_keys = 0;
-      friend bool operator==(const Basis&, const Basis&) = default;
-    };
-    Basis basis;  // when the keys were counted
+    TableVersion table = 0;      // for which the keys were counted; 0: they have to be counted again
+    uint64_t by_own_writes = 0;  // see Store, at that time
     uint64_t headed = 0;
   };
 

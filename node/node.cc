@@ -18,7 +18,7 @@ constexpr size_t kExpiredKeysPerTurnMax = 1000;
 constexpr size_t kCheckedKeysPerTurnMax = 5000;  // for a change of the placement rules
 constexpr Micros kExpireInterval = 100 * kMicrosPerMilli;
 constexpr Millis kExpirySleepMsMax = 60 * kMillisPerSecond;
-constexpr size_t kSlotsSweptAtOnce = 64;  // for silent senders; all slots take half a minute
+constexpr size_t kSlotsSweptAtOnce = 256;  // for silent senders
 
 session::RoleFacts node_facts(session::RoleFacts facts, Random& random) {
   facts.client_ids_from = session::draw_client_ids(random);
@@ -261,17 +261,16 @@ std::string Node::why_gone() const {
 
 // When expire() has work. Keys with far deadlines do not wake the node.
 Micros Node::next_expiry() const {
-  if (store_.chains().remembered_bytes() != 0) return expire_at_;
   if (store_.database() == nullptr) return kNever;
   const Millis now = view_.key_time();
   const Millis left = std::clamp(store_.database()->earliest_deadline(), now, now + kExpirySleepMsMax) - now;
-  return std::max(expire_at_, view_.now.mono + left * kMicrosPerMilli);
+  return std::max(expire_at_, std::min(view_.now.mono + left * kMicrosPerMilli, store_.chains().senders().next_due()));
 }
 
 void Node::expire() {
   if (view_.now.mono < expire_at_) return;
   expire_at_ = next_beat(view_.now.mono, kExpireInterval);
-  if (store_.chains().remembered_bytes() != 0) store_.chains().senders().drop_silent(kSlotsSweptAtOnce);
+  store_.chains().senders().drop_silent(kSlotsSweptAtOnce);
   if (!view_.serving() || !view_.table.has_ranges()) return;
   store_.database()->note_time(view_.key_time());
   if (view_.now.mono < view_.paused_until) return;  // as in Redis [still-export]

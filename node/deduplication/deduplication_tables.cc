@@ -8,6 +8,9 @@ void DeduplicationTables::change(Slot slot, Change&& change) {
   bytes_ -= table.bytes();
   change(table);
   bytes_ += table.bytes();
+  if (has_due_[slot] || table.senders() == 0) return;
+  has_due_[slot] = true;
+  due_.emplace(table.first_silent_at(), slot);
 }
 
 void DeduplicationTables::record(const protocol::RecordHead& head, uint64_t number, std::string_view reply) {
@@ -47,9 +50,11 @@ void DeduplicationTables::clear(Slot slot) {
 }
 
 void DeduplicationTables::drop_silent(size_t slots_max) {
-  for (size_t swept = 0; swept < slots_max; ++swept) {
-    change(next_swept_, [this](SlotDeduplication& table) { table.drop_silent(now_); });
-    next_swept_ = static_cast<Slot>((next_swept_ + 1) % kSlotCount);
+  for (size_t done = 0; done < slots_max && next_due() <= now_; ++done) {
+    const Slot slot = due_.top().second;
+    due_.pop();
+    has_due_[slot] = false;
+    change(slot, [this](SlotDeduplication& table) { table.drop_silent(now_); });
   }
 }
 

@@ -3,7 +3,11 @@
 // Times are of the turn. Thread-safety: none; one owner. Ownership: owns the tables.
 #pragma once
 
+#include <bitset>
+#include <functional>
+#include <queue>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "node/deduplication/long_replies.h"
@@ -46,13 +50,16 @@ class DeduplicationTables {
   void restore(Slot slot, const std::vector<protocol::SenderRecord>& records, Micros forgotten_for);
   void clear(Slot slot);
 
-  // Forgets silent senders (SlotDeduplication::kSenderSilence) in the next `slots_max` slots. Later calls go on behind
-  // them.
+  // Forgets silent senders (SlotDeduplication::kSenderSilence) in up to `slots_max` of the slots that are due. A slot
+  // is due when its oldest sender would be silent unless it had written again.
   void drop_silent(size_t slots_max);
+  [[nodiscard]] Micros next_due() const { return due_.empty() ? kNever : due_.top().first; }
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
  private:
-  // Changes the slot's table, and keeps bytes_ up to date.
+  using Due = std::pair<Micros, Slot>;
+
+  // Changes the slot's table, and keeps bytes_ and due_ up to date.
   template <class Change>
   void change(Slot slot, Change&& change);
   void limit_long_replies(const LongReplies::Reply& added);
@@ -60,7 +67,8 @@ class DeduplicationTables {
   std::vector<SlotDeduplication> tables_;
   size_t bytes_ = 0;
   LongReplies long_replies_;
-  Slot next_swept_ = 0;  // where drop_silent() goes on
+  std::priority_queue<Due, std::vector<Due>, std::greater<>> due_;  // each slot with a sender is in it once
+  std::bitset<kSlotCount> has_due_;
   Micros now_ = 0;
 };
 

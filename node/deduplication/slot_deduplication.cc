@@ -72,6 +72,12 @@ void SlotDeduplication::drop_silent(Micros now) {
   if (senders_.size() != before) senders_.shrink_to_fit();
 }
 
+Micros SlotDeduplication::first_silent_at() const {
+  Micros first = kNever;
+  for (const Sender& sender : senders_) first = std::min(first, sender.wrote_at + kSenderSilence);
+  return first;
+}
+
 size_t SlotDeduplication::Sender::place_of(uint64_t number) const {
   size_t first = 0;
   for (size_t last = answers.size(); first < last;) {

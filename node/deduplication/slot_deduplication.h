@@ -79,6 +79,7 @@ class SlotDeduplication {
 
   // Frees the memory of senders that have been silent for kSenderSilence. The other calls ignore them already.
   void drop_silent(Micros now);
+  [[nodiscard]] Micros first_silent_at() const;  // kNever without a sender
 
   // The recorded answers, to be sent with a copy of the slot, and the table made from them. Answers that were only
   // noted are not copied. The clocks of two members have nothing in common, so times are sent as durations.

@@ -509,14 +509,18 @@ uint64_t Store::open_bytes() const {
 Status Store::apply(Slot slot, std::string_view ops) {
   if (busy.contains(slot)) executions.abort_in(slot);  // the head will answer that read
   const Activity activity(Activity::Applying::record);
+  const uint64_t keys = database_->counts().keys;
   Status applied = database_->apply(slot, ops);
+  keys_by_others_ += database_->counts().keys - keys;
   prepared.refresh_notes(slot);
   return applied;
 }
 
 void Store::dropped(Slot slot, bool outlived) {
   ASSERT(!busy.contains(slot), "what is suspended ends before a table is applied");
+  const uint64_t keys = database_->counts().keys;
   database_->clear_slot(slot);
+  keys_by_others_ += database_->counts().keys - keys;
   locks_.forget(slot);
   blocking.waiters().forget_slot(slot);
   prepared.forget(slot);

@@ -88,6 +88,9 @@ class Store final : private ChainObserver {
   enum class Shown : uint8_t { headed, served };
   [[nodiscard]] std::vector<protocol::SlotFigures> slot_figures(Shown shown) const;
   [[nodiscard]] uint64_t count_keys(std::span<const protocol::SlotRange> slots) const;  // of all databases
+  // All keys, less those that have come or gone by the records and copies of other members. So it changes only as the
+  // number of keys in the headed slots does, unless files are loaded. It may wrap around. REQUIRES: database().
+  [[nodiscard]] uint64_t keys_by_own_writes() const { return database_->counts().keys - keys_by_others_; }
   // The memory of scripts that run, and of changes that may still be undone.
   [[nodiscard]] uint64_t open_bytes() const;
 
@@ -153,6 +156,7 @@ class Store final : private ChainObserver {
   Chains chains_;
   TransactionLocks locks_;
   uint64_t member_reads_ = 0;
+  uint64_t keys_by_others_ = 0;
   int64_t warned_maxmemory_ = -1;  // the value of the last warning
   // Scratch memory.
   std::string reply_;

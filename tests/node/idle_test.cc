@@ -49,6 +49,8 @@ TEST_CASE("Node: heartbeats follow changes of the keys, the cluster map and the 
   const ConnId client = scene.client();
   REQUIRE(scene.say(client, "SET a 1") == "+OK\r\n");
   CHECK(heartbeat_after_idling(scene).load.keys == 1);
+  REQUIRE(scene.say(client, "SET b 1\r\nSET c 1\r\nDEL a") == "+OK\r\n+OK\r\n:1\r\n");
+  CHECK(heartbeat_after_idling(scene).load.keys == 2);
   REQUIRE(scene.say(client, "CONFIG SET requirepass secret") == "+OK\r\n");
   CHECK(heartbeat_after_idling(scene).secrets != first.secrets);
   scene.table(1, {kSelf}, 2, {kOther, kSelf});

@@ -319,7 +319,8 @@ TEST_CASE("Chains: of the answers without a record, those for which there is no 
   }
 }
 
-TEST_CASE("Chains.drop_silent_senders: comes by all slots, so many at a time", "[memory-backpressure][run-once]") {
+TEST_CASE("Chains.drop_silent_senders: looks only at slots that are due, so many at a time",
+          "[memory-backpressure][run-once]") {
   ChainWorld world(1);
   world.found({1});
   Chains& chains = world.member(1).chains;
@@ -329,14 +330,17 @@ TEST_CASE("Chains.drop_silent_senders: comes by all slots, so many at a time", "
   chains.senders().note(2, 77, 1, 1, 0, "x");
   world.pass(SlotDeduplication::kSenderSilence / 2);
   const size_t of_three = chains.remembered_bytes();
-  chains.senders().drop_silent(3);
-  CHECK(chains.remembered_bytes() == of_three);
   chains.senders().drop_silent(1);
   CHECK(chains.remembered_bytes() == of_three / 3 * 2);
-  chains.senders().drop_silent(kSlotCount - 4);
+  chains.senders().drop_silent(kSlotCount);
+  CHECK(chains.remembered_bytes() == of_three / 3);
+  chains.senders().note(2, 77, 2, 2, 0, "x");  // so it is not silent when its slot is due
+  world.pass(SlotDeduplication::kSenderSilence / 2);
+  chains.senders().drop_silent(kSlotCount);
   CHECK(chains.remembered_bytes() == of_three / 3);
   world.pass(SlotDeduplication::kSenderSilence / 2);
-  chains.senders().drop_silent(3);
+  chains.senders().drop_silent(1);
+  CHECK(chains.senders().next_due() == kNever);
   CHECK(chains.remembered_bytes() == 0);
 }
 
