@@ -52,8 +52,7 @@ class WorkerChannel {
   [[nodiscard]] std::optional<Message> receive() {
     const std::string bytes = receive_bytes();
     if (bytes.empty()) return std::nullopt;
-    auto message = decode<Message>(bytes);
-    return message ? std::optional<Message>(*std::move(message)) : std::nullopt;
+    return decode<Message>(bytes);
   }
 
   // False after receive() has found the other end closed.

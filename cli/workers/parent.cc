@@ -55,8 +55,11 @@ class WorkerParent {
     const Status waiting(ErrorCode::unavailable, "the workers of an earlier process are still shutting down");
     for (bool is_first = true; !signals_.stop_asked(); is_first = false) {
       Result<io::DirectoryLock> shared = io::DirectoryLock::take(directory, concat('.', name, ".workers.lock"));
-      if (shared) locks_.emplace_back(*std::move(shared)).share_with_children();
-      if (shared || shared.status().code() != ErrorCode::already_exists) break;
+      if (shared) {
+        locks_.emplace_back(*std::move(shared)).share_with_children();
+        break;
+      }
+      if (shared.status().code() != ErrorCode::already_exists) break;
       if (is_first) log_.info(concat("waiting: ", waiting.message()));
       notify(waiting);
       signals_.wait(kEarlierWorkersPoll);

@@ -36,7 +36,8 @@ const protocol::CommandSpec* RequestBatch::command_of(std::span<const std::strin
 }
 
 [[gnu::flatten]] bool RequestBatch::add(std::string_view& input, uint8_t db) {
-  const char* at = input.data();
+  const char* const begin = input.data();
+  const char* at = begin;
   const char* const end = at + std::min(input.size(), kRequestBytesMax);
   size_t count = 0;
   if (count_ == kRequestsMax || !take_count(at, end, '*', count) || count == 0 || count > kArgsMax - arg_count_) {
@@ -50,7 +51,7 @@ const protocol::CommandSpec* RequestBatch::command_of(std::span<const std::strin
     arg = {at, size};
     at += size + kLineEndBytes;
   }
-  const std::string_view bytes(input.data(), static_cast<size_t>(at - input.data()));
+  const std::string_view bytes = input.substr(0, static_cast<size_t>(at - begin));
   const protocol::CommandSpec* const command = command_of(args);
   requests_[count_++] = {bytes, args, command, db};
   arg_count_ += count;

@@ -63,7 +63,7 @@ void Dispatcher::discard(SlotQueue& queue, Outstanding& request) {
 void Dispatcher::look_ahead(std::span<const Place> places) {
   for (const Place place : places) {
     load_ahead(&queues_[place]);
-    load_ahead(lanes_.chain(place).data());
+    load_ahead(static_cast<const void*>(lanes_.chain(place).data()));
   }
   pool_.load_next(places.size());
 }

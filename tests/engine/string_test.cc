@@ -28,7 +28,7 @@ TEST_CASE("SET: a long string that replaces another one takes the memory of a ne
     const std::string value(size, letter++);
     const std::string seconds = std::to_string(size);
     session.Run({"set", "k", value, "ex", seconds});
-    CHECK(session.Run({"get", "k"}) == "$" + seconds + "\r\n" + value + "\r\n");
+    CHECK(session.Run({"get", "k"}) == concat("$", seconds, "\r\n", value, "\r\n"));
     CHECK(session.Line("ttl k") == ":" + seconds + "\r\n");
     Session fresh;
     fresh.Run({"set", "k", value, "ex", seconds});
