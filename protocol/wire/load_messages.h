@@ -46,7 +46,7 @@ struct NodeLoad {
   bool evicts = false;             // by its policy
   uint64_t repeated_acquires = 0;  // so far; see engine::Database::Statistics
   std::vector<RuleCandidate> rule_candidates = {};
-  uint32_t workers = 1;            // of its node; above 1, the process is a worker (base/settings/worker_name.h)
+  uint32_t workers = 1;  // of its node; above 1, the process is a worker (base/settings/worker_name.h)
   void fields(auto& a) {
     a(keys, memory, memory_max, refuses_writes, requests, busy_us, hot_slots, writes, hits, misses, evictions,
       fitting_max, protected_keys, protected_bytes, evicts, repeated_acquires, rule_candidates, workers);
