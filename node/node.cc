@@ -298,11 +298,8 @@ void Node::evict() {
 // Copies for one turn. The next turn follows at once, unless the links are full or down: then an event tells when to go
 // on.
 void Node::copy_to_learners() {
-  Chains& chains = store_.chains();
-  if (had_records_) copy_pace_.served(view_.now.mono, view_.now.worked);
-  const uint64_t records = chains.records_sent() + chains.records_applied();
-  had_records_ = std::exchange(records_, records) != records;
   if (!copy_pace_.may_copy(view_.now.mono)) return;
+  Chains& chains = store_.chains();
   const uint64_t before = chains.copies().bytes_sent();
   const auto rate = static_cast<uint64_t>(view_.settings.number(Setting::copy_rate));
   const uint64_t allowed = copy_rate_.allowed(rate, view_.now.mono);

@@ -100,8 +100,6 @@ class Node final : public Process, private PeerFrameHandler {
   Micros expire_at_ = 0;
   CopyRate copy_rate_;
   CopyPace copy_pace_;
-  uint64_t records_ = 0;          // sent and applied, as of the last turn
-  bool had_records_ = false;      // in the last turn
   bool copying_goes_on_ = false;  // there is more to copy, and room for it on the links
   bool stopping_ = false;
   bool finished_ = false;

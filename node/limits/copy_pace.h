@@ -1,9 +1,5 @@
-// Limits the time that a node spends on copying slots to learners. A node that copied all the time would leave no
-// processor time to other processes on its host, and writes wait for a turn at each member of a chain.
-//
-// The node rests from copying twice as long as it has worked, whether on copies or on clients' writes. So an idle node
-// copies for a third of its time, and a busy one for less. It never copies for less than a tenth, so that a repair
-// ends.
+// Limits the time that a node spends on copying slots to learners to a third. A node that copied all the time would
+// leave no processor time to other processes on its host, and writes wait for a turn at each member of a chain.
 //
 // The duration of a turn is known at the beginning of the next one, which follows at once while there is something to
 // copy. It includes the time that the process waited for a processor. So copying slows down when other processes are
@@ -20,10 +16,6 @@ namespace chainring::node {
 
 class CopyPace {
  public:
-  // The last turn has taken so long, and has handled writes.
-  void served(Micros now, Micros took) {
-    if (now < rests_until_) rests_until_ = std::min(rests_until_ + kRestsPerWork * took, rests_at_most_until_);
-  }
   // Call it at the beginning of a turn: whether this turn may copy.
   [[nodiscard]] bool may_copy(Micros now) {
     if (now < rests_until_) return false;
@@ -31,7 +23,6 @@ class CopyPace {
     copied_at_ = kNever;
     if (worked_ < kStretch) return true;
     rests_until_ = now + kRestsPerWork * worked_;
-    rests_at_most_until_ = now + kRestsPerCopyMax * worked_;
     worked_ = 0;
     return false;
   }
@@ -43,13 +34,11 @@ class CopyPace {
  private:
   static constexpr Micros kStretch = kMicrosPerMilli;
   static constexpr Micros kRestsPerWork = 2;
-  static constexpr Micros kRestsPerCopyMax = 9;
   static constexpr Micros kTurnMax = 2 * kMicrosPerMilli;  // a longer turn had other work
 
   Micros copied_at_ = kNever;  // when the last turn began, if it copied and this one follows at once
   Micros worked_ = 0;          // since the last rest
   Micros rests_until_ = 0;
-  Micros rests_at_most_until_ = 0;
 };
 
 }  // namespace chainring::node

@@ -28,24 +28,6 @@ TEST_CASE("CopyPace: a node copies for a third of its time, in stretches of a mi
   CHECK(copied_part(kMicrosPerMilli) == Approx(1.0 / 3).margin(0.01));
 }
 
-TEST_CASE("CopyPace: writes take precedence, but a tenth of the time is left for copies") {
-  const auto part_beside_writes = [](Micros busy_percent) {
-    constexpr Micros kTurn = 100;
-    CopyPace pace;
-    Micros copied = 0;
-    for (Micros now = 0; now < kMicrosPerSecond; now += kTurn) {
-      pace.served(now, busy_percent);
-      if (!pace.may_copy(now)) continue;
-      pace.copied(now, true);
-      copied += kTurn;
-    }
-    return static_cast<double>(copied) / kMicrosPerSecond;
-  };
-  CHECK(part_beside_writes(0) == Approx(1.0 / 3).margin(0.01));
-  CHECK(part_beside_writes(25) == Approx(0.2).margin(0.01));
-  CHECK(part_beside_writes(100) == Approx(0.1).margin(0.01));
-}
-
 TEST_CASE("CopyPace: turns that are long for other reasons do not keep a copy from going on") {
   CHECK(copied_part(8 * kMicrosPerMilli) > 0.6);
 }
