@@ -12,6 +12,8 @@ namespace {
 // they would not stay its coldest keys for long.
 constexpr uint64_t kKeysPerVictim = 256, kVictimsMin = 8, kVictimsMax = 512;
 constexpr uint64_t kSampledKeysMax = 32'768;
+// The search for large values ends at a sample of this size, because a single huge key may never be found.
+constexpr uint64_t kSampledKeysForLargeValues = 1024;
 
 struct RankedKey {
   Coldness coldness;
@@ -33,11 +35,22 @@ Coldness coldness_by_policy(const KeyUses& uses, const Entry& entry, uint64_t by
   }
 }
 
-// A sample that has only protected keys is drawn again, larger. Lowers `total` to about the number of evictable keys.
+uint64_t mean_bytes(const KeyStore& store) { return store.memory_bytes() / store.keys() + 1; }
+
+// Whether the sampled keys are far smaller than the average, which shows that a few other keys hold most of the memory.
+bool lacks_large_values(const KeyStore& store, const std::vector<SampledKey>& sample) {
+  uint64_t bytes = 0;
+  for (const SampledKey& key : sample) bytes += key.entry->memory_bytes();
+  return 4 * bytes < sample.size() * mean_bytes(store);
+}
+
+// A sample that lacks the large values, or has only protected keys, is drawn again, larger. Lowers `total` to about the
+// number of evictable keys.
 std::vector<SampledKey> sample_evictable(const KeyStore& store, std::span<const protocol::SlotRange> slots,
                                          Sampled which, uint64_t& total, uint64_t wanted, Random& random) {
   for (;; wanted *= 4) {
     std::vector<SampledKey> sample = sample_keys(store, slots, which, total, wanted, random);
+    if (wanted < std::min(total, kSampledKeysForLargeValues) && lacks_large_values(store, sample)) continue;
     if (store.protected_keys().keys == 0 || !store.spares_protected()) return sample;
     const size_t drawn = sample.size();
     std::erase_if(sample, [](const SampledKey& key) { return key.entry->is_protected(); });
@@ -57,8 +70,8 @@ Victims find_victims(const KeyStore& store, std::span<const protocol::SlotRange>
   uint64_t total = count_keys(store, slots, which);
   if (total == 0) return {};
   const uint64_t parts = 2 * uint64_t{samples};
-  const uint64_t mean_bytes = store.memory_bytes() / store.keys() + 1;
-  const uint64_t count = std::max(std::clamp(total / kKeysPerVictim, kVictimsMin, kVictimsMax), bytes / mean_bytes);
+  const uint64_t count =
+      std::max(std::clamp(total / kKeysPerVictim, kVictimsMin, kVictimsMax), bytes / mean_bytes(store));
   const std::vector<SampledKey> sample =
       sample_evictable(store, slots, which, total, std::min(std::min(count, total) * parts, kSampledKeysMax), random);
   if (sample.empty()) return {};

@@ -168,6 +168,21 @@ TEST_CASE("Database.find_victims: it finds a few large values among many small k
   }
 }
 
+TEST_CASE("Database.find_victims: a sample for few bytes does not miss the large values", "[cold-first]") {
+  Session session;
+  session.database.set_eviction({EvictionPolicy::allkeys_lru, 5});
+  const std::string large(100'000, 'x');
+  for (int i = 0; i < 3000; ++i) {
+    ++session.now;
+    session.Run({"set", "k" + std::to_string(i), i % 50 == 0 ? std::string_view(large) : "v"});
+  }
+  session.now += 3000;
+  for (int i = 0; i < 200; ++i) {
+    const Victims victims = session.database.find_victims(kAllSlots, 0, session.random);
+    REQUIRE(victims.among_bytes > large.size());
+  }
+}
+
 TEST_CASE("Database: a key of 16 bytes with a value of 32 takes less than 76 bytes, and a TTL less than 12 more") {
   const auto bytes_per_key = [](int keys, bool expire) {
     Session session;
