@@ -4,20 +4,18 @@
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
 #include <algorithm>
-#include <cstdlib>
 #include <map>
 #include <set>
 #include <sstream>
 
 #include "base/ids.h"
 #include "base/text.h"
-#include "cli/config/config_file.h"
+#include "cli/config/setting_options.h"
 #include "cli/console/phrases.h"
 #include "cli/console/suggest.h"
 #include "cli/host/system.h"
 #include "cli/lock/lock_arguments.h"
 #include "cli/up/cluster_plan.h"
-#include "protocol/placement_rules.h"
 #include "protocol/wire/frame.h"
 #include "session/version.h"
 
@@ -25,110 +23,6 @@ namespace chainring::cli {
 namespace {
 
 constexpr int kCoordinatorsMax = 7, kRoutersMax = 32;  // for `up`, on one machine
-
-std::string value_name(const SettingSpec& spec) {
-  switch (spec.type) {
-    case SettingType::integer:
-      return "N";
-    case SettingType::milliseconds:
-      return "MS";
-    case SettingType::bytes:
-      return "SIZE";
-    case SettingType::boolean:
-      return "yes|no";
-    case SettingType::choice:
-      return std::string(spec.choices);
-    case SettingType::address_list:
-      return "ADDRESSES";
-    case SettingType::bytes_or_percent:
-      return spec.choices.empty() ? "SIZE|N%" : concat("SIZE|N%|", spec.choices);
-    case SettingType::output_limits:
-      return "LIMITS";
-    case SettingType::derived_port:
-      return "auto|none|N";
-    case SettingType::count_or_auto:
-      return "N|auto";
-    case SettingType::secret:
-    case SettingType::text:
-      break;
-  }
-  return "TEXT";
-}
-
-// The options of a role, made from the table of settings, and their given values.
-class SettingOptions {
- public:
-  SettingOptions(CLI::App& app, Role role) : app_(&app) {
-    app.add_option("--config", config_file_, "Read settings from this TOML file. Options override the file.")
-        ->type_name("FILE");
-    for (const SettingSpec& spec : setting_table()) {
-      if ((spec.roles & role) == 0 || spec.fixed || spec.idle) continue;
-      const std::string_view initial = default_value(spec, role);
-      const std::string from = spec.type == SettingType::secret ? concat(" [$", environment_name(spec), "]") : "";
-      const std::string doc = concat(spec.doc, initial.empty() ? from : concat(" [", initial, "]"));
-      app.add_option(concat("--", spec.name), values_[spec.id], doc)->type_name(value_name(spec))->group("Settings");
-    }
-  }
-
-  // Reads the settings from the file, the environment and the options, and validates them. `given` receives the ids of
-  // all settings that one of these names.
-  [[nodiscard]] Status resolve(Settings& settings, std::set<Setting>& given) {
-    if (!config_file_.empty()) {
-      if (Status read = apply_config_file(config_file_, settings, given); !read.ok()) return read;
-      for (const Setting id : given) {
-        if (spec_of(id).type == SettingType::secret) secrets_in_file_.push_back(spec_of(id).name);
-      }
-    }
-    if (Status read = apply_environment(settings, given); !read.ok()) return read;
-    for (const auto& [id, value] : values_) {
-      if (app_->count(concat("--", spec_of(id).name)) == 0) continue;
-      if (Status set = settings.set(id, value); !set.ok()) {
-        return Status(ErrorCode::invalid_argument, concat("--", set.message()));
-      }
-      given.insert(id);
-    }
-    const auto rules = protocol::parse_placement_rules(settings.text(Setting::placement_rules));
-    return rules ? settings.validate() : rules.status();
-  }
-
-  [[nodiscard]] const std::string& config_file() const { return config_file_; }
-  [[nodiscard]] const std::set<Setting>& from_environment() const { return from_environment_; }
-
-  // What the operator should know of the settings that resolve() has read.
-  [[nodiscard]] std::vector<std::string> warnings() const {
-    if (secrets_in_file_.empty() || !all_can_read(config_file_)) return {};
-    return {concat("every user of this machine can read ", join_with(" and ", secrets_in_file_), " in ", config_file_,
-                   ": chmod o-r ", config_file_)};
-  }
-
- private:
-  Status apply_environment(Settings& settings, std::set<Setting>& given) {
-    for (const SettingSpec& spec : setting_table()) {
-      if (spec.type != SettingType::secret || (spec.roles & settings.role()) == 0) continue;
-      const std::string name = environment_name(spec);
-      const char* value = std::getenv(name.c_str());
-      if (value == nullptr) continue;
-      if (*value == '\0' && !settings.text(spec.id).empty()) {
-        return Status(ErrorCode::invalid_argument,
-                      concat(name, ": is empty, and would remove the ", spec.name, " that is set in ", config_file_,
-                             "; unset the variable, or remove the line from the file"));
-      }
-      if (Status set = settings.set(spec.id, value); !set.ok()) {
-        return Status(ErrorCode::invalid_argument, concat(name, ": ", set.message()));
-      }
-      given.insert(spec.id);
-      from_environment_.insert(spec.id);
-    }
-    return {};
-  }
-  static const SettingSpec& spec_of(Setting id) { return setting_table()[static_cast<size_t>(id)]; }
-
-  const CLI::App* app_;
-  std::string config_file_;
-  std::vector<std::string_view> secrets_in_file_;  // the names of the settings
-  std::set<Setting> from_environment_;
-  std::map<Setting, std::string> values_;  // CLI11 keeps references to the values, and a map does not move them
-};
 
 // The options of every command that asks a running cluster.
 void add_cluster_options(CLI::App& to, ClusterOptions& options) {
@@ -380,6 +274,9 @@ struct Parser {
     count("--routers", up_command.routers, 1, kRoutersMax,
           "The number of routers. Their ports count down from --port. [1]");
     up->add_flag("--no-restart", up_command.no_restart, "Do not restart processes that exit or crash.");
+    up->footer(
+        "The first router listens at --port. The ports of the nodes begin 22 above it, and those of the coordinators\n"
+        "78 below it. Each process also serves HTTP at its own port plus 1000.");
   }
 
   void add_rules() {

@@ -110,9 +110,7 @@ Entry* KeyStore::first_deadline(Slot slot, uint8_t& db) const {
   for (const KeyPlace& key : keys) {
     const Keyspace* const found = keyspace(key.slot, key.db);
     if (found == nullptr) continue;
-    const auto* const bytes = reinterpret_cast<const char*>(found);
-    for (size_t at = 0; at < sizeof(Keyspace); at += kCacheLineBytes) load_ahead(bytes + at);
-    load_ahead(bytes + sizeof(Keyspace) - 1);
+    load_whole(*found);
     all[count++] = {&found->table, key.hash, nullptr};
   }
   // Each step returns whether the search goes on.

@@ -3,6 +3,16 @@
 #include <algorithm>
 
 namespace chainring::node {
+namespace {
+
+// Returns the message that is being collected for the member, and begins one if there is none.
+template <typename Message>
+Message& message_for(MemberId member, std::vector<std::pair<MemberId, Message>>& messages) {
+  const auto found = std::ranges::find(messages, member, &std::pair<MemberId, Message>::first);
+  return (found != messages.end() ? *found : messages.emplace_back(member, Message())).second;
+}
+
+}  // namespace
 
 // The batch counts as one more uncommitted record while it is read, so that it cannot end before that.
 void Acknowledgements::begin_batch(MemberId from, uint64_t number, size_t records) {
@@ -75,9 +85,7 @@ void Acknowledgements::send_wanted(Outgoing& out) {
   for (const Slot slot : std::exchange(wanted_, {})) {
     const SlotState& state = slots_[slot];
     if (state.ack_wanted <= state.acknowledged() || state.successor == kNoMember) continue;
-    auto at = std::find_if(asking.begin(), asking.end(), [&](const auto& one) { return one.first == state.successor; });
-    if (at == asking.end()) at = asking.insert(asking.end(), {state.successor, {}});
-    at->second.items.push_back({slot, state.epoch, state.ack_wanted});
+    message_for(state.successor, asking).items.push_back({slot, state.epoch, state.ack_wanted});
   }
   for (const auto& [to, wanted] : asking) {
     out.add(to, ChainMessage::Way::dialled, protocol::FrameType::ack_wanted, wanted);
@@ -88,16 +96,12 @@ void Acknowledgements::send(Outgoing& out) {
   send_wanted(out);
   if (!any_due() || (!at_once_ && now_ < first_at_ + kWait)) return;
   std::vector<std::pair<MemberId, protocol::Ack>> acks;
-  const auto ack_to = [&acks](MemberId to) -> protocol::Ack& {
-    const auto ack = std::find_if(acks.begin(), acks.end(), [to](const auto& one) { return one.first == to; });
-    return (ack != acks.end() ? *ack : acks.emplace_back(to, protocol::Ack())).second;
-  };
   const auto waited_since = [this](Micros at) {
     return static_cast<uint32_t>(std::clamp<Micros>(now_ - at, 0, UINT32_MAX));
   };
   for (auto& [to, item] : unanswered_) {
     item.memory_pressure = reports_pressure(item.slot);
-    ack_to(to).items.push_back(std::move(item));
+    message_for(to, acks).items.push_back(std::move(item));
   }
   for (size_t i = 0; i < due_.size(); ++i) {
     const Due& due = due_[i];
@@ -106,7 +110,7 @@ void Acknowledgements::send(Outgoing& out) {
     state.ack_place = 0;
     if (!state.acknowledges()) continue;
     if (state.acknowledged() >= state.ack_wanted) state.ack_wanted = 0;
-    protocol::AckItem& item = ack_to(state.predecessor).items.emplace_back();
+    protocol::AckItem& item = message_for(state.predecessor, acks).items.emplace_back();
     item.slot = due.slot;
     item.epoch = state.epoch;
     item.committed = state.acknowledged();
@@ -114,7 +118,7 @@ void Acknowledgements::send(Outgoing& out) {
     item.waited_us = waited_since(due.committed_at);
   }
   for (const DueBatch& due : due_batches_)
-    ack_to(due.to).batches.push_back({due.number, waited_since(due.committed_at)});
+    message_for(due.to, acks).batches.push_back({due.number, waited_since(due.committed_at)});
   unanswered_.clear();
   due_.clear();
   due_batches_.clear();
