@@ -24,6 +24,17 @@ namespace {
 
 constexpr int kCoordinatorsMax = 7, kRoutersMax = 32;  // for `up`, on one machine
 
+void add_setting_options(CLI::App& to, Role role, SettingOptions& given) {
+  to.add_option_function<std::string>(
+        "--config", [&given](const std::string& path) { given.set_config_file(path); },
+        "Read settings from this TOML file. Options override the file.")
+      ->type_name("FILE");
+  for (const SettingOptions::Option& option : SettingOptions::of(role)) {
+    const auto set = [&given, id = option.id](const std::string& value) { given.set(id, value); };
+    to.add_option_function<std::string>(option.name, set, option.doc)->type_name(option.value_name)->group("Settings");
+  }
+}
+
 // The options of every command that asks a running cluster.
 void add_cluster_options(CLI::App& to, ClusterOptions& options) {
   to.add_option("--host", options.host,
@@ -253,6 +264,10 @@ struct Parser {
                          concat("chainring ", session::kChainringVersion, "\nwire version ", protocol::kWireVersion));
     app.footer(
         "Run `chainring COMMAND --help` for the options of a command. Settings are described in docs/settings.md.");
+    add_setting_options(*up, kUpCommand, up_options);
+    add_setting_options(*node, kNodeRole, node_options);
+    add_setting_options(*router, kRouterRole, router_options);
+    add_setting_options(*coordinator, kCoordinatorRole, coordinator_options);
     add_up();
     add_cluster_options(*status, status_command);
     status->add_flag("--json", status_command.json, "Print JSON instead of tables (see docs/status.md).");
@@ -354,10 +369,7 @@ struct Parser {
   CLI::App* router = app.add_subcommand("router", "Run a router, which looks like a single Redis server to clients.");
   CLI::App* coordinator =
       app.add_subcommand("coordinator", "Run a coordinator, which manages the cluster and stores locks.");
-  SettingOptions up_options{*up, kUpCommand};
-  SettingOptions node_options{*node, kNodeRole};
-  SettingOptions router_options{*router, kRouterRole};
-  SettingOptions coordinator_options{*coordinator, kCoordinatorRole};
+  SettingOptions up_options, node_options, router_options, coordinator_options;
   UpCommand up_command{Settings(kUpCommand), {}, {}, {}, {}, {}, {}};
   StatusCommand status_command;
   RulesCommand rules_command;

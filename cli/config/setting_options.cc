@@ -1,8 +1,5 @@
 #include "cli/config/setting_options.h"
 
-#include <CLI/App.hpp>
-#include <CLI/Config.hpp>
-#include <CLI/Formatter.hpp>
 #include <cstdlib>
 
 #include "base/text.h"
@@ -47,16 +44,16 @@ const SettingSpec& spec_of(Setting id) { return setting_table()[static_cast<size
 
 }  // namespace
 
-SettingOptions::SettingOptions(CLI::App& app, Role role) : app_(&app) {
-  app.add_option("--config", config_file_, "Read settings from this TOML file. Options override the file.")
-      ->type_name("FILE");
+std::vector<SettingOptions::Option> SettingOptions::of(Role role) {
+  std::vector<Option> options;
   for (const SettingSpec& spec : setting_table()) {
     if ((spec.roles & role) == 0 || spec.fixed || spec.idle) continue;
     const std::string_view initial = default_value(spec, role);
     const std::string from = spec.type == SettingType::secret ? concat(" [$", environment_name(spec), "]") : "";
     const std::string doc = concat(spec.doc, initial.empty() ? from : concat(" [", initial, "]"));
-    app.add_option(concat("--", spec.name), values_[spec.id], doc)->type_name(value_name(spec))->group("Settings");
+    options.push_back({spec.id, concat("--", spec.name), value_name(spec), doc});
   }
+  return options;
 }
 
 Status SettingOptions::resolve(Settings& settings, std::set<Setting>& given) {
@@ -68,7 +65,6 @@ Status SettingOptions::resolve(Settings& settings, std::set<Setting>& given) {
   }
   if (Status read = apply_environment(settings, given); !read.ok()) return read;
   for (const auto& [id, value] : values_) {
-    if (app_->count(concat("--", spec_of(id).name)) == 0) continue;
     if (Status set = settings.set(id, value); !set.ok()) {
       return Status(ErrorCode::invalid_argument, concat("--", set.message()));
     }

@@ -12,17 +12,20 @@
 #include "base/result.h"
 #include "base/settings/settings.h"
 
-namespace CLI {
-class App;
-}  // namespace CLI
-
 namespace chainring::cli {
 
 class SettingOptions {
  public:
-  // Adds the options to `app`, which writes their values into this object when it parses.
-  // REQUIRES: `app` outlives this object, and this object is not moved.
-  SettingOptions(CLI::App& app, Role role);
+  // What --help shows.
+  struct Option {
+    Setting id;
+    std::string name, value_name, doc;
+  };
+  [[nodiscard]] static std::vector<Option> of(Role role);
+
+  // The parser calls these for the options that were typed.
+  void set_config_file(const std::string& path) { config_file_ = path; }
+  void set(Setting id, const std::string& value) { values_[id] = value; }
 
   // Reads the settings from the file, the environment and the options, and validates them. `given` receives the ids of
   // all settings that one of these names.
@@ -37,11 +40,10 @@ class SettingOptions {
  private:
   Status apply_environment(Settings& settings, std::set<Setting>& given);
 
-  const CLI::App* app_;
   std::string config_file_;
   std::vector<std::string_view> secrets_in_file_;  // the names of the settings
   std::set<Setting> from_environment_;
-  std::map<Setting, std::string> values_;  // CLI11 keeps references to the values, and a map does not move them
+  std::map<Setting, std::string> values_;
 };
 
 }  // namespace chainring::cli
