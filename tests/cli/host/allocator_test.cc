@@ -18,8 +18,13 @@ namespace {
 
 constexpr size_t kMegabyte = size_t{1} << 20;
 
-// What jemalloc does by itself within seconds.
-void give_back_free_memory() { REQUIRE(mallctl("arena.0.purge", nullptr, nullptr, nullptr, 0) == 0); }
+// Does what jemalloc's own thread does within seconds. That thread is stopped first, because a purge does nothing while
+// another one is in progress.
+void give_back_free_memory() {
+  bool runs = false;
+  REQUIRE(mallctl("background_thread", nullptr, nullptr, &runs, sizeof runs) == 0);
+  REQUIRE(mallctl("arena.0.purge", nullptr, nullptr, nullptr, 0) == 0);
+}
 
 size_t resident_bytes() {
   std::FILE* const file = std::fopen("/proc/self/statm", "r");
