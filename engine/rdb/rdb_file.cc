@@ -1,6 +1,7 @@
 #include "engine/rdb/rdb_file.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -40,6 +41,12 @@ class RdbFileReader::Parser {
   }
   [[nodiscard]] const RdbRecord& record() const { return record_; }
   [[nodiscard]] uint64_t offset() const { return reader_.offset(); }
+  [[nodiscard]] RdbVersion version() const { return {RdbDialect::redis, version_}; }
+  [[nodiscard]] std::string_view trailing_bytes() const { return reader_.unread(); }
+  [[nodiscard]] std::optional<std::string_view> aux(std::string_view name) const {
+    const auto kept = aux_.find(name);
+    return kept == aux_.end() ? std::nullopt : std::optional<std::string_view>(kept->second);
+  }
 
  private:
   using Kind = RdbRecord::Kind;
@@ -167,10 +174,16 @@ class RdbFileReader::Parser {
     } else {
       record_.kind = Kind::aux;
       record_.key = name;
+      keep_aux(name, text);
     }
     if (in.failed()) return reader_.fail(concat("the field ", name, " is malformed"));
     record_.text.clear();
     reader_.steps().append(record_.text, in.rest());
+  }
+
+  void keep_aux(const std::string& name, const std::string& text) {
+    if (std::max(name.size(), text.size()) > kRdbKeptAuxBytesMax) return;
+    if (aux_.size() < kRdbKeptAuxFieldsMax || aux_.contains(name)) aux_[name] = text;
   }
 
   void read_field_deadlines(ByteReader& in) {
@@ -201,7 +214,7 @@ class RdbFileReader::Parser {
       if (told != computed && !has_none) reader_.fail("the file is damaged: its checksum does not match");
     }
     // An append-only file may begin like this, and its later writes must not get lost silently.
-    if (reader_.at_end()) return;
+    if (options_.allows_trailing_bytes || reader_.at_end()) return;
     const uint64_t end = reader_.offset();
     const bool is_mark = reader_.has(kEndMarkBytes) && !reader_.has(kEndMarkBytes + 1) && reader_.byte() != '*';
     if (!is_mark) reader_.fail(concat("the file has extra data after its ", end, " bytes of RDB"));
@@ -211,6 +224,7 @@ class RdbFileReader::Parser {
   const RdbReadOptions options_;
   RdbRecord record_;
   std::optional<RdbValueReader> value_;  // of the record's key
+  std::map<std::string, std::string, std::less<>> aux_;
   uint16_t version_ = 0;
   ValueType behind_ = ValueType::string;  // of the key whose AUX fields may follow; a string has none
   bool of_slots_ = false;
@@ -223,6 +237,9 @@ RdbFileReader::~RdbFileReader() = default;
 Status RdbFileReader::next() { return parser_->next(); }
 const RdbRecord& RdbFileReader::record() const { return parser_->record(); }
 uint64_t RdbFileReader::offset() const { return parser_->offset(); }
+RdbVersion RdbFileReader::version() const { return parser_->version(); }
+std::optional<std::string_view> RdbFileReader::aux(std::string_view name) const { return parser_->aux(name); }
+std::string_view RdbFileReader::trailing_bytes() const { return parser_->trailing_bytes(); }
 
 RdbFileWriter::RdbFileWriter() : out_(concat(kMagic, "00", kRdbVersion)) {}
 

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -40,12 +41,16 @@ struct RdbRecord {
     field_deadlines,
     // Behind a stream, likewise: the consumers in `value.stream.groups` have these `active_at`.
     active_times,
-    function,  // `text`: the code of a library
-    aux,       // `key`, `text`
-    head,      // `head`; in a file of slots the first record
-    slot,      // `slot`, and its state in `text`: the keys up to the next such record are this slot's
-    note,      // `key`, `deadline`, `text`: a string in the slot's kNotesDatabase
-    end,       // the file is whole, and its checksum right
+    // A key whose value has a type that Chainring lacks: `db`, `key`, `deadline`, and the name of the type in `text`,
+    // such as "array" or "module type 'ReJSON-RL'". The reader has passed over the value.
+    unsupported,
+    module_aux,  // data of a module that belongs to no key; `text` is the nine-character name of the module's type
+    function,    // `text`: the code of a library
+    aux,         // `key`, `text`
+    head,        // `head`; in a file of slots the first record
+    slot,        // `slot`, and its state in `text`: the keys up to the next such record are this slot's
+    note,        // `key`, `deadline`, `text`: a string in the slot's kNotesDatabase
+    end,         // the file is whole, and its checksum right
   };
   Kind kind = Kind::end;
   // Where it begins in the file; the same for all records of one value. To resume, read anew and skip up to there.
@@ -69,7 +74,13 @@ struct RdbReadOptions {
   bool payloads = false;
   bool keeps_packed = false;  // listpacks that the keyspace can take as they are, are not taken apart
   Pacer* pacer = nullptr;     // not owned, may be null
+  // Whether other bytes may follow the RDB, as in an append-only file with a preamble. The reader then asks the source
+  // for nothing behind the RDB's last byte.
+  bool allows_trailing_bytes = false;
 };
+
+inline constexpr size_t kRdbKeptAuxFieldsMax = 64;
+inline constexpr size_t kRdbKeptAuxBytesMax = 4096;
 
 class RdbFileReader {
  public:
@@ -82,7 +93,17 @@ class RdbFileReader {
   // the checksum at the end. Keys without elements are left out, as in Redis. REQUIRES: no error and no end so far.
   [[nodiscard]] Status next();
   [[nodiscard]] const RdbRecord& record() const;  // always the same object
-  [[nodiscard]] uint64_t offset() const;          // how many bytes are read
+  [[nodiscard]] uint64_t offset() const;          // how many bytes are read; behind the end, the size of the RDB
+  [[nodiscard]] RdbVersion version() const;       // REQUIRES: next() has succeeded
+
+  // The text of an AUX field that has been read. The reader keeps the first kRdbKeptAuxFieldsMax names, unless the name
+  // or the text is longer than kRdbKeptAuxBytesMax. Servers write their fields before the first key.
+  // Lifetime: until the next call of next().
+  [[nodiscard]] std::optional<std::string_view> aux(std::string_view name) const;
+
+  // The bytes behind the RDB that the source has already given. Lifetime: that of the reader.
+  // REQUIRES: allows_trailing_bytes, and the record is the end.
+  [[nodiscard]] std::string_view trailing_bytes() const;
 
  private:
   class Parser;

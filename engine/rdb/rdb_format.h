@@ -12,6 +12,15 @@ inline constexpr uint16_t kRdbVersionMax = 12;  // Redis 7.4; only in it a hash 
 // Of a string that holds others: a listpack, or an AUX field.
 inline constexpr size_t kRdbPackedBytesMax = size_t{1025} << 20;
 
+// Valkey has gone its own way since version 11: one number may mean different types in the two dialects.
+enum class RdbDialect : uint8_t { redis, valkey };
+
+struct RdbVersion {
+  RdbDialect dialect = RdbDialect::redis;
+  uint16_t number = kRdbVersion;
+  bool operator==(const RdbVersion&) const = default;
+};
+
 // How a value is written, by Redis' numbers.
 enum class RdbForm : uint8_t {
   string = 0,

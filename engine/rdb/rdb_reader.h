@@ -39,6 +39,8 @@ class RdbReader {
   [[nodiscard]] uint64_t offset() const { return fetched_ - rest_.size(); }
   // The same, with what compressed strings have become.
   [[nodiscard]] uint64_t produced() const { return offset() + inflated_; }
+  // What the source has given, and is not read yet. It is good until the next read.
+  [[nodiscard]] std::string_view unread() const { return rest_; }
   [[nodiscard]] RdbSteps& steps() { return steps_; }
 
   // REQUIRES of these two: a source.
