@@ -16,19 +16,29 @@ StreamConsumer& StreamGroup::add(std::string_view consumer, uint64_t& bytes) {
 
 void StreamGroup::remove(StreamConsumer& consumer, uint64_t& bytes) {
   for (auto at = consumer.pending.first(); at != consumer.pending.end(); at = consumer.pending.next(at)) {
-    pending_.erase(pending_.at_least(consumer.pending[at].id), bytes);
+    const auto in_group = pending_.at_least(consumer.pending[at].id);
+    dequeue(pending_[in_group], bytes);
+    pending_.erase(in_group, bytes);
   }
   while (consumer.pending.drop_some(bytes) != 0) continue;
   bytes -= bytes_of_named(consumer);
   consumers_.erase(place_of_name(consumers_, consumer.name));
 }
 
+void StreamGroup::dequeue(const Pending& pending, uint64_t& bytes) {
+  IdMap<Queued>& queue = queue_of(pending);
+  queue.erase(queue.at_least({pending.delivered, pending.id}), bytes);
+}
+
 void StreamGroup::set_pending(const Pending& pending, uint64_t& bytes) {
   Pending* known = pending_.find(pending.id);
-  if (known != nullptr && known->consumer != pending.consumer) {
-    known->consumer->pending.erase(known->consumer->pending.at_least(pending.id), bytes);
+  StreamConsumer* const before = known == nullptr ? nullptr : known->consumer;
+  if (before != pending.consumer) {
+    if (before != nullptr) before->pending.erase(before->pending.at_least(pending.id), bytes);
+    if (!pending.is_released()) pending.consumer->pending.insert({pending.id}, bytes);
   }
-  if (known == nullptr || known->consumer != pending.consumer) pending.consumer->pending.insert({pending.id}, bytes);
+  if (known != nullptr) dequeue(*known, bytes);
+  queue_of(pending).insert({{pending.delivered, pending.id}}, bytes);
   if (known == nullptr) return pending_.insert(pending, bytes);
   *known = pending;
 }
@@ -36,13 +46,15 @@ void StreamGroup::set_pending(const Pending& pending, uint64_t& bytes) {
 void StreamGroup::acknowledge(const StreamId& id, uint64_t& bytes) {
   const auto at = pending_.at_least(id);
   ASSERT(at != pending_.end() && pending_[at].id == id, "the caller has looked for it");
-  IdMap<StreamConsumer::Pending>& of_consumer = pending_[at].consumer->pending;
-  of_consumer.erase(of_consumer.at_least(id), bytes);
+  if (StreamConsumer* consumer = pending_[at].consumer) consumer->pending.erase(consumer->pending.at_least(id), bytes);
+  dequeue(pending_[at], bytes);
   pending_.erase(at, bytes);
 }
 
 size_t StreamGroup::free_some(uint64_t& bytes) {
   if (const size_t freed = pending_.drop_some(bytes); freed != 0) return freed;
+  if (const size_t freed = released_.drop_some(bytes); freed != 0) return freed;
+  if (const size_t freed = by_time_.drop_some(bytes); freed != 0) return freed;
   if (consumers_.empty()) return 0;
   if (const size_t freed = consumers_.back()->pending.drop_some(bytes); freed != 0) return freed;
   bytes -= bytes_of_named(*consumers_.back());

@@ -1,5 +1,9 @@
 // A stream's consumer groups: how far each has read, and what was delivered to whom and not acknowledged yet.
 //
+// A pending entry belongs to a consumer, or it is *released*: XNACK has taken it from its consumer. CLAIM of XREADGROUP
+// takes the released entries first, in the order of their release, and then those that have been idle for longest.
+// Entries that were delivered in the same millisecond are ordered by their ids.
+//
 // Thread-safety: none. Ownership: a group owns its consumers. Functions that take `bytes` add what memory grows to it,
 // or take it away.
 #pragma once
@@ -34,9 +38,23 @@ class StreamGroup {
   static constexpr int64_t kReadUnknown = -1;
   struct Pending {
     StreamId id;
-    Millis delivered = 0;  // the last time
+    Millis delivered = 0;  // the last time; of a released entry, its rank among the released ones
     uint64_t deliveries = 0;
-    StreamConsumer* consumer = nullptr;
+    StreamConsumer* consumer = nullptr;  // nullptr: it is released
+
+    [[nodiscard]] bool is_released() const { return consumer == nullptr; }
+    // What clients and files are told. A released entry counts as delivered at time 0 to a consumer without a name.
+    [[nodiscard]] Millis delivered_at() const { return is_released() ? 0 : delivered; }
+    [[nodiscard]] std::string_view consumer_name() const { return is_released() ? std::string_view() : consumer->name; }
+  };
+  // A pending entry in the order in which CLAIM takes it.
+  struct Queued {
+    struct Order {
+      int64_t rank = 0;  // Pending::delivered
+      StreamId entry;
+      friend constexpr auto operator<=>(const Order&, const Order&) = default;
+    };
+    Order id;
   };
 
   explicit StreamGroup(std::string_view text) : name(text) {}
@@ -44,6 +62,11 @@ class StreamGroup {
   [[nodiscard]] const std::vector<std::unique_ptr<StreamConsumer>>& consumers() const { return consumers_; }  // by name
   [[nodiscard]] StreamConsumer* find(std::string_view consumer) const;
   [[nodiscard]] const IdMap<Pending>& pending() const { return pending_; }
+  // Each pending entry is also in one of these two.
+  [[nodiscard]] const IdMap<Queued>& released() const { return released_; }
+  [[nodiscard]] const IdMap<Queued>& by_time() const { return by_time_; }
+  // The rank of the entry that is released next.
+  [[nodiscard]] int64_t next_rank() const { return released_.empty() ? 0 : released_.back().id.rank + 1; }
 
   // Finds the consumer, or makes it.
   StreamConsumer& add(std::string_view consumer, uint64_t& bytes);
@@ -51,6 +74,10 @@ class StreamGroup {
   void remove(StreamConsumer& consumer, uint64_t& bytes);
   // Whatever was known of this id.
   void set_pending(const Pending& pending, uint64_t& bytes);
+  // The entry becomes the last of the released ones, whatever was known of it.
+  void release(const StreamId& id, uint64_t deliveries, uint64_t& bytes) {
+    set_pending({id, next_rank(), deliveries, nullptr}, bytes);
+  }
   // REQUIRES: the id is pending.
   void acknowledge(const StreamId& id, uint64_t& bytes);
   // Frees up to a few hundred items, and returns their number; 0 when nothing is left.
@@ -61,8 +88,13 @@ class StreamGroup {
   int64_t entries_read = kReadUnknown;  // how many entries were ever added up to last_id
 
  private:
+  [[nodiscard]] IdMap<Queued>& queue_of(const Pending& pending) { return pending.is_released() ? released_ : by_time_; }
+  void dequeue(const Pending& pending, uint64_t& bytes);
+
   std::vector<std::unique_ptr<StreamConsumer>> consumers_;
   IdMap<Pending> pending_;
+  IdMap<Queued> released_;
+  IdMap<Queued> by_time_;
 };
 
 // Memory of a group or a consumer with its name, without what is pending.

@@ -3,8 +3,8 @@
 // Items lie in pages, sorted, without anything between them. Most of them come at the end and go at the front. So a
 // page is rarely cut in two, and millions of items take little more than their own bytes.
 //
-// An Item is plain data with `StreamId id`. Functions that change the map add what its memory grows to `bytes`, or take
-// it away.
+// An Item is plain data with an ordered `id`, which is a StreamId or contains one. Functions that change the map add
+// what its memory grows to `bytes`, or take it away.
 //
 // Thread-safety: none. Ownership: of the items, not of what they point to.
 #pragma once
@@ -24,6 +24,7 @@ namespace chainring::engine {
 template <class Item>
 class IdMap {
  public:
+  using Id = decltype(Item::id);
   // Of an item; good until the map changes.
   struct Position {
     size_t page = 0;
@@ -37,7 +38,7 @@ class IdMap {
   [[nodiscard]] Position first() const { return {}; }
   [[nodiscard]] Position end() const { return {pages_.size(), 0}; }  // behind the last item
   // The first item with this id or a greater one.
-  [[nodiscard]] Position at_least(const StreamId& id) const {
+  [[nodiscard]] Position at_least(const Id& id) const {
     const auto page = std::partition_point(pages_.begin(), pages_.end(),
                                            [&](const Page& candidate) { return candidate.back().id < id; });
     if (page == pages_.end()) return end();
@@ -58,11 +59,11 @@ class IdMap {
     return {position.page - 1, pages_[position.page - 1].size() - 1};
   }
 
-  [[nodiscard]] const Item* find(const StreamId& id) const {
+  [[nodiscard]] const Item* find(const Id& id) const {
     const Position position = at_least(id);
     return position == end() || (*this)[position].id != id ? nullptr : &(*this)[position];
   }
-  [[nodiscard]] Item* find(const StreamId& id) { return const_cast<Item*>(std::as_const(*this).find(id)); }
+  [[nodiscard]] Item* find(const Id& id) { return const_cast<Item*>(std::as_const(*this).find(id)); }
   // REQUIRES: !empty().
   [[nodiscard]] const Item& back() const { return pages_.back().back(); }
   [[nodiscard]] Item& back() { return pages_.back().back(); }

@@ -32,7 +32,7 @@ std::unique_ptr<Stream> Stream::clone() const {
     const auto& pending = group->pending();
     for (auto at = pending.first(); at != pending.end(); at = pending.next(at)) {
       StreamGroup::Pending one = pending[at];
-      one.consumer = copies.at(one.consumer);
+      if (!one.is_released()) one.consumer = copies.at(one.consumer);
       copy.set_pending(one, made->bytes_);
     }
   }
