@@ -17,6 +17,35 @@ bool is_native(CommandId id) {
   return id == CommandId::lock_acquire || id == CommandId::lock_renew || id == CommandId::lock_release;
 }
 
+// Released programs knew IFEQ as the only comparison, and refused it together with NX or XX.
+bool has_later_set_option(std::span<const std::string_view> options) {
+  bool compares = false, tests_existence = false;
+  for (size_t i = 0; i < options.size(); ++i) {
+    const auto is = [&](auto... names) { return (equals_ignoring_case(options[i], names) || ...); };
+    if (is("ifne", "ifdeq", "ifdne")) return true;
+    compares = compares || is("ifeq");
+    tests_existence = tests_existence || is("nx", "xx");
+    if (is("ifeq", "ex", "px", "exat", "pxat")) ++i;
+  }
+  return compares && tests_existence;
+}
+
+// Whether released programs answered with a syntax error where the engine now answers otherwise. They logged the
+// commands on strings and keys, and the reads of transactions. Of all other commands they logged the changes.
+bool was_syntax_error(const LockCommand& command) {
+  const std::span<const std::string_view> args = command.args;
+  switch (command.spec->id) {
+    case CommandId::set:
+      return has_later_set_option(args.subspan(3));
+    case CommandId::delex:
+      return args.size() != 2 && (args.size() != 4 || !equals_ignoring_case(args[2], "ifeq"));
+    case CommandId::bitcount:
+      return args.size() == 3;
+    default:
+      return false;
+  }
+}
+
 }  // namespace
 
 ReleasedLockEntries::ReleasedLockEntries(LockSpace& space, Millis time, uint64_t lock_count_max)
@@ -45,6 +74,7 @@ std::string ReleasedLockEntries::execute(const LockCommand& command, size_t repl
   context.reply_bytes_max = reply_bytes_max;
   context.protects = false;
   for (const auto& [db, key] : command.placed_keys()) space_.before_change(db, key);
+  if (was_syntax_error(command)) return protocol::error_reply(protocol::errors::kSyntax);
   std::string reply;
   protocol::ReplyWriter writer(reply, command.resp);
   engine::Ops ops;

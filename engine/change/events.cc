@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "engine/audience.h"
+#include "engine/hash/hash_ops.h"
 #include "engine/stream/changes.h"
 
 namespace chainring::engine {
@@ -48,6 +49,7 @@ std::string_view name_of(const CommandSpec& command, Args args, std::string_view
     case CommandId::psetex:
     case CommandId::getset:
     case CommandId::mset:
+    case CommandId::msetex:
     case CommandId::msetnx:
     case CommandId::bitop:
       return "set";
@@ -55,6 +57,8 @@ std::string_view name_of(const CommandSpec& command, Args args, std::string_view
     case CommandId::decr:
     case CommandId::decrby:
       return "incrby";
+    case CommandId::increx:
+      return has(args, 2, "byfloat") ? "incrbyfloat" : "incrby";
     case CommandId::bitfield:
       return "setbit";
     case CommandId::pfmerge:
@@ -93,11 +97,6 @@ std::string_view name_of(const CommandSpec& command, Args args, std::string_view
       return "hset";
     case CommandId::hgetdel:
       return "hdel";
-    case CommandId::hpexpire:
-    case CommandId::hexpireat:
-    case CommandId::hpexpireat:
-    case CommandId::hgetex:
-      return "hexpire";
     case CommandId::zadd:
       return has(args, 2, "incr") ? "zincr" : "zadd";
     case CommandId::zincrby:
@@ -130,6 +129,8 @@ bool changes_deadline(const CommandSpec& command, Args args) {
   switch (command.id) {
     case CommandId::set:
       return has(args, 3, "ex") || has(args, 3, "px") || has(args, 3, "exat") || has(args, 3, "pxat");
+    case CommandId::msetex:  // it has changed something, so its number of keys is valid
+      return !has(args, 2 + 2 * parse_uint(args[1]).value_or(0), "keepttl");
     case CommandId::setex:
     case CommandId::psetex:
     case CommandId::getex:
@@ -139,6 +140,20 @@ bool changes_deadline(const CommandSpec& command, Args args) {
   }
 }
 
+bool sets_field_deadlines(CommandId id) {
+  return id == CommandId::hexpire || id == CommandId::hpexpire || id == CommandId::hexpireat ||
+         id == CommandId::hpexpireat || id == CommandId::hgetex || id == CommandId::hsetex;
+}
+
+// The event for an op of such a command; empty if the op does not concern deadlines of fields.
+std::string_view field_deadline_event(const Op& op) {
+  if (op.code == kHashRemove) return "hdel";
+  if (op.code != kHashExpireAt && op.code != kHashSetUntil) return {};
+  Millis deadline = 0;
+  ByteReader{op.payload}(deadline);
+  return deadline == kNoDeadline ? "hpersist" : "hexpire";
+}
+
 // What one command did to a key.
 struct Change {
   uint8_t db = 0;
@@ -146,6 +161,8 @@ struct Change {
   bool dropped = false;
   bool trimmed = false;                           // entries of a stream
   std::optional<Millis> deadline = std::nullopt;  // that it was given
+  bool deadline_alone = false;                    // an op changed only the deadline
+  std::string_view field_event = {};              // field_deadline_event() of its last op on fields
 };
 
 class Collector {
@@ -169,6 +186,7 @@ class Collector {
   const size_t offset_;  // of ops_ among all ops of the slot
   std::vector<Change> changes_;
   std::vector<KeyEvent> events_;
+  std::optional<bool> changes_deadline_;  // found once, because a command may have many keys and many options
 };
 
 Change& Collector::change(uint8_t db, std::string_view key) {
@@ -207,20 +225,26 @@ void Collector::note(const Op& op, bool marked) {
     ByteReader reader(op.payload);
     reader(deadline);
     changed.deadline = deadline;
+    changed.deadline_alone = op.code == OpCode::expire_at;
   }
+  if (!changed.dropped && sets_field_deadlines(call_.command.id)) changed.field_event = field_deadline_event(op);
 }
 
 void Collector::add_own(const Change& change) {
   const CommandSpec& command = call_.command;
   std::string_view name = name_of(command, call_.args, change.key);
   if (command.id == CommandId::getex) name = {};
+  if (!change.field_event.empty() && (command.id != CommandId::hsetex || change.field_event == "hdel")) name = {};
+  if (!changes_deadline_) changes_deadline_ = changes_deadline(command, call_.args);
+  const bool has_new_deadline =
+      change.deadline && (*changes_deadline_ || (command.id == CommandId::increx && change.deadline_alone));
+  const bool expire_comes_first = has_new_deadline && command.id == CommandId::msetex;  // as in Redis
+  if (expire_comes_first) add(kGenericEvent, "expire", change.db, change.key);
   if (!name.empty()) add(class_of(command), name, change.db, change.key);
+  if (!change.field_event.empty()) add(kHashEvent, change.field_event, change.db, change.key);
   if (command.id == CommandId::xadd && change.trimmed) add(kStreamEvent, "xtrim", change.db, change.key);
-  if (!change.deadline || !changes_deadline(command, call_.args)) return;
-  if (*change.deadline != kNoDeadline) add(kGenericEvent, "expire", change.db, change.key);
-  if (command.id == CommandId::getex && *change.deadline == kNoDeadline) {
-    add(kGenericEvent, "persist", change.db, change.key);
-  }
+  if (!has_new_deadline || expire_comes_first) return;
+  add(kGenericEvent, change.deadline == kNoDeadline ? "persist" : "expire", change.db, change.key);
 }
 
 // SET with a deadline that is over leaves nothing, but Redis tells it like any other.

@@ -1,10 +1,11 @@
-// Hashes: fields that expire. Replies are those that Redis documents for 7.4 and 8.0.
+// Hashes: fields that expire. Replies and errors are those of Redis 8.8. The options of Valkey work as well.
 //
 // A command makes one op for all its fields, so a record grows with the arguments only. That is why a command remembers
 // what it has decided: a field may be named twice.
 #include <unordered_map>
 
 #include "base/text.h"
+#include "engine/hash/field_options.h"
 #include "engine/hash/fields.h"
 #include "engine/hash/hash_ops.h"
 #include "engine/keyspace/many_elements.h"
@@ -23,16 +24,16 @@ constexpr int64_t kNoField = -2;
 constexpr int64_t kNoFieldDeadline = -1;
 
 // FIELDS numfields field ... from `at` to the end. Returns the index of the first field, or 0 and writes the error.
-size_t parse_fields(Call& call, size_t at, std::string_view not_positive = kFieldsNotPositive) {
+size_t parse_fields(Call& call, size_t at) {
   size_t first = 0;
   if (at >= call.args.size() || !call.option(at, "fields")) {
     call.reply.error(kFieldsMissing);
   } else if (at + 1 >= call.args.size()) {
-    call.reply.error(not_positive);
+    call.reply.error(kFieldsNotPositive);
   } else {
     const auto count = parse_int(call.args[at + 1]);
     if (!count || *count < 1) {
-      call.reply.error(not_positive);
+      call.reply.error(kFieldsNotPositive);
     } else if (static_cast<uint64_t>(*count) != call.args.size() - at - 2) {
       call.reply.error(kFieldsMismatch);
     } else {
@@ -82,32 +83,6 @@ class Decisions {
   TextList changed_;
 };
 
-enum class DeadlineCondition { none, if_none, if_any, if_later, if_earlier };
-
-DeadlineCondition parse_condition(const Call& call, size_t arg) {
-  if (call.option(arg, "nx")) return DeadlineCondition::if_none;
-  if (call.option(arg, "xx")) return DeadlineCondition::if_any;
-  if (call.option(arg, "gt")) return DeadlineCondition::if_later;
-  return call.option(arg, "lt") ? DeadlineCondition::if_earlier : DeadlineCondition::none;
-}
-
-// A field without a deadline counts as one that lives for ever.
-bool holds(DeadlineCondition condition, Millis old, Millis deadline) {
-  switch (condition) {
-    case DeadlineCondition::none:
-      return true;
-    case DeadlineCondition::if_none:
-      return old == kNoDeadline;
-    case DeadlineCondition::if_any:
-      return old != kNoDeadline;
-    case DeadlineCondition::if_later:
-      return deadline > old;
-    case DeadlineCondition::if_earlier:
-      return deadline < old;
-  }
-  return false;
-}
-
 void expire_fields_at(Call& call, int64_t unit_ms, Millis base) {
   constexpr int64_t kConditionFails = 0;
   constexpr int64_t kExpires = 1;
@@ -118,18 +93,16 @@ void expire_fields_at(Call& call, int64_t unit_ms, Millis base) {
   if (fails) return;
   const auto deadline = parse_field_deadline(call, 2, unit_ms, base);
   if (!deadline) return;
-  const DeadlineCondition condition = parse_condition(call, 3);
-  const size_t first = parse_fields(call, condition == DeadlineCondition::none ? 3 : 4,
-                                    "ERR Parameter `numFields` should be greater than 0");
-  if (first == 0) return;
+  const auto options = parse_hexpire_options(call);
+  if (!options) return;
   Decisions decisions(call, entry);
-  call.reply.array(call.args.size() - first);
-  for (const std::string_view field : call.args.subspan(first)) {
+  call.reply.array(options->fields.size());
+  for (const std::string_view field : options->fields) {
     HashValue::Field found;
     IntegerText scratch;
     if (!decisions.find(field, found, scratch)) {
       call.reply.integer(kNoField);
-    } else if (!holds(condition, found.deadline, *deadline)) {
+    } else if (!options->allows(found.deadline, *deadline)) {
       call.reply.integer(kConditionFails);
     } else {
       decisions.decide(field, *deadline);
@@ -187,23 +160,12 @@ void hpersist(Call& call) {
   decisions.apply(key, kNoDeadline);
 }
 
-// EX, PX, EXAT or PXAT at `at`.
-struct FieldLifetime {
-  int64_t unit_ms = 0;  // 0: none of them
-  bool absolute = false;
-};
-FieldLifetime parse_lifetime(const Call& call, size_t at) {
-  if (call.option(at, "ex")) return {kMillisPerSecond, false};
-  if (call.option(at, "px")) return {1, false};
-  if (call.option(at, "exat")) return {kMillisPerSecond, true};
-  return call.option(at, "pxat") ? FieldLifetime{1, true} : FieldLifetime{};
-}
-
 // Replies the fields' values. Returns false when the reply would be too long.
-bool reply_values(Call& call, size_t first, Decisions& decisions, std::optional<Millis> deadline) {
+bool reply_values(Call& call, std::span<const std::string_view> fields, Decisions& decisions,
+                  std::optional<Millis> deadline) {
   LongReply reply(call);
-  call.reply.array(call.args.size() - first);
-  for (const std::string_view field : call.args.subspan(first)) {
+  call.reply.array(fields.size());
+  for (const std::string_view field : fields) {
     HashValue::Field found;
     IntegerText scratch;
     if (decisions.find(field, found, scratch)) {
@@ -225,7 +187,7 @@ void hgetdel(Call& call) {
   const size_t first = parse_fields(call, 2);
   if (first == 0) return;
   Decisions decisions(call, entry);
-  if (reply_values(call, first, decisions, 0)) decisions.apply(key, 0);
+  if (reply_values(call, call.args.subspan(first), decisions, 0)) decisions.apply(key, 0);
 }
 
 void hgetex(Call& call) {
@@ -233,125 +195,53 @@ void hgetex(Call& call) {
   bool fails = false;
   const Entry* entry = find_hash(call, key, 4, 1, fails);
   if (fails) return;
-  std::optional<Millis> deadline;
-  size_t at = 2;
-  if (const FieldLifetime lifetime = parse_lifetime(call, 2); lifetime.unit_ms != 0) {
-    deadline = parse_field_deadline(call, 3, lifetime.unit_ms,
-                                    lifetime.absolute ? -call.context.wall_ahead : call.context.now);
-    if (!deadline) return;
-    at = 4;
-  } else if (call.option(2, "persist")) {
-    deadline = kNoDeadline;
-    at = 3;
-  }
-  const size_t first = parse_fields(call, at);
-  if (first == 0) return;
+  const auto options = parse_field_options(call);
+  if (!options) return;
   Decisions decisions(call, entry);
-  if (reply_values(call, first, decisions, deadline) && deadline) decisions.apply(key, *deadline);
+  const std::optional<Millis> deadline = options->deadline;
+  if (reply_values(call, options->fields, decisions, deadline) && deadline) decisions.apply(key, *deadline);
 }
 
-// What HSETEX is told before its fields.
-struct SetexOptions {
-  enum class Condition { none, all_there, none_there };
-  Condition condition = Condition::none;
-  bool keeps_deadlines = false;
-  std::optional<Millis> deadline;
-  size_t first = 0;  // field
-};
-
-class SetexParser {
- public:
-  explicit SetexParser(Call& call) : call_(call) {}
-
-  std::optional<SetexOptions> parse() {
-    for (size_t at = 2; at < call_.args.size(); ++at) {
-      if (call_.option(at, "fields")) return parse_pairs(at) ? std::optional(options_) : std::nullopt;
-      if (!take(at)) return std::nullopt;
-    }
-    return fail(protocol::errors::wrong_arity(call_.command.name));
-  }
-
- private:
-  std::nullopt_t fail(std::string_view error) {
-    call_.reply.error(error);
-    return std::nullopt;
-  }
-
-  bool parse_pairs(size_t at) {
-    const size_t texts = call_.args.size() - at;
-    if (texts <= 3) return fail(protocol::errors::wrong_arity(call_.command.name)), false;
-    const auto count = parse_int(call_.args[at + 1]);
-    if (!count || *count < 1 || *count > INT32_MAX) return fail("ERR invalid number of fields"), false;
-    if (static_cast<uint64_t>(*count) * 2 != texts - 2) {
-      return fail(protocol::errors::wrong_arity(call_.command.name)), false;
-    }
-    options_.first = at + 2;
-    return true;
-  }
-
-  // One option, and its argument.
-  bool take(size_t& at) {
-    const bool all = call_.option(at, "fxx");
-    if (all || call_.option(at, "fnx")) {
-      if (options_.condition != SetexOptions::Condition::none) {
-        return fail("ERR Only one of FXX or FNX arguments can be specified"), false;
-      }
-      options_.condition = all ? SetexOptions::Condition::all_there : SetexOptions::Condition::none_there;
-      return true;
-    }
-    const FieldLifetime lifetime = parse_lifetime(call_, at);
-    const bool keeps = call_.option(at, "keepttl");
-    if (lifetime.unit_ms == 0 && !keeps) return fail(concat("ERR unknown argument: ", call_.args[at])), false;
-    if (options_.keeps_deadlines || options_.deadline) {
-      return fail("ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified"), false;
-    }
-    options_.keeps_deadlines = keeps;
-    if (keeps) return true;
-    if (++at == call_.args.size()) return fail("ERR missing expire time"), false;
-    options_.deadline = parse_field_deadline(call_, at, lifetime.unit_ms,
-                                             lifetime.absolute ? -call_.context.wall_ahead : call_.context.now);
-    return options_.deadline.has_value();
-  }
-
-  Call& call_;
-  SetexOptions options_;
-};
-
-bool setex_condition_holds(Call& call, const Entry* entry, const SetexOptions& options) {
-  if (options.condition == SetexOptions::Condition::none) return true;
-  const bool wanted = options.condition == SetexOptions::Condition::all_there;
-  for (size_t i = options.first; i < call.args.size(); i += 2) {
+bool setex_condition_holds(Call& call, const Entry* entry, const FieldOptions& options) {
+  if (options.key_exists && *options.key_exists != (entry != nullptr)) return false;
+  if (!options.fields_exist) return true;
+  for (size_t i = 0; i < options.fields.size(); i += 2) {
     HashValue::Field found;
     IntegerText scratch;
-    if (find_field(call, entry, call.args[i], found, scratch) != wanted) return false;
+    if (find_field(call, entry, options.fields[i], found, scratch) != *options.fields_exist) return false;
   }
   return true;
 }
 
 void hsetex(Call& call) {
-  const auto options = SetexParser(call).parse();
+  const auto options = parse_field_options(call);
   if (!options) return;
   const Key key = call.key(1);
   bool fails = false;
-  const Entry* entry = find_hash(call, key, options->first, 2, fails);
+  const Entry* entry = find_hash(call, key, static_cast<size_t>(options->fields.data() - call.args.data()), 2, fails);
   if (fails) return;
   if (!setex_condition_holds(call, entry, *options)) return call.reply.integer(0);
   call.reply.integer(1);
+  const auto append_texts = [&](size_t step) {
+    for (size_t i = 0; i < options->fields.size(); i += step) call.append_with_length(call.scratch, options->fields[i]);
+  };
   if (options->deadline && *options->deadline <= call.context.now) {  // the fields would be deleted at once
     if (entry == nullptr) return;
-    call.change_elements(key, *entry, kHashRemove, args_as_texts(call, options->first, 2));
+    call.scratch.clear();
+    append_texts(2);
+    call.change_elements(key, *entry, kHashRemove, call.scratch);
     return remove_if_expired(call, key);
   }
   static_cast<void>(hash_to_fill(call, key, entry));
-  if (!options->deadline) {
-    const OpCode code = options->keeps_deadlines ? kHashSetKeeping : kHashSet;
-    return call.change(key, code, args_as_texts(call, options->first));
-  }
   call.scratch.clear();
-  ByteWriter writer(call.scratch);
-  writer(*options->deadline);
-  for (const std::string_view text : call.args.subspan(options->first)) call.append_with_length(call.scratch, text);
-  call.change(key, kHashSetUntil, call.scratch);
+  if (options->deadline) ByteWriter{call.scratch}(*options->deadline);
+  append_texts(1);
+  call.change(key,
+              options->deadline          ? kHashSetUntil
+              : options->keeps_deadlines ? kHashSetKeeping
+                                         : kHashSet,
+              call.scratch);
+  if (options->key_exists && !*options->key_exists) call.protect(key);
 }
 
 }  // namespace

@@ -64,8 +64,9 @@ uint64_t bits_set(Call& call, std::string_view text) {
 
 void bitcount(Call& call) {
   BitRange range;
-  if (call.args.size() == 3 || call.args.size() > 5) return call.reply.error(protocol::errors::kSyntax);
-  if (call.args.size() > 3 && (!call.integer(2, range.first) || !call.integer(3, range.last))) return;
+  if (call.args.size() > 5) return call.reply.error(protocol::errors::kSyntax);
+  if (call.args.size() > 2 && !call.integer(2, range.first)) return;
+  if (call.args.size() > 3 && !call.integer(3, range.last)) return;
   if (call.args.size() == 5 && !parse_unit(call, 4, range)) return;
   const Entry* entry = call.find_to_read(call.key(1));
   if (!call.is_string_or_absent(entry)) return;
@@ -155,45 +156,83 @@ void setbit(Call& call) {
   call.overwrite(key, byte, {&changed, 1});
 }
 
-enum class BitOperation { combine_and, combine_or, combine_xor, invert };
+enum class BitOperation {
+  combine_and,
+  combine_or,
+  combine_xor,
+  invert,
+  first_only,        // DIFF: the bit is set in the first source and in no other
+  others_only,       // DIFF1: in another source and not in the first
+  first_and_others,  // ANDOR: in the first source and in another
+  exactly_one,       // ONE
+};
+
+struct NamedBitOperation {
+  std::string_view name;
+  BitOperation operation;
+  bool needs_two_sources = false;
+};
+constexpr NamedBitOperation kBitOperations[] = {{"AND", BitOperation::combine_and},
+                                                {"OR", BitOperation::combine_or},
+                                                {"XOR", BitOperation::combine_xor},
+                                                {"NOT", BitOperation::invert},
+                                                {"DIFF", BitOperation::first_only, true},
+                                                {"DIFF1", BitOperation::others_only, true},
+                                                {"ANDOR", BitOperation::first_and_others, true},
+                                                {"ONE", BitOperation::exactly_one}};
 
 template <class Combine>
 void combine_bytes(std::string& result, std::string_view text, Combine&& combine) {
   for (size_t i = 0; i < text.size(); ++i) result[i] = static_cast<char>(combine(result[i], text[i]));
 }
 
-// Missing bytes count as zeros.
-void combine(std::string& result, std::string_view text, BitOperation operation) {
+// Adds a source to `result`, which begins as zeros. The first source comes last, because some operations compare it
+// with the union of the others. Missing bytes count as zeros. ONE keeps in `seen` the bits of all sources so far.
+void combine(std::string& result, std::string& seen, std::string_view text, BitOperation operation) {
   switch (operation) {
     case BitOperation::combine_and:
+    case BitOperation::first_and_others:
       combine_bytes(result, text, [](char a, char b) { return a & b; });
-      std::fill(result.begin() + static_cast<ptrdiff_t>(text.size()), result.end(), '\0');
-      return;
+      return std::fill(result.begin() + static_cast<ptrdiff_t>(text.size()), result.end(), '\0');
     case BitOperation::combine_or:
       return combine_bytes(result, text, [](char a, char b) { return a | b; });
     case BitOperation::combine_xor:
       return combine_bytes(result, text, [](char a, char b) { return a ^ b; });
     case BitOperation::invert:
       return combine_bytes(result, text, [](char, char b) { return ~b; });
+    case BitOperation::first_only:
+      combine_bytes(result, text, [](char others, char first) { return first & ~others; });
+      return std::fill(result.begin() + static_cast<ptrdiff_t>(text.size()), result.end(), '\0');
+    case BitOperation::others_only:
+      return combine_bytes(result, text, [](char others, char first) { return others & ~first; });
+    case BitOperation::exactly_one:
+      for (size_t i = 0; i < text.size(); ++i) {
+        result[i] = static_cast<char>((result[i] & ~text[i]) | (text[i] & ~seen[i]));
+        seen[i] = static_cast<char>(seen[i] | text[i]);
+      }
+      return;
   }
 }
 
-std::optional<BitOperation> parse_operation(Call& call) {
-  if (call.option(1, "and")) return BitOperation::combine_and;
-  if (call.option(1, "or")) return BitOperation::combine_or;
-  if (call.option(1, "xor")) return BitOperation::combine_xor;
-  if (!call.option(1, "not")) {
+const NamedBitOperation* parse_operation(Call& call) {
+  const auto* const named = std::ranges::find_if(
+      kBitOperations, [&](const NamedBitOperation& one) { return equals_ignoring_case(call.args[1], one.name); });
+  const bool has_one_source = call.args.size() == 4;
+  if (named == std::end(kBitOperations)) {
     call.reply.error(protocol::errors::kSyntax);
-    return std::nullopt;
+  } else if (named->operation == BitOperation::invert && !has_one_source) {
+    call.reply.error("ERR BITOP NOT must be called with a single source key.");
+  } else if (named->needs_two_sources && has_one_source) {
+    call.reply.error(concat("ERR BITOP ", named->name, " must be called with at least two source keys."));
+  } else {
+    return named;
   }
-  if (call.args.size() == 4) return BitOperation::invert;
-  call.reply.error("ERR BITOP NOT must be called with a single source key.");
-  return std::nullopt;
+  return nullptr;
 }
 
 void bitop(Call& call) {
-  const auto operation = parse_operation(call);
-  if (!operation) return;
+  const NamedBitOperation* const named = parse_operation(call);
+  if (named == nullptr) return;
   size_t size = 0;
   for (size_t i = 3; i < call.args.size(); ++i) {
     const Entry* entry = call.find(call.key(i));
@@ -208,15 +247,17 @@ void bitop(Call& call) {
   call.expect_change(1, size);
   std::string result;
   result.reserve(size);
-  std::string part;
+  std::string part, seen;
   for (size_t at = 0; at < size; at += part.size()) {
     part.assign(std::min(size - at, kBytesPerPace), '\0');
-    for (size_t i = 3; i < call.args.size(); ++i) {
+    if (named->operation == BitOperation::exactly_one) seen = part;
+    for (size_t i = call.args.size() - 1; i >= 3; --i) {
       TextScratch scratch;
       const std::string_view text = text_of(call.find(call.key(i)), scratch);
-      const bool copies = i == 3 && *operation != BitOperation::invert;
-      combine(part, text.substr(std::min(at, text.size()), part.size()),
-              copies ? BitOperation::combine_or : *operation);
+      const bool begins_and = named->operation == BitOperation::combine_and && i == call.args.size() - 1;
+      const bool unites = begins_and || (named->needs_two_sources && i > 3);
+      combine(part, seen, text.substr(std::min(at, text.size()), part.size()),
+              unites ? BitOperation::combine_or : named->operation);
       call.step(part.size());
     }
     result.append(part);

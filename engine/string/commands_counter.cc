@@ -1,6 +1,7 @@
 // Strings as numbers. The other members get the result, not the increment.
 #include "base/text.h"
 #include "engine/dispatch.h"
+#include "engine/string/counters.h"
 #include "engine/string/float_text.h"
 
 namespace chainring::engine {
@@ -61,6 +62,7 @@ void incrbyfloat(Call& call) {
 }  // namespace
 
 void register_counter_commands(Dispatch& dispatch) {
+  register_increx_command(dispatch);
   dispatch.add(CommandId::decr, decr);
   dispatch.add(CommandId::decrby, decrby);
   dispatch.add(CommandId::incr, incr);

@@ -3,7 +3,9 @@
 #include <optional>
 #include <vector>
 
+#include "base/text.h"
 #include "engine/dispatch.h"
+#include "engine/string/comparison.h"
 #include "engine/string/lcs.h"
 #include "engine/string/set_options.h"
 
@@ -71,7 +73,7 @@ void getset(Call& call) {
 }
 
 void getex(Call& call) {
-  const auto options = parse_getex_options(call, 2);
+  const auto options = parse_set_options(call, 2);
   if (!options) return;
   const Key key = call.key(1);
   const Entry* entry = call.find_to_read(key);
@@ -90,18 +92,8 @@ void getex(Call& call) {
   }
 }
 
-bool condition_holds(const SetOptions& options, const Entry* entry) {
-  switch (options.condition) {
-    case Condition::none:
-      return true;
-    case Condition::absent:
-      return entry == nullptr;
-    case Condition::present:
-      return entry != nullptr;
-    case Condition::equal:
-      break;
-  }
-  return entry != nullptr && has_text(*entry, options.expected);
+bool condition_holds(Condition condition, const Entry* entry) {
+  return condition == Condition::none || (condition == Condition::absent) == (entry == nullptr);
 }
 
 // Whether the key holds this text, and the text is as long as the random values of lock libraries.
@@ -119,9 +111,13 @@ void set(Call& call) {
   if (!deadline) return;
   const Key key = call.key(1);
   const Entry* entry = options->get ? call.find_to_read(key) : call.find(key);
-  const bool reads = options->get || options->condition == Condition::equal;
-  if (reads && !call.is_string_or_absent(entry)) return;
-  const bool holds = condition_holds(*options, entry);
+  if ((options->get || options->comparison) && !call.is_string_or_absent(entry)) return;
+  bool holds = condition_holds(options->condition, entry);
+  if (holds && options->comparison) {
+    const std::optional<bool> compared = compare_string(call, entry, *options->comparison);
+    if (!compared) return;
+    holds = *compared;
+  }
   if (options->get) {
     reply_text(call, entry);
   } else if (!holds) {
@@ -131,7 +127,9 @@ void set(Call& call) {
   }
   const bool acquires = options->condition == Condition::absent;
   if (!holds) {
-    if (acquires && *deadline != kNoDeadline && holds_token(*entry, call.args[2])) ++call.statistics.repeated_acquires;
+    const bool is_repeated =
+        acquires && entry != nullptr && *deadline != kNoDeadline && holds_token(*entry, call.args[2]);
+    if (is_repeated) ++call.statistics.repeated_acquires;
     return;
   }
   if (options->lifetime == Lifetime::keep && entry != nullptr) deadline = entry->deadline();
@@ -184,24 +182,70 @@ void msetnx(Call& call) {
   call.reply.integer(1);
 }
 
-void delete_if_equal(Call& call, std::string_view expected) {
-  const Key key = call.key(1);
-  const Entry* entry = call.find(key);
-  if (!call.is_string_or_absent(entry)) return;
-  const bool equal = entry != nullptr && has_text(*entry, expected);
-  if (equal) call.remove(key);
-  call.reply.integer(equal);
+// The position after the pairs of MSETEX. Writes the error and returns 0 if their number is wrong.
+size_t end_of_counted_pairs(Call& call) {
+  const int64_t count = parse_int(call.args[1]).value_or(0);
+  if (count < 1 || count > INT32_MAX) {
+    call.reply.error("ERR invalid numkeys value");
+    return 0;
+  }
+  const size_t end = 2 + 2 * static_cast<size_t>(count);
+  if (end <= call.args.size()) return end;
+  call.reply.error("ERR wrong number of key-value pairs");
+  return 0;
 }
 
-void delifeq(Call& call) { delete_if_equal(call, call.args[2]); }
+void msetex(Call& call) {
+  const size_t end = end_of_counted_pairs(call);
+  if (end == 0) return;
+  const auto options = parse_set_options(call, end);
+  if (!options) return;
+  std::optional<Millis> deadline = kNoDeadline;
+  if (options->lifetime == Lifetime::until) deadline = to_deadline(call, options->expire);
+  if (!deadline) return;
+  for (size_t i = 2; i < end && options->condition != Condition::none; i += 2) {
+    if (!condition_holds(options->condition, call.find(call.key(i)))) return call.reply.integer(0);
+  }
+  for (size_t i = 2; i < end; i += 2) {
+    const Key key = call.key(i);
+    const Entry* entry = call.find(key);
+    const bool keeps = options->lifetime == Lifetime::keep && entry != nullptr;
+    call.set(key, call.args[i + 1], keeps ? entry->deadline() : *deadline);
+    if (options->condition == Condition::absent) call.protect(key);
+  }
+  call.reply.integer(1);
+}
+
+void delete_if(Call& call, const Comparison& comparison) {
+  const Key key = call.key(1);
+  const Entry* entry = call.find(key);
+  if (entry == nullptr) return call.reply.integer(0);
+  if (!call.is_string_or_absent(entry)) return;
+  const std::optional<bool> holds = compare_string(call, entry, comparison);
+  if (!holds) return;
+  if (*holds) call.remove(key);
+  call.reply.integer(*holds);
+}
+
+void delifeq(Call& call) { delete_if(call, {.operand = call.args[2]}); }
 
 void delex(Call& call) {
-  if (call.args.size() == 4 && call.option(2, "ifeq")) return delete_if_equal(call, call.args[3]);
-  if (call.args.size() != 2) return call.reply.error(protocol::errors::kSyntax);
+  const bool has_condition = call.args.size() == 4;
+  if (!has_condition && call.args.size() != 2)
+    return call.reply.error(protocol::errors::wrong_arity(call.command.name));
+  if (const auto comparison = parse_comparison(call, 2)) return delete_if(call, *comparison);
   const Key key = call.key(1);
-  const bool present = call.find(key) != nullptr;
-  if (present) call.remove(key);
-  call.reply.integer(present);
+  if (call.find(key) == nullptr) return call.reply.integer(0);
+  if (has_condition) return call.reply.error("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
+  call.remove(key);
+  call.reply.integer(1);
+}
+
+void string_digest(Call& call) {
+  const Entry* entry = call.find_to_read(call.key(1));
+  if (!call.is_string_or_absent(entry)) return;
+  if (entry == nullptr) return call.reply.null();
+  call.reply.bulk(digest_of_string(call, *entry));
 }
 
 void strlen(Call& call) {
@@ -337,6 +381,7 @@ void register_string_commands(Dispatch& dispatch) {
   dispatch.add(CommandId::append, append);
   dispatch.add(CommandId::delex, delex);
   dispatch.add(CommandId::delifeq, delifeq);
+  dispatch.add(CommandId::digest, string_digest);
   dispatch.add(CommandId::get, get);
   dispatch.add(CommandId::getdel, getdel);
   dispatch.add(CommandId::getex, getex);
@@ -345,6 +390,7 @@ void register_string_commands(Dispatch& dispatch) {
   dispatch.add(CommandId::lcs, lcs);
   dispatch.add(CommandId::mget, mget);
   dispatch.add(CommandId::mset, mset);
+  dispatch.add(CommandId::msetex, msetex);
   dispatch.add(CommandId::msetnx, msetnx);
   dispatch.add(CommandId::psetex, psetex);
   dispatch.add(CommandId::set, set);

@@ -1,10 +1,13 @@
 #include "engine/string/set_options.h"
 
+#include <utility>
+
 #include "base/text.h"
 
 namespace chainring::engine {
 namespace {
 
+using protocol::CommandId;
 using Condition = SetOptions::Condition;
 using Lifetime = SetOptions::Lifetime;
 
@@ -18,7 +21,7 @@ constexpr ExpireOption kExpireOptions[] = {
 
 class Parser {
  public:
-  Parser(Call& call, bool is_set) : call_(call), is_set_(is_set) {}
+  explicit Parser(Call& call) : call_(call), command_(call.command.id) {}
 
   std::optional<SetOptions> parse(size_t from) {
     for (size_t at = from; at < call_.args.size();) {
@@ -35,28 +38,18 @@ class Parser {
  private:
   // Parses the option at `at`. Returns the number of its arguments, 0 for a syntax error.
   size_t take(size_t at) {
-    const bool has_value = at + 1 < call_.args.size();
-    if (is_set_) {
+    if (command_ != CommandId::getex) {
       if (call_.option(at, "nx")) return take_condition(Condition::absent) ? 1 : 0;
       if (call_.option(at, "xx")) return take_condition(Condition::present) ? 1 : 0;
-      if (call_.option(at, "ifeq") && has_value) {
-        options_.expected = call_.args[at + 1];
-        return take_condition(Condition::equal) ? 2 : 0;
-      }
-      if (call_.option(at, "get")) {
-        options_.get = true;
-        return 1;
-      }
-      if (call_.option(at, "keepttl")) return take_lifetime(Lifetime::keep, nullptr) ? 1 : 0;
-    } else if (call_.option(at, "persist")) {
-      return take_lifetime(Lifetime::persist, nullptr) ? 1 : 0;
     }
-    for (const ExpireOption& option : kExpireOptions) {
-      if (!call_.option(at, option.name) || !has_value) continue;
-      options_.expire = {call_.args[at + 1], option.unit_ms, option.absolute};
-      return take_lifetime(Lifetime::until, &option) ? 2 : 0;
-    }
-    return 0;
+    if (const auto expire = parse_expire_time(call_, at)) return take_expire(*expire) ? 2 : 0;
+    if (command_ == CommandId::getex) return call_.option(at, "persist") && take_lifetime(Lifetime::persist) ? 1 : 0;
+    if (call_.option(at, "keepttl")) return take_lifetime(Lifetime::keep) ? 1 : 0;
+    if (command_ != CommandId::set) return 0;
+    if (const auto comparison = parse_comparison(call_, at)) return take_comparison(*comparison) ? 2 : 0;
+    if (!call_.option(at, "get")) return 0;
+    options_.get = true;
+    return 1;
   }
 
   // The same option may be given twice, as in Redis.
@@ -65,23 +58,38 @@ class Parser {
     options_.condition = condition;
     return true;
   }
-  bool take_lifetime(Lifetime lifetime, const ExpireOption* expire) {
-    if (options_.lifetime != Lifetime::drop && (options_.lifetime != lifetime || expire_ != expire)) return false;
-    options_.lifetime = lifetime;
-    expire_ = expire;
-    return true;
+  // Redis accepts NX and XX after a comparison but not before it, and sends such commands to its replicas.
+  bool take_comparison(const Comparison& comparison) {
+    const std::optional<Comparison> before = std::exchange(options_.comparison, comparison);
+    return options_.condition == Condition::none &&
+           (!before || (before->wants_equal == comparison.wants_equal && before->of_digest == comparison.of_digest));
+  }
+  bool take_lifetime(Lifetime lifetime) {
+    const Lifetime before = std::exchange(options_.lifetime, lifetime);
+    return before == Lifetime::drop || before == lifetime;
+  }
+  bool take_expire(const ExpireTime& expire) {
+    const ExpireTime before = std::exchange(options_.expire, expire);
+    if (options_.lifetime != Lifetime::until) return take_lifetime(Lifetime::until);
+    return before.unit_ms == expire.unit_ms && before.absolute == expire.absolute;
   }
 
   Call& call_;
-  bool is_set_;
+  CommandId command_;
   SetOptions options_;
-  const ExpireOption* expire_ = nullptr;  // the option that was given, for Lifetime::until
 };
 
 }  // namespace
 
-std::optional<SetOptions> parse_set_options(Call& call, size_t from) { return Parser(call, true).parse(from); }
-std::optional<SetOptions> parse_getex_options(Call& call, size_t from) { return Parser(call, false).parse(from); }
+std::optional<ExpireTime> parse_expire_time(const Call& call, size_t at) {
+  if (at + 1 >= call.args.size()) return std::nullopt;
+  for (const ExpireOption& option : kExpireOptions) {
+    if (call.option(at, option.name)) return ExpireTime{call.args[at + 1], option.unit_ms, option.absolute};
+  }
+  return std::nullopt;
+}
+
+std::optional<SetOptions> parse_set_options(Call& call, size_t from) { return Parser(call).parse(from); }
 
 std::optional<Millis> to_deadline(Call& call, const ExpireTime& time) {
   const auto number = parse_int(time.number);

@@ -1,11 +1,12 @@
-// Parses the options that SET and GETEX share. As in Redis: which options exclude each other, and which error comes
-// first. Thread-safety: none.
+// Parses the options that SET, MSETEX and GETEX share. As in Redis: which options exclude each other, and which error
+// comes first. Thread-safety: none.
 #pragma once
 
 #include <optional>
 #include <string_view>
 
 #include "engine/call.h"
+#include "engine/string/comparison.h"
 
 namespace chainring::engine {
 
@@ -16,21 +17,24 @@ struct ExpireTime {
   bool absolute = false;  // otherwise relative to the time of execution
 };
 
+// EX, PX, EXAT or PXAT at `at`, with its number. Returns nothing for other words, and if the number is missing.
+[[nodiscard]] std::optional<ExpireTime> parse_expire_time(const Call& call, size_t at);
+
 struct SetOptions {
-  enum class Condition { none, absent, present, equal };
+  enum class Condition { none, absent, present };
   enum class Lifetime { drop, keep, persist, until };
 
   Condition condition = Condition::none;
-  std::string_view expected;  // with Condition::equal
+  std::optional<Comparison> comparison;  // has to hold as well
   bool get = false;
   Lifetime lifetime = Lifetime::drop;
   ExpireTime expire;  // with Lifetime::until
 };
 
-// Parses the arguments from index `from` on. Writes the error and returns nothing when they are wrong. Numbers are
-// parsed later, by to_deadline(): GETEX first answers null for a missing key.
+// Parses the arguments from index `from` on, as far as the call's command has these options. Writes the error and
+// returns nothing when they are wrong. Numbers are parsed later, by to_deadline(): GETEX first answers null for a
+// missing key.
 [[nodiscard]] std::optional<SetOptions> parse_set_options(Call& call, size_t from);
-[[nodiscard]] std::optional<SetOptions> parse_getex_options(Call& call, size_t from);
 
 // The deadline that the option means. It may have passed. Errors as above.
 [[nodiscard]] std::optional<Millis> to_deadline(Call& call, const ExpireTime& time);

@@ -263,10 +263,10 @@ bool Store::reads_small_value(const Execution& execution) const {
 }
 
 bool Store::may_take_long(const Execution& execution) const {
-  if (execution.command->has(protocol::kLongWithString) &&
-      database_->is_long_string(execution.slot, execution.args[1], execution.db)) {
-    return true;
-  }
+  const bool reads_string =
+      execution.command->has(protocol::kLongWithString) ||
+      (execution.args.size() > 3 && protocol::may_compare_digest(*execution.command, execution.args));
+  if (reads_string && database_->is_long_string(execution.slot, execution.args[1], execution.db)) return true;
   return (is_long(*execution.command, execution.args.size()) && !reads_small_value(execution)) ||
          execution.bytes > kShortRequestBytesMax ||
          (database_->may_have_long_elements(execution.slot, execution.db) && !key_positions_.empty());

@@ -1,5 +1,6 @@
 #include "node/transaction/plans.h"
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
@@ -19,7 +20,7 @@ DeferredReply reply_of(Attempt& attempt, Attempt::Ticket ticket) {
   return [&attempt, ticket] { return attempt.take(ticket).reply; };
 }
 
-// ---- each: DEL, MGET, MSET
+// ---- each: DEL, MGET, MSET, MSETEX
 
 std::string merge_replies(protocol::Routing routing, const std::vector<std::string>& replies,
                           const std::vector<std::vector<uint32_t>>& keys) {
@@ -33,16 +34,21 @@ std::string merge_replies(protocol::Routing routing, const std::vector<std::stri
   return protocol::merge_values(replies, keys).value_or("-ERR a peer sent a malformed reply\r\n");
 }
 
-// Every slot runs `each` with its own keys of the command.
-DeferredReply split_by_slot(const PlannedCommand& command, const protocol::CommandSpec& each) {
+// The indices of the command's keys in each slot.
+std::map<Slot, std::vector<uint32_t>> keys_by_slot(const PlannedCommand& command) {
   std::map<Slot, std::vector<uint32_t>> by_slot;
   for (uint32_t key = 0; key < command.keys.size(); ++key) {
     command.attempt.fiber().pace(1);
     by_slot[command.keys[key].slot].push_back(key);
   }
+  return by_slot;
+}
+
+// Every slot runs `each` with its own keys of the command.
+DeferredReply split_by_slot(const PlannedCommand& command, const protocol::CommandSpec& each) {
   std::vector<Attempt::Ticket> tickets;
   std::vector<std::vector<uint32_t>> keys;
-  for (auto& [slot, indices] : by_slot) {
+  for (auto& [slot, indices] : keys_by_slot(command)) {
     Args args = {each.name};
     for (const uint32_t key : indices) {
       const auto own = command.args.subspan(command.keys[key].position, static_cast<size_t>(each.step));
@@ -64,6 +70,67 @@ DeferredReply set_if_all_absent(const PlannedCommand& command) {
   return [set = split_by_slot(command, protocol::command(CommandId::mset))] {
     const std::string reply = set();
     return reply.starts_with('-') ? reply : ":1\r\n";
+  };
+}
+
+// The options of MSETEX without repetitions, because every slot gets a copy of them.
+struct MsetexOptions {
+  std::string_view condition;                  // NX, XX or empty
+  std::span<const std::string_view> lifetime;  // such as KEEPTTL, or EX and its number
+
+  // REQUIRES: the engine has accepted them.
+  explicit MsetexOptions(std::span<const std::string_view> options) {
+    while (!options.empty()) {
+      const bool is_condition = equals_ignoring_case(options[0], "nx") || equals_ignoring_case(options[0], "xx");
+      const size_t words = is_condition || equals_ignoring_case(options[0], "keepttl") || options.size() == 1 ? 1 : 2;
+      if (is_condition) condition = options[0];
+      if (!is_condition) lifetime = options.first(words);
+      options = options.subspan(words);
+    }
+  }
+};
+
+// The engine's error for the options of MSETEX, or the empty text. It asks a slot of data, because the time of locks is
+// smaller and lets more TTLs fit.
+std::string msetex_error(const PlannedCommand& command, std::span<const std::string_view> options) {
+  if (options.empty()) return {};
+  const auto key = std::ranges::find_if(command.keys, [](const auto& one) { return one.slot != protocol::kLockPart; });
+  Args args = {command.spec.name, "1", key->name, {}};
+  args.insert(args.end(), options.begin(), options.end());
+  std::string reply = command.attempt.call(command.step(Kind::rehearse, key->slot, std::move(args))).reply;
+  return reply.starts_with('-') ? reply : std::string();
+}
+
+// The keys get one deadline, because all steps run at the attempt's time [transaction-time].
+DeferredReply set_with_options(const PlannedCommand& command) {
+  Attempt& attempt = command.attempt;
+  const std::span<const std::string_view> words = command.args.subspan(command.keys.back().position + 2);
+  if (std::string error = msetex_error(command, words); !error.empty()) return known_reply(attempt, std::move(error));
+  const MsetexOptions options(words);
+  if (!options.condition.empty()) {
+    const size_t wanted = equals_ignoring_case(options.condition, "xx") ? command.keys.size() : 0;
+    const std::string existing = split_by_slot(command, protocol::command(CommandId::exists))();
+    if (existing != concat(':', wanted, "\r\n")) return known_reply(attempt, ":0\r\n");
+  }
+  std::vector<Attempt::Ticket> tickets;
+  for (const auto& [slot, indices] : keys_by_slot(command)) {
+    const std::string count = concat(indices.size());
+    Args args = {command.spec.name, count};
+    for (const uint32_t key : indices) {
+      const auto pair = command.args.subspan(command.keys[key].position, 2);
+      args.insert(args.end(), pair.begin(), pair.end());
+    }
+    if (!options.condition.empty()) args.push_back(options.condition);  // NX protects the keys [protected-keys]
+    args.insert(args.end(), options.lifetime.begin(), options.lifetime.end());
+    tickets.push_back(attempt.send(command.step(Kind::run, slot, std::move(args))));
+  }
+  return [&attempt, tickets = std::move(tickets)] {
+    std::string merged = ":1\r\n";
+    for (const Attempt::Ticket ticket : tickets) {
+      std::string reply = attempt.take(ticket).reply;
+      if (reply.starts_with('-')) merged = std::move(reply);
+    }
+    return merged;
   };
 }
 
@@ -92,6 +159,7 @@ std::string read_streams(const PlannedCommand& command, Kind kind) {
 
 DeferredReply run_at_each(const PlannedCommand& command) {
   if (command.spec.id == CommandId::msetnx) return set_if_all_absent(command);
+  if (command.spec.id == CommandId::msetex) return set_with_options(command);
   if (command.spec.search.kind != protocol::KeySearch::Kind::streams) return split_by_slot(command, command.spec);
   std::string rehearsed = protocol::may_write(command.spec) ? read_streams(command, Kind::rehearse) : std::string();
   return known_reply(command.attempt,

@@ -131,6 +131,7 @@ struct KeySearch {
   enum class Kind : uint8_t {
     none,     // first_key, last_key and step tell all keys
     count,    // their number stands at `from`, and they follow it: EVAL LMPOP ZUNIONSTORE
+    pairs,    // the same, and a value follows each key: MSETEX
     streams,  // the first half of what follows STREAMS, which stands at `from` or later: XREAD
     store,    // behind each STORE and STOREDIST from `from` on: GEORADIUS
     sort,     // behind the last STORE among the options of SORT, which begin at `from`
@@ -220,6 +221,9 @@ struct CommandSpec {
 // together, such as a number of keys that is greater than what follows. `out` then has the keys that are sure, and the
 // command's handler answers by Redis' error. REQUIRES: arity_fits().
 bool key_positions(const CommandSpec& command, std::span<const std::string_view> args, std::vector<size_t>& out);
+// Whether the request is a SET or DELEX that may compute the digest of its key's string. It then takes as long as a
+// command with kLongWithString.
+[[nodiscard]] bool may_compare_digest(const CommandSpec& command, std::span<const std::string_view> args);
 // The patterns by which SORT finds further keys, `weight:*`.
 [[nodiscard]] std::vector<std::string_view> key_patterns(const CommandSpec& command,
                                                          std::span<const std::string_view> args);

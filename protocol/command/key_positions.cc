@@ -8,11 +8,11 @@ namespace {
 
 using Args = std::span<const std::string_view>;
 
-// The keys behind the number at `at`, which is `least` or more.
-bool find_counted(Args args, size_t at, int64_t least, std::vector<size_t>& out) {
+// The keys behind the number at `at`, which is `least` or more. Each takes `step` arguments.
+bool find_counted(Args args, size_t at, int64_t least, size_t step, std::vector<size_t>& out) {
   const std::optional<int64_t> count = at < args.size() ? parse_int(args[at]) : std::nullopt;
-  if (!count || *count < least || static_cast<uint64_t>(*count) > args.size() - at - 1) return false;
-  for (size_t i = 1; i <= static_cast<size_t>(*count); ++i) out.push_back(at + i);
+  if (!count || *count < least || static_cast<uint64_t>(*count) > (args.size() - at - 1) / step) return false;
+  for (size_t i = 0; i < static_cast<size_t>(*count); ++i) out.push_back(at + 1 + i * step);
   return true;
 }
 
@@ -59,7 +59,9 @@ bool key_positions(const CommandSpec& command, Args args, std::vector<size_t>& o
     case KeySearch::Kind::none:
       break;
     case KeySearch::Kind::count:
-      return find_counted(args, command.search.from, command.has(kNoMandatoryKeys) ? 0 : 1, out);
+      return find_counted(args, command.search.from, command.has(kNoMandatoryKeys) ? 0 : 1, 1, out);
+    case KeySearch::Kind::pairs:
+      return find_counted(args, command.search.from, 1, 2, out);
     case KeySearch::Kind::streams:
       return find_streams(args, command.search.from, out);
     case KeySearch::Kind::store:
@@ -70,6 +72,14 @@ bool key_positions(const CommandSpec& command, Args args, std::vector<size_t>& o
       break;
   }
   return true;
+}
+
+bool may_compare_digest(const CommandSpec& command, Args args) {
+  if (command.id != CommandId::set && command.id != CommandId::delex) return false;
+  for (size_t i = command.id == CommandId::set ? 3 : 2; i + 1 < args.size(); ++i) {
+    if (equals_ignoring_case(args[i], "IFDEQ") || equals_ignoring_case(args[i], "IFDNE")) return true;
+  }
+  return false;
 }
 
 std::vector<std::string_view> key_patterns(const CommandSpec& command, Args args) {

@@ -17,6 +17,10 @@ KeySpec searched(const KeySearch& search, std::string_view use, size_t index) {
     case KeySearch::Kind::count:
       spec.keys = KeySpec::Keys::counted;
       break;
+    case KeySearch::Kind::pairs:
+      spec.keys = KeySpec::Keys::counted;
+      spec.step = 2;
+      break;
     case KeySearch::Kind::streams:
       spec.keyword = "STREAMS";
       spec.last = -1;
@@ -42,6 +46,12 @@ bool only_gets(Args request) {
     next += words;
   }
   return next == request.size();
+}
+
+// Whether the option makes SET or DELEX look at the key's string.
+bool is_comparison(std::string_view option) {
+  constexpr std::string_view kComparisons[] = {"IFEQ", "IFNE", "IFDEQ", "IFDNE"};
+  return std::ranges::any_of(kComparisons, [&](std::string_view name) { return equals_ignoring_case(option, name); });
 }
 
 void write_field(std::string_view name, int value, ReplyWriter& reply) {
@@ -103,7 +113,7 @@ void write_key_spec(const KeySpec& spec, ReplyWriter& reply) {
     write_type("keynum", 3, reply);
     write_field("keynumidx", 0, reply);
     write_field("firstkey", 1, reply);
-    write_field("keystep", 1, reply);
+    write_field("keystep", spec.step, reply);
   } else {
     write_type("range", 3, reply);
     write_field("lastkey", spec.last, reply);
@@ -116,7 +126,11 @@ std::string_view use_of_key(const CommandSpec& command, Args request, const std:
   if (command.id == CommandId::set) {
     const bool reads = std::any_of(request.begin() + 3, request.end(),
                                    [](std::string_view option) { return equals_ignoring_case(option, "GET"); });
-    return reads ? "RW access update" : "OW update";
+    if (reads) return "RW access update";
+    return std::ranges::any_of(request.subspan(3), is_comparison) ? "RW update" : "OW update";
+  }
+  if (command.id == CommandId::delex) {
+    return std::ranges::any_of(request.subspan(2), is_comparison) ? "RW delete" : "RM delete";
   }
   if (command.id == CommandId::bitfield) return only_gets(request) ? "RO access" : "RW access update";
   // The second specification of SORT is that of its patterns.

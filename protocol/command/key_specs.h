@@ -32,8 +32,8 @@ struct KeySpec {
 
 void write_key_spec(const KeySpec& spec, ReplyWriter& reply);
 
-// What the request does to the `index`-th key that key_positions() finds. Arguments of SET and BITFIELD decide whether
-// they read or write.
+// What the request does to the `index`-th key that key_positions() finds. Arguments of SET, DELEX and BITFIELD decide
+// whether they read or write.
 [[nodiscard]] std::string_view use_of_key(const CommandSpec& command, std::span<const std::string_view> request,
                                           const std::vector<KeySpec>& specs, size_t index);
 

@@ -209,6 +209,8 @@ class SyntaxParser {
       return Type::floating;
     if (word == "increment" && (id == CommandId::incrbyfloat || id == CommandId::hincrbyfloat)) return Type::floating;
     if (command_.has(kScoreRange) && (word == "min" || word == "max")) return Type::floating;
+    if (word == "float") return Type::floating;
+    if (word == "integer") return Type::integer;
     if (contains(kFloatingNames, word)) return Type::floating;
     return contains(kIntegerNames, word) ? Type::integer : Type::string;
   }

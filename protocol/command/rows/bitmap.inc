@@ -1,5 +1,5 @@
 // Commands about strings as bitmaps. protocol/command/command.h explains the fields.
-COMMAND(bitcount, "bitcount", "key [start end [BYTE | BIT]]", -2, kReadonly | kLongRunning, Routing::slot,
+COMMAND(bitcount, "bitcount", "key [start [end [BYTE | BIT]]]", -2, kReadonly | kLongRunning, Routing::slot,
   .first_key = 1, .last_key = 1, .step = 1, .type = DataType::string, .group = Group::bitmap, .since = "2.6.0",
   .complexity = "O(N) where N is the number of bytes counted",
   .summary = "Counts the bits that are set in a string, or in a part of it.", .categories = "bitmap",
@@ -16,9 +16,9 @@ COMMAND(bitfield_ro, "bitfield_ro", "key [GET encoding offset [GET encoding offs
   Routing::slot, .first_key = 1, .last_key = 1, .step = 1, .type = DataType::string, .group = Group::bitmap,
   .since = "6.0.0", .complexity = "O(1) for each operation", .summary = "Reads integers of any width within a string.",
   .categories = "bitmap", .key_use = "RO access")
-COMMAND(bitop, "bitop", "<AND | OR | XOR | NOT> destkey key [key ...]", -4, kWrite | kDenyOom | kLongRunning,
-  Routing::slot, .first_key = 2, .last_key = -1, .step = 1, .type = DataType::string, .group = Group::bitmap,
-  .since = "2.6.0", .complexity = "O(N) where N is the length of the longest string",
+COMMAND(bitop, "bitop", "<AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey key [key ...]", -4,
+  kWrite | kDenyOom | kLongRunning, Routing::slot, .first_key = 2, .last_key = -1, .step = 1, .type = DataType::string,
+  .group = Group::bitmap, .since = "2.6.0", .complexity = "O(N) where N is the length of the longest string",
   .summary = "Combines strings bit by bit, and stores the result.", .categories = "bitmap",
   .key_use = "OW update; RO access")
 COMMAND(bitpos, "bitpos", "key bit [start [end [BYTE | BIT]]]", -3, kReadonly | kLongRunning, Routing::slot,

@@ -87,9 +87,9 @@ COMMAND(hrandfield, "hrandfield", "key [count [WITHVALUES]]", -2, kReadonly | kL
   .first_key = 1, .last_key = 1, .step = 1, .type = DataType::hash, .group = Group::hash, .since = "6.2.0",
   .complexity = "O(N) where N is the number of fields returned", .summary = "Returns random fields of a hash.",
   .categories = "hash", .key_use = "RO access", .tips = "nondeterministic_output")
-COMMAND(hscan, "hscan", "key cursor [MATCH pattern] [COUNT count]", -3, kReadonly | kLongRunning, Routing::slot,
-  .first_key = 1, .last_key = 1, .step = 1, .type = DataType::hash, .group = Group::hash, .since = "2.8.0",
-  .complexity = "O(1) for each call; O(N) for a whole walk over N fields",
+COMMAND(hscan, "hscan", "key cursor [MATCH pattern] [COUNT count] [NOVALUES]", -3, kReadonly | kLongRunning,
+  Routing::slot, .first_key = 1, .last_key = 1, .step = 1, .type = DataType::hash, .group = Group::hash,
+  .since = "2.8.0", .complexity = "O(1) for each call; O(N) for a whole walk over N fields",
   .summary = "Iterates over the fields and values of a hash.", .categories = "hash", .key_use = "RO access",
   .tips = "nondeterministic_output")
 COMMAND(hset, "hset", "key field value [field value ...]", -4, kWrite | kDenyOom | kFast, Routing::slot, .first_key = 1,
@@ -98,9 +98,9 @@ COMMAND(hset, "hset", "key field value [field value ...]", -4, kWrite | kDenyOom
   .summary = "Sets fields of a hash, and returns how many are new. Creates the key when it is missing.",
   .categories = "hash", .key_use = "RW update")
 COMMAND(hsetex, "hsetex",
-  "key [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] "
-    "FIELDS numfields field value [field value ...]", -6, kWrite | kDenyOom | kFast, Routing::slot, .first_key = 1,
-  .last_key = 1, .step = 1, .type = DataType::hash, .group = Group::hash, .since = "8.0.0",
+  "key [NX | XX] [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | "
+    "KEEPTTL] FIELDS numfields field value [field value ...]", -6, kWrite | kDenyOom | kFast, Routing::slot,
+  .first_key = 1, .last_key = 1, .step = 1, .type = DataType::hash, .group = Group::hash, .since = "8.0.0",
   .complexity = "O(N) where N is the number of fields named", .summary = "Sets fields and their expiry.",
   .categories = "hash", .key_use = "RW update")
 COMMAND(hsetnx, "hsetnx", "key field value", 4, kWrite | kDenyOom | kFast, Routing::slot, .first_key = 1, .last_key = 1,

@@ -11,12 +11,19 @@ COMMAND(decrby, "decrby", "key decrement", 3, kWrite | kDenyOom | kFast, Routing
   .step = 1, .type = DataType::string, .group = Group::string, .since = "1.0.0", .complexity = "O(1)",
   .summary = "Subtracts a number from the integer of a key. A missing key counts as 0.", .categories = "string",
   .key_use = "RW access update")
-COMMAND(delex, "delex", "key [IFEQ value]", -2, kWrite | kFast, Routing::slot, .first_key = 1, .last_key = 1, .step = 1,
-  .type = DataType::string, .group = Group::string, .since = "8.4.0", .complexity = "O(1)",
-  .summary = "Deletes a key, with IFEQ only when it holds this string.", .categories = "string", .key_use = "RW delete")
+COMMAND(delex, "delex", "key [IFEQ value | IFNE value | IFDEQ digest | IFDNE digest]", -2, kWrite | kFast,
+  Routing::slot, .first_key = 1, .last_key = 1, .step = 1, .type = DataType::string, .group = Group::string,
+  .since = "8.4.0", .complexity = "O(1); with a digest O(N) where N is the length of the string",
+  .summary = "Deletes a key. A condition compares its string with a value or a digest first.", .categories = "string",
+  .key_use = "RW delete variable_flags")
 COMMAND(delifeq, "delifeq", "key value", 3, kWrite | kFast, Routing::slot, .first_key = 1, .last_key = 1, .step = 1,
   .type = DataType::string, .group = Group::string, .since = "9.0.0", .complexity = "O(1)",
   .summary = "Deletes a key when it holds this string.", .categories = "string", .key_use = "RW delete")
+COMMAND(digest, "digest", "key", 2, kReadonly | kFast | kLongWithString, Routing::slot, .first_key = 1, .last_key = 1,
+  .step = 1, .type = DataType::string, .group = Group::string, .since = "8.4.0",
+  .complexity = "O(N) where N is the length of the string",
+  .summary = "Returns the XXH3 hash of the string of a key, as 16 hexadecimal digits.", .categories = "string",
+  .key_use = "RO access")
 COMMAND(get, "get", "key", 2, kReadonly | kFast | kLongWithString, Routing::slot, .first_key = 1, .last_key = 1,
   .step = 1, .type = DataType::string, .group = Group::string, .since = "1.0.0", .complexity = "O(1)",
   .summary = "Returns the string of a key.", .categories = "string", .key_use = "RO access")
@@ -49,6 +56,13 @@ COMMAND(incrbyfloat, "incrbyfloat", "key increment", 3, kWrite | kDenyOom | kFas
   .last_key = 1, .step = 1, .type = DataType::string, .group = Group::string, .since = "2.6.0", .complexity = "O(1)",
   .summary = "Adds a floating-point number to the number of a key. A missing key counts as 0.", .categories = "string",
   .key_use = "RW access update")
+COMMAND(increx, "increx",
+  "key [BYFLOAT float | BYINT integer] [SATURATE] [LBOUND lowerbound] [UBOUND upperbound] [EX seconds | PX "
+    "milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] [ENX]", -2,
+  kWrite | kDenyOom | kFast, Routing::slot, .first_key = 1, .last_key = 1, .step = 1, .type = DataType::string,
+  .group = Group::string, .since = "8.8.0", .complexity = "O(1)",
+  .summary = "Adds to the number of a key within bounds, and sets its expiry. Returns the number and what was added.",
+  .categories = "string", .key_use = "RW access update")
 COMMAND(lcs, "lcs", "key1 key2 [LEN] [IDX] [MINMATCHLEN min-match-len] [WITHMATCHLEN]", -3,
   kReadonly | kNotOnLocks | kLongRunning, Routing::slot, .first_key = 1, .last_key = 2, .step = 1,
   .type = DataType::string, .group = Group::string, .since = "7.0.0",
@@ -63,6 +77,13 @@ COMMAND(mset, "mset", "key value [key value ...]", -3, kWrite | kDenyOom | kApar
   .complexity = "O(N) where N is the number of keys",
   .summary = "Sets the strings of several keys; atomic only for the keys of one slot.", .categories = "string",
   .key_use = "OW update", .tips = "request_policy:multi_shard response_policy:all_succeeded")
+COMMAND(msetex, "msetex",
+  "numkeys key value [key value ...] [NX | XX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
+    "unix-time-milliseconds | KEEPTTL]", -4, kWrite | kDenyOom | kMovableKeys | kApartEach, Routing::slot,
+  .search = {Search::pairs, 1}, .type = DataType::string, .group = Group::string, .since = "8.4.0",
+  .complexity = "O(N) where N is the number of keys",
+  .summary = "Atomically sets the strings of several keys, and gives them one expiry.", .categories = "string",
+  .key_use = "OW update", .tips = "request_policy:multi_shard response_policy:all_succeeded")
 COMMAND(msetnx, "msetnx", "key value [key value ...]", -3, kWrite | kDenyOom | kApartEach, Routing::slot,
   .first_key = 1, .last_key = -1, .step = 2, .type = DataType::string, .group = Group::string, .since = "1.0.1",
   .complexity = "O(N) where N is the number of keys",
@@ -73,9 +94,10 @@ COMMAND(psetex, "psetex", "key milliseconds value", 4, kWrite | kDenyOom, Routin
   .summary = "Sets the string of a key and its expiry in milliseconds.", .categories = "string", .key_use = "OW update",
   .deprecated = "2.6.12 SET with the PX option")
 COMMAND(set, "set",
-  "key value [NX | XX | IFEQ comparison-value] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
-    "unix-time-milliseconds | KEEPTTL]", -3, kWrite | kDenyOom, Routing::slot, .first_key = 1, .last_key = 1, .step = 1,
-  .type = DataType::string, .group = Group::string, .since = "1.0.0", .complexity = "O(1)",
+  "key value [NX | XX | IFEQ comparison-value | IFNE comparison-value | IFDEQ digest | IFDNE digest] [GET] [EX seconds "
+    "| PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]", -3, kWrite | kDenyOom,
+  Routing::slot, .first_key = 1, .last_key = 1, .step = 1, .type = DataType::string, .group = Group::string,
+  .since = "1.0.0", .complexity = "O(1); with a digest O(N) where N is the length of the old string",
   .summary = "Sets the string of a key, whatever it held; conditions and expiry are options.", .categories = "string",
   .key_use = "RW access update variable_flags")
 COMMAND(setex, "setex", "key seconds value", 4, kWrite | kDenyOom, Routing::slot, .first_key = 1, .last_key = 1,
