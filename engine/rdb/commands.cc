@@ -220,14 +220,16 @@ bool parse_ttl(Call& call, const RestoreOptions& options, Millis& deadline) {
 
 // Reads a string into `value`, and anything else into `builder`. Writes the error when it is no value.
 bool parse_value(Call& call, Pacer& pacer, RdbValue& value, ValueBuilder& builder) {
-  if (!verify_payload(call.args[3], &pacer)) {
-    call.reply.error("ERR DUMP payload version or checksum are wrong");
+  if (const Status verified = verify_payload(call.args[3], &pacer); !verified) {
+    call.reply.error(concat("ERR ", verified.message()));
     return false;
   }
   const RdbFault fault =
       read_payload(call.args[3], kInflatedBytesMax, value, &pacer, [&] { return builder.add(value); });
   if (fault == RdbFault::malformed) call.reply.error("ERR Bad data format");
   if (fault == RdbFault::too_long) call.reply.error(kStringTooLong);
+  if (fault == RdbFault::unsupported)
+    call.reply.error(concat("ERR the type of the value is not supported: ", value.text));
   return fault == RdbFault::none;
 }
 

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "engine/hash/hash_value.h"
 #include "engine/rdb/crc64.h"
+#include "engine/rdb/unsupported.h"
 #include "engine/rdb/value_builder.h"
 #include "engine/rdb/value_writer.h"
 
@@ -16,7 +17,8 @@ namespace chainring::engine {
 namespace {
 
 constexpr std::string_view kMagic = "REDIS";
-constexpr size_t kVersionDigits = 4;
+constexpr std::string_view kValkeyMagic = "VALKEY";
+constexpr size_t kHeaderBytes = 9;  // either of these, and the digits of the version
 constexpr uint16_t kChecksumVersionMin = 5;
 constexpr size_t kEndMarkBytes = 40;  // of SYNC: `redis-cli --rdb -` cannot cut it off
 
@@ -28,7 +30,7 @@ class RdbFileReader::Parser {
       : reader_(std::move(source), options.pacer), options_(options) {}
 
   Status next() {
-    if (version_ == 0) read_header();
+    if (version_.number == 0) read_header();
     if (value_ && !value_->done()) {
       read_piece(false);
     } else {
@@ -36,12 +38,12 @@ class RdbFileReader::Parser {
     }
     if (!reader_.failed()) return {};
     const Status& fault = reader_.status();
-    if (!value_) return fault;
+    if (!in_key_) return fault;
     return {fault.code(), concat(fault.message(), ", in the key ", quoted_key(record_.key))};
   }
   [[nodiscard]] const RdbRecord& record() const { return record_; }
   [[nodiscard]] uint64_t offset() const { return reader_.offset(); }
-  [[nodiscard]] RdbVersion version() const { return {RdbDialect::redis, version_}; }
+  [[nodiscard]] RdbVersion version() const { return version_; }
   [[nodiscard]] std::string_view trailing_bytes() const { return reader_.unread(); }
   [[nodiscard]] std::optional<std::string_view> aux(std::string_view name) const {
     const auto kept = aux_.find(name);
@@ -52,24 +54,36 @@ class RdbFileReader::Parser {
   using Kind = RdbRecord::Kind;
 
   void read_header() {
-    const std::string_view header = reader_.raw(kMagic.size() + kVersionDigits);
-    const std::string_view digits = header.substr(std::min(header.size(), kMagic.size()));
-    const bool of_redis = header.starts_with(kMagic) && digits.find_first_not_of("0123456789") == std::string::npos;
-    if (!of_redis && !header.starts_with("VALKEY")) return reader_.fail("not an RDB file: invalid header");
-    for (const char digit : of_redis ? digits : "") version_ = static_cast<uint16_t>(version_ * 10 + digit - '0');
-    if (version_ > 0 && version_ <= kRdbVersionMax) return;
-    reader_.fail(
-        concat("unsupported RDB version ", quoted_key(header), " (supported: Redis up to 7.4 and Valkey up to 8)"),
-        ErrorCode::invalid_argument);
+    const std::string_view header = reader_.raw(kHeaderBytes);
+    const bool of_valkey = header.starts_with(kValkeyMagic);
+    const std::string_view magic = of_valkey ? kValkeyMagic : kMagic;
+    if (!header.starts_with(magic) || header.find_first_not_of("0123456789", magic.size()) != std::string::npos) {
+      return reader_.fail("not an RDB file: invalid header");
+    }
+    version_.dialect = of_valkey ? RdbDialect::valkey : RdbDialect::redis;
+    for (const char digit : header.substr(magic.size())) {
+      version_.number = static_cast<uint16_t>(version_.number * 10 + digit - '0');
+    }
+    if (version_.number > 0 && version_.is_supported()) return;
+    reader_.fail(concat("unsupported RDB version ", quoted_key(header), " (supported: ", kRdbSupportedServers, ")"),
+                 ErrorCode::invalid_argument);
   }
 
   // Returns false after what is no record for the caller.
   bool read_record() {
     value_.reset();
+    in_key_ = false;
     record_.offset = reader_.offset();
     Millis deadline = kNoDeadline;
     const uint8_t first = read_attributes(deadline);
-    const ValueType behind = std::exchange(behind_, ValueType::string);
+    const bool behind_hash = std::exchange(behind_hash_, false);
+    if (version_.dialect == RdbDialect::valkey && RdbOpcode{first} == kValkeySlotImport) {
+      reader_.fail(
+          "the server was in the middle of receiving slots, so it has only some of their keys; save again "
+          "when the slot migration has ended",
+          ErrorCode::invalid_argument);
+      return false;
+    }
     switch (RdbOpcode{first}) {
       case RdbOpcode::select:
         record_.db = reader_.length();
@@ -89,16 +103,21 @@ class RdbFileReader::Parser {
         reader_.fail("functions of a release candidate of Redis 7.0 are not supported", ErrorCode::invalid_argument);
         return false;
       case RdbOpcode::module_aux:
-        refuse_module(reader_);
-        return false;
+        record_.kind = Kind::module_aux;
+        record_.text = skip_module_data(reader_);
+        return true;
       case RdbOpcode::aux:
-        read_aux(behind);
+        read_aux(behind_hash);
         return true;
       case RdbOpcode::end:
         read_end();
         return true;
+      case RdbOpcode::key_metadata: {
+        std::string unsupported = skip_key_metadata(reader_);
+        return read_key(RdbForm{reader_.byte()}, deadline, std::move(unsupported));
+      }
       default:
-        return read_key(RdbForm{first}, deadline);
+        return read_key(RdbForm{first}, deadline, {});
     }
   }
 
@@ -124,12 +143,19 @@ class RdbFileReader::Parser {
     }
   }
 
-  bool read_key(RdbForm form, Millis deadline) {
+  // `unsupported` is what skip_key_metadata() has returned for the key.
+  bool read_key(RdbForm form, Millis deadline, std::string unsupported) {
     record_.kind = Kind::key;
     record_.deadline = deadline;
     reader_.string(record_.key);
     if (reader_.failed()) return false;
-    value_.emplace(reader_, form, options_.keeps_packed);
+    in_key_ = true;
+    if (is_unsupported(form, version_.dialect)) return report_unsupported(skip_unsupported_value(reader_, form));
+    value_.emplace(reader_, form, version_.dialect, options_.keeps_packed);
+    if (!unsupported.empty()) {
+      while (!value_->done()) read_piece(false);
+      return report_unsupported(std::move(unsupported));
+    }
     if (options_.payloads) {
       record_.payload.assign(1, static_cast<char>(form));
       reader_.capture(&record_.payload);
@@ -137,10 +163,16 @@ class RdbFileReader::Parser {
     read_piece(true);
     if (options_.payloads) {
       reader_.capture(nullptr);
-      record_.last ? write_footer(record_.payload, version_) : record_.payload.clear();
+      record_.last ? write_footer(record_.payload, version_.number) : record_.payload.clear();
     }
     if (record_.last && value_->is_empty()) return false;
-    behind_ = record_.value.type;
+    behind_hash_ = record_.value.type == ValueType::hash;
+    return true;
+  }
+
+  bool report_unsupported(std::string type) {
+    record_.kind = Kind::unsupported;
+    record_.text = std::move(type);
     return true;
   }
 
@@ -150,7 +182,7 @@ class RdbFileReader::Parser {
     record_.last = value_->done();
   }
 
-  void read_aux(ValueType behind) {
+  void read_aux(bool behind_hash) {
     std::string name = reader_.string();
     const std::string text = reader_.string(kRdbPackedBytesMax);
     ByteReader in(text);
@@ -166,11 +198,13 @@ class RdbFileReader::Parser {
       record_.kind = Kind::note;
       in(record_.key, record_.deadline);
       if (record_.key.size() > kStringBytesMax || in.rest().size() > kNoteBytesMax) in.fail();
-    } else if (name == kAuxFieldDeadlines || name == kAuxActiveTimes) {
-      behind_ = name == kAuxFieldDeadlines ? ValueType::hash : ValueType::stream;
-      if (behind != behind_) in.fail();
+    } else if (name == kAuxFieldDeadlines) {
+      behind_hash_ = true;
+      if (!behind_hash) in.fail();
       record_.value.clear_elements();
-      behind_ == ValueType::hash ? read_field_deadlines(in) : read_active_times(in);
+      read_field_deadlines(in);
+    } else if (name == kAuxActiveTimes) {
+      in.fail();  // behind a stream it is read as a part of the value
     } else {
       record_.kind = Kind::aux;
       record_.key = name;
@@ -194,20 +228,9 @@ class RdbFileReader::Parser {
     }
   }
 
-  void read_active_times(ByteReader& in) {
-    record_.kind = Kind::active_times;
-    for (auto& groups = record_.value.stream.groups; !in.rest().empty(); reader_.steps().step()) {
-      std::string_view group;
-      RdbStream::Consumer consumer;
-      in(group, consumer.name, consumer.active_at);
-      if (groups.empty() || groups.back().name != group) groups.emplace_back().name = group;
-      groups.back().consumers.push_back(std::move(consumer));
-    }
-  }
-
   void read_end() {
     record_.kind = Kind::end;
-    if (version_ >= kChecksumVersionMin) {
+    if (version_.number >= kChecksumVersionMin) {
       const uint64_t computed = reader_.checksum();
       const uint64_t told = reader_.little_endian(8);
       const bool has_none = told == 0 && !of_slots_;  // Redis with `rdbchecksum no`
@@ -225,8 +248,9 @@ class RdbFileReader::Parser {
   RdbRecord record_;
   std::optional<RdbValueReader> value_;  // of the record's key
   std::map<std::string, std::string, std::less<>> aux_;
-  uint16_t version_ = 0;
-  ValueType behind_ = ValueType::string;  // of the key whose AUX fields may follow; a string has none
+  RdbVersion version_{.number = 0};
+  bool in_key_ = false;       // a fault belongs to the record's key
+  bool behind_hash_ = false;  // the deadlines of its fields may follow
   bool of_slots_ = false;
 };
 
@@ -258,7 +282,7 @@ void RdbFileWriter::records(std::string_view bytes) { out_.append(bytes); }
 
 Result<bool> RdbFileWriter::key(uint8_t db, std::string_view name, Millis deadline, std::string_view payload) {
   RdbValue value;
-  const bool is_value = verify_payload(payload) && read_payload(payload, kStringBytesMax, value) == RdbFault::none;
+  const bool is_value = verify_payload(payload).ok() && read_payload(payload, kStringBytesMax, value) == RdbFault::none;
   const OwnedEntry entry = is_value ? build_entry(name, value, deadline) : nullptr;
   if (entry == nullptr) {
     return Status(ErrorCode::corrupt,

@@ -1,5 +1,6 @@
 // RDB files, read and written in pieces, without a database. We write version 10, that of Redis 7.0, and read versions
-// 1 to 12: Redis up to 7.4, and Valkey 8. What version 10 cannot say stands in AUX fields, which redis-server skips.
+// 1 to 14 of Redis (up to 8.8) and version 80 of Valkey (up to 9.1). What version 10 cannot say stands in AUX fields,
+// which redis-server skips.
 //
 // Thread-safety: none.
 #pragma once
@@ -33,16 +34,13 @@ struct SlotFileHead {
 struct RdbRecord {
   enum class Kind : uint8_t {
     // `db`, `key`, `deadline`, `value`, `first`, `last`, `payload`. A long value takes several records in a row. Each
-    // has the next bytes of a string, or the next elements, if any. Of a stream they have the next entries, and then
-    // whole
-    // groups; its counters are right from the first record with a group on, and in the last one.
+    // has the next bytes of a string, or the next elements, if any. Of a stream they have the next entries, then whole
+    // groups, and then active times. Its counters are right from the first record with a group on, and in the last one.
     key,
     // Behind a hash, whose `db` and `key` stay: the fields in `value.elements` (no values) have `value.deadlines`.
     field_deadlines,
-    // Behind a stream, likewise: the consumers in `value.stream.groups` have these `active_at`.
-    active_times,
     // A key whose value has a type that Chainring lacks: `db`, `key`, `deadline`, and the name of the type in `text`,
-    // such as "array" or "module type 'ReJSON-RL'". The reader has passed over the value.
+    // such as "array" or "JSON (module type 'ReJSON-RL')". The reader has passed over the value.
     unsupported,
     module_aux,  // data of a module that belongs to no key; `text` is the nine-character name of the module's type
     function,    // `text`: the code of a library

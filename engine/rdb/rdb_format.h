@@ -7,8 +7,11 @@
 
 namespace chainring::engine {
 
-inline constexpr uint16_t kRdbVersion = 10;     // what we write: Redis 7.0
-inline constexpr uint16_t kRdbVersionMax = 12;  // Redis 7.4; only in it a hash can say when its fields expire
+inline constexpr uint16_t kRdbVersion = 10;                // what we write: Redis 7.0
+inline constexpr uint16_t kRdbFieldDeadlinesVersion = 12;  // Redis 7.4, the first whose hash fields expire
+inline constexpr uint16_t kRdbRedisVersionMax = 14;        // Redis 8.8
+inline constexpr uint16_t kRdbValkeyVersion = 80;          // Valkey 9.0 and 9.1; older releases write Redis' version 11
+inline constexpr std::string_view kRdbSupportedServers = "Redis up to 8.8 and Valkey up to 9.1";
 // Of a string that holds others: a listpack, or an AUX field.
 inline constexpr size_t kRdbPackedBytesMax = size_t{1025} << 20;
 
@@ -19,9 +22,12 @@ struct RdbVersion {
   RdbDialect dialect = RdbDialect::redis;
   uint16_t number = kRdbVersion;
   bool operator==(const RdbVersion&) const = default;
+  [[nodiscard]] constexpr bool is_supported() const {
+    return dialect == RdbDialect::redis ? number <= kRdbRedisVersionMax : number == kRdbValkeyVersion;
+  }
 };
 
-// How a value is written, by Redis' numbers.
+// How a value is written, by Redis' numbers. Valkey shares those up to 21.
 enum class RdbForm : uint8_t {
   string = 0,
   list = 1,
@@ -48,13 +54,19 @@ enum class RdbForm : uint8_t {
   hash_expiring_listpack_first = 23,
   hash_expiring = 24,
   hash_expiring_listpack = 25,
+  stream_with_producers = 26,  // Redis 8.6
+  stream_with_released = 27,   // these two: Redis 8.8
+  array = 28,
 };
+// The last form of Valkey: a hash that has a deadline behind each value.
+inline constexpr RdbForm kValkeyHashExpiring{22};
 
 // What stands before the elements of a node of RdbForm::list_listpacks: it has one long element, or a listpack.
 inline constexpr uint64_t kRdbPlainNode = 1, kRdbPackedNode = 2;
 
 // What begins a record of a file, unless it is the form of a key's value.
 enum class RdbOpcode : uint8_t {
+  key_metadata = 243,  // of Redis; it stands before the form, also in a payload
   slot_sizes = 244,
   function = 245,
   function_first = 246,  // release candidates of Redis 7.0
@@ -68,13 +80,21 @@ enum class RdbOpcode : uint8_t {
   select = 254,
   end = 255,
 };
+// The node is receiving slots from another node.
+inline constexpr RdbOpcode kValkeySlotImport{243};
+
+// Version 10 has no pending entries without a consumer. So we write those that XNACK has released as the entries of a
+// stand-in, in the order of their release. That is a consumer whose name begins like this, and who was seen at time 0.
+// Redis loads it like any consumer, and lets others claim its entries at once. We release its entries again.
+inline constexpr std::string_view kRdbStandInPrefix = "chainring-released";
 
 // Our AUX fields. Their texts are as ByteWriter writes them.
 inline constexpr std::string_view kAuxHead = "chainring-head";            // SlotFileHead
 inline constexpr std::string_view kAuxSlot = "chainring-slot";            // slot u16, then its state
 inline constexpr std::string_view kAuxNote = "chainring-note";            // name, deadline i64, then its text
 inline constexpr std::string_view kAuxProtected = "chainring-protected";  // no text; the next key is protected
-// Any number of these stand right behind the key that they are of.
+// Any number of these stand right behind the key that they are of. Active times count as a part of the stream. So they
+// are also in its payload, where Redis and Valkey ignore what follows the value.
 inline constexpr std::string_view kAuxFieldDeadlines = "chainring-field-deadlines";  // (field, deadline i64) ...
 inline constexpr std::string_view kAuxActiveTimes = "chainring-active-times";        // (group, consumer, time i64) ...
 

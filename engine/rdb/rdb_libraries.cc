@@ -1,5 +1,6 @@
 #include "engine/rdb/rdb_libraries.h"
 
+#include "base/text.h"
 #include "engine/rdb/rdb_reader.h"
 #include "engine/rdb/rdb_value.h"
 #include "engine/rdb/rdb_writer.h"
@@ -23,7 +24,7 @@ std::string write_libraries(const Catalogue::Libraries& libraries) {
 }
 
 Result<std::vector<std::string>> read_libraries(std::string_view payload) {
-  if (!verify_payload(payload)) return refused("ERR DUMP payload version or checksum are wrong");
+  if (const Status verified = verify_payload(payload); !verified) return refused(concat("ERR ", verified.message()));
   RdbReader reader(without_footer(payload), Catalogue::kBytesMax);
   std::vector<std::string> texts;
   while (!reader.at_end()) {

@@ -106,6 +106,19 @@ void RdbReader::append_raw(uint64_t size, std::string& out) {
   if (size > 0) cut_short();
 }
 
+void RdbReader::skip_raw(uint64_t size) {
+  while (size > 0 && has(1)) size -= raw(std::min<uint64_t>(size, rest_.size())).size();
+  if (size > 0) cut_short();
+}
+
+bool RdbReader::skip_if_next(std::string_view bytes) {
+  for (size_t i = 0; i < bytes.size(); ++i) {
+    if (!has(i + 1) || rest_[i] != bytes[i]) return false;
+  }
+  rest_.remove_prefix(bytes.size());
+  return true;
+}
+
 uint64_t RdbReader::little_endian(size_t size) {
   uint64_t value = 0;
   const std::string_view bytes = raw(size);
@@ -189,6 +202,16 @@ std::string RdbReader::string(size_t bytes_max) {
   std::string text;
   string(text, bytes_max);
   return text;
+}
+
+void RdbReader::skip_string() {
+  const Length first = any_length();
+  if (!first.encoded) return skip_raw(first.value);
+  if (first.value <= kInt32) return skip_raw(uint64_t{1} << first.value);
+  if (first.value != kLzf) return fail();
+  const uint64_t compressed_size = length();
+  length();
+  skip_raw(compressed_size);
 }
 
 double RdbReader::binary_double() { return std::bit_cast<double>(little_endian(8)); }

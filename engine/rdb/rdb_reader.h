@@ -67,6 +67,9 @@ class RdbReader {
   uint64_t begin_string(std::string& out, size_t bytes_max = kStringBytesMax);
   void string(std::string& out, size_t bytes_max = kStringBytesMax) { append_raw(begin_string(out, bytes_max), out); }
   std::string string(size_t bytes_max = kStringBytesMax);
+  void skip_string();  // of any length; it takes no memory, and a compressed string is not checked
+  // Reads these few bytes if they come next. It looks no further than to the first byte that differs.
+  [[nodiscard]] bool skip_if_next(std::string_view bytes);
   double binary_double();
   double text_double();  // as old sorted sets have it
 
@@ -77,6 +80,7 @@ class RdbReader {
   };
   Length any_length();
   void inflate(std::string& out, size_t bytes_max);
+  void skip_raw(uint64_t size);
   uint64_t big_endian(size_t size);
   bool fetch(size_t bytes);
   std::string_view cut_short();

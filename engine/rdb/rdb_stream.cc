@@ -4,8 +4,10 @@
 #include <optional>
 #include <set>
 
+#include "base/bytes.h"
 #include "base/text.h"
 #include "engine/rdb/compact.h"
+#include "engine/rdb/rdb_writer.h"
 
 namespace chainring::engine {
 namespace {
@@ -18,6 +20,7 @@ constexpr int64_t kSameFields = 2;
 // Of the entries of one listpack, each of which gets a copy of the fields that they share.
 constexpr uint64_t kUnpackedBytesMax = 2 * kRdbPackedBytesMax;
 constexpr size_t kIdBytes = 16;
+constexpr size_t kUnassigned = RdbStream::kNoConsumer - 1;  // no list of the group has named the pending entry yet
 
 RdbStreamId read_id(std::string_view bytes) {
   RdbStreamId id;
@@ -80,7 +83,67 @@ bool read_entry(Items& items, const RdbStreamId& first, const Texts& shared_fiel
   return (flags & kDeleted) == 0;
 }
 
+// Reads a list of ids, and makes these pending entries the consumer's. With kNoConsumer it releases them.
+bool assign_pending(RdbReader& reader, RdbStream::Group& group, size_t consumer) {
+  for (uint64_t count = reader.length(); count > 0 && !reader.failed(); --count) {
+    reader.steps().step(RdbSteps::kElement);
+    const RdbStreamId id = read_id(reader.raw(kIdBytes));
+    const auto pending = std::ranges::lower_bound(group.pending, id, {}, &RdbStream::Pending::id);
+    if (pending == group.pending.end() || pending->id != id || pending->consumer != kUnassigned) return false;
+    pending->consumer = consumer;
+    if (consumer == RdbStream::kNoConsumer)
+      group.released.push_back(static_cast<size_t>(pending - group.pending.begin()));
+  }
+  return true;
+}
+
+// The bytes with which our AUX field of active times begins.
+std::string_view active_times_mark() {
+  static const std::string mark = [] {
+    std::string bytes;
+    RdbWriter writer(bytes);
+    writer.opcode(RdbOpcode::aux);
+    writer.string(kAuxActiveTimes);
+    return bytes;
+  }();
+  return mark;
+}
+
 }  // namespace
+
+void RdbStream::add_without_entries(const RdbStream& piece) {
+  last = piece.last;
+  max_deleted = piece.max_deleted;
+  entries_added = piece.entries_added;
+  groups.insert(groups.end(), piece.groups.begin(), piece.groups.end());
+  active_times.insert(active_times.end(), piece.active_times.begin(), piece.active_times.end());
+}
+
+bool RdbStreamReader::read_part(RdbStream& stream, uint64_t& bytes) {
+  if (left_ > 0) {
+    --left_;
+    return stage_ == Stage::nodes ? read_node(stream, bytes) : read_group(stream, stream.groups.emplace_back());
+  }
+  switch (stage_) {
+    case Stage::begin:
+      left_ = reader_.length();
+      stage_ = Stage::nodes;
+      return true;
+    case Stage::nodes:
+      if (!read_counters(stream)) return false;
+      left_ = reader_.length();
+      stage_ = Stage::groups;
+      return true;
+    case Stage::groups:
+      if (form_ >= RdbForm::stream_with_producers) skip_producers();
+      stage_ = Stage::active_times;
+      return true;
+    default:
+      if (reader_.skip_if_next(active_times_mark())) return read_active_times(stream);
+      stage_ = Stage::done;
+      return true;
+  }
+}
 
 // [entries][deleted ones][fields][field ...][0] and the entries.
 bool RdbStreamReader::read_node(RdbStream& stream, uint64_t& bytes) {
@@ -111,7 +174,7 @@ bool RdbStreamReader::read_node(RdbStream& stream, uint64_t& bytes) {
     if (!lives) continue;
     if (entry.id <= top_) return false;
     top_ = entry.id;
-    ++entries_;
+    if (++entries_ == 1) bottom_ = entry.id;
     --living;
     stream.entries.push_back(std::move(entry));
   }
@@ -129,38 +192,72 @@ bool RdbStreamReader::read_counters(RdbStream& stream) {
     stream.entries_added = reader_.length();
   }
   if (keeps_packed_) return true;
-  return length == entries_ && top_ <= stream.last && stream.max_deleted <= stream.last &&
-         length <= stream.entries_added && stream.entries_added <= INT64_MAX;
+  return length == entries_ && top_ <= stream.last && length <= stream.entries_added &&
+         stream.entries_added <= INT64_MAX;
 }
 
-bool RdbStreamReader::read_group(RdbStream::Group& group) {
-  constexpr size_t kNobody = SIZE_MAX;
+bool RdbStreamReader::read_group(const RdbStream& stream, RdbStream::Group& group) {
   group.name = reader_.string();
   group.last = read_lengths(reader_);
-  if (form_ != RdbForm::stream_first) group.entries_read = static_cast<int64_t>(reader_.length());
+  group.entries_read =
+      form_ == RdbForm::stream_first ? entries_up_to(stream, group.last) : static_cast<int64_t>(reader_.length());
   for (uint64_t count = reader_.length(); count > 0 && !reader_.failed(); --count) {
     const RdbStreamId id = read_id(reader_.raw(kIdBytes));
     if (!group.pending.empty() && id <= group.pending.back().id) return false;
     const auto delivered_at = static_cast<Millis>(reader_.little_endian(8));
-    group.pending.push_back({id, delivered_at, reader_.length(), kNobody});
+    group.pending.push_back({id, delivered_at, reader_.length(), kUnassigned});
   }
-  size_t unowned = group.pending.size();
+  if (!read_consumers(group)) return false;
+  if (form_ >= RdbForm::stream_with_released && !assign_pending(reader_, group, RdbStream::kNoConsumer)) return false;
+  return std::ranges::none_of(group.pending, [this](const RdbStream::Pending& pending) {
+    reader_.steps().step();
+    return pending.consumer == kUnassigned;
+  });
+}
+
+bool RdbStreamReader::read_consumers(RdbStream::Group& group) {
   std::set<std::string> names;
   for (uint64_t count = reader_.length(); count > 0 && !reader_.failed(); --count) {
     RdbStream::Consumer consumer{reader_.string(), static_cast<Millis>(reader_.little_endian(8))};
     consumer.active_at =
-        form_ == RdbForm::stream_with_active_times ? static_cast<Millis>(reader_.little_endian(8)) : consumer.seen_at;
-    for (uint64_t owned = reader_.length(); owned > 0 && !reader_.failed(); --owned, --unowned) {
-      reader_.steps().step(RdbSteps::kElement);
-      const RdbStreamId id = read_id(reader_.raw(kIdBytes));
-      const auto pending = std::ranges::lower_bound(group.pending, id, {}, &RdbStream::Pending::id);
-      if (pending == group.pending.end() || pending->id != id || pending->consumer != kNobody) return false;
-      pending->consumer = group.consumers.size();
-    }
+        form_ >= RdbForm::stream_with_active_times ? static_cast<Millis>(reader_.little_endian(8)) : consumer.seen_at;
+    const bool stands_in = consumer.seen_at == 0 && consumer.name.starts_with(kRdbStandInPrefix);
+    if (!assign_pending(reader_, group, stands_in ? RdbStream::kNoConsumer : group.consumers.size())) return false;
     if (!names.insert(consumer.name).second) return false;
-    group.consumers.push_back(std::move(consumer));
+    if (!stands_in) group.consumers.push_back(std::move(consumer));
   }
-  return unowned == 0;  // what is pending is pending for somebody
+  return true;
+}
+
+// Redis 5 and 6 did not count what a group has read. Later versions assume that no entry was ever deleted when they
+// load such a stream, and set the counter if the group stands at either end.
+int64_t RdbStreamReader::entries_up_to(const RdbStream& stream, const RdbStreamId& id) const {
+  if (entries_ == 0 || id < bottom_) return 0;
+  if (id == stream.last) return static_cast<int64_t>(entries_);
+  return id == bottom_ ? 1 : -1;
+}
+
+// With IDMP, XADD of Redis remembers the latest entries of each producer for a while. Chainring lacks that option.
+void RdbStreamReader::skip_producers() {
+  read_lengths(reader_);  // for how long, and how many entries
+  for (uint64_t producers = reader_.length(); producers > 0 && !reader_.failed(); --producers) {
+    reader_.skip_string();
+    for (uint64_t entries = reader_.length(); entries > 0 && !reader_.failed(); --entries) {
+      reader_.skip_string();
+      read_lengths(reader_);
+    }
+  }
+  read_lengths(reader_);  // how many entries were added, and how many were duplicates
+}
+
+bool RdbStreamReader::read_active_times(RdbStream& stream) {
+  const std::string text = reader_.string(kRdbPackedBytesMax);
+  ByteReader in(text);
+  for (; !in.rest().empty() && !in.failed(); reader_.steps().step()) {
+    RdbStream::ActiveTime& one = stream.active_times.emplace_back();
+    in(one.group, one.consumer, one.time);
+  }
+  return !in.failed();
 }
 
 }  // namespace chainring::engine

@@ -22,6 +22,8 @@ struct RdbStreamId {
 };
 
 struct RdbStream {
+  static constexpr size_t kNoConsumer = SIZE_MAX;
+
   struct Entry {
     RdbStreamId id;
     std::vector<std::string> fields;  // each with its value behind it
@@ -34,7 +36,7 @@ struct RdbStream {
     RdbStreamId id;
     Millis delivered_at = 0;
     uint64_t deliveries = 0;
-    size_t consumer = 0;  // its index
+    size_t consumer = 0;  // its index; kNoConsumer if XNACK has released the entry
   };
   struct Consumer {
     std::string name;
@@ -46,33 +48,57 @@ struct RdbStream {
     RdbStreamId last;
     int64_t entries_read = -1;  // -1: unknown
     std::vector<Consumer> consumers;
-    std::deque<Pending> pending;  // ids ascend
+    std::deque<Pending> pending;   // ids ascend
+    std::vector<size_t> released;  // the indexes of the pending entries without a consumer, in the order of release
   };
+  struct ActiveTime {
+    std::string group;
+    std::string consumer;
+    Millis time = 0;
+  };
+
+  // Gathers all that the pieces of a long stream have beside their entries. REQUIRES: the pieces come in their order.
+  void add_without_entries(const RdbStream& piece);
+
   std::vector<Entry> entries;  // ids ascend
   std::vector<Block> blocks;   // instead of them, when listpacks are kept
   RdbStreamId last;
-  RdbStreamId max_deleted;
+  RdbStreamId max_deleted;  // may be greater than `last`, because XSETID of Redis 7.0 can set that back
   uint64_t entries_added = 0;
   std::vector<Group> groups;
+  std::vector<ActiveTime> active_times;  // they replace `active_at` of consumers in this piece or an earlier one
 };
 
-// Reads a stream's parts in their order. Each function returns false when the bytes are malformed; the reader may have
-// failed, too. Lifetime: that of the reader.
+// Reads a stream's parts in their order: listpacks of entries, counters, groups, and our AUX fields with active times.
+// Lifetime: that of the reader.
 class RdbStreamReader {
  public:
   RdbStreamReader(RdbReader& reader, RdbForm form, bool keeps_packed)
       : reader_(reader), form_(form), keeps_packed_(keeps_packed) {}
 
-  // One listpack of entries. Adds the memory that they take to `bytes`.
-  [[nodiscard]] bool read_node(RdbStream& stream, uint64_t& bytes);
-  [[nodiscard]] bool read_counters(RdbStream& stream);
-  [[nodiscard]] bool read_group(RdbStream::Group& group);
+  // Adds the next part to `stream`, and the memory that its entries take to `bytes`. Returns false when the bytes are
+  // malformed; the reader may have failed, too. REQUIRES: !done(), and the same `stream` each time.
+  [[nodiscard]] bool read_part(RdbStream& stream, uint64_t& bytes);
+  [[nodiscard]] bool done() const { return stage_ == Stage::done; }
 
  private:
+  enum class Stage : uint8_t { begin, nodes, groups, active_times, done };
+
+  bool read_node(RdbStream& stream, uint64_t& bytes);
+  bool read_counters(RdbStream& stream);
+  bool read_group(const RdbStream& stream, RdbStream::Group& group);
+  bool read_consumers(RdbStream::Group& group);
+  [[nodiscard]] int64_t entries_up_to(const RdbStream& stream, const RdbStreamId& id) const;
+  void skip_producers();
+  bool read_active_times(RdbStream& stream);
+
   RdbReader& reader_;
   RdbForm form_;
   bool keeps_packed_;
-  RdbStreamId top_;  // of the entries so far
+  Stage stage_ = Stage::begin;
+  uint64_t left_ = 0;   // nodes or groups
+  RdbStreamId bottom_;  // these three: of the entries so far
+  RdbStreamId top_;
   uint64_t entries_ = 0;
 };
 

@@ -10,6 +10,7 @@
 #include "engine/rdb/crc64.h"
 #include "engine/rdb/rdb_reader.h"
 #include "engine/rdb/rdb_writer.h"
+#include "engine/rdb/unsupported.h"
 #include "engine/rdb/value_builder.h"
 #include "engine/rdb/value_writer.h"
 #include "engine/zset/score.h"
@@ -20,8 +21,9 @@ namespace {
 constexpr size_t kVersionBytes = 2;
 constexpr size_t kFooterBytes = kVersionBytes + 8;
 
-std::optional<ValueType> type_of(RdbForm form) {
+std::optional<ValueType> type_of(RdbForm form, RdbDialect dialect) {
   using enum RdbForm;
+  if (dialect == RdbDialect::valkey && form > kValkeyHashExpiring) return std::nullopt;
   switch (form) {
     case string:
       return ValueType::string;
@@ -51,6 +53,8 @@ std::optional<ValueType> type_of(RdbForm form) {
     case stream_first:
     case stream_with_counters:
     case stream_with_active_times:
+    case stream_with_producers:
+    case stream_with_released:
       return ValueType::stream;
     default:
       return std::nullopt;
@@ -60,6 +64,12 @@ std::optional<ValueType> type_of(RdbForm form) {
 bool add_deadline(RdbValue& piece, uint64_t deadline) {  // 0 for none
   piece.deadlines.push_back(deadline == 0 ? kNoDeadline : static_cast<Millis>(deadline));
   return deadline <= static_cast<uint64_t>(kFieldDeadlineMax);
+}
+
+// Valkey writes -1 for none. Its deadlines may lie behind our latest, which is in the year 4199.
+bool add_valkey_deadline(RdbValue& piece, int64_t deadline) {
+  piece.deadlines.push_back(deadline == -1 ? kNoDeadline : std::clamp<Millis>(deadline, 1, kFieldDeadlineMax));
+  return deadline >= -1;
 }
 
 bool add_score(RdbValue& piece, double score) {
@@ -83,6 +93,13 @@ bool split_numbers(RdbValue& piece) {
   return texts.size() % each == 0;
 }
 
+// A payload has no header, so its number also tells the dialect.
+RdbVersion version_of_payload(std::string_view payload) {
+  RdbReader footer(payload.substr(payload.size() - kFooterBytes), 0);
+  const auto number = static_cast<uint16_t>(footer.little_endian(kVersionBytes));
+  return {number >= kRdbValkeyVersion ? RdbDialect::valkey : RdbDialect::redis, number};
+}
+
 }  // namespace
 
 void RdbValue::clear_elements() {
@@ -95,12 +112,16 @@ void RdbValue::clear_elements() {
   stream.entries.clear();
   stream.blocks.clear();
   stream.groups.clear();
+  stream.active_times.clear();
 }
 
 void RdbValueReader::begin(RdbValue& piece) {
   using enum RdbForm;
-  if (form_ == module || form_ == module_first) return refuse_module(reader_);
-  const std::optional<ValueType> type = type_of(form_);
+  if (form_ == module_first) {
+    return reader_.fail("module values of a release candidate of Redis 4.0 are not supported",
+                        ErrorCode::invalid_argument);
+  }
+  const std::optional<ValueType> type = type_of(form_, dialect_);
   if (!type) return reader_.fail(concat("a value has the unknown type ", static_cast<int>(form_)));
   piece.type = *type;
   piece.size = 0;
@@ -127,8 +148,7 @@ void RdbValueReader::begin(RdbValue& piece) {
       keeps_packed_ = keeps_packed_ && left_ == 1;
       break;
     default:
-      left_ = 1 + (type == ValueType::stream ? reader_.length() : 0);
-      if (left_ == 0) reader_.fail();
+      left_ = 1;
   }
 }
 
@@ -158,6 +178,9 @@ bool RdbValueReader::read_part(RdbValue& piece) {
   const auto listpack = [this](std::string_view bytes, Texts& out) {
     return read_listpack(bytes, out, reader_.steps());
   };
+  if (dialect_ == RdbDialect::valkey && form_ == kValkeyHashExpiring) {
+    return read_texts(2) && add_valkey_deadline(piece, static_cast<int64_t>(reader_.little_endian(8)));
+  }
   switch (form_) {
     case list:
     case set:
@@ -194,7 +217,9 @@ bool RdbValueReader::read_part(RdbValue& piece) {
     case hash_expiring_listpack:
       return read_packed(piece, listpack, form_ == zset_listpack) && split_numbers(piece);
     default:
-      return read_stream_part(piece.stream);
+      if (!stream_.read_part(piece.stream, stream_bytes_)) return false;
+      left_ = stream_.done() ? 0 : 1;
+      return true;
   }
 }
 
@@ -211,30 +236,11 @@ bool RdbValueReader::read_packed(RdbValue& piece, const std::function<bool(std::
   return well_formed;
 }
 
-bool RdbValueReader::read_stream_part(RdbStream& stream) {
-  if (in_groups_) return stream_.read_group(stream.groups.emplace_back());
-  if (left_ > 0) return stream_.read_node(stream, stream_bytes_);
-  if (!stream_.read_counters(stream)) return false;
-  in_groups_ = true;
-  left_ = reader_.length();
-  return true;
-}
-
 std::string quoted_key(std::string_view key) {
   constexpr size_t kShownBytesMax = 100;
   std::string shown(key.substr(0, kShownBytesMax));
   std::ranges::replace_if(shown, [](char one) { return one < ' ' || one > '~'; }, '?');
   return concat("'", shown, key.size() > kShownBytesMax ? "...'" : "'");
-}
-
-// A module's id is nine characters of six bits each, and ten bits of its version.
-void refuse_module(RdbReader& reader) {
-  constexpr std::string_view kCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-  const uint64_t id = reader.length();
-  std::string name;
-  for (int shift = 58; shift >= 10; shift -= 6) name.push_back(kCharacters[(id >> shift) & 63]);
-  reader.fail(concat("modules are not supported, and the file has data of the module type '", name, "'"),
-              ErrorCode::invalid_argument);
 }
 
 std::string write_payload(const RdbValue& value) {
@@ -253,18 +259,40 @@ void write_footer(std::string& payload, uint16_t version, uint64_t crc) {
 
 std::string_view without_footer(std::string_view payload) { return payload.substr(0, payload.size() - kFooterBytes); }
 
-bool verify_payload(std::string_view payload, Pacer* pacer) {
-  if (payload.size() < kFooterBytes) return false;
-  RdbReader footer(payload.substr(payload.size() - kFooterBytes), 0, pacer);
-  if (footer.little_endian(kVersionBytes) > kRdbVersionMax) return false;
-  return footer.little_endian(8) == crc64(payload.substr(0, payload.size() - 8), 0, footer.steps());
+Status verify_payload(std::string_view payload, Pacer* pacer) {
+  constexpr std::string_view kWrong = "DUMP payload version or checksum are wrong";
+  if (payload.size() < kFooterBytes) return {ErrorCode::corrupt, std::string(kWrong)};
+  const RdbVersion version = version_of_payload(payload);
+  RdbReader footer(payload.substr(payload.size() - 8), 0, pacer);
+  const uint64_t told = footer.little_endian(8);
+  // Redis 8 leaves the checksum out when it moves slots, and such a RESTORE reaches its replicas and append-only files.
+  const bool has_none =
+      told == 0 && version.number >= kRdbFieldDeadlinesVersion && version.number <= kRdbRedisVersionMax;
+  if (!has_none && told != crc64(payload.substr(0, payload.size() - 8), 0, footer.steps())) {
+    return {ErrorCode::corrupt, std::string(kWrong)};
+  }
+  if (version.is_supported()) return {};
+  return {ErrorCode::invalid_argument,
+          concat(kWrong, ": unsupported RDB version ", version.number, " (supported: ", kRdbSupportedServers, ")")};
 }
 
 RdbFault read_payload(std::string_view payload, size_t inflated_bytes_max, RdbValue& value, Pacer* pacer,
                       const std::function<bool()>& take) {
+  const RdbDialect dialect = version_of_payload(payload).dialect;
   RdbReader reader(without_footer(payload), inflated_bytes_max, pacer);
-  const RdbForm form{reader.byte()};
-  RdbValueReader pieces(reader, form);
+  uint8_t first = reader.byte();
+  std::string unsupported;
+  if (dialect == RdbDialect::redis && RdbOpcode{first} == RdbOpcode::key_metadata) {
+    unsupported = skip_key_metadata(reader);
+    first = reader.byte();
+  }
+  const RdbForm form{first};
+  if (is_unsupported(form, dialect)) unsupported = skip_unsupported_value(reader, form);
+  if (!unsupported.empty()) {
+    value.text = std::move(unsupported);
+    return reader.failed() ? RdbFault::malformed : RdbFault::unsupported;
+  }
+  RdbValueReader pieces(reader, form, dialect);
   const bool in_pieces = take && form != RdbForm::string;
   while (!pieces.done()) {
     pieces.read(value, in_pieces ? kBytesPerPace : SIZE_MAX);

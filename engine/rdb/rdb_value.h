@@ -1,5 +1,5 @@
-// Reads values in Redis' RDB format, as any server up to Redis 7.4 has written them: in files, and in the payloads that
-// DUMP and RESTORE exchange: [form][value][version u16][CRC-64 of all before].
+// Reads values in Redis' RDB format, as any server up to Redis 8.8 and Valkey 9.1 has written them: in files, and in
+// the payloads that DUMP and RESTORE exchange: [form][value][version u16][CRC-64 of all before].
 //
 // Thread-safety: none.
 #pragma once
@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/result.h"
 #include "base/time.h"
 #include "engine/rdb/compact.h"
 #include "engine/rdb/rdb_stream.h"
@@ -40,9 +41,14 @@ struct FieldClock {
 // Lifetime: that of the reader.
 class RdbValueReader {
  public:
-  // The reader stands at the value. With `keeps_packed`, listpacks that the keyspace can take are not taken apart.
-  RdbValueReader(RdbReader& reader, RdbForm form, bool keeps_packed = false)
-      : reader_(reader), form_(form), keeps_packed_(keeps_packed), stream_(reader, form, keeps_packed) {}
+  // REQUIRES: the reader stands at the value, and !is_unsupported().
+  // With `keeps_packed`, listpacks that the keyspace can take are not taken apart.
+  RdbValueReader(RdbReader& reader, RdbForm form, RdbDialect dialect, bool keeps_packed = false)
+      : reader_(reader),
+        form_(form),
+        dialect_(dialect),
+        keeps_packed_(keeps_packed),
+        stream_(reader, form, keeps_packed) {}
 
   // Makes `piece` the next elements, until they take about `bytes` of memory. A fault is the reader's. REQUIRES:
   // !done(), and the same `piece` each time.
@@ -56,24 +62,21 @@ class RdbValueReader {
   // These return false when the bytes are malformed.
   bool read_part(RdbValue& piece);
   bool read_packed(RdbValue& piece, const std::function<bool(std::string_view, Texts&)>& unpack, bool may_keep = false);
-  bool read_stream_part(RdbStream& stream);
 
   RdbReader& reader_;
   RdbForm form_;
+  RdbDialect dialect_;
   bool keeps_packed_;
   RdbStreamReader stream_;
   bool begun_ = false;
   bool empty_ = false;
-  bool in_groups_ = false;
-  uint64_t left_ = 0;          // bytes of a string; else parts: elements, listpacks, a stream's counters or groups
+  uint64_t left_ = 0;          // bytes of a string; 1 until a stream is done; else elements or listpacks
   uint64_t earliest_ = 1;      // from which the deadlines of fields are counted
   uint64_t stream_bytes_ = 0;  // of the entries so far
 };
 
 // The beginning of a key, for one line of an error.
 [[nodiscard]] std::string quoted_key(std::string_view key);
-// Lets the reader fail with the name of the module whose data it stands at.
-void refuse_module(RdbReader& reader);
 
 // What DUMP gives for a key with this whole value; empty when no key can have it.
 [[nodiscard]] std::string write_payload(const RdbValue& value);
@@ -82,10 +85,11 @@ void refuse_module(RdbReader& reader);
 void write_footer(std::string& payload, uint16_t version = kRdbVersion, uint64_t crc = 0);
 [[nodiscard]] std::string_view without_footer(std::string_view payload);  // REQUIRES: verify_payload()
 
-// Returns false when the version is newer than ours, or the checksum differs.
-[[nodiscard]] bool verify_payload(std::string_view payload, Pacer* pacer = nullptr);
+// Returns an error with the text for a client, without "ERR", when the checksum differs or the version is too new.
+[[nodiscard]] Status verify_payload(std::string_view payload, Pacer* pacer = nullptr);
 
-enum class RdbFault { none, malformed, too_long };
+// With `unsupported`, Chainring lacks the type of the value, and the name of that type is in RdbValue::text.
+enum class RdbFault { none, malformed, too_long, unsupported };
 // Reads the value into `value`: all of it, or its elements piece by piece for `take`, which may refuse them by false.
 // `inflated_bytes_max` bounds what compressed strings may become. REQUIRES: verify_payload().
 [[nodiscard]] RdbFault read_payload(std::string_view payload, size_t inflated_bytes_max, RdbValue& value,

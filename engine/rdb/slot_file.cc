@@ -32,7 +32,6 @@ class SlotLoader {
   [[nodiscard]] bool load(const RdbRecord& record) {
     using enum RdbRecord::Kind;
     if (record.kind == field_deadlines) return skips_ || builder_.set_field_deadlines(record.value);
-    if (record.kind == active_times) return skips_ || builder_.set_active_times(record.value);
     if (builder_.has_value() && (record.kind != key || record.first) && !put_value()) return false;
     switch (record.kind) {
       case slot:
@@ -51,7 +50,7 @@ class SlotLoader {
         protects_next_ = record.key == kAuxProtected && !skips_;
         return true;
       default:
-        return record.kind != head;
+        return record.kind == function || record.kind == end;
     }
   }
 

@@ -167,7 +167,7 @@ bool ValueBuilder::add_to_stream(const RdbStream& piece) {
   }
   stream.counters = {stream_id(piece.last), piece.entries_added, stream_id(piece.max_deleted)};
   for (const RdbStream::Group& group : piece.groups) add_group(group);
-  return true;
+  return set_active_times(piece);
 }
 
 void ValueBuilder::add_group(const RdbStream::Group& group) {
@@ -183,20 +183,23 @@ void ValueBuilder::add_group(const RdbStream::Group& group) {
     steps_.step(RdbSteps::kElement);
   }
   for (const RdbStream::Pending& one : group.pending) {
+    steps_.step(RdbSteps::kElement);
+    if (one.consumer == RdbStream::kNoConsumer) continue;
     made.set_pending({stream_id(one.id), one.delivered_at, one.deliveries, consumers[one.consumer]}, stream.bytes());
+  }
+  for (const size_t index : group.released) {
+    made.release(stream_id(group.pending[index].id), group.pending[index].deliveries, stream.bytes());
     steps_.step(RdbSteps::kElement);
   }
 }
 
-bool ValueBuilder::set_active_times(const RdbValue& piece) {
-  for (const RdbStream::Group& told : piece.stream.groups) {
-    const StreamGroup* group = static_cast<Stream*>(value_.data)->group(told.name);
-    for (const RdbStream::Consumer& one : told.consumers) {
-      StreamConsumer* consumer = group == nullptr ? nullptr : group->find(one.name);
-      if (consumer == nullptr) return false;
-      consumer->active = one.active_at;
-      steps_.step(RdbSteps::kElement);
-    }
+bool ValueBuilder::set_active_times(const RdbStream& piece) {
+  for (const RdbStream::ActiveTime& one : piece.active_times) {
+    const StreamGroup* group = static_cast<Stream*>(value_.data)->group(one.group);
+    StreamConsumer* consumer = group == nullptr ? nullptr : group->find(one.consumer);
+    if (consumer == nullptr) return false;
+    consumer->active = one.time;
+    steps_.step(RdbSteps::kElement);
   }
   return true;
 }

@@ -30,9 +30,8 @@ class ValueBuilder {
   [[nodiscard]] bool has_value() const { return value_.data != nullptr; }
 
   // REQUIRES of all that follow: has_value().
-  // For the records of these names (engine/rdb/rdb_file.h); false as of add().
+  // For a record of that name (engine/rdb/rdb_file.h); false as of add().
   [[nodiscard]] bool set_field_deadlines(const RdbValue& piece);
-  [[nodiscard]] bool set_active_times(const RdbValue& piece);
 
   [[nodiscard]] ValueType type() const { return type_; }
   [[nodiscard]] uint64_t elements() const { return type_ops(type_).elements(value_); }
@@ -50,6 +49,7 @@ class ValueBuilder {
   void add_to_hash(const RdbValue& piece);
   bool add_to_stream(const RdbStream& piece);
   void add_group(const RdbStream::Group& group);
+  bool set_active_times(const RdbStream& piece);
   void step_after_search(size_t bytes);
 
   KeyStore* store_ = nullptr;

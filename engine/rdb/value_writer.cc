@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "base/text.h"
 #include "engine/hash/hash_value.h"
 #include "engine/keyspace/compressed_value.h"
 #include "engine/list/list.h"
@@ -51,6 +52,21 @@ void write_lengths(RdbWriter& writer, const StreamId& id) {
   writer.length(id.seq);
 }
 
+// See kRdbStandInPrefix.
+void write_stand_in(RdbWriter& writer, const StreamGroup& group) {
+  std::string name(kRdbStandInPrefix);
+  for (size_t number = 2; group.find(name) != nullptr; ++number) {
+    name = concat(kRdbStandInPrefix, '-', number);
+    writer.steps().step(RdbSteps::kElement);
+  }
+  writer.string(name);
+  writer.little_endian(0, 8);
+  const auto& released = group.released();
+  writer.length(released.size());
+  for (auto at = released.first(); at != released.end(); at = released.next(at))
+    write_id(writer, released[at].id.entry);
+}
+
 void write_group(RdbWriter& writer, const StreamGroup& group) {
   writer.string(group.name);
   write_lengths(writer, group.last_id);
@@ -59,10 +75,10 @@ void write_group(RdbWriter& writer, const StreamGroup& group) {
   writer.length(pending.size());
   for (auto at = pending.first(); at != pending.end(); at = pending.next(at)) {
     write_id(writer, pending[at].id);
-    writer.little_endian(static_cast<uint64_t>(pending[at].delivered), 8);
+    writer.little_endian(static_cast<uint64_t>(pending[at].delivered_at()), 8);
     writer.length(pending[at].deliveries);
   }
-  writer.length(group.consumers().size());
+  writer.length(group.consumers().size() + (group.released().empty() ? 0 : 1));
   for (const auto& consumer : group.consumers()) {
     writer.string(consumer->name);
     writer.little_endian(static_cast<uint64_t>(consumer->seen), 8);
@@ -70,6 +86,7 @@ void write_group(RdbWriter& writer, const StreamGroup& group) {
     writer.length(owned.size());
     for (auto at = owned.first(); at != owned.end(); at = owned.next(at)) write_id(writer, owned[at].id);
   }
+  if (!group.released().empty()) write_stand_in(writer, group);
 }
 
 // Blocks go as they are, so that a member which loads them trims like one that has kept them.
@@ -148,7 +165,8 @@ class ValueWriter {
       case hash_expiring:
         return write_hash(form == hash_expiring);
       case stream_with_counters:
-        return write_stream(writer_, stream());
+        write_stream(writer_, stream());
+        return write_active_times(writer_, stream());
       case set_intset:
         return writer_.string(Intset(value_.get().data).bytes());
       case list_listpacks:
@@ -160,8 +178,7 @@ class ValueWriter {
     }
   }
 
-  void write_aux_fields() {
-    if (entry_.type() == ValueType::stream) write_active_times(writer_, stream());
+  void write_field_deadlines() {
     if (!fields_expire()) return;
     AuxItems deadlines(writer_, kAuxFieldDeadlines);
     each_field([&](const HashValue::Field& field) {
@@ -248,7 +265,7 @@ uint16_t write_dumped(RdbWriter& writer, const Entry& entry, const FieldClock& c
   const RdbForm form = value.fields_expire() ? RdbForm::hash_expiring : value.plain_form();
   writer.form(form);
   value.write(form);
-  return value.fields_expire() ? kRdbVersionMax : kRdbVersion;
+  return value.fields_expire() ? kRdbFieldDeadlinesVersion : kRdbVersion;
 }
 
 bool write_record(RdbWriter& writer, const Entry& entry, const FieldClock& clock) {
@@ -261,7 +278,7 @@ bool write_record(RdbWriter& writer, const Entry& entry, const FieldClock& clock
   writer.form(form);
   writer.string(entry.key());
   value.write(form);
-  value.write_aux_fields();
+  value.write_field_deadlines();
   return value.fields_expire();
 }
 

@@ -200,7 +200,7 @@ TEST_CASE("read_payload: compressed strings are bounded") {
 }
 
 TEST_CASE("verify_payload: not newer versions, not other checksums, nothing short") {
-  CHECK(verify_payload(with_footer("x", 12)));
+  CHECK(verify_payload(with_footer("x", 14)).ok());
   CHECK_FALSE(verify_payload(with_footer("x", 13)));
   std::string changed = with_footer("x");
   changed[0] = 'y';
