@@ -73,7 +73,7 @@ struct FileSurvey {
     }
     if (record.first) ++keys;
     if (record.value.type == engine::ValueType::stream && !(record.first && record.last)) {
-      for (const auto& group : record.value.stream.groups) file.groups[record.offset].push_back(group);
+      file.long_streams[record.offset].add_without_entries(record.value.stream);
     }
     return {};
   }

@@ -17,14 +17,14 @@
 namespace chainring::cli {
 
 using ImportSlots = std::bitset<kSlotCount>;
-using StreamGroups = std::vector<engine::RdbStream::Group>;
 
 struct ImportFile {
   std::string path;
   uint64_t bytes = 0;
   std::filesystem::file_time_type written;
-  ImportSlots left_out;                     // slots that come from other files
-  std::map<uint64_t, StreamGroups> groups;  // of streams that take several records, by their offset
+  ImportSlots left_out;  // slots that come from other files
+  // The streams that take several records, by their offset and without their entries.
+  std::map<uint64_t, engine::RdbStream> long_streams;
 };
 
 struct ImportPlan {

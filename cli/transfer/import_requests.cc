@@ -259,13 +259,17 @@ void ImportRequests::write_elements(std::string_view command, const engine::RdbV
   length_ += value.type == ValueType::hash ? count / 2 : count;
 }
 
-// The groups come first, in a stream without entries: XCLAIM could not make a deleted entry pending.
+// The groups come first, in a stream without entries: XCLAIM could not make a deleted entry pending. So does the
+// greatest deleted id, which XSETID could not set above the last id.
 void ImportRequests::write_entries(const RdbRecord& record, const ImportFile& file) {
   if (record.first) {
     engine::RdbValue empty;
     empty.type = ValueType::stream;
-    if (const auto groups = file.groups.find(record.offset); groups != file.groups.end())
-      empty.stream.groups = groups->second;
+    if (const auto whole = file.long_streams.find(record.offset); whole != file.long_streams.end()) {
+      empty.stream = whole->second;
+      empty.stream.last = {};
+      empty.stream.entries_added = 0;
+    }
     send({"RESTORE", name_, "0", engine::write_payload(empty)});
   }
   const engine::RdbStream& stream = record.value.stream;
@@ -277,8 +281,7 @@ void ImportRequests::write_entries(const RdbRecord& record, const ImportFile& fi
   }
   length_ += stream.entries.size();
   if (!record.last) return;
-  send({"XSETID", name_, stream_id_text(stream.last), "ENTRIESADDED", concat(stream.entries_added), "MAXDELETEDID",
-        stream_id_text(stream.max_deleted)});
+  send({"XSETID", name_, stream_id_text(stream.last), "ENTRIESADDED", concat(stream.entries_added)});
 }
 
 // Of the elements, each `stride`th is a field.
