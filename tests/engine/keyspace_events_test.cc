@@ -157,6 +157,25 @@ TEST_CASE("keyspace events: each command tells what Redis tells") {
   }
 }
 
+TEST_CASE("keyspace events: the newer commands tell what Redis 8.8 tells") {
+  Told told;
+  CHECK(told.events("msetex 2 a 1 b keepttl ex 10") == "0 expire a, 0 set a, 0 expire b, 0 set b");
+  CHECK(told.events("msetex 2 a 1 c 2 keepttl") == "0 set a, 0 set c");
+  CHECK(told.events("increx a ex 20 enx") == "0 incrby a");
+  CHECK(told.events("increx a persist") == "0 incrby a, 0 persist a");
+  CHECK(told.events("increx a persist") == "0 incrby a");
+  CHECK(told.events("increx a byfloat 1 ex 20 enx") == "0 incrbyfloat a, 0 expire a");
+  CHECK(told.events("increx a ubound 1").empty());
+  CHECK(told.events("increx a pxat 1") == "0 del a");
+  CHECK(told.events("delex c ifne 1") == "0 del c");
+  CHECK(told.events("hsetex h fields 2 a 1 b 2") == "0 hset h");
+  CHECK(told.events("hsetex h ex 10 fields 1 a 1") == "0 hset h, 0 hexpire h");
+  CHECK(told.events("hgetex h persist fields 1 a") == "0 hpersist h");
+  CHECK(told.events("hpexpire h 10 fields 1 a") == "0 hexpire h");
+  CHECK(told.events("hexpire h 0 fields 1 a") == "0 hdel h");
+  CHECK(told.events("hgetex h pxat 1 fields 1 b") == "0 hdel h, 0 del h");
+}
+
 TEST_CASE("keyspace events: a key that is found to have expired, also by a read, and only what is wanted") {
   Told told;
   CHECK(told.events("set k v pxat 1") == "0 set k, 0 expire k");

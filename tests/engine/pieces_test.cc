@@ -105,6 +105,8 @@ constexpr LongCase kLongCases[] = {
     {"set k LONG", "getdel k"},
     {"set k LONG px 5000", "copy k to", true},
     {"set k LONG", "bitop xor k k k k", true},
+    {"set k LONG", "bitop diff1 k none k", true},
+    {"set k 1 px 5000", "msetex 2 k LONG to LONG keepttl"},
     {"set k LONG", "restore to 0 DUMPED", true},
     {"set 1 1", "mset | # v"},
     {"mset | # v", "del | #"},

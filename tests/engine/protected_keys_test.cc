@@ -43,12 +43,20 @@ constexpr std::string_view kTakesHashLock =
 
 TEST_CASE_METHOD(ProtectingChain, "protected keys: SET NX and SETNX protect the key that they create",
                  "[protected-keys]") {
-  const std::string_view acquire = GENERATE("set {t}k me nx", "set {t}k me nx px 500", "setnx {t}k me");
+  const std::string_view acquire =
+      GENERATE("set {t}k me nx", "set {t}k me nx px 500", "setnx {t}k me", "msetex 1 {t}k me nx px 500");
   line("set {t}k data");
   line(acquire);
   CHECK(count() == 0);
   line("del {t}k");
   line(acquire);
+  CHECK(count() == 1);
+}
+
+TEST_CASE_METHOD(ProtectingChain, "protected keys: HSETEX NX protects the key that it creates", "[protected-keys]") {
+  line("hsetex {t}other fnx fields 1 me 1");
+  CHECK(count() == 0);
+  line("hsetex {t}k nx px 500 fields 1 me 1");
   CHECK(count() == 1);
 }
 

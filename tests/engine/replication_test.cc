@@ -25,6 +25,9 @@ constexpr std::string_view kTemplates[] = {
     "copy K L db D replace", "copy K K db D", "expire K 1", "pexpire K T", "pexpire K T nx", "pexpire K T xx",
     "pexpire K T gt", "pexpire K T lt", "pexpireat K 5", "expire K -1", "persist K", "ttl K", "pttl K", "keys *",
     "move K D", "dump K", "scan 0", "dbsize", "randomkey", "object encoding K", "memory usage K",
+    "set K V ifne V", "set K V ifdne 2d06800538d394c2 px T", "delex K ifne V", "delex K ifdeq 2d06800538d394c2",
+    "digest K", "msetex 2 K V L V px T", "msetex 2 K V L V nx", "msetex 2 K V L V xx keepttl", "increx K px T enx",
+    "increx K byint N ubound 5 saturate persist", "increx K byfloat 0.25 px T", "increx K pxat 5",
 };
 // clang-format on
 constexpr std::string_view kRareTemplates[] = {"flushdb", "flushall", "swapdb D D"};

@@ -50,7 +50,7 @@ TEST_CASE("SET IFEQ: sets only over the value expected") {
   CHECK(session.op_lines() == "0 set k newer pxat 1000000001000\n");
   session.Line("set n 5");
   CHECK(session.Line("set n 6 ifeq 5 keepttl") == "+OK\r\n");
-  for (const std::string_view wrong : {"nx ifeq 6", "ifeq 6 xx", "ifeq", "ifeq 6 ex", "ex 0 ifeq"}) {
+  for (const std::string_view wrong : {"nx ifeq 6", "ifeq 6 ifne 5", "ifeq", "ifeq 6 ex", "ex 0 ifeq"}) {
     CHECK(session.Line(std::string("set n 7 ").append(wrong)) == "-ERR syntax error\r\n");
   }
   CHECK(session.Line("get n") == "$1\r\n6\r\n");
@@ -71,8 +71,9 @@ TEST_CASE("DELIFEQ and DELEX: delete only the value expected") {
   session.Line("set k v");
   CHECK(session.Line("delex k") == ":1\r\n");
   session.Line("set k v");
-  for (const std::string_view wrong : {"ifeq", "ifne v", "v", "ifeq v w"}) {
-    CHECK(session.Line(std::string("delex k ").append(wrong)) == "-ERR syntax error\r\n");
+  for (const std::string_view wrong : {"ifeq", "v", "ifeq v w"}) {
+    CHECK(session.Line(std::string("delex k ").append(wrong)) ==
+          "-ERR wrong number of arguments for 'delex' command\r\n");
   }
   CHECK(session.Line("exists k") == ":1\r\n");
   session.Line("pexpire k 1");

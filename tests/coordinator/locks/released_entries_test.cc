@@ -95,6 +95,19 @@ TEST_CASE("ReleasedLockEntries: a transaction runs unless a watched lock has cha
   CHECK(f.write("LOCK FLUSH") == ":2\r\n");
 }
 
+TEST_CASE("ReleasedLockEntries: options that came later stay syntax errors", "[deterministic-apply]") {
+  ReleasedLog f;
+  f.write("SET lock:a ifne");
+  for (const std::string_view line :
+       {"SET lock:a you IFNE other", "SET lock:a you IFDNE 0000000000000000", "SET lock:a you IFEQ ifne XX",
+        "DELEX lock:a IFNE other", "DELEX lock:a IFEQ", "DELEX lock:none IF x"}) {
+    CAPTURE(line);
+    CHECK(f.write(line) == "-ERR syntax error\r\n");
+  }
+  CHECK(f.write_transaction({"BITCOUNT lock:a 0", "SET lock:a me IFEQ ifne"}) == "*2\r\n-ERR syntax error\r\n+OK\r\n");
+  CHECK(f.run("DELEX lock:a IFNE other") == ":1\r\n");
+}
+
 TEST_CASE("ReleasedLockEntries: the limits refuse what they refused") {
   ReleasedLog f;
   f.limit_locks(1);

@@ -47,21 +47,24 @@ TEST_CASE("HEXPIRE and its kin: errors") {
   CHECK(s.Line("hexpire h 70368744178 fields 1 a") == "-ERR invalid expire time in 'hexpire' command\r\n");
   CHECK(s.Line("hpexpireat h 70368744177664 fields 1 a") == "-ERR invalid expire time in 'hpexpireat' command\r\n");
   CHECK(s.Line("hpexpireat h 70368744177663 fields 1 a") == "*1\r\n:1\r\n");
-  CHECK(s.Line("hexpire h 10 foo 1 a") == kMissing);
+  CHECK(s.Line("hexpire h 10 foo 1 a") == "-ERR unknown argument: foo\r\n");
   CHECK(s.Line("hexpire h 10 fields 0 a") == "-ERR Parameter `numFields` should be greater than 0\r\n");
-  CHECK(s.Line("hexpire h 10 fields 2 a") == kMismatch);
-  CHECK(s.Line("hexpire h 10 nx gt fields 1 a") == kMissing);
+  CHECK(s.Line("hexpire h 10 fields 2 a") == "-ERR wrong number of arguments\r\n");
+  CHECK(s.Line("hexpire h 10 nx gt fields 1 a") == "-ERR Multiple condition flags specified\r\n");
+  CHECK(s.Line("hexpire h 10 nx xx gt") == "-ERR missing FIELDS argument\r\n");
+  CHECK(s.Line("hgetex h fields 1 a fields 1 b") == "-ERR FIELDS keyword specified multiple times\r\n");
+  CHECK(s.Line("hsetex h nx xx fields 1 a 1") == "-ERR syntax error\r\n");
   CHECK(s.Line("httl h foo 1 a") == kMissing);
   CHECK(s.Line("httl h fields x a") == "-ERR Number of fields must be a positive integer\r\n");
   CHECK(s.Line("hpersist h fields 3 a b") == kMismatch);
   CHECK(s.Line("hgetdel h fields 3 a b") == kMismatch);
-  CHECK(s.Line("hgetex h ex 10 foo 1 a") == kMissing);
+  CHECK(s.Line("hgetex h ex 10 foo 1 a") == "-ERR unknown argument: foo\r\n");
   CHECK(s.Line("hgetex h ex 10") == "-ERR wrong number of arguments for 'hgetex' command\r\n");
   CHECK(s.Line("hsetex h foo fields 1 a 1") == "-ERR unknown argument: foo\r\n");
   CHECK(s.Line("hsetex h fnx fxx fields 1 a 1") == "-ERR Only one of FXX or FNX arguments can be specified\r\n");
   CHECK(s.Line("hsetex h ex 1 keepttl fields 1 a 1") ==
         "-ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified\r\n");
-  CHECK(s.Line("hsetex h fields 2 a 1 b") == "-ERR wrong number of arguments for 'hsetex' command\r\n");
+  CHECK(s.Line("hsetex h fields 2 a 1 b") == "-ERR wrong number of arguments\r\n");
   CHECK(s.Line("hsetex h fields x a 1") == "-ERR invalid number of fields\r\n");
 }
 
@@ -85,6 +88,31 @@ TEST_CASE("HGETEX, HSETEX, HGETDEL: values with deadlines") {
   CHECK(s.Line("exists h") == ":0\r\n");
   CHECK(s.Line("hgetex none fields 2 a b") == "*2\r\n$-1\r\n$-1\r\n");
   CHECK(s.Line("hgetdel none fields 1 a") == "*1\r\n$-1\r\n");
+}
+
+TEST_CASE("HSETEX: NX and XX ask whether the key exists") {
+  Session s;
+  CHECK(s.Line("hsetex h xx fields 1 a 1") == ":0\r\n");
+  CHECK(s.Line("hsetex h nx px 10 fields 1 a 1") == ":1\r\n");
+  CHECK(s.Line("hsetex h nx fields 1 b 2") == ":0\r\n");
+  CHECK(s.Line("hsetex h xx fxx fields 1 b 2") == ":0\r\n");
+  CHECK(s.Line("hsetex h xx fnx px 10 fields 1 b 2") == ":1\r\n");
+  s.now += 10;
+  CHECK(s.Line("hsetex h nx fields 1 c 3") == ":1\r\n");
+  CHECK(s.Line("hkeys h") == "*1\r\n$1\r\nc\r\n");
+}
+
+TEST_CASE("HEXPIRE, HGETEX, HSETEX: take the forms that Redis and Valkey send to their replicas") {
+  Session s;
+  CHECK(s.Line("hsetex h fields 2 ex 1 b 2 PXAT 1000000000500 fnx") == ":1\r\n");
+  CHECK(s.Line("hlen h") == ":2\r\n");
+  CHECK(s.Line("HPEXPIREAT h 1000000000700 fields 1 b gt") == "*1\r\n:1\r\n");
+  CHECK(s.Line("hpttl h fields 2 ex b") == "*2\r\n:500\r\n:700\r\n");
+  CHECK(s.Line("hgetex h fields 1 ex persist") == "*1\r\n$1\r\n1\r\n");
+  CHECK(s.Line("HPEXPIREAT h 1000000000600 xx lt fields 2 ex b") == "*2\r\n:0\r\n:1\r\n");
+  CHECK(s.Line("hset h pxat 3") == ":1\r\n");
+  CHECK(s.Line("hsetex h fields 1 b 2 pxat 1") == ":1\r\n");
+  CHECK(s.Line("hmget h b pxat") == "*2\r\n$-1\r\n$1\r\n3\r\n");
 }
 
 // Small hashes and large ones.

@@ -421,6 +421,18 @@ TEST_CASE("Store: a long string is read over several turns", "[short-turns]") {
   CHECK(part.scene.net.take_output(part.client).starts_with("$20000001\r\n"));
 }
 
+TEST_CASE("Store: the digest of a long string is computed over several turns", "[short-turns]") {
+  const std::string_view line =
+      GENERATE("DIGEST a", "SET a v IFDEQ 0000000000000000", "DELEX a IFDEQ 0000000000000000");
+  Part part;
+  part.scene.say(part.client, "SETRANGE a 20000000 x");
+  CHECK(part.scene.say(part.client, line).empty());
+  CHECK(part.scene.say(part.scene.client(), "INCR b") == ":1\r\n");
+  part.scene.settle();
+  const std::string reply = part.scene.net.take_output(part.client);
+  CHECK(reply.starts_with(line.starts_with("DIGEST") ? "$16\r\n" : line.starts_with("SET") ? "$-1\r\n" : ":0\r\n"));
+}
+
 TEST_CASE("Store: a long change of one slot goes in pieces, and is seen whole or not at all", "[short-records]") {
   Leading leading;
   Scene& scene = leading.scene;

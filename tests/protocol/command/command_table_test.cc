@@ -181,6 +181,7 @@ TEST_CASE("command_table: our own commands are marked by their version") {
                                                "cluster|slot-stats",
                                                "delex",
                                                "delifeq",
+                                               "digest",
                                                "hexpire",
                                                "hexpireat",
                                                "hexpiretime",
@@ -192,7 +193,9 @@ TEST_CASE("command_table: our own commands are marked by their version") {
                                                "hpexpiretime",
                                                "hpttl",
                                                "hsetex",
-                                               "httl"};
+                                               "httl",
+                                               "increx",
+                                               "msetex"};
   for (const CommandSpec& row : command_table()) {
     if (redis.contains(std::string(row.name))) continue;
     INFO(row.name);
@@ -229,11 +232,11 @@ TEST_CASE("command_table: a command in one slot is fast, is flagged as long, or 
     return row.routing == Routing::slot && !row.has(kFast | kLongRunning | kLongWithCount | kLongWithString);
   };
   CHECK(names_if(is_unflagged) ==
-        "blmove brpoplpush geodist lmove msetnx object|encoding object|freq object|idletime object|refcount psetex "
-        "rename rpoplpush set setbit setex setrange substr xgroup|create xgroup|createconsumer xgroup|setid");
+        "blmove brpoplpush geodist lmove msetex msetnx object|encoding object|freq object|idletime object|refcount "
+        "psetex rename rpoplpush set setbit setex setrange substr xgroup|create xgroup|createconsumer xgroup|setid");
   CHECK(names_if([](const CommandSpec& row) { return row.has(kFast) && row.has(kLongRunning); }) == "xautoclaim");
   CHECK(names_with(kLongWithCount) == "lpop rpop spop zpopmax zpopmin");
-  CHECK(names_with(kLongWithString) == "get getdel getex getrange getset mget");
+  CHECK(names_with(kLongWithString) == "digest get getdel getex getrange getset mget");
 }
 
 TEST_CASE("command_table: the internal flags are on the commands that need them") {
@@ -312,6 +315,16 @@ TEST_CASE("key_positions: behind their number") {
   CHECK(keys_of({"LMPOP", "1", "a", "LEFT"}) == std::vector<size_t>{2});
   CHECK(keys_of({"BZMPOP", "0", "2", "a", "b", "MIN"}) == std::vector<size_t>{3, 4});
   CHECK(keys_of({"ZUNIONSTORE", "to", "2", "a", "b", "WEIGHTS", "1", "2"}) == std::vector<size_t>{1, 3, 4});
+}
+
+TEST_CASE("key_positions: pairs after their number") {
+  CHECK(keys_of({"MSETEX", "2", "a", "1", "b", "2", "EX", "5"}) == std::vector<size_t>{2, 4});
+  std::vector<size_t> positions;
+  for (const std::string_view number : {"0", "2", "9223372036854775807"}) {
+    const Args args = {"MSETEX", number, "a", "1", "b"};
+    CHECK_FALSE(key_positions(*find_command(args), args, positions));
+    CHECK(positions.empty());
+  }
 }
 
 TEST_CASE("key_positions: a number that does not fit leaves the rest to the handler") {

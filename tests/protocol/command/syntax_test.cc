@@ -23,7 +23,7 @@ TEST_CASE("parse_syntax: SET has options of every form") {
   CHECK(set[1].type == Type::string);
   CHECK(set[2].type == Type::one_of);
   CHECK(set[2].optional);
-  REQUIRE(set[2].arguments.size() == 3);
+  REQUIRE(set[2].arguments.size() == 6);
   CHECK(set[2].arguments[0].type == Type::pure_token);
   CHECK(set[2].arguments[0].token == "NX");
   CHECK(set[2].arguments[2].token == "IFEQ");
