@@ -7,6 +7,7 @@
     ./dev compare --play FILE            a sequence as it was printed
     ./dev compare list --engine          at the engine alone, which is built in seconds
     ./dev compare --slots several        the same sequences with each key in a slot of its own, through the router
+    ./dev compare --oracle valkey        against the current Valkey or Redis instead of Debian's redis-server
 
 It starts its own redis-server and its own cluster. Sequences are played at a node and through a router, in RESP2 and in
 RESP3, taking turns by their seeds. A sequence that differs is shortened until nothing more can be left out.
@@ -31,6 +32,7 @@ sys.path.insert(0, str(TESTS / "cluster"))
 import documented
 import grammar
 import lines
+import oracles
 import replies
 import sequences
 from harness import Client, Cluster, RedisServer, wait_for
@@ -318,7 +320,7 @@ def run(arguments, comparison):
     if arguments.play:
         return play_file(comparison, arguments.play)
     anywhere = next(iter(comparison.servers.values()))
-    commands = grammar.commands_of(docs_of(comparison.redis))
+    commands = grammar.commands_of(oracles.played(docs_of(comparison.redis)))
     generator = sequences.Generator(commands_of_both(commands, anywhere), commands, arguments.keyspace)
     families = arguments.families or sequences.FAMILIES
     if arguments.engine and not arguments.families:
@@ -361,6 +363,8 @@ def main():
     parser.add_argument("--engine", action="store_true", help="play at the engine alone")
     parser.add_argument("--slots", choices=("one", "several"), default="one", help="where the keys are [one]")
     parser.add_argument("--keyspace", action="store_true", help="KEYS, SCAN and their like in MULTI and scripts too")
+    parser.add_argument("--oracle", choices=oracles.NAMES, default="debian",
+                        help="Debian's redis-server, or the current Redis or Valkey from conda-forge [debian]")
     arguments = parser.parse_args()
     if arguments.engine and arguments.slots == "several":
         parser.error("keys in several slots need a cluster")
@@ -369,7 +373,8 @@ def main():
             parser.error(f"there is no family '{family}'; these are: {', '.join(sequences.FAMILIES)}")
     if os.access(MEMORY, os.W_OK) and shutil.disk_usage(MEMORY).free > MEMORY_MIN:
         tempfile.tempdir = MEMORY
-    documented.reference_is_8 = RedisServer.version().startswith("8.")
+    oracles.choose(arguments.oracle)
+    documented.reference_is_8 = not RedisServer.version().startswith("7.")
     with RedisServer() as server:
         redis = Server(("127.0.0.1", server.port))
         if arguments.engine:

@@ -1,9 +1,12 @@
 """The known differences between Chainring's replies and those of the reference server, with their reasons.
 
-Chainring follows Redis 7.2. The reference is Debian's redis-server: 7.0.15 on Debian 12, and 8.0 on Debian 13.
+Chainring follows Redis 7.4. The usual reference is Debian's redis-server: 7.0.15 on Debian 12, and 8.0 on Debian 13.
+oracles.py has the others.
 """
 
 import re
+
+import oracles
 
 _WAIT = {"blpop", "brpop", "blmove", "brpoplpush", "blmpop", "bzpopmin", "bzpopmax", "bzmpop", "xread", "xreadgroup"}
 
@@ -44,7 +47,7 @@ OURS = [
 ]
 
 # What Redis 8.0 answers differently than both 7.2 and Chainring, in the same form. These differences are accepted only
-# when the reference has version 8.
+# when the reference has version 8 or a later one, which includes Valkey.
 REDIS_8 = [
     ({"lrem"}, rb"ERR value is out of range, value must between .*", None, "It refuses the lowest 64-bit count."),
     ({"lset"}, rb"OK", rb"ERR index out of range", "It truncates an index to 32 bits in a small list."),
@@ -53,6 +56,14 @@ REDIS_8 = [
 ]
 reference_is_8 = False  # compare.py sets it
 
+# What only the current Redis answers differently, in the same form.
+REDIS_8_8 = [
+]
+
+# What only the current Valkey answers differently, in the same form.
+VALKEY_9 = [
+]
+
 
 def _matches(pattern, reply):
     return pattern is None or isinstance(reply[1], bytes) and re.fullmatch(pattern, reply[1], re.DOTALL)
@@ -60,8 +71,9 @@ def _matches(pattern, reply):
 
 def stays(name, expected, got):
     """Whether this difference is one of these."""
+    of_oracle = {"redis": REDIS_8_8, "valkey": VALKEY_9}.get(oracles.current, [])
     return any(name in names and _matches(theirs, expected) and _matches(ours, got)
-               for names, theirs, ours, _ in NEWER + OURS + (REDIS_8 if reference_is_8 else []))
+               for names, theirs, ours, _ in NEWER + OURS + (REDIS_8 if reference_is_8 else []) + of_oracle)
 
 
 def parts_ways(name, expected, got):
