@@ -76,7 +76,10 @@ size_t Database::State::remove_expired(const Key& key, const Entry& entry, Milli
       ASSERT(status.ok(), "a type's own ops fit its value");
     });
     ops.bytes_of(key.slot).append(removals);
+    statistics.expired_elements += removed;
     if (store.find(key)->elements() > 0) return removed;
+  } else {
+    statistics.expired_elements += entry.elements_expired_with_key(now);
   }
   ops.add(key.slot, {OpCode::drop, key.db, key.text, {}});
   store.remove(key);
@@ -329,6 +332,7 @@ KeyCounts Database::counts(std::span<const protocol::SlotRange> slots, uint8_t d
       if (const Keyspace* keys = state_->store.keyspace(static_cast<Slot>(slot), db)) {
         counts.keys += keys->table.size();
         counts.expires += keys->expiring;
+        counts.subexpiry += keys->with_expiring_elements;
       }
     }
   }

@@ -96,6 +96,7 @@ struct DatabaseOptions {
 struct KeyCounts {
   uint64_t keys = 0;
   uint64_t expires = 0;
+  uint64_t subexpiry = 0;  // hashes of which a field has a deadline
 };
 
 // What a key holds, without a copy.
@@ -268,7 +269,7 @@ class Database {
   [[nodiscard]] std::vector<protocol::SlotRange> first_slots(std::span<const protocol::SlotRange> slots, uint8_t db,
                                                              size_t keys_max) const;
   [[nodiscard]] KeyCounts counts(std::span<const protocol::SlotRange> slots, uint8_t db) const;
-  [[nodiscard]] KeyCounts counts() const;  // of all slots and databases, in O(1)
+  [[nodiscard]] KeyCounts counts() const;  // of all slots and databases, in O(1), without subexpiry
   // How long the keys with a deadline have left on average: exact for a thousand of them, else from a sample. 0 for
   // none.
   [[nodiscard]] Millis mean_ttl(std::span<const protocol::SlotRange> slots, uint8_t db, Millis now) const;
@@ -281,6 +282,7 @@ class Database {
     uint64_t hits = 0;
     uint64_t misses = 0;
     uint64_t expired = 0;
+    uint64_t expired_elements = 0;  // fields of hashes that were removed because of their own deadlines
     uint64_t evicted = 0;
     // SET NX with a TTL was refused although the key holds that very value, which looks like a random token. That is
     // what a Redlock client does that takes one cluster for several servers.

@@ -116,8 +116,8 @@ std::string keyspace_figures(const Database& database, const ExecContext& contex
   std::vector<DatabaseFigures> all;
   for (uint8_t db = 0; db < kDatabaseCount; ++db) {
     const KeyCounts counts = database.counts(context.slots, db);
-    all.push_back(
-        {counts.keys, counts.expires, counts.expires == 0 ? 0 : database.mean_ttl(context.slots, db, context.now)});
+    const Millis mean_ttl = counts.expires == 0 ? 0 : database.mean_ttl(context.slots, db, context.now);
+    all.push_back({counts.keys, counts.expires, mean_ttl, counts.subexpiry});
   }
   return encode(all);
 }

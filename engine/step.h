@@ -38,8 +38,9 @@ struct DatabaseFigures {
   uint64_t keys = 0;
   uint64_t expires = 0;
   Millis mean_ttl = 0;
+  uint64_t subexpiry = 0;
 
-  void fields(auto& a) { a(keys, expires, mean_ttl); }
+  void fields(auto& a) { a(keys, expires, mean_ttl, subexpiry); }
 };
 
 // What a step names. Lifetime of the views: the step's.

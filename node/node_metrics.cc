@@ -57,6 +57,7 @@ void NodeMetrics::info(std::string_view section, session::InfoWriter& out) const
     out.field("number_of_libraries", static_cast<int64_t>(loaded.libraries().size()));
   } else if (equals_ignoring_case(section, "stats") && database != nullptr) {
     out.field("expired_keys", static_cast<int64_t>(database->statistics().expired));
+    out.field("expired_subkeys", static_cast<int64_t>(database->statistics().expired_elements));
     out.field("evicted_keys", static_cast<int64_t>(database->statistics().evicted));
     out.field("compressed_strings", static_cast<int64_t>(database->strings_compressed()));
     out.field("keyspace_hits", static_cast<int64_t>(database->statistics().hits));
@@ -67,8 +68,8 @@ void NodeMetrics::info(std::string_view section, session::InfoWriter& out) const
       const engine::KeyCounts counts = database->counts(headed, db);
       if (counts.keys == 0) continue;
       const Millis mean_ttl = database->mean_ttl(headed, db, view_.key_time());
-      out.field(concat("db", int{db}),
-                concat("keys=", counts.keys, ",expires=", counts.expires, ",avg_ttl=", mean_ttl));
+      out.field(concat("db", int{db}), concat("keys=", counts.keys, ",expires=", counts.expires, ",avg_ttl=", mean_ttl,
+                                              ",subexpiry=", counts.subexpiry));
     }
   } else if (equals_ignoring_case(section, "chainring")) {
     out.field("chainring_member", view_.self);

@@ -5,7 +5,7 @@
 
 namespace chainring::protocol {
 
-inline constexpr std::string_view kRedisVersion = "7.2.5";
-inline constexpr int kRedisVersionNumber = 0x00070205;  // a byte for each part
+inline constexpr std::string_view kRedisVersion = "7.4.6";
+inline constexpr int kRedisVersionNumber = 0x00070406;  // a byte for each part
 
 }  // namespace chainring::protocol

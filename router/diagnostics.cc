@@ -112,7 +112,8 @@ void Diagnostics::info(std::string_view section, session::InfoWriter& out) const
     for (const auto& [db, sum] : figures_.keyspace()) {
       const auto average_ttl =
           sum.expires == 0 ? 0 : static_cast<int64_t>(sum.ttl_sum / static_cast<double>(sum.expires));
-      out.field(concat("db", db), concat("keys=", sum.keys, ",expires=", sum.expires, ",avg_ttl=", average_ttl));
+      out.field(concat("db", db), concat("keys=", sum.keys, ",expires=", sum.expires, ",avg_ttl=", average_ttl,
+                                         ",subexpiry=", sum.subexpiry));
     }
   } else if (section == "chainring") {
     out.field("chainring_table_version", static_cast<int64_t>(table_.version()));

@@ -31,6 +31,8 @@ class LockHost {
   [[nodiscard]] virtual Result<uint64_t> propose(LockBatch batch) = 0;
   [[nodiscard]] virtual const engine::Catalogue& scripts() const = 0;
   [[nodiscard]] virtual uint64_t lock_count_max() const = 0;
+  // How many coordinators beside the leader have an entry when it is committed.
+  [[nodiscard]] virtual size_t replicas() const = 0;
 
   virtual void answer(const Origin& origin, protocol::ReplyStatus status, std::string_view body) = 0;
   // From now on the requests are bounced that its sender has sent after this one, in the same attempt.

@@ -95,6 +95,7 @@ class LockTrial final : private engine::ScriptHost, private engine::Pacer, priva
   [[nodiscard]] bool leaves_for_all_slots() override;
   [[nodiscard]] const engine::Catalogue& catalogue() const override { return context_.host.scripts(); }
   [[nodiscard]] bool out_of_memory() const override { return space_.bytes() >= kLockBytesMax; }
+  [[nodiscard]] size_t replicas() const override { return context_.host.replicas(); }
   [[nodiscard]] Status admit(std::string_view key, uint8_t db) override;
   void pace(size_t elements) override;
   [[nodiscard]] int64_t listeners(std::string_view, bool) override { return 0; }

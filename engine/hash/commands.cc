@@ -20,6 +20,7 @@ const Entry* find_hash(Call& call, const Key& key, size_t first, size_t step, bo
     if (hash.find(call.args[i], found, scratch) && found.deadline <= call.context.now) expired.add(call, call.args[i]);
   }
   if (expired.count() > 0) call.change(key, kHashRemove, expired.texts());
+  call.statistics.expired_elements += expired.count();
   return entry;  // there is a field that has not expired, else the key would have been removed
 }
 
@@ -31,7 +32,9 @@ const Entry& hash_to_fill(Call& call, const Key& key, const Entry* entry) {
 
 void remove_if_expired(Call& call, const Key& key) {
   const Entry* entry = call.store.find(key);
-  if (entry->elements() == 0 || entry->expired(call.context.now)) call.remove(key);
+  if (entry->elements() > 0 && !entry->expired(call.context.now)) return;
+  call.statistics.expired_elements += entry->elements_expired_with_key(call.context.now);
+  call.remove(key);
 }
 
 namespace {

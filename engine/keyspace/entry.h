@@ -99,6 +99,12 @@ class Entry {
     if (timed_ == 0) return kNoDeadline;
     return type_ == 0 ? deadline() : std::min(deadline(), elements_deadline());
   }
+  [[nodiscard]] bool has_expiring_elements() const {
+    return timed_ != 0 && type_ != 0 && elements_deadline() != kNoDeadline;
+  }
+  // How many elements have expired by their own deadlines when the key is removed. REQUIRES: expired(now), or no
+  // elements are left.
+  [[nodiscard]] uint64_t elements_expired_with_key(Millis now) const { return deadline() > now ? elements() : 0; }
   // Whether the entry has room for a deadline. It has whenever the key or one of its elements expires.
   [[nodiscard]] bool timed() const { return timed_ != 0; }
 

@@ -38,6 +38,7 @@ void Keyspace::move_to(Keyspace& empty) {
   empty.deadlines.swap(deadlines);
   std::swap(entry_bytes, empty.entry_bytes);
   std::swap(expiring, empty.expiring);
+  std::swap(with_expiring_elements, empty.with_expiring_elements);
   std::swap(protected_keys, empty.protected_keys);
 }
 
@@ -240,6 +241,7 @@ Status KeyStore::change(const Key& key, OpCode code, std::string_view payload) {
   Change change(*this, key, keys);
   Entry* entry = *place;
   const Millis due_before = entry->next_deadline();
+  const bool had_expiring_elements = entry->has_expiring_elements();
   Value value = entry->value();
   const uint64_t bytes_before = type.bytes(value);
   Status status = type.run(context_, value, code, payload, inverts ? &inverse_ops : nullptr);
@@ -249,6 +251,8 @@ Status KeyStore::change(const Key& key, OpCode code, std::string_view payload) {
   if (inverts) add_inverse(key, std::move(inverse), long_inverse);
   if (type.next_deadline == nullptr) return status;
 
+  // An entry that is not timed yet is counted below, when it is learned again.
+  change.recount_expiring_elements(had_expiring_elements, entry->has_expiring_elements());
   const Millis due_after = std::min(entry->deadline(), type.next_deadline(value));
   if (due_after == due_before) return status;
   if (!entry->timed()) {
@@ -339,6 +343,7 @@ void KeyStore::clear(Slot slot, uint8_t db) {
   }
   keys->deadlines.clear();
   keys->expiring = 0;
+  keys->with_expiring_elements = 0;
   keys->protected_keys = {};
   if (keys->table.size() > kFreedAtOnceMax || keys->entry_bytes > kBytesFreedAtOnceMax) {
     auto table = std::make_unique<Table>(context_.hash_seed);

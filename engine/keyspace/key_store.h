@@ -52,7 +52,8 @@ struct Keyspace {
   Table table;
   DeadlineIndex deadlines;  // of keys, and of elements that expire
   uint64_t entry_bytes = 0;
-  uint64_t expiring = 0;  // keys with a deadline
+  uint32_t expiring = 0;                // keys with a deadline
+  uint32_t with_expiring_elements = 0;  // keys of which an element has a deadline
   ProtectedKeys protected_keys;
 };
 

@@ -45,6 +45,7 @@ class KeyStore::Change {
     }
     if (!entry->timed()) return;
     keys_.expiring -= entry->has_deadline() ? 1 : 0;
+    recount_expiring_elements(entry->has_expiring_elements(), false);
     before_ = entry->next_deadline();
   }
   void learn(const Entry* entry) {
@@ -53,9 +54,10 @@ class KeyStore::Change {
       add_protected(as_protected(entry));
     if (!entry->timed()) return;
     keys_.expiring += entry->has_deadline() ? 1 : 0;
+    recount_expiring_elements(false, entry->has_expiring_elements());
     after_ = entry->next_deadline();
   }
-  // These two are for a change of elements. A decrease of the bytes is a difference that has wrapped around.
+  // These three are for a change of elements. A decrease of the bytes is a difference that has wrapped around.
   void resize(const Entry* entry, uint64_t more_bytes) {
     keys_.entry_bytes += more_bytes;
     if (entry->is_protected()) [[unlikely]]
@@ -64,6 +66,10 @@ class KeyStore::Change {
   void move_deadline(Millis before, Millis after) {
     before_ = before;
     after_ = after;
+  }
+  void recount_expiring_elements(bool had, bool has) {
+    keys_.with_expiring_elements -= had ? 1 : 0;
+    keys_.with_expiring_elements += has ? 1 : 0;
   }
 
  private:

@@ -321,6 +321,8 @@ void make_globals(lua_State* lua) {
   lua_newtable(lua);
   lua_insert(lua, -2);
   make_read_only(lua);
+  lua_pushvalue(lua, -1);
+  lua_setfield(lua, -3, "server");  // Valkey's name for the same table
   lua_setfield(lua, -2, "redis");
   for (const char* name : kFunctions) {
     lua_getglobal(lua, name);

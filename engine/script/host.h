@@ -53,6 +53,8 @@ class ScriptHost {
                      uint8_t /*db*/) {}
   // Whether commands that need memory are refused, in scripts that do not allow for it.
   [[nodiscard]] virtual bool out_of_memory() const = 0;
+  // The answer to WAIT: how many other processes have the script's writes when its client gets the reply.
+  [[nodiscard]] virtual size_t replicas() const { return 0; }
   // redis.log(): `level` from 0 (debug) to 3 (warning). Clients can write as much as they like.
   virtual void log(int /*level*/, std::string_view /*text*/) {}
 };

@@ -14,6 +14,7 @@
 #include "engine/script/redis_library.h"
 #include "engine/script/runtime.h"
 #include "engine/script/session_commands.h"
+#include "protocol/command/differences.h"
 #include "protocol/slot.h"
 
 namespace chainring::engine {
@@ -26,6 +27,7 @@ constexpr std::string_view kOtherSlot =
     "ERR Script attempted to access keys that do not hash to the same slot; rolled back";
 constexpr std::string_view kWriteInReadOnly = "ERR Write commands are not allowed from read-only scripts.";
 
+constexpr std::string_view kUnknownInScript = "ERR Unknown Redis command called from script";
 constexpr std::string_view kNotAllowed = "ERR This Redis command is not allowed from script";
 constexpr std::string_view kArgumentsTooLong = "ERR Lua redis lib command arguments are too long";
 // Room for replies that an interpreter keeps.
@@ -238,11 +240,15 @@ std::string_view Run::read_arguments(lua_State* lua) {
   return {};
 }
 
-// Why the script may not run the command; empty when it may.
+// Why the script may not run the command; empty when it may. The text lives until the script's next call.
 std::string_view Run::refusal(const protocol::CommandSpec* command) const {
   const std::vector<std::string_view>& args = interpreter_.room.args;
   const bool is_container = command != nullptr && command->has(protocol::kContainer);
-  if (command == nullptr || (is_container && args.size() > 1)) return "ERR Unknown Redis command called from script";
+  if (command == nullptr || (is_container && args.size() > 1)) {
+    std::string& error = interpreter_.room.reply;
+    error = protocol::explain_absent(std::string(kUnknownInScript), args);
+    return error;
+  }
   if (is_container || !protocol::arity_fits(*command, args.size())) {
     return "ERR Wrong number of args calling Redis command from script";
   }

@@ -24,6 +24,7 @@ class ScriptKeys final : public ScriptCalls {
     const engine::Catalogue& loaded;
     const KeyRules& rules;
     TransactionLocks& locks;
+    const size_t& replicas;  // the members of the shortest chain, without its head
   };
 
   // `declared`: the keys' hashes. `anywhere`: none was declared, so the script may run in the slot of the first key
@@ -42,6 +43,7 @@ class ScriptKeys final : public ScriptCalls {
   [[nodiscard]] const engine::Catalogue& catalogue() const override { return around_->loaded; }
   [[nodiscard]] Status admit(std::string_view key, uint8_t db) override;
   [[nodiscard]] bool out_of_memory() const override { return out_of_memory_; }
+  [[nodiscard]] size_t replicas() const override { return around_->replicas; }
   [[nodiscard]] bool leaves_for_all_slots() override;
 
  private:

@@ -70,6 +70,7 @@ Status Store::apply_table(const ring::Table& table, MemberId self, uint64_t leas
     database_->set_eviction(memory.eviction());
     provisional.emplace(*database_, blocking.waiters());
   }
+  replicas_ = table.replicas_of_all();
   rules_.placement = table.placement();
   rules_.lock_prefixes = table.message().lock_prefixes;
   if (table.message().rules != rules_.texts) {

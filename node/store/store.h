@@ -155,6 +155,7 @@ class Store final : private ChainObserver {
   KeyRules rules_;
   Chains chains_;
   TransactionLocks locks_;
+  size_t replicas_ = 0;  // see ScriptKeys::Surroundings
   uint64_t member_reads_ = 0;
   uint64_t keys_by_others_ = 0;
   int64_t warned_maxmemory_ = -1;  // the value of the last warning
@@ -177,8 +178,13 @@ class Store final : private ChainObserver {
   MemoryLimit memory{database_, chains_, committer};
   Eviction eviction{database_, chains_, locks_, busy, committer, memory, random_};
   Defragmenter defragmenter{database_, locks_, busy};
-  LongExecutions executions{
-      {database_, scripts.catalogue(), rules_, locks_}, chains_, busy, statistics, committer, prepared, memory};
+  LongExecutions executions{{database_, scripts.catalogue(), rules_, locks_, replicas_},
+                            chains_,
+                            busy,
+                            statistics,
+                            committer,
+                            prepared,
+                            memory};
 };
 
 }  // namespace chainring::node

@@ -58,6 +58,7 @@ class SpanningScript final : public ScriptCalls, private engine::ScriptExecutor,
   [[nodiscard]] const engine::Catalogue& catalogue() const override { return store_.scripts.catalogue(); }
   [[nodiscard]] Status admit(std::string_view /*key*/, uint8_t /*db*/) override { return {}; }
   [[nodiscard]] bool out_of_memory() const override { return store_.memory.refuses_growth(attempt_.id().home); }
+  [[nodiscard]] size_t replicas() const override { return view_.table.replicas_of_all(); }
   [[nodiscard]] engine::ScriptExecutor* executor() override { return this; }
 
   [[nodiscard]] std::string execute(const Called& called) override {

@@ -152,6 +152,7 @@ std::string keyspace_lines(const PlannedCommand& command) {
     for (size_t db = 0; db < std::min(sums.size(), figures.size()); ++db) {
       sums[db].keys += figures[db].keys;
       sums[db].expires += figures[db].expires;
+      sums[db].subexpiry += figures[db].subexpiry;
       const double share =
           static_cast<double>(figures[db].expires) / static_cast<double>(std::max<uint64_t>(sums[db].expires, 1));
       sums[db].mean_ttl += static_cast<Millis>(static_cast<double>(figures[db].mean_ttl - sums[db].mean_ttl) * share);
@@ -161,7 +162,7 @@ std::string keyspace_lines(const PlannedCommand& command) {
   for (size_t db = 0; db < sums.size(); ++db) {
     if (sums[db].keys == 0) continue;
     append_text(lines, "db", db, ":keys=", sums[db].keys, ",expires=", sums[db].expires, ",avg_ttl=", sums[db].mean_ttl,
-                "\r\n");
+                ",subexpiry=", sums[db].subexpiry, "\r\n");
   }
   return lines;
 }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "protocol/reply.h"
 #include "protocol/resp.h"
 
 namespace chainring::protocol {
@@ -62,6 +63,15 @@ std::optional<Micros> parse_timeout(std::string_view seconds_text) {
   const auto [end, error] = std::from_chars(seconds_text.data(), seconds_text.data() + seconds_text.size(), seconds);
   if (error != std::errc() || end != seconds_text.data() + seconds_text.size()) return std::nullopt;
   return from_millis(seconds * 1000);
+}
+
+std::string_view wait_error(Args args, Millis now) {
+  if (!parse_int(args[1])) return errors::kNotInteger;
+  const std::optional<int64_t> timeout = parse_int(args[2]);
+  if (!timeout) return "ERR timeout is not an integer or out of range";
+  if (*timeout < 0) return "ERR timeout is negative";
+  if (now > 0 && *timeout > INT64_MAX - now) return "ERR timeout is out of range";
+  return {};
 }
 
 std::optional<BlockingCall> parse_blocking(const CommandSpec& command, Args args) {

@@ -31,6 +31,10 @@ struct BlockingCall {
 // A time to wait as these commands take it, in seconds with decimals; "0" is kNever. nullopt when it is none.
 [[nodiscard]] std::optional<Micros> parse_timeout(std::string_view seconds);
 
+// The error for the arguments of WAIT, or empty if they are valid. `now` is the wall-clock time. REQUIRES:
+// arity_fits().
+[[nodiscard]] std::string_view wait_error(std::span<const std::string_view> args, Millis now);
+
 // nullopt when the request does not wait, or is wrong: then the command's own answer is all there is. REQUIRES:
 // arity_fits().
 [[nodiscard]] std::optional<BlockingCall> parse_blocking(const CommandSpec& command,

@@ -107,8 +107,9 @@ std::string commands_markdown() {
       "# Commands\n\n"
       "This page lists every command that Chainring supports. It is generated from the command table in\n"
       "`protocol/command/rows/`, and `COMMAND DOCS` returns the same descriptions. Redis commands behave as in\n"
-      "Redis 7.2, whose documentation describes them in full. The end of this page lists the\n"
-      "[differences](#different-from-redis-72) and the [unsupported commands](#unsupported-commands-of-redis-72).\n\n"
+      "Redis 7.4, and newer ones as in the version that introduced them. The documentation of Redis describes them in\n"
+      "full. The end of this page lists the\n"
+      "[differences](#different-from-redis) and the [unsupported commands](#unsupported-commands).\n\n"
       "If the keys of a command are in several slots, a router runs it as a transaction over those slots. The\n"
       "exceptions are the commands that are answered by \"the slots of its keys\", which a router splits by slot.\n"
       "A node refuses keys of several slots with CROSSSLOT.\n\n"
@@ -123,9 +124,13 @@ std::string commands_markdown() {
       if (row.group == chapter.group && can_run(row)) append_row(out, row);
     }
   }
-  out.append("\n## Different from Redis 7.2\n");
+  out.append("\n## Different from Redis\n");
   append_list(out, "difference", differences());
-  out.append("\n## Unsupported commands of Redis 7.2\n");
+  out.append(
+      "\n## Unsupported commands\n\n"
+      "These commands answer with the `unknown command` error of Redis, followed by the text in this table. A name "
+      "that\n"
+      "ends with `*` stands for all commands that begin with the rest of the name.\n");
   append_list(out, "reason or alternative", absent_commands());
   return out;
 }

@@ -40,16 +40,22 @@ std::span<const Difference> absent_commands() {
 
 // The beginning is Redis' own, by which programs know that a command is missing.
 std::string unknown_command(std::span<const std::string_view> args) {
+  const CommandSpec* const container = find_command(args);
+  return explain_absent(container == nullptr ? errors::unknown_command(args[0], args.data() + 1, args.size() - 1)
+                                             : errors::unknown_subcommand(container->name, args[1]),
+                        args);
+}
+
+std::string explain_absent(std::string error, std::span<const std::string_view> args) {
   constexpr size_t kNameBytesMax = 64;
   const CommandSpec* const container = find_command(args);
-  const std::string_view said = container == nullptr ? args[0] : args[1];
-  std::string error = container == nullptr ? errors::unknown_command(said, args.data() + 1, args.size() - 1)
-                                           : errors::unknown_subcommand(container->name, said);
-  std::string name = to_lower(said.substr(0, kNameBytesMax));
+  std::string name = to_lower(args[container == nullptr ? 0 : 1].substr(0, kNameBytesMax));
   if (container != nullptr) name = concat(container->name, '|', name);
+  const auto matches = [&name](std::string_view listed) {
+    return listed.ends_with('*') ? name.starts_with(listed.substr(0, listed.size() - 1)) : name == listed;
+  };
   for (const Difference& group : absent_commands()) {
-    const std::vector<std::string_view> names = split_words(group.command, ' ');
-    if (std::find(names.begin(), names.end(), name) == names.end()) continue;
+    if (std::ranges::none_of(split_words(group.command, ' '), matches)) continue;
     return concat(error, error.ends_with(' ') ? "(" : " (", group.text, ')');
   }
   return error;

@@ -11,16 +11,19 @@
 
 namespace chainring::protocol {
 
-// Something that stays different from Redis 7.2.
+// Something that stays different from Redis 7.4.
 struct Difference {
   std::string command;  // as a row names it; several with spaces between them
   std::string text;     // what is different, and why
 };
 [[nodiscard]] std::span<const Difference> differences();
-// Commands of Redis 7.2 that are not here, and what there is instead. "acl" stands for all its subcommands.
+// Commands of Redis that are not here, and what there is instead. "json.*" stands for all names that begin with
+// "json.".
 [[nodiscard]] std::span<const Difference> absent_commands();
 // The error for a request of which find_command() knows nothing, or only the container. To a command of Redis it says
 // what there is instead.
 [[nodiscard]] std::string unknown_command(std::span<const std::string_view> args);
+// For the same requests: `error`, followed by the text of absent_commands() in parentheses if there is one.
+[[nodiscard]] std::string explain_absent(std::string error, std::span<const std::string_view> args);
 
 }  // namespace chainring::protocol

@@ -171,10 +171,12 @@ void NodeFigures::add_database(std::string_view name, std::string_view fields) {
     if (key == "keys") found.keys = value;
     if (key == "expires") found.expires = value;
     if (key == "avg_ttl") average = value;
+    if (key == "subexpiry") found.subexpiry = value;
   }
   Keyspace& sum = keyspace_[static_cast<uint32_t>(*index)];
   sum.keys += found.keys;
   sum.expires += found.expires;
+  sum.subexpiry += found.subexpiry;
   sum.ttl_sum += static_cast<double>(average) * static_cast<double>(found.expires);
 }
 

@@ -98,6 +98,7 @@ class NodeFigures {
     int64_t keys = 0;
     int64_t expires = 0;
     double ttl_sum = 0;  // avg_ttl of each node, weighted by its expires
+    int64_t subexpiry = 0;
   };
 
   // `text`: lines "name:value" of one node at that host. Lines of a keyspace are "db0:keys=1,expires=0,avg_ttl=0".

@@ -21,7 +21,7 @@ struct Awaited {
   uint64_t position = 0;  // the reply's position in the client's order
   enum class For : uint8_t { watch, exec, wide, blocking, redirect } what = For::exec;  // wide: see next_wide()
   Place keys_place = 0;                   // for watch: where the watched keys are
-  size_t keys = 0;                        // for watch: how many keys
+  std::vector<uint64_t> key_hashes = {};  // for watch: see WatchCounts
   bool spans = false;                     // for watch: they are at several places
   std::optional<std::string> reply = {};  // for exec and wide: the reply, once it has come
 

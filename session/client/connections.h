@@ -110,6 +110,7 @@ class Connections {
   void discount(Client& client) { client_bytes_ -= std::exchange(client.memory.counted_bytes, 0); }
   [[nodiscard]] Counters& counters() { return counters_; }
   [[nodiscard]] RecentLoad& recent() { return recent_; }
+  [[nodiscard]] WatchCounts& watch_counts() { return watch_counts_; }
 
  private:
   void end_delay(Client& client);
@@ -130,6 +131,7 @@ class Connections {
 
   const Environment env_;
   LatencyEvents& latency_;
+  WatchCounts watch_counts_;  // outlives the clients
   boost::unordered_flat_map<ConnId, std::unique_ptr<Client>> by_conn_;
   boost::unordered_flat_map<ClientId, Client*> by_id_;
   Client* current_ = nullptr;  // whose request is with the Backend; saves look-ups

@@ -132,15 +132,18 @@ std::string Transaction::merge(std::string_view reply, const Run& run) const {
   return merged;
 }
 
-void Transaction::watch(const std::vector<std::string>& marks, size_t keys, Place place) {
+void Transaction::watch(const std::vector<std::string>& marks, std::span<const uint64_t> key_hashes, Place place,
+                        WatchCounts& counts) {
   marks_.insert(marks_.end(), marks.begin(), marks.end());
-  watched_ += keys;
+  watched_ += key_hashes.size();
+  watched_keys_.add(counts, key_hashes);
   add_place(place, marks.size() > 1);
 }
 
 void Transaction::unwatch() {
   marks_.clear();
   watched_ = 0;
+  watched_keys_ = {};
   watch_lost_ = false;
   if (open_) return;
   place_.reset();

@@ -19,6 +19,7 @@
 #include "protocol/command/command.h"
 #include "protocol/wire/transaction.h"
 #include "session/client/place.h"
+#include "session/client/watch_counts.h"
 
 namespace chainring::session {
 
@@ -80,8 +81,11 @@ class Transaction {
   [[nodiscard]] std::string merge(std::string_view reply, const Run& run) const;
 
   // ---- WATCH
-  [[nodiscard]] size_t watched() const { return watched_; }
-  void watch(const std::vector<std::string>& marks, size_t keys, Place place);
+  [[nodiscard]] size_t watched() const { return watched_; }                   // a key counts as often as it was named
+  [[nodiscard]] size_t watched_keys() const { return watched_keys_.size(); }  // each key counts once
+  // `key_hashes` are those of WatchCounts::hash_of(). Lifetime of `counts`: it outlives the transaction.
+  void watch(const std::vector<std::string>& marks, std::span<const uint64_t> key_hashes, Place place,
+             WatchCounts& counts);
   // A WATCH has failed. The client may not have noticed, so no transaction may rely on it.
   void lose_watch() { watch_lost_ = true; }
   [[nodiscard]] bool watch_lost() const { return watch_lost_; }
@@ -114,6 +118,7 @@ class Transaction {
   bool runs_scripts_ = false;
   std::vector<std::string> marks_;
   size_t watched_ = 0;  // how many keys
+  WatchCounts::OfClient watched_keys_;
 };
 
 }  // namespace chainring::session

@@ -61,6 +61,10 @@ int64_t redirect_of(Clients& clients, const Client& client) {
   return mode == nullptr ? -1 : static_cast<int64_t>(mode->redirect);
 }
 
+int64_t age_seconds(Clients& clients, const Client& client) {
+  return (clients.env().now.mono - client.created_at) / kMicrosPerSecond;
+}
+
 std::string_view last_command_name(const Client& client) {
   return client.last_command == nullptr ? "NULL" : client.last_command->name;
 }
@@ -77,10 +81,10 @@ void append_description(Clients& clients, const Client& client, std::string& out
   const size_t waiting_bytes = client.replies.waiting_bytes();
   const int64_t queued = client.transaction.open() ? static_cast<int64_t>(client.transaction.count()) : -1;
   append_text(out, "id=", client.id, " addr=", transport.peer_name(client.conn), " laddr=", local_name(clients),
-              " fd=-1 name=", client.options.name, " age=", (now - client.created_at) / kMicrosPerSecond,
+              " fd=-1 name=", client.options.name, " age=", age_seconds(clients, client),
               " idle=", (now - client.active_at) / kMicrosPerSecond, " flags=", flags_of(clients, client),
               " db=", client.options.db, " sub=", listens(Kind::channel), " psub=", listens(Kind::pattern),
-              " ssub=", listens(Kind::shard), " multi=", queued, " watch=", client.transaction.watched(),
+              " ssub=", listens(Kind::shard), " multi=", queued, " watch=", client.transaction.watched_keys(),
               " qbuf=", input_bytes, " qbuf-free=0 argv-mem=0 multi-mem=", client.transaction.bytes(),
               " rbs=0 rbp=0 obl=", unsent_bytes, " oll=", client.replies.waiting_count(), " omem=", waiting_bytes,
               " tot-mem=", clients.connections().memory_of(client), " events=", client.state.stalled ? "" : "r",
@@ -158,6 +162,7 @@ struct KillFilter {
   std::optional<ClientId> id;
   std::optional<ClientType> type;
   std::optional<std::string_view> address, local_address;
+  int64_t age_min = 0;  // of MAXAGE, in seconds
   bool skip_me = true;
 };
 
@@ -167,6 +172,11 @@ std::string add_to_filter(KillFilter& filter, std::string_view option, std::stri
     const auto wanted = parse_int(value);
     if (!wanted || *wanted < 1) return "ERR client-id should be greater than 0";
     filter.id = static_cast<ClientId>(*wanted);
+  } else if (equals_ignoring_case(option, "maxage")) {
+    const auto age = parse_int(value);
+    if (!age) return "ERR maxage is not an integer or out of range";
+    if (*age < 1) return "ERR maxage should be greater than 0";
+    filter.age_min = *age;
   } else if (equals_ignoring_case(option, "type")) {
     filter.type = parse_type(value);
     if (!filter.type) return unknown_type(value);
@@ -190,6 +200,7 @@ bool fits(CommandContext& call, const KillFilter& filter, const Client& client) 
   if (client.state.closing || client.state.dead) return false;
   if (filter.skip_me && &client == &call.client) return false;
   if (filter.id && *filter.id != client.id) return false;
+  if (age_seconds(call.clients, client) < filter.age_min) return false;
   if (filter.type && *filter.type != type_of(client)) return false;
   if (filter.address && *filter.address != call.clients.env().transport.peer_name(client.conn)) return false;
   return !filter.local_address || *filter.local_address == local_name(call.clients);

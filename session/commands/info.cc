@@ -74,7 +74,12 @@ void client_stats(Clients& clients, InfoWriter& out) {
   const RecentLoad& recent = clients.connections().recent();
   const Micros now = clients.env().now.mono;
   size_t blocked = clients.blocked().count();
-  for (const auto& [id, client] : clients.connections().by_id()) blocked += client->holds.has(HoldReason::pause);
+  int64_t subscribers = 0, watchers = 0;
+  for (const auto& [id, client] : clients.connections().by_id()) {
+    blocked += client->holds.has(HoldReason::pause);
+    subscribers += client->listens ? 1 : 0;
+    watchers += client->transaction.watched() > 0 ? 1 : 0;
+  }
   out.field("connected_clients", static_cast<int64_t>(clients.count()));
   out.field("cluster_connections", 0);
   out.field("maxclients", clients.env().settings.number(Setting::maxclients));
@@ -82,7 +87,10 @@ void client_stats(Clients& clients, InfoWriter& out) {
   out.field("client_recent_max_output_buffer", static_cast<int64_t>(recent.output_buffer.peak(now)));
   out.field("blocked_clients", static_cast<int64_t>(blocked));
   out.field("tracking_clients", static_cast<int64_t>(clients.tracking().clients()));
+  out.field("pubsub_clients", subscribers);
+  out.field("watching_clients", watchers);
   out.field("clients_in_timeout_table", 0);
+  out.field("total_watched_keys", static_cast<int64_t>(clients.connections().watch_counts().keys()));
 }
 
 void memory(Clients& clients, InfoWriter& out) {

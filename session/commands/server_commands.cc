@@ -3,6 +3,7 @@
 
 #include "peer/secret.h"
 #include "protocol/command/backup.h"
+#include "protocol/command/blocking.h"
 #include "protocol/command/command_docs.h"
 #include "protocol/glob.h"
 #include "session/commands/commands.h"
@@ -166,11 +167,8 @@ void role(CommandContext& call) {
 // A write is acknowledged only when all members of its chain have it, and WAIT runs when all earlier requests of the
 // client are answered. So there is nothing more to wait for.
 void wait(CommandContext& call) {
-  const auto replicas = parse_int(call.args[1]);
-  if (!replicas) return call.reply.error(protocol::errors::kNotInteger);
-  const auto timeout = parse_int(call.args[2]);
-  if (!timeout) return call.reply.error("ERR timeout is not an integer or out of range");
-  if (*timeout < 0) return call.reply.error("ERR timeout is negative");
+  const std::string_view error = protocol::wait_error(call.args, call.clients.env().now.wall);
+  if (!error.empty()) return call.reply.error(error);
   call.reply.integer(call.clients.env().backend.replicas(call.client.written.places()));
   call.client.written.waited();
 }

@@ -208,7 +208,11 @@ void Transactions::watch(Client& client, const CommandSpec& command, std::span<c
     return refuse(concat("ERR a client may watch at most ", protocol::kWatchedKeysMax, " keys"));
   }
   const Ticket ticket{client.id, connections_.open_position(client)};
-  connections_.wait_for_reply(client, {ticket.position, Awaited::For::watch, *where.place, keys, where.spans});
+  std::vector<uint64_t> hashes;
+  hashes.reserve(keys);
+  for (const std::string_view key : args.subspan(1)) hashes.push_back(WatchCounts::hash_of(client.options.db, key));
+  connections_.wait_for_reply(client,
+                              {ticket.position, Awaited::For::watch, *where.place, std::move(hashes), where.spans});
   connections_.ask(client, {ticket, &command, args, bytes, client.options.db, client.options.resp, env_.now.mono});
 }
 
@@ -224,7 +228,7 @@ void Transactions::on_reply(Client& client, std::string_view reply) {
     std::vector<std::string> marks;
     if (awaited.spans) marks = decode<std::vector<std::string>>(*mark).value_or(std::vector<std::string>());
     if (!awaited.spans) marks.push_back(*std::move(mark));
-    client.transaction.watch(marks, awaited.keys, awaited.keys_place);
+    client.transaction.watch(marks, awaited.key_hashes, awaited.keys_place, connections_.watch_counts());
     return connections_.complete(client, awaited.position, "+OK\r\n");
   }
   client.transaction.lose_watch();

@@ -20,7 +20,7 @@ def connecting(checks):
         checks.equal("PING", client.ping(), True)
         checks.equal("CLIENT GETNAME", client.client_getname(), "checks")
         info = client.info("server")
-        checks.equal("INFO", (info["redis_mode"], info["redis_version"]), ("standalone", "7.2.5"))
+        checks.equal("INFO", (info["redis_mode"], info["redis_version"]), ("standalone", "7.4.6"))
         checks.equal("db", client.client_info()["db"], 3)
         client.set("where", "db3")
         with connect(decode_responses=True) as zero:

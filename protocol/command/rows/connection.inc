@@ -22,8 +22,9 @@ COMMAND(client_info, "client|info", "", 2, kNoScript | kLoading | kStale, Routin
   .tips = "nondeterministic_output")
 COMMAND(client_kill, "client|kill",
   "<ip:port | [ID client-id] [TYPE <NORMAL | MASTER | SLAVE | REPLICA | PUBSUB>] [USER username] [ADDR ip:port] [LADDR "
-    "ip:port] [SKIPME yes/no]>", -3, kAdmin | kNoScript | kLoading | kStale | kAllRouters, Routing::session,
-  .group = Group::connection, .since = "2.4.0", .complexity = "O(N) where N is the number of connections",
+    "ip:port] [SKIPME yes/no] [MAXAGE maxage]>", -3, kAdmin | kNoScript | kLoading | kStale | kAllRouters,
+  Routing::session, .group = Group::connection, .since = "2.4.0",
+  .complexity = "O(N) where N is the number of connections",
   .summary = "Closes connections.", .categories = "connection")
 COMMAND(client_list, "client|list", "[TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id [client-id ...]]", -2,
   kAdmin | kNoScript | kLoading | kStale | kAllRouters, Routing::session, .group = Group::connection, .since = "2.4.0",

@@ -119,6 +119,6 @@ COMMAND(unlink, "unlink", "key [key ...]", -2, kWrite | kFast | kApartEach, Rout
   .last_key = -1, .step = 1, .group = Group::generic, .since = "4.0.0", .complexity = "O(1) for each key",
   .summary = "Deletes keys; their memory is freed later.", .categories = "keyspace", .key_use = "RM delete",
   .tips = "request_policy:multi_shard response_policy:agg_sum")
-COMMAND(wait, "wait", "numreplicas timeout", 3, kBlocking, Routing::session, .group = Group::generic, .since = "3.0.0",
-  .complexity = "O(1)", .summary = "Returns how many replicas have the writes of this connection.",
+COMMAND(wait, "wait", "numreplicas timeout", 3, kBlocking | kInScripts, Routing::session, .group = Group::generic,
+  .since = "3.0.0", .complexity = "O(1)", .summary = "Returns how many replicas have the writes of this connection.",
   .categories = "connection", .tips = "request_policy:all_shards response_policy:agg_min")

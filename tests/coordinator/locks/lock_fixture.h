@@ -93,6 +93,7 @@ struct LockFixture : LockHost {
   Result<uint64_t> propose(LockBatch batch) override;
   const engine::Catalogue& scripts() const override { return state.scripts().catalogue(); }
   uint64_t lock_count_max() const override { return state.ring().settings().lock_count_max; }
+  size_t replicas() const override { return 1; }
   void answer(const Origin& origin, protocol::ReplyStatus status, std::string_view body) override;
   void hold_back(const Origin& origin) override { held_back.insert(origin.request); }
   void outcome_unknown(const Origin& origin) override { note_answer(origin, "unknown"); }

@@ -2,6 +2,7 @@
 #include <string>
 
 #include "base/text.h"
+#include "engine/keyspace/undo.h"
 #include "protocol/slot.h"
 #include "tests/engine/session.h"
 
@@ -193,6 +194,66 @@ TEST_CASE("a hash keeps the deadlines of its fields when its own is taken away")
   s.Line("pexpire h 20");
   s.Line("persist h");
   CHECK(s.database.earliest_deadline() == s.now + 50);
+}
+
+TEST_CASE("Database.counts: subexpiry follows the hashes that have a field with a deadline") {
+  Session s;
+  const auto counted = [&s](uint8_t db = 0) { return s.database.counts(kAllSlots, db).subexpiry; };
+  std::string fill = "hset {t}h x 1";
+  const int more_fields = GENERATE(1, 600);
+  for (int i = 0; i < more_fields; ++i) append_text(fill, " f", i, " v");
+  s.Line(fill);
+  if (GENERATE(false, true)) s.Line("pexpire {t}h 50");  // earlier than the deadlines of the fields
+  CHECK(counted() == 0);
+  s.Line("hpexpire {t}h 100 fields 2 x f0");
+  CHECK(counted() == 1);
+  s.Line("copy {t}h {t}copy");
+  s.Line("rename {t}copy {t}other");
+  s.Line("persist {t}other");
+  CHECK(counted() == 2);
+  s.Line("hpersist {t}h fields 1 x");
+  CHECK(counted() == 2);
+  s.Line("hset {t}h f0 again");
+  CHECK(counted() == 1);
+
+  Undo undo;
+  s.database.record(&undo);
+  s.Line("hpexpire {t}h 100 fields 1 x");
+  s.Line("hdel {t}other x f0");
+  s.Line("flushdb");
+  CHECK(counted() == 0);
+  s.database.record(nullptr);
+  s.database.roll_back(undo);
+  CHECK(counted() == 1);
+
+  s.Line("swapdb 0 1");
+  CHECK(counted() == 0);
+  CHECK(counted(1) == 1);
+  s.now += 100;
+  s.database.expire(kAllSlots, s.now, 1000, s.ops);
+  CHECK(counted(1) == 0);
+}
+
+TEST_CASE("Database.statistics: a field counts as expired once, whoever removes it") {
+  Session s;
+  const auto expired = [&s] { return s.database.statistics().expired_elements; };
+  for (const std::string_view key : {"written", "emptied", "partly"}) {
+    s.Line(concat("hsetex ", key, " px 10 fields 2 x 1 y 2"));
+    s.Line(concat("hset ", key, " stays 1"));
+  }
+  s.Line("hsetex read px 10 fields 2 x 1 y 2");
+  s.Line("hsetex wholly px 10 fields 2 x 1 y 2");
+  s.Line("hsetex by-key px 1000 fields 2 x 1 y 2");
+  s.Line("pexpire by-key 10");
+  s.now += 10;
+  s.Line("hset written x 2");
+  CHECK(expired() == 1);
+  s.Line("hdel emptied stays");
+  CHECK(expired() == 3);
+  s.Line("exists read");
+  CHECK(expired() == 5);
+  s.database.expire(kAllSlots, s.now, 1000, s.ops);
+  CHECK(expired() == 10);
 }
 
 }  // namespace

@@ -140,5 +140,17 @@ TEST_CASE("scripts are checked before they are loaded") {
         "ERR Error compiling script (new function): user_script:1: '=' expected near 'rn'");
 }
 
+TEST_CASE("a library knows redis also as server, and cannot change it") {
+  LibraryHost host;
+  CHECK(host.load("#!lua name=lib\n"
+                  "server.register_function('write', function() return server.call('set', 'k', 'v') end)\n"
+                  "server.register_function('spoil', function() server.call = nil end)\n") == "lib");
+  CHECK(host.call({"fcall", "spoil", "0"}).find("readonly table") != std::string::npos);
+  CHECK(host.call({"fcall", "write", "0"}) == "+OK\r\n");
+  CHECK(host.load("#!lua name=other\nserver.call = nil").find("readonly table") != std::string::npos);
+  CHECK(host.load("#!lua name=other\nserver.call('ping')").find("nonexistent global variable 'call'") !=
+        std::string::npos);
+}
+
 }  // namespace
 }  // namespace chainring::engine

@@ -67,6 +67,7 @@ class ScriptSession final : public ScriptHost {
     return {ErrorCode::invalid_argument, "MOVED elsewhere"};
   }
   bool out_of_memory() const override { return is_out_of_memory; }
+  size_t replicas() const override { return 2; }
   void log(int level, std::string_view text) override { logged = concat(level, ' ', text); }
 
   Database database{DatabaseOptions{.hash_seed = 7}};
@@ -298,6 +299,10 @@ TEST_CASE("a script finds nothing that another one left") {
                                              "table.remove(redis)",
                                              "table.sort(redis)",
                                              "redis.call = nil",
+                                             "server.call = nil",
+                                             "server = {}",
+                                             "rawset(server, 'call', 1)",
+                                             "setmetatable(server, {})",
                                              "setmetatable(_G, {})",
                                              "setmetatable(redis, {})",
                                              "getmetatable('').__index = {}",
@@ -393,6 +398,30 @@ TEST_CASE("time stands still in a script, and the next one is told a later time"
   constexpr std::string_view kTime = "local a, b = redis.call('time'), redis.call('time') return {a[1], a[2], b[2]}";
   CHECK(session.eval(kTime) == "*3\r\n$10\r\n1000000000\r\n$1\r\n0\r\n$1\r\n0\r\n");
   CHECK(session.eval(kTime) == "*3\r\n$10\r\n1000000000\r\n$1\r\n1\r\n$1\r\n1\r\n");
+}
+
+TEST_CASE("scripts know the library redis also as server, and its version") {
+  ScriptSession session;
+  CHECK(session.eval("return server == redis") == ":1\r\n");
+  CHECK(session.eval("return server.call('set', 'k', 'v')") == "+OK\r\n");
+  CHECK(session.eval("local n = server.REDIS_VERSION_NUM "
+                     "return server.REDIS_VERSION == string.format('%d.%d.%d', n / 65536, n / 256 % 256, n % 256)") ==
+        ":1\r\n");
+}
+
+TEST_CASE("WAIT and blocking commands answer at once in a script") {
+  ScriptSession session;
+  CHECK(session.eval("return redis.call('wait', 5, 0)") == ":2\r\n");
+  CHECK(session.eval("return redis.pcall('wait', 'x', 0)") == "-ERR value is not an integer or out of range\r\n");
+  CHECK(session.eval("return redis.pcall('wait', 1, -1)") == "-ERR timeout is negative\r\n");
+  CHECK(session.eval("return redis.pcall('wait', 1, '9223372036854775807')") == "-ERR timeout is out of range\r\n");
+  CHECK(session.eval("return redis.call('blpop', 'list', 0)") == "$-1\r\n");
+}
+
+TEST_CASE("a script is told why a command is absent") {
+  ScriptSession session;
+  CHECK(session.eval("return redis.pcall('TS.ADD', 'k', 1, 1)") ==
+        "-ERR Unknown Redis command called from script (Chainring does not implement time series.)\r\n");
 }
 
 }  // namespace

@@ -167,6 +167,19 @@ TEST_CASE("absent_commands: with the table, all commands of Redis") {
   }
 }
 
+TEST_CASE("unknown_command: begins as in Redis, and names the feature that is not implemented") {
+  const auto error = [](std::string_view name) { return unknown_command(std::vector<std::string_view>{name, "k"}); };
+  CHECK(error("Ft.Search") ==
+        "ERR unknown command 'Ft.Search', with args beginning with: 'k' (Chainring does not implement search.)");
+  for (const std::string_view name :
+       {"JSON.GET", "ts.add", "BF.ADD", "CF.ADD", "CMS.QUERY", "TOPK.ADD", "TDIGEST.ADD", "VADD", "ARSET"}) {
+    INFO(name);
+    CHECK(error(name).find("(Chainring does not implement ") != std::string::npos);
+  }
+  for (const std::string_view name : {"json", "jsonget", "xjson.get", "vaddx", "ar"})
+    CHECK(error(name).ends_with("'k' "));
+}
+
 TEST_CASE("differences: are those of commands that exist") {
   for (const Difference& difference : differences()) {
     for (const std::string_view name : split_words(difference.command, ' ')) CHECK(find_command(name) != nullptr);

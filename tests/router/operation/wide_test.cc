@@ -261,15 +261,16 @@ TEST_CASE("Router.INFO: keyspace, memory and stats are sums over the nodes, the 
   TwoNodes pair;
   pair.rig.request(pair.client, {"INFO"});
   CHECK(pair.rig.read(pair.client).empty());
-  answer_info(pair.rig, 1, "db0:keys=1,expires=1,avg_ttl=0\r\n", "used_memory:1000\r\nmaxmemory:5\r\n",
+  answer_info(pair.rig, 1, "db0:keys=1,expires=1,avg_ttl=0,subexpiry=1\r\n", "used_memory:1000\r\nmaxmemory:5\r\n",
               "keyspace_hits:1\r\n");
-  answer_info(pair.rig, 2, "db0:keys=2,expires=0,avg_ttl=0\r\ndb1:keys=7,expires=0,avg_ttl=0\r\n",
+  answer_info(pair.rig, 2, "db0:keys=2,expires=0,avg_ttl=0,subexpiry=2\r\ndb1:keys=7,expires=0,avg_ttl=0\r\n",
               "used_memory:24\r\nmaxmemory:5\r\n", "keyspace_hits:2\r\n");
   const std::string info = pair.rig.read(pair.client);
   for (const std::string_view line :
-       {"redis_mode:standalone\r\n", "loading:0\r\n", "role:master\r\n", "db0:keys=3,expires=1,avg_ttl=0\r\n",
-        "db1:keys=7,expires=0,avg_ttl=0\r\n", "used_memory:1024\r\n", "used_memory_human:1.00K\r\n",
-        "keyspace_hits:3\r\n", "maxmemory:10\r\n", "chainring_table_version:1\r\n", "chainring_nodes_linked:2\r\n"}) {
+       {"redis_mode:standalone\r\n", "loading:0\r\n", "role:master\r\n",
+        "db0:keys=3,expires=1,avg_ttl=0,subexpiry=3\r\n", "db1:keys=7,expires=0,avg_ttl=0,subexpiry=0\r\n",
+        "used_memory:1024\r\n", "used_memory_human:1.00K\r\n", "keyspace_hits:3\r\n", "maxmemory:10\r\n",
+        "chainring_table_version:1\r\n", "chainring_nodes_linked:2\r\n"}) {
     INFO(line);
     CHECK(info.find(line) != std::string::npos);
   }

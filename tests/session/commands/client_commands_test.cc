@@ -226,4 +226,22 @@ TEST_CASE("CLIENT HELP: lists what there is") {
   CHECK(reply.find("SETUSER ") == std::string::npos);
 }
 
+TEST_CASE("CLIENT KILL: MAXAGE closes the clients that have reached that age") {
+  Rig rig;
+  const ConnId admin = rig.connect();
+  const ConnId old = rig.connect();
+  rig.pass(kMicrosPerSecond);
+  const ConnId young = rig.connect();
+  rig.pass(4 * kMicrosPerSecond);
+  CHECK(rig.ask(admin, "CLIENT KILL MAXAGE 0") == "-ERR maxage should be greater than 0\r\n");
+  CHECK(rig.ask(admin, "CLIENT KILL MAXAGE x") == "-ERR maxage is not an integer or out of range\r\n");
+  CHECK(rig.ask(admin, "CLIENT KILL MAXAGE 9223372036854775807") == ":0\r\n");
+  CHECK(rig.ask(admin, "CLIENT KILL MAXAGE 6") == ":0\r\n");
+  CHECK(rig.ask(admin, "CLIENT KILL MAXAGE 5 TYPE pubsub") == ":0\r\n");
+  CHECK(rig.ask(admin, "CLIENT KILL MAXAGE 5") == ":1\r\n");
+  CHECK_FALSE(rig.open(old));
+  CHECK(rig.open(young));
+  CHECK(rig.open(admin));
+}
+
 }  // namespace chainring::session

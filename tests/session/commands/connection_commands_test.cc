@@ -14,7 +14,7 @@ constexpr std::string_view kNoAuth = "-NOAUTH Authentication required.\r\n";
 constexpr std::string_view kWrongPass = "-WRONGPASS invalid username-password pair or user is disabled.\r\n";
 
 std::string hello_fields(std::string_view id, std::string_view mode, int proto) {
-  return concat(bulk("server"), bulk("redis"), bulk("version"), bulk("7.2.5"), bulk("proto"), ':', proto, "\r\n",
+  return concat(bulk("server"), bulk("redis"), bulk("version"), bulk("7.4.6"), bulk("proto"), ':', proto, "\r\n",
                 bulk("id"), ':', id, "\r\n", bulk("mode"), bulk(mode), bulk("role"), bulk("master"), bulk("modules"),
                 "*0\r\n");
 }

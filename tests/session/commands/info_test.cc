@@ -61,7 +61,7 @@ TEST_CASE("INFO: what clients read on connect") {
   const ConnId conn = rig.connect();
   rig.pass(90'000 * kMicrosPerSecond);
   const std::string text = info(rig, conn);
-  const std::map<std::string, std::string> expected = {{"redis_version", "7.2.5"},
+  const std::map<std::string, std::string> expected = {{"redis_version", "7.4.6"},
                                                        {"redis_mode", "standalone"},
                                                        {"os", "Linux 6.1 x86_64"},
                                                        {"arch_bits", "64"},
@@ -198,7 +198,32 @@ TEST_CASE("INFO: a role that merges the figures of others gets it as a request")
   CHECK(rig.backend.seen[0].args[0] == "INFO");
   const std::vector<std::string_view> server = {"INFO", "server"};
   const std::string text = rig.clients.run(0, server, protocol::RespVersion::resp2);
-  CHECK(text.find("\r\n# Server\r\nredis_version:7.2.5\r\n") != std::string::npos);
+  CHECK(text.find("\r\n# Server\r\nredis_version:7.4.6\r\n") != std::string::npos);
+}
+
+TEST_CASE("INFO: a watched key counts once, until its last watcher lets it go") {
+  Rig rig;
+  const ConnId admin = rig.connect();
+  const ConnId first = rig.connect();
+  const ConnId second = rig.connect();
+  const auto clients_and_keys = [&] {
+    const std::string text = info(rig, admin, "clients");
+    return concat(field(text, "watching_clients"), ' ', field(text, "total_watched_keys"));
+  };
+  REQUIRE(rig.ask(first, "WATCH {t}a {t}b {t}a") == "+OK\r\n");
+  CHECK(rig.ask(first, "CLIENT INFO").find(" watch=2 ") != std::string::npos);
+  REQUIRE(rig.ask(second, "WATCH {t}a") == "+OK\r\n");
+  CHECK(clients_and_keys() == "2 2");
+  rig.ask(second, "SELECT 1");
+  REQUIRE(rig.ask(second, "WATCH {t}a") == "+OK\r\n");
+  CHECK(clients_and_keys() == "2 3");
+  rig.ask(first, "UNWATCH");
+  CHECK(clients_and_keys() == "1 2");
+
+  const std::string ending = GENERATE("EXEC", "DISCARD", "RESET", "QUIT");
+  rig.ask(second, "MULTI");
+  rig.ask(second, ending);
+  CHECK(clients_and_keys() == "0 0");
 }
 
 }  // namespace chainring::session
