@@ -1,5 +1,6 @@
 """The grammar of Redis' commands, as redis-server's COMMAND DOCS tells it, and random requests made from it."""
 
+import oracles
 import values
 
 # Commands that would not come back, are another tool's matter, or change what the following sequences see.
@@ -46,12 +47,18 @@ class Request:
         self.option_odds = random.choice((0.1, 0.3, 0.6))
         self.key_places = []
         self.count_place = None  # where the number of the keys that follow stands
+        self.fields_place = None  # where the number of the fields of a hash stands
 
     def key(self):
         self.key_places.append(len(self.args))
         self.args.append(self.random.choice(self.keys))
 
-    def settle_key_count(self):
+    def settle_counts(self):
+        if self.fields_place is not None:
+            count = (len(self.args) - self.fields_place - 1) // (2 if self.command.name == "hsetex" else 1)
+            if self.random.random() < 0.03:
+                count = self.random.choice([0, -1, count - 1, count + 1, "x", 2**63])
+            self.args[self.fields_place] = str(count).encode()
         if self.count_place is not None:
             count = sum(place > self.count_place for place in self.key_places)
             if self.command.name.endswith("store"):  # none of its keys stands after the others
@@ -65,9 +72,13 @@ def make(command, random, keys, blocking=True):
     """A random request as a list of bytes. Without `blocking` it has no option that makes it wait."""
     request = Request(command, random, keys)
     _add_all(command.arguments, request, blocking)
-    request.settle_key_count()
+    request.settle_counts()
     if random.random() < 0.06:
         _spoil(request)
+    if command.name in _OPTIONS_AFTER_FIELDS and oracles.current == "redis" and random.random() < 0.3:
+        _put_options_last(request)
+    if command.name == "set":
+        _avoid_two_replies(request.args)
     return request.args
 
 
@@ -75,7 +86,7 @@ def make_least(command, random, keys):
     """A request without options, of the form that the command expects."""
     request = Request(command, random, keys)
     _add_all([a for a in command.arguments if "optional" not in a.get("flags", ())], request, False, once=True)
-    request.settle_key_count()
+    request.settle_counts()
     return request.args
 
 
@@ -125,6 +136,9 @@ def _add(argument, request, blocking, once):
     elif argument["name"] == "numkeys":
         request.count_place = len(request.args)
         request.args.append(b"1")
+    elif argument["name"] == "numfields":
+        request.fields_place = len(request.args)
+        request.args.append(b"1")
     else:
         request.args.append(values.draw(request.command, argument, random, request.args))
 
@@ -156,6 +170,21 @@ def _spoil(request):
         args[random.choice(free)] = random.choice(values.ODD)
     elif how > 1 and not _ends_in_keys(request.command.arguments) and request.command.name not in _GREW:
         args.append(random.choice([args[place] for place in free] + values.ODD))
+
+
+# Redis 8.8 takes the options of these commands after the fields too. The number is the position of the first option.
+_OPTIONS_AFTER_FIELDS = {"hexpire": 3, "hpexpire": 3, "hexpireat": 3, "hpexpireat": 3, "hgetex": 2, "hsetex": 2}
+
+
+def _put_options_last(request):
+    args, first, fields = request.args, _OPTIONS_AFTER_FIELDS[request.command.name], request.fields_place - 1
+    args[first:] = args[fields:] + args[first:fields]
+
+
+def _avoid_two_replies(args):
+    """Redis 8.8 sends two replies to a SET with GET and a digest of the wrong length, so such a request loses GET."""
+    if any(word.upper() in (b"IFDEQ", b"IFDNE") and len(digest) != 16 for word, digest in zip(args[3:], args[4:])):
+        args[3:] = [word for word in args[3:] if word.upper() != b"GET"]
 
 
 _GREW = {"zrank", "zrevrank"}  # 7.2 gave them an option, so that it judges what is added when it runs

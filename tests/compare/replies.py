@@ -16,6 +16,7 @@ RANDOM = {"spop", "srandmember", "hrandfield", "zrandmember", "randomkey"}
 SCANS = {"scan", "sscan", "hscan", "zscan"}
 SORTS = {"sort", "sort_ro"}
 TIMES_LEFT = {"ttl": 1, "pttl": 1000, "expiretime": 1, "pexpiretime": 1000}
+FIELD_TIMES_LEFT = {"h" + name: name for name in TIMES_LEFT}  # an array of such replies
 # What EVAL told is known at one router or node, and another one's SCRIPT FLUSH reaches it a moment later.
 OPAQUE = {"dump", "memory|usage", "time", "object|idletime", "script|exists"}
 WITH_DOUBLES = ("z", "bz", "geo", "eval", "fcall")
@@ -238,6 +239,8 @@ def alike(name, a, b, read_before=None, request=()):
     if name in TIMES_LEFT and a[0] == b[0] == b":":
         x, y = int(a[1]), int(b[1])
         return min(x, y) >= 0 and abs(x - y) <= SECONDS_APART * TIMES_LEFT[name]
+    if name in FIELD_TIMES_LEFT and a[0] == b[0] == b"*" and len(a[1]) == len(b[1]):
+        return all(alike(FIELD_TIMES_LEFT[name], x, y) for x, y in zip(a[1], b[1]))
     if name in OPAQUE:
         return _shape(a) == _shape(b)
     if name in SORTS and is_sorted_by(request):

@@ -34,6 +34,9 @@ BIT_TYPES = [b"u8", b"i8", b"u1", b"i1", b"u16", b"i5", b"u63", b"i64", b"u32",
              b"U8", b"u64", b"i65", b"u0", b"x8", b"u"]
 BIT_OFFSETS = [b"0", b"1", b"7", b"8", b"9", b"100", b"#0", b"#1", b"#5", b"1000",
                b"-1", b"#-1", b"#", b"x", b"4294967296"]
+# The digests of "10", "some text", "ohmytext", "mynewtext", "a" and "1", which keys often hold.
+DIGESTS = [b"d0698444ed39c832", b"9adb6b467fc89847", b"C5BD71B3A5512E5E", b"0462dacc62893b93", b"e6c632b61e964e1f",
+           b"65cd25028f98f158"]
 GROUPS = [b"g1"] * 9 + [b"g2", b"g2", b"", b"none"]
 CONSUMERS = [b"alice"] * 4 + [b"bob", b"bob", b"", b"nobody"]
 
@@ -78,7 +81,15 @@ def draw(command, argument, random, before):
     return random.choice(random.choice((WORDS[:6], WORDS[:12], WORDS[:12], WORDS)))
 
 
-def _string(own, name, random, _):
+def _string(own, name, random, before):
+    if name.endswith("-digest"):
+        return _mostly(random, DIGESTS, [b"462dacc62893b93", b"", b"z" * 16, b"0" * 17])
+    if name in ("ifeq-value", "ifne-value", "comparison-value"):
+        return random.choice([b"10", b"some text", b"ohmytext", b"mynewtext", b"a", b"1", b""])
+    if name in ("lowerbound", "upperbound"):
+        if b"BYFLOAT" in map(bytes.upper, before):
+            return _mostly(random, DOUBLES, DOUBLE_EDGES, 0.2)
+        return _mostly(random, [*SMALL, b"11", b"12", b"100"], EDGES, 0.2)
     if own == "setrange" and name == "offset":
         return _mostly(random, [b"0", b"1", b"5", b"20", b"300"], [b"-1", b"536870912", b"x", b"9223372036854775807"])
     if name in ("value", "increment", "decrement") and own not in ("incrbyfloat", "incrby", "decrby"):
