@@ -87,6 +87,7 @@ void Coordinator::run_as_leader() {
   leader_.advance(locks_.time());
   reporter_.tick(locks_.time());
   ring_requests_.tick();
+  shared_.end_lapsed_hold();
   shared_.tick();
   shared_.replicate_crashes(quarantine_);
   const DigestMark& mark = state_.digest_mark();
@@ -394,10 +395,7 @@ int64_t Coordinator::replicas(std::span<const session::Place>) const {
 
 void Coordinator::run(LockRequest request) {
   const protocol::CommandSpec& command = *request.spec;
-  if (command.has(protocol::kManagesScripts) || command.has(protocol::kSetsForAll) ||
-      command.id == CommandId::ring_lift) {
-    return shared_.run(std::move(request));
-  }
+  if (SharedRequests::takes(command)) return shared_.run(std::move(request));
   if (command.id == CommandId::ring || command.id == CommandId::lock) {
     const std::string_view unknown = request.command().args[1].substr(0, 128);
     return replies_.error(request.origin, concat("ERR unknown subcommand '", unknown, "'. See COMMAND DOCS."));

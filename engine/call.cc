@@ -89,7 +89,7 @@ void Call::publish(OpCode code, std::string_view channel, std::string_view messa
 Entry* Call::find_as_stored(const Key& key) {
   step(key.text.size());
   Entry* entry = store.find(key);
-  if (entry == nullptr || !entry->expired(context.now)) return entry;
+  if (entry == nullptr || !entry->expired(context.expiry_time())) return entry;
   ++statistics.expired;
   statistics.expired_elements += entry->elements_expired_with_key(context.now);
   if (context.events != 0) ops.mark(key.slot);
@@ -121,7 +121,7 @@ bool Call::is_type_or_absent(const Entry* entry, ValueType type) {
 }
 
 void Call::set(const Key& key, std::string_view text, Millis deadline) {
-  if (deadline <= context.now) {
+  if (deadline <= context.expiry_time()) {
     if (store.find(key) != nullptr) remove(key);
     return;
   }
@@ -150,7 +150,7 @@ void Call::set_integer(const Key& key, int64_t value, Millis deadline) {
 void Call::put(const Key& key, ValueType type, Value value, Millis deadline) {
   const bool replaces = store.find(key) != nullptr;
   store.put(key, type, value, deadline);
-  if (deadline <= context.now) {
+  if (deadline <= context.expiry_time()) {
     store.remove(key);
     if (replaces) ops.add(key.slot, {OpCode::drop, key.db, key.text, {}});
     return;
@@ -181,7 +181,7 @@ void Call::create(const Key& key, ValueType type) {
 }
 
 void Call::set_deadline(const Key& key, Millis deadline) {
-  if (deadline <= context.now) return remove(key);
+  if (deadline <= context.expiry_time()) return remove(key);
   store.set_deadline(key, deadline);
   scratch.clear();
   ByteWriter{scratch}(deadline);

@@ -50,6 +50,8 @@ struct ExecContext {
   Millis now = 0;  // wall time of this execution; never less than at an earlier execution on the same slots
   // How far the clients' wall clock is ahead of `now`: locks have a time of their own.
   Millis wall_ahead = 0;
+  // While an import holds expiry, no later deadline counts as passed [import-holds-expiry].
+  Millis expiry_stops_at = INT64_MAX;
   Random* random = nullptr;  // not owned; RANDOMKEY
   uint8_t db = 0;
   // The slot of the command's keys by the placement rules. Without it the engine uses Redis' rule.
@@ -86,6 +88,9 @@ struct ExecContext {
   AbsentKeys* found_absent = nullptr;
   bool protects = true;      // false where nothing is evicted: no key becomes protected [protected-keys]
   bool joins_slots = false;  // the ops of all slots take effect together, so RENAME and COPY may cross slots
+
+  // A key or field has expired when its deadline is not later than this. Everything else goes by `now`.
+  [[nodiscard]] Millis expiry_time() const { return std::min(now, expiry_stops_at); }
 };
 
 struct DatabaseOptions {
@@ -117,7 +122,7 @@ class Database {
   Database& operator=(const Database&) = delete;
 
   // Runs one command: writes its reply, and adds its changes to `ops` (none are added when nothing changed). The
-  // changes are in the database when this returns. A key that has expired by context.now counts as absent: the command
+  // changes are in the database when this returns. A key that has expired counts as absent: the command
   // removes it, and adds a drop before its own ops. Arguments longer than kStringBytesMax are refused. The ops may
   // have any length (engine/change/pieces.h). REQUIRES: the command is one that runs in the engine (runs()),
   // arity_fits(), context.db < kDatabaseCount.

@@ -64,7 +64,7 @@ struct TravellingKey {
 
   // Any command removes a key that has expired, and tells of that.
   void expire(Ops& ops) const {
-    if (database.deadline_of(slot, name, db) > context.now) return;
+    if (database.deadline_of(slot, name, db) > context.expiry_time()) return;
     std::string ignored;
     protocol::ReplyWriter writer(ignored, protocol::RespVersion::resp2);
     const std::string_view args[] = {"EXISTS", name};

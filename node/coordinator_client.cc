@@ -71,6 +71,8 @@ void CoordinatorClient::on_shared(const protocol::Shared& said) {
   store_.scripts.learn(said.scripts);
   if (view_.quarantine.follow(said.crashes)) abort_quarantined();
   view_.paused_until = said.pause_ms == 0 ? 0 : view_.now.mono + said.pause_ms * kMicrosPerMilli;
+  view_.token_generation = said.token_generation;
+  store_.expiry_stop.follow(said.expiry_stops_at, view_.serving() ? view_.key_time() : 0);
 }
 
 void CoordinatorClient::on_crash_report(std::string_view payload) {

@@ -263,7 +263,9 @@ std::string Node::why_gone() const {
 Micros Node::next_expiry() const {
   if (store_.database() == nullptr) return kNever;
   const Millis now = view_.key_time();
-  const Millis left = std::clamp(store_.database()->earliest_deadline(), now, now + kExpirySleepMsMax) - now;
+  const Millis earliest = store_.database()->earliest_deadline();
+  const Millis due = earliest > store_.expiry_stop.at() ? engine::kNoDeadline : earliest;
+  const Millis left = std::clamp(due, now, now + kExpirySleepMsMax) - now;
   return std::max(expire_at_, std::min(view_.now.mono + left * kMicrosPerMilli, store_.chains().senders().next_due()));
 }
 
@@ -274,7 +276,7 @@ void Node::expire() {
   if (!view_.serving() || !view_.table.has_ranges()) return;
   store_.database()->note_time(view_.key_time());
   if (view_.now.mono < view_.paused_until) return;  // as in Redis [still-export]
-  if (store_.database()->earliest_deadline() > view_.key_time()) return;
+  if (store_.database()->earliest_deadline() > store_.expiry_stop.limit(view_.key_time())) return;
   const std::vector<protocol::SlotRange> headed = store_.chains().headed(view_.table.headed_by(view_.self));
   if (headed.empty()) return;
   if (store_.expire(store_.busy.idle_slots(headed), view_.key_time(), kExpiredKeysPerTurnMax) ==
@@ -330,7 +332,7 @@ void Node::check_memory() {
 void Node::check_rules() {
   if (store_.busy.any()) return;
   moved_keys_check_.work(store_.database(), store_.chains(), view_.table.placement(), kCheckedKeysPerTurnMax,
-                         view_.key_time());
+                         store_.expiry_stop.limit(view_.key_time()));
 }
 
 // Tells clients that wait in blocking commands whose turn it is.

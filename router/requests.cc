@@ -107,6 +107,7 @@ void Requests::start(const session::ClientRequest& request, Micros deadline) {
     return diagnostics_.explain(request, placing().place_of(request.args[1]), replica_reads_allowed_);
   }
   if (protocol::is_backup(command.id)) return exports_.request(request, deadline);
+  if (command.id == protocol::CommandId::ring_expiry) return expiry_holds_.request(request, deadline);
   if (command.has(protocol::kAllRouters)) {
     return operations_.begin(operations_.make<EveryRouter>(request, deadline, other_routers_));
   }

@@ -12,6 +12,7 @@
 
 #include "router/backpressure.h"
 #include "router/diagnostics.h"
+#include "router/export/expiry_holds.h"
 #include "router/export/exports.h"
 #include "router/peer/other_routers.h"
 #include "router/script/contended_keys.h"
@@ -55,6 +56,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
   void client_gone(session::ClientId client) override {
     stop_waiting(client);
     exports_.forget(client);
+    expiry_holds_.forget(client);
   }
   [[nodiscard]] bool must_poll(const protocol::CommandSpec& command,
                                std::span<const std::string_view> args) const override;
@@ -116,6 +118,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
   OtherRouters& other_routers_;
   Diagnostics& diagnostics_;
   Exports exports_{clients_, operations_};
+  ExpiryHolds expiry_holds_{operations_};
   bool replica_reads_allowed_ = true;  // whether the setting read-from is "any", as of this turn
   std::vector<std::string> lock_prefixes_;
   Plan plan_;

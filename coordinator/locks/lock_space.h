@@ -38,6 +38,8 @@ inline constexpr uint64_t kAddressedLocksMax = 1'000'000;
 inline constexpr size_t kExpiredPerEntryMax = 2'000;  // approximately: all locks of one millisecond expire together
 inline constexpr size_t kRemovalPlaces = 4096;
 inline constexpr int kTokenGenerationShift = 40;  // tokens stay below 2^53 up to generation 8191 [token-counter]
+// Tokens can be raised above this number at most, which leaves half of the generations to recoveries [tokens-go-on].
+inline constexpr uint64_t kRaisedTokenMax = (uint64_t{1} << 52) - 1;
 
 // The fields that earlier releases did not write into snapshots.
 struct LockSnapshotForm {
@@ -70,6 +72,13 @@ class LockSpace {
   // Applies an entry, and records the answers to its numbered requests. The error says that it does not fit the state.
   [[nodiscard]] Result<AppliedBatch> apply(uint64_t index, const LockBatch& batch, uint64_t lock_count_max,
                                            DeduplicationTable& answers);
+  // Continues with the tokens of the generation after that of `above`, unless the next token is greater already.
+  // Returns whether that has changed anything. REQUIRES: above <= kRaisedTokenMax.
+  bool raise_tokens(uint64_t above) {
+    if (token_ >= above) return false;
+    token_ = ((above >> kTokenGenerationShift) + 1) << kTokenGenerationShift;
+    return true;
+  }
   // Frees the memory of about `locks_max` locks or elements that are gone. It is not replicated.
   void free_some(size_t locks_max);
   [[nodiscard]] bool has_garbage() const { return !dropped_.empty() || database_->garbage_bytes() > 0; }
@@ -79,6 +88,7 @@ class LockSpace {
   [[nodiscard]] uint64_t count_without_ttl() const;
   [[nodiscard]] uint64_t bytes() const { return bytes_; }  // that count against kLockBytesMax
   [[nodiscard]] uint64_t last_token() const { return token_; }
+  [[nodiscard]] uint64_t token_generation() const { return token_ >> kTokenGenerationShift; }
   [[nodiscard]] uint64_t last_place() const { return place_; }
   // The earliest time at which a lock or an element expires; INT64_MAX for never.
   [[nodiscard]] Millis earliest_deadline() const { return database_->earliest_deadline(); }

@@ -82,7 +82,7 @@ void ClusterFounder::recover(const LockRequest& request) {
   const Micros wait =
       std::max(recovery->lease_us, env_.micros(Setting::lease_ms)) + env_.micros(Setting::drift_margin_ms);
   recovery_ = PendingRecovery{request.origin, recover_entry(*recovery, founding_entry()), env_.now.mono + wait};
-  env_.log.warning(concat("an operator bootstraps generation ", recovery->table.generation + 1,
+  env_.log.warning(concat("an operator bootstraps generation ", recovery->generation,
                           " of the cluster from cluster map ", recovery->table.version,
                           "; all earlier locks are lost"));
 }

@@ -60,8 +60,6 @@ Status check_newest(const TableMessage& newest) {
   if (newest.stopped) {
     return refused("the cluster was shut down gracefully, so its nodes hold no data in memory that could be recovered");
   }
-  if (newest.generation >= kGenerationMax)
-    return refused("the cluster has reached the last generation that fits into a fencing token");
   return {};
 }
 
@@ -78,12 +76,17 @@ Result<Recovery> evaluate_statements(std::span<const std::string_view> statement
   Recovery recovery;
   recovery.table = newest_of(parsed);
   if (Status usable = check_newest(recovery.table); !usable.ok()) return usable;
+  uint64_t last_generation = recovery.table.generation;
   std::map<Incarnation, const TableStatement*> asked;
   for (const TableStatement& statement : parsed) {
     if (Status usable = check_statement(statement, recovery.table); !usable.ok()) return usable;
     recovery.lease_us = std::max(recovery.lease_us, statement.lease_us);
+    last_generation = std::max(last_generation, statement.token_generation);  // [tokens-go-on]
     asked[statement.incarnation] = &statement;
   }
+  if (last_generation >= kGenerationMax)
+    return refused("the cluster has reached the last generation that fits into a fencing token");
+  recovery.generation = last_generation + 1;
   std::set<MemberId> present;
   for (const protocol::TableMember& member : recovery.table.members) {
     if (asked.contains(member.incarnation)) present.insert(member.id);
@@ -112,7 +115,7 @@ Result<Recovery> evaluate_statements(std::span<const std::string_view> statement
 RecoverEntry recover_entry(const Recovery& recovery, FoundEntry own) {
   RecoverEntry entry{std::move(own), recovery.table};
   entry.found.cluster_id = recovery.table.cluster_id;
-  entry.found.generation = recovery.table.generation + 1;
+  entry.found.generation = recovery.generation;
   entry.found.hash_seed = recovery.table.hash_seed;
   entry.found.copies = recovery.table.copies;
   entry.found.lock_prefixes = recovery.table.lock_prefixes;
@@ -122,7 +125,7 @@ RecoverEntry recover_entry(const Recovery& recovery, FoundEntry own) {
 std::string recovery_json(const Recovery& recovery) {
   RecoveryReport report;
   report.cluster_id = hex(recovery.table.cluster_id);
-  report.generation = recovery.table.generation + 1;
+  report.generation = recovery.generation;
   report.version = recovery.table.version;
   report.lease_ms = recovery.lease_us / kMicrosPerMilli;
   report.stated = recovery.stated;

@@ -23,6 +23,7 @@ inline constexpr uint64_t kGenerationMax = 8191;  // lock tokens stay below 2^53
 struct Recovery {
   using Node = RecoveryReport::Node;
   protocol::TableMessage table;                // the first table
+  uint64_t generation = 0;                     // the next one
   std::vector<Node> stated;                    // nodes whose statements were given
   std::vector<Node> silent;                    // nodes that hold slots by the table and gave no statement
   std::vector<protocol::SlotRange> uncovered;  // slots that none of the stated nodes holds

@@ -60,6 +60,10 @@ constexpr std::string_view kRingHelp[] = {
     "    Return the cluster map as bytes for RING RECOVER. A node returns the newest map that it has applied.",
     "RECOVER PLAN | FOUND | FOUND-ANYWAY <statement> [...]",
     "    Bootstrap new coordinators from the nodes' replies to RING TABLE, after all were lost. See chainring recover.",
+    "EXPIRY HOLD|CHECK|RESUME",
+    "    Keep all keys from expiring while this connection to a router imports data.",
+    "TOKENS [ABOVE <token>]",
+    "    Return an upper bound of the fencing tokens, or make all later tokens greater than a number.",
     "SHUTDOWN",
     "    Shut down the whole cluster gracefully. OK means that the nodes have saved their slots, unless save-on-stop "
     "is off. Then stop the processes.",

@@ -5,6 +5,25 @@
 #include "base/text.h"
 
 namespace chainring::coordinator {
+namespace {
+
+Result<RaiseTokensEntry> plan_raise(std::span<const std::string_view> args) {
+  if (args.size() != 4 || !equals_ignoring_case(args[2], "above")) {
+    return Status(ErrorCode::invalid_argument, std::string(protocol::errors::kSyntax));
+  }
+  const auto above = parse_uint(args[3]);
+  if (!above) return Status(ErrorCode::invalid_argument, "ERR the token is not an integer or out of range");
+  return RaiseTokensEntry{*above};
+}
+
+}  // namespace
+
+bool SharedRequests::takes(const protocol::CommandSpec& command) {
+  using protocol::CommandId;
+  return command.has(protocol::kManagesScripts) || command.has(protocol::kSetsForAll) ||
+         command.id == CommandId::ring_lift || command.id == CommandId::ring_expiry ||
+         command.id == CommandId::ring_tokens;
+}
 
 // Of all nodes; nullptr when none has told one.
 const protocol::RunningFunction* SharedRequests::longest_function() const {
@@ -30,6 +49,13 @@ void SharedRequests::run(LockRequest request) {
   };
   if (request.spec->id == protocol::CommandId::ring_lift)
     return propose(plan_lift(request.command().args[2], locks_.time()));
+  if (request.spec->id == protocol::CommandId::ring_expiry)
+    return propose(plan_hold(request.command().args, locks_.time(), group_.clock().at(env_.now)));
+  if (request.spec->id == protocol::CommandId::ring_tokens) {
+    if (request.command().args.size() > 2) return propose(plan_raise(request.command().args));
+    const uint64_t bound = ((state_.locks().token_generation() + 1) << kTokenGenerationShift) - 1;
+    return replies_.done(request.origin, concat(':', bound, "\r\n"));
+  }
   if (request.spec->has(protocol::kSetsForAll)) return propose(plan_settings(request.command(), locks_.time()));
   propose(plan_scripts(request.command(), state_.scripts().catalogue()));
 }
@@ -61,7 +87,7 @@ void SharedRequests::applied(raft::Index index, const LockOutcome& outcome) {
   // Also when this entry changed nothing: an earlier one may have, which a leader before this one did not answer.
   const bool lifts = request.spec->id == protocol::CommandId::ring_lift;
   if (lifts) env_.log.info(concat("an operator has lifted a quarantine: RING LIFT ", request.command().args[2]));
-  if (!lifts && !takes_scripts_back(request.spec->id) && !request.spec->has(protocol::kSetsForAll)) {
+  if (request.spec->has(protocol::kManagesScripts) && !takes_scripts_back(request.spec->id)) {
     return replies_.done(request.origin, reply);
   }
   const Micros until = leases_.all_expired_at(env_.now.mono);
@@ -88,6 +114,8 @@ protocol::Shared SharedRequests::shared() const {
   said.settings = settings.settings();
   said.resets = settings.resets();
   said.crashes = state_.crashes().reports(group_.leading() ? locks_.time() : state_.lock_time());
+  said.expiry_stops_at = state_.expiry_hold().stops_at();
+  said.token_generation = state_.locks().token_generation();
   return said;
 }
 
@@ -122,6 +150,15 @@ void SharedRequests::end_pause_after_restart() {
   env_.log.info("the cluster has been restarted, which ends the CLIENT PAUSE from before the restart");
 }
 
+// Heartbeats give the leader a turn often enough, so this needs no timer.
+void SharedRequests::end_lapsed_hold() {
+  if (!state_.expiry_hold().has_run_out(locks_.time()) || group_.is_pending(lapse_index_)) return;
+  const auto index = group_.propose(ExpiryHoldEntry{HoldVerb::lapse, locks_.time()});
+  if (!index) return;
+  lapse_index_ = *index;
+  env_.log.warning("the hold on expiry was not renewed in time, so keys expire again");
+}
+
 void SharedRequests::tick() {
   const auto all_nodes_know = [this](uint64_t revision) {
     return std::ranges::all_of(state_.ring().members(), [&](const Member& member) {
@@ -148,6 +185,7 @@ Micros SharedRequests::next_tick() const {
 
 void SharedRequests::resign() {
   unpause_index_ = 0;
+  lapse_index_ = 0;
   proposed_crash_ = 0;
   for (const auto& [index, one] : std::exchange(proposed_, {})) replies_.answer(one.origin, ReplyStatus::unsettled, {});
   for (const SharedAnswer& one : std::exchange(answers_, {})) replies_.answer(one.origin, ReplyStatus::unsettled, {});

@@ -1,6 +1,6 @@
 // What all processes share: scripts and functions [shared-scripts], what clients set for all at a router
-// [shared-settings], and the requests that are refused after a crash [crash-once]. The leader proposes the commands,
-// and sends the outcome to nodes and routers.
+// [shared-settings], the requests that are refused after a crash [crash-once], and what an import asks for
+// [import-holds-expiry, tokens-go-on]. The leader proposes the commands, and sends the outcome to nodes and routers.
 //
 // Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once
@@ -19,13 +19,15 @@ class SharedRequests {
                  const LeaseBook& leases, const LockService& locks)
       : env_(env), state_(state), group_(group), peers_(peers), replies_(replies), leases_(leases), locks_(locks) {}
 
-  // REQUIRES: the command has kManagesScripts or kSetsForAll, or is RING LIFT.
+  [[nodiscard]] static bool takes(const protocol::CommandSpec& command);
+  // REQUIRES: takes() the command.
   void run(LockRequest request);
   // Proposes the next report that this coordinator has heard and the log lacks, or the removal of expired reports.
   // REQUIRES: this coordinator leads.
   void replicate_crashes(const session::Quarantine& heard);
   void applied(raft::Index index, const LockOutcome& outcome);
   void end_pause_after_restart();  // in each turn of a leader
+  void end_lapsed_hold();          // in each turn of a leader
   void tick();                     // answers the commands whose change all processes know
   [[nodiscard]] Micros next_tick() const;
   void resign();
@@ -59,6 +61,7 @@ class SharedRequests {
   std::vector<SharedAnswer> answers_;
   uint64_t sent_revision_ = 1;
   raft::Index unpause_index_ = 0;   // of the entry that end_pause_after_restart() has proposed
+  raft::Index lapse_index_ = 0;     // of the entry that end_lapsed_hold() has proposed
   raft::Index proposed_crash_ = 0;  // the last entry of replicate_crashes()
 };
 

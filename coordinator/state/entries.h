@@ -62,6 +62,8 @@ enum class EntryType : uint8_t {
   quarantine = 48,
   lock_batch = 49,
   found_with_rules = 56,
+  expiry_hold = 57,
+  raise_tokens = 58,
 };
 
 // Settings that an operator changes by restarting the coordinators with other values; the leader proposes its own.
@@ -416,6 +418,33 @@ struct SharedEntry {
   bool pauses_all = false;
   RequestTag tag = {};
   void fields(auto& a) { a(verb, time, settings, pause_until, pauses_all, tag); }
+};
+
+// Changes the hold on expiry [import-holds-expiry].
+enum class HoldVerb : uint8_t {
+  stop = 0,   // begins a hold: deadlines after `stops_at` do not count as passed
+  keep = 1,   // the nodes have removed all that expired by then, so no deadline counts as passed any more
+  renew = 2,  // changes only how long the hold lasts
+  end = 3,
+  lapse = 4,  // the leader ends the hold, unless it has been renewed beyond `time`
+};
+struct ExpiryHoldEntry {
+  static constexpr EntryType kType = EntryType::expiry_hold;
+  HoldVerb verb = HoldVerb::lapse;
+  Millis time = 0;      // the leader's lock time
+  uint64_t holder = 0;  // a number that the router has drawn
+  Millis length = 0;    // how long the hold lasts from `time` on
+  Millis stops_at = 0;  // of `stop`, by the time of keys
+  RequestTag tag = {};
+  void fields(auto& a) { a(verb, time, holder, length, stops_at, tag); }
+};
+
+// Makes all later fencing tokens greater than a number [tokens-go-on].
+struct RaiseTokensEntry {
+  static constexpr EntryType kType = EntryType::raise_tokens;
+  uint64_t above = 0;
+  RequestTag tag = {};
+  void fields(auto& a) { a(above, tag); }
 };
 
 // A request that crashed a process [crash-once]. The fields are as in protocol::CrashReport.

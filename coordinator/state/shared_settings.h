@@ -29,6 +29,7 @@ class SharedSettings {
   void note_changed_scripts(Millis time) {
     if (pause_left(time) > 0) ++revision_;
   }
+  void note_raised_tokens() { ++revision_; }
 
   // Grows with every change.
   [[nodiscard]] uint64_t revision() const { return revision_; }

@@ -8,7 +8,8 @@
 namespace chainring::coordinator {
 namespace {
 
-constexpr uint32_t kSnapshotFormat = 11;
+constexpr uint32_t kSnapshotFormat = 12;
+constexpr uint32_t kFormatWithoutHold = 11;     // no import could hold expiry
 constexpr uint32_t kFormatWithoutClients = 10;  // locks did not know their clients, and none was shared
 constexpr uint32_t kFormatWithoutLogs = 9;      // no longest lease, last loss, logs of nodes or crash reports
 constexpr uint32_t kFormatWithoutSeals = 8;     // no data was kept over a stop
@@ -76,7 +77,8 @@ Result<Applied> State::apply(uint64_t index, std::string_view entry) {
                         SettingsEntry, LongestLeaseEntry, RegisterEntry, MemberStatesEntry, IntentionEntry,
                         ActivationEntry, ShutdownEntry, ReshardEntry, ServeEmptyEntry, TargetEntry, GoalsEntry,
                         CoordinatorsEntry, StopLapsedEntry, RulesEntry, RulesOutcomeEntry, StopEntry, SealEntry,
-                        SavedEntry, LogsFoundEntry, CrashSealEntry, QuarantineEntry, FoundWithRulesEntry>(
+                        SavedEntry, LogsFoundEntry, CrashSealEntry, QuarantineEntry, FoundWithRulesEntry,
+                        ExpiryHoldEntry, RaiseTokensEntry>(
                  type, reader, [&](const auto& decoded) { return run(index, decoded, applied); })) {
     return corrupt(index, "it is malformed, or of a type that this program does not know");
   }
@@ -212,6 +214,21 @@ bool State::run(uint64_t index, const QuarantineEntry& entry, Applied& applied) 
   return true;
 }
 
+bool State::run(uint64_t index, const ExpiryHoldEntry& entry, Applied& applied) {
+  applied.shared = answer_once(index, entry.tag, [&] { return expiry_hold_.apply(entry); });
+  return true;
+}
+
+// The nodes have to hear of the tokens' new generation, because a recovery learns it from them [tokens-go-on].
+bool State::run(uint64_t index, const RaiseTokensEntry& entry, Applied& applied) {
+  applied.shared = answer_once(index, entry.tag, [&]() -> std::string {
+    if (entry.above > kRaisedTokenMax) return "-ERR the token is too large: it must be below 2^52\r\n";
+    if (locks_.raise_tokens(entry.above)) shared_settings_.note_raised_tokens();
+    return "+OK\r\n";
+  });
+  return true;
+}
+
 bool State::restarted_since_pause() const {
   bool has_new_node = false;
   for (const Member& member : ring_.members()) {
@@ -261,7 +278,7 @@ void State::write_tail(ByteWriter& out) const {
   out(shared_settings_);
   out(ring_.place_sizes(), ring_.stop());
   ring_.write_newest_fields(out);
-  out(last_member_at_pause_, crashes_, quarantine_time_);
+  out(last_member_at_pause_, crashes_, quarantine_time_, expiry_hold_);
 }
 
 std::string State::snapshot() const {
@@ -335,6 +352,7 @@ Status State::restore(std::string_view snapshot) {
     reader(restored.last_member_at_pause_, restored.crashes_);
   }
   if (format > kFormatWithoutClients) reader(restored.quarantine_time_);
+  if (format > kFormatWithoutHold) reader(restored.expiry_hold_);
   if (!reader.complete()) return corrupt_snapshot("is malformed");
   *this = std::move(restored);
   return {};

@@ -18,6 +18,7 @@
 #include "coordinator/locks/lock_space.h"
 #include "coordinator/state/crash_list.h"
 #include "coordinator/state/entries.h"
+#include "coordinator/state/expiry_hold.h"
 #include "coordinator/state/ring_state.h"
 #include "coordinator/state/script_space.h"
 #include "coordinator/state/shared_settings.h"
@@ -64,14 +65,15 @@ class State {
   // For the leader, which rolls back what it changes.
   [[nodiscard]] LockSpace& locks() { return locks_; }
   // The greatest lock time that the log has [lock-time].
-  [[nodiscard]] Millis lock_time() const { return std::max(locks_.time(), quarantine_time_); }
+  [[nodiscard]] Millis lock_time() const { return std::max({locks_.time(), quarantine_time_, expiry_hold_.time()}); }
   [[nodiscard]] const ScriptSpace& scripts() const { return scripts_; }
   [[nodiscard]] const SharedSettings& shared_settings() const { return shared_settings_; }
   [[nodiscard]] const CrashList& crashes() const { return crashes_; }
+  [[nodiscard]] const ExpiryHold& expiry_hold() const { return expiry_hold_; }
   // Grows when something changes that all processes have to know of: what was loaded is taken back, or they get other
   // settings. Never 0.
   [[nodiscard]] uint64_t shared_revision() const {
-    return scripts_.revision() + shared_settings_.revision() + crashes_.revision();
+    return scripts_.revision() + shared_settings_.revision() + crashes_.revision() + expiry_hold_.revision();
   }
   // Whether the whole cluster has been restarted since the last CLIENT PAUSE [pause-ends-at-restart]: a node with a
   // place in the ring runs, every such node has registered since then, and no running node holds a slot yet.
@@ -121,6 +123,8 @@ class State {
   bool run(uint64_t index, const ScriptsEntry& entry, Applied& applied);
   bool run(uint64_t index, const SharedEntry& entry, Applied& applied);
   bool run(uint64_t index, const QuarantineEntry& entry, Applied& applied);
+  bool run(uint64_t index, const ExpiryHoldEntry& entry, Applied& applied);
+  bool run(uint64_t index, const RaiseTokensEntry& entry, Applied& applied);
   template <class Run>
   [[nodiscard]] LockOutcome answer_once(uint64_t index, const RequestTag& tag, Run&& execute);
   // For an entry of a released program: stores the answers that it carries, and calls `execute` unless the request has
@@ -136,6 +140,7 @@ class State {
   SharedSettings shared_settings_;
   MemberId last_member_at_pause_ = kNoMember;  // the newest member when the last CLIENT PAUSE was applied
   CrashList crashes_;
+  ExpiryHold expiry_hold_;
   DeduplicationTable answers_;
   uint64_t digest_ = 0;
   DigestMark mark_;

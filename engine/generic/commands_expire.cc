@@ -60,7 +60,8 @@ void expire_at(Call& call, int64_t unit_ms, Millis base) {
   const Key key = call.key(1);
   const Entry* entry = call.find(key);
   if (entry == nullptr || !conditions_hold(conditions, *entry, deadline)) return call.reply.integer(0);
-  call.set_deadline(key, deadline);
+  // A time to live of zero or less deletes the key even while expiry is held [import-holds-expiry].
+  call.set_deadline(key, base == call.context.now && deadline <= base ? 0 : deadline);
   call.reply.integer(1);
 }
 
@@ -75,7 +76,7 @@ void reply_deadline(Call& call, int64_t unit_ms, Millis base) {
   const Entry* entry = call.find_to_read(call.key(1), Call::Use::leave);
   if (entry == nullptr) return call.reply.integer(kNoKey);
   if (!entry->has_deadline()) return call.reply.integer(kForEver);
-  const int64_t left = entry->deadline() - base;
+  const int64_t left = std::max<int64_t>(entry->deadline() - base, 0);  // a held deadline may have passed
   // To the nearest second; the largest deadlines leave no room to add before the division.
   call.reply.integer(unit_ms == 1 ? left : left / unit_ms + (left % unit_ms >= unit_ms / 2));
 }

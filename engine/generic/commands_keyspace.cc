@@ -29,7 +29,7 @@ void for_each_keyspace(const Call& call, Visit&& visit) {
 
 bool has_expired(const Call& call, const Entry& entry) {
   const ExecContext& context = call.context;
-  if (!entry.expired(context.now)) return false;
+  if (!entry.expired(context.expiry_time())) return false;
   return context.time_of_key == nullptr || entry.expired((*context.time_of_key)(entry.key()));
 }
 

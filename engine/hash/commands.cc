@@ -10,14 +10,15 @@ namespace chainring::engine {
 const Entry* find_hash(Call& call, const Key& key, size_t first, size_t step, bool& fails) {
   const Entry* entry = call.find(key);
   fails = !call.is_type_or_absent(entry, ValueType::hash);
-  if (fails || entry == nullptr || HashValue::next_deadline(entry->value()) > call.context.now) return entry;
+  if (fails || entry == nullptr || HashValue::next_deadline(entry->value()) > call.context.expiry_time()) return entry;
   const HashValue hash(call.store.context(), entry->value());
   TextList expired;
   for (size_t i = first; i < call.args.size(); i += step) {
     call.step();
     HashValue::Field found;
     IntegerText scratch;
-    if (hash.find(call.args[i], found, scratch) && found.deadline <= call.context.now) expired.add(call, call.args[i]);
+    if (hash.find(call.args[i], found, scratch) && found.deadline <= call.context.expiry_time())
+      expired.add(call, call.args[i]);
   }
   if (expired.count() > 0) call.change(key, kHashRemove, expired.texts());
   call.statistics.expired_elements += expired.count();
@@ -32,8 +33,8 @@ const Entry& hash_to_fill(Call& call, const Key& key, const Entry* entry) {
 
 void remove_if_expired(Call& call, const Key& key) {
   const Entry* entry = call.store.find(key);
-  if (entry->elements() > 0 && !entry->expired(call.context.now)) return;
-  call.statistics.expired_elements += entry->elements_expired_with_key(call.context.now);
+  if (entry->elements() > 0 && !entry->expired(call.context.expiry_time())) return;
+  call.statistics.expired_elements += entry->elements_expired_with_key(call.context.expiry_time());
   call.remove(key);
 }
 

@@ -53,7 +53,7 @@ class Decisions {
     if (!find_field(call_, entry_, field, found, scratch)) return false;
     const auto decided = deadlines_.find(field);
     if (decided != deadlines_.end()) found.deadline = decided->second;
-    return found.deadline > call_.context.now;
+    return found.deadline > call_.context.expiry_time();
   }
   void decide(std::string_view field, Millis deadline) {
     deadlines_[field] = deadline;
@@ -65,7 +65,7 @@ class Decisions {
   void apply(const Key& key, Millis deadline) {
     if (changed_.count() == 0) return;
     for (; !deadlines_.empty(); call_.step()) deadlines_.erase(deadlines_.begin());
-    if (deadline <= call_.context.now) {
+    if (deadline <= call_.context.expiry_time()) {
       call_.change(key, kHashRemove, changed_.texts());
     } else {
       call_.scratch.clear();
@@ -106,7 +106,7 @@ void expire_fields_at(Call& call, int64_t unit_ms, Millis base) {
       call.reply.integer(kConditionFails);
     } else {
       decisions.decide(field, *deadline);
-      call.reply.integer(*deadline <= call.context.now ? kDeleted : kExpires);
+      call.reply.integer(*deadline <= call.context.expiry_time() ? kDeleted : kExpires);
     }
   }
   decisions.apply(key, *deadline);
@@ -131,7 +131,8 @@ void reply_field_deadlines(Call& call, int64_t unit_ms, Millis base) {
     } else if (found.deadline == kNoDeadline) {
       call.reply.integer(kNoFieldDeadline);
     } else {
-      call.reply.integer((found.deadline - base + unit_ms - 1) / unit_ms);  // seconds are rounded up
+      const Millis left = std::max<Millis>(found.deadline - base, 0);  // a held deadline may have passed
+      call.reply.integer((left + unit_ms - 1) / unit_ms);              // seconds are rounded up
     }
   }
 }
@@ -225,7 +226,7 @@ void hsetex(Call& call) {
   const auto append_texts = [&](size_t step) {
     for (size_t i = 0; i < options->fields.size(); i += step) call.append_with_length(call.scratch, options->fields[i]);
   };
-  if (options->deadline && *options->deadline <= call.context.now) {  // the fields would be deleted at once
+  if (options->deadline && *options->deadline <= call.context.expiry_time()) {  // the fields would be deleted at once
     if (entry == nullptr) return;
     call.scratch.clear();
     append_texts(2);
@@ -257,7 +258,8 @@ std::optional<Millis> parse_field_deadline(Call& call, size_t arg, int64_t unit_
     call.invalid_expire();
     return std::nullopt;
   }
-  return at * unit_ms + base;
+  // A time to live of zero deletes the field even while expiry is held [import-holds-expiry].
+  return at == 0 && base == call.context.now ? 0 : at * unit_ms + base;
 }
 
 void register_hash_deadline_commands(Dispatch& dispatch) {

@@ -18,7 +18,7 @@ const Entry* find_hash_to_read(Call& call, bool& fails) {
 bool find_field(Call& call, const Entry* entry, std::string_view field, HashValue::Field& found, IntegerText& scratch) {
   call.step(field.size());
   return entry != nullptr && HashValue(call.store.context(), entry->value()).find(field, found, scratch) &&
-         found.deadline > call.context.now;
+         found.deadline > call.context.expiry_time();
 }
 
 namespace {
@@ -29,7 +29,7 @@ using protocol::CommandId;
 uint64_t live_fields(const Call& call, const Entry* entry) {
   if (entry == nullptr) return 0;
   uint64_t expired = 0;
-  HashValue::visit_expired(entry->value(), call.context.now, [&](std::string_view) {
+  HashValue::visit_expired(entry->value(), call.context.expiry_time(), [&](std::string_view) {
     ++expired;
     return true;
   });
@@ -39,7 +39,7 @@ uint64_t live_fields(const Call& call, const Entry* entry) {
 // All of them, one after the other.
 class LiveFields {
  public:
-  LiveFields(const Call& call, const Entry& entry) : now_(call.context.now), fields_(entry.value()) {}
+  LiveFields(const Call& call, const Entry& entry) : now_(call.context.expiry_time()), fields_(entry.value()) {}
   bool next(HashValue::Field& field) {
     while (fields_.next(field)) {
       if (field.deadline > now_) return true;
@@ -128,7 +128,7 @@ HashValue::Field random_field(const Call& call, const Entry& entry, HashScratch&
   const HashValue hash(call.store.context(), entry.value());
   for (int tries = 0; tries < kTriesMax; ++tries) {
     const HashValue::Field field = hash.random(*call.context.random, scratch);
-    if (field.deadline > call.context.now) return field;
+    if (field.deadline > call.context.expiry_time()) return field;
   }
   LiveFields all(call, entry);
   HashValue::Field field;
@@ -211,7 +211,7 @@ void hscan(Call& call) {
   NameMatcher matcher(scan.pattern);
   TextList matching;
   const auto take = [&](const HashValue::Field& field) {
-    if (field.deadline <= call.context.now || !matcher.matches(field.field)) return;
+    if (field.deadline <= call.context.expiry_time() || !matcher.matches(field.field)) return;
     if (matching.texts().size() > call.context.reply_bytes_max) return;  // an error in any case
     matching.add(call, field.field);
     if (!scan.no_values) matching.add(call, field.value);

@@ -80,7 +80,7 @@ class RdbBulk {
   RdbWriter writer_;
 };
 
-FieldClock field_clock(const Call& call) { return {call.context.now, call.context.wall_ahead}; }
+FieldClock field_clock(const Call& call) { return {call.context.expiry_time(), call.context.wall_ahead}; }
 
 void dump(Call& call) {
   const Entry* entry = call.find_to_read(call.key(1), Call::Use::leave);
@@ -138,7 +138,7 @@ class SlotExport {
       if (stopped_) return position;
       last = position;
       bulk_.writer().steps().step();
-      if (entry->expired(call_.context.now)) continue;
+      if (entry->expired(call_.context.expiry_time())) continue;
       if (std::exchange(selected_, db) != db) write_select(bulk_.writer(), db);
       key_ = entry->key();
       ++keys_;
@@ -248,7 +248,7 @@ void restore(Call& call) {
   const bool is_string = value.type == ValueType::string;
   call.expect_change(is_string ? 0 : builder.elements(), is_string ? value.text.size() : builder.bytes());
   if (present) call.remove(key);
-  if (deadline <= call.context.now || (!is_string && builder.is_empty())) return call.reply.ok();
+  if (deadline <= call.context.expiry_time() || (!is_string && builder.is_empty())) return call.reply.ok();
   if (is_string) {
     call.set(key, value.text, deadline);
   } else {

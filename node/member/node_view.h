@@ -50,6 +50,7 @@ struct NodeView {
   MemberId self = kNoMember;
   uint64_t shared_revision = 0;    // of the cluster-wide settings [shared-settings]
   Micros paused_until = 0;         // when the routers' CLIENT PAUSE ends
+  uint64_t token_generation = 0;   // a recovery has to begin above it [tokens-go-on]
   session::Quarantine quarantine;  // requests that have crashed a process [crash-once]
 };
 

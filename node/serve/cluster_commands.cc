@@ -32,9 +32,9 @@ void ClusterCommands::follow_table() {
 }
 
 void ClusterCommands::answer_ring_table(const session::ClientRequest& request) {
-  const protocol::TableStatement statement{protocol::kWireVersion,           view_.identity.id,
-                                           view_.identity.incarnation,       view_.lease.length(),
-                                           view_.lease.left(view_.now.mono), view_.table.message()};
+  const protocol::TableStatement statement{
+      protocol::kWireVersion,           view_.identity.id,     view_.identity.incarnation, view_.lease.length(),
+      view_.lease.left(view_.now.mono), view_.table.message(), view_.token_generation};
   std::string reply;
   protocol::ReplyWriter(reply, request.resp).bulk(encode(statement));
   clients_.complete(request.ticket, reply);

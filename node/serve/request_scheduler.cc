@@ -140,6 +140,12 @@ std::optional<Wait> RequestScheduler::run_command(Request& request, bool in_turn
     store_.committer.answer(request, 0, waits ? "-TRYAGAIN writes are still in flight\r\n" : "+OK\r\n");
     return request.source->after_try(request, true);
   }
+  if (is_export(request) && equals_ignoring_case(request.args[3], "purged")) {
+    const bool purged = store_.is_purged(request.slot, request.now);
+    store_.committer.answer(request, store_.chains().rests_on(request.slot, {}),
+                            purged ? "+OK\r\n" : "-TRYAGAIN expired keys are still being removed\r\n");
+    return request.source->after_try(request, true);
+  }
   if (command.routing == protocol::Routing::channel) {
     run_on_channels(request);
     return request.source->after_try(request, true);

@@ -309,6 +309,7 @@ bool Store::has_turn(const Execution& execution) {
 engine::ExecContext Store::context_for(const RequestContext& requested) const {
   engine::ExecContext context;
   context.now = chains_.execution_time(requested.slot, requested.now);
+  context.expiry_stops_at = expiry_stop.at();
   context.random = &random_;
   context.db = requested.db;
   context.slot = requested.slot;
@@ -381,7 +382,8 @@ void Store::watch(const Execution& execution) {
   expire_slot(slot, now);
   const Sequence needs = chains_.rests_on(slot, key_hashes_);
   reply_.clear();
-  protocol::ReplyWriter(reply_, execution.resp).bulk(watches.watch(execution, key_hashes_, needs, now));
+  protocol::ReplyWriter(reply_, execution.resp)
+      .bulk(watches.watch(execution, key_hashes_, needs, expiry_stop.limit(now)));
   committer.reply_when(slot, needs, execution.to, reply_);
 }
 
@@ -410,8 +412,8 @@ bool Store::execute(const protocol::Transaction& transaction, const RequestConte
   context.may_keep_results = true;
   std::vector<uint64_t> watched;
   Watches::add_watched_keys(transaction.marks, watched);
-  const bool may_run = transaction.marks.empty() ||
-                       (expire_slot(slot, context.now) && watches.unchanged(slot, transaction.marks, context.now));
+  const bool may_run = transaction.marks.empty() || (expire_slot(slot, context.now) &&
+                                                     watches.unchanged(slot, transaction.marks, context.expiry_time()));
   reply_.clear();
   ops_.clear();
   if (!may_run) {
@@ -453,6 +455,7 @@ void Store::execute_over(std::vector<protocol::SlotRange> slots, const Execution
   const auto time_of_key = time_of_keys(execution.now, nullptr);
   engine::ExecContext context;
   context.now = execution.now;
+  context.expiry_stops_at = expiry_stop.at();
   context.time_of_key = &time_of_key;
   context.random = &random_;
   context.db = execution.db;
@@ -465,11 +468,17 @@ void Store::execute_over(std::vector<protocol::SlotRange> slots, const Execution
 }
 
 size_t Store::expire(std::span<const protocol::SlotRange> headed, Millis now, size_t keys_max) {
-  if (!database_ || database_->earliest_deadline() > now) return 0;
+  const Millis due = expiry_stop.limit(now);
+  if (!database_ || database_->earliest_deadline() > due) return 0;
   ops_.clear();
-  const size_t removed = database_->expire(locks_.without_locks({headed.begin(), headed.end()}), now, keys_max, ops_);
+  const size_t removed = database_->expire(locks_.without_locks({headed.begin(), headed.end()}), due, keys_max, ops_);
   committer.append_removals(ops_, now, kExpiredEvent);
   return removed;
+}
+
+// A transaction that has locked keys may have removed an expired one, and may still roll that back.
+bool Store::is_purged(Slot slot, Millis now) const {
+  return now >= expiry_stop.at() && !locks_.any(slot) && database_->earliest_deadline(slot, {}) > expiry_stop.at();
 }
 
 bool Store::expire_slot(Slot slot, Millis now) {

@@ -14,6 +14,7 @@
 #include "node/keys/provisional_changes.h"
 #include "node/store/defragmenter.h"
 #include "node/store/eviction.h"
+#include "node/store/expiry_stop.h"
 #include "node/store/long_executions.h"
 #include "protocol/slot_figures.h"
 #include "session/client/request_batch.h"
@@ -83,6 +84,9 @@ class Store final : private ChainObserver {
 
   // Removes expired keys from slots that this node heads, by records [head-expires]. Returns their number.
   size_t expire(std::span<const protocol::SlotRange> headed, Millis now, size_t keys_max);
+  // Whether expiry has stopped by `now`, and all that had expired before is removed from the slot
+  // [import-holds-expiry]. The removals may not be committed yet. REQUIRES: chains().heads(slot, 0), it is not busy.
+  [[nodiscard]] bool is_purged(Slot slot, Millis now) const;
 
   // What each slot holds and costs: those that this node heads, or all that it serves.
   enum class Shown : uint8_t { headed, served };
@@ -170,6 +174,7 @@ class Store final : private ChainObserver {
   KnownScripts scripts;
   BusySlots busy;
   SlotStatistics statistics;
+  ExpiryStop expiry_stop;
   Watches watches{database_, chains_, rules_};
   BlockingCommands blocking{database_};
   std::optional<ProvisionalChanges> provisional;  // once there is a database()

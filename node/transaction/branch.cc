@@ -240,6 +240,12 @@ bool Branch::lock(const Step& step, std::span<const uint64_t> keys) {
 
 Millis Branch::clock_of(Slot slot) const { return store_.chains().execution_time(slot, view_.key_time()); }
 
+// A key that one step has seen must not vanish in the next because a hold on expiry has ended in between.
+Millis Branch::expiry_stops_at() {
+  expiry_stops_at_ = std::min(expiry_stops_at_, store_.expiry_stop.at());
+  return expiry_stops_at_;
+}
+
 // [readers-vote]: a watched key is judged once it is locked. Home learns the time of the claim, so that it can choose
 // a time for the attempt that is no earlier.
 void Branch::lock_marked(const Step& step, Part& part) {
@@ -252,8 +258,10 @@ void Branch::lock_marked(const Step& step, Part& part) {
   if (step.kind == Kind::lock_all) keys.clear();
   lock(step, keys);
   results_.valid_from = std::max(results_.valid_from, clock_of(step.slot));
-  results_.valid_until = std::min(results_.valid_until, Watches::first_expiry(marks));
-  if (store_.watches.unchanged(step.slot, marks, clock_of(step.slot))) return;
+  if (const Millis expiry = Watches::first_expiry(marks); expiry <= expiry_stops_at()) {
+    results_.valid_until = std::min(results_.valid_until, expiry);
+  }
+  if (store_.watches.unchanged(step.slot, marks, std::min(clock_of(step.slot), expiry_stops_at()))) return;
   PartRecorder recorder = store_.prepared.recorder(*fiber_, id_, now_);
   recorder.rest_on(step.slot, keys);
   recorder.wait_for_commits();
@@ -288,8 +296,8 @@ void Branch::note_shown(const Step& step, std::string_view key, Part& part) {
   const engine::Database& database = *store_.database();
   const uint64_t hash = database.hash_of(key);
   if (!part.shown.insert(hash_in_db(step.db, hash)).second) return;
-  const Millis expiry = database.next_expiry(step.slot, key, step.db, now_);
-  if (expiry == engine::kNoDeadline) return;
+  const Millis expiry = database.next_expiry(step.slot, key, step.db, std::min(now_, expiry_stops_at()));
+  if (expiry == engine::kNoDeadline || expiry > expiry_stops_at()) return;
   results_.valid_until = std::min(results_.valid_until, expiry);
   // A walk, or a read of a hash field, may have seen it expire before the claim. These leave no record.
   if (expiry <= store_.locks().frozen_at(step.slot, hash)) results_.valid_from = std::max(results_.valid_from, expiry);
@@ -337,6 +345,7 @@ protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep&
   std::string scratch;
   engine::ExecContext context = store_.context_for(request_in(slot));
   context.now = now_;
+  context.expiry_stops_at = expiry_stops_at();
   context.slots = here;
   context.scratch = &scratch;
   context.scripts = &patterns;
@@ -399,6 +408,7 @@ protocol::StepResult Branch::walk(const Step& step, const engine::ParsedStep& pa
   const auto time_of_key = store_.time_of_keys(now_, &id_);
   engine::ExecContext context;
   context.now = now_;
+  context.expiry_stops_at = expiry_stops_at();
   context.time_of_key = &time_of_key;
   context.random = &random_;
   context.slots = {&slots, 1};

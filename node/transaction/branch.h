@@ -79,6 +79,7 @@ class Branch {
   [[nodiscard]] protocol::StepResult execute(const Step& step, const engine::ParsedStep& parsed, const Part& part);
   [[nodiscard]] protocol::StepResult walk(const Step& step, const engine::ParsedStep& parsed);
   [[nodiscard]] Millis clock_of(Slot slot) const;  // the time by which other requests judge the slot's keys now
+  [[nodiscard]] Millis expiry_stops_at();          // see engine::ExecContext
   [[nodiscard]] RequestContext request_in(Slot slot) const;
 
   const NodeView& view_;
@@ -94,9 +95,10 @@ class Branch {
   RequestDigest request_;  // see protocol::Steps
   uint64_t steps_ = 0;     // that have come
   std::map<Slot, Part> parts_;
-  protocol::StepResults results_;  // that are not sent yet
-  Millis now_ = 0;                 // the attempt's time [transaction-time]
-  std::string arguments_;          // of the next step, when they come in pieces
+  protocol::StepResults results_;       // that are not sent yet
+  Millis now_ = 0;                      // the attempt's time [transaction-time]
+  Millis expiry_stops_at_ = INT64_MAX;  // the earliest that a step has seen
+  std::string arguments_;               // of the next step, when they come in pieces
   std::string own_ops_;
   engine::AbsentKeys found_absent_;  // by the attempt's scripts [protected-keys]
   bool over_ = false;

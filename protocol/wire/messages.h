@@ -196,7 +196,12 @@ struct Shared {
   bool pauses_all = false;                   // it holds all commands; else those that write
   std::vector<std::string> readers = {};     // during a pause: what is loaded and only reads, as Scripts::Known::name
   std::vector<CrashReport> crashes = {};     // the oldest first [crash-once]
-  void fields(auto& a) { a(revision, scripts, settings, resets, pause_ms, pauses_all, readers, crashes); }
+  // The time of keys after which no deadline counts as passed; INT64_MAX: expiry is not held [import-holds-expiry].
+  Millis expiry_stops_at = INT64_MAX;
+  uint64_t token_generation = 0;  // the high bits of the fencing tokens [tokens-go-on]
+  void fields(auto& a) {
+    a(revision, scripts, settings, resets, pause_ms, pauses_all, readers, crashes, expiry_stops_at, token_generation);
+  }
 };
 
 // A lease. It is valid while the node's monotonic clock is below sent_at + lease_us. A router gets a Grant without a
@@ -219,7 +224,8 @@ struct TableStatement {
   Micros lease_us = 0;       // full length of the node's newest lease
   Micros lease_left_us = 0;  // 0: the node holds no lease
   TableMessage table;
-  void fields(auto& a) { a(wire_version, name, incarnation, lease_us, lease_left_us, table); }
+  uint64_t token_generation = 0;  // see Shared
+  void fields(auto& a) { a(wire_version, name, incarnation, lease_us, lease_left_us, table, token_generation); }
 };
 
 struct NotLeader {

@@ -15,6 +15,7 @@ constexpr Micros kRepeatAfter = 5 * kMicrosPerMilli;
 
 std::string subject_of(const ExportRead& read) {
   if (is_slot(read.place)) return concat("slot ", read.place);
+  if (read.kind == ExportRead::Kind::tokens) return "the fencing tokens";
   return read.place == kLockPlace ? "the locks" : "the functions";
 }
 

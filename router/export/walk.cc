@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "engine/generic/cursor.h"
 #include "engine/ops.h"
+#include "engine/rdb/value_writer.h"
 #include "engine/table/hash_table.h"
 #include "protocol/resp.h"
 
@@ -36,6 +37,8 @@ std::string ExportRead::request() const {
   switch (kind) {
     case Kind::functions:
       return request_of({"FUNCTION", "DUMP"});
+    case Kind::tokens:
+      return request_of({"RING", "TOKENS"});
     case Kind::settle:
       return request_of({"RING", "EXPORT", concat(place), "SETTLED"});
     case Kind::keys:
@@ -78,6 +81,8 @@ bool ExportWalk::take(const ExportRead& read, std::string_view reply) {
   switch (read.kind) {
     case Kind::functions:
       return take_functions(reply);
+    case Kind::tokens:
+      return take_token_bound(reply);
     case Kind::settle:
       return reply == "+OK\r\n";
     case Kind::keys:
@@ -100,6 +105,18 @@ bool ExportWalk::take_functions(std::string_view reply) {
   if (!payload || !engine::verify_payload(*payload)) return false;
   records_.emplace_back(engine::without_footer(*payload));  // files have libraries in the same form
   begun_ = true;
+  if (!options_.functions_only) due_.push_back({Kind::tokens});
+  return true;
+}
+
+// The bound stands before all keys, so that an import can raise its tokens before it restores a lock [tokens-go-on].
+bool ExportWalk::take_token_bound(std::string_view reply) {
+  const std::optional<int64_t> bound = take_number(':', reply);
+  if (!bound) return false;
+  std::string record;
+  engine::RdbWriter writer(record);
+  engine::write_aux(writer, "chainring-token-bound", concat(*bound));
+  records_.emplace_back(record);
   return true;
 }
 

@@ -22,7 +22,7 @@ struct ExportOptions {
 };
 
 struct ExportRead {
-  enum class Kind : uint8_t { functions, settle, keys, count_locks, list_locks, lock };
+  enum class Kind : uint8_t { functions, tokens, settle, keys, count_locks, list_locks, lock };
   Kind kind = Kind::functions;
   Place place = kRingPlace;
   uint8_t db = 0;
@@ -56,6 +56,7 @@ class ExportWalk {
  private:
   void plan_round(size_t reads_max);
   [[nodiscard]] bool take_functions(std::string_view reply);
+  [[nodiscard]] bool take_token_bound(std::string_view reply);
   [[nodiscard]] bool take_keys(const ExportRead& read, std::string_view reply);
   [[nodiscard]] bool take_lock_names(const ExportRead& read, std::string_view reply);
   [[nodiscard]] bool take_lock(const ExportRead& read, std::string_view reply);

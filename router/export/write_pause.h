@@ -8,6 +8,7 @@
 #pragma once
 
 #include "base/text.h"
+#include "router/export/renewal.h"
 #include "router/operation/operation.h"
 #include "session/settings/pause.h"
 
@@ -15,17 +16,15 @@ namespace chainring::router {
 
 class WritePause {
  public:
-  // When a node has died, an OK waits for the end of its lease.
   WritePause(const session::Pauses& pauses, Millis lease)
-      : pauses_(pauses), interruptions_(pauses.interruptions()), length_(kMillisPerSecond + 2 * lease) {}
+      : pauses_(pauses), interruptions_(pauses.interruptions()), renewal_(kMillisPerSecond, lease) {}
 
-  [[nodiscard]] Micros next_request() const { return next_request_; }
+  [[nodiscard]] Micros next_request() const { return renewal_.next_request(); }
   // For the coordinators' leader. REQUIRES: next_request() has come.
   [[nodiscard]] std::string request(Micros now) {
-    sent_at_ = now;
-    next_request_ = kNever;
+    renewal_.sent(now);
     if (stage_ == Stage::released) stage_ = Stage::confirming;
-    const std::string length = concat(stage_ == Stage::confirming ? 0 : length_);
+    const std::string length = concat(stage_ == Stage::confirming ? 0 : renewal_.length());
     const std::string_view args[] = {"CLIENT", "PAUSE", length, "WRITE"};
     return request_bytes(args);
   }
@@ -36,19 +35,20 @@ class WritePause {
       holds_until_ = kNever;
       return;
     }
-    holds_until_ = sent_at_ + length_ * kMicrosPerMilli / 10 * 9;  // clocks differ in speed
-    next_request_ = stage_ == Stage::released ? 0 : sent_at_ + kRenewalInterval;
+    holds_until_ = renewal_.sent_at() + renewal_.length() * kMicrosPerMilli / 10 * 9;  // clocks differ in speed
+    renewal_.answered();
+    if (stage_ == Stage::released) renewal_.hurry();
     if (stage_ == Stage::beginning) stage_ = Stage::holding;
   }
   // All is read. One more request follows, before whose OK this router hears of every earlier CLIENT UNPAUSE.
   void release() {
     stage_ = Stage::released;
-    if (next_request_ != kNever) next_request_ = 0;
+    renewal_.hurry();
   }
 
   // Whether the export has to wait for an OK: the first, or the last.
   [[nodiscard]] bool pending() const { return stage_ != Stage::holding && stage_ != Stage::confirmed; }
-  [[nodiscard]] Micros next_tick() const { return std::min(next_request_, holds_until_); }
+  [[nodiscard]] Micros next_tick() const { return std::min(next_request(), holds_until_); }
   [[nodiscard]] Status check(Micros now) const {
     if (now >= holds_until_) return broken("it was not renewed in time");
     if (stage_ == Stage::confirmed || pauses_.interruptions() == interruptions_) return {};
@@ -56,7 +56,6 @@ class WritePause {
   }
 
  private:
-  static constexpr Micros kRenewalInterval = 250 * kMicrosPerMilli;
   enum class Stage : uint8_t { beginning, holding, released, confirming, confirmed };
 
   static Status broken(std::string_view why) {
@@ -65,10 +64,8 @@ class WritePause {
 
   const session::Pauses& pauses_;
   const uint64_t interruptions_;
-  const Millis length_;
+  Renewal renewal_;
   Stage stage_ = Stage::beginning;
-  Micros next_request_ = 0;  // kNever while one is under way
-  Micros sent_at_ = 0;
   Micros holds_until_ = kNever;
 };
 

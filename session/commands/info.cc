@@ -129,6 +129,7 @@ void persistence(Clients& clients, InfoWriter& out) {
   zeros(out, {"aof_rewrites", "aof_rewrites_consecutive_failures"});
   out.field("aof_last_write_status", "ok");
   zeros(out, {"aof_last_cow_size", "module_fork_in_progress", "module_fork_last_cow_size"});
+  out.field("expiry_held", clients.pauses().holds_expiry() ? 1 : 0);
 }
 
 void stats(Clients& clients, InfoWriter& out) {

@@ -37,6 +37,7 @@ Result<PauseRequest> parse_pause(std::span<const std::string_view> args) {
 
 void Pauses::apply(const protocol::Shared& shared) {
   readers_ = shared.readers;
+  holds_expiry_ = shared.expiry_stops_at != INT64_MAX;
   const uint64_t revision = shared.revision - shared.scripts.revision;
   const bool missed = revision > std::exchange(revision_, revision) + 1;
   if (missed || (shared.pause_ms == 0 && env_.now.mono < shared_.until)) ++interruptions_;

@@ -34,6 +34,8 @@ class Pauses {
   [[nodiscard]] bool counts_as_write(const protocol::CommandSpec& command,
                                      std::span<const std::string_view> args) const;
   [[nodiscard]] bool holds_writes() const { return env_.now.mono < std::max(own_.until, shared_.until); }
+  // Whether an import keeps keys from expiring [import-holds-expiry].
+  [[nodiscard]] bool holds_expiry() const { return holds_expiry_; }
   // Grows when the pause of all is ended early, and when a change was missed that may have done so.
   [[nodiscard]] uint64_t interruptions() const { return interruptions_; }
   void tick();
@@ -54,6 +56,7 @@ class Pauses {
   Pause own_, shared_;
   uint64_t revision_ = 0;  // of what is shared, without scripts
   uint64_t interruptions_ = 0;
+  bool holds_expiry_ = false;
   std::vector<std::string> readers_;  // see protocol::Shared
 };
 

@@ -14,6 +14,9 @@ COMMAND(ring_coordinator, "ring|coordinator", "<ADD added_name host_and_port | R
   kWrite | kAdmin | kNoScript | kRingCommand, Routing::coordinator, .group = Group::ring, .since = "0.1.0",
   .complexity = "O(N) where N is the size of the log",
   .summary = "Adds a coordinator to the Raft group, or removes one.")
+COMMAND(ring_expiry, "ring|expiry", "<HOLD | CHECK | RESUME>", -3, kAdmin | kNoScript | kNoMulti | kRingCommand,
+  Routing::coordinator, .group = Group::ring, .since = "0.3.0", .complexity = "O(N) where N is the number of slots",
+  .summary = "Keeps all keys from expiring while this connection to a router imports data.")
 COMMAND(ring_help, "ring|help", "", 2, kLoading | kStale | kRingCommand, Routing::coordinator, .group = Group::ring,
   .since = "0.1.0", .complexity = "O(1)", .summary = "Lists the subcommands.")
 COMMAND(ring_lift, "ring|lift", "<ALL | digest>", 3, kAdmin | kNoScript | kWrite | kRingCommand, Routing::coordinator,
@@ -62,6 +65,9 @@ COMMAND(ring_status, "ring|status", "[JSON]", -2, kAdmin | kNoScript | kRingComm
 COMMAND(ring_table, "ring|table", "", 2, kAdmin | kNoScript | kRingCommand, Routing::coordinator, .group = Group::ring,
   .since = "0.1.0", .complexity = "O(N) where N is the number of slots",
   .summary = "Returns the newest cluster map that a node has applied, as bytes for RING RECOVER.")
+COMMAND(ring_tokens, "ring|tokens", "[ABOVE token]", -2, kAdmin | kNoScript | kRingCommand, Routing::coordinator,
+  .group = Group::ring, .since = "0.3.0", .complexity = "O(1)",
+  .summary = "Returns an upper bound of the fencing tokens, or makes all later tokens greater than a number.")
 COMMAND(ring_weight, "ring|weight", "node weight", 4, kAdmin | kNoScript | kWrite | kRingCommand, Routing::coordinator,
   .group = Group::ring, .since = "0.1.0", .complexity = "O(N) where N is the number of slots",
   .summary = "Sets the weight of a node, which decides its share of the slots.")
