@@ -91,7 +91,7 @@ Entry* Call::find_as_stored(const Key& key) {
   Entry* entry = store.find(key);
   if (entry == nullptr || !entry->expired(context.expiry_time())) return entry;
   ++statistics.expired;
-  statistics.expired_elements += entry->elements_expired_with_key(context.now);
+  statistics.expired_elements += entry->elements_expired_with_key(context.expiry_time());
   if (context.events != 0) ops.mark(key.slot);
   remove(key);
   return nullptr;

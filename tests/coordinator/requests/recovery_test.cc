@@ -204,6 +204,18 @@ TEST_CASE("RingState.apply: of a node that the chains name twice, the later inca
   REQUIRE(ring.members().find(500)->placed);
 }
 
+TEST_CASE("evaluate_statements: the next generation is above tokens that an import has raised", "[tokens-go-on]") {
+  Lost lost;
+  TableStatement raised = lost.of(2);
+  raised.token_generation = 7;
+  State after;
+  REQUIRE(after.apply(1, encode_entry(recover_entry(*weigh({lost.of(1), raised}), found_entry()))).ok());
+  CHECK(after.locks().token_generation() == 8);
+  CHECK(after.ring().generation() == 8);
+  raised.token_generation = kGenerationMax;
+  CHECK(says(why_not({raised}), "last generation"));
+}
+
 TEST_CASE("State.apply: tokens of a recovered generation are greater than all before", "[token-counter]") {
   State before, after;
   Lost lost;

@@ -97,6 +97,10 @@ std::string sample(EntryType type) {
       return numbered_entry<SharedEntry>();
     case EntryType::quarantine:
       return numbered_entry<QuarantineEntry>();
+    case EntryType::expiry_hold:
+      return numbered_entry<ExpiryHoldEntry>();
+    case EntryType::raise_tokens:
+      return numbered_entry<RaiseTokensEntry>();
     case EntryType::stop:
       return numbered_entry<StopEntry>();
     case EntryType::seal:

@@ -42,6 +42,7 @@ struct Exporting {
     seen.insert(line);
     if (const auto special = replies.find(line); special != replies.end()) return special->second;
     if (line == "FUNCTION DUMP") return as_bulk(engine::write_libraries({}));
+    if (line == "RING TOKENS") return ":2199023255551\r\n";
     if (line == "DBSIZE") return has_locks && asked.header.db == 3 ? ":1\r\n" : ":0\r\n";
     if (line.ends_with("lock:gone")) return "*2\r\n:-2\r\n$-1\r\n";
     if (line.starts_with("EVAL_RO")) {
@@ -104,8 +105,15 @@ TEST_CASE_METHOD(Exporting, "Export: a slot goes on from its cursor at the next 
   CHECK(is_whole(sent));
   CHECK_THAT(sent, Contains("\r\nREDIS0010") && Contains("firstsecond") && Contains("chainring-keys\0014") &&
                        Contains("chainring-hashes-with-deadlines\0012"));
-  CHECK(seen.size() == kSlotCount + 3);
+  CHECK(seen.size() == kSlotCount + 4);
   CHECK(rig.transport.state(client) == test::FakeTransport::State::closed);
+}
+
+TEST_CASE_METHOD(Exporting, "Export: the bound of the fencing tokens stands before the keys", "[tokens-go-on]") {
+  replies = {{"RING EXPORT 0 0", piece("0", "first")}};
+  const ConnId client = sync();
+  serve();
+  CHECK_THAT(rig.read(client), Contains("chainring-token-bound\r2199023255551first"));
 }
 
 TEST_CASE_METHOD(Exporting, "Export: a lock that SCAN names twice is in the file once, a released one is not") {
