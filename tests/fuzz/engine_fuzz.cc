@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/check.h"
-#include "engine/rdb/crc64.h"
-#include "engine/rdb/rdb_writer.h"
+#include "base/text.h"
+#include "engine/rdb/rdb_value.h"
 #include "protocol/slot.h"
 #include "tests/engine/rdb/slot_files.h"
 #include "tests/engine/session.h"
@@ -60,12 +60,11 @@ void fuzz_commands(std::string_view input) {
   }
 }
 
-// A payload without its checksum.
-void fuzz_restore(std::string_view input) {
+namespace {
+
+void restore_in_version(std::string_view input, uint16_t version) {
   std::string payload(input);
-  engine::RdbWriter writer(payload);
-  writer.little_endian(10, 2);
-  writer.little_endian(engine::crc64(payload), 8);
+  engine::write_footer(payload, version);
   Session head;
   Database follower({.hash_seed = 2});
   const bool taken = head.Run({"restore", "k", "0", payload}) == "+OK\r\n";
@@ -76,15 +75,25 @@ void fuzz_restore(std::string_view input) {
   ASSERT(taken == (dumped != "$-1\r\n"), "what was restored can be dumped");
 }
 
+}  // namespace
+
+// A payload without its version and its checksum, in both dialects.
+void fuzz_restore(std::string_view input) {
+  restore_in_version(input, engine::kRdbRedisVersionMax);
+  restore_in_version(input, engine::kRdbValkeyVersion);
+}
+
 // The records of a file, without its header and its end.
 void fuzz_rdb_file(std::string_view input) {
   constexpr Slot kSlots[] = {0};
   const std::string file = engine::as_slot_file(kSlots[0], input);
-  const auto is_read = [&](size_t each) {
+  const auto is_read = [](std::string_view bytes, size_t each) {
     const engine::RdbReadOptions options{.piece_bytes = each, .payloads = true};
-    return engine::read_records(engine::source_of(file, each), options, [](const engine::RdbRecord&) {}).ok();
+    return engine::read_records(engine::source_of(bytes, each), options, [](const engine::RdbRecord&) {}).ok();
   };
-  ASSERT(is_read(file.size()) == is_read(7), "how a file is cut into pieces does not matter");
+  for (const std::string& bytes : {file, concat("VALKEY080", input, '\xff', std::string(8, '\0'))}) {
+    ASSERT(is_read(bytes, bytes.size()) == is_read(bytes, 7), "how a file is cut into pieces does not matter");
+  }
   Database loaded({.hash_seed = 1});
   if (!engine::load_slots(loaded, engine::source_of(file)).ok()) return;
   Database again({.hash_seed = 2});

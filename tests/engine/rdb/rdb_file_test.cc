@@ -168,12 +168,11 @@ TEST_CASE("RdbFileReader: an old file without a checksum, with seconds and an em
 }
 
 TEST_CASE("RdbFileReader: says what it cannot read") {
-  const std::string id = "\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03";
-  CHECK_THAT(fault_of("REDIS0009\x07\x01k" + id), Contains("'ReJSON-RL', at byte 21, in the key 'k'"));
-  CHECK_THAT(fault_of("REDIS0009\xf7" + id), Contains("'ReJSON-RL'"));
+  CHECK_THAT(fault_of("REDIS0008\x06\x01k"), Contains("not supported, at byte 12, in the key 'k'"));
   CHECK_THAT(fault_of("REDIS0009\x63\x01k"), Contains("unknown type 99"));
-  CHECK_THAT(fault_of("REDIS0013"), Contains("version 'REDIS0013'"));
-  CHECK_THAT(fault_of(test_file("valkey-9.1.rdb")), Contains("version 'VALKEY080'"));
+  for (const char* header : {"REDIS0000", "REDIS0015", "REDIS0080", "VALKEY011", "VALKEY081"}) {
+    CHECK_THAT(fault_of(header), Contains(concat("unsupported RDB version '", header, "' (supported: ")));
+  }
   CHECK_THAT(fault_of("some other text"), Contains("not an RDB file"));
   CHECK_THAT(fault_of(test_file("redis-7.0.rdb") + "*1\r\n$8\r\nFLUSHALL\r\n"), Contains("has extra data after"));
   CHECK(fault_of(test_file("redis-7.0.rdb") + std::string(40, 'a')).empty());

@@ -57,8 +57,9 @@ std::string stream_text(const RdbStream& stream) {
     append_text(out, " group ", group.name, " ", id_text(group.last), " ", group.entries_read);
     for (const RdbStream::Consumer& consumer : group.consumers) append_text(out, " ", consumer.name);
     for (const RdbStream::Pending& pending : group.pending) {
-      append_text(out, " pending ", id_text(pending.id), " ", group.consumers[pending.consumer].name, " ",
-                  pending.delivered_at, " ", pending.deliveries);
+      const bool is_released = pending.consumer == RdbStream::kNoConsumer;
+      append_text(out, " pending ", id_text(pending.id), " ", is_released ? "" : group.consumers[pending.consumer].name,
+                  " ", pending.delivered_at, " ", pending.deliveries);
     }
   }
   return out;
@@ -201,12 +202,12 @@ TEST_CASE("read_payload: compressed strings are bounded") {
 
 TEST_CASE("verify_payload: not newer versions, not other checksums, nothing short") {
   CHECK(verify_payload(with_footer("x", 14)).ok());
-  CHECK_FALSE(verify_payload(with_footer("x", 13)));
+  CHECK_FALSE(verify_payload(with_footer("x", 15)).ok());
   std::string changed = with_footer("x");
   changed[0] = 'y';
-  CHECK_FALSE(verify_payload(changed));
-  CHECK_FALSE(verify_payload("123456789"));
-  CHECK_FALSE(verify_payload(""));
+  CHECK_FALSE(verify_payload(changed).ok());
+  CHECK_FALSE(verify_payload("123456789").ok());
+  CHECK_FALSE(verify_payload("").ok());
 }
 
 TEST_CASE("read_payload: any bytes are read or refused, and what is read can be written") {
