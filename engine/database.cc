@@ -16,6 +16,7 @@
 #include "engine/keyspace/key_store.h"
 #include "engine/keyspace/victims.h"
 #include "engine/script/runtime.h"
+#include "engine/stream/stream.h"
 #include "engine/table/hash_table_impl.h"
 #include "protocol/wire/runs.h"
 
@@ -428,6 +429,13 @@ std::string_view Database::unstaged() const { return state_->store.unstaged(); }
 uint64_t Database::elements_of(Slot slot, std::string_view key, uint8_t db, ValueType type) const {
   const Entry* entry = state_->store.find(state_->store.key_in(slot, key, db));
   return entry != nullptr && entry->type() == type ? entry->elements() : 0;
+}
+
+std::optional<Millis> Database::idle_since(Slot slot, std::string_view key, uint8_t db, std::string_view group) const {
+  const Entry* entry = state_->store.find(state_->store.key_in(slot, key, db));
+  if (entry == nullptr || entry->type() != ValueType::stream) return std::nullopt;
+  const StreamGroup* found = static_cast<const Stream*>(entry->value().data)->group(group);
+  return found == nullptr ? std::nullopt : found->idle_since();
 }
 
 void Database::copy_key(Slot slot, std::string_view key, uint8_t db, std::string& ops) const {

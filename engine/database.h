@@ -253,6 +253,10 @@ class Database {
   [[nodiscard]] std::string_view unstaged() const;
   // How many elements the key has, also when it has expired; 0 when it is not there, or has another type.
   [[nodiscard]] uint64_t elements_of(Slot slot, std::string_view key, uint8_t db, ValueType type) const;
+  // When the pending entry was delivered that XREADGROUP with CLAIM would look at first; 0 if it was released. nullopt
+  // when there is no such stream, group or entry.
+  [[nodiscard]] std::optional<Millis> idle_since(Slot slot, std::string_view key, uint8_t db,
+                                                 std::string_view group) const;
   // Appends ops that make the key anew, with its deadline and all elements. REQUIRES: the key is there.
   void copy_key(Slot slot, std::string_view key, uint8_t db, std::string& ops) const;
   // The same in pieces: appends the next one, of about `bytes` and 2 ms of applying at most. `part` begins empty, and

@@ -337,7 +337,7 @@ void Node::check_rules() {
 
 // Tells clients that wait in blocking commands whose turn it is.
 void Node::call_waiters() {
-  std::vector<KeyWaiters::Turn> turns = store_.blocking.call(view_.now.mono);
+  std::vector<KeyWaiters::Turn> turns = store_.blocking.call(view_.now.mono, view_.key_time());
   std::erase_if(turns, [this](const KeyWaiters::Turn& turn) {
     const bool is_own = turn.waiter.link == kNoConn;
     if (is_own) sessions_.blocked().try_again(turn.waiter.id);

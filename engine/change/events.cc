@@ -113,7 +113,11 @@ std::string_view name_of(const CommandSpec& command, Args args, std::string_view
     case CommandId::zmpop:
     case CommandId::bzmpop:
       return has(args, 1, "min") ? "zpopmin" : "zpopmax";
+    case CommandId::xackdel:
+    case CommandId::xdelex:
+      return "xdel";
     case CommandId::xreadgroup:
+    case CommandId::xnack:
     case CommandId::xack:
     case CommandId::xclaim:
     case CommandId::xautoclaim:
@@ -159,7 +163,7 @@ struct Change {
   uint8_t db = 0;
   std::string_view key;
   bool dropped = false;
-  bool trimmed = false;                           // entries of a stream
+  bool lost_entries = false;                      // of a stream
   std::optional<Millis> deadline = std::nullopt;  // that it was given
   bool deadline_alone = false;                    // an op changed only the deadline
   std::string_view field_event = {};              // field_deadline_event() of its last op on fields
@@ -219,7 +223,7 @@ void Collector::note(const Op& op, bool marked) {
   if (marked) return add(kExpiredEvent, "expired", op.db, op.key);
   Change& changed = change(op.db, op.key);
   changed.dropped = op.code == OpCode::drop;
-  changed.trimmed = changed.trimmed || op.code == stream_op(StreamOp::trim);
+  if (op.code == stream_op(StreamOp::trim) || op.code == stream_op(StreamOp::erase)) changed.lost_entries = true;
   if (op.code == OpCode::put || op.code == OpCode::expire_at) {
     Millis deadline = 0;
     ByteReader reader(op.payload);
@@ -240,9 +244,10 @@ void Collector::add_own(const Change& change) {
       change.deadline && (*changes_deadline_ || (command.id == CommandId::increx && change.deadline_alone));
   const bool expire_comes_first = has_new_deadline && command.id == CommandId::msetex;  // as in Redis
   if (expire_comes_first) add(kGenericEvent, "expire", change.db, change.key);
+  if (name == "xdel" && !change.lost_entries) name = {};  // it has only changed what is pending
   if (!name.empty()) add(class_of(command), name, change.db, change.key);
   if (!change.field_event.empty()) add(kHashEvent, change.field_event, change.db, change.key);
-  if (command.id == CommandId::xadd && change.trimmed) add(kStreamEvent, "xtrim", change.db, change.key);
+  if (command.id == CommandId::xadd && change.lost_entries) add(kStreamEvent, "xtrim", change.db, change.key);
   if (!has_new_deadline || expire_comes_first) return;
   add(kGenericEvent, change.deadline == kNoDeadline ? "persist" : "expire", change.db, change.key);
 }

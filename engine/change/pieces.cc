@@ -54,6 +54,7 @@ Layout layout_of(OpCode code) {
   if (code == kZsetRemove) return {skip<>, skip<Text>, kOrderedElementNanos};
   if (code == stream_op(StreamOp::erase)) return {skip<>, skip<StreamId>, 4 * kOrderedElementNanos, count};
   if (code == stream_op(StreamOp::acknowledge)) return {skip<Text>, skip<StreamId>, kOrderedElementNanos, count};
+  if (code == stream_op(StreamOp::release)) return {skip<Text>, skip<Release::Entry>, kOrderedElementNanos, count};
   if (code == stream_op(StreamOp::deliver)) {
     return {skip<Text, Text, Millis>, skip<Delivery::Entry>, kOrderedElementNanos, count};
   }

@@ -1,5 +1,6 @@
 #include "engine/stream/changes.h"
 
+#include <algorithm>
 #include <iterator>
 #include <string>
 #include <utility>
@@ -185,11 +186,22 @@ class StreamChange {
     if (consumer == nullptr) return malformed("no consumer for a stream's delivery");
     Acknowledgement new_ones{group->name, {}};
     for (const Delivery::Entry& entry : delivery.entries) {
-      if (inverse_.wanted()) {
-        const StreamGroup::Pending* known = group->pending().find(entry.id);
-        known == nullptr ? new_ones.ids.push_back(entry.id) : add_pending(*group, *known);
-      }
-      group->set_pending({entry.id, delivery.delivered, entry.deliveries, consumer}, stream_.bytes());
+      set_pending(*group, {entry.id, delivery.delivered, entry.deliveries, consumer}, new_ones);
+    }
+    if (!new_ones.ids.empty()) inverse_.add(StreamOp::acknowledge, new_ones);
+    return {};
+  }
+
+  Status release() {
+    Release release;
+    reader_(release);
+    StreamGroup* group = find(release.group);
+    if (group == nullptr) return malformed("no group for a stream's released entries");
+    const auto has_rank = [](const Release::Entry& one) { return one.rank >= 0 && one.rank <= StreamGroup::kRankMax; };
+    if (!std::ranges::all_of(release.entries, has_rank)) return malformed("no rank of a stream's released entry");
+    Acknowledgement new_ones{group->name, {}};
+    for (const auto& [entry, rank] : release.entries) {
+      set_pending(*group, {entry.id, rank, entry.deliveries, nullptr}, new_ones);
     }
     if (!new_ones.ids.empty()) inverse_.add(StreamOp::acknowledge, new_ones);
     return {};
@@ -214,16 +226,26 @@ class StreamChange {
   [[nodiscard]] StreamGroup* find(std::string_view group) const {
     return reader_.complete() ? stream_.group(group) : nullptr;
   }
+  // If an inverse is wanted, `new_ones` collects the ids that were not pending.
+  void set_pending(StreamGroup& group, const StreamGroup::Pending& pending, Acknowledgement& new_ones) {
+    if (inverse_.wanted()) {
+      const StreamGroup::Pending* known = group.pending().find(pending.id);
+      known == nullptr ? new_ones.ids.push_back(pending.id) : add_pending(group, *known);
+    }
+    group.set_pending(pending, stream_.bytes());
+  }
   void add_consumer(const StreamGroup& group, const StreamConsumer& consumer) {
     inverse_.add(StreamOp::set_consumer, ConsumerChange{group.name, consumer.name, consumer.seen, consumer.active});
   }
   void add_pending(const StreamGroup& group, const StreamGroup::Pending& pending) {
     if (!inverse_.wanted()) return;
-    inverse_.add(StreamOp::deliver,
-                 Delivery{group.name, pending.consumer->name, pending.delivered, {{pending.id, pending.deliveries}}});
+    const Delivery::Entry entry{pending.id, pending.deliveries};
+    if (pending.is_released())
+      return inverse_.add(StreamOp::release, Release{group.name, {{entry, pending.delivered}}});
+    inverse_.add(StreamOp::deliver, Delivery{group.name, pending.consumer->name, pending.delivered, {entry}});
   }
   void add_deliveries(const StreamGroup& group) {
-    each_delivery(group, {}, kGreatestStreamId, [&](const Delivery& some) { inverse_.add(StreamOp::deliver, some); });
+    each_op_of_pending(group, {}, kGreatestStreamId, [&](StreamOp op, const auto& some) { inverse_.add(op, some); });
   }
 
   const ValueContext& context_;
@@ -241,7 +263,7 @@ Status change_stream(const ValueContext& context, Stream& stream, OpCode code, s
       &StreamChange::append,        &StreamChange::block,     &StreamChange::erase,       &StreamChange::trim,
       &StreamChange::count,         &StreamChange::set_group, &StreamChange::drop_group,  &StreamChange::set_consumer,
       &StreamChange::drop_consumer, &StreamChange::deliver,   &StreamChange::acknowledge, &StreamChange::restore,
-      &StreamChange::remove_last,
+      &StreamChange::remove_last,   &StreamChange::release,
   };
   static_assert(std::size(kRuns) == static_cast<size_t>(StreamOp::count_));
   const size_t index = static_cast<uint8_t>(code) % kOpsPerType;

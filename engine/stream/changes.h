@@ -32,10 +32,17 @@ enum class StreamOp : uint8_t {
   // These only take changes back, and are not sent.
   restore,      // an id that was erased from a block
   remove_last,  // nothing
-  count_,       // not an op
+  // Of consumer groups again, because the numbers of the others are stored.
+  release,  // Release
+  count_,   // not an op
 };
 [[nodiscard]] constexpr OpCode stream_op(StreamOp op) {
   return element_op(ValueType::stream, static_cast<uint8_t>(op));
+}
+
+// Whether the op may bring forward the time at which CLAIM finds something.
+[[nodiscard]] constexpr bool changes_idle_times(OpCode code) {
+  return code == stream_op(StreamOp::deliver) || code == stream_op(StreamOp::release);
 }
 
 // An entry without fields changes the counters only.
@@ -91,6 +98,19 @@ struct Delivery {
   void fields(auto& a) { a(group, consumer, delivered, entries); }
 };
 
+// Pending entries that have no consumer from now on.
+struct Release {
+  struct Entry {
+    Delivery::Entry entry;
+    int64_t rank = 0;  // among the group's released entries; from 0 to StreamGroup::kRankMax
+    void fields(auto& a) { a(entry, rank); }
+  };
+
+  std::string_view group;
+  std::vector<Entry> entries;  // each id once
+  void fields(auto& a) { a(group, entries); }
+};
+
 struct NamedGroup {
   std::string_view group;
   void fields(auto& a) { a(group); }
@@ -112,25 +132,33 @@ struct Acknowledgement {
 [[nodiscard]] Status change_stream(const ValueContext& context, Stream& stream, OpCode code, std::string_view payload,
                                    KeyOps* inverse);
 
-// Calls add(delivery) for deliveries that together say what is pending in the group behind `from` and up to `through`.
+// Calls add(op, payload) for ops that together say what is pending in the group behind `from` and up to `through`.
 template <class Add>
-void each_delivery(const StreamGroup& group, const StreamId& from, const StreamId& through, Add&& add) {
+void each_op_of_pending(const StreamGroup& group, const StreamId& from, const StreamId& through, Add&& add) {
   constexpr size_t kEntriesMax = 1000;
   Delivery delivery{group.name, {}, 0, {}};
+  Release release{group.name, {}};
+  const auto flush = [&](StreamOp op, auto& payload) {
+    if (!payload.entries.empty()) add(op, payload);
+    payload.entries.clear();
+  };
   const auto& pending = group.pending();
   for (auto at = pending.at_least(from); at != pending.end() && pending[at].id <= through; at = pending.next(at)) {
     const StreamGroup::Pending& one = pending[at];
     if (one.id == from) continue;
-    const bool joins = delivery.consumer == one.consumer->name && delivery.delivered == one.delivered;
-    if (!delivery.entries.empty() && (!joins || delivery.entries.size() == kEntriesMax)) {
-      add(delivery);
-      delivery.entries.clear();
+    if (one.is_released()) {
+      if (release.entries.size() == kEntriesMax) flush(StreamOp::release, release);
+      release.entries.push_back({{one.id, one.deliveries}, one.delivered});
+      continue;
     }
+    const bool joins = delivery.consumer == one.consumer->name && delivery.delivered == one.delivered;
+    if (!joins || delivery.entries.size() == kEntriesMax) flush(StreamOp::deliver, delivery);
     delivery.consumer = one.consumer->name;
     delivery.delivered = one.delivered;
     delivery.entries.push_back({one.id, one.deliveries});
   }
-  if (!delivery.entries.empty()) add(delivery);
+  flush(StreamOp::deliver, delivery);
+  flush(StreamOp::release, release);
 }
 
 }  // namespace chainring::engine

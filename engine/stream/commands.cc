@@ -1,14 +1,14 @@
-// Adding and removing entries.
+// Adding entries, trimming a stream, and its counters.
 #include <algorithm>
 
 #include "base/text.h"
 #include "engine/dispatch.h"
-#include "engine/keyspace/many_elements.h"
 #include "engine/stream/stream_call.h"
 #include "engine/stream/trimming.h"
 
 namespace chainring::engine {
 
+void register_stream_delete_commands(Dispatch& dispatch);
 void register_stream_group_commands(Dispatch& dispatch);
 void register_stream_info_commands(Dispatch& dispatch);
 void register_stream_read_commands(Dispatch& dispatch);
@@ -62,6 +62,8 @@ void xadd(Call& call) {
   if (stream == nullptr) {
     call.create(key, ValueType::stream);
     stream = find_stream(call, key).stream;
+  } else {
+    expect_trimming(call, *stream, options.trimming);
   }
   append.entries_added = known.entries_added + 1;
   call.scratch.clear();
@@ -81,32 +83,9 @@ void xtrim(Call& call) {
   const Key key = call.key(1);
   const auto [stream, ok] = find_stream(call, key);
   if (!ok) return;
-  const uint64_t trimmed = stream == nullptr ? 0 : trim_stream(call, key, *stream, trimming);
-  call.reply.integer(static_cast<int64_t>(trimmed));
-}
-
-void xdel(Call& call) {
-  const Key key = call.key(1);
-  const auto [stream, ok] = find_stream(call, key);
-  if (!ok) return;
   if (stream == nullptr) return call.reply.integer(0);
-  std::vector<StreamId> ids;
-  if (!parse_ids(call, 2, ids)) return;
-  sort_paced(call, ids);
-  ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
-  std::erase_if(ids, [&](const StreamId& id) {
-    call.step(call.store.context().limits.stream_node_max_bytes);  // a block is searched
-    return !stream->contains(id);
-  });
-  if (!ids.empty()) {
-    change_stream(call, key, StreamOp::erase, ids);
-    Stream::Counters counters = stream->counters;
-    if (ids.back() > counters.max_deleted_id) {
-      counters.max_deleted_id = ids.back();
-      change_stream(call, key, StreamOp::count, counters);
-    }
-  }
-  call.reply.integer(static_cast<int64_t>(ids.size()));
+  expect_trimming(call, *stream, trimming);
+  call.reply.integer(static_cast<int64_t>(trim_stream(call, key, *stream, trimming)));
 }
 
 void xlen(Call& call) {
@@ -148,7 +127,9 @@ void xsetid(Call& call) {
   if (!ok) return;
   if (stream == nullptr) return call.reply.error(protocol::errors::kNoSuchKey);
   Stream::Counters counters = stream->counters;
-  if (options.last_id < counters.max_deleted_id) {
+  // Redis 7.0 lacks this check, so a stream that was loaded from there may break the rule already. Its import has to
+  // set the id.
+  if (options.last_id < counters.max_deleted_id && counters.max_deleted_id <= counters.last_id) {
     return call.reply.error("ERR The ID specified in XSETID is smaller than current max_deleted_entry_id");
   }
   if (stream->size() > 0 && options.last_id < stream->top_id()) {
@@ -168,10 +149,10 @@ void xsetid(Call& call) {
 
 void register_stream_commands(Dispatch& dispatch) {
   dispatch.add(CommandId::xadd, xadd);
-  dispatch.add(CommandId::xdel, xdel);
   dispatch.add(CommandId::xlen, xlen);
   dispatch.add(CommandId::xsetid, xsetid);
   dispatch.add(CommandId::xtrim, xtrim);
+  register_stream_delete_commands(dispatch);
   register_stream_group_commands(dispatch);
   register_stream_info_commands(dispatch);
   register_stream_read_commands(dispatch);

@@ -1,5 +1,6 @@
-// XCLAIM and XAUTOCLAIM: a consumer takes over what is pending for others.
+// Pending entries change hands. By XCLAIM and XAUTOCLAIM a consumer takes them over, and XNACK releases them.
 #include <algorithm>
+#include <optional>
 
 #include "base/text.h"
 #include "engine/dispatch.h"
@@ -90,11 +91,11 @@ class Claims {
       return false;
     }
     if (pending == nullptr && !options_.force) return false;
-    const bool is_young =
-        pending != nullptr && options_.idle_min != 0 && call_.context.now - pending->delivered < options_.idle_min;
+    const bool is_young = pending != nullptr && !pending->is_released() && options_.idle_min != 0 &&
+                          call_.context.now - pending->delivered < options_.idle_min;
     if (is_young) return false;
-    const uint64_t known = pending == nullptr ? 1 : pending->deliveries;
-    const uint64_t more = options_.only_ids ? known : known + 1;
+    const StreamGroup::Pending known = pending == nullptr ? StreamGroup::Pending{id, 0, 1} : *pending;
+    const uint64_t more = options_.only_ids ? known.deliveries : known.next_deliveries();
     claimed_.entries.push_back({id, options_.deliveries >= 0 ? static_cast<uint64_t>(options_.deliveries) : more});
     options_.only_ids ? reply_id(call_.reply, id) : static_cast<void>(reply_entry(call_, stream_, id));
     return true;
@@ -119,6 +120,11 @@ class Claims {
   Acknowledgement gone_;
 };
 
+bool has_repeats(Call& call, std::vector<StreamId> ids) {
+  sort_paced(call, ids);
+  return std::adjacent_find(ids.begin(), ids.end()) != ids.end();
+}
+
 void xclaim(Call& call) {
   const Key key = call.key(1);
   const auto [stream, ok] = find_stream(call, key);
@@ -139,9 +145,7 @@ void xclaim(Call& call) {
     change_stream(call, key, StreamOp::set_group, GroupChange{call.args[2], options.last_id, group->entries_read});
   }
   note_consumer(call, key, *group, call.args[3], false);
-  std::vector<StreamId> sorted = ids;
-  sort_paced(call, sorted);
-  const bool repeats = std::adjacent_find(sorted.begin(), sorted.end()) != sorted.end();
+  const bool repeats = has_repeats(call, ids);
   Claims claims(call, key, *stream, *group, options);
   OpenArray entries(call.reply);
   uint64_t count = 0;
@@ -218,11 +222,91 @@ void xautoclaim(Call& call) {
   claims.run();
 }
 
+struct ReleaseOptions {
+  enum class Mode { silent, fail, fatal };
+  Mode mode = Mode::fail;
+  int64_t deliveries = -1;  // -1: the mode decides
+  bool force = false;       // also entries that are not pending
+  IdArguments ids;
+
+  // What an entry's count of deliveries becomes.
+  [[nodiscard]] uint64_t deliveries_after(uint64_t before) const {
+    if (deliveries >= 0) return static_cast<uint64_t>(deliveries);
+    if (mode == Mode::fatal) return StreamGroup::kDeliveriesMax;
+    return mode == Mode::silent && before > 0 ? before - 1 : before;
+  }
+};
+
+// Returns nothing when the arguments are wrong; then the error is written.
+std::optional<ReleaseOptions> parse_release(Call& call) {
+  const auto fail = [&](std::string_view error) {
+    call.reply.error(error);
+    return std::nullopt;
+  };
+  ReleaseOptions options;
+  if (call.option(3, "silent")) {
+    options.mode = ReleaseOptions::Mode::silent;
+  } else if (call.option(3, "fatal")) {
+    options.mode = ReleaseOptions::Mode::fatal;
+  } else if (!call.option(3, "fail")) {
+    return fail("ERR mode must be SILENT, FAIL, or FATAL");
+  }
+  for (size_t i = 4; i < call.args.size(); ++i) {
+    const size_t more = call.args.size() - i - 1;
+    if (more > 0 && call.option(i, "ids")) {
+      const int64_t count = parse_int(call.args[i + 1]).value_or(0);
+      if (count < 1) return fail("ERR numids must be a positive integer");
+      if (static_cast<uint64_t>(count) >= more) return fail("ERR number of IDs doesn't match numids");
+      options.ids = {i + 2, static_cast<size_t>(count)};
+      i += 1 + options.ids.count;
+    } else if (more > 0 && call.option(i, "retrycount")) {
+      if (!call.integer(++i, options.deliveries)) return std::nullopt;
+      if (options.deliveries < 0) return fail("ERR Invalid RETRYCOUNT value, must be >= 0");
+    } else if (call.option(i, "force")) {
+      options.force = true;
+    } else {
+      return fail(concat("ERR Unrecognized XNACK option '", call.args[i], "'"));
+    }
+  }
+  if (options.ids.count == 0) return fail("ERR syntax error, expected IDS keyword");
+  return options;
+}
+
+void xnack(Call& call) {
+  const Key key = call.key(1);
+  const auto [stream, ok] = find_stream(call, key);
+  if (!ok) return;
+  const StreamGroup* group = stream == nullptr ? nullptr : stream->group(call.args[2]);
+  if (group == nullptr) return no_such_group(call);
+  const auto options = parse_release(call);
+  std::vector<StreamId> ids;
+  if (!options || !parse_ids(call, options->ids, ids)) return;
+  const bool repeats = has_repeats(call, ids);
+  Release release{call.args[2], {}};
+  const auto run = [&] {
+    if (!release.entries.empty()) change_stream(call, key, StreamOp::release, release);
+    release.entries.clear();
+  };
+  int64_t count = 0;
+  for (const StreamId& id : ids) {
+    call.step();
+    const StreamGroup::Pending* pending = group->pending().find(id);
+    if (pending == nullptr && !(options->force && stream->contains(id))) continue;
+    const uint64_t deliveries = options->deliveries_after(pending == nullptr ? 0 : pending->deliveries);
+    release.entries.push_back({{id, deliveries}, group->next_rank() + std::ssize(release.entries)});
+    ++count;
+    if (repeats) run();  // an id that comes again finds what was done before
+  }
+  run();
+  call.reply.integer(count);
+}
+
 }  // namespace
 
 void register_stream_claim_commands(Dispatch& dispatch) {
   dispatch.add(CommandId::xautoclaim, xautoclaim);
   dispatch.add(CommandId::xclaim, xclaim);
+  dispatch.add(CommandId::xnack, xnack);
 }
 
 }  // namespace chainring::engine

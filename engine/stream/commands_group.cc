@@ -3,7 +3,6 @@
 
 #include "base/text.h"
 #include "engine/dispatch.h"
-#include "engine/keyspace/many_elements.h"
 #include "engine/stream/stream_call.h"
 
 namespace chainring::engine {
@@ -145,24 +144,6 @@ void xgroup_delconsumer(Call& call) {
   call.reply.integer(static_cast<int64_t>(pending));
 }
 
-void xack(Call& call) {
-  const Key key = call.key(1);
-  const auto [stream, ok] = find_stream(call, key);
-  if (!ok) return;
-  const StreamGroup* group = stream == nullptr ? nullptr : stream->group(call.args[2]);
-  if (group == nullptr) return call.reply.integer(0);
-  Acknowledgement done{call.args[2], {}};
-  if (!parse_ids(call, 3, done.ids)) return;
-  sort_paced(call, done.ids);
-  done.ids.erase(std::unique(done.ids.begin(), done.ids.end()), done.ids.end());
-  std::erase_if(done.ids, [&](const StreamId& id) {
-    call.step();
-    return group->pending().find(id) == nullptr;
-  });
-  if (!done.ids.empty()) change_stream(call, key, StreamOp::acknowledge, done);
-  call.reply.integer(static_cast<int64_t>(done.ids.size()));
-}
-
 // XPENDING with a range.
 struct PendingOptions {
   int64_t idle_min = 0;
@@ -248,13 +229,13 @@ void xpending(Call& call) {
   each_pending(*group, consumer, options, [&](const StreamGroup::Pending& pending) {
     call.pace(1);
     if (count >= options.count) return false;
-    const Millis idle = call.context.now - pending.delivered;
-    if (options.idle_min != 0 && idle < options.idle_min) return true;
+    const Millis idle = call.context.now - pending.delivered_at();
+    if (!pending.is_released() && options.idle_min != 0 && idle < options.idle_min) return true;
     ++count;
     call.reply.array(4);
     reply_id(call.reply, pending.id);
-    call.reply.bulk(pending.consumer->name);
-    call.reply.integer(std::max<Millis>(idle, 0));
+    call.reply.bulk(pending.consumer_name());
+    call.reply.integer(pending.is_released() ? -1 : std::max<Millis>(idle, 0));
     call.reply.integer(static_cast<int64_t>(pending.deliveries));
     return true;
   });
@@ -266,7 +247,6 @@ void xpending(Call& call) {
 void register_stream_claim_commands(Dispatch& dispatch);
 
 void register_stream_group_commands(Dispatch& dispatch) {
-  dispatch.add(CommandId::xack, xack);
   dispatch.add(CommandId::xgroup_create, xgroup_create);
   dispatch.add(CommandId::xgroup_createconsumer, xgroup_createconsumer);
   dispatch.add(CommandId::xgroup_delconsumer, xgroup_delconsumer);

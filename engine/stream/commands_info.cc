@@ -113,8 +113,8 @@ void info_group(Call& call, const Stream& stream, const StreamGroup& group, uint
   info_pending(call, group.pending(), count, [&](const StreamGroup::Pending& pending) {
     call.reply.array(4);
     reply_id(call.reply, pending.id);
-    call.reply.bulk(pending.consumer->name);
-    call.reply.integer(pending.delivered);
+    call.reply.bulk(pending.consumer_name());
+    call.reply.integer(pending.delivered_at());
     call.reply.integer(static_cast<int64_t>(pending.deliveries));
   });
   call.reply.bulk("consumers");

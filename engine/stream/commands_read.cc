@@ -18,25 +18,42 @@ using protocol::CommandId;
 // So many entries make one record at most. XREADGROUP gives a consumer no more at once; its next call goes on there.
 constexpr uint64_t kDeliveredMax = 250'000;
 
+// An entry as XREADGROUP with CLAIM tells it.
+void reply_claimed(Call& call, StreamReader& reader, Millis idle, uint64_t deliveries) {
+  reply_entry(call, reader, 2);
+  call.reply.integer(idle);
+  call.reply.integer(static_cast<int64_t>(deliveries));
+}
+
+// Takes back what was written from `before` on, if the reply that began at `begin` has become too long.
+bool keep_if_it_fits(Call& call, size_t begin, size_t before) {
+  std::string& out = call.reply.out();
+  if (out.size() - begin <= call.context.reply_bytes_max) return true;
+  out.resize(before);
+  return false;
+}
+
 // Writes entries into the reply that began at `begin`, until there are `count`, or the reply would be too long.
 struct Written {
   std::vector<StreamId> ids;
   bool whole = true;  // false: the reply would have become too long
 };
-Written reply_entries(Call& call, size_t begin, StreamReader& reader, uint64_t count) {
-  std::string& out = call.reply.out();
-  OpenArray entries(call.reply);
+// `as_claimed`: in the form of CLAIM, as entries that were never idle and never delivered.
+Written write_entries(Call& call, size_t begin, StreamReader& reader, uint64_t count, bool as_claimed) {
   Written written;
   while (written.ids.size() < count && reader.next()) {
-    const size_t before = out.size();
-    reply_entry(call, reader);
-    written.whole = out.size() - begin <= call.context.reply_bytes_max;
-    if (!written.whole) {
-      out.resize(before);
-      break;
-    }
+    const size_t before = call.reply.out().size();
+    as_claimed ? reply_claimed(call, reader, 0, 0) : reply_entry(call, reader);
+    written.whole = keep_if_it_fits(call, begin, before);
+    if (!written.whole) break;
     written.ids.push_back(reader.id());
   }
+  return written;
+}
+// The same as an array.
+Written reply_entries(Call& call, size_t begin, StreamReader& reader, uint64_t count) {
+  OpenArray entries(call.reply);
+  Written written = write_entries(call, begin, reader, count, false);
   entries.close(written.ids.size());
   return written;
 }
@@ -73,6 +90,7 @@ void xrevrange(Call& call) { reply_range(call, StreamReader::Direction::backward
 struct ReadOptions {
   uint64_t count = UINT64_MAX;
   bool needs_no_acknowledgement = false;
+  std::optional<Millis> idle_min;  // of CLAIM
   bool in_group = false;
   std::string_view group;
   std::string_view consumer;
@@ -103,17 +121,20 @@ std::optional<ReadOptions> parse_read(Call& call, bool reads_group) {
   for (size_t i = 1; i < call.args.size() && options.first_key == 0; ++i) {
     const size_t more = call.args.size() - i - 1;
     if (more > 0 && call.option(i, "block")) {
-      if (call.context.in_script) {
-        return fail(concat("ERR ", call.args[0], " command is not allowed with BLOCK option from scripts"));
-      }
       if (!parse_timeout(call, ++i)) return std::nullopt;
+    } else if (more > 0 && call.option(i, "claim")) {
+      if (!reads_group) return fail(only_in_groups("CLAIM"));
+      options.idle_min = parse_int(call.args[++i]);
+      if (!options.idle_min) return fail("ERR min-idle-time is not an integer or out of range");
+      if (*options.idle_min < 0) return fail("ERR min-idle-time must be a positive integer");
     } else if (more > 0 && call.option(i, "count")) {
       int64_t count = 0;
       if (!call.integer(++i, count)) return std::nullopt;
       options.count = count <= 0 ? UINT64_MAX : static_cast<uint64_t>(count);
     } else if (more > 0 && call.option(i, "streams")) {
       if (more % 2 != 0) {
-        return fail("ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.");
+        return fail(concat("ERR Unbalanced '", call.command.name, "' list of streams: for each stream key an ID",
+                           reads_group ? " or '>'" : ", '+', or '$'", " must be specified."));
       }
       options.first_key = i + 1;
       options.keys = more / 2;
@@ -169,6 +190,10 @@ class ReadReply {
 bool parse_read_id(Call& call, size_t arg, const Stream* stream, StreamId& id) {
   if (call.args[arg] == "$") {
     id = stream == nullptr ? StreamId{} : stream->counters.last_id;
+    return true;
+  }
+  if (call.args[arg] == "+") {  // the last entry
+    id = stream == nullptr ? StreamId{} : id_before(stream->top_id()).value_or(StreamId{});
     return true;
   }
   if (call.args[arg] != ">") return parse_id(call, arg, id);
@@ -228,11 +253,11 @@ bool parse_group_source(Call& call, const ReadOptions& options, size_t index, Gr
                             "' in XREADGROUP with GROUP option"));
     return false;
   }
-  if (call.args[id_arg] == "$") {
-    call.reply.error(
-        "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by "
-        "specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result "
-        "set.");
+  if (const std::string_view id = call.args[id_arg]; id == "$" || id == "+") {
+    call.reply.error(concat("ERR The ", id,
+                            " ID is meaningless in the context of XREADGROUP: you want to read the history of this "
+                            "consumer by specifying a proper ID, or use the > ID to get new messages. The ",
+                            id, " ID would just return an empty result set."));
     return false;
   }
   source.new_ones = call.args[id_arg] == ">";
@@ -260,7 +285,7 @@ void read_pending(Call& call, const ReadOptions& options, const GroupSource& sou
           call.reply.out().resize(before);
           break;
         }
-        delivery.entries.push_back({id, source.group->pending().find(id)->deliveries + 1});
+        delivery.entries.push_back({id, source.group->pending().find(id)->next_deliveries()});
       } else {
         call.reply.array(2);
         reply_id(call.reply, id);
@@ -273,32 +298,67 @@ void read_pending(Call& call, const ReadOptions& options, const GroupSource& sou
   if (!delivery.entries.empty()) change_stream(call, source.key, StreamOp::deliver, delivery);
 }
 
-// What the group was not given yet. Returns false when the reply is full.
+// Writes the pending entries that have been idle for long enough, and adds them to `claimed`. It changes nothing yet.
+// Returns false when the reply is full.
+bool write_idle(Call& call, const GroupSource& source, Millis idle_min, uint64_t count, size_t begin,
+                Delivery& claimed) {
+  for (const StreamGroup::Queue* queue : source.group->queues()) {
+    const size_t claimed_before = claimed.entries.size();
+    for (auto at = queue->first(); at != queue->items.end() && claimed.entries.size() < count;
+         at = queue->items.next(at)) {
+      const StreamGroup::Pending& pending = *source.group->pending().find(queue->items[at].id.entry);
+      if (pending.delivered_at() > call.context.now - idle_min) break;
+      StreamReader reader(*source.stream, pending.id, pending.id);
+      call.step(call.store.context().limits.stream_node_max_bytes);  // a block is searched
+      if (!reader.next()) {
+        if (claimed.entries.size() == claimed_before) source.stream->pass_over(*source.group, pending);
+        continue;
+      }
+      const size_t before = call.reply.out().size();
+      reply_claimed(call, reader, call.context.now - std::max<Millis>(pending.delivered_at(), 0), pending.deliveries);
+      if (!keep_if_it_fits(call, begin, before)) return false;
+      claimed.entries.push_back({pending.id, pending.next_deliveries()});
+    }
+  }
+  return true;
+}
+
+// The group is given these entries for the first time.
+void give_new(Call& call, const ReadOptions& options, const GroupSource& source, const std::vector<StreamId>& ids) {
+  GroupChange change{options.group, source.group->last_id, source.group->entries_read};
+  for (const StreamId& id : ids) {
+    change.entries_read = entries_read_with(*source.stream, change.last_id, change.entries_read, id);
+    change.last_id = id;
+  }
+  change_stream(call, source.key, StreamOp::set_group, change);
+  if (options.needs_no_acknowledgement) return;
+  Delivery delivery{options.group, options.consumer, call.context.now, {}};
+  delivery.entries.reserve(ids.size());
+  for (const StreamId& id : ids) delivery.entries.push_back({id, 1});
+  change_stream(call, source.key, StreamOp::deliver, delivery);
+}
+
+// What CLAIM finds, and then what the group was not given yet. Returns false when the reply is full.
 bool read_new(Call& call, const ReadOptions& options, const GroupSource& source, ReadReply& reply) {
   const Stream& stream = *source.stream;
   const StreamGroup& group = *source.group;
-  if (stream.size() == 0 || stream.top_id() <= group.last_id) {
-    note_consumer(call, source.key, group, options.consumer, false);
-    return true;
-  }
+  const uint64_t count = std::min(options.count, kDeliveredMax);
   reply.begin_stream(source.key.text);
-  StreamReader reader(stream, *id_behind(group.last_id), kGreatestStreamId);
-  const Written written = reply_entries(call, reply.begin(), reader, std::min(options.count, kDeliveredMax));
-  if (call.ops.empty()) call.expect_change(written.ids.size(), 0);
-  const bool keeps = !options.needs_no_acknowledgement && !written.ids.empty();
-  note_consumer(call, source.key, group, options.consumer, keeps);
-  if (written.ids.empty()) {
-    reply.drop_stream();
-    return false;
+  OpenArray entries(call.reply);
+  Delivery claimed{options.group, options.consumer, call.context.now, {}};
+  Written written;
+  if (options.idle_min) written.whole = write_idle(call, source, *options.idle_min, count, reply.begin(), claimed);
+  if (written.whole && stream.top_id() > group.last_id) {
+    StreamReader reader(stream, *id_behind(group.last_id), kGreatestStreamId);
+    written = write_entries(call, reply.begin(), reader, count - claimed.entries.size(), options.idle_min.has_value());
   }
-  GroupChange change{options.group, written.ids.back(), group.entries_read};
-  for (const StreamId& id : written.ids) change.entries_read = entries_read_with(stream, change.entries_read, id);
-  change_stream(call, source.key, StreamOp::set_group, change);
-  if (!keeps) return written.whole;
-  Delivery delivery{options.group, options.consumer, call.context.now, {}};
-  delivery.entries.reserve(written.ids.size());
-  for (const StreamId& id : written.ids) delivery.entries.push_back({id, 1});
-  change_stream(call, source.key, StreamOp::deliver, delivery);
+  const size_t given = claimed.entries.size() + written.ids.size();
+  given == 0 ? reply.drop_stream() : entries.close(given);
+  if (call.ops.empty()) call.expect_change(given, 0);
+  const bool keeps = !claimed.entries.empty() || (!options.needs_no_acknowledgement && !written.ids.empty());
+  note_consumer(call, source.key, group, options.consumer, keeps);
+  if (!claimed.entries.empty()) change_stream(call, source.key, StreamOp::deliver, claimed);
+  if (!written.ids.empty()) give_new(call, options, source, written.ids);
   return written.whole;
 }
 

@@ -1,5 +1,7 @@
 #include "engine/stream/groups.h"
 
+#include <algorithm>
+
 #include "base/check.h"
 
 namespace chainring::engine {
@@ -25,8 +27,19 @@ void StreamGroup::remove(StreamConsumer& consumer, uint64_t& bytes) {
   consumers_.erase(place_of_name(consumers_, consumer.name));
 }
 
+std::optional<Millis> StreamGroup::idle_since() const {
+  if (released_.first() != released_.items.end()) return 0;
+  const auto oldest = by_time_.first();
+  return oldest == by_time_.items.end() ? std::nullopt : std::optional(by_time_.items[oldest].id.rank);
+}
+
+void StreamGroup::pass_over(const Pending& pending) {
+  const std::optional<StreamId> behind = id_behind(pending.id);
+  queue_of(pending).from = {behind ? pending.delivered : pending.delivered + 1, behind.value_or(StreamId{})};
+}
+
 void StreamGroup::dequeue(const Pending& pending, uint64_t& bytes) {
-  IdMap<Queued>& queue = queue_of(pending);
+  IdMap<Queued>& queue = queue_of(pending).items;
   queue.erase(queue.at_least({pending.delivered, pending.id}), bytes);
 }
 
@@ -38,7 +51,10 @@ void StreamGroup::set_pending(const Pending& pending, uint64_t& bytes) {
     if (!pending.is_released()) pending.consumer->pending.insert({pending.id}, bytes);
   }
   if (known != nullptr) dequeue(*known, bytes);
-  queue_of(pending).insert({{pending.delivered, pending.id}}, bytes);
+  Queue& queue = queue_of(pending);
+  const Queued::Order order{pending.delivered, pending.id};
+  queue.items.insert({order}, bytes);
+  queue.from = std::min(queue.from, order);
   if (known == nullptr) return pending_.insert(pending, bytes);
   *known = pending;
 }
@@ -53,8 +69,8 @@ void StreamGroup::acknowledge(const StreamId& id, uint64_t& bytes) {
 
 size_t StreamGroup::free_some(uint64_t& bytes) {
   if (const size_t freed = pending_.drop_some(bytes); freed != 0) return freed;
-  if (const size_t freed = released_.drop_some(bytes); freed != 0) return freed;
-  if (const size_t freed = by_time_.drop_some(bytes); freed != 0) return freed;
+  if (const size_t freed = released_.items.drop_some(bytes); freed != 0) return freed;
+  if (const size_t freed = by_time_.items.drop_some(bytes); freed != 0) return freed;
   if (consumers_.empty()) return 0;
   if (const size_t freed = consumers_.back()->pending.drop_some(bytes); freed != 0) return freed;
   bytes -= bytes_of_named(*consumers_.back());

@@ -4,12 +4,18 @@
 // takes the released entries first, in the order of their release, and then those that have been idle for longest.
 // Entries that were delivered in the same millisecond are ordered by their ids.
 //
+// An entry that was removed from the stream may stay pending, and CLAIM passes over it. A group remembers how far each
+// of its two queues begins with such entries, so that they are not looked at again. Only speed depends on that, so no
+// op carries it.
+//
 // Thread-safety: none. Ownership: a group owns its consumers. Functions that take `bytes` add what memory grows to it,
 // or take it away.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,6 +42,8 @@ struct StreamConsumer {
 class StreamGroup {
  public:
   static constexpr int64_t kReadUnknown = -1;
+  static constexpr uint64_t kDeliveriesMax = INT64_MAX;  // the count stays there; XNACK FATAL sets it
+  static constexpr int64_t kRankMax = int64_t{1} << 62;
   struct Pending {
     StreamId id;
     Millis delivered = 0;  // the last time; of a released entry, its rank among the released ones
@@ -46,6 +54,7 @@ class StreamGroup {
     // What clients and files are told. A released entry counts as delivered at time 0 to a consumer without a name.
     [[nodiscard]] Millis delivered_at() const { return is_released() ? 0 : delivered; }
     [[nodiscard]] std::string_view consumer_name() const { return is_released() ? std::string_view() : consumer->name; }
+    [[nodiscard]] uint64_t next_deliveries() const { return deliveries < kDeliveriesMax ? deliveries + 1 : deliveries; }
   };
   // A pending entry in the order in which CLAIM takes it.
   struct Queued {
@@ -56,17 +65,30 @@ class StreamGroup {
     };
     Order id;
   };
+  struct Queue {
+    static constexpr Queued::Order kFront{INT64_MIN, {}};
+    IdMap<Queued> items;
+    Queued::Order from = kFront;  // the entries before it are not in the stream any more
+
+    [[nodiscard]] IdMap<Queued>::Position first() const { return items.at_least(from); }
+  };
 
   explicit StreamGroup(std::string_view text) : name(text) {}
 
   [[nodiscard]] const std::vector<std::unique_ptr<StreamConsumer>>& consumers() const { return consumers_; }  // by name
   [[nodiscard]] StreamConsumer* find(std::string_view consumer) const;
   [[nodiscard]] const IdMap<Pending>& pending() const { return pending_; }
-  // Each pending entry is also in one of these two.
-  [[nodiscard]] const IdMap<Queued>& released() const { return released_; }
-  [[nodiscard]] const IdMap<Queued>& by_time() const { return by_time_; }
+  [[nodiscard]] const IdMap<Queued>& released() const { return released_.items; }
   // The rank of the entry that is released next.
-  [[nodiscard]] int64_t next_rank() const { return released_.empty() ? 0 : released_.back().id.rank + 1; }
+  [[nodiscard]] int64_t next_rank() const { return released().empty() ? 0 : released().back().id.rank + 1; }
+  // Each pending entry is in one of them. CLAIM takes from the first one first.
+  [[nodiscard]] std::array<const Queue*, 2> queues() const { return {&released_, &by_time_}; }
+  // Pending::delivered_at() of the entry that CLAIM would look at first; nullopt when there is none.
+  [[nodiscard]] std::optional<Millis> idle_since() const;
+
+  // For Stream::pass_over() and its opposite. REQUIRES: the entry is the first() of its queue.
+  void pass_over(const Pending& pending);
+  void forget_passed() { released_.from = by_time_.from = Queue::kFront; }
 
   // Finds the consumer, or makes it.
   StreamConsumer& add(std::string_view consumer, uint64_t& bytes);
@@ -88,13 +110,13 @@ class StreamGroup {
   int64_t entries_read = kReadUnknown;  // how many entries were ever added up to last_id
 
  private:
-  [[nodiscard]] IdMap<Queued>& queue_of(const Pending& pending) { return pending.is_released() ? released_ : by_time_; }
+  [[nodiscard]] Queue& queue_of(const Pending& pending) { return pending.is_released() ? released_ : by_time_; }
   void dequeue(const Pending& pending, uint64_t& bytes);
 
   std::vector<std::unique_ptr<StreamConsumer>> consumers_;
   IdMap<Pending> pending_;
-  IdMap<Queued> released_;
-  IdMap<Queued> by_time_;
+  Queue released_;
+  Queue by_time_;
 };
 
 // Memory of a group or a consumer with its name, without what is pending.

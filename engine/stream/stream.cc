@@ -76,6 +76,18 @@ void Stream::update_first_id() {
   first_id_ = entry.id;
 }
 
+void Stream::pass_over(StreamGroup& group, const StreamGroup::Pending& pending) {
+  group.pass_over(pending);
+  passed_max_ = std::max(passed_max_, pending.id);
+}
+
+// A rollback brings entries back, and after XSETID an id may come again.
+void Stream::note_added(const StreamId& from) {
+  if (from > passed_max_) return;
+  for (const auto& group : groups_) group->forget_passed();
+  passed_max_ = {};
+}
+
 void Stream::append(const EncodingLimits& limits, const StreamId& id, const EntryFields& fields) {
   const auto is_full = [&](const StreamBlock& block) {
     const uint64_t bytes = block.total_bytes() + fields.text_bytes();
@@ -88,6 +100,7 @@ void Stream::append(const EncodingLimits& limits, const StreamId& id, const Entr
   }
   change_block(blocks_.back(), [&](StreamBlock& block) { block.append(id, fields); });
   if (++size_ == 1) first_id_ = id;
+  note_added(id);
 }
 
 bool Stream::put_block(const StreamId& block, std::string_view bytes) {
@@ -95,6 +108,7 @@ bool Stream::put_block(const StreamId& block, std::string_view bytes) {
   if (data == nullptr) return false;
   if (const auto at = blocks_.at_least(block); at != blocks_.end() && blocks_[at].id == block) remove_block(at);
   add_block({block, data});
+  note_added(block);
   update_first_id();
   return true;
 }
@@ -140,6 +154,7 @@ bool Stream::restore(const StreamId& id) {
   });
   if (!found) return false;
   ++size_;
+  note_added(id);
   update_first_id();
   return true;
 }

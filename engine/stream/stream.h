@@ -73,6 +73,10 @@ class Stream {
   // Finds the group, or makes it.
   StreamGroup& add_group(std::string_view name);
   void remove_group(StreamGroup& group);
+  // CLAIM need not look at this pending entry again, unless the stream gets it back. This is no change that needs an
+  // op. REQUIRES: the stream does not contain it, it is the first() of its queue, and it was not delivered in the
+  // future.
+  void pass_over(StreamGroup& group, const StreamGroup::Pending& pending);
   // What group functions count the stream's memory in.
   [[nodiscard]] uint64_t& bytes() { return bytes_; }
 
@@ -86,11 +90,13 @@ class Stream {
   template <class Change>
   void change_block(Block& block, Change&& change);
   void update_first_id();
+  void note_added(const StreamId& from);
 
   IdMap<Block> blocks_;  // each has a live entry
   uint64_t size_ = 0;
   uint64_t bytes_ = 0;  // of all that is allocated apart from this object
   StreamId first_id_;
+  StreamId passed_max_;  // the greatest id that a group has passed over
   std::vector<std::unique_ptr<StreamGroup>> groups_;
 };
 

@@ -76,10 +76,14 @@ bool parse_range(Call& call, size_t from_arg, size_t to_arg, StreamId& from, Str
 }
 
 bool parse_ids(Call& call, size_t first, std::vector<StreamId>& ids) {
-  ids.resize(call.args.size() - first);
+  return parse_ids(call, IdArguments{first, call.args.size() - first}, ids);
+}
+
+bool parse_ids(Call& call, const IdArguments& arguments, std::vector<StreamId>& ids) {
+  ids.resize(arguments.count);
   for (size_t i = 0; i < ids.size(); ++i) {
     call.step();
-    if (!parse_id(call, first + i, ids[i])) return false;
+    if (!parse_id(call, arguments.first + i, ids[i])) return false;
   }
   return true;
 }
@@ -93,8 +97,8 @@ void note_consumer(Call& call, const Key& key, const StreamGroup& group, std::st
   change_stream(call, key, StreamOp::set_consumer, ConsumerChange{group.name, consumer, call.context.now, active});
 }
 
-void reply_entry(Call& call, StreamReader& reader) {
-  call.reply.array(2);
+void reply_entry(Call& call, StreamReader& reader, size_t more) {
+  call.reply.array(2 + more);
   reply_id(call.reply, reader.id());
   call.reply.array(2 * uint64_t{reader.fields()});
   reader.each_field([&](std::string_view name, std::string_view value) {

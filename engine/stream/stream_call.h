@@ -36,7 +36,12 @@ void wrong_subcommand(Call& call);
 // The arguments `from` and `to` as the ends of a range: "-", "+", an id, or "(" and an id that is left out.
 [[nodiscard]] bool parse_range(Call& call, size_t from_arg, size_t to_arg, StreamId& from, StreamId& to);
 [[nodiscard]] bool parse_range_start(Call& call, size_t arg, StreamId& from);
-// The arguments from `first` on as ids.
+struct IdArguments {
+  size_t first = 0;
+  size_t count = 0;
+};
+[[nodiscard]] bool parse_ids(Call& call, const IdArguments& arguments, std::vector<StreamId>& ids);
+// All arguments from `first` on.
 [[nodiscard]] bool parse_ids(Call& call, size_t first, std::vector<StreamId>& ids);
 
 // Runs an op of the key's stream with this payload.
@@ -49,8 +54,8 @@ void change_stream(Call& call, const Key& key, StreamOp op, const Payload& paylo
 void note_consumer(Call& call, const Key& key, const StreamGroup& group, std::string_view consumer, bool got_something);
 
 inline void reply_id(protocol::ReplyWriter& reply, const StreamId& id) { reply.bulk(StreamIdText(id).view()); }
-// The entry at which the reader is: its id and its fields.
-void reply_entry(Call& call, StreamReader& reader);
+// The entry at which the reader is: its id and its fields. The caller writes `more` items behind them.
+void reply_entry(Call& call, StreamReader& reader, size_t more = 0);
 // The same for one id. Returns false, and writes nothing, when there is no such entry.
 bool reply_entry(Call& call, const Stream& stream, const StreamId& id);
 

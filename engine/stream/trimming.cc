@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "engine/stream/stream_call.h"
 
@@ -21,6 +22,11 @@ class TrimOptions {
     const bool has_value = arg + 1 < call_.args.size();
     if (has_value && call_.option(arg, "maxlen")) return read_threshold(arg, By::length);
     if (has_value && call_.option(arg, "minid")) return read_threshold(arg, By::id);
+    if (const auto references = parse_references(call_, arg); references && !references_given_) {
+      trimming_.references = *references;
+      references_given_ = true;
+      return Outcome::taken;
+    }
     if (!has_value || !call_.option(arg, "limit")) return Outcome::unknown;
     if (!call_.integer(++arg, limit_)) return Outcome::failed;
     if (limit_ < 0) return fail("ERR The LIMIT argument must be >= 0.");
@@ -38,11 +44,11 @@ class TrimOptions {
       fail("ERR syntax error, XTRIM must be called with a trimming strategy");
       return false;
     }
-    if (limit_given_ && !trimming_.whole_blocks) {
+    if (limit_given_ && !trimming_.approximate) {
       fail("ERR syntax error, LIMIT cannot be used without the special ~ option");
       return false;
     }
-    trimming_.entries_max = limit_given_ ? static_cast<uint64_t>(limit_) : trimming_.whole_blocks ? usual_limit() : 0;
+    trimming_.entries_max = limit_given_ ? static_cast<uint64_t>(limit_) : trimming_.approximate ? usual_limit() : 0;
     return true;
   }
 
@@ -62,7 +68,7 @@ class TrimOptions {
     }
     const std::string_view sign = call_.args[arg + 1];
     const bool has_sign = arg + 2 < call_.args.size() && (sign == "~" || sign == "=");
-    trimming_.whole_blocks = has_sign && sign == "~";
+    trimming_.approximate = has_sign && sign == "~";
     arg += has_sign ? 2 : 1;
     trimming_.by = by;
     if (by == By::id) return parse_id(call_, arg, trimming_.id_min) ? Outcome::taken : Outcome::failed;
@@ -77,29 +83,48 @@ class TrimOptions {
   StreamTrimming& trimming_;
   int64_t limit_ = 0;
   bool limit_given_ = false;
+  bool references_given_ = false;
 };
 
-// The oldest entries that go, and the last of them.
+// The entries that go.
 struct Trimmed {
   uint64_t entries = 0;
-  StreamId through;
+  StreamId through;                 // all up to this one, unless the first entry stays
+  bool has_gap = false;             // an entry stays because of ACKED
+  std::vector<StreamId> scattered;  // those behind it
 };
 
-// Of a block that stays in part.
-Trimmed trimmed_of_block(const StreamBlock& block, const StreamTrimming& trimming, uint64_t surplus) {
-  Trimmed trimmed;
+// Judges the entries of a block one by one. Returns false when no later entry can go.
+bool plan_in_block(Call& call, const Stream& stream, const StreamBlock& block, const StreamTrimming& trimming,
+                   const StreamId& given_to_all, Trimmed& trimmed) {
   for (Listpack::Position at = block.first(); at != Listpack::kEnd;) {
     const StreamEntry entry = block.read(at);
     at = block.next(entry);
     if (entry.deleted) continue;
-    if (trimming.by == By::length ? trimmed.entries == surplus : entry.id >= trimming.id_min) break;
+    const bool is_enough = trimming.by == By::length ? stream.size() - trimmed.entries <= trimming.length_max
+                                                     : entry.id >= trimming.id_min;
+    if (is_enough || entry.id > given_to_all) return false;
+    if (trimming.references == References::respect && is_referenced(call, stream, entry.id)) {
+      trimmed.has_gap = true;
+      continue;
+    }
     ++trimmed.entries;
-    trimmed.through = entry.id;
+    if (trimmed.has_gap) {
+      trimmed.scattered.push_back(entry.id);
+    } else {
+      trimmed.through = entry.id;
+    }
   }
-  return trimmed;
+  return true;
 }
 
+// As in Redis, the first block that could not go as a whole is the last one that is looked at, also with ACKED.
 Trimmed plan(Call& call, const Stream& stream, const StreamTrimming& trimming) {
+  const bool respects = trimming.references == References::respect;
+  StreamId given_to_all = kGreatestStreamId;
+  if (respects) {
+    for (const auto& group : stream.groups()) given_to_all = std::min(given_to_all, group->last_id);
+  }
   Trimmed trimmed;
   const auto& blocks = stream.blocks();
   for (auto at = blocks.first(); at != blocks.end(); at = blocks.next(at)) {
@@ -109,21 +134,65 @@ Trimmed plan(Call& call, const Stream& stream, const StreamTrimming& trimming) {
     const uint64_t live = block.live();
     call.pace(live);
     if (trimming.entries_max != 0 && trimmed.entries + live > trimming.entries_max) break;
-    const bool goes_whole =
+    const bool may_go_whole =
         trimming.by == By::length ? left - live >= trimming.length_max : block.read(block.last()).id < trimming.id_min;
-    if (goes_whole) {
-      trimmed = {trimmed.entries + live, block.last_live_id()};
+    if (may_go_whole && !respects) {
+      trimmed.entries += live;
+      trimmed.through = block.last_live_id();
       continue;
     }
-    if (trimming.whole_blocks) break;
-    const Trimmed part = trimmed_of_block(block, trimming, left - std::min(left, trimming.length_max));
-    if (part.entries != 0) trimmed = {trimmed.entries + part.entries, part.through};
-    break;
+    if (trimming.approximate && trimming.references == References::keep) break;
+    if (!plan_in_block(call, stream, block, trimming, given_to_all, trimmed) || !may_go_whole) break;
   }
   return trimmed;
 }
 
+// The entries up to this id are pending no more. Those that were removed earlier stay pending, as in Redis.
+void drop_references(Call& call, const Key& key, const Stream& stream, const StreamId& through) {
+  for (const auto& group : stream.groups()) {
+    call.step();
+    const auto& pending = group->pending();
+    const auto first = pending.at_least(stream.first_id());
+    if (first == pending.end() || pending[first].id > through) continue;
+    Acknowledgement done{group->name, {}};
+    for (StreamReader reader(stream, pending[first].id, std::min(through, pending.back().id)); reader.next();) {
+      call.step();
+      if (pending.find(reader.id()) != nullptr) done.ids.push_back(reader.id());
+    }
+    if (!done.ids.empty()) change_stream(call, key, StreamOp::acknowledge, done);
+  }
+}
+
+// In parts, since an undo log gets a copy of each block.
+void remove_through(Call& call, const Key& key, const Stream& stream, const StreamId& through) {
+  const auto& blocks = stream.blocks();
+  size_t bytes = 0;
+  for (auto at = blocks.first(); at != blocks.end() && blocks[at].id < through;) {
+    const StreamBlock block = blocks[at].view();
+    bytes += block.total_bytes();
+    at = blocks.next(at);
+    if (bytes < kBytesPerPace || block.last_live_id() >= through) continue;
+    change_stream(call, key, StreamOp::trim, block.last_live_id());
+    call.step(std::exchange(bytes, 0));
+    at = blocks.first();
+  }
+  change_stream(call, key, StreamOp::trim, through);
+}
+
 }  // namespace
+
+std::optional<References> parse_references(const Call& call, size_t arg) {
+  if (call.option(arg, "keepref")) return References::keep;
+  if (call.option(arg, "delref")) return References::drop;
+  return call.option(arg, "acked") ? std::optional(References::respect) : std::nullopt;
+}
+
+bool is_referenced(Call& call, const Stream& stream, const StreamId& id) {
+  return std::ranges::any_of(stream.groups(), [&](const auto& group) {
+    call.step();
+    return id > group->last_id || group->pending().find(id) != nullptr;
+  });
+}
 
 bool parse_add_options(Call& call, StreamAddOptions& options) {
   TrimOptions reader(call, options.trimming);
@@ -135,6 +204,10 @@ bool parse_add_options(Call& call, StreamAddOptions& options) {
     if (call.option(arg, "nomkstream")) {
       options.no_stream = true;
       continue;
+    }
+    if (call.option(arg, "idmp") || call.option(arg, "idmpauto")) {
+      call.reply.error("ERR Chainring does not support idempotent XADD (the options IDMP and IDMPAUTO)");
+      return false;
     }
     const auto id = parse_new_stream_id(call.args[arg], options.seq_given);
     if (!id) {
@@ -161,23 +234,20 @@ bool parse_trim_options(Call& call, StreamTrimming& trimming) {
   return reader.finish(true);
 }
 
+// Whole blocks go by one short op. DELREF and ACKED may name every entry.
+void expect_trimming(Call& call, const Stream& stream, const StreamTrimming& trimming) {
+  if (trimming.by == By::nothing || trimming.references == References::keep) return;
+  call.expect_change(stream.size() + stream.pending(), 0);
+}
+
 uint64_t trim_stream(Call& call, const Key& key, const Stream& stream, const StreamTrimming& trimming) {
   if (trimming.by == By::nothing) return 0;
   const Trimmed trimmed = plan(call, stream, trimming);
-  if (trimmed.entries == 0) return 0;
-  // In parts, since an undo log gets a copy of each block.
-  const auto& blocks = stream.blocks();
-  size_t bytes = 0;
-  for (auto at = blocks.first(); at != blocks.end() && blocks[at].id < trimmed.through;) {
-    const StreamBlock block = blocks[at].view();
-    bytes += block.total_bytes();
-    at = blocks.next(at);
-    if (bytes < kBytesPerPace || block.last_live_id() >= trimmed.through) continue;
-    change_stream(call, key, StreamOp::trim, block.last_live_id());
-    call.step(std::exchange(bytes, 0));
-    at = blocks.first();
+  if (trimmed.entries > trimmed.scattered.size()) {
+    if (trimming.references == References::drop) drop_references(call, key, stream, trimmed.through);
+    remove_through(call, key, stream, trimmed.through);
   }
-  change_stream(call, key, StreamOp::trim, trimmed.through);
+  if (!trimmed.scattered.empty()) change_stream(call, key, StreamOp::erase, trimmed.scattered);
   return trimmed.entries;
 }
 

@@ -109,8 +109,8 @@ void walk_stream(const Value& value, Place& place, size_t bytes, KeyOps& out) {
     break;
   }
   for (const auto& group : stream.groups()) {
-    each_delivery(*group, from, through,
-                  [&](const Delivery& delivery) { out.add(stream_op(StreamOp::deliver), encode(delivery)); });
+    each_op_of_pending(*group, from, through,
+                       [&](StreamOp op, const auto& some) { out.add(stream_op(op), encode(some)); });
   }
   place = {through.ms, through.seq, through == kGreatestStreamId};
 }
@@ -149,7 +149,13 @@ uint64_t digest_of_stream(const Value& value) {
   for (const auto& group : stream.groups()) {
     const auto& pending = group->pending();
     for (auto at = pending.first(); at != pending.end(); at = pending.next(at)) {
-      writer(pending[at].id, pending[at].delivered, pending[at].deliveries, pending[at].consumer->name);
+      writer(pending[at].id, pending[at].delivered_at(), pending[at].deliveries, pending[at].consumer_name());
+      add();
+    }
+    // Their order counts, but not their ranks, which a file does not keep.
+    const auto& released = group->released();
+    for (auto at = released.first(); at != released.end(); at = released.next(at)) {
+      writer(released[at].id.entry);
       add();
     }
   }

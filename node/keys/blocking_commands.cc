@@ -1,9 +1,15 @@
 #include "node/keys/blocking_commands.h"
 
+#include <algorithm>
+
+#include "base/check.h"
 #include "protocol/command/blocking.h"
 
 namespace chainring::node {
 namespace {
+
+// A waiter's timer runs for no longer, because the time of keys may jump ahead of the node's own clock.
+constexpr Millis kIdleCheckMillisMax = 10'000;
 
 engine::ValueType awaited_type(const protocol::CommandSpec& command) {
   if (command.type == protocol::DataType::stream) return engine::ValueType::stream;
@@ -20,6 +26,7 @@ KeyWaiters::Wish wish_of(const Execution& execution) {
   protocol::key_positions(*execution.command, execution.args, positions);
   const std::optional<protocol::BlockingCall> call = protocol::parse_blocking(*execution.command, execution.args);
   if (call && call->takes == protocol::BlockingCall::Takes::moves) positions.resize(1);
+  if (call && call->idle_min) wish.claim = {std::string(execution.args[call->group]), *call->idle_min};
   for (const size_t position : positions) wish.keys.emplace_back(execution.args[position]);
   return wish;
 }
@@ -28,7 +35,7 @@ KeyWaiters::Wish wish_of(const Execution& execution) {
 
 // An expired key counts until it is removed.
 BlockingCommands::BlockingCommands(DatabaseRef database)
-    : count_([&database](const KeyWaiters::Wish& wish, std::string_view key) {
+    : database_(database), count_([&database](const KeyWaiters::Wish& wish, std::string_view key) {
         return database->elements_of(wish.slot, key, wish.db, wish.type);
       }) {}
 
@@ -61,9 +68,16 @@ void BlockingCommands::wait_again(const Execution& execution) {
   if (waiters_.add(waiter, wish_of(execution))) waiters_.check(waiter, execution.slot);
 }
 
-std::vector<KeyWaiters::Turn> BlockingCommands::call(Micros now) {
+std::vector<KeyWaiters::Turn> BlockingCommands::call(Micros now, Millis key_time) {
   if (waiters_.next_call() > now) return {};
-  return waiters_.call(now, count_);
+  return waiters_.call(now, count_, [&](const KeyWaiters::Wish& wish, std::string_view key) {
+    ASSERT(wish.claim.has_value(), "only waiters with a claim have a timer");
+    const std::optional<Millis> since = database_->idle_since(wish.slot, key, wish.db, wish.claim->group);
+    if (!since) return kNever;
+    const Millis latest = key_time - wish.claim->idle_min;  // an entry that was delivered by then is idle enough
+    if (*since <= latest) return Micros{0};
+    return (std::min(*since, latest + kIdleCheckMillisMax) - latest) * kMicrosPerMilli;
+  });
 }
 
 }  // namespace chainring::node

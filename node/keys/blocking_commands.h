@@ -22,12 +22,14 @@ class BlockingCommands {
   void note_tried(const RequestContext& requested, std::string_view reply);
   // The request has run before, maybe at another head or by another link: its client waits, unless it stops.
   void wait_again(const Execution& execution);
-  [[nodiscard]] std::vector<KeyWaiters::Turn> call(Micros now);
+  // `key_time` is the time of keys at `now`.
+  [[nodiscard]] std::vector<KeyWaiters::Turn> call(Micros now, Millis key_time);
 
   [[nodiscard]] KeyWaiters& waiters() { return waiters_; }
   [[nodiscard]] const KeyWaiters& waiters() const { return waiters_; }
 
  private:
+  DatabaseRef database_;
   const KeyWaiters::Count count_;
   KeyWaiters waiters_;
   bool came_early_ = false;

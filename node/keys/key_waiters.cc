@@ -1,9 +1,11 @@
 #include "node/keys/key_waiters.h"
 
+#include <algorithm>
 #include <limits>
 
 #include "base/check.h"
 #include "engine/ops.h"
+#include "engine/stream/changes.h"
 
 namespace chainring::node {
 namespace {
@@ -27,7 +29,9 @@ bool KeyWaiters::add(const Waiter& waiter, Wish wish) {
   at = entries_.emplace(name, Entry{std::move(wish), ++last_order_}).first;
   Queues& queues = slots_[name.first];
   for (const std::string& key : at->second.wish.keys) {
-    queues[name_of(at->second.wish, key)].waiting.emplace(at->second.order, at);
+    Queue& queue = queues[name_of(at->second.wish, key)];
+    queue.waiting.emplace(at->second.order, at);
+    if (at->second.wish.claim) queue.claiming.emplace(at->second.order, at);
   }
   return true;
 }
@@ -57,7 +61,9 @@ KeyWaiters::Verdict KeyWaiters::tries(const Waiter& waiter, Slot slot, const Cou
 // Those that came early behind it may wait in vain, too.
 void KeyWaiters::tried_in_vain(const Waiter& waiter, Slot slot) {
   const auto at = entries_.find({slot, waiter});
-  if (at != entries_.end() && !shares(at->second.wish.type)) touch_all(at->second);
+  if (at == entries_.end()) return;
+  if (!shares(at->second.wish.type)) touch_all(at->second);
+  if (at->second.wish.claim) set_idle_timer(at, 0);
 }
 
 void KeyWaiters::set_state(Entries::iterator at, State state) {
@@ -86,11 +92,13 @@ void KeyWaiters::erase(Entries::iterator at) {
   if (!shares(entry.wish.type)) touch_all(entry);  // it may have stood before others
   if (entry.state == State::early) forgotten_.push_back({slot, at->first.second});
   called_.erase({entry.called_at, at->first});
+  set_idle_timer(at, kNever);
   const auto queues = slots_.find(slot);
   for (const std::string& key : entry.wish.keys) {
     const auto queue = queues->second.find(name_of(entry.wish, key));
     if (queue == queues->second.end()) continue;  // the key was named twice
     queue->second.line(entry.state).erase(entry.order);
+    queue->second.claiming.erase(entry.order);
     if (queue->second.empty()) queues->second.erase(queue);
   }
   if (queues->second.empty()) slots_.erase(queues);
@@ -141,6 +149,12 @@ void KeyWaiters::changed(Slot slot, std::string_view ops) {
     if (engine::changes_whole_slot(op.code)) {
       for (const auto& [name, queue] : slots_.at(slot)) touched_.insert({slot, name});
       return;
+    }
+    if (engine::changes_idle_times(op.code)) {
+      QueueName name{engine::ValueType::stream, op.db, std::string(op.key)};
+      const Queues& queues = slots_.at(slot);
+      const auto queue = queues.find(name);
+      if (queue != queues.end() && !queue->second.claiming.empty()) pending_changed_.insert({slot, std::move(name)});
     }
     if (!engine::may_end_waiting(op.code)) return;
     engine::for_each_changed_key(op, [&](uint8_t db, std::string_view key) { touch(slot, db, key); });
@@ -194,7 +208,33 @@ void KeyWaiters::call_readers(Queue& queue, bool any_entry, Micros now, std::vec
   }
 }
 
-std::vector<KeyWaiters::Turn> KeyWaiters::call(Micros now, const Count& count) {
+void KeyWaiters::set_idle_timer(Entries::iterator at, Micros when) {
+  idle_timers_.erase({std::exchange(at->second.idle_at, when), at->first});
+  if (when != kNever) idle_timers_.insert({when, at->first});
+}
+
+// A timer only says when to ask, because the entry that it was set for may have been acknowledged meanwhile. A waiter
+// that was called needs none: it gets one when it has tried in vain.
+void KeyWaiters::call_claimers(Micros now, const UntilIdle& until_idle, std::vector<Turn>& turns) {
+  for (const auto& [slot, name] : std::exchange(pending_changed_, {})) {
+    const auto queues = slots_.find(slot);
+    if (queues == slots_.end() || !queues->second.contains(name)) continue;
+    for (const auto& [order, at] : queues->second.at(name).claiming) set_idle_timer(at, 0);
+  }
+  while (!idle_timers_.empty() && idle_timers_.begin()->first <= now) {
+    const auto at = entries_.find(idle_timers_.begin()->second);
+    ASSERT(at != entries_.end(), "who has a timer waits");
+    const Wish& wish = at->second.wish;
+    Micros until = kNever;
+    if (at->second.state == State::waits) {
+      for (const std::string& key : wish.keys) until = std::min(until, until_idle(wish, key));
+    }
+    set_idle_timer(at, until == kNever || until == 0 ? kNever : now + until);
+    if (until == 0) call(at, now, turns);
+  }
+}
+
+std::vector<KeyWaiters::Turn> KeyWaiters::call(Micros now, const Count& count, const UntilIdle& until_idle) {
   std::vector<Turn> turns = std::exchange(forgotten_, {});
   give_up_late(now);
   for (const auto& [slot, name] : std::exchange(touched_, {})) {
@@ -215,12 +255,14 @@ std::vector<KeyWaiters::Turn> KeyWaiters::call(Micros now, const Count& count) {
     };
     while (elements > 0 && !queue.waiting.empty() && is_next()) call(queue.waiting.begin()->second, now, turns);
   }
+  call_claimers(now, until_idle, turns);
   return turns;
 }
 
 Micros KeyWaiters::next_call() const {
-  if (!touched_.empty() || !forgotten_.empty()) return 0;
-  return called_.empty() ? kNever : called_.begin()->first + kComesWithin;
+  if (!touched_.empty() || !pending_changed_.empty() || !forgotten_.empty()) return 0;
+  return std::min(called_.empty() ? kNever : called_.begin()->first + kComesWithin,
+                  idle_timers_.empty() ? kNever : idle_timers_.begin()->first);
 }
 
 }  // namespace chainring::node

@@ -7,11 +7,15 @@
 // comes before its turn has to wait for those that were there earlier, so that they get the earlier elements. A waiter
 // that was called and does not come is passed over after kComesWithin, but keeps its position.
 //
+// XREADGROUP with CLAIM also waits for a pending entry to become idle enough. Such a waiter has a timer, which is set
+// anew whenever entries of its stream are delivered or released.
+//
 // Pure. Thread-safety: none; one owner. Limits: kWaitersMax.
 #pragma once
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -36,6 +40,11 @@ class KeyWaiters {
     uint64_t id = 0;        // on that link, or the client's
     friend auto operator<=>(const Waiter&, const Waiter&) = default;
   };
+  struct Claim {
+    std::string group;
+    Millis idle_min = 0;
+    friend bool operator==(const Claim&, const Claim&) = default;
+  };
   // What it waits for: keys of one slot and database that have values of this type.
   struct Wish {
     Slot slot = 0;
@@ -43,10 +52,13 @@ class KeyWaiters {
     engine::ValueType type = engine::ValueType::list;
     std::vector<std::string> keys;
     bool needs_keys = false;  // it is called, too, when a key goes or gets another type: XREADGROUP
+    std::optional<Claim> claim = std::nullopt;
     friend bool operator==(const Wish&, const Wish&) = default;
   };
   // The number of elements of a value of that type, 0 when there is none.
   using Count = std::function<uint64_t(const Wish& wish, std::string_view key)>;
+  // How long it is until the wish's claim may find something in this key, if no op comes; kNever when it never will.
+  using UntilIdle = std::function<Micros(const Wish& wish, std::string_view key)>;
 
   // It waits from now on. If it waits for the same already, it keeps its position and can be called again. Returns
   // false when there are too many.
@@ -82,7 +94,7 @@ class KeyWaiters {
     Waiter waiter;
     friend auto operator<=>(const Turn&, const Turn&) = default;
   };
-  [[nodiscard]] std::vector<Turn> call(Micros now, const Count& count);
+  [[nodiscard]] std::vector<Turn> call(Micros now, const Count& count, const UntilIdle& until_idle);
   // When call() has something to do; kNever while nothing has happened.
   [[nodiscard]] Micros next_call() const;
 
@@ -97,6 +109,7 @@ class KeyWaiters {
     Wish wish;
     uint64_t order = 0;  // of arrival
     Micros called_at = kNever;
+    Micros idle_at = kNever;  // its entry in idle_timers_
     State state = State::waits;
   };
   using EntryKey = std::pair<Slot, Waiter>;
@@ -108,6 +121,7 @@ class KeyWaiters {
     Line waiting;
     Line coming;  // and those that came early
     Line late;
+    Line claiming;  // those of the three lines that have a claim
     [[nodiscard]] Line& line(State state) {
       if (state == State::late) return late;
       return state == State::waits ? waiting : coming;
@@ -127,6 +141,8 @@ class KeyWaiters {
   void note_called(Entries::iterator at, Micros now);
   void call(Entries::iterator at, Micros now, std::vector<Turn>& turns);
   void call_readers(Queue& queue, bool any_entry, Micros now, std::vector<Turn>& turns);
+  void set_idle_timer(Entries::iterator at, Micros when);
+  void call_claimers(Micros now, const UntilIdle& until_idle, std::vector<Turn>& turns);
   void call_early(Queue& queue, uint64_t elements, Micros now, std::vector<Turn>& turns);
   [[nodiscard]] static bool shares(engine::ValueType type) { return type == engine::ValueType::stream; }
 
@@ -134,6 +150,8 @@ class KeyWaiters {
   std::map<Slot, Queues> slots_;  // those that have waiters
   uint64_t last_order_ = 0;
   std::set<std::pair<Slot, QueueName>> touched_;
+  std::set<std::pair<Slot, QueueName>> pending_changed_;  // streams with waiters that have a claim
+  std::set<std::pair<Micros, EntryKey>> idle_timers_;     // when to ask UntilIdle about a waiter
   std::vector<Turn> forgotten_;
   std::set<std::pair<Micros, EntryKey>> called_;  // that have not come yet, by the time of their call
 };

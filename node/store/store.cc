@@ -24,15 +24,22 @@ using Use = TransactionLocks::Use;
 
 Use use_of(bool writes) { return writes ? Use::write : Use::read; }
 
-bool is_long(const protocol::CommandSpec& command, size_t args) {
-  return command.has(protocol::kLongRunning) || (command.has(protocol::kLongWithCount) && args > 2);
+// With these options XADD may look at every entry. A field of the same name only costs a fiber.
+bool trims_entry_by_entry(std::span<const std::string_view> args) {
+  return std::any_of(args.begin(), args.end(), [](std::string_view arg) {
+    return equals_ignoring_case(arg, "acked") || equals_ignoring_case(arg, "delref");
+  });
+}
+
+bool is_long(const protocol::CommandSpec& command, std::span<const std::string_view> args) {
+  return command.has(protocol::kLongRunning) || (command.has(protocol::kLongWithCount) && args.size() > 2) ||
+         (command.id == protocol::CommandId::xadd && trims_entry_by_entry(args));
 }
 
 bool is_long(const protocol::Transaction& transaction, size_t bytes) {
   return transaction.commands.size() > kShortCommandsMax || bytes > kShortRequestBytesMax ||
-         std::any_of(
-             transaction.commands.begin(), transaction.commands.end(),
-             [](const protocol::QueuedCommand& command) { return is_long(*command.spec, command.args.size()); });
+         std::any_of(transaction.commands.begin(), transaction.commands.end(),
+                     [](const protocol::QueuedCommand& command) { return is_long(*command.spec, command.args); });
 }
 
 // Scripts tell which keys they use (ScriptKeys).
@@ -268,7 +275,7 @@ bool Store::may_take_long(const Execution& execution) const {
       execution.command->has(protocol::kLongWithString) ||
       (execution.args.size() > 3 && protocol::may_compare_digest(*execution.command, execution.args));
   if (reads_string && database_->is_long_string(execution.slot, execution.args[1], execution.db)) return true;
-  return (is_long(*execution.command, execution.args.size()) && !reads_small_value(execution)) ||
+  return (is_long(*execution.command, execution.args) && !reads_small_value(execution)) ||
          execution.bytes > kShortRequestBytesMax ||
          (database_->may_have_long_elements(execution.slot, execution.db) && !key_positions_.empty());
 }

@@ -36,11 +36,13 @@ bool find_counted_keys(Args args, size_t numkeys, BlockingCall& call) {
 // XREAD and XREADGROUP, which wait only with BLOCK.
 std::optional<BlockingCall> parse_stream_read(Args args) {
   std::optional<Micros> timeout;
+  size_t group = 0;
+  std::optional<Millis> idle_min;
   for (size_t i = 1; i + 1 < args.size(); ++i) {
     if (equals_ignoring_case(args[i], "streams")) {
       const size_t behind = args.size() - i - 1;
       if (!timeout || behind % 2 != 0) return std::nullopt;
-      return BlockingCall{Takes::all, *timeout, i + 1, behind / 2};
+      return BlockingCall{Takes::all, *timeout, i + 1, behind / 2, group, idle_min};
     }
     if (equals_ignoring_case(args[i], "block")) {
       const std::optional<int64_t> millis = parse_int(args[++i]);
@@ -48,7 +50,11 @@ std::optional<BlockingCall> parse_stream_read(Args args) {
       if (!timeout) return std::nullopt;
     } else if (equals_ignoring_case(args[i], "count")) {
       ++i;
+    } else if (equals_ignoring_case(args[i], "claim")) {
+      idle_min = parse_int(args[++i]);
+      if (!idle_min || *idle_min < 0) return std::nullopt;
     } else if (equals_ignoring_case(args[i], "group")) {
+      group = i + 1;
       i += 2;
     }
   }

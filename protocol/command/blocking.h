@@ -26,6 +26,8 @@ struct BlockingCall {
   Micros timeout = kNever;  // kNever: until there is something
   size_t first_key = 0;     // the keys that are waited for stand together in the arguments
   size_t keys = 0;
+  size_t group = 0;                               // XREADGROUP: the argument that names the group
+  std::optional<Millis> idle_min = std::nullopt;  // XREADGROUP: its option CLAIM
 };
 
 // A time to wait as these commands take it, in seconds with decimals; "0" is kNever. nullopt when it is none.

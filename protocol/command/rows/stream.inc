@@ -2,8 +2,14 @@
 COMMAND(xack, "xack", "key group id [id ...]", -4, kWrite | kFast, Routing::slot, .first_key = 1, .last_key = 1,
   .step = 1, .type = DataType::stream, .group = Group::stream, .since = "5.0.0", .complexity = "O(1) for each entry",
   .summary = "Marks entries as processed by a group.", .categories = "stream", .key_use = "RW update")
+COMMAND(xackdel, "xackdel", "key group [KEEPREF | DELREF | ACKED] IDS numids id [id ...]", -6, kWrite | kFast,
+  Routing::slot, .first_key = 1, .last_key = 1, .step = 1, .type = DataType::stream, .group = Group::stream,
+  .since = "8.2.0", .complexity = "O(1) for each entry",
+  .summary = "Marks entries as processed by a group, and removes them.", .categories = "stream",
+  .key_use = "RW update delete")
 COMMAND(xadd, "xadd",
-  "key [NOMKSTREAM] [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> field value [field value ...]", -5,
+  "key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> "
+    "field value [field value ...]", -5,
   kWrite | kDenyOom | kFast, Routing::slot, .first_key = 1, .last_key = 1, .step = 1, .type = DataType::stream,
   .group = Group::stream, .since = "5.0.0", .complexity = "O(1); O(N) when N entries are removed",
   .summary = "Adds an entry to a stream. Creates the key when it is missing.", .categories = "stream",
@@ -23,6 +29,11 @@ COMMAND(xclaim, "xclaim",
 COMMAND(xdel, "xdel", "key id [id ...]", -3, kWrite | kFast, Routing::slot, .first_key = 1, .last_key = 1, .step = 1,
   .type = DataType::stream, .group = Group::stream, .since = "5.0.0", .complexity = "O(1) for each entry",
   .summary = "Removes entries.", .categories = "stream", .key_use = "RW delete")
+COMMAND(xdelex, "xdelex", "key [KEEPREF | DELREF | ACKED] IDS numids id [id ...]", -5, kWrite | kFast, Routing::slot,
+  .first_key = 1, .last_key = 1, .step = 1, .type = DataType::stream, .group = Group::stream, .since = "8.2.0",
+  .complexity = "O(1) for each entry",
+  .summary = "Removes entries. An option says what happens to those that groups have not processed.",
+  .categories = "stream", .key_use = "RW delete")
 COMMAND(xgroup, "xgroup", "", -2, kContainer, Routing::session, .type = DataType::stream, .group = Group::stream,
   .since = "5.0.0", .complexity = "Depends on subcommand.", .summary = "Commands about groups of consumers.")
 COMMAND(xgroup_create, "xgroup|create", "key group <id | $> [MKSTREAM] [ENTRIESREAD entries-read]", -5,
@@ -67,6 +78,11 @@ COMMAND(xinfo_stream, "xinfo|stream", "key [FULL [COUNT count]]", -3, kReadonly 
 COMMAND(xlen, "xlen", "key", 2, kReadonly | kFast, Routing::slot, .first_key = 1, .last_key = 1, .step = 1,
   .type = DataType::stream, .group = Group::stream, .since = "5.0.0", .complexity = "O(1)",
   .summary = "Returns the number of entries.", .categories = "stream", .key_use = "RO")
+COMMAND(xnack, "xnack", "key group <SILENT | FAIL | FATAL> IDS numids id [id ...] [RETRYCOUNT count] [FORCE]", -7,
+  kWrite | kFast, Routing::slot, .first_key = 1, .last_key = 1, .step = 1, .type = DataType::stream,
+  .group = Group::stream, .since = "8.8.0", .complexity = "O(1) for each entry",
+  .summary = "Takes pending entries from their consumers, so that others can claim them at once.",
+  .categories = "stream", .key_use = "RW update")
 COMMAND(xpending, "xpending", "key group [[IDLE min-idle-time] start end count [consumer]]", -3,
   kReadonly | kLongRunning, Routing::slot, .first_key = 1, .last_key = 1, .step = 1, .type = DataType::stream,
   .group = Group::stream, .since = "5.0.0", .complexity = "O(N) where N is the number of entries looked at",
@@ -83,7 +99,8 @@ COMMAND(xread, "xread", "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...
   .summary = "Returns the entries after an id, from one or more streams. With BLOCK, waits if there are none.",
   .categories = "stream", .key_use = "RO access")
 COMMAND(xreadgroup, "xreadgroup",
-  "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id [id ...]", -7,
+  "GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] "
+    "STREAMS key [key ...] id [id ...]", -7,
   kWrite | kBlocking | kMovableKeys | kApartEach | kLongRunning, Routing::slot, .search = {Search::streams, 4},
   .type = DataType::stream, .group = Group::stream, .since = "5.0.0",
   .complexity = "O(N) where N is the number of entries returned",
@@ -98,8 +115,8 @@ COMMAND(xsetid, "xsetid", "key last-id [ENTRIESADDED entries-added] [MAXDELETEDI
   kWrite | kDenyOom | kFast, Routing::slot, .first_key = 1, .last_key = 1, .step = 1, .type = DataType::stream,
   .group = Group::stream, .since = "5.0.0", .complexity = "O(1)",
   .summary = "Sets the last id of a stream, and its counters.", .categories = "stream", .key_use = "RW update")
-COMMAND(xtrim, "xtrim", "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count]", -4, kWrite | kLongRunning,
-  Routing::slot, .first_key = 1, .last_key = 1, .step = 1, .type = DataType::stream, .group = Group::stream,
-  .since = "5.0.0", .complexity = "O(N) where N is the number of entries removed",
+COMMAND(xtrim, "xtrim", "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED]", -4,
+  kWrite | kLongRunning, Routing::slot, .first_key = 1, .last_key = 1, .step = 1, .type = DataType::stream,
+  .group = Group::stream, .since = "5.0.0", .complexity = "O(N) where N is the number of entries removed",
   .summary = "Removes the oldest entries.", .categories = "stream", .key_use = "RW delete",
   .tips = "nondeterministic_output")

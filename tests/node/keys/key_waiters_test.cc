@@ -1,5 +1,6 @@
 #include "node/keys/key_waiters.h"
 
+#include <algorithm>
 #include <map>
 #include <string>
 #include <vector>
@@ -49,7 +50,10 @@ struct World {
   }
   Called call() {
     Called ids;
-    for (const KeyWaiters::Turn& turn : waiters.call(now, count())) ids.push_back(turn.waiter.id);
+    const auto until_idle = [this](const KeyWaiters::Wish&, std::string_view) {
+      return idle_at == kNever ? kNever : std::max<Micros>(idle_at - now, 0);
+    };
+    for (const KeyWaiters::Turn& turn : waiters.call(now, count(), until_idle)) ids.push_back(turn.waiter.id);
     return ids;
   }
   void served(uint64_t id) { waiters.remove({kLink, id}, kPlace); }
@@ -57,6 +61,7 @@ struct World {
   KeyWaiters waiters;
   std::map<std::string, uint64_t> elements;
   Micros now = kMicrosPerSecond;
+  Micros idle_at = kNever;  // when a pending entry can be claimed
 };
 
 }  // namespace
@@ -220,6 +225,36 @@ TEST_CASE("KeyWaiters: what a link or a slot leaves behind is forgotten, and own
   world.waiters.forget_slot(kPlace);
   CHECK(world.waiters.size() == 0);
   CHECK(world.call() == Called{5, 11});  // it came early, so it waits for an answer
+}
+
+TEST_CASE("KeyWaiters: who claims is called when a pending entry is idle enough, and not before") {
+  World world;
+  KeyWaiters::Wish wish{kPlace, 0, ValueType::stream, {"s"}, true, KeyWaiters::Claim{"g", 100}};
+  REQUIRE(world.waiters.add({kLink, 1}, std::move(wish)));
+  world.wait(2, {"s"}, ValueType::stream, true);
+  world.idle_at = world.now + 500;
+  world.waiters.tried_in_vain({kLink, 1}, kPlace);
+  CHECK(world.call().empty());
+  CHECK(world.waiters.next_call() == world.idle_at);
+
+  SECTION("the time comes") {
+    world.now = world.idle_at;
+    CHECK(world.call() == Called{1});
+  }
+  SECTION("the entry was acknowledged meanwhile") {
+    world.now = std::exchange(world.idle_at, kNever);
+    CHECK(world.call().empty());
+    CHECK(world.waiters.next_call() == kNever);
+  }
+  SECTION("an entry is released, or claimed with an earlier time") {
+    world.idle_at = 0;
+    world.set("s", 1, engine::stream_op(GENERATE(engine::StreamOp::release, engine::StreamOp::deliver)));
+    CHECK(world.call() == Called{1});
+  }
+  SECTION("it stops waiting") {
+    world.served(1);
+    CHECK(world.waiters.next_call() == kNever);
+  }
 }
 
 }  // namespace chainring::node
