@@ -82,6 +82,7 @@ void Coordinator::run_as_leader() {
   leader_.check_orderly_stop();
   locks_.end_turn();
   grants_.begin_round();
+  grants_.push_router_list();
   shared_.end_pause_after_restart();  // before the entries that let slots be served again
   leader_.on_pattern_verdict(locks_.pattern_verdict());
   leader_.advance(locks_.time());
@@ -183,6 +184,7 @@ void Coordinator::on_event(const NetEvent& event) {
 
 void Coordinator::drop_peer(ConnId conn) {
   locks_.link_closed(conn);
+  grants_.link_closed(conn);
   peers_.drop(conn);
 }
 

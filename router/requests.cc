@@ -1,6 +1,7 @@
 #include "router/requests.h"
 
 #include "protocol/command/backup.h"
+#include "protocol/command/sentinel.h"
 #include "protocol/wire/lock_messages.h"
 #include "router/operation/fanout.h"
 #include "router/operation/flush.h"
@@ -50,7 +51,7 @@ bool can_wait(const Plan& plan, const protocol::CommandSpec& command) {
 Requests::Requests(session::Clients& clients, Links& links, Dispatcher& dispatcher, const ring::Table& table,
                    const Settings& settings, const Now& now, Operations& operations, Backpressure& backpressure,
                    EvalTexts& eval_texts, WaitingKeys& waiting_keys, session::LockWaits& lock_waits, Channels& channels,
-                   OtherRouters& other_routers, Diagnostics& diagnostics)
+                   OtherRouters& other_routers, Diagnostics& diagnostics, Sentinel& sentinel)
     : clients_(clients),
       links_(links),
       dispatcher_(dispatcher),
@@ -65,6 +66,7 @@ Requests::Requests(session::Clients& clients, Links& links, Dispatcher& dispatch
       channels_(channels),
       other_routers_(other_routers),
       diagnostics_(diagnostics),
+      sentinel_(sentinel),
       lock_prefixes_(protocol::parse_lock_prefixes(settings.text(Setting::lock_prefixes))) {}
 
 void Requests::begin_turn() {
@@ -106,6 +108,7 @@ void Requests::start(const session::ClientRequest& request, Micros deadline) {
   if (command.id == protocol::CommandId::explain) {
     return diagnostics_.explain(request, placing().place_of(request.args[1]), replica_reads_allowed_);
   }
+  if (protocol::is_sentinel_query(command.id)) return sentinel_.request(clients_, request);
   if (protocol::is_backup(command.id)) return exports_.request(request, deadline);
   if (command.id == protocol::CommandId::ring_expiry) return expiry_holds_.request(request, deadline);
   if (command.has(protocol::kAllRouters)) {

@@ -18,6 +18,7 @@
 #include "router/script/contended_keys.h"
 #include "router/script/eval_texts.h"
 #include "router/script/spanning_scripts.h"
+#include "router/sentinel/sentinel.h"
 #include "router/waiting/blocking.h"
 #include "router/waiting/channels.h"
 #include "session/sender/lock_waits.h"
@@ -29,7 +30,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
   Requests(session::Clients& clients, Links& links, Dispatcher& dispatcher, const ring::Table& table,
            const Settings& settings, const Now& now, Operations& operations, Backpressure& backpressure,
            EvalTexts& eval_texts, WaitingKeys& waiting_keys, session::LockWaits& lock_waits, Channels& channels,
-           OtherRouters& other_routers, Diagnostics& diagnostics);
+           OtherRouters& other_routers, Diagnostics& diagnostics, Sentinel& sentinel);
 
   void begin_turn();
   void end_turn();
@@ -117,6 +118,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
   Channels& channels_;
   OtherRouters& other_routers_;
   Diagnostics& diagnostics_;
+  Sentinel& sentinel_;
   Exports exports_{clients_, operations_};
   ExpiryHolds expiry_holds_{operations_};
   bool replica_reads_allowed_ = true;  // whether the setting read-from is "any", as of this turn

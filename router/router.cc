@@ -24,10 +24,11 @@ Router::Router(Settings settings, Transport& transport, Random& random, Log& log
       log_(log),
       identity_(peer::own_identity(peer::PeerRole::router, settings_, random)),
       requests_(clients_, links_, dispatcher_, table_, settings_, now_, operations_, backpressure_, eval_texts_,
-                waiting_keys_, lock_waits_, channels_, other_routers_, diagnostics_),
+                waiting_keys_, lock_waits_, channels_, other_routers_, diagnostics_, sentinel_),
       clients_(settings_, transport, random, log, requests_, router_facts(std::move(facts), random)),
       links_(transport, random, log, settings_, *this),
       dispatcher_(links_, requests_, quarantine_, random),
+      sentinel_port_(sentinel_, settings_, transport, random, log),
       operations_({links_, dispatcher_, table_, random, clients_}, now_) {}
 
 Status Router::start(Now now) {
@@ -37,6 +38,8 @@ Status Router::start(Now now) {
   if (!port.ok()) return port.status();
   port_ = *port;
   clients_.set_port(port_);
+  if (Status listens = sentinel_port_.listen(); !listens.ok()) return listens;
+  sentinel_.start(port_, sentinel_port_.clients());
   requests_.exports().start(now);
   leader_.start(identity_.incarnation, port_, now.mono);
   links_.tick(now.mono, identity_);
@@ -48,6 +51,7 @@ void Router::turn(Now now, std::span<const NetEvent> events) {
   quarantine_.begin_turn(now.mono);
   requests_.begin_turn();
   clients_.begin_turn(now);
+  sentinel_port_.clients().begin_turn(now);
   for (const NetEvent& event : events) on_event(event);
   leader_.tick(now.mono);
   links_.tick(now.mono, identity_);
@@ -55,7 +59,10 @@ void Router::turn(Now now, std::span<const NetEvent> events) {
   dispatcher_.tick(now.mono);
   operations_.for_each_wide([&](Operation& operation) { operation.tick(now.mono); });
   backpressure_.tick();
+  if (hand_over_.tick(now.mono)) close_ports();
   clients_.flush(now);
+  sentinel_port_.flush(now);
+  sentinel_.tick(now.mono);
   channels_.announce_listeners(now.mono);
   other_routers_.tick(now.mono);
   requests_.end_turn();
@@ -64,12 +71,10 @@ void Router::turn(Now now, std::span<const NetEvent> events) {
 }
 
 void Router::on_event(const NetEvent& event) {
-  if (event.kind == NetEvent::Kind::accepted) {
-    if (stopping_) return transport_.close(event.conn);
-    return clients_.accepted(event.conn, now_);
-  }
+  if (event.kind == NetEvent::Kind::accepted) return accept(event.conn);
   if (links_.on_event(event, now_.mono, identity_)) return;
-  if (clients_.on_event(event, now_) == session::Clients::Outcome::handled) return;
+  session::Clients& owner = sentinel_port_.clients().owns(event.conn) ? sentinel_port_.clients() : clients_;
+  if (owner.on_event(event, now_) == session::Clients::Outcome::handled) return;
   if (std::string* out = transport_.output(event.conn)) {
     protocol::ReplyWriter(*out, protocol::RespVersion::resp2)
         .error("ERR peer refused: this is a router, which takes clients only");
@@ -77,20 +82,39 @@ void Router::on_event(const NetEvent& event) {
   transport_.close_after_flush(event.conn);
 }
 
+void Router::accept(ConnId conn) {
+  if (ports_closed()) return transport_.close(conn);
+  (sentinel_port_.has_accepted(conn) ? sentinel_port_.clients() : clients_).accepted(conn, now_);
+}
+
 Micros Router::next_wake() const {
   return std::min({clients_.next_tick(), links_.next_tick(), dispatcher_.next_tick(), operations_.next_tick(),
                    channels_.next_tick(), other_routers_.next_tick(), leader_.next_tick(),
-                   backpressure_.next_tick(now_.mono), lock_waits_.next_tick()});
+                   backpressure_.next_tick(now_.mono), lock_waits_.next_tick(), sentinel_.next_tick(),
+                   sentinel_port_.clients().next_tick(), hand_over_.next_tick()});
 }
 
 void Router::request_stop(Now now) {
   now_ = now;
-  if (std::exchange(stopping_, true)) return;
+  if (stopping()) return;
+  const Micros limit = settings_.number(Setting::drain_timeout_ms) * kMicrosPerMilli;
+  stop_by_ = now.mono + limit;
+  requests_.exports().request_stop(now.mono);
+  leader_.begin_draining(now.mono);
+  sentinel_.tick(now.mono);
+  if (!sentinel_.choice().has_others()) return close_ports();
+  log_.info("stopping: sending Sentinel clients to the other routers");
+  hand_over_.begin(now.mono + std::min(links_.lease(), limit / 2));  // the rest is for the requests in flight
+}
+
+void Router::close_ports() {
   log_.info("stopping: finishing the requests in flight and refusing new clients");
   transport_.stop_listening();
-  requests_.exports().request_stop(now.mono);
-  clients_.end_by(now.mono + settings_.number(Setting::drain_timeout_ms) * kMicrosPerMilli);
+  clients_.end_by(stop_by_);
+  sentinel_port_.clients().end_by(stop_by_);
 }
+
+bool Router::finished() const { return ports_closed() && clients_.count() + sentinel_port_.clients().count() == 0; }
 
 void Router::metrics(Now now, MetricsWriter& out) const {
   clients_.metrics(now, out);
@@ -98,7 +122,7 @@ void Router::metrics(Now now, MetricsWriter& out) const {
 }
 
 Status Router::health(Now now) const {
-  return stopping_ ? Status(ErrorCode::unavailable, "this router is stopping") : diagnostics_.health(now);
+  return stopping() ? Status(ErrorCode::unavailable, "this router is stopping") : diagnostics_.health(now);
 }
 
 // ---- links
@@ -242,9 +266,13 @@ void Router::on_leader_frame(const protocol::Frame& frame) {
   if (frame.type == protocol::FrameType::status) return clients_.facts().on_status(frame.payload, now_.mono);
   leader_.heard(now_.mono);
   if (frame.type == protocol::FrameType::table) return apply_table(frame.payload);
+  if (frame.type == protocol::FrameType::routers) return sentinel_.on_list(frame.payload);
   if (frame.type == protocol::FrameType::name_taken) return on_name_taken(frame.payload);
   if (frame.type == protocol::FrameType::grant) {
-    if (const auto grant = decode<protocol::Grant>(frame.payload)) links_.on_grant(grant->lease_us, now_.mono);
+    const auto grant = decode<protocol::Grant>(frame.payload);
+    if (!grant) return;
+    links_.on_grant(grant->lease_us, now_.mono);
+    sentinel_.on_grant(grant->sent_at);
   } else if (frame.type == protocol::FrameType::exited) {
     if (const auto notice = decode<protocol::ExitNotice>(frame.payload)) links_.on_exit(notice->incarnation, now_.mono);
   } else if (frame.type == protocol::FrameType::shared) {
@@ -283,7 +311,7 @@ void Router::apply_table(std::string_view payload) {
 // A router that has a table is known by its name already.
 void Router::on_name_taken(std::string_view payload) {
   const auto taken = decode<protocol::NameTaken>(payload);
-  if (!taken || table_.version() != 0 || stopping_) return;
+  if (!taken || table_.version() != 0 || stopping()) return;
   outcome_ = peer::name_taken(identity_, {taken->host, taken->port});
   log_.error(outcome_.message());
   request_stop(now_);

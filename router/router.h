@@ -10,6 +10,8 @@
 #include "base/world/process.h"
 #include "router/requests.h"
 #include "router/route/leader_link.h"
+#include "router/sentinel/hand_over.h"
+#include "router/sentinel/sentinel_port.h"
 
 namespace chainring::router {
 
@@ -23,7 +25,7 @@ class Router final : public Process, private Links::Handler {
   void turn(Now now, std::span<const NetEvent> events) override;
   [[nodiscard]] Micros next_wake() const override;
   void request_stop(Now now) override;
-  [[nodiscard]] bool finished() const override { return stopping_ && clients_.count() == 0; }
+  [[nodiscard]] bool finished() const override;
   [[nodiscard]] Status outcome() const override { return outcome_; }
   void metrics(Now now, MetricsWriter& out) const override;
   [[nodiscard]] Status health(Now now) const override;
@@ -44,7 +46,11 @@ class Router final : public Process, private Links::Handler {
   void on_broken(Lane& lane, const std::vector<InFlight*>& items) override;
   void on_silent(Lane& lane) override { dispatcher_.on_silent(lane, now_.mono); }
 
+  [[nodiscard]] bool stopping() const { return stop_by_ != kNever; }
+  [[nodiscard]] bool ports_closed() const { return stopping() && !hand_over_.in_progress(); }
   void on_event(const NetEvent& event);
+  void accept(ConnId conn);
+  void close_ports();
   void on_leader_frame(const protocol::Frame& frame);
   void on_reply(Lane& lane, std::string_view payload);
   void on_write_replies(std::string_view items);
@@ -63,7 +69,7 @@ class Router final : public Process, private Links::Handler {
   uint16_t port_ = 0;
   Now now_;                    // the time of the present turn
   bool links_opened_ = false;  // in this turn
-  bool stopping_ = false;
+  Micros stop_by_ = kNever;    // of a graceful shutdown
   Status outcome_;
   ring::Table table_;
   session::Quarantine quarantine_;
@@ -80,6 +86,9 @@ class Router final : public Process, private Links::Handler {
   Channels channels_{clients_, links_, dispatcher_, table_, transport_, identity_.incarnation};
   OtherRouters other_routers_{links_, clients_, identity_.incarnation};
   Diagnostics diagnostics_{clients_, links_, dispatcher_, table_, operations_, settings_};
+  Sentinel sentinel_{clients_, links_, leader_, settings_, log_};
+  SentinelPort sentinel_port_;
+  HandOver hand_over_{clients_, sentinel_.choice()};
   Operations operations_;  // last: operations use the other parts when they are destroyed
 };
 

@@ -3,6 +3,7 @@
 #include "peer/handshake.h"
 #include "protocol/command/backup.h"
 #include "protocol/command/differences.h"
+#include "protocol/command/sentinel.h"
 #include "protocol/wire/frame.h"
 #include "session/client/limits.h"
 #include "session/commands/commands.h"
@@ -39,7 +40,13 @@ bool may_run_while_listening(CommandId id) {
 // Whether a router involves other processes in a command that the session would otherwise answer by itself.
 bool concerns_whole_cluster(const CommandSpec& command) {
   return command.has(protocol::kAllNodes | protocol::kAllRouters | protocol::kSetsForAll) ||
-         protocol::is_backup(command.id);
+         protocol::is_backup(command.id) || protocol::is_sentinel_query(command.id);
+}
+
+// Whether the role's Backend answers the command, even if the session has a handler for it.
+bool goes_to_backend(const RoleTraits& role, const CommandSpec& command) {
+  if (!role.is_sentinel) return role.fronts_cluster && concerns_whole_cluster(command);
+  return command.id == CommandId::info || command.id == CommandId::role || protocol::is_sentinel_query(command.id);
 }
 
 // The error that the request gets instead of being executed; empty for none.
@@ -54,6 +61,10 @@ std::string refusal(const Environment& env, const Client& client, const CommandS
   }
   const bool needs_auth = !command->has(protocol::kNoAuth);
   if (needs_auth && !client.login.authenticated && env.password_needed()) return std::string(protocol::errors::kNoAuth);
+  if (env.role.is_sentinel && !protocol::runs_on_sentinel_port(command->id)) {
+    return concat("ERR unknown command '", command->name,
+                  "' on a Sentinel port; send it to the address that SENTINEL GET-MASTER-ADDR-BY-NAME returns");
+  }
   if (!env.role.speaks_cluster && command->has(protocol::kClusterOnly)) {
     return "ERR This instance has cluster support disabled";
   }
@@ -336,7 +347,7 @@ void Clients::dispatch(Client& client, const ParsedRequest& request) {
       return ask_backend(client, {{}, describe_value(args[2]), &protocol::command(CommandId::eval_ro)});
     }
   }
-  const bool gathered = env_.role.fronts_cluster && concerns_whole_cluster(command);
+  const bool gathered = goes_to_backend(env_.role, command);
   const Handler handler = gathered ? nullptr : find_handler(command.id);
   if (handler == nullptr) {
     ask_backend(client, request);

@@ -15,6 +15,14 @@ SETTING(replica_port_offset, "replica-port-offset", integer, .roles = kNode | kU
     .greatest = 65534,
     .doc = "Makes a node also listen on port + this offset, which CLUSTER SLOTS lists as its replica. It is for "
            "clients that read only from replicas. Use the same value on all nodes; 0 disables it.")
+SETTING(sentinel_port, "sentinel-port", integer, .roles = kRouter | kUpCommand, .initial = "0", .greatest = 65535,
+    .doc = "A second port on which a router says that it is a Sentinel, and serves no data. Routers answer SENTINEL "
+           "commands on their own port, too. With up, further routers take the ports above it. 0 disables it.")
+SETTING(sentinel_auth, "sentinel-auth", boolean, .roles = kRouter | kUpCommand, .initial = "yes", .live = true,
+    .doc = "Whether clients of sentinel-port must send requirepass. With no, anyone who reaches that port can learn "
+           "the addresses of the routers.")
+SETTING(sentinel_master_names, "sentinel-master-names", text, .roles = kRouter | kUpCommand, .initial = "mymaster",
+    .doc = "The comma-separated names that SENTINEL MASTERS lists. Commands that take a master's name accept any name.")
 SETTING(announce_host, "announce-host", text,
     .doc = "The address at which peers and clients reach this process. Empty means the bind address.")
 SETTING(coordinators, "coordinators", address_list, .roles = kRoles,

@@ -3,6 +3,8 @@
 #include <string>
 #include <utility>
 
+#include "base/settings/loopback.h"
+#include "base/settings/master_names.h"
 #include "base/settings/process_name.h"
 #include "base/settings/settings.h"
 #include "base/text.h"
@@ -15,11 +17,6 @@ using S = Setting;
 constexpr int64_t kTwoFsyncsMs = 20;  // how long a coordinator's disk may take within one lease [times-fit]
 constexpr int64_t kGreatestPort = 65535;
 constexpr std::string_view kDerived = "auto";  // of http-port
-
-bool is_loopback(std::string_view host) {
-  if (host == "localhost" || host == "::1") return true;
-  return host.starts_with("127.") && host.find_first_not_of("0123456789.") == std::string_view::npos;
-}
 
 bool is_wildcard(std::string_view host) { return host == "0.0.0.0" || host == "::" || host == "*"; }
 
@@ -79,6 +76,16 @@ void check_exposure(const Settings& settings, Violations& violations) {
                      " the others must be told an address at which to reach this process");
 }
 
+void check_sentinel(const Settings& settings, Violations& violations) {
+  const std::vector<std::string> names = split_master_names(settings.text(S::sentinel_master_names));
+  violations.require(names.size() <= kMasterNamesMax && std::ranges::all_of(names, is_master_name),
+                     "sentinel-master-names: expected 1 to ", kMasterNamesMax,
+                     " names with commas between them, each of 1 to ", kMasterNameBytesMax, " bytes without spaces");
+  const int64_t port = settings.number(S::sentinel_port);
+  violations.require(port == 0 || (port != settings.number(S::port) && port != settings.http_port().value_or(0)),
+                     "sentinel-port: ", port, " must differ from port and http-port");
+}
+
 // These rules hold for every role, because the requests of every process wait while a node or a leader is replaced.
 void check_times(const Settings& settings, Violations& violations) {
   const int64_t lease = settings.number(S::lease_ms);
@@ -114,6 +121,7 @@ Status Settings::validate() const {
   check_secrets(*this, violations);
   check_exposure(*this, violations);
   if (role_ != kUpCommand) check_identity(*this, violations);
+  if (role_ == kRouterRole || role_ == kUpCommand) check_sentinel(*this, violations);
   check_times(*this, violations);
   if (role_ == kCoordinatorRole || role_ == kUpCommand) check_coordination(*this, violations);
   return std::move(violations).status();

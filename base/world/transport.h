@@ -84,6 +84,9 @@ class Transport {
   // number grows the other end is reading, even if it sends nothing. 0 for a dead id.
   [[nodiscard]] virtual uint64_t backlog_sent(ConnId conn) const = 0;
 
+  // The port of the listener that has accepted the connection. 0 for a dialled connection or a dead id.
+  [[nodiscard]] virtual uint16_t accepted_at(ConnId /*conn*/) const { return 0; }
+
   // Whether an accepted connection has taken one of the last places, which this process needs for itself. It is to be
   // told so, and closed at once.
   [[nodiscard]] virtual bool is_surplus(ConnId /*conn*/) const { return false; }

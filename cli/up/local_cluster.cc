@@ -64,11 +64,14 @@ LocalCluster::~LocalCluster() {
 }
 
 Status LocalCluster::check_ports(const PlannedProcess& process) const {
-  for (const int port : ports_of(process)) {
+  std::vector<int> ports = ports_of(process);
+  if (process.sentinel_port != 0) ports.push_back(process.sentinel_port);
+  for (const int port : ports) {
     const auto listener = io::open_listener({plan_.bind, static_cast<uint16_t>(port)});
     if (listener) continue;
-    return Status(listener.status().code(), concat(role_name(process.role), ' ', process.name, ": ",
-                                                   listener.status().message(), " with --port"));
+    return Status(listener.status().code(),
+                  concat(role_name(process.role), ' ', process.name, ": ", listener.status().message(),
+                         port == process.sentinel_port ? " with --sentinel-port" : " with --port"));
   }
   return {};
 }

@@ -31,6 +31,9 @@ Status check_worker_ports(const Settings& parent, int count) {
   if (port != 0) runs.push_back({"port", port, parent.role() == kNodeRole ? count : 1});
   if (port != 0 && offset != 0) runs.push_back({"replica-port-offset", port + offset, count});
   if (const uint16_t http = parent.http_port().value_or(0); http != 0) runs.push_back({"http-port", http, count});
+  if (const int64_t sentinel = parent.number(Setting::sentinel_port); sentinel != 0) {
+    runs.push_back({"sentinel-port", sentinel, 1});
+  }
   for (const PortRun& run : runs) {
     const std::string needs =
         concat(run.setting, ": ", count, " workers need the ports ", run.first, " to ", run.first + run.count - 1);

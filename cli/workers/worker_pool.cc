@@ -9,35 +9,50 @@
 
 namespace chainring::cli {
 
-Result<std::vector<io::Listener>> WorkerPool::open_listeners(uint16_t port) const {
+Result<std::vector<io::Listener>> WorkerPool::open_node_listeners(uint16_t port) const {
   const std::string host(settings_.text(Setting::bind));
   std::vector<io::Listener> listeners;
-  if (settings_.role() == kRouterRole && !workers_.empty()) {
-    port = workers_.front().plan.port;
-  } else {
-    // This fails if the port is in use. A shared socket would silently join those of another router.
-    Result<io::Listener> own = io::open_listener({host, port});
-    if (!own) return own.status();
-    port = own->port;
-    if (settings_.role() == kNodeRole) listeners.push_back(*std::move(own));
-  }
+  Result<io::Listener> own = io::open_listener({host, port});
+  if (!own) return own.status();
+  port = own->port;
+  listeners.push_back(*std::move(own));
   const int64_t offset = settings_.number(Setting::replica_port_offset);
-  if (settings_.role() == kNodeRole && offset == 0) return listeners;
+  if (offset == 0) return listeners;
   if (port + offset > UINT16_MAX) {
     return Status(ErrorCode::invalid_argument, "port plus replica-port-offset exceeds 65535");
   }
-  // With a socket for each worker of a router, the system spreads the connections. On a common socket, the worker that
-  // wakes first would take all that are waiting.
-  Result<io::Listener> next = settings_.role() == kRouterRole
-                                  ? io::open_shared_listener({host, port})
-                                  : io::open_listener({host, static_cast<uint16_t>(port + offset)});
-  if (!next) return next.status();
-  listeners.push_back(*std::move(next));
+  Result<io::Listener> replica = io::open_listener({host, static_cast<uint16_t>(port + offset)});
+  if (!replica) return replica.status();
+  listeners.push_back(*std::move(replica));
+  return listeners;
+}
+
+// With a socket for each worker of a router, the system spreads the connections. On a common socket, the worker that
+// wakes first would take all that are waiting.
+Result<std::vector<io::Listener>> WorkerPool::open_router_listeners(uint16_t port) const {
+  const std::string host(settings_.text(Setting::bind));
+  std::vector<uint16_t> ports = {workers_.empty() ? port : workers_.front().plan.port};
+  if (const int64_t sentinel_port = settings_.number(Setting::sentinel_port); sentinel_port != 0) {
+    ports.push_back(static_cast<uint16_t>(sentinel_port));
+  }
+  std::vector<io::Listener> listeners;
+  for (uint16_t& shared_port : ports) {
+    if (workers_.empty()) {
+      // This fails if the port is in use. A shared socket would silently join those of another router.
+      const Result<io::Listener> own = io::open_listener({host, shared_port});
+      if (!own) return own.status();
+      shared_port = own->port;
+    }
+    Result<io::Listener> shared = io::open_shared_listener({host, shared_port});
+    if (!shared) return shared.status();
+    listeners.push_back(*std::move(shared));
+  }
   return listeners;
 }
 
 Status WorkerPool::add(PlannedWorker plan) {
-  Result<std::vector<io::Listener>> listeners = open_listeners(plan.port);
+  Result<std::vector<io::Listener>> listeners =
+      settings_.role() == kRouterRole ? open_router_listeners(plan.port) : open_node_listeners(plan.port);
   if (!listeners) return listeners.status();
   plan.port = listeners->front().port;
   plan.settings["port"] = concat(plan.port);
@@ -45,6 +60,7 @@ Status WorkerPool::add(PlannedWorker plan) {
   plan.settings["bind"] = settings_.text(Setting::bind);
   plan.settings["dir"] = settings_.text(Setting::dir);
   plan.settings["replica-port-offset"] = settings_.text(Setting::replica_port_offset);
+  plan.settings["sentinel-port"] = settings_.text(Setting::sentinel_port);
   workers_.push_back({std::move(plan), *std::move(listeners)});
   return {};
 }

@@ -67,13 +67,27 @@ void Grants::on_subscribe(ConnId conn, Peer& peer, std::string_view payload) {
   peer.secrets = subscribe->secrets;
   if (subscribe->tells_times) peer.times = subscribe->times;
   if (peers_.may_subscribe(conn, peer, subscribe->version)) {
+    if (!peer.tables.wanted()) new_routers_.push_back(conn);
     peers_.on_table_version(conn, peer, subscribe->version);
+    routers_.on_report(conn, {peer.host, peer.port, subscribe->sentinel_port}, subscribe->serves, env_.now.mono);
   }
   leader_.accuse({true, subscribe->incarnation}, subscribe->silent_members);
   peer.shared_revision = known_revision(subscribe->shared_revision);
   if (peer.shared_revision != state_.shared_revision()) shared_.send(conn);
   // A router has no lease. This grant only tells it that a leader is there and responds.
-  send_grant(conn, kNoMember, 0);
+  send_grant(conn, kNoMember, subscribe->sent_at);
+}
+
+void Grants::push_router_list() {
+  std::vector<ConnId> links = std::exchange(new_routers_, {});
+  if (routers_.update(env_.now.mono)) {
+    links.clear();
+    for (const auto& [conn, peer] : peers_.all()) {
+      if (peer.who.role == PeerRole::router && peer.tables.wanted()) links.push_back(conn);
+    }
+    std::ranges::sort(links);  // the simulator needs the same order in every run
+  }
+  for (const ConnId conn : links) env_.send(conn, FrameType::routers, routers_.list());
 }
 
 // [next-generation]: the cluster was recovered without these coordinators and has gone on, so they must not grant
@@ -89,7 +103,7 @@ void Grants::check_generation(std::string_view peer, TableVersion applied) {
 // One read round confirms the leadership for all heartbeats and requests that arrived before it began [lease-grant].
 void Grants::begin_round() {
   Round round{{}, locks_.take_round()};
-  if (round.requests == 0 && env_.now.mono < next_tick()) return;
+  if (round.requests == 0 && env_.now.mono < next_round()) return;
   round.grants = std::exchange(pending_grants_, {});
   next_round_at_ = env_.now.mono + env_.micros(Setting::heartbeat_ms) / kRoundsPerHeartbeatMax;
   const uint64_t context = ++last_round_;
@@ -190,6 +204,8 @@ void Grants::table_changed() {
 void Grants::resign() {
   rounds_.clear();  // the LockService returns the requests that waited for them
   pending_grants_.clear();
+  routers_.clear();
+  new_routers_.clear();
   registering_.clear();
   draining_requests_.clear();
 }

@@ -6,6 +6,7 @@
 
 #include <map>
 
+#include "coordinator/group/router_book.h"
 #include "coordinator/requests/shared_requests.h"
 #include "coordinator/ring/ring_leader.h"
 
@@ -19,8 +20,10 @@ class Grants {
 
   void on_heartbeat(ConnId conn, Peer& peer, std::string_view payload);
   void on_subscribe(ConnId conn, Peer& peer, std::string_view payload);
-  void begin_round();  // if one is due; call it in each turn
-  [[nodiscard]] Micros next_tick() const { return pending_grants_.empty() ? kNever : next_round_at_; }
+  void link_closed(ConnId conn) { routers_.on_closed(conn); }
+  void push_router_list();  // if it has changed; call it in each turn
+  void begin_round();       // if one is due; call it in each turn
+  [[nodiscard]] Micros next_tick() const { return std::min(next_round(), routers_.next_tick()); }
   void end_round(uint64_t context, bool confirmed);
   void table_changed();
   void resign();
@@ -41,6 +44,7 @@ class Grants {
     Micros holds_until = 0;  // until then it holds its name, although it has not been granted a lease yet
   };
 
+  [[nodiscard]] Micros next_round() const { return pending_grants_.empty() ? kNever : next_round_at_; }
   void grant(ConnId conn, const protocol::Heartbeat& heartbeat);
   void send_grant(ConnId conn, MemberId member, Micros sent_at);
   void check_generation(std::string_view peer, TableVersion applied);
@@ -61,6 +65,8 @@ class Grants {
   LockService& locks_;
   const RingState& ring_ = state_.ring();
   const LeaseBook& leases_ = leader_.leases();
+  RouterBook routers_{env_.micros(Setting::lease_ms), env_.micros(Setting::heartbeat_ms)};
+  std::vector<ConnId> new_routers_;           // links that have not been sent the list of routers yet
   std::vector<PendingGrant> pending_grants_;  // for the next round
   std::map<uint64_t, Round> rounds_;          // by the context of Raft's read
   uint64_t last_round_ = 0;

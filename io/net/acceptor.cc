@@ -19,14 +19,14 @@ bool lacks_resources(int error) { return error == EMFILE || error == ENFILE || e
 
 }  // namespace
 
-void Acceptor::add(Fd listener) {
+void Acceptor::add(Fd listener, uint16_t port) {
   const int fd = listener.number();
   Socket& socket = sockets_.emplace_back();
   socket.fd = std::move(listener);
-  socket.watch.emplace(poller_, fd, [this, fd](int) { accept_pending(fd); }).set(EV_READ);
+  socket.watch.emplace(poller_, fd, [this, fd, port](int) { accept_pending(fd, port); }).set(EV_READ);
 }
 
-void Acceptor::accept_pending(int listener) {
+void Acceptor::accept_pending(int listener, uint16_t port) {
   int surplus = 0;
   for (int i = 0; i < kAcceptedPerTurnMax && surplus < kSurplusPerTurnMax; ++i) {
     std::optional<Accepted> accepted = accept_one(listener, keepalive_seconds_);
@@ -35,6 +35,7 @@ void Acceptor::accept_pending(int listener) {
       if (lacks_resources(errno)) return pause(errno);
       continue;  // an error of the new connection, which is gone (accept(2), "Error handling")
     }
+    accepted->listener_port = port;
     if (take_(*std::move(accepted))) ++surplus;
   }
 }

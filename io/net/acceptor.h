@@ -21,7 +21,7 @@ class Acceptor {
   Acceptor(Poller& poller, Log& log, const int& keepalive_seconds, Taker take)
       : poller_(poller), log_(log), keepalive_seconds_(keepalive_seconds), take_(std::move(take)) {}
 
-  void add(Fd listener);
+  void add(Fd listener, uint16_t port);
   void clear() { sockets_.clear(); }
 
   // Accepting pauses while the system has no room for connections. When resume() is due; kNever without a pause.
@@ -34,7 +34,7 @@ class Acceptor {
     std::optional<Watch> watch;
   };
 
-  void accept_pending(int listener);
+  void accept_pending(int listener, uint16_t port);
   void pause(int error);
 
   Poller& poller_;

@@ -75,11 +75,11 @@ void Connection::append_shared(std::string_view bytes) {
   sealed_.push_back(SharedBytes(bytes));
 }
 
-Connection::Sent Connection::send() {
+Connection::Sent Connection::send(bool more) {
   const std::string_view bytes = next_output();
   ssize_t taken = 0;
   do {
-    taken = ::send(fd.number(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
+    taken = ::send(fd.number(), bytes.data(), bytes.size(), MSG_NOSIGNAL | (more ? MSG_MORE : 0));
   } while (taken < 0 && errno == EINTR);
   return note_sent(taken < 0 ? -errno : taken);
 }

@@ -58,8 +58,8 @@ class Connection {
   Received discard();
   // Begins a new `output`, so that the present one need not be copied to grow.
   void seal_output();
-  // One send() of next_output().
-  Sent send();
+  // One send() of next_output(). With `more`, the system holds back a packet that is not full (MSG_MORE).
+  Sent send(bool more);
   // The system took so many bytes of the waiting output, or there was an error: an errno, negative.
   Sent note_sent(ssize_t result);
   // See Transport::backlog_sent().
@@ -70,6 +70,7 @@ class Connection {
   PeerSocket peer_socket;  // see Transport::mark_peer_link()
   const std::string peer_name;
   State state;
+  uint16_t accepted_at = 0;      // see Transport::accepted_at()
   std::unique_ptr<Watch> watch;  // nullptr until something is to be watched for
   ReadBuffer input;
   Block held;  // what the ring received after set_reading(false); no part of the input yet

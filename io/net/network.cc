@@ -103,14 +103,15 @@ Result<uint16_t> Network::listen(const Address& address) {
   if (!listener) return listener.status();
   const uint16_t port = listener->port;
   if (options_.local_sockets && !listener->shared) {  // one process would get all local connections of a shared port
-    if (Fd local = listen_locally(listener->bound); local.is_open()) acceptor_.add(std::move(local));
+    if (Fd local = listen_locally(listener->bound); local.is_open()) acceptor_.add(std::move(local), port);
   }
-  acceptor_.add(std::move(listener->fd));
+  acceptor_.add(std::move(listener->fd), port);
   return port;
 }
 
 bool Network::on_accepted(Accepted accepted) {
   Connection& connection = add(std::move(accepted.fd), std::move(accepted.peer), Connection::State::open);
+  connection.accepted_at = accepted.listener_port;
   watch_readable(connection, true);
   queue_event(NetEvent::Kind::accepted, connection.id);
   return is_surplus(connection);
@@ -343,7 +344,11 @@ void Network::flush(Connection& connection) {
   if (connection.unsent() == 0) return on_output_sent(connection);
   const size_t unsent = connection.unsent();
   if (unsent > kOutputLowWater) connection.awaits_drained = true;
-  on_sent(connection, unsent, connection.send());
+  // The end of the stream leaves in one packet with the last reply. A client then cannot see the reply, take the
+  // connection for open, and send another request on it. begin_lingering_close() pushes that packet out.
+  const bool shutdown_follows = connection.state == Connection::State::flushing && !connection.peer_ended &&
+                                !is_surplus(connection) && connection.next_output().size() == unsent;
+  on_sent(connection, unsent, connection.send(shutdown_follows));
 }
 
 void Network::on_sent(Connection& connection, size_t unsent_before, Connection::Sent sent) {
@@ -429,6 +434,11 @@ void Network::close_silently(Connection& connection) {
   const auto index = static_cast<uint32_t>(connection.id & kIndexMask);
   closed_.push_back(std::move(connections_[index]));
   free_indices_.push_back(index);
+}
+
+uint16_t Network::accepted_at(ConnId conn) const {
+  const Connection* connection = find(conn);
+  return connection == nullptr ? 0 : connection->accepted_at;
 }
 
 std::string Network::peer_name(ConnId conn) const {

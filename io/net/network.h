@@ -82,6 +82,7 @@ class Network final : public Transport {
   void end_delay(ConnId conn) override;
   [[nodiscard]] size_t unsent(ConnId conn) const override;
   [[nodiscard]] uint64_t backlog_sent(ConnId conn) const override;
+  [[nodiscard]] uint16_t accepted_at(ConnId conn) const override;
   [[nodiscard]] bool is_surplus(ConnId conn) const override;
   void set_reading(ConnId conn, bool reading) override;
   void probe_after(ConnId conn, int seconds) override;

@@ -55,7 +55,8 @@ struct Listener {
 
 struct Accepted {
   Fd fd;
-  std::string peer;  // "host:port"
+  std::string peer;            // "host:port"
+  uint16_t listener_port = 0;  // set by the Acceptor
 };
 // nullopt with errno set when no connection is waiting, when the new one has failed already, or when the system has no
 // room for it.

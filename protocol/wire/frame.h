@@ -49,6 +49,7 @@ enum class FrameType : uint16_t {
   stop_waiting = 26,   // router -> node: StopWaiting
   piece = 27,          // router <-> node: Piece
   memory_state = 28,   // node -> router: MemoryState
+  routers = 29,        // coordinator -> router: RouterList
   records = 30,        // member -> successor: Records
   ack = 31,            // successor -> predecessor: Ack
   gap = 32,            // successor -> predecessor: Gap

@@ -255,8 +255,12 @@ struct Subscribe {
   bool tells_times = false;           // about once a second
   std::vector<NodeTimes> times = {};  // of nodes that were asked of late
   SecretMarks secrets = {};
+  uint16_t sentinel_port = 0;  // 0: it has none
+  bool serves = false;         // clients should be sent to it: it reaches a node, and it does not drain
+  Micros sent_at = 0;          // the Grant that answers it has the same value
   void fields(auto& a) {
     a(name, incarnation, host, port, version, shared_revision, silent_members, tells_times, times, secrets);
+    a(sentinel_port, serves, sent_at);
   }
 };
 

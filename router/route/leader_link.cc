@@ -48,6 +48,9 @@ void LeaderLink::subscribe(Micros now) {
   message.incarnation = incarnation_;
   message.host = settings_.announced_host();
   message.port = port_;
+  message.sentinel_port = static_cast<uint16_t>(settings_.number(Setting::sentinel_port));
+  message.serves = serves();
+  message.sent_at = now;
   message.version = table_.version();
   message.secrets = peer::secret_marks(settings_);
   message.shared_revision = shared_revision_;

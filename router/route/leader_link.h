@@ -23,6 +23,13 @@ class LeaderLink {
 
   void start(Incarnation incarnation, uint16_t port, Micros now);
   void subscribe(Micros now);
+  // Tells the leader at once that no more clients should be sent to this router.
+  void begin_draining(Micros now) {
+    draining_ = true;
+    subscribe(now);
+  }
+  // Whether clients should be sent to this router.
+  [[nodiscard]] bool serves() const { return !draining_ && links_.reaches_a_node(); }
   void heard(Micros now) { heard_at_ = now; }
   // The router has this revision of what all processes share. The leader waits to hear that [shared-settings].
   void confirm_shared(uint64_t revision, Micros now) {
@@ -47,6 +54,7 @@ class LeaderLink {
   Log& log_;
   Incarnation incarnation_ = 0;
   uint16_t port_ = 0;
+  bool draining_ = false;
   uint64_t shared_revision_ = 0;
   Micros subscribe_at_ = 0;
   Micros report_times_at_ = 0;

@@ -59,6 +59,10 @@ std::vector<Lane*> Links::open_node_lanes() const {
   return lanes;
 }
 
+bool Links::reaches_a_node() const {
+  return std::ranges::any_of(nodes_, [](const auto& node) { return node.second->lane.open(); });
+}
+
 bool Links::may_be_about_to_lapse(MemberId member, Micros now) const {
   const auto at = nodes_.find(member);
   if (lease_ == 0 || at == nodes_.end()) return false;

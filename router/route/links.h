@@ -63,12 +63,14 @@ class Links final : public session::Lanes {
   [[nodiscard]] bool may_be_about_to_lapse(MemberId member, Micros now) const override;
   [[nodiscard]] Lane* member_lane(MemberId member) const;  // nullptr for a member without a link
   [[nodiscard]] std::vector<Lane*> open_node_lanes() const;
+  [[nodiscard]] bool reaches_a_node() const;
   // The leader has sent a grant. From now on a node that sends nothing for the length of a lease, not even when asked,
   // is dialled anew.
   void on_grant(Micros lease, Micros now) {
     lease_ = lease;
     granted_at_ = now;
   }
+  [[nodiscard]] Micros lease() const { return lease_; }            // 0 before the first grant
   [[nodiscard]] Micros granted_at() const { return granted_at_; }  // when the last grant came; 0: none has
   // The coordinator that leads, or that is asked for the leader.
   [[nodiscard]] const Address& leader_address() { return coordinators_.link().address(); }

@@ -114,9 +114,12 @@ struct RoleTraits {
   // The role answers for the whole cluster. Its Backend receives commands such as INFO and CONFIG SET as requests, and
   // runs the local part with Clients::run(). It also writes the SLOWLOG entries of the requests that it forwards.
   bool fronts_cluster = false;
+  // The clients of a router's sentinel-port. They may send only a few commands, and the Backend answers INFO and ROLE.
+  bool is_sentinel = false;
 };
 inline constexpr RoleTraits kRouterTraits{.name = "router", .has_pubsub = true, .fronts_cluster = true};
 inline constexpr RoleTraits kNodeTraits{.name = "node", .speaks_cluster = true, .has_pubsub = true};
+inline constexpr RoleTraits kSentinelTraits{.name = "sentinel", .has_pubsub = true, .is_sentinel = true};
 inline constexpr RoleTraits kCoordinatorTraits{.name = "coordinator"};
 
 // What a role supplies.
@@ -179,7 +182,9 @@ struct Environment {
   const Now& now;  // of the present turn
   RoleTraits role;
 
-  [[nodiscard]] bool password_needed() const { return !settings.text(Setting::requirepass).empty(); }
+  [[nodiscard]] bool password_needed() const {
+    return !settings.text(Setting::requirepass).empty() && (!role.is_sentinel || settings.flag(Setting::sentinel_auth));
+  }
 };
 
 }  // namespace chainring::session

@@ -33,7 +33,8 @@ void Logins::set_authenticated(Client& client, bool authenticated) const {
   protocol::RequestLimits limits;
   limits.bulk_bytes_max = static_cast<uint64_t>(env_.settings.number(Setting::proto_max_bulk_len));
   limits.request_bytes_max = static_cast<uint64_t>(env_.settings.number(Setting::client_query_buffer_limit));
-  client.parser.set_limits(connections_.must_log_in(client) ? protocol::kUnauthenticatedLimits : limits);
+  const bool is_limited = connections_.must_log_in(client) || env_.role.is_sentinel;
+  client.parser.set_limits(is_limited ? protocol::kUnauthenticatedLimits : limits);
 }
 
 void Logins::note_failure(Client& client) {

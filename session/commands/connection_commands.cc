@@ -1,5 +1,7 @@
-// HELLO, AUTH, PING, ECHO, SELECT, READONLY, READWRITE, ASKING, UNSUBSCRIBE, RESET, QUIT.
+// HELLO, AUTH, PING, ECHO, SELECT, READONLY, READWRITE, ASKING, UNSUBSCRIBE, RESET, QUIT, SENTINEL HELP.
 
+#include "protocol/command/command_docs.h"
+#include "protocol/command/sentinel.h"
 #include "session/commands/commands.h"
 #include "session/version.h"
 
@@ -14,7 +16,7 @@ constexpr std::string_view kWrongPassword = "WRONGPASS invalid username-password
 
 void auth(CommandContext& call) {
   if (call.args.size() > 3) return call.reply.error(protocol::errors::kSyntax);
-  if (call.args.size() == 2 && !call.clients.env().password_needed()) {
+  if (call.args.size() == 2 && call.clients.env().settings.text(Setting::requirepass).empty()) {
     return call.reply.error(
         "ERR AUTH <password> called without any password configured for the default user. Are you sure your "
         "configuration is correct?");
@@ -62,7 +64,8 @@ Result<HelloRequest> parse_hello(std::span<const std::string_view> args) {
 
 void describe_server(CommandContext& call) {
   ReplyWriter reply(call.reply.out(), call.client.options.resp);  // in the RESP version that was just chosen
-  reply.map(7);
+  const RoleTraits& role = call.clients.env().role;
+  reply.map(role.is_sentinel ? 6 : 7);
   reply.bulk("server");
   reply.bulk("redis");
   reply.bulk("version");
@@ -72,9 +75,13 @@ void describe_server(CommandContext& call) {
   reply.bulk("id");
   reply.id(call.client.id);
   reply.bulk("mode");
-  reply.bulk(call.clients.env().role.speaks_cluster ? "cluster" : "standalone");
-  reply.bulk("role");
-  reply.bulk("master");
+  if (role.is_sentinel) {
+    reply.bulk("sentinel");
+  } else {
+    reply.bulk(role.speaks_cluster ? "cluster" : "standalone");
+    reply.bulk("role");
+    reply.bulk("master");
+  }
   reply.bulk("modules");
   reply.array(0);
 }
@@ -153,6 +160,13 @@ void quit(CommandContext& call) {
   call.reply.ok();
 }
 
+// Routers have their Backend answer instead.
+void refuse_sentinel_query(CommandContext& call) {
+  call.reply.error("ERR only routers answer as Sentinels; give the client the addresses of the routers");
+}
+
+void sentinel_help(CommandContext& call) { protocol::answer_help(protocol::command(CommandId::sentinel), call.reply); }
+
 }  // namespace
 
 void add_connection_commands(HandlerTable& table) {
@@ -166,6 +180,8 @@ void add_connection_commands(HandlerTable& table) {
   set_handler(table, CommandId::asking, asking);
   set_handler(table, CommandId::reset, reset);
   set_handler(table, CommandId::quit, quit);
+  set_handler(table, CommandId::sentinel_help, sentinel_help);
+  for (const CommandId id : protocol::kSentinelQueries) set_handler(table, id, refuse_sentinel_query);
   for (const CommandId id : {CommandId::unsubscribe, CommandId::punsubscribe, CommandId::sunsubscribe}) {
     set_handler(table, id, unsubscribe);
   }

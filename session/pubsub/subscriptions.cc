@@ -28,7 +28,11 @@ void Subscriptions::subscribe(Client& client, const protocol::CommandSpec& comma
   std::string text;
   ReplyWriter reply(text, client.options.resp);
   for (const std::string_view name : args.subspan(1)) {
-    if (add(client, kind_of(command.id), name)) {
+    const size_t present = count(client.id, Kind::channel) + count(client.id, Kind::pattern);
+    if (env_.role.is_sentinel && (present >= kSentinelNamesMax || name.size() > kSentinelNameBytesMax)) {
+      reply.error(concat("ERR a client of a Sentinel port may subscribe to at most ", kSentinelNamesMax,
+                         " channels, with names of at most ", kSentinelNameBytesMax, " bytes"));
+    } else if (add(client, kind_of(command.id), name)) {
       confirm(client, command, name, reply);
     } else {
       reply.error(concat("ERR a client may subscribe to at most ", kNamesMax, " channels"));
@@ -171,6 +175,22 @@ int64_t Subscriptions::deliver(const protocol::Published& published) {
     if (listened.glob->matches(channel)) reached += send(listened, {"pmessage", pattern, channel, published.message});
   }
   return reached;
+}
+
+void Subscriptions::deliver_to(ClientId client, std::string_view channel, std::span<const std::string> messages,
+                               bool to_patterns) {
+  const auto only_client = [client](const Listened& all) { return Listened{{*all.clients.find(client)}, {}}; };
+  if (names(client, Kind::channel).contains(channel)) {
+    const Listened one = only_client(listeners_[static_cast<size_t>(Kind::channel)].find(channel)->second);
+    for (const std::string& message : messages) send(one, {"message", channel, message});
+  }
+  if (!to_patterns) return;
+  for (const std::string& pattern : names(client, Kind::pattern)) {
+    Listened& all = listeners_[static_cast<size_t>(Kind::pattern)].find(pattern)->second;
+    if (!all.glob || !all.glob->matches(channel)) continue;
+    const Listened one = only_client(all);
+    for (const std::string& message : messages) send(one, {"pmessage", pattern, channel, message});
+  }
 }
 
 int64_t Subscriptions::send(const Listened& listened, std::initializer_list<std::string_view> parts) {

@@ -21,6 +21,9 @@ class Subscriptions {
  public:
   using Kind = protocol::ChannelKind;
   static constexpr size_t kNamesMax = 100'000;
+  // Clients of a sentinel-port may have given no password, so they get little memory.
+  static constexpr size_t kSentinelNamesMax = 64;
+  static constexpr size_t kSentinelNameBytesMax = 64;
 
   Subscriptions(const Environment& env, Connections& connections) : env_(env), connections_(connections) {}
 
@@ -46,6 +49,8 @@ class Subscriptions {
   void known(uint64_t version);
   // Gives the message to the clients that listen. Returns how many subscriptions it has reached.
   int64_t deliver(const protocol::Published& published);
+  // Gives messages to one client alone, if it listens to the channel, or with `to_patterns` to a matching pattern.
+  void deliver_to(ClientId client, std::string_view channel, std::span<const std::string> messages, bool to_patterns);
 
  private:
   struct Listened {

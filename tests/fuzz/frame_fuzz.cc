@@ -5,6 +5,7 @@
 #include "protocol/wire/frame.h"
 #include "protocol/wire/lock_messages.h"
 #include "protocol/wire/messages.h"
+#include "protocol/wire/router_messages.h"
 #include "protocol/wire/transaction_messages.h"
 #include "tests/fuzz/targets.h"
 
@@ -65,6 +66,8 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       return check_message<protocol::RulesChecked>(payload);
     case level:
       return check_message<protocol::Level>(payload);
+    case routers:
+      return check_message<protocol::RouterList>(payload);
     case subscribe:
       return check_message<protocol::Subscribe>(payload);
     case request:

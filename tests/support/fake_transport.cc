@@ -13,10 +13,11 @@ constexpr uint16_t kFirstFreePort = 40000;
 
 }  // namespace
 
-ConnId FakeTransport::accept(std::string peer) {
+ConnId FakeTransport::accept(std::string peer, uint16_t port) {
   const ConnId conn = ++last_conn_;
   if (peer.empty()) peer = concat("127.0.0.1:", 50000 + conn);
   connections_[conn].peer = std::move(peer);
+  connections_[conn].accepted_at = port;
   events_.push_back({NetEvent::Kind::accepted, conn});
   return conn;
 }

@@ -25,8 +25,8 @@ class FakeTransport final : public Transport {
 
   // ---- the test's side
 
-  // A client connects to the listener. Queues `accepted`.
-  ConnId accept(std::string peer = {});
+  // A client connects to the listener. Queues `accepted`. accepted_at() returns `port`.
+  ConnId accept(std::string peer = {}, uint16_t port = 0);
   // The outcome of the process's connect(): queues `connected`, or `closed`.
   void establish(ConnId conn);
   void refuse(ConnId conn) { disconnect(conn); }
@@ -74,6 +74,7 @@ class FakeTransport final : public Transport {
   void end_delay(ConnId conn) override { delayed_.erase(conn); }
   [[nodiscard]] size_t unsent(ConnId conn) const override;
   [[nodiscard]] uint64_t backlog_sent(ConnId conn) const override;
+  [[nodiscard]] uint16_t accepted_at(ConnId conn) const override { return known(conn).accepted_at; }
   [[nodiscard]] bool is_surplus(ConnId /*conn*/) const override { return is_full; }
   void set_reading(ConnId conn, bool reading) override;
   void probe_after(ConnId conn, int seconds) override;
@@ -96,6 +97,7 @@ class FakeTransport final : public Transport {
     bool system_is_full = false;  // the system has taken only a part of the output
     uint64_t backlog_sent = 0;
     int probe_seconds = 0;
+    uint16_t accepted_at = 0;
   };
   [[nodiscard]] const Connection* alive(ConnId conn) const;
   [[nodiscard]] Connection* alive(ConnId conn);

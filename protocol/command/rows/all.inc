@@ -13,6 +13,7 @@
 #include "protocol/command/rows/pubsub.inc"
 #include "protocol/command/rows/ring.inc"
 #include "protocol/command/rows/scripting.inc"
+#include "protocol/command/rows/sentinel.inc"
 #include "protocol/command/rows/server.inc"
 #include "protocol/command/rows/set.inc"
 #include "protocol/command/rows/sorted_set.inc"

@@ -11,6 +11,7 @@
 #include "protocol/wire/frame.h"
 #include "protocol/wire/lock_messages.h"
 #include "protocol/wire/messages.h"
+#include "protocol/wire/router_messages.h"
 #include "protocol/wire/transaction.h"
 #include "protocol/wire/transaction_messages.h"
 #include "tests/protocol/wire/archives.h"
@@ -37,6 +38,7 @@ void for_each_message(Visit visit) {
   visit("RulesChecked", FrameType::rules_checked, RulesChecked{});
   visit("Level", FrameType::level, Level{});
   visit("Subscribe", FrameType::subscribe, Subscribe{});
+  visit("RouterList", FrameType::routers, RouterList{.routers = {ListedRouter{}}});
   visit("Request", FrameType::request, Request{});
   visit("Reply", FrameType::reply, Reply{});
   visit("SlotsRequest", FrameType::slots_request, SlotsRequest{});

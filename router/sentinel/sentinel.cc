@@ -1,0 +1,106 @@
+#include "router/sentinel/sentinel.h"
+
+#include "base/settings/master_names.h"
+#include "base/text.h"
+#include "session/client/connections.h"
+#include "session/pubsub/subscriptions.h"
+
+namespace chainring::router {
+namespace {
+
+bool names_a_master(protocol::CommandId id) {
+  return id == protocol::CommandId::sentinel_master || id == protocol::CommandId::sentinel_masters ||
+         id == protocol::CommandId::sentinel_get_master_addr_by_name;
+}
+
+}  // namespace
+
+void Sentinel::start(uint16_t port, session::Clients& port_clients) {
+  port_clients_ = &port_clients;
+  choice_ = RouterChoice(
+      {std::string(settings_.announced_host()), port, static_cast<uint16_t>(settings_.number(Setting::sentinel_port))});
+  master_names_ = split_master_names(settings_.text(Setting::sentinel_master_names));
+}
+
+SentinelView Sentinel::view() const {
+  const bool hears_leader = links_.granted_at() > 0 && clients_.env().now.mono - links_.granted_at() < links_.lease();
+  return {choice_, master_names_, links_.lease() / kMicrosPerMilli, hears_leader};
+}
+
+void Sentinel::request(session::Clients& from, const session::ClientRequest& request) {
+  const std::string_view name = request.args.size() > 2 ? request.args[2] : std::string_view();
+  if (name.size() > kMasterNameBytesMax) {
+    return from.complete(request.ticket, protocol::error_reply(concat("ERR the name of a master has at most ",
+                                                                      kMasterNameBytesMax, " bytes")));
+  }
+  SentinelQuery query{request.command->id, std::string(name), from.address_of(request.ticket.client),
+                      &from == port_clients_, request.resp};
+  remember_name(query.name);
+  if (!names_a_master(query.command) || !view().hears_leader) {
+    return from.complete(request.ticket, sentinel_reply(query, view()));
+  }
+  waiting_.push_back({&from, request.ticket, std::move(query), request.came_at});
+}
+
+void Sentinel::remember_name(const std::string& name) {
+  if (!is_master_name(name)) return;
+  std::erase(asked_names_, name);
+  if (asked_names_.size() == kMasterNamesMax) asked_names_.pop_front();
+  asked_names_.push_back(name);
+}
+
+void Sentinel::on_list(std::string_view payload) {
+  const auto list = decode<protocol::RouterList>(payload);
+  if (!list || list->routers.size() > protocol::kListedRoutersMax) {
+    return log_.warning("the leader sent a malformed list of routers");
+  }
+  if (!announced_) announced_ = choice_;
+  choice_.apply(*list);
+}
+
+void Sentinel::tick(Micros now) {
+  if (const bool serving = leader_.serves(); serving != choice_.serving()) {
+    if (!announced_) announced_ = choice_;
+    choice_.set_serving(serving);
+  }
+  if (const std::optional<RouterChoice> before = std::exchange(announced_, std::nullopt)) {
+    // An application that subscribes to "*" and never uses Sentinel must not get messages that nobody has published.
+    announce_switches(clients_, *before, !asked_names_.empty());
+    announce_switches(*port_clients_, *before, true);
+  }
+  while (!waiting_.empty()) {
+    const Waiting& first = waiting_.front();
+    if (first.came_at > fresh_as_of_ && now < first.came_at + wait_limit()) break;
+    if (first.clients->has(first.ticket.client)) {
+      first.clients->complete(first.ticket, sentinel_reply(first.query, view()));
+    }
+    waiting_.pop_front();
+  }
+  if (!needs_round_trip() || now < asked_at_ + kAskLeaderEvery) return;
+  asked_at_ = now;
+  leader_.subscribe(now);
+}
+
+Micros Sentinel::next_tick() const {
+  if (waiting_.empty()) return kNever;
+  return std::min(waiting_.front().came_at + wait_limit(), needs_round_trip() ? asked_at_ + kAskLeaderEvery : kNever);
+}
+
+void Sentinel::announce_switches(session::Clients& clients, const RouterChoice& before, bool to_patterns) const {
+  std::vector<std::string> names = master_names_;
+  for (const std::string& name : asked_names_) {
+    if (std::ranges::count(master_names_, name) == 0) names.push_back(name);
+  }
+  for (const session::Client* client : clients.connections().oldest_first()) {
+    if (!client->listens) continue;
+    const std::string address = clients.address_of(client->id);
+    const protocol::ListedRouter& from = before.router_for(address);
+    const protocol::ListedRouter& to = choice_.router_for(address);
+    if (same_address(from, to)) continue;
+    for (const SentinelEvent& event : switch_events(names, from, to, !choice_.names(from))) {
+      clients.subscriptions().deliver_to(client->id, event.channel, event.messages, to_patterns);
+    }
+  }
+}
+
+}  // namespace chainring::router
