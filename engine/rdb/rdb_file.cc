@@ -78,10 +78,7 @@ class RdbFileReader::Parser {
     const uint8_t first = read_attributes(deadline);
     const bool behind_hash = std::exchange(behind_hash_, false);
     if (version_.dialect == RdbDialect::valkey && RdbOpcode{first} == kValkeySlotImport) {
-      reader_.fail(
-          "the server was in the middle of receiving slots, so it has only some of their keys; save again "
-          "when the slot migration has ended",
-          ErrorCode::invalid_argument);
+      refuse_slot_import();
       return false;
     }
     switch (RdbOpcode{first}) {
@@ -119,6 +116,12 @@ class RdbFileReader::Parser {
       default:
         return read_key(RdbForm{first}, deadline, {});
     }
+  }
+
+  // Another node still serves these slots, and this file may have old copies of some of their keys.
+  void refuse_slot_import() {
+    reader_.fail("the server was receiving slots when it saved the file; save again when the slot migration has ended",
+                 ErrorCode::invalid_argument);
   }
 
   // What may stand before a key. Returns the byte behind it.
@@ -185,6 +188,7 @@ class RdbFileReader::Parser {
   void read_aux(bool behind_hash) {
     std::string name = reader_.string();
     const std::string text = reader_.string(kRdbPackedBytesMax);
+    if (name == kAuxRedisSlotTask && text.find(":import:") != std::string::npos) return refuse_slot_import();
     ByteReader in(text);
     if (name == kAuxHead) {
       record_.kind = Kind::head;

@@ -80,12 +80,15 @@ enum class RdbOpcode : uint8_t {
   select = 254,
   end = 255,
 };
-// The node is receiving slots from another node.
+
+// How a node of a cluster says that it is receiving slots from another node.
 inline constexpr RdbOpcode kValkeySlotImport{243};
+inline constexpr std::string_view kAuxRedisSlotTask = "cluster-asm-task";  // id:source:target:operation:state:slots
 
 // Version 10 has no pending entries without a consumer. So we write those that XNACK has released as the entries of a
-// stand-in, in the order of their release. That is a consumer whose name begins like this, and who was seen at time 0.
-// Redis loads it like any consumer, and lets others claim its entries at once. We release its entries again.
+// stand-in. That is a consumer whose name begins like this, and who was seen at time 0. The time of delivery is the
+// entry's rank, which must be the same on all members of a slot. Redis loads the stand-in like any consumer, and lets
+// others claim its entries at once, because these times are in 1970. We release its entries again.
 inline constexpr std::string_view kRdbStandInPrefix = "chainring-released";
 
 // Our AUX fields. Their texts are as ByteWriter writes them.

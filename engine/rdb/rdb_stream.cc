@@ -83,18 +83,26 @@ bool read_entry(Items& items, const RdbStreamId& first, const Texts& shared_fiel
   return (flags & kDeleted) == 0;
 }
 
-// Reads a list of ids, and makes these pending entries the consumer's. With kNoConsumer it releases them.
-bool assign_pending(RdbReader& reader, RdbStream::Group& group, size_t consumer) {
+// Reads a list of ids, and calls assign(pending) for each. Returns false unless each is pending, and named only once.
+template <class Assign>
+bool assign_pending(RdbReader& reader, RdbStream::Group& group, const Assign& assign) {
   for (uint64_t count = reader.length(); count > 0 && !reader.failed(); --count) {
     reader.steps().step(RdbSteps::kElement);
     const RdbStreamId id = read_id(reader.raw(kIdBytes));
     const auto pending = std::ranges::lower_bound(group.pending, id, {}, &RdbStream::Pending::id);
     if (pending == group.pending.end() || pending->id != id || pending->consumer != kUnassigned) return false;
-    pending->consumer = consumer;
-    if (consumer == RdbStream::kNoConsumer)
-      group.released.push_back(static_cast<size_t>(pending - group.pending.begin()));
+    assign(*pending);
   }
   return true;
+}
+
+// Redis lists the entries that XNACK has released in the order of their release.
+bool read_released(RdbReader& reader, RdbStream::Group& group) {
+  int64_t rank = 0;
+  return assign_pending(reader, group, [&](RdbStream::Pending& pending) {
+    pending.consumer = RdbStream::kNoConsumer;
+    pending.delivered_at = rank++;
+  });
 }
 
 // The bytes with which our AUX field of active times begins.
@@ -208,7 +216,7 @@ bool RdbStreamReader::read_group(const RdbStream& stream, RdbStream::Group& grou
     group.pending.push_back({id, delivered_at, reader_.length(), kUnassigned});
   }
   if (!read_consumers(group)) return false;
-  if (form_ >= RdbForm::stream_with_released && !assign_pending(reader_, group, RdbStream::kNoConsumer)) return false;
+  if (form_ >= RdbForm::stream_with_released && !read_released(reader_, group)) return false;
   return std::ranges::none_of(group.pending, [this](const RdbStream::Pending& pending) {
     reader_.steps().step();
     return pending.consumer == kUnassigned;
@@ -222,7 +230,8 @@ bool RdbStreamReader::read_consumers(RdbStream::Group& group) {
     consumer.active_at =
         form_ >= RdbForm::stream_with_active_times ? static_cast<Millis>(reader_.little_endian(8)) : consumer.seen_at;
     const bool stands_in = consumer.seen_at == 0 && consumer.name.starts_with(kRdbStandInPrefix);
-    if (!assign_pending(reader_, group, stands_in ? RdbStream::kNoConsumer : group.consumers.size())) return false;
+    const size_t index = stands_in ? RdbStream::kNoConsumer : group.consumers.size();
+    if (!assign_pending(reader_, group, [&](RdbStream::Pending& pending) { pending.consumer = index; })) return false;
     if (!names.insert(consumer.name).second) return false;
     if (!stands_in) group.consumers.push_back(std::move(consumer));
   }

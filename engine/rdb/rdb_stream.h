@@ -34,7 +34,7 @@ struct RdbStream {
   };
   struct Pending {
     RdbStreamId id;
-    Millis delivered_at = 0;
+    Millis delivered_at = 0;  // without a consumer: its rank among the released entries, not checked yet
     uint64_t deliveries = 0;
     size_t consumer = 0;  // its index; kNoConsumer if XNACK has released the entry
   };
@@ -48,8 +48,7 @@ struct RdbStream {
     RdbStreamId last;
     int64_t entries_read = -1;  // -1: unknown
     std::vector<Consumer> consumers;
-    std::deque<Pending> pending;   // ids ascend
-    std::vector<size_t> released;  // the indexes of the pending entries without a consumer, in the order of release
+    std::deque<Pending> pending;  // ids ascend
   };
   struct ActiveTime {
     std::string group;

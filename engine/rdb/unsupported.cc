@@ -22,10 +22,12 @@ constexpr std::pair<std::string_view, std::string_view> kModuleTypes[] = {
 };
 
 // Modules give names of six bits per character. The last character is in the lowest bits.
-std::string unpacked_name(uint64_t bits, int characters) {
-  constexpr std::string_view kCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+constexpr std::string_view kTypeCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+constexpr std::string_view kMetadataCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-";
+
+std::string unpacked_name(uint64_t bits, int characters, std::string_view alphabet) {
   std::string name;
-  for (int shift = 6 * (characters - 1); shift >= 0; shift -= 6) name.push_back(kCharacters[(bits >> shift) & 63]);
+  for (int shift = 6 * (characters - 1); shift >= 0; shift -= 6) name.push_back(alphabet[(bits >> shift) & 63]);
   return name;
 }
 
@@ -97,7 +99,7 @@ std::string skip_module_data(RdbReader& reader) {
   constexpr int kVersionBits = 10;
   const uint64_t id = reader.length();
   skip_module_items(reader);
-  return unpacked_name(id >> kVersionBits, 9);
+  return unpacked_name(id >> kVersionBits, 9, kTypeCharacters);
 }
 
 // Each class of metadata begins with 32 bits: a name of four characters, five bits of its version, and three flags.
@@ -107,8 +109,9 @@ std::string skip_key_metadata(RdbReader& reader) {
   for (uint64_t classes = reader.length(); classes > 0 && !reader.failed(); --classes) {
     const uint64_t bits = reader.little_endian(4);
     skip_module_items(reader);
-    if ((bits & kMayBeIgnored) == 0)
-      type = concat("value with the module metadata '", unpacked_name(bits >> 8, 4), "'");
+    if ((bits & kMayBeIgnored) == 0) {
+      type = concat("value with the module metadata '", unpacked_name(bits >> 8, 4, kMetadataCharacters), "'");
+    }
   }
   return type;
 }

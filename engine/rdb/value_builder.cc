@@ -183,12 +183,14 @@ void ValueBuilder::add_group(const RdbStream::Group& group) {
     steps_.step(RdbSteps::kElement);
   }
   for (const RdbStream::Pending& one : group.pending) {
-    steps_.step(RdbSteps::kElement);
-    if (one.consumer == RdbStream::kNoConsumer) continue;
-    made.set_pending({stream_id(one.id), one.delivered_at, one.deliveries, consumers[one.consumer]}, stream.bytes());
-  }
-  for (const size_t index : group.released) {
-    made.release(stream_id(group.pending[index].id), group.pending[index].deliveries, stream.bytes());
+    StreamGroup::Pending pending{stream_id(one.id), one.delivered_at, one.deliveries, nullptr};
+    if (one.consumer == RdbStream::kNoConsumer) {
+      // The ranks of later releases must fit, too.
+      pending.delivered = std::clamp<int64_t>(pending.delivered, 0, StreamGroup::kRankMax / 2);
+    } else {
+      pending.consumer = consumers[one.consumer];
+    }
+    made.set_pending(pending, stream.bytes());
     steps_.step(RdbSteps::kElement);
   }
 }

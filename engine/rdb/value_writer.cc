@@ -75,7 +75,7 @@ void write_group(RdbWriter& writer, const StreamGroup& group) {
   writer.length(pending.size());
   for (auto at = pending.first(); at != pending.end(); at = pending.next(at)) {
     write_id(writer, pending[at].id);
-    writer.little_endian(static_cast<uint64_t>(pending[at].delivered_at()), 8);
+    writer.little_endian(static_cast<uint64_t>(pending[at].delivered), 8);
     writer.length(pending[at].deliveries);
   }
   writer.length(group.consumers().size() + (group.released().empty() ? 0 : 1));
