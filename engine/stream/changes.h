@@ -40,9 +40,9 @@ enum class StreamOp : uint8_t {
   return element_op(ValueType::stream, static_cast<uint8_t>(op));
 }
 
-// Whether the op may bring forward the time at which CLAIM finds something.
+// Whether the op, or its rollback [undo-wakes], may bring forward the time at which CLAIM finds a pending entry.
 [[nodiscard]] constexpr bool changes_idle_times(OpCode code) {
-  return code == stream_op(StreamOp::deliver) || code == stream_op(StreamOp::release);
+  return is_op_of(ValueType::stream, code) && code != stream_op(StreamOp::set_consumer);
 }
 
 // An entry without fields changes the counters only.

@@ -8,7 +8,8 @@
 namespace chainring::node {
 namespace {
 
-// A waiter's timer runs for no longer, because the time of keys may jump ahead of the node's own clock.
+// A waiter's timer runs for no longer, because two things happen without an op: the time of keys may jump ahead of
+// the node's own clock, and a script that was given up is rolled back.
 constexpr Millis kIdleCheckMillisMax = 10'000;
 
 engine::ValueType awaited_type(const protocol::CommandSpec& command) {
@@ -73,7 +74,7 @@ std::vector<KeyWaiters::Turn> BlockingCommands::call(Micros now, Millis key_time
   return waiters_.call(now, count_, [&](const KeyWaiters::Wish& wish, std::string_view key) {
     ASSERT(wish.claim.has_value(), "only waiters with a claim have a timer");
     const std::optional<Millis> since = database_->idle_since(wish.slot, key, wish.db, wish.claim->group);
-    if (!since) return kNever;
+    if (!since) return kIdleCheckMillisMax * kMicrosPerMilli;
     const Millis latest = key_time - wish.claim->idle_min;  // an entry that was delivered by then is idle enough
     if (*since <= latest) return Micros{0};
     return (std::min(*since, latest + kIdleCheckMillisMax) - latest) * kMicrosPerMilli;

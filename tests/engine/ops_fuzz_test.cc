@@ -34,8 +34,8 @@ std::vector<std::string> real_effects() {
         // streams
         "xadd {a}6 1 f v g w", "xadd {a}6 2 f v g 17", "xadd {a}6 3 h 5", "xgroup create {a}6 g 0",
         "xreadgroup group g c streams {a}6 >", "xack {a}6 g 2", "xgroup createconsumer {a}6 g d", "xclaim {a}6 g d 0 1",
-        "xdel {a}6 2", "copy {a}6 {a}7", "xtrim {a}6 minid 2", "xsetid {a}6 9", "xgroup delconsumer {a}6 g d",
-        "xgroup destroy {a}6 g"}) {
+        "xnack {a}6 g fail ids 1 3", "xdel {a}6 2", "copy {a}6 {a}7", "xtrim {a}6 minid 2", "xsetid {a}6 9",
+        "xgroup delconsumer {a}6 g d", "xgroup destroy {a}6 g"}) {
     session.Line(line);
     all.front() += session.ops.slots()[0].bytes;
     all.push_back(session.ops.slots()[0].bytes);

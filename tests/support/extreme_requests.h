@@ -134,6 +134,8 @@ class ExtremeRequests {
     if (argument.name == "encoding") return pick(kEncodings);
     if (argument.name == "script") return pick(kScripts);
     if (argument.name == "cursor") return "0";
+    if (argument.name == "numids") return "1";
+    if (command_->name == "xreadgroup" && argument.name == "id" && one_in(2)) return ">";
     if (argument.type == Type::pattern) return "*";
     if (command_->name.find("lex") != std::string_view::npos && argument.type == Type::string) return pick(kLexBounds);
     if (command_->name == "xadd" && argument.name == "id") return "*";

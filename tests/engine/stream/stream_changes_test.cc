@@ -27,6 +27,10 @@ constexpr std::string_view kStreamLines[] = {
     "xreadgroup group G C noack count N streams K >", "xreadgroup group G C streams K L > >", "xack K G I I I",
     "xack K G I", "xclaim K G C 0 I I", "xclaim K G C 0 I I force", "xclaim K G C 0 I I I I justid retrycount N",
     "xclaim K G C 0 I lastid I", "xautoclaim K G C 0 - count N", "xautoclaim K G C 20 I justid",
+    "xnack K G fail ids 3 I I I", "xnack K G silent ids 4 I I I I force", "xnack K G fatal ids 2 I I force",
+    "xreadgroup group G C claim 20 count N streams K >", "xreadgroup group G C claim 900 count 1 streams K >",
+    "xackdel K G acked ids 3 I I I", "xackdel K G delref ids 2 I I", "xdelex K delref ids 2 I I",
+    "xdelex K acked ids 3 I I I", "xadd K acked maxlen N * a V", "xtrim K minid I delref", "xtrim K maxlen ~ N acked",
 };
 constexpr std::string_view kKeyLines[] = {
     "rename K L", "copy K L", "copy K L replace", "copy K L db D replace", "pexpire K 90000", "persist K", "del K",

@@ -225,4 +225,44 @@ TEST_CASE("Node: a blocking command whose answer was lost waits again, by the ne
   CHECK(alone.heard(again) == Said{"turn 71"});
 }
 
+TEST_CASE("Node: a reader with CLAIM wakes when an entry has been idle for long enough, or is released") {
+  Alone alone;
+  Scene& scene = alone.scene;
+  const ConnId other = scene.client();
+  const ConnId claims = scene.client();
+  scene.say(other, "XGROUP CREATE s g $ MKSTREAM");
+  scene.say(other, "XADD s 1-1 f v");
+  scene.say(other, "XREADGROUP GROUP g first STREAMS s >");
+  CHECK(scene.say(claims, "XREADGROUP GROUP g second BLOCK 0 CLAIM 300 STREAMS s >").empty());
+  scene.advance(200'000);
+  scene.say(other, "XCLAIM s g first 0 1-1");  // its idle time begins again
+  scene.advance(200'000);
+  CHECK(scene.net.take_output(claims).empty());
+  scene.advance(110'000);
+  CHECK(scene.net.take_output(claims).ends_with(":2\r\n"));
+
+  CHECK(scene.say(claims, "XREADGROUP GROUP g third BLOCK 0 CLAIM 100000 STREAMS s >").empty());
+  scene.say(other, "XNACK s g FAIL IDS 1 1-1");
+  scene.settle();
+  CHECK(scene.net.take_output(claims).ends_with(":3\r\n"));
+  CHECK(scene.node.store().blocking.waiters().size() == 0);
+}
+
+TEST_CASE("Node: a pending entry that is not in its stream any more does not keep waking a reader with CLAIM") {
+  Alone alone;
+  Scene& scene = alone.scene;
+  const ConnId other = scene.client();
+  const ConnId claims = scene.client();
+  scene.say(other, "XGROUP CREATE s g $ MKSTREAM");
+  scene.say(other, "XADD s 1-1 f v");
+  scene.say(other, "XREADGROUP GROUP g first STREAMS s >");
+  CHECK(scene.say(claims, "XREADGROUP GROUP g second BLOCK 0 CLAIM 100 STREAMS s >").empty());
+  scene.say(other, "XDEL s 1-1");
+  scene.advance(110'000);
+  const std::string tried = scene.say(other, "XINFO STREAM s FULL");  // tells when the consumer last asked
+  scene.advance(200'000);
+  CHECK(scene.say(other, "XINFO STREAM s FULL") == tried);
+  CHECK(scene.net.take_output(claims).empty());
+}
+
 }  // namespace chainring::node

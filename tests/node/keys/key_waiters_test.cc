@@ -246,9 +246,11 @@ TEST_CASE("KeyWaiters: who claims is called when a pending entry is idle enough,
     CHECK(world.call().empty());
     CHECK(world.waiters.next_call() == kNever);
   }
-  SECTION("an entry is released, or claimed with an earlier time") {
+  SECTION("an entry is released, it is claimed with an earlier time, or its acknowledgement is rolled back") {
     world.idle_at = 0;
-    world.set("s", 1, engine::stream_op(GENERATE(engine::StreamOp::release, engine::StreamOp::deliver)));
+    world.set("s", 1,
+              engine::stream_op(
+                  GENERATE(engine::StreamOp::release, engine::StreamOp::deliver, engine::StreamOp::acknowledge)));
     CHECK(world.call() == Called{1});
   }
   SECTION("it stops waiting") {

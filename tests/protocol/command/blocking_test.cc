@@ -66,4 +66,13 @@ TEST_CASE("for_some_keys: the rest of the command stays") {
         "XREAD BLOCK 9 STREAMS b c 2 3");
 }
 
+TEST_CASE("parse_blocking: XREADGROUP with CLAIM also waits for idle entries of its group") {
+  const std::vector<std::string_view> args = {"xreadgroup", "claim", "70",      "group", "claim", "c",
+                                              "block",      "0",     "streams", "a",     ">"};
+  const BlockingCall call = parse_blocking(command(CommandId::xreadgroup), args).value_or(BlockingCall{});
+  CHECK(call.idle_min == 70);
+  CHECK(call.group == 4);
+  CHECK(said({"xreadgroup", "group", "g", "c", "block", "0", "claim", "-1", "streams", "a", ">"}) == "-");
+}
+
 }  // namespace chainring::protocol

@@ -144,7 +144,7 @@ Command draw_for_sorted_set(const Draw& draw, Random& random) {
 
 Command draw_for_stream(const Draw& draw, Random& random) {
   const auto& [a, b, value, number, some] = draw;
-  return one_of(std::array<Command, 12>{{{"XADD", a, "1-*", "f", value},  // the next sequence number, not the time
+  return one_of(std::array<Command, 16>{{{"XADD", a, "1-*", "f", value},  // the next sequence number, not the time
                                          {"XADD", a, "1-*", "f", value},
                                          {"XADD", a, "MAXLEN", "8", "1-*", "f", value},
                                          {"XGROUP", "CREATE", a, "g", "0", "MKSTREAM"},
@@ -152,6 +152,10 @@ Command draw_for_stream(const Draw& draw, Random& random) {
                                          {"XREADGROUP", "GROUP", "g", "c", "COUNT", "1", "STREAMS", a, ">"},
                                          {"XACK", a, "g", "1-" + some, "1-1"},
                                          {"XDEL", a, "1-" + some},
+                                         {"XNACK", a, "g", "FAIL", "IDS", "1", "1-" + some},
+                                         {"XACKDEL", a, "g", "ACKED", "IDS", "2", "1-" + some, "1-1"},
+                                         {"XTRIM", a, "MAXLEN", "4", "DELREF"},
+                                         {"XREAD", "STREAMS", a, "+"},
                                          {"XRANGE", a, "-", "+"},
                                          {"XRANGE", a, "-", "+"},
                                          {"XPENDING", a, "g"},
