@@ -334,7 +334,7 @@ def run(arguments, comparison):
             print(f"{family}: no commands yet")
             continue
         begun = time.monotonic()
-        for server in comparison.servers.values():
+        for server in (comparison.redis, *comparison.servers.values()):
             server.ask(2, [b"FLUSHALL"])
         found = compare_family(comparison, generator, family, seeds, arguments.most)
         total += len(found)

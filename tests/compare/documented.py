@@ -58,10 +58,18 @@ reference_is_8 = False  # compare.py sets it
 
 # What only the current Redis answers differently, in the same form.
 REDIS_8_8 = [
+    ({"restore"}, None, rb"ERR DUMP payload version or checksum are wrong.*", "It takes a checksum of 0 as none."),
 ]
 
 # What only the current Valkey answers differently, in the same form.
 VALKEY_9 = [
+    ({"scan"}, rb"ERR unknown type name .*", None, "It refuses a type that it does not know."),
+    ({"evalsha", "evalsha_ro"}, rb"NOSCRIPT .*", rb"NOSCRIPT .*", "The error has a new text."),
+    ({"eval", "eval_ro", "script|load"}, rb"ERR Could not find scripting engine .*", rb"ERR Unexpected engine .*",
+     "The error has a new text."),
+    ({"client|unblock"}, None, rb"ERR unknown subcommand or wrong number .*", "It ignores extra arguments."),
+    ({"georadiusbymember", "georadiusbymember_ro", "geosearch", "geosearchstore"}, rb"ERR member .* does not exist.*",
+     rb"ERR could not decode requested zset member.*", "The error has a new text."),
 ]
 
 
@@ -78,12 +86,14 @@ def stays(name, expected, got):
 
 def parts_ways(name, expected, got):
     """Whether one server has changed a key and the other has refused, so that what follows cannot be compared."""
-    return name in ("xsetid", "lrem", "lset") and expected[0] != got[0] and b"-" in (expected[0], got[0])
+    return name in ("xsetid", "lrem", "lset", "restore") and expected[0] != got[0] and b"-" in (expected[0], got[0])
 
 
 def is_changed_in_8(name, request):
     """Whether the reference has version 8, and treats this request differently than 7.2 does."""
     words = [word.lower() for word in request]
+    if oracles.current == "valkey" and name.startswith(("z", "geo")) and b"0x10" in words:
+        return True  # it refuses hexadecimal floating-point numbers
     if name == "xread":  # "+" is a new ID, which stands for the last entry
         return reference_is_8 and b"+" in words
     if name == "command|getkeysandflags":  # the destination of SINTERSTORE has the flag OW instead of RW
@@ -109,6 +119,22 @@ def as_in_7(name, reply):
     if name.startswith("geo") and kind in b"$," and re.fullmatch(rb"-?\d+\.\d{5,}(e-\d+)?", value):
         return kind, b"%.17f" % float(value)
     return reply
+
+
+def as_in_valkey(reply):
+    """The reply with the wording of Valkey, if that is the reference.
+
+    Its errors about scripts do not name the script. They also leave out the word Redis, or replace it.
+    """
+    kind, value = reply
+    if oracles.current != "valkey" or value is None:
+        return reply
+    if kind in b"*%":
+        return kind, [as_in_valkey(item) for item in value]
+    if kind in b"-$":
+        value = re.sub(rb" script: \w+, on ", b" script: on ", value).replace(b"Lua redis lib command", b"Command")
+        value = re.sub(rb"\b(Redis|Valkey|redis lib|redis|server)[ .]", b"", value)
+    return kind, value
 
 
 def safe_for_reference(request):

@@ -226,7 +226,7 @@ class _PartedWays(Exception):
 def _differs(request, a, b, before):
     """(name, reply, reply) when the replies to one request differ, else None."""
     name = name_of(request)
-    a, b = documented.as_in_7(name, a), documented.as_in_7(name, b)
+    a, b = (documented.as_in_valkey(documented.as_in_7(name, reply)) for reply in (a, b))
     if replies.alike(name, a, b, before, request):
         return None
     if documented.is_changed_in_8(name, request):
