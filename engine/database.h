@@ -77,8 +77,7 @@ struct ExecContext {
   std::string* scratch = nullptr;
   // Not owned; of EVAL, FCALL and the like. nullptr: nothing is loaded, and every key may be used.
   ScriptHost* scripts = nullptr;
-  bool at_head = true;     // false: another member answers a read
-  bool in_script = false;  // a script has called the command
+  bool at_head = true;  // false: another member answers a read
   // Of a script's strings and tables: room for some values of kStringBytesMax, which a script copies to change them.
   size_t script_bytes_max = size_t{2} << 30;
   // Not owned, may be null. Keys with these names are in kGuestDatabase, whatever `db` is. No op and no step of an undo

@@ -164,7 +164,6 @@ std::optional<ParsedStep> parse_step(const protocol::Step& step) {
 Status run_step(Database& database, const protocol::Step& step, const ParsedStep& parsed, ExecContext context,
                 std::string& reply, Ops& ops) {
   context.db = step.db;
-  context.in_script = step.in_script;
   if (parsed.command == nullptr) {
     const std::string_view name = step.args[0];
     const TravellingKey key{database, context, context.slot ? *context.slot : protocol::slot_of(name), step.db, name};

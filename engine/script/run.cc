@@ -82,7 +82,6 @@ Run::Run(Call& call, Interpreter& interpreter, std::string_view name, uint8_t fl
       context_(call.context),
       reply_begin_(call.reply.out().size()) {
   if (context_.pacer != nullptr) context_.pacer = this;
-  context_.in_script = true;
   context_.found_absent = &found_absent_;
 }
 
