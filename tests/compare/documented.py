@@ -29,6 +29,8 @@ NEWER = [
     ({"xinfo|consumers"}, None, None, "7.2's release notes: the same, and the field 'inactive'"),
     ({"xread", "xreadgroup"}, rb"ERR xread(group)? command is not allowed with BLOCK option from scripts.*", None,
      "7.4's release notes: with BLOCK in a script they answer as if the time were up"),
+    ({"xread", "xreadgroup"}, rb"ERR Unbalanced .*", rb"ERR Unbalanced '.*", "8.8: the error names the ids that fit"),
+    ({"xreadgroup"}, rb"ERR Invalid stream ID .*", rb"ERR The \+ ID is meaningless .*", "7.4: XREAD has the id +"),
 ]
 
 # Differences that stay, in the same form, with the reason. The manual has it too.
@@ -51,7 +53,6 @@ OURS = [
 REDIS_8 = [
     ({"lrem"}, rb"ERR value is out of range, value must between .*", None, "It refuses the lowest 64-bit count."),
     ({"lset"}, rb"OK", rb"ERR index out of range", "It truncates an index to 32 bits in a small list."),
-    ({"xread", "xreadgroup"}, rb"ERR Unbalanced '.*", rb"ERR Unbalanced XREAD .*", "The error has a new text."),
     ({"client|setinfo"}, rb"OK", rb"ERR .* cannot contain .*", "It checks a value only up to its first NUL byte."),
 ]
 reference_is_8 = False  # compare.py sets it
@@ -94,8 +95,8 @@ def is_changed_in_8(name, request):
     words = [word.lower() for word in request]
     if oracles.current == "valkey" and name.startswith(("z", "geo")) and b"0x10" in words:
         return True  # it refuses hexadecimal floating-point numbers
-    if name == "xread":  # "+" is a new ID, which stands for the last entry
-        return reference_is_8 and b"+" in words
+    if name == "xread":  # 7.0 refuses the id "+", which stands for the last entry
+        return not reference_is_8 and b"+" in words
     if name == "command|getkeysandflags":  # the destination of SINTERSTORE has the flag OW instead of RW
         return reference_is_8 and b"sinterstore" in words
     # With a negative offset, 7.2 returns nothing, and 8.0 counts from the end of a large sorted set.
@@ -104,16 +105,16 @@ def is_changed_in_8(name, request):
 
 
 def as_in_7(name, reply):
-    """The reply without what version 8 reports differently, if that is the reference.
+    """The reply without what the versions report differently.
 
-    Version 8 prints coordinates in their shortest form instead of with 17 decimals. It also estimates differently
-    how many entries a consumer group has read, and how far it lags.
+    Version 8 prints coordinates in their shortest form instead of with 17 decimals. Each version estimates differently
+    how many entries a consumer group has read, and how far it lags. In that, Chainring follows the current Redis.
     """
     kind, value = reply
-    if not reference_is_8 or value is None:
+    if value is None or not (reference_is_8 or name.startswith("xinfo")):
         return reply
     if kind in b"*%":
-        fields = (b"lag", b"entries-read") if name.startswith("xinfo") else ()
+        fields = (b"lag", b"entries-read") if name.startswith("xinfo") and oracles.current != "redis" else ()
         estimates = {place + 1 for place, item in enumerate(value) if item[1] in fields}
         return kind, [(b":", b"0") if at in estimates else as_in_7(name, item) for at, item in enumerate(value)]
     if name.startswith("geo") and kind in b"$," and re.fullmatch(rb"-?\d+\.\d{5,}(e-\d+)?", value):

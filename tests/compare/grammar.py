@@ -128,6 +128,8 @@ def _add(argument, request, blocking, once):
     elif kind == "block":
         if argument["name"] == "streams":
             return _add_streams(request)
+        if argument["name"] == "ids":
+            return _add_counted_ids(request)
         _add_all(argument["arguments"], request, blocking, once)
     elif kind == "pure-token":
         request.args.append(_any_case(argument["token"], random))
@@ -150,6 +152,16 @@ def _add_streams(request):
     place = {"name": "id", "type": "string"}
     for _ in range(count):
         request.args.append(values.draw(request.command, place, request.random, request.args))
+
+
+def _add_counted_ids(request):
+    """The number of the ids of a stream, and these."""
+    random = request.random
+    count = random.choice((1, 1, 2, 3, 4))
+    told = count if random.random() < 0.95 else random.choice([0, -1, count - 1, count + 1, "x", 2**63])
+    request.args.append(str(told).encode())
+    place = {"name": "id", "type": "string"}
+    request.args += [values.draw(request.command, place, random, request.args) for _ in range(count)]
 
 
 def _any_case(token, random):

@@ -184,16 +184,21 @@ def _scans_alike(a, b, begins):
 
 
 
+# Fields of XINFO that depend on the millisecond, or that only some versions have.
+_NOT_COMPARED = (b"idle", b"inactive", b"active-time", b"nacked-count", b"idmp-duration", b"idmp-maxsize",
+                 b"pids-tracked", b"iids-tracked", b"iids-added", b"iids-duplicates")
+
+
 def _without_idle_times(reply, name):
-    """Consumers of streams without what depends on the millisecond, and without what 7.2 tells in addition."""
+    """Consumers of streams without what depends on the millisecond, and without what later versions add."""
     kind, value = reply
     if kind not in b"*%" or value is None:
         return reply
-    if name == "xpending" and len(value) == 4 and value[2][0] == b":":
+    if name in ("xpending", "xreadgroup") and len(value) == 4 and value[2][0] == b":" and value[2][1] != b"-1":
         return kind, [value[0], value[1], (b":", b"idle"), value[3]]
     items = [_without_idle_times(item, name) for item in value]
     for place in range(len(items) - 2, -1, -1):
-        if items[place][1] in (b"idle", b"inactive", b"active-time") and items[place + 1][0] == b":":
+        if items[place][1] in _NOT_COMPARED and items[place + 1][0] == b":":
             del items[place:place + 2]
     return kind, items
 
@@ -245,6 +250,6 @@ def alike(name, a, b, read_before=None, request=()):
         return _shape(a) == _shape(b)
     if name in SORTS and is_sorted_by(request):
         return a[0] == b[0] == b"*" and len(a[1]) == len(b[1])
-    if name.startswith("xinfo") or name == "xpending":
+    if name.startswith("xinfo") or name in ("xpending", "xreadgroup"):
         return same(_without_idle_times(a, name), _without_idle_times(b, name))
     return same(a, b)

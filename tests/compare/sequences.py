@@ -19,7 +19,8 @@ FAMILIES = ["string", "list", "set", "hash", "zset", "stream", "bitmap", "hyperl
 _BUILDERS = {
     "string": ["set", "append", "mset", "incrby"], "list": ["rpush", "lpush", "rpush"],
     "set": ["sadd", "sadd", "sadd"], "hash": ["hset", "hset", "hincrby"], "zset": ["zadd", "zadd", "zadd", "zincrby"],
-    "stream": ["xadd", "xadd", "xadd", "xgroup|create", "xreadgroup", "xreadgroup"], "bitmap": ["setbit", "bitfield"],
+    "stream": ["xadd", "xadd", "xadd", "xgroup|create", "xreadgroup", "xreadgroup", "xnack"],
+    "bitmap": ["setbit", "bitfield"],
     "hyperloglog": ["pfadd", "pfadd"], "geo": ["geoadd", "geoadd", "geoadd"],
     "generic": ["set", "rpush", "sadd", "hset", "zadd", "xadd", "expire"], "scripting": [],
     "connection": ["command|getkeys", "command|getkeysandflags"],

@@ -137,6 +137,9 @@ def _stream(own, name, random, _):
         return random.choice(GROUPS)
     if name in ("consumer", "consumername"):
         return random.choice(CONSUMERS)
+    if name == "min-idle-time" and own == "xreadgroup":
+        # Only what XNACK has released. The order of the others would depend on the millisecond of their delivery.
+        return _mostly(random, [b"100000000"], [b"-1", b"x", b"", b"9223372036854775807"])
     if name == "min-idle-time":
         return _mostly(random, [b"0", b"0", b"100000000"], [b"-1", b"x", b""])
     if name in ("start", "end") and own != "xautoclaim":
@@ -145,6 +148,8 @@ def _stream(own, name, random, _):
     if name in ("id", "last-id", "start", "max_deleted_entry_id"):
         if own == "xreadgroup" and random.random() < 0.7:
             return b">"
+        if own == "xread" and random.random() < 0.2:
+            return b"+"
         if own == "xadd" and random.random() < 0.3:
             return random.choice([b"1-*", b"2-*", b"5-*", b"100-*", b"x-*"])
         return _mostly(random, STREAM_IDS[:9] if own != "xadd" else STREAM_IDS, STREAM_ID_EDGES)

@@ -5,6 +5,7 @@
 
 Starts the installed redis-server (7.0 or later) on a free port and sends it the commands of each transcript. To add
 cases, add lines that begin with "> " and run this; then read the diff. Tests replay the files and need no Redis.
+Transcripts whose names end in _newer.txt are recorded from the current Redis, which bench/peers.py installs.
 
 A transcript holds:
     # a comment
@@ -78,17 +79,14 @@ def record(path, port):
     path.write_text("\n".join(lines) + "\n")
 
 
-def main():
-    here = pathlib.Path(__file__).resolve().parent
-    paths = [pathlib.Path(name) for name in sys.argv[1:]] or sorted(here.glob("*.txt"))
+def record_all(paths, program):
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
         port = probe.getsockname()[1]
     with tempfile.TemporaryDirectory() as directory:
         server = subprocess.Popen(
             ["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--save", "", "--dir", directory],
-            executable="/usr/bin/redis-check-rdb",  # the same program, in the package redis-tools
-            stdout=subprocess.DEVNULL)
+            executable=program, stdout=subprocess.DEVNULL)
         try:
             for _ in range(100):
                 try:
@@ -101,6 +99,18 @@ def main():
         finally:
             server.terminate()
             server.wait()
+
+
+def main():
+    here = pathlib.Path(__file__).resolve().parent
+    paths = [pathlib.Path(name) for name in sys.argv[1:]] or sorted(here.glob("*.txt"))
+    newer = [path for path in paths if path.name.endswith("_newer.txt")]
+    if older := [path for path in paths if path not in newer]:
+        record_all(older, "/usr/bin/redis-check-rdb")  # redis-server itself, in the package redis-tools
+    if newer:
+        sys.path.append(str(here.parents[2] / "bench"))
+        import peers
+        record_all(newer, peers.current("redis") or sys.exit("The current Redis is installed by micromamba."))
 
 
 if __name__ == "__main__":
