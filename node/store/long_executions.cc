@@ -80,7 +80,7 @@ void LongExecutions::start(const Execution& execution, const engine::ExecContext
   if (run->finds_keys) begin_script(*run, execution, execution.bytes);
   const bool undoable = run->finds_keys || execution.bytes > kShortRequestBytesMax ||
                         (!member_read && around_.database->may_have_long_elements(execution.slot, execution.db)) ||
-                        (!member_read && around_.database->earliest_deadline() <= context.now);
+                        (!member_read && around_.database->earliest_deadline() <= context.expiry_time());
   const bool ended = run->start(execution, context, undoable, budget_for_one());
   after_slice(std::move(run), ended);
 }
