@@ -77,6 +77,13 @@ bool parse_group_id(Call& call, const Stream* stream, bool takes_ends, StreamId&
   return parse_id(call, 4, id);
 }
 
+// A group cannot have read more entries than were ever added.
+void set_group(Call& call, const NamedInXgroup& named, const StreamId& id, const GroupOptions& options) {
+  const auto added = static_cast<int64_t>(named.stream == nullptr ? 0 : named.stream->counters.entries_added);
+  change_stream(call, named.key, StreamOp::set_group,
+                GroupChange{call.args[3], id, std::min(options.entries_read, added)});
+}
+
 void xgroup_create(Call& call) {
   GroupOptions options;
   if (!parse_group_options(call, true, options)) return;
@@ -87,7 +94,7 @@ void xgroup_create(Call& call) {
   if (!parse_group_id(call, named.stream, false, id)) return;
   if (named.group != nullptr) return call.reply.error("BUSYGROUP Consumer Group name already exists");
   if (named.stream == nullptr) call.create(named.key, ValueType::stream);
-  change_stream(call, named.key, StreamOp::set_group, GroupChange{call.args[3], id, options.entries_read});
+  set_group(call, named, id, options);
   call.reply.ok();
 }
 
@@ -99,7 +106,7 @@ void xgroup_setid(Call& call) {
   if (call.args.size() > 7) return wrong_subcommand(call);
   StreamId id;
   if (!parse_group_id(call, named.stream, true, id)) return;
-  change_stream(call, named.key, StreamOp::set_group, GroupChange{call.args[3], id, options.entries_read});
+  set_group(call, named, id, options);
   call.reply.ok();
 }
 
