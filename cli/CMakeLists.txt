@@ -1,12 +1,14 @@
 find_package(CLI11 REQUIRED)
 find_package(Boost 1.81 REQUIRED COMPONENTS json)
 find_path(TOMLPLUSPLUS toml++/toml.h REQUIRED)
+find_package(ZLIB REQUIRED)
 pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
 
-# Everything but the roles and main(), so that tests need not link them. Of the coordinator it uses only report/.
+# Everything but the roles and main(), so that tests need not link them. Of the coordinator it uses only report/,
+# and the limits on locks.
 chainring_library(cli
   LINK chainring_coordinator chainring_session chainring_engine chainring_io chainring_protocol chainring_base
-  PRIVATE CLI11::CLI11 Boost::json PkgConfig::HIREDIS
+  PRIVATE CLI11::CLI11 Boost::json PkgConfig::HIREDIS ZLIB::ZLIB
   EXCEPT host/allocator.cc host/large_pages.cc host/no_allocator.cc main.cc role/roles.cc write_manual.cc)
 chainring_embed(cli kPageHtml page/page.html page/page.css page/elements.js page/ring.js page/load.js page/page.js)
 

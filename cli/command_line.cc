@@ -4,6 +4,7 @@
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
 #include <algorithm>
+#include <cstdlib>
 #include <map>
 #include <set>
 #include <sstream>
@@ -15,6 +16,7 @@
 #include "cli/console/suggest.h"
 #include "cli/host/system.h"
 #include "cli/lock/lock_arguments.h"
+#include "cli/transfer/follow/server_url.h"
 #include "cli/up/cluster_plan.h"
 #include "protocol/wire/frame.h"
 #include "session/version.h"
@@ -227,20 +229,13 @@ class ReshardParser {
 // The command lines of `chainring import` and `chainring export`.
 struct TransferParser {
   explicit TransferParser(CLI::App& app)
-      : in(app.add_subcommand("import", "Load keys from an RDB file, or from the directories of stopped nodes.")),
+      : in(app.add_subcommand("import",
+                              "Load keys from files, from a running Redis, or from the directories of stopped nodes.")),
         out(app.add_subcommand("export", "Write all keys, locks and functions to an RDB file.")) {
-    in->add_option("PATH", import_command.paths, "One RDB file, or the directories of nodes.")
-        ->type_name("FILE")
-        ->required();
-    add_cluster_options(*in, import_command);
-    in->add_flag("--replace", import_command.replace,
-                 "Import into a cluster that has keys, and overwrite keys and functions of the same names.");
-    in->footer(
-        "The command reads files of Redis up to 7.4, Valkey 8 and Chainring, and checks them before it writes.\n"
-        "From directories it takes the newest file of each slot. It never overwrites a lock that is held.\n"
-        "To resume an interrupted import, run the same command again.");
-    out->add_option("FILE", export_command.file,
-                    "The file to write. An old file is replaced only when the new one is complete.")
+    add_import_options();
+    out->add_option(
+           "FILE", export_command.file,
+           "The file to write, or - for standard output. An old file is replaced only when the new one is complete.")
         ->type_name("FILE")
         ->required();
     add_cluster_options(*out, export_command);
@@ -251,8 +246,61 @@ struct TransferParser {
         "transaction that spans several slots. `chainring import` and redis-server 7.0 or later can load the file.");
   }
 
+  void add_import_options() {
+    CLI::Option* paths =
+        in->add_option(
+              "PATH", import_command.paths,
+              "RDB files, append-only files or directories, - for standard input, or the directories of nodes.")
+            ->type_name("FILE");
+    CLI::Option* from = in->add_option("--from", from_url,
+                                       concat("Follow the server at redis://[[user]:password@]host[:port] as a "
+                                              "replica, and cut over. [credentials: $",
+                                              kFromUserVariable, ", $", kFromPasswordVariable, ']'))
+                            ->type_name("URL")
+                            ->excludes(paths);
+    add_cluster_options(*in, import_command);
+    CLI::Option* flush =
+        in->add_flag("--flush", import_command.flush, "Delete all keys, locks and functions of the cluster first.");
+    in->add_flag("--replace", import_command.replace,
+                 "Import RDB files into a cluster that has keys, and overwrite keys and functions of the same names.")
+        ->excludes(flush)
+        ->excludes(from);
+    in->add_flag("--skip-unsupported", import_command.skip_unsupported,
+                 "Leave out and list the keys and commands that Chainring does not support, instead of failing.");
+    in->add_flag("--cut-over", import_command.cut_over,
+                 "With --from: close the old server for writes as soon as the import has caught up, without asking.")
+        ->needs(from);
+    in->footer(
+        "The command reads files of Redis up to 8.8, Valkey up to 9.1 and Chainring, also if they are compressed with\n"
+        "gzip. It checks them before it writes, and never overwrites a lock that is held. To resume an interrupted\n"
+        "import of RDB files, run the same command again. See docs/operations/migration.md.");
+  }
+
+  Result<Invocation> import_invocation() {
+    const auto misused = [](std::string_view why) {
+      return Status(ErrorCode::invalid_argument, concat(why, "\ntry: chainring import --help"));
+    };
+    // The message must not quote a URL, because it may hold a password.
+    const auto is_url = [](const std::string& path) { return path.find("://") != std::string::npos; };
+    if (std::ranges::any_of(import_command.paths, is_url)) return misused("a URL is no PATH; put --from before it");
+    if (std::ranges::count(import_command.paths, "-") > 1) return misused("standard input can be read only once");
+    if (!from_url) {
+      if (import_command.paths.empty()) return misused("PATH is required, unless --from names a server");
+      return Invocation(import_command);
+    }
+    Result<RedisEndpoint> server = parse_server_url(*from_url);
+    if (!server) return misused(server.status().message());
+    if (const char* user = std::getenv(kFromUserVariable); user != nullptr && server->user.empty()) server->user = user;
+    if (const char* password = std::getenv(kFromPasswordVariable); password != nullptr && server->password.empty()) {
+      server->password = password;
+    }
+    import_command.from = *std::move(server);
+    return Invocation(import_command);
+  }
+
   CLI::App* in;
   CLI::App* out;
+  std::optional<std::string> from_url;
   ImportCommand import_command;
   ExportCommand export_command;
 };
@@ -459,7 +507,7 @@ Result<Invocation> invocation(Parser& parser) {
   if (parser.serve_empty->parsed()) return Invocation(parser.serve_empty_command);
   if (parser.password->parsed()) return Invocation(parser.password_command);
   if (parser.secret->parsed()) return Invocation(parser.secret_command);
-  if (parser.transfer.in->parsed()) return Invocation(parser.transfer.import_command);
+  if (parser.transfer.in->parsed()) return parser.transfer.import_invocation();
   if (parser.transfer.out->parsed()) return Invocation(parser.transfer.export_command);
   if (parser.recover->parsed()) return recover_invocation(parser);
   if (parser.reshard->parsed()) return parser.reshard_parser.invocation();

@@ -96,12 +96,17 @@ struct RecoverCommand {
 };
 
 struct ImportCommand : ClusterOptions {
-  std::vector<std::string> paths;  // one RDB file, or directories of nodes
-  bool replace = false;            // the cluster may have keys
+  // Either `paths` or `from` is set.
+  std::vector<std::string> paths;     // RDB files, append-only files or directories, or the directories of nodes
+  std::optional<RedisEndpoint> from;  // a running server
+  bool replace = false;               // the cluster may have keys
+  bool flush = false;                 // empty the cluster first
+  bool skip_unsupported = false;
+  bool cut_over = false;  // do not ask before the old server is closed
 };
 
 struct ExportCommand : ClusterOptions {
-  std::string file;
+  std::string file;    // "-" for standard output
   bool still = false;  // writes pause meanwhile
 };
 

@@ -66,8 +66,10 @@ Result<RedisClient> RedisClient::connect(const RedisEndpoint& endpoint, Millis t
   redisEnableKeepAlive(context.get());  // a long wait must notice that the server's machine is gone
   ::fcntl(context->fd, F_SETFD, FD_CLOEXEC);
   RedisClient client(std::move(context));
-  if (!endpoint.password.empty()) {
-    const Result<RedisReply> answer = client.command({"AUTH", endpoint.password});
+  if (!endpoint.password.empty() || !endpoint.user.empty()) {
+    const Result<RedisReply> answer = endpoint.user.empty()
+                                          ? client.command({"AUTH", endpoint.password})
+                                          : client.command({"AUTH", endpoint.user, endpoint.password});
     // A server without a password takes commands all the same.
     const bool needs_none = !answer && answer.status().message().find("without any password") != std::string::npos;
     if (!answer && !needs_none) return answer.status();

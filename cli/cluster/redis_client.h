@@ -20,6 +20,7 @@ struct RedisEndpoint {
   uint16_t port = 0;
   std::string password;  // empty: no AUTH is sent
   int db = 0;
+  std::string user{};  // empty: the default user
 };
 
 // The message of an error reply without the code ERR, which means nothing to people.

@@ -2,7 +2,11 @@
 
 #include <unistd.h>
 
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
 #include <filesystem>
+#include <functional>
 
 #include "base/text.h"
 #include "cli/command_error.h"
@@ -45,14 +49,14 @@ Status configure_sync(RedisClient& router, bool still) {
   return status;
 }
 
-// Returns the file's size.
-Result<int64_t> receive_file(RedisClient router, SyncStream& stream, DiskFile& file, Interrupts& interrupts) {
+// Gives `write` the next bytes of the file, or none, at least every kInterruptCheckEvery. Returns the file's size.
+Result<int64_t> receive_file(RedisClient router, SyncStream& stream,
+                             const std::function<Status(std::string_view)>& write) {
   ProgressDisplay display(ProgressDisplay::Start::delayed);
   std::string_view request = "*1\r\n$4\r\nSYNC\r\n";
   int64_t size = 0;
   Micros heard_at = io::read_mono();
   for (std::string input; !stream.whole(); input.clear()) {
-    if (!interrupts.wait(0)) return Status(ErrorCode::unavailable, "interrupted");
     const Result<bool> moved = router.exchange(request, input, kInterruptCheckEvery);
     if (!moved) return stream.failure().empty() ? moved.status() : Status(ErrorCode::unavailable, stream.failure());
     const Micros now = io::read_mono();
@@ -60,21 +64,22 @@ Result<int64_t> receive_file(RedisClient router, SyncStream& stream, DiskFile& f
     if (now - heard_at > kRouterSilenceMax * kMicrosPerMilli) return router_is_silent();
     const Result<std::string> piece = stream.feed(input);
     if (!piece) return piece.status();
-    if (Status written = file.append(*piece); !written.ok()) return written;
+    if (Status written = write(*piece); !written.ok()) return written;
     size += static_cast<int64_t>(piece->size());
     if (size > 0 && display.due(now)) display.show(concat("exporting  ", bytes_text(size)), now);
   }
   return size;
 }
 
-void report_export(const SyncStream& stream, const std::string& file, int64_t size, Micros took) {
+std::string export_report(const SyncStream& stream, std::string_view file, int64_t size, Micros took) {
   const std::optional<uint64_t> keys = stream.closing_number("chainring-keys");
-  print_now(concat("exported ", keys ? quantity_text(*keys, "key") : "all keys", " to ", file, ": ", bytes_text(size),
-                   " in ", duration_text(took), '\n'));
+  std::string report = concat("exported ", keys ? quantity_text(*keys, "key") : "all keys", " to ", file, ": ",
+                              bytes_text(size), " in ", duration_text(took), '\n');
   if (const uint64_t hashes = stream.closing_number("chainring-hashes-with-deadlines").value_or(0); hashes > 0) {
-    print_now(concat("hashes with field TTLs: ", hashes,
-                     "; `chainring import` restores these TTLs, but Redis loads the hashes without them\n"));
+    append_text(report, "hashes with field TTLs: ", hashes,
+                "; `chainring import` restores these TTLs, but Redis loads the hashes without them\n");
   }
+  return report;
 }
 
 // Gives the complete file `unfinished` its name. An old file that may hold lost keys is kept [backup-kept].
@@ -106,7 +111,9 @@ Status export_file(const ExportCommand& command) {
   const auto file = disk.open(unfinished);
   if (!file) return file.status();
   SyncStream stream;
-  const Result<int64_t> size = receive_file(*std::move(router), stream, **file, interrupts);
+  const Result<int64_t> size = receive_file(*std::move(router), stream, [&](std::string_view piece) {
+    return interrupts.wait(0) ? (*file)->append(piece) : Status(ErrorCode::unavailable, "interrupted");
+  });
   Status status = size ? (*file)->sync() : size.status();
   if (status.ok()) status = publish_file(disk, unfinished, *path);
   if (!status.ok()) {
@@ -114,14 +121,32 @@ Status export_file(const ExportCommand& command) {
     return {status.code(), concat(status.message(), "; ", command.file, " was not written")};
   }
   status = disk.sync_directory();
-  if (status.ok()) report_export(stream, command.file, *size, io::read_mono() - begun);
+  if (status.ok()) print_now(export_report(stream, command.file, *size, io::read_mono() - begun));
   return status;
+}
+
+Status export_to_standard_output(const ExportCommand& command) {
+  const Micros begun = io::read_mono();
+  if (::isatty(STDOUT_FILENO) == 1) {
+    return {ErrorCode::invalid_argument, "standard output is a terminal; redirect it, or give the name of a file"};
+  }
+  Result<RedisClient> router = connect_to_router(command);
+  if (!router) return router.status();
+  if (Status configured = configure_sync(*router, command.still); !configured.ok()) return configured;
+  SyncStream stream;
+  const Result<int64_t> size = receive_file(*std::move(router), stream, [](std::string_view piece) -> Status {
+    if (std::fwrite(piece.data(), 1, piece.size(), stdout) == piece.size() && std::fflush(stdout) == 0) return {};
+    return {ErrorCode::io_error, concat("cannot write to standard output: ", std::strerror(errno))};
+  });
+  if (!size) return {size.status().code(), concat(size.status().message(), "; the output is incomplete")};
+  std::fputs(export_report(stream, "standard output", *size, io::read_mono() - begun).c_str(), stderr);
+  return {};
 }
 
 }  // namespace
 
 int run_export(const ExportCommand& command) {
-  const Status status = export_file(command);
+  const Status status = command.file == "-" ? export_to_standard_output(command) : export_file(command);
   return status.ok() ? kDone : fail_command("export", status.message());
 }
 

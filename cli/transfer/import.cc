@@ -1,62 +1,31 @@
 #include "cli/transfer/import.h"
 
 #include <algorithm>
-#include <sstream>
 
+#include "base/quantity.h"
 #include "base/text.h"
 #include "cli/command_error.h"
-#include "cli/commands/reshard_text.h"
-#include "cli/console/phrases.h"
 #include "cli/console/print.h"
 #include "cli/console/progress_display.h"
+#include "cli/transfer/follow/follow.h"
 #include "cli/transfer/import_requests.h"
+#include "cli/transfer/import_target.h"
 #include "cli/transfer/pipeline.h"
-#include "cli/transfer/router_client.h"
+#include "cli/transfer/replay/replay.h"
 #include "io/real_clock.h"
-#include "protocol/lock_keys.h"
 
 namespace chainring::cli {
 namespace {
 
-constexpr char kImportClientName[] = "chainring-import";
-constexpr std::string_view kEvictedLabel = "\nevicted_keys:";
 constexpr uint64_t kNoteEveryKeys = 10'000;
 constexpr Micros kNoteEvery = 100 * kMicrosPerMilli;
 
 void import_warns(std::string_view text) { print_error("import", concat("warning: ", text)); }
 
-Result<ImportPlan> check_files(const std::vector<std::string>& paths) {
-  ProgressDisplay display(ProgressDisplay::Start::delayed);
-  return plan_import(paths, [&](uint64_t bytes) {
-    const Micros now = io::read_mono();
-    if (display.due(now)) display.show(concat("checking  ", bytes_text(static_cast<int64_t>(bytes))), now);
-  });
-}
-
-// Two imports would mix their pieces. That includes one that was killed while its router still has requests of it.
-Status be_the_only_import(RedisClient& router) {
-  if (const auto named = router.command({"CLIENT", "SETNAME", kImportClientName}); !named) return named.status();
-  const Result<RedisReply> own = router.command({"CLIENT", "ID"});
-  if (!own) return own.status();
-  const Result<RedisReply> clients = router.command({"CLIENT", "LIST"});
-  if (!clients) return clients.status();
-  std::istringstream lines(clients->text);
-  for (std::string line; std::getline(lines, line);) {
-    if (!line.starts_with("id=") || line.find(concat(" name=", kImportClientName, ' ')) == std::string::npos) continue;
-    const std::string id = line.substr(3, line.find(' ') - 3);
-    if (id == concat(own->integer)) continue;
-    return {ErrorCode::already_exists,
-            concat("another import is connected; wait until it finishes, or send CLIENT KILL ID ", id)};
-  }
-  return {};
-}
-
-Result<ImportPosition> find_start(RedisClient& router, const ImportPlan& plan, bool replace) {
-  // INFO leaves out locks, as FLUSHALL does, but also the slots that are not served. DBSIZE fails for these.
-  if (const auto served = router.command({"DBSIZE"}); !served) return served.status();
-  const Result<uint64_t> present = info_sum(router, "keyspace", ":keys=");
+Result<ImportPosition> find_start(ImportTarget& target, const ImportPlan& plan, bool replace) {
+  const Result<uint64_t> present = target.key_count();
   if (!present) return present.status();
-  const Result<RedisReply> progress = router.command({"GET", std::string(kImportProgressKey)});
+  const Result<RedisReply> progress = target.router().command({"GET", std::string(kImportProgressKey)});
   if (!progress) return progress.status();
   const std::optional<ImportPosition> position = parse_import_progress(progress->text, plan.fingerprint);
   if (position && position->keys <= plan.keys && *present > position->lasting) {
@@ -68,58 +37,35 @@ Result<ImportPosition> find_start(RedisClient& router, const ImportPlan& plan, b
   return Status(ErrorCode::already_exists,
                 concat("the cluster has ", quantity_text(*present, "key"),
                        progress->text.empty() ? "" : ", and an import of other files was interrupted",
-                       "; empty it with FLUSHALL, or add --replace to overwrite keys of the same names"));
+                       "; add --flush to empty it, or --replace to overwrite keys of the same names"));
 }
 
-// A cluster of a release without lock patterns does not know the subcommand.
-Result<protocol::PlacementRules> lock_patterns(RedisClient& router) {
-  const Result<RedisReply> listed = router.command({"RING", "LOCKS", "LIST"});
-  if (!listed && listed.status().message().starts_with("ERR unknown subcommand")) return protocol::PlacementRules();
-  if (!listed) return listed.status();
-  std::vector<std::string> rules;
-  for (const RedisReply& pattern : listed->elements) rules.push_back(concat(protocol::kLockRuleMark, pattern.text));
-  return protocol::PlacementRules::compile(rules);
-}
-
-Result<ImportOptions> prepare_import(RedisClient& router, const ImportPlan& plan, bool replace) {
-  if (Status alone = be_the_only_import(router); !alone.ok()) return alone;
-  const Result<ImportPosition> from = find_start(router, plan, replace);
+Result<ImportOptions> prepare_import(ImportTarget& target, const ImportPlan& plan, const ImportCommand& command) {
+  if (Status flushed = command.flush ? target.flush() : Status(); !flushed.ok()) return flushed;
+  const Result<ImportPosition> from = find_start(target, plan, command.replace);
   if (!from) return from.status();
-  const Result<RedisReply> prefixes = router.command({"CONFIG", "GET", "lock-prefixes"});
-  if (!prefixes) return prefixes.status();
-  const Result<RedisReply> time = router.command({"TIME"});
-  if (!time) return time.status();
-  if (prefixes->elements.size() != 2 || time->elements.size() != 2) {
-    return Status(ErrorCode::corrupt, "the router does not report its lock-prefixes and its time");
-  }
-  const Millis now = parse_int(time->elements[0].text).value_or(0) * kMillisPerSecond +
-                     parse_int(time->elements[1].text).value_or(0) / kMicrosPerMilli;
-  Result<protocol::PlacementRules> patterns = lock_patterns(router);
-  if (!patterns) return patterns.status();
-  return ImportOptions{plan.fingerprint,
-                       *from,
-                       protocol::parse_lock_prefixes(prefixes->elements[1].text),
-                       now,
-                       replace,
-                       protocol::Placement(*std::move(patterns))};
+  const Result<Millis> now = target.time();
+  if (!now) return now.status();
+  if (Status raised = target.raise_tokens(plan.token_bound); !raised.ok()) return raised;
+  return ImportOptions{plan.fingerprint, *from, target.locks(), *now, command.replace, command.skip_unsupported};
 }
 
-// The writing part of an import.
+// The writing part of an import of RDB files.
 class ImportRun {
  public:
   ImportRun(RedisClient& router, const ImportPlan& plan, const ImportOptions& options)
       : plan_(plan),
         pipeline_(router, [this](std::string_view reply) { return requests_.on_reply(reply); }),
-        requests_(options, [this](std::span<const std::string_view> request) { pipeline_.add(request); }),
+        requests_(options, totals_, [this](std::span<const std::string_view> request) { pipeline_.add(request); }),
         from_(options.from.keys),
         noted_(from_) {}
 
-  Result<ImportRequests::Totals> run() {
+  Result<ImportTotals> run(bool flushed) {
     const Status status = write_all();
-    if (status.ok()) return requests_.totals();
-    return Status(status.code(),
-                  concat(status.message(), '\n', requests_.acknowledged().keys, " of ",
-                         quantity_text(plan_.keys, "key"), " imported; run the same command again to resume"));
+    if (status.ok()) return totals_;
+    return Status(status.code(), concat(status.message(), '\n', requests_.acknowledged().keys, " of ",
+                                        quantity_text(plan_.keys, "key"), " imported; run the same command again",
+                                        flushed ? " without --flush" : "", " to resume"));
   }
 
  private:
@@ -156,6 +102,7 @@ class ImportRun {
   }
 
   const ImportPlan& plan_;
+  ImportTotals totals_;
   Pipeline pipeline_;
   ImportRequests requests_;
   ProgressDisplay display_{ProgressDisplay::Start::delayed};
@@ -165,34 +112,42 @@ class ImportRun {
   Micros noted_at_ = begun_;
 };
 
-void warn_of_evictions(RedisClient& router, uint64_t before) {
-  const Result<uint64_t> after = info_sum(router, "stats", kEvictedLabel);
+void warn_of_evictions(ImportTarget& target, uint64_t before) {
+  const Result<uint64_t> after = target.evicted_keys();
   if (!after) return import_warns(concat("it is unknown whether keys were evicted: ", after.status().message()));
   if (*after > before)
     import_warns(concat(quantity_text(*after - before, "key was", "keys were"),
                         " evicted during the import; raise maxmemory, or add nodes"));
 }
 
-Status import_files(const ImportCommand& command) {
-  const Micros begun = io::read_mono();
-  const Result<ImportPlan> plan = check_files(command.paths);
-  if (!plan) return {plan.status().code(), concat(plan.status().message(), "\nnothing was written")};
-  for (const std::string& warning : plan->warnings) import_warns(warning);
-  Result<RedisClient> router = connect_to_router(command);
-  if (!router) return router.status();
-  const Result<ImportOptions> options = prepare_import(*router, *plan, command.replace);
+Result<ImportTotals> write_snapshots(ImportTarget& target, const ImportPlan& plan, const ImportCommand& command) {
+  const Result<ImportOptions> options = prepare_import(target, plan, command);
   if (!options) return options.status();
-  const Result<uint64_t> evicted = info_sum(*router, "stats", kEvictedLabel);
+  const Result<uint64_t> evicted = target.evicted_keys();
   if (!evicted) return evicted.status();
+  Result<ImportTotals> totals = ImportRun(target.router(), plan, *options).run(command.flush);
+  if (totals) warn_of_evictions(target, *evicted);
+  return totals;
+}
 
-  const Result<ImportRequests::Totals> totals = ImportRun(*router, *plan, *options).run();
+Result<ImportTotals> replay_files(ImportTarget& target, const ImportPlan& plan, const ImportCommand& command) {
+  Replay replay(target, command.skip_unsupported);
+  if (Status empty = replay.check_empty(command.flush); !empty.ok()) return empty;
+  Status status = replay.begin(plan, command.flush);
+  if (status.ok()) status = replay.finish();
+  if (!status.ok()) return with_restart_advice(status);
+  return replay.totals();
+}
+
+Status import_files(ImportTarget& target, const ImportCommand& command) {
+  const Micros begun = io::read_mono();
+  const Result<ImportPlan> plan = target.plan(
+      command.skip_unsupported, [&](const ImportChecks& checks) { return plan_import(command.paths, checks); });
+  if (!plan) return plan.status();
+  const Result<ImportTotals> totals =
+      plan->has_commands ? replay_files(target, *plan, command) : write_snapshots(target, *plan, command);
   if (!totals) return totals.status();
-  print_now(concat("imported ", quantity_text(totals->keys, "key"), ", ", quantity_text(totals->locks, "lock"), " and ",
-                   quantity_text(totals->libraries, "function library", "function libraries"), " in ",
-                   duration_text(io::read_mono() - begun), '\n'));
-  for (const auto& [what, skipped] : totals->skipped)
-    print_now(concat("skipped ", what, ": ", skipped.count, " (", skipped.names, ")\n"));
-  warn_of_evictions(*router, *evicted);
+  print_now(totals->text(duration_text(io::read_mono() - begun)));
   if (plan->missing_slots == 0) return {};
   return {ErrorCode::not_found, concat("the keys of ", quantity_text(plan->missing_slots, "slot"),
                                        " are missing; import again with --replace and the directories of all nodes")};
@@ -201,7 +156,9 @@ Status import_files(const ImportCommand& command) {
 }  // namespace
 
 int run_import(const ImportCommand& command) {
-  const Status status = import_files(command);
+  Result<ImportTarget> target = ImportTarget::connect(command);
+  Status status = target.status();
+  if (target) status = command.from ? follow_server(*target, *command.from, command) : import_files(*target, command);
   return status.ok() ? kDone : fail_command("import", status.message());
 }
 

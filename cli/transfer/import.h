@@ -1,7 +1,9 @@
-// `chainring import`: writes the contents of RDB files through a router, as a client would.
+// `chainring import`: writes the contents of RDB files, of append-only files or of a running server through a router,
+// as a client would.
 //
-// While it runs, the key kImportProgressKey says which files it reads, and how many of their keys are acknowledged. The
-// next run on the same files goes on there. As that key is in the cluster, FLUSHALL also forgets the progress.
+// While RDB files are imported, the key kImportProgressKey says which files these are, and how many of their keys are
+// acknowledged. The next run on the same files goes on there. As that key is in the cluster, FLUSHALL also forgets the
+// progress.
 #pragma once
 
 #include "cli/command_line.h"

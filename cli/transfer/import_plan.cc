@@ -3,12 +3,13 @@
 #include <algorithm>
 #include <optional>
 #include <tuple>
+#include <utility>
 
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/console/phrases.h"
-#include "cli/host/system.h"
-#include "engine/ops.h"
+#include "cli/transfer/file_survey.h"
+#include "cli/transfer/input/manifest.h"
 
 namespace chainring::cli {
 namespace {
@@ -17,36 +18,7 @@ namespace fs = std::filesystem;
 using RecordKind = engine::RdbRecord::Kind;
 
 constexpr size_t kSlotFilesMax = 100'000;
-
-Status in_file(const std::string& path, const Status& fault) {
-  return {fault.code(), concat(printable(path), ": ", fault.message())};
-}
-
-Result<ImportFile> describe_file(const std::string& path) {
-  ImportFile file;
-  file.path = path;
-  std::error_code error;
-  if (!fs::is_regular_file(path, error) && !error) {
-    return in_file(path, {ErrorCode::invalid_argument,
-                          "not a regular file; the import has to read it twice, so it cannot be a pipe"});
-  }
-  if (!error) file.bytes = fs::file_size(path, error);
-  if (!error) file.written = fs::last_write_time(path, error);
-  if (error) return in_file(path, {ErrorCode::io_error, error.message()});
-  return file;
-}
-
-Status read_records(const ImportFile& file, const engine::RdbSource& source, bool payloads, const TakeRecord& take) {
-  engine::RdbFileReader reader(source, {.payloads = payloads});
-  const engine::RdbRecord& record = reader.record();
-  for (bool wanted = true;;) {
-    if (Status read = reader.next(); !read.ok()) return in_file(file.path, read);
-    if (record.kind == RecordKind::end) return take(record);
-    if (record.kind == RecordKind::slot) wanted = !file.left_out[record.slot];
-    if (!wanted) continue;
-    if (Status taken = take(record); !taken.ok()) return taken;
-  }
-}
+constexpr int kSlotDirectoryDepthMax = 2;  // chainring-data/n1/data
 
 // "0-255 300"
 std::string slot_runs_text(const ImportSlots& slots) {
@@ -60,76 +32,57 @@ std::string slot_runs_text(const ImportSlots& slots) {
   return text;
 }
 
-// What one file adds to the plan, if it turns out whole.
-struct FileSurvey {
-  Status take(const engine::RdbRecord& record) {
-    if (record.kind == RecordKind::slot) slots.set(record.slot);
-    if (record.kind == RecordKind::note) noted.set(record.slot);
-    if (record.kind != RecordKind::key) return {};
-    if (record.db >= engine::kDatabaseCount) {
-      return in_file(file.path, {ErrorCode::invalid_argument,
-                                 concat("the key at byte ", record.offset, " is in database ", record.db,
-                                        ", but the highest database of Chainring is ", engine::kDatabaseCount - 1)});
-    }
-    if (record.first) ++keys;
-    if (record.value.type == engine::ValueType::stream && !(record.first && record.last)) {
-      file.long_streams[record.offset].add_without_entries(record.value.stream);
-    }
-    return {};
-  }
-
-  ImportFile file;
-  ImportSlots slots, noted;
-  uint64_t keys = 0;
-};
-
 class ImportPlanner {
  public:
-  explicit ImportPlanner(const CheckProgress& on_progress) : on_progress_(on_progress) {}
+  explicit ImportPlanner(const ImportChecks& checks) : checks_(checks) {}
 
-  Status add_file(const std::string& path) {
-    Result<ImportFile> file = describe_file(path);
-    if (!file) return file.status();
-    const Result<FilePieces> pieces = read_pieces(path);
+  Status add_paths(const std::vector<std::string>& paths) {
+    std::vector<std::string> directories;
+    for (const std::string& path : paths) {
+      const Result<std::vector<std::string>> parts = files_of_manifest(path);
+      if (!parts) return parts.status();
+      std::error_code ignored;
+      if (parts->empty() && path != "-" && fs::is_directory(path, ignored)) {
+        directories.push_back(path);
+        continue;
+      }
+      if (Status added = parts->empty() ? add_file(path, FileRole::alone) : add_parts(*parts); !added.ok())
+        return added;
+      has_earlier_server_ = true;
+    }
+    if (directories.empty()) return {};
+    if (directories.size() == paths.size()) return add_directories(directories);
+    return in_file(directories.front(), {ErrorCode::invalid_argument,
+                                         "it is not an append-only directory, and the directories of nodes cannot be "
+                                         "imported together with other files"});
+  }
+
+  Status add_input(const InputFile& input, FileRole role) {
+    const Result<FilePieces> pieces = read_input(input);
     if (!pieces) return pieces.status();
-    FileSurvey survey;
-    survey.file = *std::move(file);
-    survey.file.left_out = covered_;
     uint64_t fingerprint = plan_.fingerprint;
     const auto source = [&] {
       Result<std::string> piece = (*pieces)();
       if (!piece) return piece;
       fingerprint = fingerprint * 31 + std::hash<std::string>()(*piece);
-      on_progress_(bytes_read_ += piece->size());
+      checks_.on_progress(bytes_read_ += piece->size());
       return piece;
     };
-    Status read = read_records(survey.file, source, false, [&](const auto& record) { return survey.take(record); });
-    if (!read.ok() || (survey.slots.none() && covered_.any())) return read;
+    FileSurvey survey(checks_, role, has_earlier_server_);
+    survey.file.input = input;
+    if (role == FileRole::slots) survey.file.left_out = covered_;
+    Status read = survey.read(source);
+    if (!read.ok() || (role == FileRole::slots && survey.slots.none() && covered_.any())) return read;
     covered_ |= survey.slots;
     noted_ |= survey.noted;
     plan_.keys += survey.keys;
     plan_.fingerprint = fingerprint;
+    plan_.has_commands = plan_.has_commands || survey.has_commands;
+    plan_.token_bound = std::max(plan_.token_bound, survey.token_bound);
+    plan_.modules.merge(survey.modules);
+    if (!survey.warning.empty()) plan_.warnings.push_back(survey.warning);
     plan_.files.push_back(std::move(survey.file));
     return {};
-  }
-
-  Status add_directories(const std::vector<std::string>& directories) {
-    for (const std::string& directory : directories) {
-      if (Status listed = list(directory); !listed.ok()) return listed;
-    }
-    if (candidates_.empty()) {
-      if (!damaged_.empty()) return damaged_.front().fault;
-      return {ErrorCode::not_found, "no node has saved slots there; give the nodes' `dir`, or an RDB file by its name"};
-    }
-    std::sort(candidates_.begin(), candidates_.end(), [](const Candidate& a, const Candidate& b) {
-      return std::tie(b.head.epoch, a.path) < std::tie(a.head.epoch, b.path);
-    });
-    for (const Candidate& other : candidates_) {
-      if (other.head.cluster_id == candidates_.front().head.cluster_id) continue;
-      return {ErrorCode::invalid_argument,
-              printable(concat(candidates_.front().path, " and ", other.path, " come from different clusters"))};
-    }
-    return add_newest();
   }
 
   ImportPlan finish() && {
@@ -147,17 +100,64 @@ class ImportPlanner {
     std::optional<Epoch> epoch;
   };
 
-  Status list(const std::string& directory) {
+  Status add_file(const std::string& path, FileRole role) {
+    const Result<InputFile> input = open_input(path, [&](size_t bytes) { checks_.on_progress(bytes_read_ += bytes); });
+    return input ? add_input(*input, role) : input.status();
+  }
+
+  Status add_parts(const std::vector<std::string>& parts) {
+    for (const std::string& part : parts) {
+      Status added = add_file(part, &part == &parts.back() ? FileRole::last_part : FileRole::part);
+      if (!added.ok()) return added;
+    }
+    return {};
+  }
+
+  Status add_directories(const std::vector<std::string>& directories) {
+    for (const std::string& directory : directories) {
+      if (Status listed = list(directory, kSlotDirectoryDepthMax); !listed.ok()) return listed;
+    }
+    if (candidates_.empty()) {
+      if (!damaged_.empty()) return damaged_.front().fault;
+      return {ErrorCode::not_found,
+              "no node has saved slots there; give the nodes' `dir`, an append-only directory, or a file by its name"};
+    }
+    std::sort(candidates_.begin(), candidates_.end(), [](const Candidate& a, const Candidate& b) {
+      return std::tie(b.head.epoch, a.path) < std::tie(a.head.epoch, b.path);
+    });
+    for (const Candidate& other : candidates_) {
+      if (other.head.cluster_id == candidates_.front().head.cluster_id) continue;
+      return {ErrorCode::invalid_argument,
+              printable(concat(candidates_.front().path, " and ", other.path, " come from different clusters"))};
+    }
+    return add_newest();
+  }
+
+  // Subdirectories count only if the directory itself has no files of a node.
+  Status list(const std::string& directory, int depth) {
+    const size_t known = candidates_.size();
+    std::vector<std::string> subdirectories;
     std::error_code error;
     for (fs::directory_iterator entry(directory, error), end; !error && entry != end; entry.increment(error)) {
       std::error_code ignored;
-      if (entry->path().extension() != ".rdb" || !entry->is_regular_file(ignored)) continue;
+      const bool descends = depth > 0 && entry->is_directory(ignored);
+      if (!descends && (entry->path().extension() != ".rdb" || !entry->is_regular_file(ignored))) continue;
       if (++listed_ > kSlotFilesMax)
         return {ErrorCode::resource_exhausted, concat("more than ", kSlotFilesMax, " files")};
-      if (Status read = read_head(entry->path().string()); !read.ok()) damaged_.push_back({read, std::nullopt});
+      if (descends) {
+        subdirectories.push_back(entry->path().string());
+      } else if (Status read = read_head(entry->path().string()); !read.ok()) {
+        damaged_.push_back({read, std::nullopt});
+      }
     }
-    if (!error) return {};
-    return in_file(directory, {ErrorCode::io_error, concat(error.message(), "; give one file, or directories")});
+    if (error) return in_file(directory, {ErrorCode::io_error, error.message()});
+    if (candidates_.size() > known) return {};
+    for (const std::string& subdirectory : subdirectories) {
+      Status listed = list(subdirectory, depth - 1);
+      if (!listed.ok() && listed.code() != ErrorCode::io_error) return listed;
+      if (!listed.ok()) damaged_.push_back({listed, std::nullopt});
+    }
+    return {};
   }
 
   Status read_head(const std::string& path) {
@@ -181,7 +181,8 @@ class ImportPlanner {
     for (const Candidate& candidate : candidates_) {
       if (covered_.all()) break;
       oldest_read = candidate.head.epoch;
-      if (Status added = add_file(candidate.path); !added.ok()) damaged_.push_back({added, oldest_read});
+      if (Status added = add_file(candidate.path, FileRole::slots); !added.ok())
+        damaged_.push_back({added, oldest_read});
       if (oldest_read == newest) of_newest = covered_;
     }
     for (const auto& [fault, epoch] : damaged_) {
@@ -201,35 +202,48 @@ class ImportPlanner {
       plan_.warnings.push_back(concat(quantity_text(slots.count(), "slot"), ' ', what, ": ", slot_runs_text(slots)));
   }
 
-  const CheckProgress& on_progress_;
+  const ImportChecks& checks_;
   ImportPlan plan_;
   std::vector<Candidate> candidates_;
   std::vector<Damaged> damaged_;
   ImportSlots covered_, noted_;
   uint64_t bytes_read_ = 0;
   size_t listed_ = 0;
+  bool has_earlier_server_ = false;  // the plan already has the data of one server
 };
 
 }  // namespace
 
-Result<ImportPlan> plan_import(const std::vector<std::string>& paths, const CheckProgress& on_progress) {
-  ImportPlanner planner(on_progress);
-  std::error_code ignored;
-  const bool one_file = paths.size() == 1 && !fs::is_directory(paths.front(), ignored);
-  if (Status added = one_file ? planner.add_file(paths.front()) : planner.add_directories(paths); !added.ok())
-    return added;
+Result<ImportPlan> plan_import(const std::vector<std::string>& paths, const ImportChecks& checks) {
+  ImportPlanner planner(checks);
+  if (Status added = planner.add_paths(paths); !added.ok()) return added;
   return std::move(planner).finish();
 }
 
-Status read_planned(const ImportFile& file, const TakeRecord& take) {
-  const Result<FilePieces> pieces = read_pieces(file.path);
+Result<ImportPlan> plan_snapshot(const InputFile& snapshot, const ImportChecks& checks) {
+  ImportPlanner planner(checks);
+  if (Status added = planner.add_input(snapshot, FileRole::snapshot); !added.ok()) return added;
+  return std::move(planner).finish();
+}
+
+Status read_planned(const ImportFile& file, const TakeRecord& take, const TakeCommand& take_command) {
+  const Result<FilePieces> pieces = read_input(file.input);
   if (!pieces) return pieces.status();
-  const Result<ImportFile> now = describe_file(file.path);
-  if (!now) return now.status();
-  if (now->bytes != file.bytes || now->written != file.written) {
-    return in_file(file.path, {ErrorCode::corrupt, "it has changed since it was checked"});
+  Result<RdbEnd> end = file.has_rdb ? read_records(file, *pieces, true, take) : RdbEnd();
+  if (!end || file.commands_end == 0) return end.status();
+  // An error of `take_command` may be the reply to an earlier command, so it must not get this command's offset.
+  Status taken;
+  CommandReader reader(end->offset);
+  while (reader.fed() < file.commands_end) {
+    const Result<std::string> piece = end->bytes_after.empty() ? (*pieces)() : std::exchange(end->bytes_after, {});
+    if (!piece) return in_file(file.input.path, piece.status());
+    if (piece->empty()) return in_file(file.input.path, {ErrorCode::corrupt, "it has become shorter"});
+    const Status read =
+        reader.feed(std::string_view(*piece).substr(0, file.commands_end - reader.fed()),
+                    [&](std::span<const std::string_view> words) { return taken = take_command(words); });
+    if (!read.ok()) return taken.ok() ? in_file(file.input.path, read) : taken;
   }
-  return read_records(file, *pieces, true, take);
+  return {};
 }
 
 }  // namespace chainring::cli

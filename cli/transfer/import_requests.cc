@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <charconv>
+#include <map>
 
 #include "base/bytes.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "protocol/lock_keys.h"
 #include "protocol/resp.h"
 #include "protocol/slot.h"
 
@@ -27,13 +27,7 @@ constexpr size_t kElementsPerRequest = 1024;  // even, so that a field stays wit
 constexpr size_t kStringPieceBytes = size_t{512} << 10;
 constexpr size_t kShortStringBytes = 1024;              // with its key
 constexpr size_t kGatheredBytesMax = size_t{16} << 20;  // in memory, and in the file since the oldest
-constexpr size_t kShownNameBytesMax = 100;
-constexpr uint64_t kShownNamesMax = 5;
 constexpr std::string_view kLargeLocks = "keys with one of the lock-prefixes that are too large for a lock";
-
-std::string quoted_name(std::string_view name) {
-  return concat('\'', printable(name.substr(0, kShownNameBytesMax)), '\'');
-}
 
 std::string stream_id_text(const engine::RdbStreamId& id) { return concat(id.ms, '-', id.sequence); }
 
@@ -89,8 +83,12 @@ std::optional<ImportPosition> parse_import_progress(std::string_view text, uint6
   return ImportPosition{*keys, *lasting};
 }
 
-ImportRequests::ImportRequests(ImportOptions options, Send send)
-    : options_(std::move(options)), send_(std::move(send)), sent_(options_.from), acknowledged_(options_.from) {}
+ImportRequests::ImportRequests(ImportOptions options, ImportTotals& totals, Send send)
+    : options_(std::move(options)),
+      totals_(totals),
+      send_(std::move(send)),
+      sent_(options_.from),
+      acknowledged_(options_.from) {}
 
 void ImportRequests::add(const RdbRecord& record, const ImportFile& file) {
   switch (record.kind) {
@@ -120,7 +118,11 @@ void ImportRequests::add(const RdbRecord& record, const ImportFile& file) {
       return;
     case RdbRecord::Kind::end:
       while (!gathered_.empty()) write_oldest_gathered();
-      return end_key();
+      end_key();
+      return select(0);
+    case RdbRecord::Kind::unsupported:
+      end_key();
+      return totals_.skip("keys of types that Chainring does not have", record.key);
     default:  // no command sets what the others say
       return;
   }
@@ -135,12 +137,16 @@ void ImportRequests::begin_key(const RdbRecord& record) {
   }
   enter_database(record.db);
   name_ = record.key;
-  if (record.deadline <= options_.now) return skip("keys that have expired", name_);
-  if (record.db == 0 && name_ == kImportProgressKey) return skip("the progress of another import", name_);
-  if (protocol::is_lock_key(name_, options_.lock_prefixes, options_.lock_patterns)) {
-    if (!record.last) return skip(kLargeLocks, name_);
-    lock_ = record;
-    return;
+  if (record.deadline <= options_.now) return totals_.skip("keys that have expired", name_);
+  if (record.db == 0 && name_ == kImportProgressKey) return totals_.skip("the progress of another import", name_);
+  if (options_.locks.has(name_)) {
+    if (options_.stand_ins == nullptr) {
+      if (!fits_lock(record)) return totals_.skip(kLargeLocks, name_);  // the plan has allowed that
+      lock_ = record;
+      return;
+    }
+    options_.stand_ins->add(record.db, name_);
+    name_ = LockStandIns::name_for(name_);
   }
   writes_ = true;
   lasts_ = record.deadline == kNoDeadline;
@@ -339,11 +345,11 @@ Status ImportRequests::on_reply(std::string_view reply) {
     return reply.starts_with("-ERR") && reply.find(why) != std::string_view::npos;
   };
   if (check == Check::lock && (reply.starts_with("$-1") || reply.starts_with("-BUSYKEY"))) {
-    skip("locks that are held", name);
-  } else if (check == Check::lock && refused_as("at most")) {
-    skip(kLargeLocks, name);
+    totals_.skip("locks that are held", name);
+  } else if (check == Check::lock && options_.skip_unsupported && refused_as("at most")) {
+    totals_.skip(kLargeLocks, name);
   } else if (check == Check::library && refused_as("already exists")) {
-    skip("libraries whose name or functions exist", name);
+    totals_.skip("libraries whose name or functions exist", name);
   } else if (reply.starts_with('-')) {
     reply.remove_suffix(protocol::kLineEndBytes);
     return {ErrorCode::unavailable, concat(quoted_name(name), ": ", printable(reply.substr(1)))};
@@ -356,12 +362,6 @@ Status ImportRequests::on_reply(std::string_view reply) {
     ++totals_.libraries;
   }
   return {};
-}
-
-void ImportRequests::skip(std::string_view what, std::string_view name) {
-  Skipped& skipped = totals_.skipped[what];
-  if (skipped.count < kShownNamesMax) append_text(skipped.names, skipped.count == 0 ? "" : " ", quoted_name(name));
-  if (skipped.count++ == kShownNamesMax) skipped.names += " ...";
 }
 
 }  // namespace chainring::cli

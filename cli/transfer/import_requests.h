@@ -13,15 +13,15 @@
 #include <deque>
 #include <functional>
 #include <initializer_list>
-#include <map>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "cli/transfer/import_locks.h"
 #include "cli/transfer/import_plan.h"
-#include "protocol/placement_rules.h"
+#include "cli/transfer/import_totals.h"
 
 namespace chainring::cli {
 
@@ -38,28 +38,21 @@ struct ImportPosition {
 struct ImportOptions {
   uint64_t fingerprint = 0;
   ImportPosition from;
-  std::vector<std::string> lock_prefixes;
-  Millis now = 0;  // the cluster's time of day
+  LockNames locks;
+  Millis now = 0;  // keys that have expired by this time of day are skipped
   bool replace_functions = false;
-  protocol::Placement lock_patterns{};
+  bool skip_unsupported = false;      // a lock that the cluster refuses as too large is no error
+  LockStandIns* stand_ins = nullptr;  // if set, locks are written as these stand-ins; not owned
 };
 
 class ImportRequests {
  public:
-  struct Skipped {
-    uint64_t count = 0;
-    std::string names;  // the first few, printable
-  };
-  struct Totals {
-    uint64_t keys = 0, locks = 0, libraries = 0;
-    std::map<std::string_view, Skipped> skipped;  // by what they are
-  };
-
-  // `send` may call on_reply().
+  // `send` may call on_reply(). `totals` is complete once all is answered, and must outlive the object.
   using Send = std::function<void(std::span<const std::string_view>)>;
-  ImportRequests(ImportOptions options, Send send);
+  ImportRequests(ImportOptions options, ImportTotals& totals, Send send);
 
-  // REQUIRES: the records are those of read_planned().
+  // The connection has database 0 again after the record of the kind `end`.
+  // REQUIRES: the records are those of read_planned(), and the connection has database 0 at first.
   void add(const engine::RdbRecord& record, const ImportFile& file);
   // Writes acknowledged() to kImportProgressKey.
   void note_progress();
@@ -68,7 +61,6 @@ class ImportRequests {
   [[nodiscard]] Status on_reply(std::string_view reply);
 
   [[nodiscard]] const ImportPosition& acknowledged() const { return acknowledged_; }
-  [[nodiscard]] const Totals& totals() const { return totals_; }  // of this run, once all is answered
 
  private:
   enum class Check : uint8_t { no_error, length, lock, library };
@@ -107,16 +99,15 @@ class ImportRequests {
   void select(uint64_t db);
   void send(std::initializer_list<std::string_view> words, Check check = Check::no_error);
   void send_words(std::span<const std::string_view> words, Check check = Check::no_error);
-  void skip(std::string_view what, std::string_view name);
 
   const ImportOptions options_;
+  ImportTotals& totals_;
   const Send send_;
   std::deque<Expected> expected_;
   uint64_t keys_seen_ = 0;
   ImportPosition sent_, acknowledged_;  // the keys before these are sent or gathered; are answered
   uint64_t db_ = 0;
-  Words words_;  // kept for its memory
-  Totals totals_;
+  Words words_;                                   // kept for its memory
   std::vector<std::string> by_slot_{kSlotCount};  // by slot: the encoded GatheredKeys; all are of `db_`
   std::deque<Gathered> gathered_;                 // the oldest first
   size_t gathered_bytes_ = 0;

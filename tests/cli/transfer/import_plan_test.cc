@@ -32,9 +32,7 @@ struct SavedSlots {
     REQUIRE(write_file(path, bytes).ok());
     return path;
   }
-  [[nodiscard]] Result<ImportPlan> plan() const {
-    return plan_import({directory.path()}, [](uint64_t) {});
-  }
+  [[nodiscard]] Result<ImportPlan> plan() const { return plan_import({directory.path()}, {}); }
 
   TempDirectory directory;
   uint64_t cluster = 1;

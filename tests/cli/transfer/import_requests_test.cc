@@ -25,7 +25,8 @@ struct Requested {
   engine::RdbRecord record;
   std::string sent;
   ImportOptions options;
-  ImportRequests requests{options, [this](std::span<const std::string_view> words) {
+  ImportTotals totals;
+  ImportRequests requests{options, totals, [this](std::span<const std::string_view> words) {
                             for (const std::string_view word : words) append_text(sent, word, ' ');
                             sent.back() = ';';
                           }};
@@ -36,7 +37,7 @@ struct Requested {
 TEST_CASE("ImportRequests.add: a key that matches a lock pattern does not replace a held lock", "[lock-patterns]") {
   ImportOptions options;
   const auto patterns = protocol::PlacementRules::compile({concat(protocol::kLockRuleMark, "job:*")});
-  options.lock_patterns = protocol::Placement(*patterns);
+  options.locks.patterns = protocol::Placement(*patterns);
   Requested run(options);
   run.piece("job:1", engine::ValueType::list, {"x"}, true, true);
   run.piece("other", engine::ValueType::list, {"x"}, true, true);

@@ -1,0 +1,126 @@
+#include "cli/transfer/follow/old_server.h"
+
+#include "base/text.h"
+#include "base/utf8.h"
+#include "cli/console/phrases.h"
+#include "cli/transfer/follow/server_url.h"
+
+namespace chainring::cli {
+namespace {
+
+constexpr Millis kOldServerTimeout = 15'000;
+constexpr uint64_t kFollowedMajorVersionMin = 7;  // earlier servers send some TTLs as relative times
+constexpr uint64_t kUnreachableReplicas = 1'000'000;
+constexpr char kReplicasSetting[] = "min-replicas-to-write", kLagSetting[] = "min-replicas-max-lag";
+
+std::string_view info_field(std::string_view info, std::string_view name) {
+  const size_t at = info.find(concat('\n', name, ':'));
+  if (at == std::string_view::npos) return {};
+  info.remove_prefix(at + name.size() + 2);
+  return info.substr(0, info.find('\r'));
+}
+
+Status not_followed(std::string message) { return {ErrorCode::invalid_argument, std::move(message)}; }
+
+}  // namespace
+
+Result<RedisClient> connect_to_old_server(const RedisEndpoint& server) {
+  Result<RedisClient> client = RedisClient::connect(server, kOldServerTimeout);
+  if (client || client.status().code() != ErrorCode::invalid_argument) return client;
+  // The reply is not shown, because a server that does not know AUTH quotes its arguments.
+  return Status(ErrorCode::permission_denied, "it refused the user or the password");
+}
+
+Result<RedisReply> OldServer::ask(const std::vector<std::string>& words) {
+  if (client_) {
+    Result<RedisReply> reply = client_->command(words);
+    if (reply || reply.status().code() != ErrorCode::outcome_unknown) return reply;
+    client_.reset();
+  }
+  Result<RedisClient> connected = connect_to_old_server(endpoint_);
+  if (!connected) return connected.status();
+  Result<RedisReply> reply = connected->command(words);
+  if (reply) client_ = *std::move(connected);
+  return reply;
+}
+
+Status OldServer::check() {
+  const Result<RedisReply> info = ask({"INFO"});
+  if (!info && info.status().message().starts_with("NOAUTH")) {
+    return {ErrorCode::permission_denied, concat("it needs a password; put it into ", kFromPasswordVariable)};
+  }
+  if (!info) return info.status();
+  if (!info_field(info->text, "chainring_role").empty()) {
+    return not_followed("it is a Chainring process, which has no replication stream; use chainring export");
+  }
+  const std::string_view version = info_field(info->text, "redis_version");
+  if (parse_uint(version.substr(0, version.find('.'))).value_or(0) < kFollowedMajorVersionMin) {
+    return not_followed(concat("its version is '", printable(version),
+                               "', but --from needs Redis 7.0 or later, or Valkey; import an RDB file instead"));
+  }
+  if (info_field(info->text, "cluster_enabled") == "1") {
+    return not_followed(
+        "it is a node of a Redis Cluster, which --from cannot follow; import the RDB files of all masters instead");
+  }
+  if (const Result<StreamPosition> end = position(); !end) return end.status();
+  // Setting the present value changes nothing, and shows whether the user may do it.
+  const Result<uint64_t> replicas = setting(kReplicasSetting);
+  const Status allowed =
+      replicas ? ask({"CONFIG", "SET", kReplicasSetting, concat(*replicas)}).status() : replicas.status();
+  if (allowed.ok()) return {};
+  return {allowed.code(), concat("the cut-over needs CONFIG GET and CONFIG SET: ", allowed.message())};
+}
+
+Result<StreamPosition> OldServer::position() {
+  const Result<RedisReply> info = ask({"INFO", "replication"});
+  // A server that runs a long script answers BUSY for a while.
+  if (!info) return Status(ErrorCode::unavailable, std::string(info.status().message()));
+  if (info_field(info->text, "role") != "master") {
+    return not_followed("it is a replica, so the cut-over could not stop the writes; give --from the master");
+  }
+  const std::optional<uint64_t> offset = parse_uint(info_field(info->text, "master_repl_offset"));
+  if (!offset) return not_followed("it does not report its replication offset");
+  return StreamPosition{std::string(info_field(info->text, "master_replid")), *offset};
+}
+
+Result<uint64_t> OldServer::setting(const std::string& name) {
+  const Result<RedisReply> reply = ask({"CONFIG", "GET", name});
+  if (!reply) return reply.status();
+  const auto value = reply->elements.size() == 2 ? parse_uint(reply->elements[1].text) : std::nullopt;
+  if (!value) return not_followed(concat("it does not report ", name));
+  return *value;
+}
+
+Status OldServer::read_settings() {
+  const Result<uint64_t> replicas = setting(kReplicasSetting);
+  if (!replicas) return replicas.status();
+  const Result<uint64_t> lag = setting(kLagSetting);
+  if (!lag) return lag.status();
+  // An earlier import may have left the server closed. Its original value is unknown, so the default is used.
+  replicas_ = *replicas == kUnreachableReplicas ? 0 : *replicas;
+  lag_ = *lag;
+  return {};
+}
+
+// A lag of 0 switches the check of the replicas off, so only then the lag has to change as well.
+std::vector<std::string> OldServer::config_set(uint64_t replicas, uint64_t lag) const {
+  std::vector<std::string> words = {"CONFIG", "SET", kReplicasSetting, concat(replicas)};
+  if (lag_ == 0) words.insert(words.end(), {kLagSetting, concat(lag)});
+  return words;
+}
+
+// CLIENT PAUSE would not do, because it ends by itself.
+Status OldServer::close() { return ask(config_set(kUnreachableReplicas, 1)).status(); }
+
+Status OldServer::reopen() { return ask(config_set(replicas_, lag_)).status(); }
+
+std::string OldServer::reopen_command() const {
+  const bool needs_password = !endpoint_.password.empty();
+  std::string user = printable(endpoint_.user);
+  for (size_t at = user.find('\''); at != std::string::npos; at = user.find('\'', at + 4)) user.replace(at, 1, "'\\''");
+  return concat("redis-cli -h ", endpoint_.host, " -p ", endpoint_.port,
+                user.empty() ? "" : concat(" --user '", user, '\''), needs_password ? " --askpass " : " ",
+                join_with(" ", config_set(replicas_, lag_)));
+}
+
+}  // namespace chainring::cli

@@ -1,0 +1,59 @@
+#include "cli/transfer/import_locks.h"
+
+#include "base/text.h"
+#include "cli/transfer/import_totals.h"
+#include "coordinator/locks/lock_commands.h"
+
+namespace chainring::cli {
+namespace {
+
+constexpr std::string_view kStandInPrefix = "chainring:import:";
+// A lock is written with one command. Half of that command's limit is left for the encoding.
+constexpr size_t kImportedLockBytesMax = coordinator::kLockCommandBytesMax / 2;
+
+}  // namespace
+
+bool LockNames::has(std::string_view key) const { return protocol::is_lock_key(key, prefixes, patterns); }
+
+bool fits_lock(std::string_view name, std::string_view string_value) {
+  return name.size() <= coordinator::kLockKeyBytesMax && string_value.size() <= coordinator::kLockValueBytesMax;
+}
+
+bool fits_lock(const engine::RdbRecord& record) {
+  const engine::RdbValue& value = record.value;
+  if (!record.last) return false;
+  if (value.type == engine::ValueType::string) return fits_lock(record.key, value.text);
+  size_t bytes = 0;
+  for (size_t i = 0; i < value.elements.size(); ++i) bytes += value.elements[i].size();
+  return bytes <= kImportedLockBytesMax && fits_lock(record.key, "");
+}
+
+Status too_large_for_lock(std::string_view name) {
+  return {ErrorCode::invalid_argument,
+          concat("the key ", quoted_name(name),
+                 " has the name of a Raft lock, but is too large for a lock; rename the key, use a cluster with other "
+                 "lock-prefixes or lock patterns, or add --skip-unsupported to leave the key out")};
+}
+
+std::string LockStandIns::name_for(std::string_view lock) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  std::string name(kStandInPrefix);
+  for (const char character : lock) {
+    const auto byte = static_cast<unsigned char>(character);
+    append_text(name, kDigits[byte / 16], kDigits[byte % 16]);
+  }
+  return name;
+}
+
+void LockStandIns::remove(uint64_t db, std::string_view lock) {
+  const auto found = locks_.find(std::string(lock));
+  if (found != locks_.end() && found->second.reset(db).none()) locks_.erase(found);
+}
+
+void LockStandIns::swap_databases(uint64_t first, uint64_t second) {
+  for (auto& [name, databases] : locks_) {
+    if (databases[first] != databases[second]) databases.flip(first).flip(second);
+  }
+}
+
+}  // namespace chainring::cli

@@ -1,0 +1,124 @@
+#include "cli/transfer/import_target.h"
+
+#include <sstream>
+
+#include "base/quantity.h"
+#include "base/text.h"
+#include "cli/command_error.h"
+#include "cli/console/print.h"
+#include "cli/console/progress_display.h"
+#include "cli/transfer/router_client.h"
+#include "io/real_clock.h"
+
+namespace chainring::cli {
+namespace {
+
+constexpr char kImportClientName[] = "chainring-import";
+constexpr Micros kPingEvery = 500 * kMicrosPerMilli;
+
+// Two imports would mix their pieces. That includes one that was killed while its router still has requests of it.
+Status be_the_only_import(RedisClient& router) {
+  if (const auto named = router.command({"CLIENT", "SETNAME", kImportClientName}); !named) return named.status();
+  const Result<RedisReply> own = router.command({"CLIENT", "ID"});
+  if (!own) return own.status();
+  const Result<RedisReply> clients = router.command({"CLIENT", "LIST"});
+  if (!clients) return clients.status();
+  std::istringstream lines(clients->text);
+  for (std::string line; std::getline(lines, line);) {
+    if (!line.starts_with("id=") || line.find(concat(" name=", kImportClientName, ' ')) == std::string::npos) continue;
+    const std::string id = line.substr(3, line.find(' ') - 3);
+    if (id == concat(own->integer)) continue;
+    return {ErrorCode::already_exists,
+            concat("another import is connected; wait until it finishes, or send CLIENT KILL ID ", id)};
+  }
+  return {};
+}
+
+// A cluster of a release without lock patterns does not know the subcommand.
+Result<protocol::PlacementRules> lock_patterns(RedisClient& router) {
+  const Result<RedisReply> listed = router.command({"RING", "LOCKS", "LIST"});
+  if (!listed && listed.status().message().starts_with("ERR unknown subcommand")) return protocol::PlacementRules();
+  if (!listed) return listed.status();
+  std::vector<std::string> rules;
+  for (const RedisReply& pattern : listed->elements) rules.push_back(concat(protocol::kLockRuleMark, pattern.text));
+  return protocol::PlacementRules::compile(rules);
+}
+
+}  // namespace
+
+Result<ImportTarget> ImportTarget::connect(const ClusterOptions& options) {
+  Result<RedisClient> router = connect_to_router(options);
+  if (!router) return router.status();
+  if (Status alone = be_the_only_import(*router); !alone.ok()) return alone;
+  const Result<RedisReply> prefixes = router->command({"CONFIG", "GET", "lock-prefixes"});
+  if (!prefixes) return prefixes.status();
+  if (prefixes->elements.size() != 2) return Status(ErrorCode::corrupt, "the router does not report its lock-prefixes");
+  Result<protocol::PlacementRules> patterns = lock_patterns(*router);
+  if (!patterns) return patterns.status();
+  router->set_timeout(kRouterSilenceMax);  // commands for the whole cluster wait for a failover
+  return ImportTarget(*std::move(router), {protocol::parse_lock_prefixes(prefixes->elements[1].text),
+                                           protocol::Placement(*std::move(patterns))});
+}
+
+Result<Millis> ImportTarget::time() {
+  const Result<RedisReply> told = router_.command({"TIME"});
+  if (!told) return told.status();
+  if (told->elements.size() != 2) return Status(ErrorCode::corrupt, "the router does not report its time");
+  return parse_int(told->elements[0].text).value_or(0) * kMillisPerSecond +
+         parse_int(told->elements[1].text).value_or(0) / kMicrosPerMilli;
+}
+
+Result<uint64_t> ImportTarget::key_count() {
+  // INFO leaves out locks, as FLUSHALL does, but also the slots that are not served. DBSIZE fails for these.
+  if (Status served = run({"DBSIZE"}); !served.ok()) return served;
+  return info_sum(router_, "keyspace", ":keys=");
+}
+
+Result<uint64_t> ImportTarget::evicted_keys() { return info_sum(router_, "stats", "\nevicted_keys:"); }
+
+Status ImportTarget::flush() {
+  Status status = run({"FLUSHALL"});
+  if (status.ok()) status = run({"LOCK", "FLUSH"});
+  if (status.ok()) status = run({"FUNCTION", "FLUSH"});
+  return status;
+}
+
+Status ImportTarget::raise_tokens(uint64_t bound) {
+  return bound == 0 ? Status() : run({"RING", "TOKENS", "ABOVE", concat(bound)});
+}
+
+void ImportTarget::keep_alive() {
+  const Micros now = io::read_mono();
+  if (now < ping_at_) return;
+  ping_at_ = now + kPingEvery;
+  static_cast<void>(run({"PING"}));  // the next command reports a lost connection
+}
+
+Result<ImportPlan> ImportTarget::plan(bool skip_unsupported, const MakePlan& make) {
+  const Result<Millis> today = time();
+  if (!today) return today.status();
+  ProgressDisplay display(ProgressDisplay::Start::delayed);
+  ImportChecks checks;
+  checks.locks = locks_;
+  checks.now = *today;
+  checks.skip_unsupported = skip_unsupported;
+  checks.on_progress = [&](uint64_t bytes) {
+    keep_alive();
+    const Micros now = io::read_mono();
+    if (display.due(now)) display.show(concat("checking  ", bytes_text(static_cast<int64_t>(bytes))), now);
+  };
+  checks.on_skipped = [&](std::string_view line) {
+    display.end();
+    print_now(concat(line, '\n'));
+  };
+  Result<ImportPlan> made = make(checks);
+  display.end();
+  if (!made) return Status(made.status().code(), concat(made.status().message(), "\nnothing was written"));
+  for (const std::string& warning : made->warnings) print_error("import", concat("warning: ", warning));
+  for (const std::string& module : made->modules) {
+    print_now(concat("note: skipped data of the module type '", module, "' that belongs to no key\n"));
+  }
+  return made;
+}
+
+}  // namespace chainring::cli

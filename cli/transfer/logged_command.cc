@@ -1,0 +1,90 @@
+#include "cli/transfer/logged_command.h"
+
+#include <algorithm>
+#include <initializer_list>
+
+#include "base/text.h"
+#include "cli/transfer/import_totals.h"
+#include "engine/ops.h"
+
+namespace chainring::cli {
+namespace {
+
+using protocol::CommandId;
+
+bool is_one_of(std::string_view word, std::initializer_list<std::string_view> names) {
+  return std::ranges::any_of(names, [&](std::string_view name) { return equals_ignoring_case(word, name); });
+}
+
+// Nobody reads the cluster during an import, so transactions need not be atomic. XCFGSET and XIDMPRECORD only concern
+// how Redis 8.6 recognizes a repeated XADD.
+bool is_left_out(std::string_view name) {
+  return is_one_of(name,
+                   {"multi", "exec", "ping", "replconf", "publish", "spublish", "script", "xcfgset", "xidmprecord"});
+}
+
+std::vector<std::string_view> named_databases(CommandId id, std::span<const std::string_view> words) {
+  if (id == CommandId::select) return {words[1]};
+  if (id == CommandId::move) return {words[2]};
+  if (id == CommandId::swapdb) return {words[1], words[2]};
+  std::vector<std::string_view> named;
+  for (size_t i = 3; id == CommandId::copy && i + 1 < words.size(); ++i) {
+    if (equals_ignoring_case(words[i], "db")) named.push_back(words[i + 1]);
+  }
+  return named;
+}
+
+// PFCOUNT is logged when it has cached the count in the value.
+bool changes_data(const protocol::CommandSpec& spec) {
+  if (spec.id == CommandId::pfcount) return true;
+  return spec.has(protocol::kWrite) && spec.routing != protocol::Routing::coordinator;
+}
+
+}  // namespace
+
+Result<LoggedCommand> classify_logged(std::span<const std::string_view> words) {
+  using Kind = LoggedCommand::Kind;
+  if (is_left_out(words[0])) return LoggedCommand{Kind::left_out};
+  const protocol::CommandSpec* spec = protocol::find_command(words);
+  if (spec == nullptr || !protocol::arity_fits(*spec, words.size())) return LoggedCommand{Kind::unsupported};
+  if (spec->id != CommandId::select && !changes_data(*spec)) return LoggedCommand{Kind::unsupported};
+  LoggedCommand command{spec->id == CommandId::select ? Kind::select : Kind::write, spec};
+  for (const std::string_view named : named_databases(spec->id, words)) {
+    const uint64_t db = parse_uint(named).value_or(engine::kDatabaseCount);
+    if (db >= engine::kDatabaseCount) {
+      return Status(ErrorCode::invalid_argument,
+                    concat(to_upper(spec->name), " names database ", quoted_name(named),
+                           ", but the highest database of Chainring is ", engine::kDatabaseCount - 1));
+    }
+    command.databases.push_back(db);
+  }
+  return command;
+}
+
+Status unsupported_command(std::span<const std::string_view> words) {
+  // Redis before 7.0 may log a script instead of its writes.
+  const bool is_script = is_one_of(words[0], {"eval", "evalsha"});
+  return {ErrorCode::invalid_argument, concat("the command ", quoted_name(words[0]), " cannot be imported; ",
+                                              is_script ? "let the old server rewrite its file with BGREWRITEAOF"
+                                                        : "add --skip-unsupported to leave such commands out")};
+}
+
+// A server turns `MAXLEN ~ n LIMIT m` into `MAXLEN = k LIMIT m`, and its replicas ignore the limit. It also keeps the
+// options for deduplication beside the id that it has chosen.
+void remove_replica_options(const protocol::CommandSpec& spec, std::vector<std::string_view>& words) {
+  if (spec.id != CommandId::xadd && spec.id != CommandId::xtrim) return;
+  for (size_t i = 2; i + 1 < words.size();) {
+    if (is_one_of(words[i], {"limit", "idmpauto", "idmp"})) {
+      const size_t end = std::min(words.size(), i + (equals_ignoring_case(words[i], "idmp") ? 3 : 2));
+      words.erase(words.begin() + static_cast<ptrdiff_t>(i), words.begin() + static_cast<ptrdiff_t>(end));
+    } else if (is_one_of(words[i], {"maxlen", "minid"})) {
+      i += is_one_of(words[i + 1], {"=", "~"}) ? 3 : 2;
+    } else if (is_one_of(words[i], {"nomkstream", "keepref", "delref", "acked"})) {
+      ++i;
+    } else {
+      return;  // this is the id, and the fields follow
+    }
+  }
+}
+
+}  // namespace chainring::cli

@@ -1,0 +1,63 @@
+// Writes a snapshot and the commands that follow it into a cluster. Append-only files and a running server both use it.
+//
+// From begin() to finish() nothing expires in the cluster, because a later command may extend a TTL that has passed by
+// now [import-holds-expiry]. The hold belongs to the router connection. The replay fails if the hold had a gap, or if a
+// key was evicted. It cannot be resumed, because commands such as INCR must not run twice [import-once].
+//
+// Thread-safety: none; the calls block. After an error, no further call is allowed.
+#pragma once
+
+#include <span>
+#include <string_view>
+
+#include "cli/transfer/import_plan.h"
+#include "cli/transfer/import_requests.h"
+#include "cli/transfer/import_target.h"
+#include "cli/transfer/pipeline.h"
+#include "cli/transfer/replay/replay_requests.h"
+
+namespace chainring::cli {
+
+// Tells the operator what a failed replay has left in the cluster.
+[[nodiscard]] Status with_restart_advice(const Status& failure);
+
+class Replay {
+ public:
+  // Lifetime: the target must outlive the object.
+  Replay(ImportTarget& target, bool skip_unsupported);
+
+  // Fails if the cluster has keys and `flush` is false. It changes nothing.
+  [[nodiscard]] Status check_empty(bool flush);
+  // Empties the cluster if `flush` is set, holds expiry, and writes the contents of the files.
+  [[nodiscard]] Status begin(const ImportPlan& plan, bool flush);
+  // Sends one more command, usually without waiting for its reply.
+  [[nodiscard]] Status add(std::span<const std::string_view> words);
+  // Waits until all commands are answered. Call it at least every few seconds while there is nothing to add.
+  [[nodiscard]] Status settle();
+  // Writes the locks, and lets keys expire again. The cluster is then ready for clients.
+  [[nodiscard]] Status finish();
+  // The keys and libraries are counted in the cluster. REQUIRES: finish() has succeeded.
+  [[nodiscard]] ImportTotals totals();
+
+ private:
+  [[nodiscard]] Status load(const ImportFile& file);
+  [[nodiscard]] Status write_locks();
+  [[nodiscard]] Status write_locks_of(uint64_t db, std::span<const std::string_view> names, ImportOptions options);
+  [[nodiscard]] ImportOptions import_options() const;
+  [[nodiscard]] bool is_time_to_watch();
+  // REQUIRES of these two: all requests are answered.
+  [[nodiscard]] Status watch();
+  [[nodiscard]] Status check_evictions();
+
+  ImportTarget& target_;
+  const bool skip_unsupported_;
+  LockStandIns stand_ins_;
+  ImportTotals totals_;
+  Pipeline pipeline_;
+  ReplayRequests requests_;
+  uint64_t evicted_ = 0;  // the cluster's counter at the last look
+  uint64_t steps_ = 0;
+  Micros watch_at_ = 0;
+};
+
+}  // namespace chainring::cli
