@@ -17,6 +17,7 @@
 # ./dev bench ring [ARGS]: how good the placement of slots is; a wrong argument prints the right ones.
 # ./dev bench failover [--rounds N] [--quick]: what clients see when something fails and while slots move; see --help.
 # ./dev bench failover --under-up [--rounds N]: the pause of writes when a node of `chainring up` is killed or frozen.
+# ./dev bench sentinel [--rounds N]: what Sentinel clients see when their router is drained, killed or frozen.
 set -euo pipefail
 cd -- "$(dirname -- "${BASH_SOURCE[0]}")/.."
 
@@ -35,6 +36,10 @@ if [[ ${1:-} == failover ]]; then
   # The namespaces have no network, so the peer is installed before.
   if [[ " $* " != *" --peer"* ]]; then PYTHONPATH=bench python3 -c 'import peers; peers.current("valkey")'; fi
   exec tests/torture/in_namespaces.sh python3 bench/failover.py "${@:2}"
+fi
+if [[ ${1:-} == sentinel ]]; then
+  tests/clients/install_libraries.sh >&2
+  NODE_PATH=$PWD/build/clients/node_modules PYTHONPATH=tests/cluster:tests/clients exec python3 bench/sentinel.py "${@:2}"
 fi
 if [[ ${1:-} == page ]]; then
   PYTHONPATH=bench:tests/cluster:tests/page exec /usr/bin/python3 bench/page/cost.py

@@ -10,7 +10,7 @@ add_test(NAME "clients: libraries" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install_l
 set_tests_properties("clients: libraries" PROPERTIES TIMEOUT 300 FIXTURES_SETUP client_libraries)
 chainring_test_needs("clients: libraries" PACKAGES nodejs npm)
 
-foreach(name router nodes tutorial locks)
+foreach(name router nodes tutorial locks sentinel)
   add_test(NAME "clients: ${name}" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   set_tests_properties("clients: ${name}" PROPERTIES TIMEOUT 600 COST 30 FIXTURES_REQUIRED client_libraries
     ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;HIREDIS_BINARY=$<TARGET_FILE:router_hiredis>;\
@@ -19,6 +19,7 @@ PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster;PYTHONDONTWRITEBYTECODE=1")
   chainring_test_needs("clients: ${name}" PACKAGES python3-redis)
 endforeach()
 chainring_test_needs("clients: nodes" PACKAGES php-cli php-redis ruby-redis)
+chainring_test_needs("clients: sentinel" PACKAGES php-cli php-redis ruby-redis)
 cmake_host_system_information(RESULT debian_version QUERY DISTRIB_VERSION_ID)
 if(NOT debian_version STREQUAL 12)  # Debian 12's ruby-redis includes the cluster client
   chainring_test_needs("clients: nodes" PACKAGES ruby-redis-clustering)

@@ -239,7 +239,8 @@ void Rig::take_frames(Peer& peer) {
     } else if (frame.type == protocol::FrameType::subscribe) {
       reader(peer.subscriptions.emplace_back());
       if (leader_answers) {
-        send_frame(peer.conn, protocol::FrameType::grant, protocol::Grant{.lease_us = lease, .generation = 1});
+        send_frame(peer.conn, protocol::FrameType::grant,
+                   protocol::Grant{.sent_at = peer.subscriptions.back().sent_at, .lease_us = lease, .generation = 1});
       }
     }
     ASSERT(!reader.failed(), "frames are whole");

@@ -228,6 +228,20 @@ TEST_CASE("Settings.validate: requests outwait the loss of a node, whoever holds
   }
 }
 
+TEST_CASE("Settings.validate: names of masters are single words, and sentinel-port is a port of its own") {
+  Settings settings = valid(kRouterRole);
+  for (const std::string_view names : {"", "a,", "a, b", "a\nb"}) {
+    REQUIRE(settings.set(Setting::sentinel_master_names, names).ok());
+    CHECK(mentions(settings.validate(), "sentinel-master-names: expected"));
+  }
+  REQUIRE(settings.set(Setting::sentinel_master_names, "shop,cache:1").ok());
+  REQUIRE(settings.set(Setting::port, "7379").ok());
+  for (const std::string_view port : {"7379", "8379", "26379"}) {
+    REQUIRE(settings.set(Setting::sentinel_port, port).ok());
+    CHECK(settings.validate().ok() == (port == "26379"));
+  }
+}
+
 TEST_CASE("Settings.validate: the other times fit each other, and every violation is told") {
   Settings settings = valid(kCoordinatorRole);
   REQUIRE(settings.set(Setting::raft_heartbeat_ms, "75").ok());

@@ -150,6 +150,19 @@ TEST_CASE("plan_cluster: workers get ports of their own") {
   CHECK_FALSE(plan_cluster(shape, up_command({"--workers", "30"}).settings, "/d").ok());
 }
 
+TEST_CASE("plan_cluster: the routers' Sentinel ports count up, and must not be the ports of other processes") {
+  const ClusterShape shape{.nodes = {1}, .coordinators = 1, .routers = 2};
+  const UpCommand up = up_command({"--sentinel-port", "26379"});
+  const ClusterPlan plan = planned(shape, up);
+  std::vector<uint16_t> ports;
+  for (const PlannedProcess& process : plan.processes) ports.push_back(process.sentinel_port);
+  CHECK(ports == std::vector<uint16_t>{0, 0, 26379, 26380});
+  CHECK_THAT(child_settings(plan, plan.processes.back(), up).config,
+             Catch::Contains("sentinel-port = 26380") && !Catch::Contains("26379"));
+  CHECK_FALSE(plan_cluster(shape, up_command({"--sentinel-port", "7400"}).settings, "/d").ok());
+  CHECK_FALSE(plan_cluster(shape, up_command({"--sentinel-port", "65535"}).settings, "/d").ok());
+}
+
 TEST_CASE("plan_cluster: a replica port must not be the port of another process") {
   const ClusterShape shape{.nodes = {1, 2}, .coordinators = 1, .routers = 1};
   const auto fits = [&](const char* offset) {

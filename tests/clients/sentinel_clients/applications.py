@@ -1,0 +1,103 @@
+"""Runs the applications of this folder while a router fails. The tests and ./dev bench sentinel use it.
+
+Each application increments its own counter in a loop, through a client library that knows only the Sentinels. It prints
+"error TEXT" for each error that reaches it, and "pause MILLISECONDS" for each new longest time between two increments.
+"""
+
+import contextlib
+import os
+import signal
+
+from harness import Client, RedisError, alive, wait_for
+from programs import Program
+
+PASSWORD = "sentinel-test"
+# What `up` needs, besides --routers and --sentinel-port.
+OPTIONS = ("--requirepass", PASSWORD, "--sentinel-auth", "no")
+# name: (program, whether it uses the sentinel-port without a password, or else the routers' own ports with it)
+APPLICATIONS = {
+    "node-redis": ("node.js", False),
+    "node-redis-resp3": ("node.js", True),
+    "ioredis": ("node.js", False),
+    "iovalkey": ("node.js", True),
+    "redis-py": ("redis_py.py", False),
+    "redis-rb": ("redis_rb.rb", False),
+    "phpredis": ("phpredis.php", True),
+}
+INCIDENTS = {"drained": signal.SIGTERM, "killed": signal.SIGKILL, "frozen": signal.SIGSTOP}
+INCREMENTS = 20  # that show that an application works
+
+
+def logged_in(port):
+    client = Client(port)
+    client.call("AUTH", PASSWORD)
+    return client
+
+
+def named_port(port):
+    with logged_in(port) as client:
+        return int(client.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")[1])
+
+
+class Routers:
+    """The routers of a cluster that still work. Within the block, `up` is frozen, so that it restarts none."""
+
+    def __init__(self, cluster, first_sentinel_port):
+        self.cluster = cluster
+        self.ports = {name: port for name, (role, port) in cluster.endpoints().items() if role == "router"}
+        self.sentinel_ports = {name: first_sentinel_port + int(name[1:]) - 1 for name in self.ports}
+        self.frozen = [cluster.process.pid]
+
+    def __enter__(self):
+        os.kill(self.cluster.process.pid, signal.SIGSTOP)
+        return self
+
+    def __exit__(self, *_):
+        for pid in self.frozen:
+            os.kill(pid, signal.SIGCONT)
+
+    def agreed_master(self):
+        """The router that all name for this host, once each lists all the others. None before that."""
+        for port in self.ports.values():
+            with logged_in(port) as client:
+                if len(client.call("SENTINEL", "SENTINELS", "mymaster")) != len(self.ports) - 1:
+                    return None
+        named = {named_port(port) for port in self.ports.values()}
+        return next((name for name, port in self.ports.items() if named == {port}), None)
+
+    def wait_for_increments(self, names, runs):
+        with logged_in(next(iter(self.ports.values()))) as client:
+            def counters():
+                values = client.pipeline([("GET", f"count:{name}") for name in names])
+                return [0 if isinstance(value, RedisError) else int(value or 0) for value in values]
+
+            for number, start in enumerate(counters()):
+                wait_for(f"{names[number]} to increment its counter",
+                         lambda n=number, s=start: counters()[n] >= s + INCREMENTS or runs[n].process.poll(), 60)
+                if runs[number].process.poll() is not None:
+                    raise AssertionError(f"{names[number]} has exited: {runs[number].lines[-5:]}")
+
+    def fail(self, incident, names, timeout_ms):
+        """Fails the router that the applications use. It is also the Sentinel that they ask first, which is the hardest
+        case for them. Returns the lines of each application, when all work again."""
+        victim = wait_for("the routers to agree", self.agreed_master)
+        order = sorted(self.ports, key=lambda name: name != victim)
+        with contextlib.ExitStack() as stack:
+            runs = []
+            for name in names:
+                program, at_sentinel_port = APPLICATIONS[name]
+                ports = self.sentinel_ports if at_sentinel_port else self.ports
+                runs.append(stack.enter_context(Program(
+                    os.path.join("sentinel_clients", program), name, PASSWORD=PASSWORD, TIMEOUT_MS=str(timeout_ms),
+                    SENTINEL_PORTS=",".join(str(ports[router]) for router in order),
+                    SENTINEL_PASSWORD="" if at_sentinel_port else PASSWORD)))
+            self.wait_for_increments(names, runs)
+            pid = self.cluster.pid(victim)
+            del self.ports[victim]
+            os.kill(pid, INCIDENTS[incident])
+            if incident == "frozen":
+                self.frozen.append(pid)
+            else:
+                wait_for("the router to exit", lambda: not alive(pid))
+            self.wait_for_increments(names, runs)
+        return {name: run.lines for name, run in zip(names, runs)}

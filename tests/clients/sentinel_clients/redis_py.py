@@ -1,0 +1,32 @@
+"""An application that uses redis-py with Sentinels, and without retries. applications.py says what it prints."""
+
+import os
+import sys
+import time
+
+import redis.sentinel
+
+TIMEOUT = int(os.environ["TIMEOUT_MS"]) / 1000
+
+
+def main():
+    sentinels = redis.sentinel.Sentinel(
+        [("127.0.0.1", int(port)) for port in os.environ["SENTINEL_PORTS"].split(",")],
+        sentinel_kwargs={"password": os.environ["SENTINEL_PASSWORD"] or None, "socket_timeout": TIMEOUT})
+    client = sentinels.master_for("mymaster", password=os.environ["PASSWORD"], socket_timeout=TIMEOUT)
+    last, longest = None, 0
+    while True:
+        try:
+            client.incr(f"count:{sys.argv[1]}")
+            now = int(time.monotonic() * 1000)
+            if last is not None and now - last > longest:
+                longest = now - last
+                print(f"pause {longest}", flush=True)
+            last = now
+        except redis.RedisError as error:
+            print(f"error {error}", flush=True)
+        time.sleep(0.002)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,67 @@
+"""Client libraries that use the routers as their Sentinels, while a router is drained, killed and frozen.
+
+[sentinel-agreement][sentinel-health][sentinel-drain]
+"""
+
+import os
+import signal
+import unittest
+
+from harness import Client, Cluster, RedisError, free_base_port, wait_for
+from sentinel_clients.applications import APPLICATIONS, OPTIONS, Routers
+
+PATIENT = ("--lease-ms", 2000, "--heartbeat-ms", 400, "--request-timeout-ms", 10000)
+CLIENT_TIMEOUT_MS = 2000
+
+
+def cluster_with(*options):
+    """Returns the cluster and its first Sentinel port. The ports of nodes that it does not have are free for that."""
+    port = int(os.environ.get("CHAINRING_TEST_PORT", 0)) or free_base_port()
+    return Cluster("--nodes", 1, "--coordinators", 1, "--sentinel-port", port + 26, *PATIENT, *options,
+                   port=port), port + 26
+
+
+class Sentinels(unittest.TestCase):
+    def test_all_libraries_go_on_and_a_drain_gives_them_no_error(self):
+        cluster, sentinel_port = cluster_with("--routers", 4, *OPTIONS)
+        with cluster, Routers(cluster, sentinel_port) as routers:
+            printed = routers.fail("drained", list(APPLICATIONS), CLIENT_TIMEOUT_MS)
+            self.assertEqual([(name, line) for name, lines in printed.items() for line in lines
+                              if not line.startswith("pause")], [])
+            for incident in ("killed", "frozen"):  # fail() returns only when every application works again
+                routers.fail(incident, list(APPLICATIONS), CLIENT_TIMEOUT_MS)
+
+    def test_the_workers_of_a_router_are_one_sentinel_and_nodes_are_none(self):
+        cluster, sentinel_port = cluster_with("--routers", 2, "--workers", 2, "--sentinel-master-names", "shop,cache")
+
+        def ask(port, *words):
+            with Client(port) as client:
+                return client.call(*words)
+
+        def fellows(port):
+            return [int(fields[5]) for fields in ask(port, "SENTINEL", "SENTINELS", "shop")]
+
+        with cluster:
+            ports = [cluster.endpoints()[name][1] for name in ("r1", "r2")]
+            sentinel_of = dict(zip(ports, (sentinel_port, sentinel_port + 1)))
+            # Each connection goes to one of the workers.
+            wait_for("all workers to know the other router", lambda: all(
+                fellows(one) == [other] and fellows(sentinel_of[one]) == [sentinel_of[other]]
+                for one, other in (ports, ports[::-1]) for _ in range(8)))
+            self.assertEqual(ask(sentinel_port, "ROLE"), [b"sentinel", [b"shop", b"cache"]])
+            self.assertEqual(ask(ports[0], "ROLE")[0], b"master")
+            self.assertEqual(len({ask(sentinel_port, "SENTINEL", "MYID") for _ in range(8)}), 1)
+            with self.assertRaisesRegex(RedisError, "only routers answer as Sentinels"):
+                ask(cluster.endpoints()["n1"][1], "SENTINEL", "MASTERS")
+
+            master = int(ask(ports[0], "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "shop")[1])
+            other = sum(ports) - master
+            with Client(sentinel_of[other]) as subscriber:
+                subscriber.call("SUBSCRIBE", "+switch-master")
+                os.kill(cluster.pid(f"r{ports.index(master) + 1}"), signal.SIGTERM)
+                for name in ("shop", "cache"):
+                    self.assertEqual(subscriber.read()[2].decode(), f"{name} 127.0.0.1 {master} 127.0.0.1 {other}")
+
+
+if __name__ == "__main__":
+    unittest.main()

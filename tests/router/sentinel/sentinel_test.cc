@@ -1,0 +1,249 @@
+// A router as a Sentinel: its replies and events, its sentinel-port, and how it hands its clients over.
+#include "base/settings/master_names.h"
+#include "base/text.h"
+#include "tests/router/rig.h"
+
+#include <catch2/catch.hpp>
+
+namespace chainring::router {
+namespace {
+
+using Catch::Contains;
+using Catch::StartsWith;
+
+// The router under test, and one other router.
+struct SentinelScene {
+  using State = protocol::ListedRouter::State;
+  static constexpr uint16_t kOwn = 7379, kOther = 7378, kOwnSentinel = 26379, kOtherSentinel = 26380;
+  static constexpr Millis kLease = 450;
+
+  explicit SentinelScene(std::map<Setting, std::string> settings = {}) : rig(options_with(std::move(settings))) {
+    rig.lease = kLease * kMicrosPerMilli;
+    rig.publish(rig.table({1}));
+    rig.advance(200);
+    list(State::healthy, State::healthy);
+  }
+  static test::RigOptions options_with(std::map<Setting, std::string> settings) {
+    settings.insert({{Setting::port, concat(kOwn)}, {Setting::sentinel_port, concat(kOwnSentinel)}});
+    return {.settings = std::move(settings)};
+  }
+
+  void from_leader(protocol::FrameType type, const auto& message) {
+    std::string bytes;
+    protocol::append_frame(bytes, type, message, {});
+    rig.send(rig.leader(), bytes);
+  }
+  void list(State own, State other) {
+    from_leader(protocol::FrameType::routers,
+                protocol::RouterList{
+                    true, {{"127.0.0.1", kOwn, kOwnSentinel, own}, {"127.0.0.1", kOther, kOtherSentinel, other}}});
+  }
+  static std::string address_reply(uint16_t port) { return concat("*2\r\n$9\r\n127.0.0.1\r\n$4\r\n", port, "\r\n"); }
+
+  // Connects a client that is sent to the router at `master` while both are healthy.
+  ConnId client_of(uint16_t master, uint16_t port = kOwn) {
+    RouterChoice choice({"127.0.0.1", kOwn});
+    choice.set_serving(true);
+    choice.apply({true, {{"127.0.0.1", kOwn}, {"127.0.0.1", kOther}}});
+    for (int host = 0;; ++host) {
+      const std::string address = concat("10.0.0.", host, ":5000");
+      if (choice.router_for(address).port != master) continue;
+      const ConnId client = rig.transport.accept(address, port);
+      rig.turn();
+      return client;
+    }
+  }
+  std::string ask(ConnId client, std::string_view line) {
+    rig.send(client, concat(line, "\r\n"));
+    rig.know_listeners(1);
+    rig.advance(2);
+    return rig.read(client);
+  }
+  ConnId subscriber_of(uint16_t master, std::string_view line, uint16_t port = kOwn) {
+    const ConnId client = client_of(master, port);
+    REQUIRE_THAT(ask(client, line), Contains("subscribe"));
+    return client;
+  }
+  [[nodiscard]] bool is_open(ConnId client) const {
+    return rig.transport.state(client) == test::FakeTransport::State::open;
+  }
+
+  test::Rig rig;
+};
+
+// The reply without the lengths of its strings, and with spaces between its lines.
+std::string reply_words(std::string_view reply) {
+  std::string words;
+  for (size_t end = 0; (end = reply.find("\r\n")) != std::string_view::npos; reply.remove_prefix(end + 2)) {
+    if (!reply.starts_with('$')) append_text(words, words.empty() ? "" : " ", reply.substr(0, end));
+  }
+  return words;
+}
+
+TEST_CASE_METHOD(SentinelScene, "Sentinel: replies have the fields of Redis 8.8, in RESP2 and RESP3") {
+  const bool resp3 = GENERATE(false, true);
+  const ConnId client = client_of(kOther);
+  if (resp3) REQUIRE_THAT(ask(client, "HELLO 3"), Contains("standalone"));
+  const std::string id = sentinel_id({"127.0.0.1", kOther});
+  const std::string_view link =
+      " link-pending-commands 0 link-refcount 1 last-ping-sent 0 last-ok-ping-reply 0 last-ping-reply 0"
+      " down-after-milliseconds 450";
+  const auto master = [&](std::string_view name) {
+    return concat(resp3 ? "%20" : "*40", " name ", name, " ip 127.0.0.1 port 7378 runid ", id, " flags master", link,
+                  " info-refresh 0 role-reported master role-reported-time 0 config-epoch 0 num-slaves 0"
+                  " num-other-sentinels 1 quorum 1 failover-timeout 450 parallel-syncs 1");
+  };
+  CHECK(reply_words(ask(client, "SENTINEL MASTER any")) == master("any"));
+  CHECK(reply_words(ask(client, "SENTINEL MASTERS")) == "*1 " + master("mymaster"));
+  CHECK(reply_words(ask(client, "SENTINEL SENTINELS any")) ==
+        concat("*1 ", resp3 ? "%14" : "*28", " name ", id, " ip 127.0.0.1 port 7378 runid ", id, " flags sentinel",
+               link, " last-hello-message 0 voted-leader ? voted-leader-epoch 0"));
+  CHECK(ask(client, "SENTINEL GET-MASTER-ADDR-BY-NAME any") == address_reply(kOther));
+  CHECK(ask(client, "SENTINEL REPLICAS any") == "*0\r\n");
+  CHECK(ask(client, "SENTINEL SLAVES any") == "*0\r\n");
+  CHECK(ask(client, "SENTINEL MYID") == concat("$40\r\n", sentinel_id({"127.0.0.1", kOwn}), "\r\n"));
+  CHECK_THAT(ask(client, "SENTINEL CKQUORUM any"), StartsWith("+OK 2 usable Sentinels."));
+  CHECK_THAT(ask(client, "SENTINEL HELP"), Contains("GET-MASTER-ADDR-BY-NAME"));
+  CHECK_THAT(ask(client, "SENTINEL FAILOVER any"), StartsWith("-ERR") && Contains("SIGTERM"));
+  CHECK_THAT(ask(client, "SENTINEL MASTER " + std::string(kMasterNameBytesMax + 1, 'x')), StartsWith("-ERR the name"));
+}
+
+TEST_CASE_METHOD(SentinelScene, "Sentinel: an answer includes what the leader knew when the client asked",
+                 "[sentinel-fresh]") {
+  const ConnId client = client_of(kOther);
+  const protocol::Grant earlier{.sent_at = rig.now() - 1, .lease_us = rig.lease, .generation = 1};
+  rig.leader_answers = false;
+  CHECK(ask(client, "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster").empty());
+  from_leader(protocol::FrameType::grant, earlier);
+  CHECK(rig.read(client).empty());
+  SECTION("the leader answers") {
+    list(State::healthy, State::down);
+    protocol::Grant later = earlier;
+    later.sent_at = rig.subscriptions().back().sent_at;
+    from_leader(protocol::FrameType::grant, later);
+    CHECK(rig.read(client) == address_reply(kOwn));
+  }
+  SECTION("the leader is silent") {
+    rig.advance(50);
+    CHECK(rig.read(client) == address_reply(kOther));
+    rig.advance(kLease);
+    CHECK(ask(client, "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster") == address_reply(kOther));
+    CHECK_THAT(ask(client, "SENTINEL CKQUORUM mymaster"), StartsWith("-NOQUORUM"));
+  }
+}
+
+TEST_CASE_METHOD(SentinelScene, "Sentinel: only subscribers whose answer has changed are notified",
+                 "[sentinel-switch]") {
+  const uint16_t port = GENERATE(as<uint16_t>(), kOwn, kOwnSentinel);
+  const ConnId stays = subscriber_of(kOwn, "SUBSCRIBE +switch-master", port);
+  const ConnId moves = subscriber_of(kOther, "SUBSCRIBE +switch-master", port);
+  const ConnId by_pattern = subscriber_of(kOther, "PSUBSCRIBE [-+]sdown", port);
+  REQUIRE(ask(client_of(kOwn), "SENTINEL REPLICAS shop") == "*0\r\n");
+  list(State::healthy, State::down);
+  CHECK(reply_words(rig.read(moves)) ==
+        "*3 message +switch-master mymaster 127.0.0.1 7378 127.0.0.1 7379 "
+        "*3 message +switch-master shop 127.0.0.1 7378 127.0.0.1 7379");
+  CHECK_THAT(reply_words(rig.read(by_pattern)),
+             StartsWith("*4 pmessage [-+]sdown +sdown master mymaster 127.0.0.1 7378"));
+  list(State::healthy, State::recovering);
+  CHECK(rig.read(moves).empty());
+  list(State::healthy, State::healthy);
+  CHECK_THAT(rig.read(moves), Contains("mymaster 127.0.0.1 7379 127.0.0.1 7378"));
+  CHECK_THAT(reply_words(rig.read(by_pattern)), StartsWith("*4 pmessage [-+]sdown -sdown slave 127.0.0.1:7378"));
+  CHECK(rig.read(stays).empty());
+}
+
+TEST_CASE_METHOD(SentinelScene, "Sentinel: patterns on the data port get no events while nobody uses Sentinel") {
+  const ConnId application = subscriber_of(kOther, "PSUBSCRIBE *");
+  const ConnId watcher = subscriber_of(kOther, "PSUBSCRIBE *", kOwnSentinel);
+  list(State::healthy, State::down);
+  CHECK(rig.read(application).empty());
+  CHECK_THAT(rig.read(watcher), Contains("+switch-master"));
+}
+
+TEST_CASE_METHOD(SentinelScene, "Sentinel: it remembers only the most recent names") {
+  const ConnId client = client_of(kOwn);
+  for (size_t i = 0; i <= kMasterNamesMax; ++i) ask(client, concat("SENTINEL REPLICAS name", i));
+  ask(client, "SENTINEL REPLICAS \"two words\"");
+  const ConnId moves = subscriber_of(kOther, "SUBSCRIBE +switch-master");
+  list(State::healthy, State::down);
+  CHECK_THAT(rig.read(moves), Contains("mymaster ") && Contains("name1 ") && !Contains("name0 ") && !Contains("words"));
+}
+
+TEST_CASE_METHOD(SentinelScene, "Sentinel: a router that reaches no node names the others", "[sentinel-health]") {
+  const ConnId client = client_of(kOwn);
+  CHECK(rig.subscriptions().back().serves);
+  rig.accept_links(false);
+  rig.break_link(1);
+  rig.send(client, "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster\r\n");
+  CHECK(rig.read(client) == address_reply(kOther));
+  CHECK_FALSE(rig.subscriptions().back().serves);
+}
+
+TEST_CASE_METHOD(SentinelScene, "SentinelPort: says that it is a Sentinel, and serves no data") {
+  const ConnId client = client_of(kOther, kOwnSentinel);
+  CHECK_THAT(reply_words(ask(client, "HELLO 2")), StartsWith("*12") && Contains("mode sentinel modules"));
+  CHECK(reply_words(ask(client, "ROLE")) == "*2 sentinel *1 mymaster");
+  CHECK_THAT(ask(client, "INFO"),
+             Contains("redis_mode:sentinel\r\n") &&
+                 Contains("master0:name=mymaster,status=ok,address=127.0.0.1:7378,slaves=0,sentinels=2"));
+  CHECK(ask(client, "INFO replication") == "$0\r\n\r\n");
+  CHECK_THAT(reply_words(ask(client, "SENTINEL SENTINELS mymaster")), Contains("port 26380"));
+  for (const char* line : {"GET a", "PUBLISH a b", "CONFIG GET *", "CLIENT LIST", "MONITOR", "MULTI", "SYNC"}) {
+    CHECK_THAT(ask(client, line), StartsWith("-ERR unknown command") && Contains("Sentinel port"));
+  }
+  CHECK_THAT(ask(client, "SUBSCRIBE " + std::string(65, 'x')), StartsWith("-ERR a client of a Sentinel port"));
+  CHECK_THAT(ask(client, "PSUBSCRIBE *"), Contains("psubscribe"));
+  protocol::Published published;
+  published.channel = "news";
+  published.message = "secret";
+  rig.tell(1, published);
+  CHECK(rig.read(client).empty());
+}
+
+TEST_CASE("SentinelPort: sentinel-auth decides whether it needs the password, and the data port always does") {
+  const bool needs_password = GENERATE(true, false);
+  SentinelScene scene({{Setting::requirepass, "secret"}, {Setting::sentinel_auth, needs_password ? "yes" : "no"}});
+  const ConnId client = scene.client_of(SentinelScene::kOwn, SentinelScene::kOwnSentinel);
+  CHECK_THAT(scene.ask(client, "SENTINEL MASTERS"), StartsWith(needs_password ? "-NOAUTH" : "*1"));
+  CHECK(scene.ask(client, "AUTH secret") == "+OK\r\n");
+  CHECK_THAT(scene.ask(client, "SENTINEL MASTERS"), StartsWith("*1"));
+  CHECK_THAT(scene.ask(scene.client_of(SentinelScene::kOwn), "SENTINEL MASTERS"), StartsWith("-NOAUTH"));
+}
+
+TEST_CASE_METHOD(SentinelScene, "HandOver: a draining router names the others before it closes any client",
+                 "[sentinel-drain]") {
+  const ConnId subscriber = subscriber_of(kOwn, "SUBSCRIBE +switch-master");
+  const ConnId busy = client_of(kOwn);
+  const ConnId idle = client_of(kOwn);
+  const auto write = [&](ConnId client) {
+    rig.send(client, "SET a b\r\n");
+    const std::vector<test::Arrived> arrived = rig.requests(1);
+    REQUIRE(arrived.size() == 1);
+    rig.reply(1, arrived[0].header.id, "+OK\r\n");
+    CHECK(rig.read(client) == "+OK\r\n");
+  };
+  rig.router->request_stop({rig.now(), 0});
+  rig.turn();
+  CHECK_FALSE(rig.subscriptions().back().serves);
+  CHECK_THAT(rig.read(subscriber), Contains("mymaster 127.0.0.1 7379 127.0.0.1 7378"));
+  write(busy);
+  CHECK(is_open(busy));  // the other router would still send it here
+
+  list(State::down, State::healthy);
+  CHECK(ask(idle, "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster") == address_reply(kOther));
+  write(busy);
+  CHECK_FALSE(is_open(busy));
+  const ConnId late = client_of(kOwn);
+  write(late);
+  CHECK((is_open(late) && is_open(idle) && is_open(subscriber)));
+  CHECK_FALSE(rig.router->finished());
+
+  SECTION("the lease is over") { rig.advance(kLease); }
+  SECTION("the other router drains too") { list(State::down, State::down); }
+  CHECK(rig.transport.listeners().empty());
+  CHECK(rig.router->finished());
+}
+
+}  // namespace
+}  // namespace chainring::router
