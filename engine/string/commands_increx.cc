@@ -168,7 +168,7 @@ void increment_within_bounds(Call& call, const IncrexOptions& options) {
   const bool keeps =
       !asked.deadline || (old_deadline == kNoDeadline ? options.persists : options.only_without_deadline);
   const Millis deadline = keeps ? old_deadline : *asked.deadline;
-  if (keeps || deadline <= call.context.now) return Counter::store(call, key, value, deadline);
+  if (keeps || deadline <= call.context.expiry_time()) return Counter::store(call, key, value, deadline);
   // A new deadline has an op of its own, from which the keyspace event `expire` or `persist` follows.
   Counter::store(call, key, value, old_deadline);
   call.set_deadline(key, deadline);

@@ -19,6 +19,7 @@ NEWER = [
      "7.2, src/commands/command-getkeys.json: commands of one word are taken"),
     ({"bitcount", "bitpos"}, None, rb"ERR (syntax error|value is not an integer or out of range).*",
      "8.0, redis/redis#11734 and #12394: arguments are judged before the key"),
+    ({"bitcount"}, rb"ERR syntax error.*", None, "Valkey 8.0's release notes: BITCOUNT takes a start without an end"),
     ({"lpos"}, None, rb"ERR value is out of range, value must between .*", "7.2, src/t_list.c"),
     ({"zrank", "zrevrank"}, rb"ERR [Ww]rong number of arg.*", None, "7.2: WITHSCORE"),
     ({"object|encoding"}, rb"quicklist", rb"listpack", "7.2's release notes: small lists are listpacks"),
@@ -57,9 +58,21 @@ REDIS_8 = [
 ]
 reference_is_8 = False  # compare.py sets it
 
+# The commands on deadlines of fields follow Redis 8.8. Redis 8.0 and Valkey take no option after the fields, and they
+# have other texts and another order for the errors.
+_FIELD_COMMANDS = {"hexpire", "hpexpire", "hexpireat", "hpexpireat", "hgetex", "hsetex"}
+_ERROR = rb"(ERR|WRONGTYPE) .*"
+BEFORE_REDIS_8_8 = [
+    (_FIELD_COMMANDS, _ERROR, _ERROR, "It has other errors."),
+    (_FIELD_COMMANDS, rb"ERR (The `numfields` parameter|Parameter `numFields`|numfields should|wrong number).*", None,
+     "It takes no option after the fields."),
+]
+
 # What only the current Redis answers differently, in the same form.
 REDIS_8_8 = [
     ({"restore"}, None, rb"ERR DUMP payload version or checksum are wrong.*", "It takes a checksum of 0 as none."),
+    ({"delex"}, rb"ERR Key should be of string type.*", rb"WRONGTYPE .*", "Chainring has released this error code."),
+    ({"hsetex"}, rb"ERR unknown argument: NX.*", None, "It does not have Valkey's NX."),
 ]
 
 # What only the current Valkey answers differently, in the same form.
@@ -81,13 +94,16 @@ def _matches(pattern, reply):
 def stays(name, expected, got):
     """Whether this difference is one of these."""
     of_oracle = {"redis": REDIS_8_8, "valkey": VALKEY_9}.get(oracles.current, [])
+    if oracles.current != "redis":
+        of_oracle = of_oracle + BEFORE_REDIS_8_8
     return any(name in names and _matches(theirs, expected) and _matches(ours, got)
                for names, theirs, ours, _ in NEWER + OURS + (REDIS_8 if reference_is_8 else []) + of_oracle)
 
 
 def parts_ways(name, expected, got):
     """Whether one server has changed a key and the other has refused, so that what follows cannot be compared."""
-    return name in ("xsetid", "lrem", "lset", "restore") and expected[0] != got[0] and b"-" in (expected[0], got[0])
+    writes = name in ("xsetid", "lrem", "lset", "restore") or name in _FIELD_COMMANDS
+    return writes and expected[0] != got[0] and b"-" in (expected[0], got[0])
 
 
 def is_changed_in_8(name, request):

@@ -18,7 +18,7 @@ COMMAND(delex, "delex", "key [IFEQ value | IFNE value | IFDEQ digest | IFDNE dig
   .key_use = "RW delete variable_flags")
 COMMAND(delifeq, "delifeq", "key value", 3, kWrite | kFast, Routing::slot, .first_key = 1, .last_key = 1, .step = 1,
   .type = DataType::string, .group = Group::string, .since = "9.0.0", .complexity = "O(1)",
-  .summary = "Deletes a key when it holds this string.", .categories = "string", .key_use = "RW delete")
+  .summary = "Deletes a key when it holds this string.", .categories = "string", .key_use = "RM delete")
 COMMAND(digest, "digest", "key", 2, kReadonly | kFast | kLongWithString, Routing::slot, .first_key = 1, .last_key = 1,
   .step = 1, .type = DataType::string, .group = Group::string, .since = "8.4.0",
   .complexity = "O(N) where N is the length of the string",
