@@ -460,12 +460,26 @@ std::string hint_for_unknown(const CLI::App& app, const std::vector<std::string>
   return "";
 }
 
+// CLI11 quotes the arguments that it does not understand, and a URL among them may hold a password.
+std::string without_credentials(std::string text, const std::vector<std::string>& arguments) {
+  for (const std::string& argument : arguments) {
+    const size_t begin = argument.find("://"), end = argument.rfind('@');
+    if (end == std::string::npos || begin > end) continue;
+    const std::string credentials = argument.substr(begin, end - begin + 1);
+    for (size_t at = text.find(credentials); at != std::string::npos; at = text.find(credentials, at + 1)) {
+      text.replace(at, credentials.size(), "://");
+    }
+  }
+  return text;
+}
+
 Status usage_error(const CLI::App& app, const CLI::ParseError& error, const std::vector<std::string>& arguments) {
   const CLI::App& place = chosen(app);
   const bool unknown = dynamic_cast<const CLI::ExtrasError*>(&error) != nullptr ||
                        dynamic_cast<const CLI::RequiredError*>(&error) != nullptr;
-  return Status(ErrorCode::invalid_argument, concat(error.what(), unknown ? hint_for_unknown(place, arguments) : "",
-                                                    "\ntry: ", path_of(place), " --help"));
+  return Status(ErrorCode::invalid_argument,
+                concat(without_credentials(error.what(), arguments), unknown ? hint_for_unknown(place, arguments) : "",
+                       "\ntry: ", path_of(place), " --help"));
 }
 
 Result<Invocation> role_invocation(Role role, SettingOptions& options) {

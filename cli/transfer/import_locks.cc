@@ -13,7 +13,7 @@ constexpr size_t kImportedLockBytesMax = coordinator::kLockCommandBytesMax / 2;
 
 }  // namespace
 
-bool LockNames::has(std::string_view key) const { return protocol::is_lock_key(key, prefixes, patterns); }
+bool LockNames::has(std::string_view key) const { return protocol::is_lock_key(key, prefixes, placement); }
 
 bool fits_lock(std::string_view name, std::string_view string_value) {
   return name.size() <= coordinator::kLockKeyBytesMax && string_value.size() <= coordinator::kLockValueBytesMax;

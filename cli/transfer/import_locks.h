@@ -21,7 +21,7 @@ struct LockNames {
   [[nodiscard]] bool has(std::string_view key) const;
 
   std::vector<std::string> prefixes;
-  protocol::Placement patterns{};
+  protocol::Placement placement{};  // has the lock patterns, and the placement rules
 };
 
 // Whether the key of this record can be written as a lock. REQUIRES: it is the first record of the key.

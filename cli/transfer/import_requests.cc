@@ -8,7 +8,6 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "protocol/resp.h"
-#include "protocol/slot.h"
 
 namespace chainring::cli {
 namespace {
@@ -25,8 +24,8 @@ constexpr std::string_view kWritesKeys =
     "else redis.call('RESTORE', key, deadline, value, 'ABSTTL', 'REPLACE') end end";
 constexpr size_t kElementsPerRequest = 1024;  // even, so that a field stays with its value
 constexpr size_t kStringPieceBytes = size_t{512} << 10;
-constexpr size_t kShortStringBytes = 1024;              // with its key
-constexpr size_t kGatheredBytesMax = size_t{16} << 20;  // in memory, and in the file since the oldest
+constexpr size_t kGatheredKeyBytesMax = 1024;           // of its name and its value
+constexpr size_t kGatheredBytesMax = size_t{32} << 20;  // in memory, and in the file since the oldest
 constexpr std::string_view kLargeLocks = "keys with one of the lock-prefixes that are too large for a lock";
 
 std::string stream_id_text(const engine::RdbStreamId& id) { return concat(id.ms, '-', id.sequence); }
@@ -99,18 +98,15 @@ void ImportRequests::add(const RdbRecord& record, const ImportFile& file) {
       const bool is_string = record.value.type == ValueType::string;
       const size_t bytes = is_string ? record.value.text.size() : 0;
       if (!record.first || !record.last || bytes > kStringPieceBytes) return write_piece(record, file);
-      // An export has the keys of a slot in a row. Other files gain nothing from gathering other types than strings.
-      const Slot slot = protocol::slot_of(name_);
-      const bool is_in_a_row = std::exchange(last_slot_, slot) == slot;
       const size_t gathered_bytes = name_.size() + (is_string ? bytes : record.payload.size());
-      if ((is_string || is_in_a_row) && gathered_bytes <= kShortStringBytes) return gather(record, slot);
+      if (gathered_bytes <= kGatheredKeyBytesMax) return gather(record, slot_of_key());
       return write_whole(record, Check::no_error);
     }
     case RdbRecord::Kind::field_deadlines:
       fields_expire_ = true;
       if (lock_) merge_field_deadlines(record.value, *lock_);
       if (!writes_) return;
-      while (!by_slot_[protocol::slot_of(name_)].empty()) write_oldest_gathered();  // the hash may be among them
+      while (!by_slot_[slot_of_key()].empty()) write_oldest_gathered();  // the hash may be among them
       return write_field_deadlines(record.value, 1);
     case RdbRecord::Kind::function:
       end_key();

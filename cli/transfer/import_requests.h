@@ -4,8 +4,8 @@
 // goes in pieces; its length is checked and its deadline set behind the last one. A lock goes in one request, which
 // leaves a held one alone.
 //
-// Short strings are gathered by slot, 16 MiB of them at most: one MSET is one record for its chain, which more than
-// doubles the speed. Where placement rules say otherwise, the router splits it.
+// Small keys are gathered by slot, 32 MiB of them at most, and are written together by MSET or by a script. One request
+// is one record for its chain, and most of the cost of a small key is that of its record.
 //
 // Thread-safety: none. Pure.
 #pragma once
@@ -85,6 +85,7 @@ class ImportRequests {
 
   void begin_key(const engine::RdbRecord& record);
   void end_key();
+  [[nodiscard]] Slot slot_of_key() const { return options_.locks.placement.slot_of(name_); }
   void gather(const engine::RdbRecord& record, Slot slot);
   void write_oldest_gathered();
   void write_together(std::span<const GatheredKey> keys);
@@ -111,7 +112,6 @@ class ImportRequests {
   std::vector<std::string> by_slot_{kSlotCount};  // by slot: the encoded GatheredKeys; all are of `db_`
   std::deque<Gathered> gathered_;                 // the oldest first
   size_t gathered_bytes_ = 0;
-  std::optional<Slot> last_slot_;  // of the last key that came whole
 
   // Of the key at hand:
   std::string name_;

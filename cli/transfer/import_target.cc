@@ -34,13 +34,17 @@ Status be_the_only_import(RedisClient& router) {
   return {};
 }
 
-// A cluster of a release without lock patterns does not know the subcommand.
-Result<protocol::PlacementRules> lock_patterns(RedisClient& router) {
-  const Result<RedisReply> listed = router.command({"RING", "LOCKS", "LIST"});
-  if (!listed && listed.status().message().starts_with("ERR unknown subcommand")) return protocol::PlacementRules();
-  if (!listed) return listed.status();
+Result<protocol::PlacementRules> rules_and_lock_patterns(RedisClient& router) {
   std::vector<std::string> rules;
-  for (const RedisReply& pattern : listed->elements) rules.push_back(concat(protocol::kLockRuleMark, pattern.text));
+  for (const std::string kind : {"RULES", "LOCKS"}) {
+    const Result<RedisReply> listed = router.command({"RING", kind, "LIST"});
+    // A cluster of a release without lock patterns does not know the subcommand.
+    if (!listed && listed.status().message().starts_with("ERR unknown subcommand")) continue;
+    if (!listed) return listed.status();
+    for (const RedisReply& rule : listed->elements) {
+      rules.push_back(kind == "LOCKS" ? concat(protocol::kLockRuleMark, rule.text) : rule.text);
+    }
+  }
   return protocol::PlacementRules::compile(rules);
 }
 
@@ -53,11 +57,11 @@ Result<ImportTarget> ImportTarget::connect(const ClusterOptions& options) {
   const Result<RedisReply> prefixes = router->command({"CONFIG", "GET", "lock-prefixes"});
   if (!prefixes) return prefixes.status();
   if (prefixes->elements.size() != 2) return Status(ErrorCode::corrupt, "the router does not report its lock-prefixes");
-  Result<protocol::PlacementRules> patterns = lock_patterns(*router);
-  if (!patterns) return patterns.status();
+  Result<protocol::PlacementRules> rules = rules_and_lock_patterns(*router);
+  if (!rules) return rules.status();
   router->set_timeout(kRouterSilenceMax);  // commands for the whole cluster wait for a failover
   return ImportTarget(*std::move(router), {protocol::parse_lock_prefixes(prefixes->elements[1].text),
-                                           protocol::Placement(*std::move(patterns))});
+                                           protocol::Placement(*std::move(rules))});
 }
 
 Result<Millis> ImportTarget::time() {

@@ -45,6 +45,26 @@ TEST_CASE("parse_command_line: import takes paths, and export one file") {
   CHECK(contains(refused({"export", "a.rdb", "b.rdb"}), "try: chainring export --help"));
 }
 
+TEST_CASE("parse_command_line: import --from takes a URL, and no error shows its password") {
+  const auto from = [](const char* url) {
+    return parsed<ImportCommand>({"import", "--from", url}).from.value_or(RedisEndpoint());
+  };
+  const RedisEndpoint full = from("redis://ann:p%40:s/s@[::1]:7000/");
+  CHECK(concat(full.user, ' ', full.password, ' ', full.host, ' ', full.port) == "ann p@:s/s ::1 7000");
+  CHECK(from("valkey://old.example").port == 6379);
+  CHECK(from("redis://secret@old").password == "secret");
+  for (const char* url :
+       {"rediss://:secret@old", "redis://:secret@old/3", "redis://:secret@old:0", "redis://ann:secret",
+        "redis://:secret%@old", "redis://:secret@", ":secret@old", "redis://:secret@a;b"}) {
+    CHECK(contains(refused({"import", "--from", url}), "--from: "));
+    CHECK_FALSE(contains(refused({"import", "--from", url}), "secret"));
+  }
+  CHECK_FALSE(contains(refused({"import", "redis://:secret@old"}), "secret"));
+  CHECK_FALSE(contains(refused({"import", "--form=redis://:secret@old"}), "secret"));
+  CHECK(contains(refused({"import", "a.rdb", "--from", "redis://old"}), "excludes"));
+  CHECK(contains(refused({"import", "a.rdb", "--cut-over"}), "--from"));
+}
+
 TEST_CASE("parse_command_line: lock list, info and break take a name, a database and the cluster options") {
   CHECK(parsed<LockCommand>({"lock", "list"}).name == "*");
   CHECK(parsed<LockCommand>({"lock", "list", "lock:[ab]*"}).name == "lock:[ab]*");

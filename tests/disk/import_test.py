@@ -1,6 +1,7 @@
 """`chainring import` and `chainring export`, with files that a real redis-server has written."""
 
 import contextlib
+import gzip
 import os
 import pathlib
 import re
@@ -45,8 +46,10 @@ def stream_state(client, key):
 
 
 class Transfer(SharedCluster):
+    SERVER = RedisServer
+
     def setUp(self):
-        self.server = self.enterContext(RedisServer("--enable-debug-command", "yes", "--databases", "17",
+        self.server = self.enterContext(self.SERVER("--enable-debug-command", "yes", "--databases", "17",
                                                     "--repl-diskless-sync-delay", "0"))
         self.redis = self.enterContext(Client(self.server.port))
         self.ours = self.enterContext(Client(self.port))
@@ -57,14 +60,18 @@ class Transfer(SharedCluster):
         for command in ("FLUSHALL", "LOCK FLUSH", "FUNCTION FLUSH"):
             self.ours.call(*command.split())
 
-    def chainring(self, *words, status=0, port=None):
-        done = subprocess.run([BINARY, *words, "--host", "127.0.0.1", "--port", str(port or self.port)], text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=120, check=False)
-        self.assertEqual(done.returncode, status, done.stdout)
-        return done.stdout
+    def chainring(self, *words, status=0, port=None, stdin=b""):
+        done = subprocess.run(self.command_line(*words, port=port), input=stdin, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, timeout=120, check=False)
+        self.assertEqual(done.returncode, status, done.stdout.decode())
+        return done.stdout.decode()
+
+    def command_line(self, *words, port=None):
+        wait_for("the last import to be gone", lambda: self.ours.call("CLIENT", "GETNAME")
+                 or b"chainring-import" not in self.ours.call("CLIENT", "LIST"))
+        return [BINARY, *words, "--host", "127.0.0.1", "--port", str(port or self.port)]
 
     def load(self, *options, **how):
-        wait_for("the last import to be gone", lambda: b"chainring-import" not in self.ours.call("CLIENT", "LIST"))
         return self.chainring("import", self.file, *options, **how)
 
     def save(self, *commands):
@@ -112,15 +119,17 @@ class Import(Transfer):
                   ("FUNCTION", "LOAD", LIBRARY.format(2)))
         self.ours.pipeline([("SET", "lock:held", "old"), ("HSET", "lock:hash", "old", 1),
                             ("FUNCTION", "LOAD", LIBRARY.format(1))])
-        told = self.load()
+        self.assertRegex(self.load(status=1), "'lock:large' .* too large for a lock.*\nnothing was written")
+        self.assertEqual(self.ours.call("EXISTS", "same", "lock:free"), 0)
+        told = self.load("--skip-unsupported")
         for part in ("imported 1 key, 1 lock and 0 function libraries", "expired: 1 ('gone')", "locks that are held: 2",
                      "too large for a lock: 1 ('lock:large')", "functions exist: 1"):
             self.assertIn(part, told)
         self.assertIn(self.ours.call("TTL", "lock:free"), range(800, 1002))
         self.ours.call("MSET", "same", "old", "other", "old")
-        self.assertIn("the cluster has 2 keys", self.load(status=1))
+        self.assertIn("the cluster has 2 keys", self.load("--skip-unsupported", status=1))
         self.assertEqual(self.ours.call("GET", "same"), b"old")
-        self.load("--replace")
+        self.load("--replace", "--skip-unsupported")
         self.assertEqual(self.ours.call("MGET", "same", "other", "lock:held"), [b"new", b"old", b"old"])
         self.assertEqual(self.ours.pipeline([("HKEYS", "lock:hash"), ("FCALL", "answer", 0)]), [[b"old"], 2])
 
@@ -166,7 +175,36 @@ class Import(Transfer):
             self.assertRegex(self.load(status=1), r"the keys of \d+ slots are missing")
             self.assertIn(self.ours.call("DBSIZE"), range(1, 100))
             self.load(other, "--replace")
+            self.assertEqual(self.ours.call("DBSIZE"), 100)
+            self.file = old.directory
+            self.assertIn("imported 100 keys", self.load("--flush"))
         self.assertEqual(self.ours.call("DBSIZE"), 100)
+
+    def test_several_files_gzip_and_standard_input(self):
+        files = []
+        for name in ("a", "b", "c"):
+            self.save("FLUSHALL", f"DEBUG POPULATE 20000 {name}", "SELECT 2", f"SET {name} 1", "SELECT 0")
+            files.append(self.file.read_bytes())
+        packed = self.file.with_name("b.rdb.gz")
+        packed.write_bytes(gzip.compress(files[1][:999]) + gzip.compress(files[1][999:]))
+        self.assertIn("imported 60003 keys", self.load(packed, "-", stdin=gzip.compress(files[0])))
+        self.assertEqual(self.ours.pipeline([("DBSIZE",), ("SELECT", 2), ("DBSIZE",)]), [60000, "OK", 3])
+        whole = gzip.compress(files[0])
+        for damaged, why in ((whole[:-3], "cut short"), (whole[:-8] + bytes(8), "damaged"),
+                             (whole + b"more", "damaged")):
+            self.assertRegex(self.load("-", "--flush", stdin=damaged, status=1),
+                             f"standard input: .*gzip data is {why}.*\nnothing was written")
+        self.assertEqual(self.ours.call("DBSIZE"), 3)
+
+    def test_keys_of_unknown_types_are_refused_or_listed(self):
+        self.file = pathlib.Path(__file__).parents[1] / "engine/testdata/newer/redis-8.8.rdb"
+        self.assertRegex(self.load(status=1), "the key '(array|vectors)' .*--skip-unsupported.*\nnothing was written")
+        told = self.load("--skip-unsupported")
+        for part in ("'array' in database 0, which has an unsupported type: array", "does not have: 2 ("):
+            self.assertIn(part, told)
+        module = bytes.fromhex("f78182b6a985d6ad680d0201020000")
+        told = self.chainring("import", "-", "--flush", stdin=b"REDIS0010" + module + b"\0\1a\1b\xff" + bytes(8))
+        self.assertRegex(told, "note: skipped data of the module type '.{9}'.*\nimported 1 key")
 
     def test_a_second_import_at_a_time_is_refused(self):
         self.save("SET a 1")
@@ -204,6 +242,17 @@ class Export(Transfer):
                 first, second = self.ours.call("HTTL", key, "FIELDS", 2, "f", more[0])
                 self.assertIn(first, range(800, 1003), key)
                 self.assertEqual((second, self.ours.call("HLEN", key)), (-1, 1 + len(more) // 2))
+
+    def test_a_backup_goes_through_a_pipe_and_fencing_tokens_go_on_above_its_own(self):
+        with Cluster("--nodes", 1, "--copies", 1, "--coordinators", 1) as old, old.client() as client:
+            client.call("RING", "TOKENS", "ABOVE", self.ours.call("RING", "TOKENS") + 1000)
+            token, _ = client.call("LOCK", "ACQUIRE", "lock:a", "ann", "TTL", 600_000)
+            done = subprocess.run(self.command_line("export", "-", port=old.port), capture_output=True, timeout=120,
+                                  check=True, cwd=self.file.parent)
+        self.assertIn(b"exported 1 key to standard output", done.stderr)
+        self.assertEqual(list(self.file.parent.iterdir()), [])
+        self.assertIn("1 lock", self.chainring("import", "-", stdin=done.stdout))
+        self.assertGreater(self.ours.call("LOCK", "TOKEN", "lock:a", "ann"), token)
 
     def test_one_that_fails_leaves_the_old_file_and_nothing_else(self):
         self.ours.call("SET", "random", os.urandom(500_000))

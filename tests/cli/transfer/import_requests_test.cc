@@ -18,6 +18,7 @@ struct Requested {
     record.last = last;
     requests.add(record, {});
   }
+  void end() { requests.add(engine::RdbRecord(), {}); }
   void answer(int count, std::string_view reply) {
     for (int i = 0; i < count; ++i) REQUIRE(requests.on_reply(reply).ok());
   }
@@ -37,10 +38,11 @@ struct Requested {
 TEST_CASE("ImportRequests.add: a key that matches a lock pattern does not replace a held lock", "[lock-patterns]") {
   ImportOptions options;
   const auto patterns = protocol::PlacementRules::compile({concat(protocol::kLockRuleMark, "job:*")});
-  options.locks.patterns = protocol::Placement(*patterns);
+  options.locks.placement = protocol::Placement(*patterns);
   Requested run(options);
   run.piece("job:1", engine::ValueType::list, {"x"}, true, true);
   run.piece("other", engine::ValueType::list, {"x"}, true, true);
+  run.end();
   CHECK(run.sent.starts_with("RESTORE job:1 "));
   CHECK_FALSE(contains(run.sent.substr(0, run.sent.find("other")), "REPLACE"));
   run.answer(1, "-BUSYKEY Target key name already exists.\r\n");
@@ -77,26 +79,38 @@ TEST_CASE("ImportRequests.add: a long hash keeps its deadlines, and its database
 TEST_CASE("ImportRequests.add: other keys of a slot go in one script, before the deadlines of their fields") {
   Requested run;
   run.record.payload = "p";
-  for (const char* key : {"{a}1", "{a}2", "{a}3"}) run.piece(key, engine::ValueType::hash, {"f", "v"}, true, true);
-  CHECK(run.sent == "RESTORE {a}1 0 p ABSTTL REPLACE;");
+  for (const char* key : {"{a}1", "b", "{a}2"}) run.piece(key, engine::ValueType::hash, {"f", "v"}, true, true);
+  CHECK(run.sent.empty());
   run.record.kind = engine::RdbRecord::Kind::field_deadlines;
   run.record.value.elements = {"f"};
   run.record.value.deadlines = {500};
   run.requests.add(run.record, {});
-  CHECK(run.sent.ends_with("end 2 {a}2 {a}3 RESTORE p 0 RESTORE p 0;HPEXPIREAT {a}3 500 FIELDS 1 f;"));
-  run.answer(1, "+OK\r\n");
-  CHECK(run.requests.on_reply("-OOM no\r\n").message() == "'{a}2': OOM no");
+  CHECK(run.sent.ends_with("end 2 {a}1 {a}2 RESTORE p 0 RESTORE p 0;HPEXPIREAT {a}2 500 FIELDS 1 f;"));
+  CHECK(run.requests.on_reply("-OOM no\r\n").message() == "'{a}1': OOM no");
+}
+
+TEST_CASE("ImportRequests.add: keys are gathered by the slot that the placement rules give them") {
+  ImportOptions options;
+  options.locks.placement = protocol::Placement(*protocol::PlacementRules::compile({"bull:(*):**"}));
+  Requested run(options);
+  run.record.value.text = "v";
+  for (const char* key : {"bull:a:1", "bull:b:1", "bull:a:2"})
+    run.piece(key, engine::ValueType::string, {}, true, true);
+  run.end();
+  CHECK(run.sent == "MSET bull:a:1 v bull:a:2 v;MSET bull:b:1 v;");
 }
 
 TEST_CASE("ImportRequests.add: short strings of a slot go together, and the progress does not pass them before") {
   Requested run;
   run.record.value.text = "v";
-  run.record.payload = "p";
+  const std::string large(2000, 'p');
+  run.record.payload = large;
   for (const char* key : {"{a}1", "b", "{a}2"}) run.piece(key, engine::ValueType::string, {}, true, true);
   run.piece("c", engine::ValueType::set, {"x"}, true, true);
   run.record.offset = uint64_t{1} << 30;
   run.piece("d", engine::ValueType::set, {"x"}, true, true);
-  CHECK(run.sent == "RESTORE c 0 p ABSTTL REPLACE;MSET {a}1 v {a}2 v;MSET b v;RESTORE d 0 p ABSTTL REPLACE;");
+  CHECK(run.sent == concat("RESTORE c 0 ", large, " ABSTTL REPLACE;MSET {a}1 v {a}2 v;MSET b v;RESTORE d 0 ", large,
+                           " ABSTTL REPLACE;"));
   for (const uint64_t done : {0u, 0u, 1u, 4u}) {
     run.answer(1, "+OK\r\n");
     CHECK(run.requests.acknowledged().keys == done);

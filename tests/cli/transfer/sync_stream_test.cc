@@ -47,6 +47,18 @@ TEST_CASE("SyncStream.feed: a refusal, another protocol and a wrong checksum are
   CHECK(contains(error(kFirstLine + kMark), "wrong checksum"));
 }
 
+TEST_CASE("SyncStream.feed: a file that Redis announces by its size may be followed by commands") {
+  SyncStream stream(SyncStream::Sender::redis);
+  std::string file;
+  for (const char* bytes : {"\n\n$", "6\r", "\nab", "cd", "ef*1\r\n"}) {
+    REQUIRE_FALSE(stream.whole());
+    file += *stream.feed(bytes);
+  }
+  REQUIRE(stream.whole());
+  CHECK(file == "abcdef");
+  CHECK(stream.bytes_after() == "*1\r\n");
+}
+
 TEST_CASE("SyncStream.failure: is the line with which the stream ends") {
   SyncStream stream;
   REQUIRE(stream.feed(kFirstLine + exported_file()).ok());
