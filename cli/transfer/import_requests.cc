@@ -118,7 +118,7 @@ void ImportRequests::add(const RdbRecord& record, const ImportFile& file) {
       return select(0);
     case RdbRecord::Kind::unsupported:
       end_key();
-      return totals_.skip("keys of types that Chainring does not have", record.key);
+      return totals_.skip(kUnsupportedKeys, record.key);
     default:  // no command sets what the others say
       return;
   }

@@ -88,7 +88,13 @@ Status ImportTarget::flush() {
 }
 
 Status ImportTarget::raise_tokens(uint64_t bound) {
-  return bound == 0 ? Status() : run({"RING", "TOKENS", "ABOVE", concat(bound)});
+  if (bound == 0) return {};
+  Status raised = run({"RING", "TOKENS", "ABOVE", concat(bound)});
+  if (!raised.message().starts_with("ERR unknown subcommand")) return raised;
+  print_error("import",
+              "warning: the cluster has an earlier release, so its fencing tokens may be lower than those of the "
+              "exported cluster");
+  return {};
 }
 
 void ImportTarget::keep_alive() {

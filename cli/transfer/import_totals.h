@@ -12,6 +12,8 @@ inline constexpr size_t kShownNameBytesMax = 100;
 // The beginning of a key or another name, quoted and safe for a terminal.
 [[nodiscard]] std::string quoted_name(std::string_view name);
 
+inline constexpr std::string_view kUnsupportedKeys = "keys of types that Chainring does not have";
+
 struct ImportTotals {
   struct Skipped {
     uint64_t count = 0;

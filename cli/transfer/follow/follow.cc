@@ -88,14 +88,15 @@ class Follower {
       const Result<StreamPosition> end = old_.position();
       // The link decides for how long a server may be unreachable.
       if (!end && end.status().code() != ErrorCode::unavailable) return at_server(end.status());
-      if (Status replayed = replay_to(link, end ? *end : link.state().end); !replayed.ok()) return replayed;
-      const bool caught_up = end && io::read_mono() - begun <= kCaughtUpRoundMax;
+      const Result<bool> reached = replay_to(link, end ? *end : link.state().end);
+      if (!reached) return reached.status();
+      const bool caught_up = end && *reached && io::read_mono() - begun <= kCaughtUpRoundMax;
       if (caught_up && wanted) return {};
       if (caught_up && !std::exchange(asked, true)) {
         display_.end();
         print_now("caught up; the import keeps following the old server\nClose it for writes and cut over now? [y/N] ");
       }
-      if (!end && (wanted || !asked)) link.wait_beyond(reader_.fed(), kFollowPollEvery);
+      if (!end || !*reached) link.wait_beyond(reader_.fed(), kFollowPollEvery);
       if (wanted || !asked) continue;
       const PolledConsent::Answer answer = answer_.poll(kFollowPollEvery);
       if (answer == PolledConsent::Answer::input_ended) return no_answer_possible();
@@ -104,17 +105,20 @@ class Follower {
     }
   }
 
-  // Replays the stream up to `end`, and waits for the replies.
-  Status replay_to(ReplicaLink& link, const StreamPosition& end) {
+  // Replays the stream up to `end`, and waits for the replies. Returns false if `end` belongs to another stream
+  // than the link does. The link then either learns the new id when it reconnects, or fails.
+  Result<bool> replay_to(ReplicaLink& link, const StreamPosition& end) {
     const Micros begun = io::read_mono();
     for (Micros moved_at = begun;;) {
       const ReplicaLink::State state = link.state();
       if (!state.failure.ok()) return at_server(state.failure);
       report_resumptions(state.resumptions);
-      // With another id the offsets are not comparable. The link then either learns the new id, or fails.
-      if (state.end.id == end.id && reader_.fed() >= end.offset) return replay_.settle();
+      if (state.end.id != end.id || reader_.fed() >= end.offset) {
+        if (Status settled = replay_.settle(); !settled.ok()) return settled;
+        return state.end.id == end.id;
+      }
       const Micros now = io::read_mono();
-      if (interrupts_ && !interrupts_->wait(0)) return {ErrorCode::unavailable, "interrupted"};
+      if (interrupts_ && !interrupts_->wait(0)) return Status(ErrorCode::unavailable, "interrupted");
       if (interrupts_ && now - moved_at > kCutOverSilenceMax) {
         return at_server({ErrorCode::unavailable, "the end of its stream has not arrived"});
       }
@@ -169,8 +173,12 @@ class Follower {
     if (Status closed = old_.close(); !closed.ok()) return at_server(closed);
     const Result<StreamPosition> end = old_.position();
     if (!end) return at_server(end.status());
-    if (Status replayed = replay_to(link, *end); !replayed.ok()) return replayed;
-    return replay_.finish();
+    const Result<bool> reached = replay_to(link, *end);
+    if (!reached) return reached.status();
+    if (!*reached) return at_server({ErrorCode::unavailable, "it has restarted, or another server has replaced it"});
+    if (Status finished = replay_.finish(); !finished.ok()) return finished;
+    const Status still_closed = old_.check_closed();
+    return still_closed.ok() ? still_closed : at_server(still_closed);
   }
 
   // Returns what the operator has to know.

@@ -27,7 +27,9 @@ Status not_followed(std::string message) { return {ErrorCode::invalid_argument, 
 Result<RedisClient> connect_to_old_server(const RedisEndpoint& server) {
   Result<RedisClient> client = RedisClient::connect(server, kOldServerTimeout);
   if (client || client.status().code() != ErrorCode::invalid_argument) return client;
-  // The reply is not shown, because a server that does not know AUTH quotes its arguments.
+  const std::string_view reply = client.status().message();
+  if (reply.starts_with("DENIED") || reply.starts_with("ERR max number of clients")) return client;
+  // Other replies are not shown, because a server that does not know AUTH quotes its arguments.
   return Status(ErrorCode::permission_denied, "it refused the user or the password");
 }
 
@@ -113,6 +115,12 @@ std::vector<std::string> OldServer::config_set(uint64_t replicas, uint64_t lag) 
 Status OldServer::close() { return ask(config_set(kUnreachableReplicas, 1)).status(); }
 
 Status OldServer::reopen() { return ask(config_set(replicas_, lag_)).status(); }
+
+Status OldServer::check_closed() {
+  const Result<uint64_t> replicas = setting(kReplicasSetting);
+  if (!replicas || *replicas == kUnreachableReplicas) return replicas.status();
+  return {ErrorCode::unavailable, "it was opened for writes during the cut-over"};
+}
 
 std::string OldServer::reopen_command() const {
   const bool needs_password = !endpoint_.password.empty();

@@ -33,9 +33,11 @@ class OldServer {
   // Reads the settings that close() changes and reopen() restores.
   [[nodiscard]] Status read_settings();
   // Makes the server refuse writes until it is reopened or restarted. After an error it may be closed all the same.
-  // REQUIRES of these three: read_settings() has succeeded.
+  // REQUIRES of these four: read_settings() has succeeded.
   [[nodiscard]] Status close();
   [[nodiscard]] Status reopen();
+  // Fails if somebody has opened the server since close(), because it may then have newer writes.
+  [[nodiscard]] Status check_closed();
   // What reopen() does, as a command for a shell. It does not contain the password.
   [[nodiscard]] std::string reopen_command() const;
 

@@ -89,6 +89,10 @@ Status ReplayRequests::on_reply(std::string_view reply) {
   const Expected expected = std::move(expected_.front());
   expected_.pop_front();
   if (!reply.starts_with('-')) return {};
+  if (skip_unsupported_ && reply.starts_with("-ERR the type of the value is not supported")) {  // of RESTORE
+    totals_.skip(kUnsupportedKeys, expected.key);
+    return {};
+  }
   reply.remove_suffix(protocol::kLineEndBytes);
   return {ErrorCode::unavailable,
           concat("the cluster refused ", to_upper(expected.command), expected.key.empty() ? "" : " ",

@@ -80,6 +80,15 @@ TEST_CASE("ReplayRequests.add: locks get stand-ins, whose databases are followed
   CHECK(contains(run.add({"SORT s BY l:* STORE d"}), "reads Raft locks"));
 }
 
+TEST_CASE("ReplayRequests.on_reply: a value of an unknown type is skipped only on demand") {
+  for (const bool skips : {false, true}) {
+    Replayed run(skips);
+    run.add({"RESTORE j 0 payload"});
+    CHECK(run.requests.on_reply("-ERR the type of the value is not supported: array\r\n").ok() == skips);
+    CHECK(run.totals.skipped.contains(kUnsupportedKeys) == skips);
+  }
+}
+
 TEST_CASE("ReplayRequests.on_reply: an error names the command and its key", "[import-once]") {
   Replayed run;
   run.add({"SET a 1", "lpush l:a 1"});
