@@ -1,4 +1,5 @@
 // Strings where the transcripts of Redis 7.0 cannot say: ops, later commands, limits.
+#include "base/text.h"
 #include "engine/keyspace/entry.h"
 #include "engine/string/float_text.h"
 #include "tests/engine/session.h"
