@@ -37,7 +37,7 @@ std::vector<std::string_view> named_databases(CommandId id, std::span<const std:
 // PFCOUNT is logged when it has cached the count in the value.
 bool changes_data(const protocol::CommandSpec& spec) {
   if (spec.id == CommandId::pfcount) return true;
-  return spec.has(protocol::kWrite) && spec.routing != protocol::Routing::coordinator;
+  return spec.has(protocol::kWrite) && !spec.has(protocol::kLockCommand | protocol::kRingCommand);
 }
 
 }  // namespace

@@ -83,7 +83,7 @@ class Follower {
   // Returns when the import has caught up, and the operator wants the cut-over.
   Status follow(ReplicaLink& link) {
     print_now("the snapshot is imported; replaying the writes since then\n");
-    for (bool wanted = command_.cut_over, asked = false;;) {
+    for (bool wanted = command_.cut_over;;) {
       const Micros begun = io::read_mono();
       const Result<StreamPosition> end = old_.position();
       // The link decides for how long a server may be unreachable.
@@ -92,16 +92,16 @@ class Follower {
       if (!reached) return reached.status();
       const bool caught_up = end && *reached && io::read_mono() - begun <= kCaughtUpRoundMax;
       if (caught_up && wanted) return {};
-      if (caught_up && !std::exchange(asked, true)) {
+      if (caught_up && !std::exchange(asking_, true)) {
         display_.end();
         print_now("caught up; the import keeps following the old server\nClose it for writes and cut over now? [y/N] ");
       }
       if (!end || !*reached) link.wait_beyond(reader_.fed(), kFollowPollEvery);
-      if (wanted || !asked) continue;
+      if (wanted || !asking_) continue;
       const PolledConsent::Answer answer = answer_.poll(kFollowPollEvery);
       if (answer == PolledConsent::Answer::input_ended) return no_answer_possible();
       wanted = answer == PolledConsent::Answer::yes;
-      asked = answer != PolledConsent::Answer::no;
+      asking_ = answer == PolledConsent::Answer::none_yet;
     }
   }
 
@@ -124,6 +124,7 @@ class Follower {
       }
       if (now - begun > kCaughtUpRoundMax && display_.due(now)) {
         const auto behind = static_cast<int64_t>(std::max(end.offset, state.end.offset) - reader_.fed());
+        withdraw_question();
         display_.show(concat("replaying  ", bytes_text(behind), " behind"), now);
       }
       const uint64_t before = reader_.fed();
@@ -145,9 +146,15 @@ class Follower {
     return read.ok() || !added.ok() ? added : at_server(read);
   }
 
+  // Ends the line of the question. It is asked again when the import has caught up.
+  void withdraw_question() {
+    if (std::exchange(asking_, false)) print_now("\n");
+  }
+
   void report_resumptions(uint64_t count) {
     if (std::exchange(resumptions_, count) == count) return;
     display_.end();
+    withdraw_question();
     print_now("the link to the old server broke, and was resumed without loss\n");
   }
 
@@ -197,6 +204,7 @@ class Follower {
   Replay replay_;
   CommandReader reader_;  // its offsets are those of the old server
   PolledConsent answer_;
+  bool asking_ = false;  // the question is the last output, and has no answer yet
   ProgressDisplay display_;
   std::optional<Interrupts> interrupts_;  // from the cut-over on
   uint64_t resumptions_ = 0;              // that are reported
