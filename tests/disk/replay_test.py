@@ -125,6 +125,8 @@ class AppendOnly(Replaying):
         self.assertIn("import the whole directory", self.chainring("import", "-", stdin=base, status=1))
         self.chainring("import", "-", stdin=gzip.compress(base + increment))
         self.assertEqual(self.ours.call("KEYS", "*"), [b"b"])
+        next(self.file.glob("*.manifest")).unlink()
+        self.assertIn("lacks the manifest", self.load("--flush", status=1))
 
     def test_keys_and_locks_whose_ttl_has_passed_live_on_if_a_later_command_extends_it(self):
         log = [("SET", key, 1, "PXAT", 1000) for key in ("extended", "expired", "lock:extended", "lock:expired")]

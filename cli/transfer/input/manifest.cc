@@ -36,13 +36,22 @@ std::optional<ManifestLine> parse_manifest_line(std::string_view text) {
 }
 
 // A server writes a new manifest under a name that begins with "temp-", and then renames it.
-std::vector<std::filesystem::path> manifests_in(const std::filesystem::path& directory) {
+bool has_name_of_manifest(const std::filesystem::path& file) {
+  return file.extension() == ".manifest" && !file.filename().string().starts_with("temp-");
+}
+
+bool has_name_of_part(const std::filesystem::path& file) {
+  const std::string name = (file.extension() == ".gz" ? file.stem() : file.filename()).string();
+  return name.ends_with(".base.rdb") || name.ends_with(".base.aof") || name.ends_with(".incr.aof");
+}
+
+std::vector<std::filesystem::path> find_files(const std::filesystem::path& directory,
+                                              bool (*is_wanted)(const std::filesystem::path&)) {
   std::vector<std::filesystem::path> found;
   std::error_code error;
   for (std::filesystem::directory_iterator entry(directory, error), end; !error && entry != end;
        entry.increment(error)) {
-    const std::filesystem::path& path = entry->path();
-    if (path.extension() == ".manifest" && !path.filename().string().starts_with("temp-")) found.push_back(path);
+    if (is_wanted(entry->path())) found.push_back(entry->path());
   }
   return found;
 }
@@ -90,8 +99,13 @@ Result<std::vector<std::string>> files_of_manifest(const std::string& path) {
   if (!std::filesystem::is_directory(path, ignored)) {
     return path.ends_with(".manifest") ? read_manifest(path) : std::vector<std::string>();
   }
-  const std::vector<std::filesystem::path> manifests = manifests_in(path);
-  if (manifests.empty()) return std::vector<std::string>();
+  const std::vector<std::filesystem::path> manifests = find_files(path, has_name_of_manifest);
+  if (manifests.empty()) {
+    if (find_files(path, has_name_of_part).empty()) return std::vector<std::string>();
+    return in_file(
+        path, {ErrorCode::not_found,
+               "it has append-only files, but lacks the manifest that says which of them count; copy that file too"});
+  }
   if (manifests.size() == 1) return read_manifest(manifests.front());
   return in_file(path, {ErrorCode::invalid_argument, "it has several manifests; give those that you want by name"});
 }
@@ -99,13 +113,13 @@ Result<std::vector<std::string>> files_of_manifest(const std::string& path) {
 bool is_part_of_append_only_directory(const std::string& path) {
   std::error_code ignored;
   const std::filesystem::path file = std::filesystem::absolute(path, ignored);
-  const std::string name = (file.extension() == ".gz" ? file.stem() : file.filename()).string();
-  if (name.ends_with(".base.rdb") || name.ends_with(".base.aof") || name.ends_with(".incr.aof")) return true;
+  if (has_name_of_part(file)) return true;
   // After an upgrade from Redis 6, the base file keeps its old name.
-  return std::ranges::any_of(manifests_in(file.parent_path()), [&](const std::filesystem::path& manifest) {
-    const Result<std::vector<std::string>> listed = read_manifest(manifest);
-    return listed && std::ranges::count(*listed, file.string()) > 0;
-  });
+  return std::ranges::any_of(find_files(file.parent_path(), has_name_of_manifest),
+                             [&](const std::filesystem::path& manifest) {
+                               const Result<std::vector<std::string>> listed = read_manifest(manifest);
+                               return listed && std::ranges::count(*listed, file.string()) > 0;
+                             });
 }
 
 }  // namespace chainring::cli

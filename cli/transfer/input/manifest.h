@@ -16,7 +16,7 @@ namespace chainring::cli {
 [[nodiscard]] Result<std::vector<std::string>> parse_manifest(std::string_view text);
 
 // If `path` is a manifest, or a directory that has one, returns the paths of the files that it lists. Returns an empty
-// list for any other path.
+// list for any other path, but fails for an append-only directory that has lost its manifest.
 [[nodiscard]] Result<std::vector<std::string>> files_of_manifest(const std::string& path);
 
 // Whether the file is only one part of an append-only directory, judged by its name and by a manifest beside it.
