@@ -113,6 +113,8 @@ def is_changed_in_8(name, request):
         return True  # it refuses hexadecimal floating-point numbers
     if name == "xread":  # 7.0 refuses the id "+", which stands for the last entry
         return not reference_is_8 and b"+" in words
+    if name == "xreadgroup":  # Redis ignores CLAIM for the streams that follow one whose id is not ">"
+        return b"claim" in words and words[-1] == b">" and words[-2] != b">" and words[-3] != b"streams"
     if name == "command|getkeysandflags":  # the destination of SINTERSTORE has the flag OW instead of RW
         return reference_is_8 and b"sinterstore" in words
     # With a negative offset, 7.2 returns nothing, and 8.0 counts from the end of a large sorted set.

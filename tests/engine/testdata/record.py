@@ -49,6 +49,15 @@ def without_idle_times(reply):
     return re.sub(rb"(\*4\r\n\$\d+\r\n[^\r]+\r\n\$\d+\r\n[^\r]+\r\n):\d+", rb"\1:0", reply)
 
 
+def without_idempotence(reply):
+    """XINFO STREAM without the fields about idempotent XADD, which Chainring lacks."""
+    reply, fields = re.subn(rb"\$\d+\r\n(idmp|pids|iids)-\w+\r\n:\d+\r\n", b"", reply)
+    if fields == 0:
+        return reply
+    head, rest = reply.split(b"\r\n", 1)
+    return b"%s%d\r\n%s" % (head[:1], int(head[1:]) - fields * (1 if head[:1] == b"%" else 2), rest)
+
+
 def escape(reply):
     names = {10: "\\n", 13: "\\r", 92: "\\\\"}
     return "".join(names.get(b, chr(b) if 32 <= b < 127 else f"\\x{b:02x}") for b in reply)
@@ -62,6 +71,8 @@ def record(path, port):
         connection.sendall(command.encode() + b"\r\n")
         if command.lower().startswith("xpending "):
             return without_idle_times(read_reply(stream))
+        if command.lower().startswith("xinfo stream "):
+            return without_idempotence(read_reply(stream))
         return read_in_order(stream) if command.lower().split()[0] in UNORDERED else read_reply(stream)
 
     ask("flushall")
