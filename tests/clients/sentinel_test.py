@@ -8,7 +8,7 @@ import signal
 import unittest
 
 from harness import Client, Cluster, RedisError, free_base_port, wait_for
-from sentinel_clients.applications import APPLICATIONS, OPTIONS, Routers
+from sentinel_clients.applications import OPTIONS, Routers
 
 PATIENT = ("--lease-ms", 2000, "--heartbeat-ms", 400, "--request-timeout-ms", 10000)
 CLIENT_TIMEOUT_MS = 2000
@@ -24,12 +24,12 @@ def cluster_with(*options):
 class Sentinels(unittest.TestCase):
     def test_all_libraries_go_on_and_a_drain_gives_them_no_error(self):
         cluster, sentinel_port = cluster_with("--routers", 4, *OPTIONS)
-        with cluster, Routers(cluster, sentinel_port) as routers:
-            printed = routers.fail("drained", list(APPLICATIONS), CLIENT_TIMEOUT_MS)
+        with cluster, Routers(cluster, sentinel_port) as routers, routers.applications(CLIENT_TIMEOUT_MS) as runs:
+            # The first router to fail is also the applications' Sentinel, and a frozen one is the hardest to leave.
+            for incident in ("frozen", "killed", "drained"):
+                printed = routers.fail(incident, runs)  # it returns only when every application works again
             self.assertEqual([(name, line) for name, lines in printed.items() for line in lines
-                              if not line.startswith("pause")], [])
-            for incident in ("killed", "frozen"):  # fail() returns only when every application works again
-                routers.fail(incident, list(APPLICATIONS), CLIENT_TIMEOUT_MS)
+                              if line.startswith("error")], [])
 
     def test_the_workers_of_a_router_are_one_sentinel_and_nodes_are_none(self):
         cluster, sentinel_port = cluster_with("--routers", 2, "--workers", 2, "--sentinel-master-names", "shop,cache")

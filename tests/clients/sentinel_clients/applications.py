@@ -1,14 +1,14 @@
 """Runs the applications of this folder while a router fails. The tests and ./dev bench sentinel use it.
 
 Each application increments its own counter in a loop, through a client library that knows only the Sentinels. It prints
-"error TEXT" for each error that reaches it, and "pause MILLISECONDS" for each new longest time between two increments.
+"error TEXT" for each error that reaches it, and "pause MILLISECONDS" when 20 ms or more pass between two increments.
 """
 
 import contextlib
 import os
 import signal
 
-from harness import Client, RedisError, alive, wait_for
+from harness import Client, alive, wait_for
 from programs import Program
 
 PASSWORD = "sentinel-test"
@@ -46,15 +46,13 @@ class Routers:
         self.cluster = cluster
         self.ports = {name: port for name, (role, port) in cluster.endpoints().items() if role == "router"}
         self.sentinel_ports = {name: first_sentinel_port + int(name[1:]) - 1 for name in self.ports}
-        self.frozen = [cluster.process.pid]
 
     def __enter__(self):
         os.kill(self.cluster.process.pid, signal.SIGSTOP)
         return self
 
     def __exit__(self, *_):
-        for pid in self.frozen:
-            os.kill(pid, signal.SIGCONT)
+        os.kill(self.cluster.process.pid, signal.SIGCONT)
 
     def agreed_master(self):
         """The router that all name for this host, once each lists all the others. None before that."""
@@ -65,39 +63,43 @@ class Routers:
         named = {named_port(port) for port in self.ports.values()}
         return next((name for name, port in self.ports.items() if named == {port}), None)
 
-    def wait_for_increments(self, names, runs):
+    def wait_for_increments(self, runs):
         with logged_in(next(iter(self.ports.values()))) as client:
-            def counters():
-                values = client.pipeline([("GET", f"count:{name}") for name in names])
-                return [0 if isinstance(value, RedisError) else int(value or 0) for value in values]
+            def counter(name):
+                if runs[name].process.poll() is not None:
+                    raise AssertionError(f"{name} has exited: {runs[name].lines[-5:]}")
+                return int(client.call("GET", f"count:{name}") or 0)
 
-            for number, start in enumerate(counters()):
-                wait_for(f"{names[number]} to increment its counter",
-                         lambda n=number, s=start: counters()[n] >= s + INCREMENTS or runs[n].process.poll(), 60)
-                if runs[number].process.poll() is not None:
-                    raise AssertionError(f"{names[number]} has exited: {runs[number].lines[-5:]}")
+            for name, start in [(name, counter(name)) for name in runs]:
+                wait_for(f"{name} to increment its counter", lambda n=name, s=start: counter(n) >= s + INCREMENTS, 90)
 
-    def fail(self, incident, names, timeout_ms):
-        """Fails the router that the applications use. It is also the Sentinel that they ask first, which is the hardest
-        case for them. Returns the lines of each application, when all work again."""
-        victim = wait_for("the routers to agree", self.agreed_master)
-        order = sorted(self.ports, key=lambda name: name != victim)
+    @contextlib.contextmanager
+    def applications(self, timeout_ms, ask_master_first=True):
+        """Runs all applications, and yields them by name once they work."""
+        master = wait_for("the routers to agree", self.agreed_master)
+        order = sorted(self.ports, key=lambda name: (name == master) != ask_master_first)
         with contextlib.ExitStack() as stack:
-            runs = []
-            for name in names:
-                program, at_sentinel_port = APPLICATIONS[name]
+            runs = {}
+            for name, (program, at_sentinel_port) in APPLICATIONS.items():
                 ports = self.sentinel_ports if at_sentinel_port else self.ports
-                runs.append(stack.enter_context(Program(
+                runs[name] = stack.enter_context(Program(
                     os.path.join("sentinel_clients", program), name, PASSWORD=PASSWORD, TIMEOUT_MS=str(timeout_ms),
                     SENTINEL_PORTS=",".join(str(ports[router]) for router in order),
-                    SENTINEL_PASSWORD="" if at_sentinel_port else PASSWORD)))
-            self.wait_for_increments(names, runs)
-            pid = self.cluster.pid(victim)
-            del self.ports[victim]
-            os.kill(pid, INCIDENTS[incident])
-            if incident == "frozen":
-                self.frozen.append(pid)
-            else:
+                    SENTINEL_PASSWORD="" if at_sentinel_port else PASSWORD))
+            self.wait_for_increments(runs)
+            yield runs
+
+    def fail(self, incident, runs):
+        """Fails the router that the applications use. Returns what each has printed since, once all work again."""
+        victim = wait_for("the routers to agree", self.agreed_master)
+        before = {name: len(run.lines) for name, run in runs.items()}
+        pid = self.cluster.pid(victim)
+        del self.ports[victim]
+        os.kill(pid, INCIDENTS[incident])
+        try:
+            if incident != "frozen":
                 wait_for("the router to exit", lambda: not alive(pid))
-            self.wait_for_increments(names, runs)
-        return {name: run.lines for name, run in zip(names, runs)}
+            self.wait_for_increments(runs)
+        finally:
+            os.kill(pid, signal.SIGKILL)  # the pid is still its own, because `up` has not collected it
+        return {name: run.lines[before[name]:] for name, run in runs.items()}

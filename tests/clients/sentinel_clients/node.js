@@ -13,7 +13,9 @@ async function nodeRedis(RESP) {
     RESP,
     sentinelRootNodes: sentinels,
     nodeClientOptions: { password },
-    sentinelClientOptions: { password: sentinelPassword, pingInterval: timeout / 4, socket: { socketTimeout: timeout } },
+    sentinelClientOptions: {
+      password: sentinelPassword, pingInterval: timeout / 4, socket: { socketTimeout: timeout },
+    },
   });
   client.on('error', () => {}); // these concern connections, not commands
   await client.connect();
@@ -40,15 +42,11 @@ const connect = {
 async function main() {
   const client = await connect[name]();
   let last = null;
-  let longest = 0;
   for (;;) {
     try {
       await client.incr(`count:${name}`);
       const now = Date.now();
-      if (last !== null && now - last > longest) {
-        longest = now - last;
-        console.log(`pause ${longest}`);
-      }
+      if (last !== null && now - last >= 20) console.log(`pause ${now - last}`);
       last = now;
     } catch (error) {
       console.log(`error ${error.message}`);

@@ -26,7 +26,6 @@ function find_master(array &$ports, float $timeout): array {
 $ports = array_map('intval', explode(',', getenv('SENTINEL_PORTS')));
 $timeout = getenv('TIMEOUT_MS') / 1000;
 $last = null;
-$longest = 0;
 while (true) {
     try {
         [$host, $port] = find_master($ports, $timeout);
@@ -36,10 +35,7 @@ while (true) {
         if ($redis->incr("count:$argv[1]") === false) throw new RedisException((string) $redis->getLastError());
         $redis->close();
         $now = intdiv(hrtime(true), 1000000);
-        if ($last !== null && $now - $last > $longest) {
-            $longest = $now - $last;
-            echo "pause $longest\n";
-        }
+        if ($last !== null && $now - $last >= 20) echo 'pause ', $now - $last, "\n";
         $last = $now;
     } catch (RedisException $error) {
         echo "error {$error->getMessage()}\n";

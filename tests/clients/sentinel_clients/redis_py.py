@@ -14,14 +14,13 @@ def main():
         [("127.0.0.1", int(port)) for port in os.environ["SENTINEL_PORTS"].split(",")],
         sentinel_kwargs={"password": os.environ["SENTINEL_PASSWORD"] or None, "socket_timeout": TIMEOUT})
     client = sentinels.master_for("mymaster", password=os.environ["PASSWORD"], socket_timeout=TIMEOUT)
-    last, longest = None, 0
+    last = None
     while True:
         try:
             client.incr(f"count:{sys.argv[1]}")
             now = int(time.monotonic() * 1000)
-            if last is not None and now - last > longest:
-                longest = now - last
-                print(f"pause {longest}", flush=True)
+            if last is not None and now - last >= 20:
+                print(f"pause {now - last}", flush=True)
             last = now
         except redis.RedisError as error:
             print(f"error {error}", flush=True)

@@ -12,15 +12,11 @@ options.merge!(name: 'mymaster', sentinel_password: sentinel_password) if Redis:
 redis = Redis.new(options)
 
 last = nil
-longest = 0
 loop do
   begin
     redis.incr("count:#{ARGV[0]}")
     now = Process.clock_gettime(Process::CLOCK_MONOTONIC, :millisecond)
-    if last && now - last > longest
-      longest = now - last
-      puts "pause #{longest}"
-    end
+    puts "pause #{now - last}" if last && now - last >= 20
     last = now
   rescue Redis::BaseError => e
     puts "error #{e.message}"
