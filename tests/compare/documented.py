@@ -116,8 +116,8 @@ def is_changed_in_8(name, request):
     if name == "xreadgroup":  # Redis ignores CLAIM for the streams that follow one whose id is not ">"
         return b"claim" in words and words[-1] == b">" and words[-2] != b">" and words[-3] != b"streams"
     if name == "command|getkeysandflags":  # the destination of SINTERSTORE has the flag OW instead of RW
-        if oracles.current == "valkey" and (b"hsetex" in words or b"hgetex" in words):
-            return True  # their keys do not have the flag update
+        if oracles.current == "valkey" and {b"hsetex", b"hgetex", b"ifeq"} & set(words):
+            return True  # it gives their keys other flags than Redis does
         return reference_is_8 and b"sinterstore" in words
     # With a negative offset, 7.2 returns nothing, and 8.0 counts from the end of a large sorted set.
     offsets = [after for word, after in zip(words, words[1:]) if word == b"limit"]
