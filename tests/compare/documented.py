@@ -45,6 +45,7 @@ OURS = [
     ({"object|refcount"}, None, rb"1", "Values are not shared, so every value has one reference."),
     ({"object|encoding"}, rb"embstr|raw", rb"int", "A number is stored as one, however it was made."),
     ({"object|encoding"}, rb"skiplist", rb"listpack", "A sorted set stays as it is when SORT reads it."),
+    ({"object|encoding"}, rb"listpackex", rb"listpack", "A hash is converted only when a field gets a deadline."),
     ({"object|encoding"}, rb"raw", rb"embstr", "A short HyperLogLog is stored beside its key."),
     ({"scan", "sscan", "hscan", "zscan"}, None, rb"ERR invalid cursor.*", "A cursor is written in digits only."),
 ]
@@ -61,6 +62,7 @@ reference_is_8 = False  # compare.py sets it
 # The commands on deadlines of fields follow Redis 8.8. Redis 8.0 and Valkey take no option after the fields, and they
 # have other texts and another order for the errors.
 _FIELD_COMMANDS = {"hexpire", "hpexpire", "hexpireat", "hpexpireat", "hgetex", "hsetex"}
+_FIELDS_ONLY = {"httl", "hpttl", "hexpiretime", "hpexpiretime", "hpersist", "hgetdel"}  # they have no options
 _ERROR = rb"(ERR|WRONGTYPE) .*"
 BEFORE_REDIS_8_8 = [
     (_FIELD_COMMANDS, _ERROR, _ERROR, "It has other errors."),
@@ -72,11 +74,16 @@ BEFORE_REDIS_8_8 = [
 REDIS_8_8 = [
     ({"restore"}, None, rb"ERR DUMP payload version or checksum are wrong.*", "It takes a checksum of 0 as none."),
     ({"delex"}, rb"ERR Key should be of string type.*", rb"WRONGTYPE .*", "Chainring has released this error code."),
+    (_FIELD_COMMANDS, rb"ERR unknown argument: .*", rb"ERR unknown argument: .*", "It cuts the word at a NUL byte."),
     ({"hsetex"}, rb"ERR unknown argument: NX.*", None, "It does not have Valkey's NX."),
 ]
 
 # What only the current Valkey answers differently, in the same form.
 VALKEY_9 = [
+    ({"msetex"}, rb"ERR .*", rb"ERR (invalid numkeys value|wrong number of key-value pairs).*", "It has other errors."),
+    (_FIELDS_ONLY, _ERROR, _ERROR, "It has other errors."),
+    (_FIELDS_ONLY, None, rb"ERR Mandatory argument FIELDS .*", "It takes any word for FIELDS."),
+    ({"object|encoding"}, rb"hashtable", rb"listpackex", "It keeps deadlines of fields only in hash tables."),
     ({"scan"}, rb"ERR unknown type name .*", None, "It refuses a type that it does not know."),
     ({"evalsha", "evalsha_ro"}, rb"NOSCRIPT .*", rb"NOSCRIPT .*", "The error has a new text."),
     ({"eval", "eval_ro", "script|load"}, rb"ERR Could not find scripting engine .*", rb"ERR Unexpected engine .*",
@@ -102,7 +109,7 @@ def stays(name, expected, got):
 
 def parts_ways(name, expected, got):
     """Whether one server has changed a key and the other has refused, so that what follows cannot be compared."""
-    writes = name in ("xsetid", "lrem", "lset", "restore") or name in _FIELD_COMMANDS
+    writes = name in ("xsetid", "lrem", "lset", "restore") or name in {*_FIELD_COMMANDS, "hpersist", "hgetdel"}
     return writes and expected[0] != got[0] and b"-" in (expected[0], got[0])
 
 
