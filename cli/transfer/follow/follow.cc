@@ -20,8 +20,10 @@ namespace {
 
 constexpr Millis kFollowPollEvery = 50;
 // A round replays all that the old server had written when the round began. The cut-over is one more round, so the
-// import has caught up when a round takes no longer than this.
-constexpr Micros kCaughtUpRoundMax = 250 * kMicrosPerMilli;
+// import has caught up when a round is short. Over a slow network or on a busy cluster, rounds may never get that
+// short. A longer round is then accepted once rounds have stopped getting shorter.
+constexpr Micros kShortRoundMax = 250 * kMicrosPerMilli;
+constexpr Micros kSteadyRoundMax = 2 * kMicrosPerSecond;
 // So long the old server stays closed while the rest of its stream does not arrive.
 constexpr Micros kCutOverSilenceMax = 10 * kMicrosPerSecond;
 
@@ -83,6 +85,7 @@ class Follower {
   // Returns when the import has caught up, and the operator wants the cut-over.
   Status follow(ReplicaLink& link) {
     print_now("the snapshot is imported; replaying the writes since then\n");
+    Micros last_round = kSteadyRoundMax;
     for (bool wanted = command_.cut_over;;) {
       const Micros begun = io::read_mono();
       const Result<StreamPosition> end = old_.position();
@@ -90,7 +93,9 @@ class Follower {
       if (!end && end.status().code() != ErrorCode::unavailable) return at_server(end.status());
       const Result<bool> reached = replay_to(link, end ? *end : link.state().end);
       if (!reached) return reached.status();
-      const bool caught_up = end && *reached && io::read_mono() - begun <= kCaughtUpRoundMax;
+      const Micros round = io::read_mono() - begun;
+      const bool is_steady = round >= std::exchange(last_round, round) && round <= kSteadyRoundMax;
+      const bool caught_up = end && *reached && (round <= kShortRoundMax || is_steady);
       if (caught_up && wanted) return {};
       if (caught_up && !std::exchange(asking_, true)) {
         display_.end();
@@ -122,7 +127,7 @@ class Follower {
       if (interrupts_ && now - moved_at > kCutOverSilenceMax) {
         return at_server({ErrorCode::unavailable, "the end of its stream has not arrived"});
       }
-      if (now - begun > kCaughtUpRoundMax && display_.due(now)) {
+      if (now - begun > (asking_ ? kSteadyRoundMax : kShortRoundMax) && display_.due(now)) {
         const auto behind = static_cast<int64_t>(std::max(end.offset, state.end.offset) - reader_.fed());
         withdraw_question();
         display_.show(concat("replaying  ", bytes_text(behind), " behind"), now);
