@@ -81,6 +81,9 @@ REDIS_8_8 = [
 # What only the current Valkey answers differently, in the same form.
 VALKEY_9 = [
     ({"msetex"}, rb"ERR .*", rb"ERR (invalid numkeys value|wrong number of key-value pairs).*", "It has other errors."),
+    ({"getex"}, rb"ERR (value is not an integer|invalid expire time).*", None, "It checks the time before the key."),
+    ({"hsetex"}, rb"0", rb"ERR (value is not an integer|invalid expire time).*", "It checks NX and XX first."),
+    (_FIELD_COMMANDS, None, rb"ERR invalid expire time in .*", "It takes deadlines of fields beyond 2^46 ms."),
     (_FIELDS_ONLY, _ERROR, _ERROR, "It has other errors."),
     (_FIELDS_ONLY, None, rb"ERR Mandatory argument FIELDS .*", "It takes any word for FIELDS."),
     ({"object|encoding"}, rb"hashtable", rb"listpackex", "It keeps deadlines of fields only in hash tables."),
