@@ -155,7 +155,7 @@ TEST_CASE("Hold: a slot counts as purged when its removals are committed", "[hol
   scene.say(scene.client(), "SET a 1 PX 100");
   scene.acknowledge(successor, protocol::slot_of("a"), 1);
   tell_expiry_stop(scene, scene.now.wall + 200);
-  scene.pass(kSecond / 2);
+  scene.pass(kSecond / 3);  // less than a lease, after which the link to a silent successor is closed
   ask_purged(scene, router);
   CHECK(scene.replies(router).empty());
   scene.acknowledge(successor, protocol::slot_of("a"), 2);
