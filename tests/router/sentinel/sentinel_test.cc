@@ -20,7 +20,7 @@ struct SentinelScene {
   explicit SentinelScene(std::map<Setting, std::string> settings = {}) : rig(options_with(std::move(settings))) {
     rig.lease = kLease * kMicrosPerMilli;
     rig.publish(rig.table({1}));
-    rig.advance(200);
+    rig.advance(210);  // until just after a heartbeat
     list(State::healthy, State::healthy);
   }
   static test::RigOptions options_with(std::map<Setting, std::string> settings) {
@@ -203,7 +203,9 @@ TEST_CASE_METHOD(SentinelScene, "SentinelPort: says that it is a Sentinel, and s
 
 TEST_CASE("SentinelPort: sentinel-auth decides whether it needs the password, and the data port always does") {
   const bool needs_password = GENERATE(true, false);
-  SentinelScene scene({{Setting::requirepass, "secret"}, {Setting::sentinel_auth, needs_password ? "yes" : "no"}});
+  const std::map<Setting, std::string> settings = {{Setting::sentinel_auth, needs_password ? "yes" : "no"}};
+  SentinelScene scene(settings);
+  REQUIRE(scene.ask(scene.client_of(SentinelScene::kOwn), "CONFIG SET requirepass secret") == "+OK\r\n");
   const ConnId client = scene.client_of(SentinelScene::kOwn, SentinelScene::kOwnSentinel);
   CHECK_THAT(scene.ask(client, "SENTINEL MASTERS"), StartsWith(needs_password ? "-NOAUTH" : "*1"));
   CHECK(scene.ask(client, "AUTH secret") == "+OK\r\n");
