@@ -254,6 +254,9 @@ std::optional<Millis> parse_field_deadline(Call& call, size_t arg, int64_t unit_
     call.reply.error("ERR invalid expire time, must be >= 0");
     return std::nullopt;
   }
+  // Valkey has no such limit, and sends its replicas Unix times in milliseconds. These become our latest deadline.
+  const bool is_unix_millis = unit_ms == 1 && base != call.context.now;
+  if (is_unix_millis && at > kFieldDeadlineMax - base) return kFieldDeadlineMax;
   if (at > kFieldDeadlineMax / unit_ms || at * unit_ms > kFieldDeadlineMax - base) {
     call.invalid_expire();
     return std::nullopt;

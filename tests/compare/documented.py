@@ -42,6 +42,8 @@ OURS = [
     (_GETKEYS, None, rb"ERR Invalid .*", _CANNOT_RUN),
     ({"sort", "sort_ro"}, rb"ERR One or more scores can't be converted into double", None,
      "After one number that was out of range, Redis refuses all others until errno is set back."),
+    ({"hpexpireat", "hgetex", "hsetex"}, rb"ERR invalid expire time in .*", None,
+     "As in Valkey, a Unix time in milliseconds may lie after the year 4199."),
     ({"object|refcount"}, None, rb"1", "Values are not shared, so every value has one reference."),
     ({"object|encoding"}, rb"embstr|raw", rb"int", "A number is stored as one, however it was made."),
     ({"object|encoding"}, rb"skiplist", rb"listpack", "A sorted set stays as it is when SORT reads it."),

@@ -1,5 +1,7 @@
 """Arguments near the edges: what a parameter of a name and type is given."""
 
+import oracles
+
 LONG = b"long text " * 12  # longer than what the compact encodings take
 ODD = [b"", b"0", b"-1", b"x", b"\xff\r\n", b"nan", b"NX", b"COUNT", b"LIMIT", b"9223372036854775808", b"1.5", b"*"]
 WORDS = [b"a", b"b", b"c", b"d", b"e", b"1", b"2", b"3", b"10", b"-5", b"3.5", b"", b"A", b"\x00\xff\r\n\x80", b"a b",
@@ -97,6 +99,12 @@ def _string(own, name, random, before):
     return None
 
 
+def _hash(_, name, random, __):
+    if name == "unix-time-milliseconds" and oracles.current == "valkey":  # only it keeps times after the year 4199
+        return _mostly(random, [b"4102444800000", b"4102444900000"], [b"1", b"0", b"-1", b"x", b""], 0.2)
+    return None
+
+
 def _bitmap(own, name, random, _):
     if name == "encoding":
         return _mostly(random, BIT_TYPES[:9], BIT_TYPES[9:])
@@ -184,4 +192,5 @@ def _generic(own, name, random, _):
     return None
 
 
-_FAMILIES = {"string": _string, "bitmap": _bitmap, "zset": _zset, "stream": _stream, "geo": _geo, "generic": _generic}
+_FAMILIES = {"string": _string, "hash": _hash, "bitmap": _bitmap, "zset": _zset, "stream": _stream,
+             "geo": _geo, "generic": _generic}

@@ -46,7 +46,8 @@ TEST_CASE("HEXPIRE and its kin: errors") {
   CHECK(s.Line("hexpire h x fields 1 a") == "-ERR value is not an integer or out of range\r\n");
   CHECK(s.Line("hexpire h -1 fields 1 a") == "-ERR invalid expire time, must be >= 0\r\n");
   CHECK(s.Line("hexpire h 70368744178 fields 1 a") == "-ERR invalid expire time in 'hexpire' command\r\n");
-  CHECK(s.Line("hpexpireat h 70368744177664 fields 1 a") == "-ERR invalid expire time in 'hpexpireat' command\r\n");
+  CHECK(s.Line("hexpireat h 70368744178 fields 1 a") == "-ERR invalid expire time in 'hexpireat' command\r\n");
+  CHECK(s.Line("hpexpire h 70368744177663 fields 1 a") == "-ERR invalid expire time in 'hpexpire' command\r\n");
   CHECK(s.Line("hpexpireat h 70368744177663 fields 1 a") == "*1\r\n:1\r\n");
   CHECK(s.Line("hexpire h 10 foo 1 a") == "-ERR unknown argument: foo\r\n");
   CHECK(s.Line("hexpire h 10 fields 0 a") == "-ERR Parameter `numFields` should be greater than 0\r\n");
@@ -111,6 +112,8 @@ TEST_CASE("HEXPIRE, HGETEX, HSETEX: take the forms that Redis and Valkey send to
   CHECK(s.Line("hpttl h fields 2 ex b") == "*2\r\n:500\r\n:700\r\n");
   CHECK(s.Line("hgetex h fields 1 ex persist") == "*1\r\n$1\r\n1\r\n");
   CHECK(s.Line("HPEXPIREAT h 1000000000600 xx lt fields 2 ex b") == "*2\r\n:0\r\n:1\r\n");
+  CHECK(s.Line("HPEXPIREAT h 9223372036854775807 fields 1 b") == "*1\r\n:1\r\n");
+  CHECK(s.Line("hpexpiretime h fields 1 b") == "*1\r\n:70368744177663\r\n");
   CHECK(s.Line("hset h pxat 3") == ":1\r\n");
   CHECK(s.Line("hsetex h fields 1 b 2 pxat 1") == ":1\r\n");
   CHECK(s.Line("hmget h b pxat") == "*2\r\n$-1\r\n$1\r\n3\r\n");
