@@ -77,10 +77,12 @@ void restore_in_version(std::string_view input, uint16_t version) {
 
 }  // namespace
 
-// A payload without its version and its checksum, in both dialects.
+// A payload without its version and its checksum. The one form that Valkey writes differently is read in both dialects.
 void fuzz_restore(std::string_view input) {
   restore_in_version(input, engine::kRdbRedisVersionMax);
-  restore_in_version(input, engine::kRdbValkeyVersion);
+  if (input.starts_with(static_cast<char>(engine::kValkeyHashExpiring))) {
+    restore_in_version(input, engine::kRdbValkeyVersion);
+  }
 }
 
 // The records of a file, without its header and its end.

@@ -3,6 +3,7 @@
 #include <charconv>
 #include <fstream>
 #include <map>
+#include <numeric>
 #include <sstream>
 
 #include "base/text.h"
@@ -52,11 +53,12 @@ std::string with_version(std::string body, uint16_t version) {
   return body;
 }
 
-// All its keys are in one slot.
 struct Importer : Session {
-  static constexpr Slot kSlot[] = {5};
-
-  Importer() { slot = kSlot[0]; }
+  std::string saved() {
+    std::vector<Slot> all(kSlotCount);
+    std::iota(all.begin(), all.end(), Slot{0});
+    return saved_slots(database, all);
+  }
   std::string restore(std::string_view key, std::string_view payload, std::string_view deadline = "0") {
     return Run({"restore", key, deadline, payload, "absttl", "replace"});
   }
@@ -65,7 +67,11 @@ struct Importer : Session {
     if (!reply.starts_with('$')) return reply;
     return reply.erase(reply.size() - 2).erase(0, reply.find('\n') + 1);
   }
-  std::string describe(std::string_view key) { return bulk({"eval", newer_file("describe.lua"), "1", key}); }
+  std::string describe(std::string_view key) {
+    std::string description = bulk({"eval", newer_file("describe.lua"), "1", key});
+    REQUIRE_THAT(description, Catch::StartsWith("["));
+    return description;
+  }
   // Returns a line for each record that it cannot take.
   std::string import(std::string_view file) {
     std::string left_out;
@@ -111,7 +117,7 @@ TEST_CASE("RdbFileReader: the files of Redis 8.8 and Valkey 9.1 give what these 
     }
     CHECK(std::ranges::count(left_out, ':') == (server == "redis-8.8" ? 2 : 0));
     Importer restarted;
-    REQUIRE(load_slots(restarted.database, source_of(saved_slots(importer.database, Importer::kSlot))).ok());
+    REQUIRE(load_slots(restarted.database, source_of(importer.saved())).ok());
     for (const auto& [key, held] : held_by(server)) {
       if (!held.is_ours()) continue;
       CAPTURE(server, key);
@@ -281,7 +287,7 @@ TEST_CASE("load_slot_file: released entries keep their ranks, which the ops of o
   REQUIRE(head.restore("k", held_by("redis-8.8")["released"].payload) == "+OK\r\n");
   head.Line("xack k group 3-0 1-0");
   Importer restarted;
-  REQUIRE(load_slots(restarted.database, source_of(saved_slots(head.database, Importer::kSlot))).ok());
+  REQUIRE(load_slots(restarted.database, source_of(head.saved())).ok());
   CHECK(restarted.released("k") == "2@2 ");
 }
 
