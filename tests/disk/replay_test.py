@@ -65,6 +65,8 @@ def everything(client):
         for key, kind, value, deadline in zip(keys, types, values, deadlines):
             if kind == "set":
                 value = sorted(value)
+            elif kind == "string" and value.startswith(b"HYLL"):  # these bytes only cache the count
+                value = value[:8] + value[16:]
             elif kind == "hash":
                 value = dict(zip(value[::2], value[1::2]))
             elif kind == "stream":
