@@ -59,6 +59,8 @@ class Chain {
     replicate();
   }
 
+  [[nodiscard]] bool is_empty() const { return head_.database.memory_bytes() == 0; }
+
   // Every read gives the same at both.
   void compare_reads() {
     tail_.now = head_.now;
@@ -129,6 +131,7 @@ TEST_CASE("a member that applies the ops of random commands stays equal to the h
     INFO("seed " << seed);
     Chain chain(seed);
     for (int i = 0; i < 1500; ++i) chain.step();
+    for (int i = 0; i < 100 && chain.is_empty(); ++i) chain.step();  // FLUSHALL may have come last
     chain.compare_reads();
   }
 }
