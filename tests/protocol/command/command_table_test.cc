@@ -208,7 +208,10 @@ TEST_CASE("command_table: our own commands are marked by their version") {
                                                "hsetex",
                                                "httl",
                                                "increx",
-                                               "msetex"};
+                                               "msetex",
+                                               "xackdel",
+                                               "xdelex",
+                                               "xnack"};
   for (const CommandSpec& row : command_table()) {
     if (redis.contains(std::string(row.name))) continue;
     INFO(row.name);
