@@ -238,12 +238,11 @@ TEST_CASE("os.clock() goes on, so a loop on it ends") {
   CHECK(session.ask({"eval", kWait, "0"}, &pacer) == ":1\r\n");
 }
 
-TEST_CASE("a script may not wait for entries of a stream") {
+TEST_CASE("a script does not wait for entries of a stream") {
   ScriptSession session;
-  CHECK(session.eval("return redis.call('xread', 'block', 0, 'streams', 's', '$')")
-            .starts_with("-ERR xread command is not allowed with BLOCK option from scripts script: "));
+  CHECK(session.eval("return redis.call('xread', 'block', 0, 'streams', 's', '$')") == "$-1\r\n");
   CHECK(session.eval("return redis.call('XREADGROUP', 'GROUP', 'g', 'c', 'BLOCK', 'x', 'STREAMS', 's', '>')")
-            .starts_with("-ERR XREADGROUP command is not allowed with BLOCK option from scripts script: "));
+            .starts_with("-ERR timeout is not an integer or out of range script: "));
   CHECK(session.eval("return redis.call('xread', 'streams', 's', '$')") == "$-1\r\n");
 }
 
