@@ -39,7 +39,8 @@ if [[ ${1:-} == failover ]]; then
 fi
 if [[ ${1:-} == sentinel ]]; then
   tests/clients/install_libraries.sh >&2
-  NODE_PATH=$PWD/build/clients/node_modules PYTHONPATH=tests/cluster:tests/clients exec python3 bench/sentinel.py "${@:2}"
+  export NODE_PATH=$PWD/build/clients/node_modules
+  PYTHONPATH=tests/cluster:tests/clients exec python3 bench/sentinel.py "${@:2}"
 fi
 if [[ ${1:-} == page ]]; then
   PYTHONPATH=bench:tests/cluster:tests/page exec /usr/bin/python3 bench/page/cost.py

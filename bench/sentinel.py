@@ -1,6 +1,6 @@
 """./dev bench sentinel: what applications with Sentinel clients see when their router is drained, killed or frozen.
 
-Each application increments a counter every few milliseconds (tests/clients/sentinel_clients/). In every other round,
+Each application increments a counter in a loop (tests/clients/sentinel_clients/). In every other round,
 the router that fails is also the Sentinel that it asks first. Its pause is the longest time between two increments, and
 counts as 0 below 20 ms. The table has the median and the worst pause, and the errors that reached the application in
 all rounds together.

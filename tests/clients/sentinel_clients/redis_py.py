@@ -24,7 +24,6 @@ def main():
             last = now
         except redis.RedisError as error:
             print(f"error {error}", flush=True)
-        time.sleep(0.002)
 
 
 if __name__ == "__main__":
