@@ -35,8 +35,9 @@ TEST_CASE_METHOD(ImportScene, "Hold: it lasts through failovers, restarts, moves
   pass(2);
   world().start(head);
   wait([&] { return is_whole("key:0"); });
-  CHECK(ask(1, {{"RING", "ADD", hosts().name(hosts().nodes().back())}}).value().text == "OK");
-  pass(3);
+  const HostId leaving = member("key:1", 0);
+  REQUIRE(ask(1, {{"RING", "REMOVE", hosts().name(leaving)}}).value().text == "OK");
+  wait([&] { return hosts().node(leaving)->store().count_keys(protocol::kAllSlots) == 0; });
   // No coordinator runs for longer than the hold would last without a renewal.
   for (const HostId host : hosts().coordinators()) world().kill(host);
   pass(10);
