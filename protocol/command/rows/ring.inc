@@ -15,7 +15,7 @@ COMMAND(ring_coordinator, "ring|coordinator", "<ADD added_name host_and_port | R
   .complexity = "O(N) where N is the size of the log",
   .summary = "Adds a coordinator to the Raft group, or removes one.")
 COMMAND(ring_expiry, "ring|expiry", "<HOLD | CHECK | RESUME>", -3, kAdmin | kNoScript | kNoMulti | kRingCommand,
-  Routing::coordinator, .group = Group::ring, .since = "0.3.0", .complexity = "O(N) where N is the number of slots",
+  Routing::coordinator, .group = Group::ring, .since = "0.2.0", .complexity = "O(N) where N is the number of slots",
   .summary = "Keeps all keys from expiring while this connection to a router imports data.")
 COMMAND(ring_help, "ring|help", "", 2, kLoading | kStale | kRingCommand, Routing::coordinator, .group = Group::ring,
   .since = "0.1.0", .complexity = "O(1)", .summary = "Lists the subcommands.")
@@ -66,7 +66,7 @@ COMMAND(ring_table, "ring|table", "", 2, kAdmin | kNoScript | kRingCommand, Rout
   .since = "0.1.0", .complexity = "O(N) where N is the number of slots",
   .summary = "Returns the newest cluster map that a node has applied, as bytes for RING RECOVER.")
 COMMAND(ring_tokens, "ring|tokens", "[ABOVE token]", -2, kAdmin | kNoScript | kRingCommand, Routing::coordinator,
-  .group = Group::ring, .since = "0.3.0", .complexity = "O(1)",
+  .group = Group::ring, .since = "0.2.0", .complexity = "O(1)",
   .summary = "Returns an upper bound of the fencing tokens, or makes all later tokens greater than a number.")
 COMMAND(ring_weight, "ring|weight", "node weight", 4, kAdmin | kNoScript | kWrite | kRingCommand, Routing::coordinator,
   .group = Group::ring, .since = "0.1.0", .complexity = "O(N) where N is the number of slots",

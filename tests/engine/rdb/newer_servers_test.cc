@@ -127,7 +127,8 @@ TEST_CASE("RdbFileReader: the files of Redis 8.8 and Valkey 9.1 give what these 
   }
 }
 
-TEST_CASE("RESTORE: the payloads of Redis 8.8 and Valkey 9.1 give what these servers held, and so do ours") {
+TEST_CASE("RESTORE: the payloads of Redis 8.8 and Valkey 9.1 give what these servers held, and so do ours",
+          "[import-equal]") {
   for (const std::string_view server : {"redis-8.8", "valkey-9.1"}) {
     Importer importer;
     for (const auto& [key, held] : held_by(server)) {
@@ -172,7 +173,7 @@ TEST_CASE("RESTORE: only a payload of Redis 8 may lack its checksum") {
   }
 }
 
-TEST_CASE("RESTORE: type 22 is another hash in Valkey than in Redis") {
+TEST_CASE("RESTORE: type 22 is another hash in Valkey than in Redis", "[import-equal]") {
   Importer importer;
   std::string body = "\x16\x03";
   RdbWriter writer(body);
@@ -202,7 +203,8 @@ TEST_CASE("RdbFileReader: goes on behind the data of modules") {
   CHECK_FALSE(load_slots(importer.database, source_of(as_slot_file(5, "\x07\x01j" + json))).ok());
 }
 
-TEST_CASE("RdbFileReader: a key is loaded without the metadata of a module only if the module allows that") {
+TEST_CASE("RdbFileReader: a key is loaded without the metadata of a module only if the module allows that",
+          "[import-equal]") {
   const std::string optional = "\xf3\x01\x01\x83\x10\x00"s + module_items();
   const std::string required = "\xf3\x01\x00\x83\x10\x00"s + module_items();
   Importer importer;
@@ -270,7 +272,8 @@ TEST_CASE("RdbFileReader.aux: keeps a bounded number of short fields") {
   CHECK_FALSE(reader.aux(concat("field", kRdbKeptAuxFieldsMax + 1)).has_value());
 }
 
-TEST_CASE("DUMP: released entries keep their order, also beside a consumer with the name of their stand-in") {
+TEST_CASE("DUMP: released entries keep their order, also beside a consumer with the name of their stand-in",
+          "[import-equal]") {
   Importer importer;
   REQUIRE(importer.restore("k", held_by("redis-8.8")["released"].payload) == "+OK\r\n");
   importer.Run({"xgroup", "createconsumer", "k", "group", kRdbStandInPrefix});

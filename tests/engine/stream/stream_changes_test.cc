@@ -153,7 +153,8 @@ TEST_CASE("Stream: DUMP and RESTORE lose nothing of it") {
   }
 }
 
-TEST_CASE("Stream: a copy that is made while streams are written to, read and trimmed is exact at its end") {
+TEST_CASE("Stream: a copy that is made while streams are written to, read and trimmed is exact at its end",
+          "[copy-stream]") {
   const uint64_t seed = GENERATE(range<uint64_t>(1, 80));
   CAPTURE(seed);
   StreamHead f(seed);

@@ -85,7 +85,7 @@ TEST_CASE("XREADGROUP: CLAIM looks neither at young pending entries, nor again a
   CHECK(s.database.idle_since(protocol::slot_of("s"), "s", 0, "g") == s.now);
 }
 
-TEST_CASE("XREADGROUP: CLAIM finds an entry again that it has passed over") {
+TEST_CASE("XREADGROUP: CLAIM finds an entry again that it has passed over", "[undo-wakes]") {
   ClaimedStream s(3);
   s.Line("xreadgroup group g c streams s >");
   s.now += 10;

@@ -227,7 +227,7 @@ TEST_CASE("KeyWaiters: what a link or a slot leaves behind is forgotten, and own
   CHECK(world.call() == Called{5, 11});  // it came early, so it waits for an answer
 }
 
-TEST_CASE("KeyWaiters: who claims is called when a pending entry is idle enough, and not before") {
+TEST_CASE("KeyWaiters: who claims is called when a pending entry is idle enough, and not before", "[waiters-queue]") {
   World world;
   KeyWaiters::Wish wish{kPlace, 0, ValueType::stream, {"s"}, true, KeyWaiters::Claim{"g", 100}};
   REQUIRE(world.waiters.add({kLink, 1}, std::move(wish)));
