@@ -6,6 +6,9 @@ Interrupts::Interrupts() {
   sigemptyset(&stops_);
   sigaddset(&stops_, SIGINT);
   sigaddset(&stops_, SIGTERM);
+  // A process that was started by nohup has to outlive its terminal.
+  struct sigaction on_hangup{};
+  if (::sigaction(SIGHUP, nullptr, &on_hangup) == 0 && on_hangup.sa_handler != SIG_IGN) sigaddset(&stops_, SIGHUP);
   sigprocmask(SIG_BLOCK, &stops_, nullptr);
 }
 

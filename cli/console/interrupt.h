@@ -10,7 +10,7 @@ namespace chainring::cli {
 
 class Interrupts {
  public:
-  // From now on SIGINT and SIGTERM are blocked, and wait() notices them.
+  // From now on SIGINT, SIGTERM and SIGHUP are blocked, and wait() notices them.
   Interrupts();
   // Waits for this long. Returns false as soon as one of the signals has arrived, and on every later call.
   [[nodiscard]] bool wait(Micros how_long);

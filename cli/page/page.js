@@ -72,6 +72,8 @@ function findProblems(down) {
         'stop the processes, or the cluster serves again in half a minute'},
     pause_ms > 0 &&
       {what: `Clients are paused for ${duration(pause_ms)} more`, next: 'CLIENT UNPAUSE at a router ends that'},
+    status.expiry_held &&
+      {what: 'No key expires, because an import holds expiry', next: 'keys expire again when its process ends'},
     process.trouble && {what: [`At ${process.role} `, named(process.name), ': ', process.trouble]},
     ...status.suggestions.map(({what, next}) => ({what: `Suggestion: ${what}`, next})),
   ].filter(Boolean);

@@ -97,7 +97,10 @@ Status FileSurvey::read_commands(RdbEnd begin, const engine::RdbSource& source) 
 Status FileSurvey::take(const engine::RdbRecord& record) {
   using Kind = engine::RdbRecord::Kind;
   if (record.kind == Kind::key) return take_key(record);
-  if (record.kind == Kind::slot) slots.set(record.slot);
+  if (record.kind == Kind::slot) {
+    slots.set(record.slot);
+    token_bound = std::max(token_bound, kFirstGenerationTokenMax);  // the file of a node does not state a bound
+  }
   if (record.kind == Kind::note) noted.set(record.slot);
   if (record.kind == Kind::aux) take_aux(record.key, record.text);
   if (record.kind == Kind::module_aux && modules.size() < kNotedModulesMax) modules.insert(record.text);

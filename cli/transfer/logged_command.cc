@@ -69,6 +69,16 @@ Status unsupported_command(std::span<const std::string_view> words) {
                                                         : "add --skip-unsupported to leave such commands out")};
 }
 
+std::optional<size_t> replaced_key(const protocol::CommandSpec& spec, std::span<const std::string_view> words) {
+  const auto replaces = [&](size_t first_option) {
+    return std::ranges::any_of(words.subspan(first_option),
+                               [](std::string_view word) { return equals_ignoring_case(word, "replace"); });
+  };
+  if (spec.id == CommandId::rename || (spec.id == CommandId::copy && replaces(3))) return 2;
+  if (spec.id == CommandId::restore && replaces(4)) return 1;
+  return std::nullopt;
+}
+
 // A server turns `MAXLEN ~ n LIMIT m` into `MAXLEN = k LIMIT m`, and its replicas ignore the limit. It also keeps the
 // options for deduplication beside the id that it has chosen.
 void remove_replica_options(const protocol::CommandSpec& spec, std::vector<std::string_view>& words) {

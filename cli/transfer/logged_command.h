@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -31,6 +32,10 @@ struct LoggedCommand {
 
 // The error for a command of the kind `unsupported`.
 [[nodiscard]] Status unsupported_command(std::span<const std::string_view> words);
+
+// The position of the key that RENAME, COPY or RESTORE overwrites, if the command is one that does.
+[[nodiscard]] std::optional<size_t> replaced_key(const protocol::CommandSpec& spec,
+                                                 std::span<const std::string_view> words);
 
 // Removes the options of XADD and XTRIM that a client may not send, and that have no effect on the entries.
 void remove_replica_options(const protocol::CommandSpec& spec, std::vector<std::string_view>& words);

@@ -157,6 +157,7 @@ struct StatusSummary {
   Stop stop;
   std::optional<Loss> last_loss;  // the last time that slots restarted without their keys
   int64_t pause_ms = 0;           // the remaining time of CLIENT PAUSE
+  bool expiry_held = false;       // by an import
   std::vector<Quarantined> quarantine;
   std::vector<Problem> problems;
   std::vector<Suggestion> suggestions;
@@ -182,8 +183,8 @@ BOOST_DESCRIBE_STRUCT(StatusSummary::Problem, (), (kind, what, next))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Suggestion, (), (kind, what, next, rules))
 BOOST_DESCRIBE_STRUCT(StatusSummary, (),
                       (cluster_id, generation, version, leader, term, copies, wire_version, coordinators, members,
-                       routers, slots, load, hot_slots, reshard, locks, settings, stop, last_loss, pause_ms, quarantine,
-                       problems, suggestions))
+                       routers, slots, load, hot_slots, reshard, locks, settings, stop, last_loss, pause_ms,
+                       expiry_held, quarantine, problems, suggestions))
 
 // The reply to RING STATUS.
 struct StatusReport : StatusSummary {

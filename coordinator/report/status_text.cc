@@ -187,6 +187,7 @@ std::string settings_text(const StatusReport& report) {
     append_text(out, "clients are paused for ", report.pause_ms / 1000,
                 " s more; CLIENT UNPAUSE at a router resumes them\n");
   }
+  if (report.expiry_held) append_text(out, "no key expires, because an import holds expiry until its process ends\n");
   return out;
 }
 

@@ -214,6 +214,7 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
   facts.sees_redlock = redlock_.applies();
   facts.settings = state_.shared_settings().settings();
   facts.pause_ms = state_.shared_settings().pause_left(lock_time);
+  facts.expiry_held = state_.expiry_hold().held();
   facts.quarantined = state_.crashes().refused(lock_time);
   facts.stop = stop_status(ring_, leader_.seal_planner().reports());
   facts.moves = leader_.mover().progress();

@@ -146,6 +146,7 @@ StatusSummary status_summary(const RingState& ring, const StatusFacts& facts) {
     status.last_loss = {static_cast<int64_t>(loss.version), loss.slots, loss.last_member};
   }
   status.pause_ms = facts.pause_ms;
+  status.expiry_held = facts.expiry_held;
   for (const protocol::CrashReport& crash : facts.quarantined) {
     status.quarantine.push_back({crash.command, session::digest_text(crash.digest), crash.process, crash.left_ms});
   }

@@ -24,6 +24,7 @@ class ExpiryHoldTest(unittest.TestCase):
                 wait_for("the new node to head slots again", lambda: self.keys_at(cluster, "n1") > 0)
                 self.assertEqual(other.call("EXISTS", *KEYS), len(KEYS))
                 self.assertEqual(importer.call("RING", "EXPIRY", "CHECK"), "OK")
+                wait_for("the status to show the hold", lambda: (cluster.status() or {}).get("expiry_held"))
                 self.assertEqual(importer.call("PERSIST", KEYS[0]), 1)
                 self.assertEqual(importer.call("RING", "EXPIRY", "RESUME"), "OK")
                 self.assertEqual(other.call("KEYS", "*"), [KEYS[0].encode()])

@@ -179,6 +179,7 @@ class Import(Transfer):
             self.file = old.directory
             self.assertIn("imported 100 keys", self.load("--flush"))
         self.assertEqual(self.ours.call("DBSIZE"), 100)
+        self.assertGreaterEqual(self.ours.call("RING", "TOKENS"), 2**41)
 
     def test_several_files_gzip_and_standard_input(self):
         files = []

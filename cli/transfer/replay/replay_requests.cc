@@ -70,12 +70,26 @@ Status ReplayRequests::write(const LoggedCommand& command, std::span<const std::
   // The masters of a Redis Cluster all load the same libraries.
   if (spec.id == CommandId::function_load && words.size() == 3) words_.insert(words_.begin() + 2, "REPLACE");
   remove_replica_options(spec, words_);
+  if (skip_unsupported_) delete_replaced_key(command);
 
   const std::string_view key = key_positions_.empty() ? "" : words[key_positions_.front()];
   expected_.push_back({spec.name, std::string(key.substr(0, kShownNameBytesMax))});
   ++totals_.commands;
   send_(words_);
   return {};
+}
+
+// The value that replaces a key may be one that the import skips. The key must not keep its old value then.
+void ReplayRequests::delete_replaced_key(const LoggedCommand& command) {
+  const std::optional<size_t> position = replaced_key(*command.spec, words_);
+  if (!position) return;
+  const uint64_t own_db = db_;
+  const uint64_t db = command.databases.empty() ? db_ : command.databases.back();
+  if (*position != 1 && db == own_db && words_[*position] == words_[1]) return;
+  select(db);
+  expected_.push_back({"del", std::string(words_[*position].substr(0, kShownNameBytesMax))});
+  send_(std::array<std::string_view, 2>{"DEL", words_[*position]});
+  select(own_db);
 }
 
 void ReplayRequests::note_lock(const LoggedCommand& command, std::string_view lock) {
@@ -89,7 +103,9 @@ Status ReplayRequests::on_reply(std::string_view reply) {
   const Expected expected = std::move(expected_.front());
   expected_.pop_front();
   if (!reply.starts_with('-')) return {};
-  if (skip_unsupported_ && reply.starts_with("-ERR the type of the value is not supported")) {  // of RESTORE
+  const bool renames_skipped_key = expected.command.starts_with("rename") && reply.starts_with("-ERR no such key");
+  const bool restores_skipped_key = reply.starts_with("-ERR the type of the value is not supported");
+  if (skip_unsupported_ && (renames_skipped_key || restores_skipped_key)) {
     totals_.skip(kUnsupportedKeys, expected.key);
     return {};
   }

@@ -39,6 +39,7 @@ class ReplayRequests {
   };
 
   [[nodiscard]] Status write(const LoggedCommand& command, std::span<const std::string_view> words);
+  void delete_replaced_key(const LoggedCommand& command);
   void note_lock(const LoggedCommand& command, std::string_view lock);
 
   const LockNames& locks_;

@@ -89,6 +89,19 @@ TEST_CASE("ReplayRequests.on_reply: a value of an unknown type is skipped only o
   }
 }
 
+TEST_CASE("ReplayRequests.add: a skipped value still replaces the key that it is renamed or copied to") {
+  Replayed strict, skipping(true);
+  CHECK(skipping.add({"RENAME a b"}) == "DEL b;RENAME a b;");
+  CHECK(skipping.requests.on_reply(":1\r\n").ok());
+  CHECK(skipping.requests.on_reply("-ERR no such key\r\n").ok());
+  CHECK(skipping.totals.skipped.contains(kUnsupportedKeys));
+  CHECK(skipping.add({"COPY a a DB 2 REPLACE"}) == "SELECT 2;DEL a;SELECT 0;COPY a a DB 2 REPLACE;");
+  CHECK(skipping.add({"RESTORE a 0 payload REPLACE"}) == "DEL a;RESTORE a 0 payload REPLACE;");
+  CHECK(skipping.add({"RENAME a a", "COPY a b"}) == "RENAME a a;COPY a b;");
+  CHECK(strict.add({"RENAME a b"}) == "RENAME a b;");
+  CHECK_FALSE(strict.requests.on_reply("-ERR no such key\r\n").ok());
+}
+
 TEST_CASE("ReplayRequests.on_reply: an error names the command and its key", "[import-once]") {
   Replayed run;
   run.add({"SET a 1", "lpush l:a 1"});

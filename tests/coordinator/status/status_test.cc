@@ -62,7 +62,7 @@ TEST_CASE("status_report: the documented object, word for word") {
       R"("locks":{"count":2,"token":77,"waiters":0,"without_ttl":1,"protected_keys":0},)"
       R"("settings":[],"stop":{"state":"none","sealed":0,"saved":0,)"
       R"("on_one_disk":0,"missing":0,"keys":0,"bytes":0,"text":""},)"
-      R"("pause_ms":0,"quarantine":[],"problems":[{"kind":"coordinator_missing",)"
+      R"("pause_ms":0,"expiry_held":false,"quarantine":[],"problems":[{"kind":"coordinator_missing",)"
       R"("what":"coordinator c2 at 127.0.0.1:7302 does not answer: 1 of 2 are available, and 2 are needed",)"
       R"("next":"restart it; if its disk is lost, start it with an empty directory"}],"suggestions":[],)"
       R"("ranges":[{"first":0,"last":99,"epoch":1,"chain":["n1","n2","n3"],"next_epoch":2,"next_chain":["n1","n2"],)"
