@@ -66,6 +66,7 @@ void Router::turn(Now now, std::span<const NetEvent> events) {
   channels_.announce_listeners(now.mono);
   other_routers_.tick(now.mono);
   requests_.end_turn();
+  free_pages_.limit(clients_.facts().allocator, settings_.memory_budget(), now.mono);
   lock_waits_.tick(now.mono);
   links_.end_batches();
 }

@@ -8,6 +8,7 @@
 #pragma once
 
 #include "base/world/process.h"
+#include "router/free_pages.h"
 #include "router/requests.h"
 #include "router/route/leader_link.h"
 #include "router/sentinel/hand_over.h"
@@ -71,6 +72,7 @@ class Router final : public Process, private Links::Handler {
   bool links_opened_ = false;  // in this turn
   Micros stop_by_ = kNever;    // of a graceful shutdown
   Status outcome_;
+  FreePages free_pages_;
   ring::Table table_;
   session::Quarantine quarantine_;
 
