@@ -92,7 +92,12 @@ class Page(unittest.TestCase):
 
             client.call("CONFIG", "SET", "maxmemory", "16mb")
             names = itertools.count()
-            wait_for("OOM", lambda: client.pipeline([("SET", next(names), "v" * 100000)]) != ["OK"], every=0)
+
+            def is_refused():
+                return client.pipeline([("SET", next(names), "v" * 100000)]) != ["OK"]
+
+            # Writes that are still being acknowledged take memory too, so the first refusal may not last.
+            wait_for("a lasting OOM", lambda: all(is_refused() for _ in range(100)), every=0)
             self.told("#problems", "maxmemory is reached at")
             self.assertIn("Memory is full", page.text("#verdict"))
 

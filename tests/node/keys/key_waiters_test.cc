@@ -229,8 +229,9 @@ TEST_CASE("KeyWaiters: what a link or a slot leaves behind is forgotten, and own
 
 TEST_CASE("KeyWaiters: who claims is called when a pending entry is idle enough, and not before", "[waiters-queue]") {
   World world;
-  KeyWaiters::Wish wish{kPlace, 0, ValueType::stream, {"s"}, true, KeyWaiters::Claim{"g", 100}};
-  REQUIRE(world.waiters.add({kLink, 1}, std::move(wish)));
+  const bool added =
+      world.waiters.add({kLink, 1}, {kPlace, 0, ValueType::stream, {"s"}, true, KeyWaiters::Claim{"g", 100}});
+  REQUIRE(added);
   world.wait(2, {"s"}, ValueType::stream, true);
   world.idle_at = world.now + 500;
   world.waiters.tried_in_vain({kLink, 1}, kPlace);
