@@ -20,9 +20,10 @@ MemoryBudget node_budget(int64_t limit, int64_t data) {
   return {data, part_of(spare, 4), part_of(spare, 6), part_of(spare, 16), part_of(spare, 8)};
 }
 
+// Half of the spare memory is not assigned. It is for the requests and replies in flight, which have no limit.
 MemoryBudget router_budget(int64_t limit) {
   const int64_t spare = limit - kOtherProcessBaseBytes;
-  return {0, MemoryBudget::kUnlimited, part_of(spare, 3), part_of(spare, 8), part_of(spare, 8)};
+  return {0, MemoryBudget::kUnlimited, part_of(spare, 4), part_of(spare, 8), part_of(spare, 8)};
 }
 
 }  // namespace chainring
