@@ -9,7 +9,7 @@ namespace chainring::node {
 namespace {
 
 // A waiter's timer runs for no longer, because two things happen without an op: the time of keys may jump ahead of
-// the node's own clock, and a script that was given up is rolled back.
+// the node's own clock, and an aborted script is rolled back.
 constexpr Millis kIdleCheckMillisMax = 10'000;
 
 engine::ValueType awaited_type(const protocol::CommandSpec& command) {

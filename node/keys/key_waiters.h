@@ -8,7 +8,7 @@
 // that was called and does not come is passed over after kComesWithin, but keeps its position.
 //
 // XREADGROUP with CLAIM also waits for a pending entry to become idle enough. Such a waiter has a timer, which is set
-// anew whenever the pending entries of its stream may have changed.
+// again whenever the pending entries of its stream may have changed.
 //
 // Pure. Thread-safety: none; one owner. Limits: kWaitersMax.
 #pragma once

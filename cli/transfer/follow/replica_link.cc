@@ -16,7 +16,7 @@ namespace {
 
 constexpr Millis kLinkPollEvery = 50;  // also the pause between two connections
 constexpr Micros kAcknowledgeEvery = 100 * kMicrosPerMilli;
-// A server sends at least a PING every 10 s. Its own replicas also give up after 60 s.
+// A server sends at least a PING every 10 s. Its own replicas also time out after 60 s.
 constexpr Micros kLinkSilenceMax = 60 * kMicrosPerSecond;
 constexpr Micros kReconnectTimeMax = 60 * kMicrosPerSecond;
 constexpr int kSnapshotAttemptsMax = 3;

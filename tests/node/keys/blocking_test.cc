@@ -225,14 +225,23 @@ TEST_CASE("Node: a blocking command whose answer was lost waits again, by the ne
   CHECK(alone.heard(again) == Said{"turn 71"});
 }
 
+namespace {
+
+// Leaves the entry 1-1 of the stream `s` pending for the consumer `first` of the group `g`.
+void deliver_one_entry(Scene& scene, ConnId client) {
+  scene.say(client, "XGROUP CREATE s g $ MKSTREAM");
+  scene.say(client, "XADD s 1-1 f v");
+  scene.say(client, "XREADGROUP GROUP g first STREAMS s >");
+}
+
+}  // namespace
+
 TEST_CASE("Node: a reader with CLAIM wakes when an entry has been idle for long enough, or is released") {
   Alone alone;
   Scene& scene = alone.scene;
   const ConnId other = scene.client();
   const ConnId claims = scene.client();
-  scene.say(other, "XGROUP CREATE s g $ MKSTREAM");
-  scene.say(other, "XADD s 1-1 f v");
-  scene.say(other, "XREADGROUP GROUP g first STREAMS s >");
+  deliver_one_entry(scene, other);
   CHECK(scene.say(claims, "XREADGROUP GROUP g second BLOCK 0 CLAIM 300 STREAMS s >").empty());
   scene.advance(200'000);
   scene.say(other, "XCLAIM s g first 0 1-1");  // its idle time begins again
@@ -253,9 +262,7 @@ TEST_CASE("Node: a pending entry that is not in its stream any more does not kee
   Scene& scene = alone.scene;
   const ConnId other = scene.client();
   const ConnId claims = scene.client();
-  scene.say(other, "XGROUP CREATE s g $ MKSTREAM");
-  scene.say(other, "XADD s 1-1 f v");
-  scene.say(other, "XREADGROUP GROUP g first STREAMS s >");
+  deliver_one_entry(scene, other);
   CHECK(scene.say(claims, "XREADGROUP GROUP g second BLOCK 0 CLAIM 100 STREAMS s >").empty());
   scene.say(other, "XDEL s 1-1");
   scene.advance(110'000);
