@@ -8,6 +8,7 @@
 #include <set>
 
 #include "base/check.h"
+#include "base/hex_bytes.h"
 #include "base/text.h"
 
 namespace chainring::peer {
@@ -27,17 +28,6 @@ std::string hmac(std::string_view key, std::string_view label, std::span<const s
       HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), bytes, text.size(), digest.data(), &size);
   ASSERT(made != nullptr && size == digest.size(), "HMAC-SHA256 is always available");
   return std::string(digest.begin(), digest.end());
-}
-
-std::string to_hex(std::string_view bytes) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  for (const char byte : bytes) {
-    const auto value = static_cast<unsigned char>(byte);
-    text.push_back(kDigits[value >> 4]);
-    text.push_back(kDigits[value & 15]);
-  }
-  return text;
 }
 
 // Pinned: processes of one cluster derive the same secret.
@@ -80,7 +70,7 @@ std::vector<std::string> PeerSecrets::accepted() const {
 }
 
 std::string peer_proof(std::string_view secret, std::string_view side, std::span<const std::string> words) {
-  return to_hex(hmac(secret, side, words));
+  return hex_of_bytes(hmac(secret, side, words));
 }
 
 protocol::SecretMarks secret_marks(const Settings& settings) {
@@ -91,7 +81,7 @@ protocol::SecretMarks secret_marks(const Settings& settings) {
 
 std::string draw_nonce(const PeerSecrets& secrets, Random& random) {
   const std::vector<std::string> drawn = {concat(random.next()), concat(random.next())};
-  return to_hex(hmac(secrets.accepted().front(), "nonce", drawn)).substr(0, kNonceDigits);
+  return hex_of_bytes(hmac(secrets.accepted().front(), "nonce", drawn)).substr(0, kNonceDigits);
 }
 
 }  // namespace chainring::peer

@@ -1,5 +1,6 @@
 #include "cli/transfer/import_locks.h"
 
+#include "base/hex_bytes.h"
 #include "base/text.h"
 #include "cli/transfer/import_totals.h"
 #include "coordinator/locks/lock_commands.h"
@@ -35,15 +36,7 @@ Status too_large_for_lock(std::string_view name) {
                  "lock-prefixes or lock patterns, or add --skip-unsupported to leave the key out")};
 }
 
-std::string LockStandIns::name_for(std::string_view lock) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string name(kStandInPrefix);
-  for (const char character : lock) {
-    const auto byte = static_cast<unsigned char>(character);
-    append_text(name, kDigits[byte / 16], kDigits[byte % 16]);
-  }
-  return name;
-}
+std::string LockStandIns::name_for(std::string_view lock) { return concat(kStandInPrefix, hex_of_bytes(lock)); }
 
 void LockStandIns::remove(uint64_t db, std::string_view lock) {
   const auto found = locks_.find(std::string(lock));

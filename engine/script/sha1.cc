@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "base/check.h"
+#include "base/hex_bytes.h"
 
 namespace chainring::engine {
 
@@ -21,10 +22,7 @@ std::string sha1_hex(std::string_view text, const std::function<void()>& after_b
   EVP_DigestUpdate(context.get(), text.data(), text.size());
   std::array<unsigned char, SHA_DIGEST_LENGTH> digest{};
   EVP_DigestFinal_ex(context.get(), digest.data(), nullptr);
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string hex;
-  for (const unsigned char byte : digest) hex += {kDigits[byte >> 4], kDigits[byte & 15]};
-  return hex;
+  return hex_of_bytes(digest);
 }
 
 }  // namespace chainring::engine

@@ -54,11 +54,10 @@ std::string digest_of_string(Call& call, const Entry& entry) {
   TextScratch scratch;
   const std::string_view text = entry.text(scratch);
   const bool is_short = text.size() <= kBytesPerPace;
-  uint64_t hash = is_short ? XXH3_64bits(text.data(), text.size()) : hash_in_parts(call, text);
+  const uint64_t hash = is_short ? XXH3_64bits(text.data(), text.size()) : hash_in_parts(call, text);
   if (is_short) call.step(text.size());
-  std::string digits(kDigestDigits, '0');
-  for (auto digit = digits.rbegin(); hash != 0; hash >>= 4) *digit++ = "0123456789abcdef"[hash & 15];
-  return digits;
+  const std::string digits = hex(hash);
+  return std::string(kDigestDigits - digits.size(), '0') + digits;
 }
 
 }  // namespace chainring::engine

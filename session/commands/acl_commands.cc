@@ -2,7 +2,10 @@
 
 #include <openssl/evp.h>
 
+#include <span>
+
 #include "base/check.h"
+#include "base/hex_bytes.h"
 #include "protocol/command/command_docs.h"
 #include "session/commands/commands.h"
 
@@ -12,14 +15,11 @@ namespace {
 using protocol::CommandId;
 
 std::string sha256_of(std::string_view text) {
-  constexpr std::string_view kHex = "0123456789abcdef";
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
   unsigned int size = 0;
   const int made = EVP_Digest(text.data(), text.size(), digest.data(), &size, EVP_sha256(), nullptr);
   ASSERT(made == 1, "SHA-256 is always available");
-  std::string hex;
-  for (unsigned int i = 0; i < size; ++i) append_text(hex, kHex[digest.at(i) >> 4], kHex[digest.at(i) & 15]);
-  return hex;
+  return hex_of_bytes(std::span(digest).first(size));
 }
 
 void whoami(CommandContext& call) { call.reply.bulk(kDefaultUser); }
