@@ -1,5 +1,6 @@
 """Lock libraries on protected keys and on Raft locks, and the examples of docs/locks.md."""
 
+import itertools
 import os
 import re
 import subprocess
@@ -43,11 +44,16 @@ class Locks(LockTest):
     def test_the_status_notices_redlock_on_an_ordinary_key(self):
         routers = [self.connect(router) for router in self.ROUTERS]
         self.assertEqual(warnings(self.cluster, "Redlock"), [])
-        for attempt in range(10):
-            replies = [router.call("SET", "report", f"{attempt:032}", "NX", "PX", LONG_MS) for router in routers]
+        attempts = itertools.count()
+
+        # The leader counts only what a node adds after its first sample of that node, so the client keeps trying.
+        def try_to_acquire():
+            value = f"{next(attempts):032}"
+            replies = [router.call("SET", "report", value, "NX", "PX", LONG_MS) for router in routers]
             self.assertEqual(replies, ["OK", None, None])
             self.client.call("DEL", "report")
-        wait_for("the warning", lambda: warnings(self.cluster, "Redlock"))
+            return warnings(self.cluster, "Redlock")
+        wait_for("the warning", try_to_acquire)
 
     def test_the_examples_print_what_the_page_shows(self):
         run = subprocess.run([DEBIAN_PYTHON, "-"], input=blocks(PAGE, "python"), capture_output=True, text=True,
