@@ -39,6 +39,8 @@ class Activity {
   template <class Request>
   explicit Activity(const Request&&) = delete;
   explicit Activity(Applying what) : subject_(what == Applying::record ? "a record" : "a log entry") { enter(); }
+  // The same with a text of the caller's, which may change meanwhile. REQUIRES: it outlives this object.
+  explicit Activity(const char* applied) : subject_(applied) { enter(); }
   ~Activity() {
     std::atomic_signal_fence(std::memory_order_seq_cst);
     current_ = outer_;
@@ -53,7 +55,7 @@ class Activity {
     }
     return {};
   }
-  // "a record" or "a log entry" while one is being applied; otherwise empty.
+  // What is being applied, such as "a record" or "a log entry"; otherwise empty.
   [[nodiscard]] static std::string_view applying() {
     const bool applies = current_ != nullptr && current_->identify_ == nullptr;
     return applies ? static_cast<const char*>(current_->subject_) : "";

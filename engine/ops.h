@@ -7,6 +7,8 @@
 // An op is encoded as its code (u8), its database (u8), its key and its payload. The key and the payload are each a
 // varint length followed by the bytes. Numbers in a payload are encoded by ByteWriter.
 //
+// Nodes keep ops in their append-only logs, so a code never changes its meaning or its payload [log-format].
+//
 // Thread-safety: value types.
 #pragma once
 

@@ -32,13 +32,21 @@ void CoordinatorClient::on_event(const NetEvent& event) {
   if (link_.on_event(event, view_.now.mono, view_.identity) != peer::PeerLink::Change::up) return;
   heard();
   send_soon();
+  send_cut();
   // A new node takes the cluster id from the first coordinator that it reaches [cluster-identity].
   if (view_.identity.cluster_id == 0) view_.identity.cluster_id = link_.link().theirs().cluster_id;
 }
 
 void CoordinatorClient::on_grant(std::string_view payload) {
   const auto grant = decode<protocol::Grant>(payload);
-  if (grant && grant->member == view_.self) view_.lease.grant(*grant, view_.now);
+  if (!grant || grant->member != view_.self) return;
+  view_.lease.grant(*grant, view_.now);
+  old_logs_.set_wanted(grant->wants_logs);
+}
+
+void CoordinatorClient::send_cut() {
+  if (view_.cut.number() != 0 && !files_.is_final())
+    link_.link().send(protocol::FrameType::cut, protocol::CutNumber{view_.cut.number()});
 }
 
 bool CoordinatorClient::adopt_table(const protocol::TableMessage& message) {
@@ -106,8 +114,10 @@ void CoordinatorClient::tick(bool stopping) {
   }
   // The first heartbeat registers this process, and has to name the logs of earlier ones [log-noted-first].
   if (!link_.up() || !files_.has_listed() || files_.is_final()) return;
-  if (regular) files_.measure_room();
+  if (regular) files_.measure_room(append_log_.figures().bytes);
   if (files_.take_report_due()) send_soon();
+  if (append_log_.take_report_due()) send_soon();
+  if (old_logs_.take_report_due()) send_soon();
   if (store_.scripts.take_due()) send_soon();
   if (std::exchange(heartbeat_due_, false) || regular) send_heartbeat();
   Chains& chains = store_.chains();
@@ -145,6 +155,8 @@ void CoordinatorClient::send_heartbeat() {
   heartbeat.leaving = drain_.leaves();
   heartbeat.disk = files_.report();
   heartbeat.disk.ending = drain_.ending();
+  old_logs_.add_to(heartbeat.disk.old_logs);
+  heartbeat.log = append_log_.report();
   heartbeat.room = store_.memory.copy_room();
   heartbeat.silent_members = member_links_.silent_members();
   heartbeat.load = load();

@@ -5,9 +5,11 @@
 #pragma once
 
 #include "base/outage.h"
+#include "node/disk/append_log.h"
+#include "node/disk/drain.h"
+#include "node/disk/old_logs.h"
 #include "node/keys/moved_keys_check.h"
 #include "node/serve/accepted_links.h"
-#include "node/stop/drain.h"
 #include "node/transaction/leader.h"
 #include "peer/secret_marks_cache.h"
 
@@ -16,14 +18,17 @@ namespace chainring::node {
 class CoordinatorClient {
  public:
   CoordinatorClient(NodeView& view, Store& store, peer::CoordinatorLink& link, const MemberLinks& member_links,
-                    AcceptedLinks& accepted_links, SlotFiles& files, const Drain& drain,
-                    MovedKeysCheck& moved_keys_check, const TransactionLeader& transactions, Log& log)
+                    AcceptedLinks& accepted_links, SlotFiles& files, AppendLog& append_log, OldLogs& old_logs,
+                    const Drain& drain, MovedKeysCheck& moved_keys_check, const TransactionLeader& transactions,
+                    Log& log)
       : view_(view),
         store_(store),
         link_(link),
         member_links_(member_links),
         accepted_links_(accepted_links),
         files_(files),
+        append_log_(append_log),
+        old_logs_(old_logs),
         drain_(drain),
         moved_keys_check_(moved_keys_check),
         transactions_(transactions),
@@ -34,6 +39,7 @@ class CoordinatorClient {
   void tick(bool stopping);
   [[nodiscard]] Micros next_tick() const { return std::min(heartbeat_at_, link_.next_tick()); }
   void send_soon() { heartbeat_due_ = true; }  // the next tick() sends a heartbeat
+  void send_cut();                             // the view's cut number [one-cut]
   void give_up_lease() { view_.lease.give_up(); }
 
   void on_event(const NetEvent& event);  // REQUIRES: the link owns the connection
@@ -64,6 +70,8 @@ class CoordinatorClient {
   const MemberLinks& member_links_;
   AcceptedLinks& accepted_links_;
   SlotFiles& files_;
+  AppendLog& append_log_;
+  OldLogs& old_logs_;
   const Drain& drain_;
   MovedKeysCheck& moved_keys_check_;
   const TransactionLeader& transactions_;

@@ -34,6 +34,8 @@ Node::Node(Settings settings, Transport& transport, Random& random, Log& log, se
       log_(log),
       view_(std::move(settings), random, facts.incarnation),
       files_(view_, store_, log, facts.disk),
+      append_log_(view_, store_, log, facts.disk),
+      old_logs_(view_, store_, files_, log, facts.disk.get()),
       direct_clients_(view_, view_.settings, store_, requests_, channels_, info_, transport, random, log,
                       node_facts(std::move(facts), random)) {
   store_.apply_settings(view_.settings, log);
@@ -65,6 +67,7 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
   store_.memory.set_may_evict(may_change_values());
   if (store_.memory.evicts() && store_.database() != nullptr) store_.database()->note_time(view_.key_time());
   ++view_.turn;
+  if (append_log_.needs_marks() && view_.cut.tick(view_.key_time(), now.mono)) spread_cut();
   sessions_.begin_turn(now);
   const std::vector<ConnId> waiting_links = accepted_links_.take_waiting();
   direct_clients_.continue_walk();
@@ -85,7 +88,7 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
   accepted_links_.tick();
   copy_to_learners();
   check_rules();
-  files_.work();
+  work_on_disk();
   check_memory();
   coordinator_.tick(stopping_);
   direct_clients_.leader_requests().tick(coordinator_link_);
@@ -97,16 +100,16 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
     store_.defragmenter.work(*allocator, now.mono);
   }
   if (!store_.chains().broken().ok()) end(store_.chains().broken());
-  if (stopping_ && sessions_.count() == 0) finished_ = true;
+  if (stopping_ && sessions_.count() == 0 && !append_log_.is_closing()) finished_ = true;
 }
 
 Micros Node::next_wake() const {
   const Micros now = view_.now.mono;
-  Micros next =
-      std::min({coordinator_.next_tick(), direct_clients_.next_tick(), requests_.next_tick(), next_expiry(),
-                drain_.next_tick(), files_.next_tick(), accepted_links_.next_tick(), member_links_.next_tick(),
-                transactions_.next_tick(), channels_.next_tick(), router_requests_.next_give_up(),
-                store_.chains().next_message_at(), store_.blocking.waiters().next_call()});
+  Micros next = std::min({coordinator_.next_tick(), direct_clients_.next_tick(), requests_.next_tick(), next_expiry(),
+                          drain_.next_tick(), files_.next_tick(), append_log_.next_tick(), old_logs_.next_tick(),
+                          accepted_links_.next_tick(), member_links_.next_tick(), transactions_.next_tick(),
+                          channels_.next_tick(), router_requests_.next_give_up(), store_.chains().next_message_at(),
+                          store_.blocking.waiters().next_call()});
   if (view_.table.has_ranges()) next = std::min(next, store_.eviction.next_work(now));
   if (!files_.is_at_work()) next = std::min(next, store_.defragmenter.next_work());
   if (copying_goes_on_) next = std::min(next, std::max(copy_rate_.next(now), copy_pace_.next(now)));
@@ -119,6 +122,7 @@ void Node::request_stop(Now now) {
   view_.now = now;
   if (drain_.has_begun()) return;
   drain_.begin();
+  append_log_.keep_files();
   coordinator_.send_soon();  // the heartbeat carries the request to leave
   check_drain();
 }
@@ -129,6 +133,8 @@ void Node::check_drain() {
   if (step == Drain::Step::final_save) begin_final_save();
   if (step != Drain::Step::exit) return;
   stopping_ = true;
+  old_logs_.stop();
+  append_log_.close();
   if (outcome_.ok()) outcome_ = files_.outcome();
   log_.info("stopping: closing client connections");
   transport_.stop_listening();
@@ -142,6 +148,8 @@ void Node::begin_final_save() {
   transactions_.abort_all();
   store_.executions.abort_all();
   store_.chains().membership().stop_for_good();
+  old_logs_.stop();
+  append_log_.close();
   files_.begin_final_save();
 }
 
@@ -149,7 +157,8 @@ Status Node::health(Now now) const {
   if (stopping_ || files_.is_final()) return Status(ErrorCode::unavailable, "this node is stopping");
   if (view_.table.version() == 0)
     return Status(ErrorCode::unavailable, "this node has no cluster map yet: the coordinators have no leader");
-  if (files_.is_loading()) return Status(ErrorCode::unavailable, "this node is loading its slots");
+  if (files_.is_loading() || old_logs_.is_loading())
+    return Status(ErrorCode::unavailable, "this node is loading its slots");
   if (!view_.lease.valid(now.mono)) return Status(ErrorCode::unavailable, "this node has no lease");
   return sessions_.limits().health(now);
 }
@@ -178,6 +187,7 @@ void Node::on_event(const NetEvent& event) {
 }
 
 void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId via, const protocol::Frame& frame) {
+  if (frame.type == protocol::FrameType::cut) return hear_cut(frame.payload);
   if (ChannelBroker::handles(frame.type)) return channels_.on_frame(peer.incarnation, via, frame);
   if (TransactionManager::handles(frame.type)) {
     if (from != kNoMember) transactions_.on_frame(via, frame.type, frame.payload);
@@ -190,9 +200,30 @@ void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId v
   if (!taken.ok()) log_.warning(concat("from node ", peer.id, ": ", taken.message()));
 }
 
+void Node::hear_cut(std::string_view payload) {
+  const auto heard = decode<protocol::CutNumber>(payload);
+  if (heard && view_.cut.hear(heard->number, view_.now.mono)) spread_cut();
+}
+
+// The number has risen. It has to be in the log and on all links before anything else is [one-cut].
+void Node::spread_cut() {
+  append_log_.write_mark();
+  member_links_.send_cut();
+  coordinator_.send_cut();
+}
+
+void Node::work_on_disk() {
+  files_.work();
+  old_logs_.work();
+  append_log_.work();
+  store_.memory.set_waits_for_disk(append_log_.brakes());
+  store_.prepared.set_waits_for_disk(append_log_.brakes());
+}
+
 void Node::on_coordinator_frame(const protocol::Frame& frame) {
   // A leader that can grant no lease may still send this one.
   if (frame.type == protocol::FrameType::status) return sessions_.facts().on_status(frame.payload, view_.now.mono);
+  if (frame.type == protocol::FrameType::cut) return hear_cut(frame.payload);
   if (files_.is_final()) return;
   coordinator_.heard();
   switch (frame.type) {
@@ -241,8 +272,10 @@ void Node::apply_table(const protocol::TableMessage& message) {
   }
   transactions_.follow_table();
   files_.follow_table();
+  old_logs_.follow_table();
   if (Status applied = store_.apply_table(view_.table, view_.self, view_.lease.number(view_.now.mono)); !applied.ok())
     return end(std::move(applied));
+  append_log_.follow_table();
   direct_clients_.forget_keys_elsewhere();
   sessions_.overrides().adopt_lock_prefixes(message.lock_prefixes, view_.settings, log_);
   moved_keys_check_.follow(view_.table);
@@ -351,6 +384,7 @@ void Node::call_waiters() {
 void Node::continue_executions() {
   if (store_.busy.any() && !view_.serving()) store_.executions.abort_all();
   store_.executions.resume();
+  append_log_.copy();
   for (const ConnId link : member_links_.take_closed()) {
     transactions_.link_closed(link);
     channels_.link_closed(link);

@@ -40,7 +40,10 @@ class Node final : public Process, private PeerFrameHandler {
   // For simulations, whose values are small: changes go in pieces of this size [short-records].
   void set_piece_bytes(size_t bytes) { store_.prepared.set_piece_bytes(bytes); }
 
+  void set_log_waiting_bytes(uint64_t bytes) { append_log_.set_waiting_bytes_max(bytes); }  // [log-brakes]
+
   // For checkers.
+  [[nodiscard]] const AppendLog& append_log() const { return append_log_; }
   [[nodiscard]] const Store& store() const { return store_; }
   [[nodiscard]] const NodeLease& lease() const { return view_.lease; }
   [[nodiscard]] MemberId self() const { return view_.self; }
@@ -52,6 +55,10 @@ class Node final : public Process, private PeerFrameHandler {
   // ---- life
   void on_event(const NetEvent& event);
   void on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId via, const protocol::Frame& frame) override;
+  void hear_cut(std::string_view payload);
+  void spread_cut();
+  void work_on_disk();
+  [[nodiscard]] bool saves_or_loads() const { return files_.is_at_work() || old_logs_.is_loading(); }
   void continue_executions();
   void call_waiters();
   void check_drain();
@@ -80,6 +87,8 @@ class Node final : public Process, private PeerFrameHandler {
   ReplyFrames reply_frames_{transport_};
   const InfoSource info_ = [this](std::string_view section, session::InfoWriter& out) { metrics_.info(section, out); };
   SlotFiles files_;
+  AppendLog append_log_;
+  OldLogs old_logs_;
   DirectClients direct_clients_;
   peer::CoordinatorLink coordinator_link_{transport_, random_, log_, view_.settings};
   MemberLinks member_links_{view_, store_, *this, transport_, random_};
@@ -92,8 +101,18 @@ class Node final : public Process, private PeerFrameHandler {
   AcceptedLinks accepted_links_{view_, store_, member_links_, router_requests_, reply_frames_, *this, transport_, log_};
   MovedKeysCheck moved_keys_check_;
   Drain drain_{view_, store_, log_, coordinator_link_, files_};
-  CoordinatorClient coordinator_{view_,  store_, coordinator_link_, member_links_,          accepted_links_,
-                                 files_, drain_, moved_keys_check_, transactions_.leader(), log_};
+  CoordinatorClient coordinator_{view_,
+                                 store_,
+                                 coordinator_link_,
+                                 member_links_,
+                                 accepted_links_,
+                                 files_,
+                                 append_log_,
+                                 old_logs_,
+                                 drain_,
+                                 moved_keys_check_,
+                                 transactions_.leader(),
+                                 log_};
   NodeMetrics metrics_{view_,         store_,        requests_,      direct_clients_, router_requests_,
                        transactions_, member_links_, accepted_links_};
 

@@ -96,6 +96,15 @@ SETTING(drain_timeout_ms, "drain-timeout-ms", milliseconds, .roles = kDataPath, 
            "over its slots, and a router until the requests in flight are answered.")
 SETTING(save_on_stop, "save-on-stop", boolean, .roles = kDataPath, .initial = "yes", .live = true, .shared = true,
     .doc = "Whether nodes save their slots in dir during a graceful shutdown of the cluster, for the next start.")
+SETTING(appendonly, "appendonly", boolean, .initial = "no", .live = true, .shared = true,
+    .doc = "Whether each node writes its changes to an append-only log in dir, and syncs it every second. The data then "
+           "survives a crash of all nodes. With yes, nodes also save on stop.")
+SETTING(auto_aof_rewrite_min_size, "auto-aof-rewrite-min-size", bytes, .initial = "67108864", .live = true,
+    .shared = true,
+    .doc = "A node rewrites its append-only log when the log has doubled, and has at least this size.")
+SETTING(appendonly_stop_at, "appendonly-stop-at", text, .roles = kNode | kUpCommand,
+    .doc = "Comma-separated places in append-only logs, as a node prints them when it cannot load a record. The slot of "
+           "such a record is loaded up to it.")
 SETTING(dbfilename, "dbfilename", text, .roles = kRouter | kUpCommand, .initial = "dump.rdb",
     .doc = "The file in a router's dir that SAVE and BGSAVE write.")
 SETTING(copy_rate, "copy-rate", bytes, .roles = kDataPath, .initial = "0", .live = true, .shared = true,
@@ -202,8 +211,6 @@ SETTING(logfile, "logfile", text, .roles = kRoles,
     .doc = "The log file, which is rotated automatically. Empty means standard error.")
 SETTING(save, "save", text, .roles = kRoles, .fixed = true,
     .doc = "Periodic snapshots are not supported. See save-on-stop and BGSAVE.")
-SETTING(appendonly, "appendonly", boolean, .roles = kRoles, .initial = "no", .fixed = true,
-    .doc = "An append-only file is not supported.")
 SETTING(notify_keyspace_events, "notify-keyspace-events", text, .roles = kRoles, .live = true, .shared = true,
     .doc = "Which keyspace notifications the nodes publish, in Redis' letters: `Ex` for expired keys, `AKE` for nearly "
            "all events.")
@@ -239,7 +246,6 @@ IGNORED(aof_load_truncated, "aof-load-truncated", boolean, .initial = "yes")
 IGNORED(aof_rewrite_incremental_fsync, "aof-rewrite-incremental-fsync", boolean, .initial = "yes")
 IGNORED(aof_use_rdb_preamble, "aof-use-rdb-preamble", boolean, .initial = "yes")
 IGNORED(appendfsync, "appendfsync", choice, .initial = "everysec", .choices = "always|everysec|no")
-IGNORED(auto_aof_rewrite_min_size, "auto-aof-rewrite-min-size", bytes, .initial = "67108864")
 IGNORED(auto_aof_rewrite_percentage, "auto-aof-rewrite-percentage", integer, .initial = "100", .greatest = INT32_MAX)
 IGNORED(cluster_node_timeout, "cluster-node-timeout", integer, .initial = "15000")
 IGNORED(cluster_require_full_coverage, "cluster-require-full-coverage", boolean, .initial = "yes")

@@ -47,6 +47,7 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, std::string_view payload) {
   leader_.on_room_report(member->listed.id, heartbeat->room);
   leader_.on_workers_report(member->listed.id, heartbeat->load.workers);
   leader_.on_disk_report(member->listed.id, heartbeat->disk);
+  leader_.on_log_report(member->listed.id, heartbeat->log);
   peer.load = heartbeat->load;
   peer.secrets = heartbeat->secrets;
   peer.shared_revision = known_revision(heartbeat->shared_revision);
@@ -135,7 +136,9 @@ void Grants::grant(ConnId conn, const protocol::Heartbeat& heartbeat) {
 
 void Grants::send_grant(ConnId conn, MemberId member, Micros sent_at) {
   const Millis time = group_.clock().at(env_.now);
-  env_.send(conn, FrameType::grant, protocol::Grant{member, sent_at, leases_.lease_us(), time, ring_.generation()});
+  env_.send(conn, FrameType::grant,
+            protocol::Grant{member, sent_at, leases_.lease_us(), time, ring_.generation(),
+                            leader_.log_planner().wants_logs()});
 }
 
 void Grants::register_member(ConnId conn, const protocol::Heartbeat& heartbeat) {

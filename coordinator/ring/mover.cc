@@ -146,6 +146,9 @@ void Mover::on_learned(const protocol::Learned& statement) {
   }
   learner.applied = statement.applied;
   learner.runs = statement.runs;
+  learner.copied.clear();
+  std::ranges::merge(statement.runs, statement.settling, std::back_inserter(learner.copied), {},
+                     &protocol::LearnedRun::first, &protocol::LearnedRun::first);
   learner.keys = std::max(learner.keys, statement.keys);  // reports of an older link may arrive last
   learner.bytes = std::max(learner.bytes, statement.bytes);
 }
@@ -173,7 +176,7 @@ void Mover::check_withdrawn_goals(const RingState& ring) {
   if (!since || ring.ranges_version() == *since) return;
   min_statement_version_ = ring.ranges_version();
   for (auto& [id, learner] : learners_) {
-    if (learner.applied < min_statement_version_) learner.runs.clear();
+    if (learner.applied < min_statement_version_) learner.runs = learner.copied = {};
   }
 }
 
@@ -231,8 +234,8 @@ Mover::Plan Mover::plan(const RingState& ring, const LeaseBook& leases, Micros n
     }
     check_at(due);
   }
-  // The next slots are copied while a barrier is open.
-  const uint32_t busy = work.learning_slots + work.ready_slots;
+  // The next slots are copied while a barrier is open, and while earlier copies settle.
+  const uint32_t busy = work.learning_slots - work.settling_slots + work.ready_slots;
   if (!work.to_begin.empty() && busy + kSlotsPerBarrier <= kSlotsLearning) {
     plan.goals = GoalsEntry{first_slots(work.to_begin, kSlotsLearning - busy), ring.ranges_version()};
   }
@@ -325,7 +328,9 @@ bool Mover::has_room(const RingState& ring, MemberId member, const protocol::Tab
   // What it has copied already needs no more room. Without a message since goals were last taken back, it may have.
   const auto learner = learners_.find(member);
   if (ring::contains(range.goal, member) && learner != learners_.end()) {
-    if (learner->second.applied < min_statement_version_ || has_learned(member, range.epoch, first, last)) return true;
+    if (learner->second.applied < min_statement_version_ ||
+        has_learned(member, &Learner::copied, range.epoch, first, last))
+      return true;
   }
   if (room->second == protocol::CopyRoom::none) return false;
   if (work.rescues) return needs_rescue(ring, range);
@@ -397,12 +402,15 @@ void Mover::classify(const RingState& ring, const LeaseBook& leases, Micros now,
   if (!has_learners && wanted.size() == range.chain.size()) return append_run(work.reorders, first, last, wanted);
   for (uint32_t at = first; at <= last;) {
     bool learned = true;
-    const Slot through = learned_through(range, wanted, static_cast<Slot>(at), last, learned);
+    Slot through = learned_through(range, wanted, &Learner::runs, static_cast<Slot>(at), last, learned);
     if (learned) {
       append_run(work.ready, static_cast<Slot>(at), through, wanted);
       work.ready_slots += through - at + 1u;
     } else {
+      bool copied = true;
+      through = learned_through(range, wanted, &Learner::copied, static_cast<Slot>(at), through, copied);
       work.learning_slots += through - at + 1u;
+      if (copied) work.settling_slots += through - at + 1u;
     }
     at = through + 1u;
   }
@@ -410,10 +418,10 @@ void Mover::classify(const RingState& ring, const LeaseBook& leases, Micros now,
 
 // Whether the member has copied slot `first` under the epoch. Lowers `last` to the last slot for which the answer is
 // the same.
-bool Mover::has_learned(MemberId member, Epoch epoch, Slot first, Slot& last) const {
+bool Mover::has_learned(MemberId member, Runs which, Epoch epoch, Slot first, Slot& last) const {
   const auto learner = learners_.find(member);
   if (learner == learners_.end()) return false;
-  const std::vector<protocol::LearnedRun>& runs = learner->second.runs;
+  const std::vector<protocol::LearnedRun>& runs = learner->second.*which;
   const auto next =
       std::find_if(runs.begin(), runs.end(), [&](const auto& run) { return run.last >= first && run.epoch == epoch; });
   if (next == runs.end() || next->first > last) return false;
@@ -424,15 +432,15 @@ bool Mover::has_learned(MemberId member, Epoch epoch, Slot first, Slot& last) co
 
 // Sets `learned` to whether all new members have copied slot `first`. Returns the last slot for which the answer is the
 // same.
-Slot Mover::learned_through(const protocol::TableRange& range, const std::vector<MemberId>& wanted, Slot first,
-                            Slot last, bool& learned) const {
+Slot Mover::learned_through(const protocol::TableRange& range, const std::vector<MemberId>& wanted, Runs which,
+                            Slot first, Slot last, bool& learned) const {
   learned = true;
   Slot learned_last = last;  // all have copied the slots up to here
   Slot missing_last = last;  // the first one that lacks `first` lacks the slots up to here
   for (const MemberId id : wanted) {
     if (ring::contains(range.chain, id)) continue;
     Slot through = last;
-    const bool has = has_learned(id, range.epoch, first, through);
+    const bool has = has_learned(id, which, range.epoch, first, through);
     Slot& bound = has ? learned_last : missing_last;
     bound = std::min(bound, through);
     learned = learned && has;

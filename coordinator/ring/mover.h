@@ -83,6 +83,7 @@ class Mover {
     std::vector<IntendedRun> to_forget;  // have goals that cannot be reached or are obsolete
     uint32_t ready_slots = 0;
     uint32_t learning_slots = 0;
+    uint32_t settling_slots = 0;  // among learning_slots: they are copied, and wait for logs [logged-before-joining]
     uint32_t changing_slots = 0;
     std::set<std::string> awaited;  // what the remaining slots wait for
     std::map<MemberId, uint32_t> without_room;
@@ -93,6 +94,7 @@ class Mover {
   struct Learner {
     TableVersion applied = 0;
     std::vector<protocol::LearnedRun> runs;
+    std::vector<protocol::LearnedRun> copied;    // with those that are settling
     uint64_t keys_before = 0, bytes_before = 0;  // before this leader's first report from it
     uint64_t keys = 0, bytes = 0;
   };
@@ -107,9 +109,10 @@ class Mover {
                                      std::vector<MemberId>& found, Work& work) const;
   [[nodiscard]] bool has_room(const RingState& ring, MemberId member, const protocol::TableRange& range, Slot first,
                               Slot& last, const Work& work) const;
-  [[nodiscard]] bool has_learned(MemberId member, Epoch epoch, Slot first, Slot& last) const;
-  [[nodiscard]] Slot learned_through(const protocol::TableRange& range, const std::vector<MemberId>& wanted, Slot first,
-                                     Slot last, bool& learned) const;
+  using Runs = std::vector<protocol::LearnedRun> Learner::*;
+  [[nodiscard]] bool has_learned(MemberId member, Runs which, Epoch epoch, Slot first, Slot& last) const;
+  [[nodiscard]] Slot learned_through(const protocol::TableRange& range, const std::vector<MemberId>& wanted, Runs which,
+                                     Slot first, Slot last, bool& learned) const;
   void check_withdrawn_goals(const RingState& ring);
   void update_progress(const RingState& ring, const Work& work);
   void check_at(Micros when) { next_check_ = std::min(next_check_, when); }

@@ -35,6 +35,8 @@ void RingLeader::begin() {
   }
   planner_.begin();
   seal_planner_.begin();
+  log_book_.begin(env_.now.mono);
+  log_planner_.begin();
   mover_.begin(ring_.members().last_id());
   change_meter_.begin();
   suspects_.begin();
@@ -101,6 +103,9 @@ void RingLeader::on_statement(const Peer& peer, const protocol::Frame& frame) {
 }
 
 bool RingLeader::note_logs(const protocol::Heartbeat& newcomer) {
+  for (const LogStateEntry& found : append_logs_to_note(ring_, newcomer.name, newcomer.disk)) {
+    if (!group_.propose(found)) return false;
+  }
   const std::optional<LogsFoundEntry> entry = logs_to_note(ring_, newcomer.name, newcomer.disk);
   return !entry || group_.propose(*entry).has_value();
 }
@@ -143,8 +148,17 @@ void RingLeader::replicate_lease_length() {
   if (const auto index = group_.propose(LongestLeaseEntry{leases_.length()})) proposed_.lease = *index;
 }
 
+void RingLeader::note_log_reports() {
+  if (group_.is_pending(proposed_.logs)) return;
+  for (const LogStateEntry& entry : log_book_.news()) {
+    if (const auto index = group_.propose(entry)) proposed_.logs = *index;
+  }
+  if (const auto lengths = log_book_.take_lengths(env_.now.mono)) static_cast<void>(group_.propose(*lengths));
+}
+
 void RingLeader::advance(Millis lock_time) {
   replicate_lease_length();
+  note_log_reports();
   check_suspects();
   const bool majority_ends = group_.majority_ends();
   plan_due_ |= std::exchange(majority_ends_, majority_ends) != majority_ends;
@@ -155,8 +169,7 @@ void RingLeader::advance(Millis lock_time) {
 }
 
 Micros RingLeader::next_plan() const {
-  return std::min(
-      {planner_.next_check(), seal_planner_.next_check(), seal_planner_.holds_moves() ? kNever : mover_.next_check()});
+  return std::min({planner_.next_check(), seal_planner_.next_check(), holds_moves() ? kNever : mover_.next_check()});
 }
 
 Micros RingLeader::next_tick() const {
@@ -173,7 +186,14 @@ void RingLeader::propose_plan(Millis lock_time) {
   }
   plan_due_ = false;
   Plan plan = planner_.plan(ring_, leases_, env_.now.mono, lock_time);
-  if (!plan.states && !plan.intention) plan.intention = seal_planner_.plan(env_.now.mono);
+  LogPlanner::Plan from_logs;
+  if (!plan.states && !plan.intention) {
+    from_logs = log_planner_.plan(env_.now.mono);
+    plan.intention =
+        from_logs.intention ? from_logs.intention : seal_planner_.plan(env_.now.mono, log_planner_.holds_files());
+  }
+  if (from_logs.start && group_.clock().at(env_.now) < from_logs.start->start.ends_at)
+    group_.clock().follow(from_logs.start->start.ends_at, env_.now.mono);  // what had expired stays so
   std::optional<raft::Index> last;
   const auto propose_part = [&](const auto& part) {
     if (!part) return;
@@ -181,12 +201,12 @@ void RingLeader::propose_plan(Millis lock_time) {
     if (const auto index = group_.propose(*part)) last = index;
   };
   propose_part(plan.states);
+  propose_part(from_logs.start);
   propose_part(plan.intention);
   propose_part(seal_planner_.news());
   if (last) deny_leases(plan.gone, *last);
   if (last) log_plan(plan);
-  if (!plan.states && !plan.intention &&
-      !seal_planner_.holds_moves()) {  // moves are planned only when nothing is urgent
+  if (!plan.states && !plan.intention && !holds_moves()) {  // moves are planned only when nothing is urgent
     const Mover::Plan moves = mover_.plan(ring_, leases_, env_.now.mono);
     propose_part(moves.target);
     propose_part(moves.goals);
@@ -205,7 +225,7 @@ std::optional<raft::Index> RingLeader::propose_stop() {
   }
   if (const uint32_t slots = seal_planner_.slots_for_crash_seal(); slots > 0) {
     env_.log.info(
-        concat("nodes have saved ", slots, " slots without a leader; these slots are loaded from their files"));
+        concat("all nodes of ", slots, " slots have ended without a leader's seal; these slots are loaded from disk"));
     const Millis time = std::max(group_.clock().at(env_.now), ring_.stop().time_on_disks());
     return group_.propose(CrashSealEntry{static_cast<uint32_t>(env_.random.next()), time});
   }
@@ -387,6 +407,7 @@ bool RingLeader::grant_lease(const Member& member, TableVersion applied) {
   // The next leader would not know that it has to wait for this lease [longest-lease].
   if (ring_.longest_lease() < leases_.length()) return false;
   const MemberId id = member.listed.id;
+  if (log_book_.withholds_lease(id)) return false;  // [log-behind]
   // The entry that declares it gone has been proposed [last-copy, orderly-stop].
   const auto given_up = leases_denied_.find(id);
   if (given_up != leases_denied_.end() && group_.is_pending(given_up->second)) return false;

@@ -11,6 +11,8 @@
 #include "coordinator/ring/barrier.h"
 #include "coordinator/ring/change_meter.h"
 #include "coordinator/ring/exit_list.h"
+#include "coordinator/ring/log_book.h"
+#include "coordinator/ring/log_planner.h"
 #include "coordinator/ring/orderly_stop.h"
 #include "coordinator/ring/planner.h"
 #include "coordinator/ring/rules_check.h"
@@ -36,6 +38,7 @@ class RingLeader {
   void on_disk_report(MemberId member, const protocol::DiskReport& report) {
     plan_due_ |= seal_planner_.on_report(member, report, env_.now.mono);
   }
+  void on_log_report(MemberId member, const protocol::LogReport& report) { log_book_.on_report(member, report); }
   // Proposes a note of the logs that a new process has found. Returns false when Raft is too busy: the process must not
   // be registered then [log-noted-first].
   [[nodiscard]] bool note_logs(const protocol::Heartbeat& newcomer);
@@ -67,6 +70,8 @@ class RingLeader {
 
   [[nodiscard]] const LeaseBook& leases() const { return leases_; }
   [[nodiscard]] const SealPlanner& seal_planner() const { return seal_planner_; }
+  [[nodiscard]] const LogBook& log_book() const { return log_book_; }
+  [[nodiscard]] const LogPlanner& log_planner() const { return log_planner_; }
   [[nodiscard]] const Mover& mover() const { return mover_; }
   [[nodiscard]] const ChangeMeter& change_meter() const { return change_meter_; }
   // When this coordinator last let slots begin again without an operator; kNever: it has not.
@@ -87,6 +92,7 @@ class RingLeader {
     raft::Index lapse = 0;  // takes an orderly stop back
     raft::Index lease = 0;  // the longest lease
     raft::Index rules = 0;  // the outcome of a change of the rules
+    raft::Index logs = 0;   // the state of an append-only log
   };
 
   template <class Statement>
@@ -94,7 +100,9 @@ class RingLeader {
   void schedule_checks();
   [[nodiscard]] Micros lease_length_due_at() const;
   void replicate_lease_length();
+  void note_log_reports();
   void check_suspects();
+  [[nodiscard]] bool holds_moves() const { return seal_planner_.holds_moves() || log_planner_.holds_moves(); }
   [[nodiscard]] Micros next_plan() const;
   [[nodiscard]] std::optional<raft::Index> propose_stop();
   void propose_plan(Millis lock_time);
@@ -116,6 +124,8 @@ class RingLeader {
   Barrier barrier_{env_.micros(Setting::heartbeat_ms)};
   Planner planner_;
   SealPlanner seal_planner_{ring_, leases_};
+  LogBook log_book_{ring_};
+  LogPlanner log_planner_{ring_, leases_, seal_planner_, env_.settings.text(Setting::on_loss) == "empty"};
   Mover mover_;
   ChangeMeter change_meter_;
   SuspectTracker suspects_{leases_.lease_us()};

@@ -47,6 +47,19 @@ std::optional<LogsFoundEntry> logs_to_note(const RingState& ring, std::string_vi
   return entry.logs.empty() ? std::nullopt : std::optional(entry);
 }
 
+std::vector<LogStateEntry> append_logs_to_note(const RingState& ring, std::string_view node,
+                                               const protocol::DiskReport& report) {
+  std::vector<LogStateEntry> entries;
+  for (const Incarnation found : report.old_logs.found | std::views::take(protocol::kFoundLogsMax)) {
+    const Member* const writer = ring.members().find(found);
+    if (writer == nullptr || writer->listed.name != node) continue;
+    const MemberId id = writer->listed.id;
+    if (ring.in_any_chain(id) && ring.stop().append_logs.of(id) == nullptr)
+      entries.push_back({{id, 0, protocol::LogState::behind}});
+  }
+  return entries;
+}
+
 void SealPlanner::begin() {
   reports_.clear();
   loaded_at_ = next_check_ = kNever;
@@ -155,7 +168,7 @@ bool SealPlanner::seals(Epoch intended, Micros now) const {
   });
 }
 
-std::optional<IntentionEntry> SealPlanner::plan(Micros now) {
+std::optional<IntentionEntry> SealPlanner::plan(Micros now, bool awaits_logs) {
   next_check_ = kNever;
   const bool loads = !ring_.stop().seals.empty() && any_loads(now);
   holds_moves_ = loads;
@@ -176,7 +189,7 @@ std::optional<IntentionEntry> SealPlanner::plan(Micros now) {
       std::ranges::copy_if(range.next_chain, std::back_inserter(left), lives);
       if (left != range.next_chain) append_run(resumed, range.first, range.last, left);
     } else if (!ring_.stopped() && !loads) {
-      resume(range, *seal, now, resumed);
+      resume(range, *seal, now, awaits_logs, resumed);
     }
   }
   if (!holds_moves_) loaded_at_ = kNever;
@@ -184,14 +197,13 @@ std::optional<IntentionEntry> SealPlanner::plan(Micros now) {
   return IntentionEntry{.runs = closing.empty() ? resumed : closing, .planned_on = ring_.ranges_version()};
 }
 
-// The newest process with the member's name, which has its files.
 MemberId SealPlanner::heir_of(MemberId id) const {
   const Member* const heir = ring_.members().newest(ring_.member(id)->listed.name);
   return heir == nullptr ? kNoMember : heir->listed.id;
 }
 
 // Members that never ended go on alone: a loaded value may be stored in another form than theirs.
-void SealPlanner::resume(const protocol::TableRange& range, const protocol::Seal& seal, Micros now,
+void SealPlanner::resume(const protocol::TableRange& range, const protocol::Seal& seal, Micros now, bool awaits_logs,
                          std::vector<IntendedRun>& runs) {
   Chain stayed;
   bool awaits = false, searches = false;
@@ -205,7 +217,7 @@ void SealPlanner::resume(const protocol::TableRange& range, const protocol::Seal
   }
   if (!stayed.empty()) return append_run(runs, range.first, range.last, stayed);
   holds_moves_ = holds_moves_ || searches;
-  if (searches) return;
+  if (searches || (awaits_logs && ring_.stop().append_logs.any_of(range.chain))) return;
   for (uint32_t first = range.first; first <= range.last;) {
     Slot last = range.last;
     const Chain loaders = loaders_of(range, static_cast<Slot>(first), last, now);
@@ -232,7 +244,7 @@ SealPlanner::Chain SealPlanner::by_latest_log(Chain chain) const {
 }
 
 // The first chain of the slot `first`: those who have loaded it, in the order of the sealed chain. After a crash seal
-// their copies may differ, so only one is taken [one-log-wins]. Lowers `last` to where the result is the same.
+// their copies may differ, so only one is taken [one-log-wins].
 SealPlanner::Chain SealPlanner::loaders_of(const protocol::TableRange& range, Slot first, Slot& last,
                                            Micros now) const {
   const bool may_differ = ring_.stop().logs.is_crash_seal(range.epoch);

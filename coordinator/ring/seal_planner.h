@@ -19,6 +19,10 @@ enum class Saving { under_way, done, failed };
 [[nodiscard]] std::optional<LogsFoundEntry> logs_to_note(const RingState& ring, std::string_view node,
                                                          const protocol::DiskReport& report);
 
+// The same for append-only logs. Only coordinators that were recovered lack their notes, so these logs do not count.
+[[nodiscard]] std::vector<LogStateEntry> append_logs_to_note(const RingState& ring, std::string_view node,
+                                                             const protocol::DiskReport& report);
+
 // Whether the node has ended its search for the files of this seal, or will not begin it.
 [[nodiscard]] inline bool has_searched(const protocol::DiskReport& report, const protocol::Seal& seal) {
   return report.ending != protocol::Ending::no || std::ranges::count(report.searched, seal.epoch) != 0;
@@ -26,6 +30,7 @@ enum class Saving { under_way, done, failed };
 
 class SealPlanner {
  public:
+  using Chain = std::vector<MemberId>;
   using Reports = std::map<MemberId, protocol::DiskReport>;
   // How long a start waits for further nodes that have saved a slot. Who comes later has to copy it.
   static constexpr Micros kAwaitedFor = 30 * kMicrosPerSecond;
@@ -46,8 +51,9 @@ class SealPlanner {
   [[nodiscard]] uint32_t slots_for_crash_seal() const;
   // What nodes have reported, and the note lacks.
   [[nodiscard]] std::optional<SavedEntry> news() const;
-  // The last barrier of slots that are to be sealed, or the first of sealed ones. REQUIRES: no fail-over is due.
-  [[nodiscard]] std::optional<IntentionEntry> plan(Micros now);
+  // The last barrier of slots that are to be sealed, or the first of sealed ones. With `awaits_logs`, slots that have
+  // append-only logs are not started from files [logs-together]. REQUIRES: no fail-over is due.
+  [[nodiscard]] std::optional<IntentionEntry> plan(Micros now, bool awaits_logs = false);
   // Whether the intended epoch is to be sealed instead of activated.
   [[nodiscard]] bool seals(Epoch intended, Micros now) const;
 
@@ -57,17 +63,18 @@ class SealPlanner {
   [[nodiscard]] bool holds_moves() const { return holds_moves_; }
   [[nodiscard]] Micros next_check() const { return next_check_; }
 
- private:
-  using Chain = std::vector<MemberId>;
-
   [[nodiscard]] bool is_live(MemberId id, Micros now) const;
   [[nodiscard]] const protocol::DiskReport* report_of(MemberId id, Micros now) const;  // of a live member
-  [[nodiscard]] bool is_to_be_sealed(const Chain& chain, Micros now) const;
+  // The newest process with the member's name, which has its files; kNoMember for none.
   [[nodiscard]] MemberId heir_of(MemberId id) const;
-  void resume(const protocol::TableRange& range, const protocol::Seal& seal, Micros now,
+  // The nodes that have loaded the sealed slot `first` from files. Lowers `last` to where the result is the same.
+  [[nodiscard]] Chain loaders_of(const protocol::TableRange& range, Slot first, Slot& last, Micros now) const;
+
+ private:
+  [[nodiscard]] bool is_to_be_sealed(const Chain& chain, Micros now) const;
+  void resume(const protocol::TableRange& range, const protocol::Seal& seal, Micros now, bool awaits_logs,
               std::vector<IntendedRun>& runs);
   [[nodiscard]] Chain by_latest_log(Chain chain) const;
-  [[nodiscard]] Chain loaders_of(const protocol::TableRange& range, Slot first, Slot& last, Micros now) const;
 
   const RingState& ring_;
   const LeaseBook& leases_;

@@ -64,6 +64,10 @@ enum class EntryType : uint8_t {
   found_with_rules = 56,
   expiry_hold = 57,
   raise_tokens = 58,
+  log_state = 59,
+  log_lengths = 60,
+  log_start = 61,
+  serve_older = 62,
 };
 
 // Settings that an operator changes by restarting the coordinators with other values; the leader proposes its own.
@@ -297,6 +301,43 @@ struct CrashSealEntry {
   uint32_t random = 0;
   Millis time = 0;  // of keys
   void fields(auto& a) { a(random, time); }
+};
+
+// A member's append-only log has changed its state [log-behind]. It changes nothing unless it is newer than the note.
+struct LogStateEntry {
+  static constexpr EntryType kType = EntryType::log_state;
+  protocol::LogStatus status;
+  uint64_t synced = 0;  // see protocol::LogReport
+  void fields(auto& a) { a(status, synced); }
+};
+
+// How much of the append-only logs is synced [log-lengths].
+struct LogLength {
+  MemberId member = kNoMember;
+  uint64_t synced = 0;
+  void fields(auto& a) { a(member, synced); }
+};
+struct LogLengthsEntry {
+  static constexpr EntryType kType = EntryType::log_lengths;
+  std::vector<LogLength> lengths;
+  void fields(auto& a) { a(lengths); }
+};
+
+// The leader's choice of the append-only logs from which sealed slots are loaded [logs-together].
+struct LogStartEntry {
+  static constexpr EntryType kType = EntryType::log_start;
+  protocol::LogStart start;     // its id is assigned when the entry is applied
+  TableVersion planned_on = 0;  // as an intention's
+  void fields(auto& a) { a(start, planned_on); }
+};
+
+// An operator lets slots that stand still start from any append-only log of this cluster [serve-older].
+struct ServeOlderEntry {
+  static constexpr EntryType kType = EntryType::serve_older;
+  std::vector<MemberId> members;  // of the chains of these slots; each of them is gone, or is in `gone`
+  std::vector<MemberId> gone;     // members without a lease whose nodes are not waited for, and never serve again
+  RequestTag tag = {};
+  void fields(auto& a) { a(members, gone, tag); }
 };
 
 // The recorded orderly stop is over: nodes went on, or were started again [orderly-stop].

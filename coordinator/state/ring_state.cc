@@ -296,6 +296,44 @@ void RingState::apply(const CrashSealEntry& entry) {
   stop_.logs.add_crash_seal(epoch);
 }
 
+void RingState::apply(const LogStateEntry& entry) {
+  if (stop_.append_logs.apply(entry, members_, ranges_)) ++version_;
+}
+
+void RingState::apply(const LogStartEntry& entry) {
+  if (entry.planned_on != ranges_version_) return;
+  protocol::LogStart start = entry.start;
+  start.id = ++version_;
+  stop_.append_logs.set_start(std::move(start));
+}
+
+Status RingState::check(const ServeOlderEntry& entry) const {
+  const auto will_be_gone = [&](MemberId id) {
+    return member(id) != nullptr && (member(id)->gone() || ring::contains(entry.gone, id));
+  };
+  if (stopped_ || !std::ranges::all_of(entry.members, will_be_gone) || !std::ranges::all_of(entry.gone, will_be_gone))
+    return refused("the cluster has changed meanwhile; nothing was done, look again with RING LOST");
+  return {};
+}
+
+void RingState::apply(const ServeOlderEntry& entry) {
+  if (!check(entry).ok()) return;
+  declare_gone(entry.gone);
+  for (const MemberId id : entry.members) stop_.append_logs.allow_older(id);
+  refresh_states();
+  ++version_;
+}
+
+void RingState::declare_gone(const std::vector<MemberId>& members) {
+  for (const MemberId id : members) {
+    stop_.append_logs.give_up(id);
+    Member* const given_up = members_.by_id(id);
+    if (given_up->gone()) continue;
+    given_up->listed.state = protocol::MemberState::gone;
+    if (given_up->placed) ++placement_revision_;
+  }
+}
+
 void RingState::apply(const CoordinatorsEntry& entry) {
   if (entry.list.version != coordinators_.version + 1 || !well_formed(entry.list)) return;
   coordinators_ = entry.list;
@@ -364,12 +402,7 @@ Status RingState::check(const ServeEmptyEntry& entry) const {
 
 void RingState::apply(const ServeEmptyEntry& entry) {
   if (!check(entry).ok()) return;
-  for (const MemberId id : entry.gone) {
-    Member* const given_up = members_.by_id(id);
-    if (given_up->gone()) continue;
-    given_up->listed.state = protocol::MemberState::gone;
-    if (given_up->placed) ++placement_revision_;
-  }
+  declare_gone(entry.gone);
   if (!entry.runs.empty()) return intend(entry.runs, true, false);
   refresh_states();
   ++version_;
@@ -438,8 +471,11 @@ protocol::TableMessage RingState::table() const {
   message.next_rules = rules_change_.next;
   message.ranges = ranges_;
   for (const Member& member : members_) {
-    if (!member.gone() || is_named(ranges_, member.listed.id)) message.members.push_back(member.listed);
+    if (member.gone() && !is_named(ranges_, member.listed.id)) continue;
+    message.members.push_back(member.listed);
+    if (const AppendLogNote* const note = stop_.append_logs.of(member.listed.id)) message.logs.push_back(note->status);
   }
+  if (!stop_.seals.empty()) message.log_start = stop_.append_logs.start();
   return message;
 }
 

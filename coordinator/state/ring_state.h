@@ -53,6 +53,10 @@ class RingState {
   void apply(const SavedEntry& entry);
   void apply(const LogsFoundEntry& entry);
   void apply(const CrashSealEntry& entry);
+  void apply(const LogStateEntry& entry);
+  void apply(const LogLengthsEntry& entry) { stop_.append_logs.apply(entry); }
+  void apply(const LogStartEntry& entry);
+  void apply(const ServeOlderEntry& entry);
   void apply(const CoordinatorsEntry& entry);
   void apply(const StopLapsedEntry& entry);
   void apply(const ReshardEntry& entry);
@@ -65,6 +69,7 @@ class RingState {
   // Whether the request is allowed; the error says why not, and what to do.
   [[nodiscard]] Status check(const ReshardEntry& entry) const { return reshard_.check(entry, members_); }
   [[nodiscard]] Status check(const ServeEmptyEntry& entry) const;
+  [[nodiscard]] Status check(const ServeOlderEntry& entry) const;
   [[nodiscard]] Status check(const RulesEntry& entry) const;
   // The rules after this request.
   [[nodiscard]] std::vector<std::string> rules_after(const RulesEntry& entry) const;
@@ -134,6 +139,7 @@ class RingState {
   // The fields that snapshots have from format 10 on.
   void write_newest_fields(ByteWriter& writer) const { writer(longest_lease_, last_loss_, stop_.logs); }
   void read_newest_fields(ByteReader& reader) { reader(longest_lease_, last_loss_, stop_.logs); }
+  void read_append_logs(ByteReader& reader) { reader(stop_.append_logs); }  // from format 13 on
   [[nodiscard]] const LastLoss& last_loss() const { return last_loss_; }
   [[nodiscard]] const StopNote& stop() const { return stop_; }
   [[nodiscard]] const PlaceSizes& place_sizes() const { return place_sizes_; }
@@ -141,6 +147,7 @@ class RingState {
  private:
   void intend(const std::vector<IntendedRun>& runs, bool from_empty, bool planned);
   void note_loss(uint32_t slots);
+  void declare_gone(const std::vector<MemberId>& members);
   void give_place(MemberId beginner);
   void restart_after_stop();
   void refresh_states();

@@ -8,15 +8,16 @@
 namespace chainring::coordinator {
 namespace {
 
-constexpr uint32_t kSnapshotFormat = 12;
-constexpr uint32_t kFormatWithoutHold = 11;     // no import could hold expiry
-constexpr uint32_t kFormatWithoutClients = 10;  // locks did not know their clients, and none was shared
-constexpr uint32_t kFormatWithoutLogs = 9;      // no longest lease, last loss, logs of nodes or crash reports
-constexpr uint32_t kFormatWithoutSeals = 8;     // no data was kept over a stop
-constexpr uint32_t kFormatWithoutShared = 7;    // each process had settings of its own, and nodes' places no sizes
-constexpr uint32_t kFormatWithoutParts = 6;     // transactions over several slots had no locks
-constexpr uint32_t kFormatOfStrings = 5;        // locks had no elements yet
-constexpr uint32_t kFormatWithoutScripts = 4;   // nor were there scripts
+constexpr uint32_t kSnapshotFormat = 13;
+constexpr uint32_t kFormatWithoutAppendLogs = 12;  // nodes wrote no append-only logs
+constexpr uint32_t kFormatWithoutHold = 11;        // no import could hold expiry
+constexpr uint32_t kFormatWithoutClients = 10;     // locks did not know their clients, and none was shared
+constexpr uint32_t kFormatWithoutLogs = 9;         // no longest lease, last loss, logs of nodes or crash reports
+constexpr uint32_t kFormatWithoutSeals = 8;        // no data was kept over a stop
+constexpr uint32_t kFormatWithoutShared = 7;       // each process had settings of its own, and nodes' places no sizes
+constexpr uint32_t kFormatWithoutParts = 6;        // transactions over several slots had no locks
+constexpr uint32_t kFormatOfStrings = 5;           // locks had no elements yet
+constexpr uint32_t kFormatWithoutScripts = 4;      // nor were there scripts
 
 // About a millisecond of work.
 constexpr size_t kLocksPerPiece = 1024;
@@ -27,6 +28,7 @@ Status corrupt(uint64_t index, std::string_view why) {
 
 // The reply to a request that was applied.
 std::string success_reply(const ReshardEntry&) { return "+OK\r\n"; }
+std::string success_reply(const ServeOlderEntry&) { return "+OK\r\n"; }
 std::string success_reply(const ServeEmptyEntry& entry) { return concat(":", slot_count(entry.runs), "\r\n"); }
 
 // Decodes the one of `Entries` that has this type, and returns what `run` says of it. False when it is malformed, or
@@ -78,8 +80,9 @@ Result<Applied> State::apply(uint64_t index, std::string_view entry) {
                         ActivationEntry, ShutdownEntry, ReshardEntry, ServeEmptyEntry, TargetEntry, GoalsEntry,
                         CoordinatorsEntry, StopLapsedEntry, RulesEntry, RulesOutcomeEntry, StopEntry, SealEntry,
                         SavedEntry, LogsFoundEntry, CrashSealEntry, QuarantineEntry, FoundWithRulesEntry,
-                        ExpiryHoldEntry, RaiseTokensEntry>(
-                 type, reader, [&](const auto& decoded) { return run(index, decoded, applied); })) {
+                        ExpiryHoldEntry, RaiseTokensEntry, LogStateEntry, LogLengthsEntry, LogStartEntry,
+                        ServeOlderEntry>(type, reader,
+                                         [&](const auto& decoded) { return run(index, decoded, applied); })) {
     return corrupt(index, "it is malformed, or of a type that this program does not know");
   }
   applied.table_changed = ring_.version() != table_before;
@@ -278,7 +281,7 @@ void State::write_tail(ByteWriter& out) const {
   out(shared_settings_);
   out(ring_.place_sizes(), ring_.stop());
   ring_.write_newest_fields(out);
-  out(last_member_at_pause_, crashes_, quarantine_time_, expiry_hold_);
+  out(last_member_at_pause_, crashes_, quarantine_time_, expiry_hold_, ring_.stop().append_logs);
 }
 
 std::string State::snapshot() const {
@@ -353,6 +356,7 @@ Status State::restore(std::string_view snapshot) {
   }
   if (format > kFormatWithoutClients) reader(restored.quarantine_time_);
   if (format > kFormatWithoutHold) reader(restored.expiry_hold_);
+  if (format > kFormatWithoutAppendLogs) restored.ring_.read_append_logs(reader);
   if (!reader.complete()) return corrupt_snapshot("is malformed");
   *this = std::move(restored);
   return {};

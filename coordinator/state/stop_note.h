@@ -3,6 +3,7 @@
 // Replicated, pure and deterministic. Thread-safety: a plain value.
 #pragma once
 
+#include "coordinator/state/append_logs.h"
 #include "coordinator/state/log_notes.h"
 
 namespace chainring::coordinator {
@@ -16,7 +17,8 @@ struct StopNote {
   std::vector<protocol::Seal> seals;  // until the last of their slots has another epoch [void-at-activation]
   Millis time = 0;                    // of keys, at the last seal
 
-  LogNotes logs;  // not among fields(), because snapshots have it only from format 10 on
+  LogNotes logs;           // not among fields(), because snapshots have it only from format 10 on
+  AppendLogs append_logs;  // the same from format 13 on
 
   void fields(auto& a) { a(saves, by_command, after, seals, time); }
 
@@ -32,13 +34,13 @@ struct StopNote {
   [[nodiscard]] bool has_files(const protocol::Seal& seal, MemberId member) const {
     return seal.is_saved_by(member) || logs.of(member) != nullptr;
   }
-  // Whether a member of the range's chain has left a log, and the range is not sealed yet.
+  // Whether a member of the range's chain has left a log or writes one, and the range is not sealed.
   [[nodiscard]] bool has_unsealed_log(const protocol::TableRange& range) const {
-    return logs.any_of(range.chain) && seal_of(range) == nullptr;
+    return (logs.any_of(range.chain) || append_logs.any_of(range.chain)) && seal_of(range) == nullptr;
   }
   // The latest time of keys that slots on disks have seen; 0 when there are none.
   [[nodiscard]] Millis time_on_disks() const {
-    Millis latest = seals.empty() ? 0 : time;
+    Millis latest = seals.empty() ? 0 : std::max(time, append_logs.start().ends_at);
     for (const LogNote& note : logs.all()) latest = std::max(latest, note.ends_at);
     return latest;
   }

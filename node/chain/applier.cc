@@ -12,10 +12,8 @@ bool Applier::apply(SlotState& state, const protocol::RecordHead& head, const Re
                                                 " cannot be applied: ", applied.message()));
     return false;
   }
-  if (head.sender != 0) {
-    for (const protocol::EarlierAnswer& answer : body.earlier) senders_.record(head, answer.number, answer.reply);
-    senders_.record(head, head.number, body.reply);
-  }
+  if (head.sender != 0) senders_.record_all(head, body.earlier, body.reply);
+  if (ChainLog* const log = writing_log()) log->applied(head, body);
   ++applied_;
   state.applied = head.sequence;
   state.last_time = head.time;
@@ -27,6 +25,11 @@ bool Applier::apply_copy(Slot slot, std::string_view ops) {
   if (applied.ok()) return true;
   broken_ = Status(ErrorCode::corrupt, concat("the copy of slot ", slot, " cannot be applied: ", applied.message()));
   return false;
+}
+
+void Applier::drop(Slot slot, bool outlived) {
+  if (ChainLog* const log = writing_log()) log->dropped(slot);
+  observer_.dropped(slot, outlived);
 }
 
 RecordQueue::Record& Applier::keep(SlotState& state, const protocol::RecordHead& head, const RecordBody& body) {

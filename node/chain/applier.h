@@ -5,6 +5,7 @@
 
 #include <string_view>
 
+#include "node/chain/chain_log.h"
 #include "node/chain/chain_observer.h"
 #include "node/chain/record.h"
 #include "node/chain/slot_state.h"
@@ -33,6 +34,13 @@ class Applier {
   [[nodiscard]] AnswerSink& answers() { return *answers_; }
   void answer_as_head(const RecordQueue::Record& record, bool committed);  // see AnswerSink
 
+  // The node's append-only log. Not owned.
+  void use_log(ChainLog& log) { log_ = &log; }
+  [[nodiscard]] const ChainLog* log() const { return log_; }  // nullptr for none
+  [[nodiscard]] ChainLog* writing_log() const { return log_ != nullptr && log_->is_writing() ? log_ : nullptr; }
+  // Deletes the keys of a slot that has left this member, or is about to be copied anew. See ChainObserver::dropped().
+  void drop(Slot slot, bool outlived);
+
   // Ok while every record could be applied.
   [[nodiscard]] const Status& broken() const { return broken_; }
   [[nodiscard]] size_t pending_bytes() const { return pending_bytes_; }  // of all records that are kept
@@ -42,6 +50,7 @@ class Applier {
   ChainObserver& observer_;
   DeduplicationTables& senders_;
   AnswerSink* answers_ = nullptr;
+  ChainLog* log_ = nullptr;
   Status broken_;
   size_t pending_bytes_ = 0;
   uint64_t applied_ = 0;

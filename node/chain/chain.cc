@@ -73,6 +73,7 @@ Sequence Chains::append(const LocalRecord& record) {
   if (head.sender != 0) {
     body.earlier = senders_.take_unrecorded(record.slot, record.sender, record.answered_below);
   }
+  if (ChainLog* const log = applier_.writing_log()) log->applied(head, body);
   const auto remember_answer = [&] {
     if (head.sender != 0) senders_.record(head, head.number, body.reply);
   };
@@ -235,7 +236,7 @@ void Chains::on_levelling(const protocol::RecordHead& head, const RecordBody& bo
   const bool whole = !state.learning || state.learning->copied;
   if (!promised || !whole || head.sequence != state.applied + 1 || !applier_.apply(state, head, body)) return;
   applier_.keep(state, head, body);
-  membership_.note_levelled();
+  membership_.repeat_statements();
 }
 
 // Every record that the source sends is committed, since the source is the tail.

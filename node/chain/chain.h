@@ -55,6 +55,7 @@ class Chains {
   explicit Chains(ChainObserver& observer) : observer_(observer), slots_(kSlotCount) {}
   // Not owned. Call it before the first record.
   void answer_by(AnswerSink& answers) { applier_.answer_by(answers); }
+  void use_log(ChainLog& log) { applier_.use_log(log); }
 
   // Sets the monotonic time of the turn, which is the time of all calls until the next one. It never goes back.
   void note_time(Micros now) {
@@ -95,6 +96,10 @@ class Chains {
   void want_commit(Slot slot, Sequence sequence) { acknowledgements_.want(slot, sequence); }
   [[nodiscard]] Sequence committed(Slot slot) const { return slots_[slot].committed; }
   [[nodiscard]] Sequence applied(Slot slot) const { return slots_[slot].applied; }
+  // Whether this member is in the slot's chain, or has a complete copy of the slot.
+  [[nodiscard]] bool has_whole(Slot slot) const {
+    return slots_[slot].member || (slots_[slot].learning && slots_[slot].learning->copied);
+  }
 
   // Handles a frame of member `from` that concerns chains. `from` is kNoMember while the table does not list the peer:
   // then nothing is accepted. An error means that the bytes are malformed. REQUIRES: handles(type).
@@ -129,6 +134,7 @@ class Chains {
   [[nodiscard]] Acknowledgements& acknowledgements() { return acknowledgements_; }
   [[nodiscard]] const Acknowledgements& acknowledgements() const { return acknowledgements_; }
   [[nodiscard]] const CopySource& copies() const { return copies_; }
+  [[nodiscard]] ChainObserver& content() { return observer_; }  // for copies of slots
 
   // Ok while every record could be applied [ops-never-fail].
   [[nodiscard]] const Status& broken() const { return applier_.broken(); }
@@ -175,7 +181,7 @@ class Chains {
   Applier applier_{observer_, senders_};
   Acknowledgements acknowledgements_{slots_};
   CopySource copies_{observer_};
-  Learner learner_{observer_, slots_, senders_, applier_};
+  Learner learner_{slots_, senders_, applier_};
   Outgoing out_;
   Membership membership_{observer_, slots_, senders_, applier_, acknowledgements_, copies_, learner_, out_};
   struct ReadRecord {

@@ -78,7 +78,7 @@ void Learner::reset(Slot slot) {
   state.applied = state.committed = state.whole_slot = 0;
   state.last_time = 0;
   state.gap_requested = false;
-  observer_.dropped(slot, false);
+  applier_.drop(slot, false);
 }
 
 void Learner::set_room(Room room) {
@@ -143,6 +143,7 @@ void Learner::complete(Slot slot, const protocol::SlotSummary& summary) {
   state.applied = state.committed = summary.sequence;
   state.last_time = summary.time;
   senders_.restore(slot, summary.senders, summary.forgotten_us);
+  if (ChainLog* const log = applier_.writing_log()) log->arrived(slot);
 }
 
 void Learner::take_loaded(Slot slot, Epoch epoch, const protocol::SlotSummary& summary) {
@@ -152,6 +153,12 @@ void Learner::take_loaded(Slot slot, Epoch epoch, const protocol::SlotSummary& s
   complete(slot, summary);
 }
 
+void Learner::drop_loaded(Slot slot) {
+  ASSERT(!slots_[slot].member, "the members of a sealed chain load nothing");
+  reset(slot);
+  stop(slots_[slot]);
+}
+
 protocol::Learned Learner::learned() const {
   protocol::Learned learned;
   learned.applied = table_version_;
@@ -159,7 +166,9 @@ protocol::Learned Learner::learned() const {
   learned.bytes = learned_bytes_;
   for_each_slot([&](Slot slot, const SlotState& state) {
     if (!state.learning || !state.learning->copied) return;
-    protocol::append_run(learned.runs, protocol::LearnedRun{slot, slot, state.learning->epoch});
+    const bool waits = applier_.log() != nullptr && !applier_.log()->has_settled(slot);  // [logged-before-joining]
+    protocol::append_run(waits ? learned.settling : learned.runs,
+                         protocol::LearnedRun{slot, slot, state.learning->epoch});
   });
   return learned;
 }

@@ -17,8 +17,8 @@ namespace chainring::node {
 
 class Learner {
  public:
-  Learner(ChainObserver& observer, std::vector<SlotState>& slots, DeduplicationTables& senders, Applier& applier)
-      : observer_(observer), slots_(slots), senders_(senders), applier_(applier) {}
+  Learner(std::vector<SlotState>& slots, DeduplicationTables& senders, Applier& applier)
+      : slots_(slots), senders_(senders), applier_(applier) {}
 
   // The slots of which this member has a complete copy as a learner, for the coordinators.
   [[nodiscard]] protocol::Learned learned() const;
@@ -45,6 +45,8 @@ class Learner {
 
   // The database has the slot from a file. It stays while the table has this sealed epoch.
   void take_loaded(Slot slot, Epoch epoch, const protocol::SlotSummary& summary);
+  // Deletes what this node has of a sealed slot, so that it can be loaded from another file.
+  void drop_loaded(Slot slot);
 
   // ---- for Chains
 
@@ -65,7 +67,6 @@ class Learner {
   void reset(Slot slot);
   void complete(Slot slot, const protocol::SlotSummary& summary);
 
-  ChainObserver& observer_;
   std::vector<SlotState>& slots_;
   DeduplicationTables& senders_;
   Applier& applier_;

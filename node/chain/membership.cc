@@ -146,7 +146,7 @@ void Membership::drop(Slot slot, Epoch in_force) {
   state.ack_place = ack_place;
   state.promised = promised;
   state.epoch = in_force;
-  observer_.dropped(slot, outlived);
+  applier_.drop(slot, outlived);
 }
 
 // An epoch that is promised and not in force is one that the newest table intends.
@@ -163,6 +163,7 @@ void Membership::add_statement(Slot slot, std::vector<protocol::Stopped>& statem
   const SlotState& state = slots_[slot];
   if (state.promised == state.epoch) return;
   if (state.learning && !state.learning->copied) return;  // no number describes an incomplete copy
+  if (!state.member && applier_.log() != nullptr && !applier_.log()->may_join(slot)) return;  // [logged-before-joining]
   auto at = std::find_if(statements.begin(), statements.end(),
                          [&](const protocol::Stopped& s) { return s.epoch == state.promised; });
   if (at == statements.end()) {

@@ -41,7 +41,8 @@ class Membership {
   [[nodiscard]] std::vector<protocol::Stopped> stopped() const;
   // Whether a statement has changed since the last call. It should then be sent at once.
   [[nodiscard]] bool take_stopped_due() { return std::exchange(stopped_due_, false); }
-  void note_levelled() { stopped_due_ = true; }  // a stopped slot has applied another record
+  // A stopped slot has applied another record, or the log holds fewer slots back.
+  void repeat_statements() { stopped_due_ = true; }
   // From the coordinator.
   void on_level(const protocol::Level& level);
   [[nodiscard]] const Levelling& levelling() const { return levelling_; }

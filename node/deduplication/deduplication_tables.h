@@ -34,6 +34,12 @@ class DeduplicationTables {
 
   // Remembers the answer to a write that the record carries: its own, or an earlier one's.
   void record(const protocol::RecordHead& head, uint64_t number, std::string_view reply);
+  // The same for all answers that it carries. REQUIRES: it has a sender.
+  void record_all(const protocol::RecordHead& head, const std::vector<protocol::EarlierAnswer>& earlier,
+                  std::string_view reply) {
+    for (const protocol::EarlierAnswer& answer : earlier) record(head, answer.number, answer.reply);
+    record(head, head.number, reply);
+  }
   // Remembers the reply of a numbered write that ran and changed nothing, in case the write is sent again. The reply
   // may be sent when record `needs` is committed.
   void note(Slot slot, Incarnation sender, uint64_t number, uint64_t answered_below, Sequence needs,

@@ -61,6 +61,24 @@ void MemberLinks::note_open(MemberId member, ConnId link) {
   if (link == kNoConn) open_.erase(member);
 }
 
+void MemberLinks::note_accepted(Incarnation peer, ConnId link) {
+  accepted_[peer] = link;
+  send_cut(link);
+}
+
+void MemberLinks::send_cut() {
+  for (const auto& [peer, link] : accepted_) send_cut(link);
+  for (const auto& [member, link] : links_) {
+    if (link->up()) send_cut(link->conn());
+  }
+}
+
+void MemberLinks::send_cut(ConnId link) {
+  std::string* const out = view_.cut.number() == 0 ? nullptr : transport_.output(link);
+  if (out != nullptr)
+    protocol::append_frame(*out, protocol::FrameType::cut, protocol::CutNumber{view_.cut.number()}, {});
+}
+
 void MemberLinks::note_closed(Incarnation peer, ConnId link) {
   if (link_from(peer) == link) accepted_.erase(peer);
   closed_.push_back(link);
@@ -101,6 +119,7 @@ bool MemberLinks::on_event(const NetEvent& event) {
       link.drop(view_.now.mono);  // the node was restarted, and is a new, empty member [new-incarnation]
       return true;
     }
+    send_cut(link.conn());
     copies_.erase(member);
     store_.chains().link_up(member);
   }

@@ -7,7 +7,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -43,11 +42,13 @@ class MemberLinks {
   // Links that were closed since the last call, whoever had dialled them; those of routers, too.
   [[nodiscard]] std::vector<ConnId> take_closed() { return std::exchange(closed_, {}); }
   // AcceptedLinks reports the links that other processes have dialled.
-  void note_accepted(Incarnation peer, ConnId link) { accepted_[peer] = link; }
+  void note_accepted(Incarnation peer, ConnId link);
   void note_closed(Incarnation peer, ConnId link);
   // The newest link that the process has dialled, or kNoConn.
   [[nodiscard]] ConnId link_from(Incarnation peer) const;
 
+  // Sends the view's cut number to all nodes and routers that have a link with this node [one-cut].
+  void send_cut();
   // Sends the messages of the chains and of eviction. Call it at the end of a turn.
   void send_messages();
 
@@ -61,6 +62,7 @@ class MemberLinks {
  private:
   [[nodiscard]] std::string* output_for(const ChainMessage& message);  // nullptr without a link
   [[nodiscard]] bool is_gone(MemberId member) const;
+  void send_cut(ConnId link);
   void note_open(MemberId member, ConnId link);
 
   const NodeView& view_;
@@ -68,7 +70,7 @@ class MemberLinks {
   PeerFrameHandler& handler_;
   Transport& transport_;
   Random& random_;
-  std::unordered_map<Incarnation, ConnId> accepted_;
+  std::map<Incarnation, ConnId> accepted_;
   std::map<MemberId, std::unique_ptr<peer::PeerLink>> links_;
   std::map<MemberId, CopyWindow> copies_;  // to learners, since their links are up
   std::map<MemberId, ConnId> open_;        // links that were up at the last update()

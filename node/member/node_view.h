@@ -1,13 +1,15 @@
 // What a node knows about itself and the cluster: its settings, the time, its lease and the cluster map.
 //
 // The components of a node get it as a const reference. It holds only values, so no component can reach another one
-// through it. Node sets the time, and CoordinatorClient sets what the coordinators send. The two other writers get a
-// reference to one field: CONFIG SET changes `settings`, and a transaction may advance the clock of `lease`.
+// through it. Node sets the time and the cut number, and CoordinatorClient sets what the coordinators send. The two
+// other writers get a reference to one field: CONFIG SET changes `settings`, and a transaction may advance the clock of
+// `lease`.
 //
 // Thread-safety: none; all calls come from one event loop. Node owns it, and it outlives the components.
 #pragma once
 
 #include "base/settings/settings.h"
+#include "node/member/cut_clock.h"
 #include "node/member/lease.h"
 #include "peer/peer.h"
 #include "ring/table.h"
@@ -43,6 +45,7 @@ struct NodeView {
   uint16_t port = 0;  // the port that was bound
   Now now;            // read once for each turn of the event loop
   uint64_t turn = 0;
+  CutClock cut;
 
   // From the coordinators.
   NodeLease lease;

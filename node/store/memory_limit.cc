@@ -41,13 +41,14 @@ bool is_near_limit(uint64_t bytes, uint64_t max, bool was_near) {
 void MemoryLimit::update_backpressure() {
   const size_t uncommitted = chains_.uncommitted_bytes();
   const size_t held = committer_.outbox().bytes();
-  if (uncommitted + held < kInFlightBytesHarmless && !backpressure_ && !may_evict_) return;  // the usual case
+  const bool is_usual = !backpressure_ && !may_evict_ && !waits_for_disk_;
+  if (uncommitted + held < kInFlightBytesHarmless && is_usual) return;
   const auto is_too_much = [this](size_t bytes, size_t usual_max) {
     const size_t max = std::min(usual_max, in_flight_max_);
     return bytes > (backpressure_ ? max / 2 : max);
   };
-  const bool wanted =
-      is_too_much(uncommitted, kUncommittedBytesMax) || is_too_much(held, kHeldBytesMax) || holds_requests();
+  const bool wanted = is_too_much(uncommitted, kUncommittedBytesMax) || is_too_much(held, kHeldBytesMax) ||
+                      holds_requests() || waits_for_disk_;
   if (std::exchange(backpressure_, wanted) != wanted && notify_) notify_();
 }
 

@@ -59,12 +59,14 @@ class MemoryLimit {
   [[nodiscard]] bool holds_requests() const {
     return may_evict_ && (member_levels_.any_waits() || need() == protocol::MemoryNeed::wait);
   }
-  // Whether the node has stopped reading requests, because too much waits for a commit or for evictions.
+  // Whether the node has stopped reading requests, because too much waits for a commit, for evictions or for the
+  // disk.
   [[nodiscard]] bool backpressure() const { return backpressure_; }
   // Call it before each request, because one batch of requests may ask for any number of long replies.
   void update_backpressure();
   void on_backpressure_change(std::function<void()> notify) { notify_ = std::move(notify); }
   void set_in_flight_max(size_t bytes) { in_flight_max_ = bytes; }  // see MemoryBudget
+  void set_waits_for_disk(bool waits) { waits_for_disk_ = waits; }  // [log-brakes]
   // Writes that were refused.
   struct Refused {
     uint64_t memory = 0;        // this node has reached its maxmemory, or the value is larger than that
@@ -122,6 +124,7 @@ class MemoryLimit {
   protocol::MemoryNeed need_ = protocol::MemoryNeed::none;  // as of check()
   size_t in_flight_max_ = SIZE_MAX;
   bool backpressure_ = false;
+  bool waits_for_disk_ = false;
   std::function<void()> notify_;
   bool may_evict_ = false;
   bool freeing_goes_on_ = false;

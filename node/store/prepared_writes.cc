@@ -118,7 +118,8 @@ void PartRecorder::end(Slot slot, bool committed) {
 void PartRecorder::rest_on(Slot slot, std::span<const uint64_t> keys) { await(slot, chains_.rests_on(slot, keys), 1); }
 
 void PartRecorder::record(Slot slot, Epoch epoch, std::string_view ops, size_t cost) {
-  fiber_.wait_until([&] { return prepared_.is_leased() || !chains_.heads_under(slot, epoch); });
+  fiber_.wait_until(
+      [&] { return (prepared_.is_leased() && !prepared_.waits_for_disk()) || !chains_.heads_under(slot, epoch); });
   if (!chains_.heads_under(slot, epoch)) fiber_.give_up();
   cost += kElementsPerRecord;
   await(slot, prepared_.change(slot, now_, ops), cost);

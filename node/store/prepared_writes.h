@@ -34,6 +34,9 @@ class PreparedWrites {
   // Whether the node has its lease: work that goes on over many turns makes no record without it.
   [[nodiscard]] bool is_leased() const { return leased_; }
   void set_leased(bool leased) { leased_ = leased; }
+  // Such work also waits while too much waits for the node's disk [log-brakes].
+  [[nodiscard]] bool waits_for_disk() const { return waits_for_disk_; }
+  void set_waits_for_disk(bool waits) { waits_for_disk_ = waits; }
 
   // `now`: the time of its records. REQUIRES for this and the next two: this member heads the slots.
   [[nodiscard]] PartRecorder recorder(PacedFiber& fiber, const protocol::TransactionId& id, Millis now);
@@ -57,6 +60,7 @@ class PreparedWrites {
   std::vector<Slot> decided_;
   size_t piece_bytes_ = engine::kPieceBytes;
   bool leased_ = true;
+  bool waits_for_disk_ = false;
 };
 
 // Makes the records by which a slot votes and carries out an outcome [durable-vote]. A long change is noted in pieces,

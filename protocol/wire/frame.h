@@ -17,7 +17,7 @@ namespace chainring::protocol {
 
 // Both ends of a link must have the same one. A change of the messages, or of the entries of the coordinators' log,
 // takes the next number; tests compare recorded bytes of both.
-inline constexpr uint32_t kWireVersion = 25;
+inline constexpr uint32_t kWireVersion = 26;
 
 // Pinned: a number on the wire never changes its meaning.
 enum class FrameType : uint16_t {
@@ -81,6 +81,8 @@ enum class FrameType : uint16_t {
   lock_wait_reply = 61,  // the other way: LockWaitReply, then the reply
   lock_leave = 62,       // router or node -> coordinator: LockLeave
   lock_give_back = 63,   // router or node -> coordinator: LockGiveBack
+  // Append-only logs: protocol/wire/log_messages.h.
+  cut = 64,  // node <-> node, router, coordinator: CutNumber
 };
 
 // Header: payload length u32, type u16, zero u16; little-endian.

@@ -87,10 +87,12 @@ struct TableMessage {
   std::vector<TableRange> ranges;  // ascending, without gaps or overlaps; empty before the first table
   bool saves = false;              // the stop keeps the data
   std::vector<Seal> seals = {};
-  TableVersion last_loss = 0;  // the version at which slots last lost their keys; 0: never [backup-kept]
+  TableVersion last_loss = 0;        // the version at which slots last lost their keys; 0: never [backup-kept]
+  std::vector<LogStatus> logs = {};  // of the members that have had an append-only log
+  LogStart log_start = {};           // only while slots are sealed
   void fields(auto& a) {
     logged_fields(a);
-    a(saves, seals, last_loss);
+    a(saves, seals, last_loss, logs, log_start);
   }
   // As the coordinators' log has a table, in the format of released programs.
   void logged_fields(auto& a) {
@@ -157,9 +159,10 @@ struct Heartbeat {
   Millis time_ms = 0;                       // the time of keys, as the node carries it on [head-expires]; 0: not known
   SecretMarks secrets = {};
   DiskReport disk = {};
+  LogReport log = {};
   void fields(auto& a) {
     a(name, incarnation, host, port, failure_host, failure_zone, weight, sent_at, applied, leaving, room,
-      silent_members, load, shared_revision, wanted_scripts, functions, time_ms, secrets, disk);
+      silent_members, load, shared_revision, wanted_scripts, functions, time_ms, secrets, disk, log);
   }
 };
 
@@ -212,7 +215,8 @@ struct Grant {
   Micros lease_us = 0;
   Millis wall_ms = 0;       // the time of keys [head-expires]
   uint64_t generation = 0;  // generation of the cluster whose coordinators granted it [cluster-identity]
-  void fields(auto& a) { a(member, sent_at, lease_us, wall_ms, generation); }
+  bool wants_logs = false;  // the node is to survey the logs of earlier processes, and to report them
+  void fields(auto& a) { a(member, sent_at, lease_us, wall_ms, generation, wants_logs); }
 };
 
 // The newest table that a node has applied. Recovery founds the cluster's next generation from these statements
@@ -287,7 +291,8 @@ struct Learned {
   uint64_t keys = 0;         // keys copied to the learner since it started
   uint64_t bytes = 0;
   std::vector<LearnedRun> runs;
-  void fields(auto& a) { a(member, applied, keys, bytes, runs); }
+  std::vector<LearnedRun> settling = {};  // complete too, but the node's log holds them back [logged-before-joining]
+  void fields(auto& a) { a(member, applied, keys, bytes, runs, settling); }
 };
 
 // A member has applied a table with this change of the placement rules, and has looked for keys that the change would

@@ -9,6 +9,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "protocol/wire/log_messages.h"
 
 namespace chainring::protocol {
 
@@ -82,8 +83,10 @@ struct DiskReport {
   std::string trouble = {};             // why it could not load something
   std::vector<FoundLog> logs = {};      // of earlier processes with its name; only until it is registered
   std::vector<Epoch> searched = {};     // the seals for which it has loaded all that it could
+  OldLogsReport old_logs = {};
   void fields(auto& a) {
     a(saves, lacks_room, ending, loading, slots_done, slots_total, left_ms, saved, loaded, trouble, logs, searched);
+    a(old_logs);
   }
   friend bool operator==(const DiskReport&, const DiskReport&) = default;
 };

@@ -20,8 +20,6 @@ uint64_t checksum(std::string_view bytes, uint64_t seed) {
   return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
 }
 
-uint64_t place_seed(uint64_t number, uint64_t position) { return number * 0x9e3779b97f4a7c15ULL + position; }
-
 uint64_t read_u64(std::string_view bytes) {
   uint64_t value = 0;
   ByteReader reader(bytes);
@@ -77,35 +75,16 @@ std::optional<SegmentHeader> read_segment_header(std::string_view file) {
 
 void append_record(std::string& out, uint64_t number, uint64_t position, uint64_t synced, RecordType type,
                    std::string_view payload) {
-  std::string body;
-  body.reserve(kRecordHeaderBytes - kChecksumBytes + payload.size());
-  ByteWriter writer(body);
-  writer(synced, static_cast<uint32_t>(payload.size()), type, uint8_t{0}, uint16_t{0});
-  writer.raw(payload);
-  ByteWriter{out}(checksum(body, place_seed(number, position)));
-  out += body;
+  const size_t start = out.size();
+  out.append(kLogFrameHeaderBytes, '\0').append(payload);
+  finish_log_frame(std::span(out).subspan(start), {number, position}, synced, static_cast<uint8_t>(type));
 }
 
 std::optional<LogRecord> read_record(std::string_view file, uint64_t number, uint64_t position) {
-  if (position > file.size() || file.size() - position < kRecordHeaderBytes) return std::nullopt;
-  const std::string_view here = file.substr(position);
-  LogRecord record;
-  uint64_t sum = 0;
-  uint32_t length = 0;
-  uint8_t zero = 0;
-  uint16_t zeros = 0;
-  ByteReader reader(here);
-  reader(sum, record.synced, length, record.type, zero, zeros);
-  if (zero != 0 || zeros != 0 || length > here.size() - kRecordHeaderBytes || record.synced > position) {
-    return std::nullopt;
-  }
-  if (record.type != RecordType::entry && record.type != RecordType::hard_state) return std::nullopt;
-  const size_t size = kRecordHeaderBytes + length;
-  const std::string_view covered = here.substr(kChecksumBytes, size - kChecksumBytes);
-  if (sum != checksum(covered, place_seed(number, position))) return std::nullopt;
-  record.payload = here.substr(kRecordHeaderBytes, length);
-  record.end = position + size;
-  return record;
+  const auto frame = position > file.size() ? std::nullopt : read_log_frame(file.substr(position), {number, position});
+  if (!frame) return std::nullopt;
+  return LogRecord{RecordType{frame->type}, frame->synced, frame->payload,
+                   position + kLogFrameHeaderBytes + frame->payload.size()};
 }
 
 bool was_synced(std::string_view file, uint64_t number, uint64_t position) {

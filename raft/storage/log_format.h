@@ -11,15 +11,8 @@
 //       32     8  checksum of bytes 0..31
 //       40     -  records, one after the other
 //
-// Record:
-//
-//        0     8  checksum of bytes 8.., seeded with the segment's number and the record's position, so that no old or
-//                 misplaced block is taken for a record
-//        8     8  synced: how many bytes of the segment were certainly on disk when the record was written
-//       16     4  length of the payload
-//       20     1  type: 1 entry, 2 hard state (pinned)
-//       21     3  zero
-//       24     -  payload: Entry or HardState, encoded by base/bytes.h
+// A record is a frame (base/world/log_frame.h) whose checksum is seeded with the segment's number. Its type is 1 for an
+// Entry and 2 for a HardState, and its payload is that value, encoded by base/bytes.h.
 //
 // An entry replaces all entries from its index on. The first record of each segment is the hard state, unless that is
 // still blank. So earlier segments can be deleted.
@@ -46,12 +39,13 @@
 #include <string>
 #include <string_view>
 
+#include "base/world/log_frame.h"
 #include "raft/types.h"
 
 namespace chainring::raft {
 
 inline constexpr size_t kSegmentHeaderBytes = 40;
-inline constexpr size_t kRecordHeaderBytes = 24;
+inline constexpr size_t kRecordHeaderBytes = kLogFrameHeaderBytes;
 inline constexpr std::string_view kSnapshotTemporaryName = "snapshot.tmp";
 inline constexpr std::string_view kReceivedTemporaryName = "received.tmp";
 inline constexpr std::string_view kSegmentTemporaryName = "log.tmp";  // a segment that open() rewrites

@@ -13,9 +13,8 @@
 
 #include "base/world/background_disk.h"
 #include "engine/rdb/rdb_file.h"
-#include "node/execution/paced_fiber.h"
-#include "node/member/node_view.h"
-#include "node/stop/final_file_name.h"
+#include "node/disk/disk_fiber.h"
+#include "node/disk/final_file_name.h"
 #include "node/store/store.h"
 
 namespace chainring::node {
@@ -30,6 +29,7 @@ class SlotFiles {
         store_(store),
         log_(log),
         disk_(std::move(disk)),
+        fiber_(view, disk_.get()),
         plan_due_(disk_ != nullptr),
         has_listed_(disk_ == nullptr) {}
   ~SlotFiles() { cancel(); }
@@ -43,18 +43,25 @@ class SlotFiles {
   // Saves every slot for which a chain may name this process, unless a seal's files have it [final-save]. No other work
   // follows. REQUIRES: saves(), !is_saving(), the slots never change again, and no further table is applied.
   void begin_final_save();
-  // With each regular heartbeat. Operators are to hear of a full disk before a stop needs it.
-  void measure_room();
-  [[nodiscard]] Micros next_tick() const { return task_ == Task::none && !plan_due_ ? kNever : next_step(); }
+  // With each regular heartbeat. Operators are to hear of a full disk before a stop needs it. `log_bytes` is
+  // what the append-only log takes already.
+  void measure_room(uint64_t log_bytes);
+  // The slot is loaded from an append-only log instead.
+  void forget_loaded(Slot slot) { loaded_.erase(slot); }
+  [[nodiscard]] Micros next_tick() const {
+    return task_ == Task::none && plan_due_ ? view_.now.mono : fiber_.next_tick();
+  }
 
-  [[nodiscard]] bool saves() const { return disk_ != nullptr && view_.settings.flag(Setting::save_on_stop); }
+  [[nodiscard]] bool saves() const { return disk_ != nullptr && is_to_save(); }
+  // Whether slots have restarted empty since this process began.
+  [[nodiscard]] bool has_seen_loss() const { return last_loss_at_start_ != view_.table.message().last_loss; }
   [[nodiscard]] bool is_at_work() const { return !files_.empty(); }  // it saves or loads
   [[nodiscard]] bool is_saving() const { return task_ == Task::save; }
   [[nodiscard]] bool is_final() const { return is_final_; }      // the final save has begun
   [[nodiscard]] bool has_listed() const { return has_listed_; }  // report() names the logs in the directory
   [[nodiscard]] bool is_loading() const { return loads() && !view_.table.message().seals.empty(); }
-  [[nodiscard]] uint64_t bytes_moved() const { return bytes_moved_; }  // since the start
-  [[nodiscard]] protocol::DiskReport report() const;                   // without `ending`
+  [[nodiscard]] uint64_t bytes_moved() const { return bytes_saved_ + fiber_.bytes_read(); }  // since the start
+  [[nodiscard]] protocol::DiskReport report() const;                                         // without `ending`
   // Whether report() has news for the leader, so that a heartbeat should be sent at once.
   [[nodiscard]] bool take_report_due() { return std::exchange(report_due_, false); }
   // For a process that exits now: an error when save-on-stop is on, and it has slots that it has not saved.
@@ -70,7 +77,9 @@ class SlotFiles {
   using Files = std::map<std::string, File>;  // by name
 
   void advance();
-  [[nodiscard]] Micros next_step() const;
+  [[nodiscard]] bool is_to_save() const {
+    return view_.settings.flag(Setting::save_on_stop) || view_.settings.flag(Setting::appendonly);
+  }
   void plan();
   void begin(Task task, Files files, void (SlotFiles::*run)());
   void cancel();
@@ -94,9 +103,7 @@ class SlotFiles {
   // Loads those of the wanted slots that the file has.
   [[nodiscard]] Status load_file(const std::string& name, const File& wanted,
                                  const std::function<bool(const engine::SlotFileHead&)>& is_expected);
-  [[nodiscard]] Result<std::set<std::string>> list();
   [[nodiscard]] std::string why_absent(const std::string& name, const std::set<std::string>& present) const;
-  void await(const std::function<bool()>& done);
 
   void end_saving(const Status& outcome);
   void end_loading();
@@ -105,7 +112,7 @@ class SlotFiles {
   Store& store_;
   Log& log_;
   const std::shared_ptr<BackgroundDisk> disk_;
-  std::optional<PacedFiber> fiber_;  // while there is a task
+  DiskFiber fiber_;  // it runs while there is a task
   bool plan_due_;
   bool has_listed_;
   bool has_looked_ = false;  // for files to load, at least once
@@ -116,7 +123,6 @@ class SlotFiles {
   Task task_ = Task::none;
   Files files_;
   Micros began_at_ = 0;
-  Micros waits_since_ = kNever;  // for the disk
   uint32_t slots_done_ = 0;
   uint32_t slots_total_ = 0;
   protocol::Saved saving_;
@@ -126,11 +132,12 @@ class SlotFiles {
   Micros measure_at_ = 0;
   bool lacks_room_ = false;
 
-  uint64_t bytes_moved_ = 0;
+  uint64_t bytes_saved_ = 0;
   std::vector<protocol::Saved> saved_;  // of seals
   Status final_outcome_;
   std::vector<protocol::FoundLog> logs_;
-  std::set<Epoch> searched_;  // seals whose loading has ended
+  std::set<Incarnation> append_logs_;  // the writers of those that the directory had at the start
+  std::set<Epoch> searched_;           // seals whose loading has ended
   std::map<Slot, Epoch> loaded_;
   std::string trouble_;                             // of the loading
   std::optional<TableVersion> last_loss_at_start_;  // as the first table of this process had it

@@ -1,4 +1,4 @@
-#include "node/stop/final_file_name.h"
+#include "node/disk/final_file_name.h"
 
 #include <catch2/catch.hpp>
 

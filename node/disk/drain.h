@@ -5,7 +5,7 @@
 // Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once
 
-#include "node/stop/slot_files.h"
+#include "node/disk/slot_files.h"
 #include "peer/coordinator_link.h"
 
 namespace chainring::node {

@@ -1,4 +1,4 @@
-#include "node/stop/drain.h"
+#include "node/disk/drain.h"
 
 #include <algorithm>
 #include <utility>

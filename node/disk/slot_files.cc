@@ -1,21 +1,19 @@
-#include "node/stop/slot_files.h"
+#include "node/disk/slot_files.h"
 
 #include <bitset>
 #include <deque>
 
 #include "base/text.h"
 #include "engine/rdb/slot_file.h"
+#include "node/disk/log_format.h"
+#include "node/disk/spare_files.h"
 #include "protocol/wire/runs.h"
 
 namespace chainring::node {
 namespace {
 
-constexpr size_t kElementsPerTurn = 6000;  // some 2 ms
-constexpr size_t kReadBytes = size_t{1} << 20;
-constexpr size_t kReadsAhead = 3;
 constexpr size_t kUnsyncedFilesMax = 4;
 constexpr Micros kMeasureEvery = 5 * kMicrosPerSecond;
-constexpr Micros kDiskPatience = 60 * kMicrosPerSecond;
 
 // "n1-17-8c31f0a2de01b457-256.rdb". Nodes may share a directory.
 std::string file_name(std::string_view node, const protocol::Seal& seal, uint32_t slot) {
@@ -43,15 +41,6 @@ std::optional<FileOwner> owner_of(std::string_view name, uint64_t cluster_id) {
 }
 
 Slot first_of_file(Slot slot) { return static_cast<Slot>(slot - slot % SlotFiles::kSlotsPerFile); }
-
-// Whether all members of some chain are gone, and no seal brings its slots back.
-bool has_lost_slots(const ring::Table& table) {
-  const auto is_gone = [&](MemberId id) { return table.member(id)->state == protocol::MemberState::gone; };
-  return std::ranges::any_of(table.message().ranges, [&](const protocol::TableRange& range) {
-    return !range.chain.empty() && std::ranges::all_of(range.chain, is_gone) &&
-           protocol::seal_of(table.message().seals, range) == nullptr;
-  });
-}
 
 Status not_saved(std::string_view why) { return {ErrorCode::io_error, concat("the slots could not be saved: ", why)}; }
 
@@ -95,24 +84,17 @@ void SlotFiles::follow_table() {
 
 void SlotFiles::cancel() {
   if (std::exchange(task_, Task::none) == Task::none) return;
-  fiber_->cancel();
+  fiber_.cancel();
   for (const Slot slot : std::exchange(unverified_, {})) store_.database()->clear_slot(slot);
   files_.clear();
   slots_done_ = slots_total_ = 0;
 }
 
-Micros SlotFiles::next_step() const {
-  const bool waits = task_ != Task::none && !fiber_->is_ready();
-  return view_.now.mono + (waits ? BackgroundDisk::kPollInterval : 0);
-}
-
 void SlotFiles::advance() {
   if (task_ == Task::none) return plan();
-  if (fiber_->is_ready()) {
-    if (fiber_->resume(kElementsPerTurn)) task_ = Task::none;
-  } else if (view_.now.mono - waits_since_ > kDiskPatience) {
-    const Status stuck(ErrorCode::io_error,
-                       concat("the disk has not answered for ", kDiskPatience / kMicrosPerSecond, " s"));
+  const Status stuck = fiber_.advance();
+  if (!fiber_.is_running()) task_ = Task::none;
+  if (!stuck.ok()) {
     if (is_saving()) {
       end_saving(stuck);
     } else if (task_ == Task::list) {
@@ -128,7 +110,6 @@ void SlotFiles::advance() {
 
 void SlotFiles::plan() {
   plan_due_ = false;
-  fiber_.reset();
   if (is_final_) return;
   if (!has_listed_) return begin(Task::list, {}, &SlotFiles::find_logs);
   if (view_.self == kNoMember) return;  // another process with this name may still write
@@ -152,30 +133,29 @@ void SlotFiles::begin(Task task, Files files, void (SlotFiles::*run)()) {
   slots_done_ = slots_total_ = 0;
   for (const auto& [name, file] : files_) slots_total_ += static_cast<uint32_t>(file.slots.size());
   plan_due_ = true;  // for what follows
-  if (fiber_.emplace().start([this, run] { (this->*run)(); }, kElementsPerTurn)) task_ = Task::none;
-}
-
-void SlotFiles::await(const std::function<bool()>& done) {
-  waits_since_ = view_.now.mono;
-  fiber_->wait_until(done);
+  fiber_.start([this, run] { (this->*run)(); });
+  if (!fiber_.is_running()) task_ = Task::none;
 }
 
 // ---- saving
 
-void SlotFiles::measure_room() {
+void SlotFiles::measure_room(uint64_t log_bytes) {
   if (measuring_ && measuring_->done) lacks_room_ = !std::exchange(measuring_, nullptr)->status.ok();
   if (measuring_ || !saves() || !owned_.empty() || view_.now.mono < measure_at_) return;
   measure_at_ = view_.now.mono + kMeasureEvery;
   constexpr uint64_t kUsualCompression = 4;  // files have the strings as they are
   const bool compresses = store_.database() != nullptr && store_.database()->strings_compressed() > 0;
-  measuring_ = disk_->submit([needed = store_.memory.used_bytes() * (compresses ? kUsualCompression : 1)](Disk& disk) {
+  constexpr uint64_t kRoomForLog = 4;  // a log doubles, and is then written again [log-passes]
+  const uint64_t data = store_.memory.used_bytes() * (compresses ? kUsualCompression : 1);
+  const uint64_t for_log = view_.settings.flag(Setting::appendonly) ? kRoomForLog * data : 0;
+  measuring_ = disk_->submit([needed = std::max(data, for_log - std::min(for_log, log_bytes))](Disk& disk) {
     return disk.free_bytes() >= needed ? Status() : Status(ErrorCode::resource_exhausted, "not enough disk space");
   });
 }
 
 Status SlotFiles::outcome() const {
   if (is_final_) return final_outcome_;
-  if (!view_.settings.flag(Setting::save_on_stop)) return {};
+  if (!is_to_save()) return {};
   const auto failed = std::ranges::find_if(saved_, [](const protocol::Saved& one) { return !one.trouble.empty(); });
   if (failed != saved_.end() && disk_ != nullptr) return not_saved(failed->trouble);
   std::vector<protocol::SlotRange> unsaved;
@@ -241,7 +221,7 @@ void SlotFiles::save() {
   Status outcome;
   const auto settle = [&](size_t left) {
     for (; writers.size() > left; writers.pop_front()) {
-      await([&] { return writers.front().idle(); });
+      fiber_.await([&] { return writers.front().idle(); });
       if (outcome.ok()) outcome = writers.front().status();
     }
   };
@@ -250,20 +230,20 @@ void SlotFiles::save() {
     owned_.insert(name);
     FileWriter& writer = writers.emplace_back(*disk_, name, concat(view_.identity.id, ".unfinished"));
     const engine::SlotFileHead head{view_.identity.cluster_id, file.seal.id, file.seal.epoch, file.seal.time};
-    engine::SlotFileWriter out(*store_.database(), *fiber_, head, [&](std::string bytes) {
+    engine::SlotFileWriter out(*store_.database(), fiber_.pacer(), head, [&](std::string bytes) {
       saving_.bytes += bytes.size();
-      bytes_moved_ += bytes.size();
+      bytes_saved_ += bytes.size();
       writer.append(std::move(bytes));
-      await([&] { return writer.has_room(); });
+      fiber_.await([&] { return writer.has_room(); });
     });
     for (const Slot slot : file.slots) {
       // What was under way may take some turns to be undone.
-      await([&] { return !store_.busy.contains(slot) && store_.provisional->large({slot, slot}).empty(); });
+      fiber_.await([&] { return !store_.busy.contains(slot) && store_.provisional->large({slot, slot}).empty(); });
       store_.provisional->hide({slot, slot});
       const uint64_t keys = out.add(slot, encode(store_.chains().summary(slot)));
       if (!is_final_ && view_.table.range(slot).chain.front() == view_.self) saving_.keys += keys;
       ++slots_done_;
-      fiber_->pace(cost_of());
+      fiber_.pacer().pace(cost_of());
     }
     out.finish();
     writer.finish();
@@ -313,10 +293,9 @@ bool SlotFiles::may_count(std::string_view name) const {
 // After a loss, an old file may be the last place that has the keys [old-logs-stay].
 void SlotFiles::remove_unless_needed(std::set<std::string>& names) {
   if (has_lost_slots(view_.table)) return;
-  const bool has_seen_loss = last_loss_at_start_ != view_.table.message().last_loss;
   std::erase_if(names, [&](const std::string& name) {
     if (may_count(name)) return false;
-    if (has_seen_loss && own_final_file(name)) return false;
+    if (has_seen_loss() && own_final_file(name)) return false;
     disk_->submit([name](Disk& disk) { return disk.remove(name); });
     return true;
   });
@@ -324,38 +303,23 @@ void SlotFiles::remove_unless_needed(std::set<std::string>& names) {
 
 // Until the chains are whole, the files may be all that an operator has after one more failure.
 void SlotFiles::remove_void_files() {
-  if (owned_.empty()) return;
-  const protocol::TableMessage& table = view_.table.message();
-  const auto stays = [](const protocol::TableMember& one) { return one.state != protocol::MemberState::gone; };
-  const size_t whole = std::min<size_t>(table.copies, std::ranges::count_if(table.members, stays));
-  const auto lacks_copies = [&](const auto& range) { return range.next_epoch != 0 || range.chain.size() < whole; };
-  if (std::ranges::any_of(table.ranges, lacks_copies)) return;
+  if (owned_.empty() || !all_chains_are_whole(view_.table)) return;
   remove_unless_needed(owned_);
 }
 
 // ---- loading
 
-Result<std::set<std::string>> SlotFiles::list() {
-  if (disk_ == nullptr) return Status(ErrorCode::unavailable, "dir is not writable");
-  const auto names = std::make_shared<std::set<std::string>>();
-  const auto job = disk_->submit([names](Disk& disk) {
-    const auto listed = disk.list();
-    if (listed) names->insert(listed->begin(), listed->end());
-    return listed.status();
-  });
-  await([&] { return job->done.load(); });
-  if (!job->status.ok()) return job->status;
-  return *names;
-}
-
 // The cluster's id is not known yet. The leader ignores the logs of processes that its table does not name.
 void SlotFiles::find_logs() {
-  const Result<std::set<std::string>> present = list();
+  const Result<std::set<std::string>> present = fiber_.list();
   has_listed_ = report_due_ = true;
   if (!present) return log_.error(concat("some slots could not be loaded: ", present.status().message()));
   for (const std::string& name : *present) {
     const std::optional<FinalFileName> file = FinalFileName::parse(name);
     if (file && file->node == view_.identity.id) logs_.push_back(file->log);
+    const std::optional<LogFileName> log = LogFileName::parse(name);
+    if (log && log->node == view_.identity.id && append_logs_.size() < protocol::kFoundLogsMax)
+      append_logs_.insert(log->writer);
   }
   logs_.erase(std::unique(logs_.begin(), logs_.end()), logs_.end());  // the names of one log are neighbours
   std::ranges::stable_sort(logs_, std::greater(), &protocol::FoundLog::ends_at);
@@ -377,7 +341,7 @@ std::string SlotFiles::why_absent(const std::string& name, const std::set<std::s
 }
 
 void SlotFiles::load() {
-  const Result<std::set<std::string>> present = list();
+  const Result<std::set<std::string>> present = fiber_.list();
   if (present && !has_looked_) note_leftovers(*present);
   for (const auto& [name, file] : files_) {
     const Status outcome = present ? load_slots(name, file, *present) : present.status();
@@ -433,32 +397,14 @@ Status SlotFiles::load_slots(const std::string& name, const File& file, const st
 
 Status SlotFiles::load_file(const std::string& name, const File& wanted,
                             const std::function<bool(const engine::SlotFileHead&)>& is_expected) {
-  std::deque<std::pair<std::shared_ptr<const BackgroundDisk::Job>, std::shared_ptr<std::string>>> reads;
-  uint64_t offset = 0;
-  const auto next_bytes = [&]() -> Result<std::string> {
-    for (; reads.size() < kReadsAhead; offset += kReadBytes) {
-      const auto bytes = std::make_shared<std::string>();
-      const auto read = [name, offset, bytes](Disk& disk) {
-        Result<std::string> part = disk.read_part(name, offset, kReadBytes);
-        if (part) bytes->swap(*part);
-        return part.status();
-      };
-      reads.emplace_back(disk_->submit(read), bytes);
-    }
-    await([&] { return reads.front().first->done.load(); });
-    const auto [job, bytes] = reads.front();
-    reads.pop_front();
-    if (!job->status.ok()) return job->status;
-    bytes_moved_ += bytes->size();
-    return std::move(*bytes);
-  };
+  const DiskFiber::FileBytes next_bytes = fiber_.read(name);
   const auto check_head = [&](const engine::SlotFileHead& head) {
     const bool fits = head.cluster_id == view_.identity.cluster_id && is_expected(head);
     return fits ? Status() : Status(ErrorCode::corrupt, "it is from another shutdown than its name says");
   };
   std::vector<protocol::SlotSummary> summaries;
   const auto begin_slot = [&](Slot slot, std::string_view encoded) {
-    fiber_->pace(cost_of(encoded.size()));
+    fiber_.pacer().pace(cost_of(encoded.size()));
     auto summary = decode<protocol::SlotSummary>(encoded);
     if (!summary || !std::ranges::binary_search(wanted.slots, slot)) return false;
     unverified_.push_back(slot);
@@ -466,7 +412,7 @@ Status SlotFiles::load_file(const std::string& name, const File& wanted,
     store_.memory.choose_compression(slots_done_++, slots_total_);
     return true;
   };
-  const Status outcome = engine::load_slot_file(*store_.database(), *fiber_, next_bytes, check_head, begin_slot);
+  const Status outcome = engine::load_slot_file(*store_.database(), fiber_.pacer(), next_bytes, check_head, begin_slot);
   const std::vector<Slot> slots = std::exchange(unverified_, {});
   if (!outcome.ok()) {
     slots_done_ -= static_cast<uint32_t>(slots.size());
@@ -493,7 +439,7 @@ void SlotFiles::end_loading() {
   if (slots_total_ == 0) return;
   slots_done_ = slots_total_;
   report_due_ = true;
-  log_.info(concat("loaded ", loaded, " of ", slots_total_, " slots, ", bytes_moved_, " bytes, in ",
+  log_.info(concat("loaded ", loaded, " of ", slots_total_, " slots, ", bytes_moved(), " bytes, in ",
                    (view_.now.mono - began_at_) / kMicrosPerMilli, " ms"));
   if (loaded < slots_total_) log_.error(concat("some slots could not be loaded: ", trouble_));
 }
@@ -503,7 +449,10 @@ protocol::DiskReport SlotFiles::report() const {
   report.saves = saves();
   report.lacks_room = saves() && lacks_room_;
   report.loading = loads();
-  if (view_.self == kNoMember) report.logs = logs_;
+  if (view_.self == kNoMember) {
+    report.logs = logs_;
+    report.old_logs.found.assign(append_logs_.begin(), append_logs_.end());
+  }
   if (view_.table.message().seals.empty()) return report;
   report.slots_done = slots_done_;
   report.slots_total = slots_total_;

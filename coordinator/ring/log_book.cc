@@ -1,0 +1,54 @@
+#include "coordinator/ring/log_book.h"
+
+namespace chainring::coordinator {
+
+void LogBook::begin(Micros now) {
+  reports_.clear();
+  changed_.clear();
+  lengths_at_ = now + kLengthsEvery;
+}
+
+// A heartbeat from an earlier link may come late.
+void LogBook::on_report(MemberId member, const protocol::LogReport& report) {
+  if (report.change == 0) return;
+  protocol::LogReport& known = reports_[member];
+  if (report.change > known.change) changed_.insert(member);
+  if (report.change >= known.change) known = report;
+}
+
+bool LogBook::withholds_lease(MemberId member) const {
+  const auto report = reports_.find(member);
+  const AppendLogNote* const note = ring_.stop().append_logs.of(member);
+  return report != reports_.end() && note != nullptr && note->status.state == protocol::LogState::counts &&
+         report->second.change > note->status.change;
+}
+
+std::vector<LogStateEntry> LogBook::news() {
+  std::vector<LogStateEntry> entries;
+  std::erase_if(changed_, [&](MemberId id) {
+    const protocol::LogReport& report = reports_.at(id);
+    const AppendLogNote* const note = ring_.stop().append_logs.of(id);
+    const bool is_gone = ring_.member(id) == nullptr || ring_.member(id)->gone();
+    if (is_gone || (note != nullptr && note->status.change >= report.change)) return true;
+    entries.push_back({{id, report.change, report.state}, report.synced});
+    return false;
+  });
+  return entries;
+}
+
+std::optional<LogLengthsEntry> LogBook::take_lengths(Micros now) {
+  if (now < lengths_at_) return std::nullopt;
+  lengths_at_ = now + kLengthsEvery;
+  std::erase_if(reports_, [&](const auto& one) {
+    return !changed_.contains(one.first) && (ring_.member(one.first) == nullptr || ring_.member(one.first)->gone());
+  });
+  LogLengthsEntry entry;
+  for (const auto& [id, report] : reports_) {
+    const AppendLogNote* const note = ring_.stop().append_logs.of(id);
+    if (note == nullptr || note->status.state != protocol::LogState::counts) continue;
+    if (report.synced > note->length_expected) entry.lengths.push_back({id, report.synced});
+  }
+  return entry.lengths.empty() ? std::nullopt : std::optional(entry);
+}
+
+}  // namespace chainring::coordinator

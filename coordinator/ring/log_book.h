@@ -1,0 +1,40 @@
+// What the running nodes report about their append-only logs, and which of that has to be committed [log-behind,
+// log-lengths].
+//
+// Volatile: a new leader hears the reports again. Pure: time is an argument. Thread-safety: none; one owner. The ring
+// is not owned and outlives it.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+
+#include "coordinator/state/ring_state.h"
+
+namespace chainring::coordinator {
+
+class LogBook {
+ public:
+  static constexpr Micros kLengthsEvery = 10 * kMicrosPerSecond;
+
+  explicit LogBook(const RingState& ring) : ring_(ring) {}
+
+  void begin(Micros now);  // of a leadership
+  void on_report(MemberId member, const protocol::LogReport& report);
+  [[nodiscard]] const std::map<MemberId, protocol::LogReport>& reports() const { return reports_; }
+
+  // Whether the member's log still counts by the replicated state, although the member has said that it does not.
+  [[nodiscard]] bool withholds_lease(MemberId member) const;
+  // The changes of state that are not committed yet.
+  [[nodiscard]] std::vector<LogStateEntry> news();
+  // Returns an entry once in kLengthsEvery, while there are logs.
+  [[nodiscard]] std::optional<LogLengthsEntry> take_lengths(Micros now);
+
+ private:
+  const RingState& ring_;
+  std::map<MemberId, protocol::LogReport> reports_;  // of the members that have had a log
+  std::set<MemberId> changed_;
+  Micros lengths_at_ = 0;
+};
+
+}  // namespace chainring::coordinator

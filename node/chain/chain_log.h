@@ -1,0 +1,33 @@
+// What the chain protocol tells and asks the node's append-only log (docs/design/append-only-log.md).
+//
+// Thread-safety: an interface; all calls come from the owner's thread. They must not change the chains.
+#pragma once
+
+#include "node/chain/record.h"
+
+namespace chainring::node {
+
+class ChainLog {
+ public:
+  virtual ~ChainLog() = default;
+
+  // Whether the next three have to be called. It is not virtual, because every write asks.
+  [[nodiscard]] bool is_writing() const { return is_writing_; }
+  // The database has just applied this record. Its `bytes` and `key_hashes` may be missing.
+  virtual void applied(const protocol::RecordHead& head, const RecordBody& body) = 0;
+  virtual void arrived(Slot slot) = 0;  // the slot was copied or loaded, and is complete
+  virtual void dropped(Slot slot) = 0;
+
+  // Whether the log lets this node say `stopped` for a chain that it is not in yet, and `learned`
+  // [logged-before-joining].
+  [[nodiscard]] virtual bool may_join(Slot slot) const = 0;
+  [[nodiscard]] virtual bool has_settled(Slot slot) const = 0;
+
+ protected:
+  void set_writing(bool is_writing) { is_writing_ = is_writing; }
+
+ private:
+  bool is_writing_ = false;
+};
+
+}  // namespace chainring::node

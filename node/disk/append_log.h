@@ -1,0 +1,140 @@
+// The append-only log of this process (docs/design/append-only-log.md). It decides when the log is written, synced,
+// rewritten and given up, and in which state the coordinators are to note it.
+//
+// Thread-safety: none; one owner. The arguments of the constructor outlive it. Memory: what waits for the disk, which
+// is kWaitingBytesMax and one record at most.
+#pragma once
+
+#include "node/disk/log_copier.h"
+#include "node/limits/copy_pace.h"
+#include "node/member/node_view.h"
+#include "node/store/store.h"
+
+namespace chainring::node {
+
+class AppendLog final : private ChainLog {
+ public:
+  // Beyond this the log is given up. A node with little memory has a lower limit. The node takes no requests beyond a
+  // quarter of it [log-behind, log-brakes].
+  static constexpr uint64_t kWaitingBytesMax = uint64_t{128} << 20;
+  static constexpr Micros kSyncPatience = 2 * kMicrosPerSecond;
+  static constexpr Micros kRetryAfter = 2 * kMicrosPerSecond;  // after a failure
+
+  // For INFO and metrics.
+  struct Figures {
+    uint64_t bytes = 0;           // in its files
+    uint64_t base_bytes = 0;      // the same at the end of the last pass, with the slots that have come since
+    uint64_t unsynced_bytes = 0;  // that wait for the disk
+    uint64_t written_bytes = 0;   // since the start of the process, like the next two
+    uint64_t passes = 0;
+    uint64_t times_behind = 0;
+    bool is_in_pass = false;  // or it copies slots that it lacks
+    Micros last_sync_took = 0;
+  };
+
+  // `disk` may be null.
+  AppendLog(const NodeView& view, Store& store, Log& log, std::shared_ptr<BackgroundDisk> disk);
+
+  // The view has a higher cut number. Call it before another record is applied [one-cut].
+  void write_mark();
+  // REQUIRES: the store has just applied the view's cluster map.
+  void follow_table();
+  // Both in each turn. Call copy() when suspended executions have gone on and before new ones begin, so that a slot
+  // that is always busy gets its turn, too.
+  void copy() {
+    if (is_writing() && copier_->has_work()) copy_some();
+  }
+  void work() {
+    if (!has_begun_ || report_.change != 0 || is_wanted()) advance();
+  }
+  [[nodiscard]] Micros next_tick() const;
+
+  // The process was asked to stop. Its log keeps the slots that it hands over from now on.
+  void keep_files() { keeps_files_ = true; }
+  // REQUIRES: no chain can commit another record that this node applies.
+  void close();
+  // Whether the process should wait for the disk before it exits.
+  [[nodiscard]] bool is_closing() const;
+
+  // Whether the log is switched on, and this node knows the time of keys.
+  [[nodiscard]] bool needs_marks() const { return has_begun_ && (is_writing() || is_wanted()); }
+  [[nodiscard]] bool brakes() const { return brakes_; }  // as of work() [log-brakes]
+  [[nodiscard]] const protocol::LogReport& report() const { return report_; }
+  // Whether report() has a new state, so that a heartbeat should be sent at once.
+  [[nodiscard]] bool take_report_due() { return std::exchange(report_due_, false); }
+  [[nodiscard]] Figures figures() const;
+
+  // For simulations, whose values are small.
+  void set_waiting_bytes_max(uint64_t bytes) { waiting_bytes_max_ = bytes; }
+
+ private:
+  // The copies after which the earlier files are needless: those of a pass, or the first copies after a gap.
+  struct Pass {
+    uint64_t first_file = 0;
+    LogPosition begins_at = 0;
+    bool follows_gap = false;
+    std::optional<protocol::Cut> ended_under;  // the last mark before its end
+  };
+
+  void applied(const protocol::RecordHead& head, const RecordBody& body) override;
+  void arrived(Slot slot) override { copier_->add(slot); }
+  void dropped(Slot slot) override { copier_->remove(slot); }
+  [[nodiscard]] bool may_join(Slot slot) const override;
+  [[nodiscard]] bool has_settled(Slot slot) const override;
+
+  [[nodiscard]] bool is_wanted() const { return !is_closed_ && view_.settings.flag(Setting::appendonly); }
+  [[nodiscard]] bool is_noted() const { return noted_.change == report_.change; }
+  [[nodiscard]] bool is_settled(protocol::Cut mark) const;
+  [[nodiscard]] uint64_t waiting_max() const;
+  [[nodiscard]] bool has_room_for_copies() const;
+  [[nodiscard]] bool is_complete() const;
+
+  void advance();
+  void begin();
+  void check_state();
+  void change_to(protocol::LogState state, std::string trouble = {});
+  void open();
+  void stop_writing();
+  void give_up(std::string why);
+  void write_out();
+  void sync();
+  void sync_for_barrier();
+  void begin_file();
+  void write_rules();
+  void follow_slots();
+  void copy_some();
+  void check_pass();
+
+  const NodeView& view_;
+  Store& store_;
+  Log& log_;
+  const std::shared_ptr<BackgroundDisk> disk_;
+  std::optional<LogWriter> writer_;  // from the first open() on
+  std::optional<LogCopier> copier_;  // while it is writing
+  uint64_t waiting_bytes_max_ = kWaitingBytesMax;
+
+  protocol::LogReport report_;
+  protocol::LogStatus noted_;  // as the cluster map has it
+  bool report_due_ = false;
+  bool has_begun_ = false;  // the node has had a lease, so it knows the settings of the cluster
+  bool keeps_files_ = false;
+  bool is_closed_ = false;
+  bool brakes_ = false;
+  bool serves_slots_ = false;
+  bool is_joining_ = false;  // a barrier waits for slots that were loaded, or that begin empty
+  Micros waits_until_ = 0;   // for the next open(), or for the disk after close()
+
+  LogMark mark_;
+  std::string rules_;  // encoded
+  Micros flush_at_ = kNever;
+  size_t longest_record_bytes_ = 0;  // among those that may wait
+  LogPosition awaited_ = 0;          // chains wait until this is synced; 0: they do not
+
+  std::optional<Pass> pass_;  // until it has settled
+  CopyPace pace_;
+  uint64_t owed_bytes_ = 0;  // of records, for which nothing was copied yet
+  Micros copy_at_ = 0;
+  Figures counted_;
+};
+
+}  // namespace chainring::node

@@ -1,0 +1,83 @@
+#include "node/disk/log_copier.h"
+
+namespace chainring::node {
+
+// A chain waits for first copies, so they go before those of a pass.
+void LogCopier::add(Slot slot) {
+  if (is_logged_[slot] || is_due_[slot]) return;
+  is_due_[slot] = true;
+  ++first_copies_left_;
+  if (is_in_pass()) {
+    due_.push_front(slot);
+  } else {
+    due_.push_back(slot);
+  }
+}
+
+void LogCopier::remove(Slot slot) {
+  if (is_logged_[slot] || is_open_[slot]) append_item(writer_.items(), LogItemType::left, slot);
+  if (is_due_[slot]) end_work_on(slot);
+  is_logged_[slot] = false;
+}
+
+void LogCopier::end_work_on(Slot slot) {
+  --(is_logged_[slot] ? pass_copies_left_ : first_copies_left_);
+  is_due_[slot] = is_open_[slot] = false;
+  open_.erase(slot);
+  if (!has_work()) due_.clear();
+}
+
+void LogCopier::begin_pass() {
+  ASSERT(may_begin_pass(), "no copy of the pass may begin in an earlier file");
+  for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
+    if (!is_logged_[slot]) continue;
+    is_due_[slot] = true;
+    ++pass_copies_left_;
+    due_.push_back(static_cast<Slot>(slot));
+  }
+}
+
+void LogCopier::update_copy(Slot slot, std::string_view ops) {
+  ops_.clear();
+  chains_.content().copy_ops(slot, open_.at(slot), ops, ops_);
+  if (!ops_.empty()) append_item(writer_.items(), LogItemType::copy_ops, slot, ops_);
+}
+
+size_t LogCopier::copy(size_t bytes_max, protocol::Cut mark) {
+  constexpr size_t kBusySlotsMax = 64;  // that one call looks at
+  const LogPosition begin = writer_.position();
+  size_t busy_left = std::min(due_.size(), kBusySlotsMax);
+  while (has_work() && busy_left > 0 && writer_.position() - begin < bytes_max) {
+    const Slot slot = due_.front();
+    if (is_due_[slot] && !chains_.content().may_copy(slot)) {
+      due_.push_back(slot);
+      --busy_left;
+    } else if (is_due_[slot] && !copy_piece(slot, mark)) {
+      continue;
+    }
+    if (has_work()) due_.pop_front();
+  }
+  return writer_.position() - begin;
+}
+
+// Returns whether the copy has ended.
+bool LogCopier::copy_piece(Slot slot, protocol::Cut mark) {
+  const LogPosition begin = writer_.position();
+  const auto [at, is_new] = open_.try_emplace(slot);
+  is_open_[slot] = true;
+  if (is_new) append_item(writer_.items(), LogItemType::copy_begin, slot);
+  ops_.clear();
+  chains_.content().copy_out(slot, at->second, CopySource::kPartBytes, ops_);
+  if (!ops_.empty()) append_item(writer_.items(), LogItemType::copy_ops, slot, ops_);
+  const bool ends = at->second.at_end();
+  if (ends) append_item(writer_.items(), LogItemType::copy_end, slot, encode(chains_.summary(slot)));
+  const bool is_first = !is_logged_[slot];
+  if (is_first) first_bytes_ += writer_.position() - begin;
+  if (!ends) return false;
+  end_work_on(slot);
+  is_logged_[slot] = true;
+  if (is_first) latest_first_end_ = first_ends_[slot] = {writer_.position(), mark};
+  return true;
+}
+
+}  // namespace chainring::node

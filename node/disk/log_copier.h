@@ -1,0 +1,71 @@
+// Keeps track of which slots the append-only log has, and copies slots into it while they are served [log-passes].
+//
+// The *first copy* of a slot makes it logged: from its end on, the slot's records are written. A pass copies all logged
+// slots once more. A record that comes during such a copy is written twice, as itself and as a part of the copy.
+//
+// Pure. Thread-safety: none; one owner. The chains and the writer are not owned and outlive it. REQUIRES for all calls:
+// the writer is open.
+#pragma once
+
+#include <bitset>
+#include <deque>
+#include <map>
+
+#include "node/chain/chain.h"
+#include "node/disk/log_writer.h"
+
+namespace chainring::node {
+
+class LogCopier {
+ public:
+  // Where a first copy has ended.
+  struct End {
+    LogPosition position = 0;
+    protocol::Cut mark = 0;  // the last one before it
+  };
+
+  LogCopier(Chains& chains, LogWriter& writer) : chains_(chains), writer_(writer), first_ends_(kSlotCount) {}
+
+  // The node has the whole slot. It gets a first copy, unless it is logged or about to be.
+  void add(Slot slot);
+  void remove(Slot slot);
+  void write_record(const protocol::RecordHead& head, const RecordBody& body) {
+    if (is_logged_[head.slot]) append_record_item(writer_.items(), head, body);
+    if (is_open_[head.slot]) update_copy(head.slot, body.ops);
+  }
+  // REQUIRES: may_begin_pass().
+  void begin_pass();
+  // Copies about `bytes_max` bytes, or less when the remaining slots are busy. Returns how many.
+  size_t copy(size_t bytes_max, protocol::Cut mark);
+
+  [[nodiscard]] bool has_work() const { return first_copies_left_ + pass_copies_left_ > 0; }
+  [[nodiscard]] bool lacks_slots() const { return first_copies_left_ > 0; }
+  [[nodiscard]] bool is_in_pass() const { return pass_copies_left_ > 0; }
+  [[nodiscard]] bool may_begin_pass() const { return open_.empty() && !is_in_pass(); }
+  // Returns nullptr when the slot is not logged.
+  [[nodiscard]] const End* first_end(Slot slot) const { return is_logged_[slot] ? &first_ends_[slot] : nullptr; }
+  [[nodiscard]] const End& latest_first_end() const { return latest_first_end_; }  // zeros for none
+  // The bytes of first copies since the last call.
+  [[nodiscard]] uint64_t take_first_bytes() { return std::exchange(first_bytes_, 0); }
+
+ private:
+  void update_copy(Slot slot, std::string_view ops);
+  [[nodiscard]] bool copy_piece(Slot slot, protocol::Cut mark);
+  void end_work_on(Slot slot);
+
+  Chains& chains_;
+  LogWriter& writer_;
+  std::bitset<kSlotCount> is_logged_;
+  std::bitset<kSlotCount> is_due_;   // it waits for a copy, or is being copied
+  std::bitset<kSlotCount> is_open_;  // it is in open_
+  std::deque<Slot> due_;             // may also have slots that are due no more
+  std::map<Slot, engine::CopyCursor> open_;
+  size_t first_copies_left_ = 0;
+  size_t pass_copies_left_ = 0;
+  std::vector<End> first_ends_;
+  End latest_first_end_;
+  uint64_t first_bytes_ = 0;
+  std::string ops_;  // scratch memory
+};
+
+}  // namespace chainring::node

@@ -1,0 +1,118 @@
+#include "node/disk/log_format.h"
+
+#include <array>
+
+#include "base/text.h"
+#include "node/disk/name_parts.h"
+
+namespace chainring::node {
+namespace {
+
+constexpr std::string_view kLogMark = "-log";
+constexpr std::string_view kLogExtension = ".aof";
+
+// Collects the numbers of a record, so that they are appended at once.
+class RecordNumbers {
+ public:
+  template <class Number>
+  void fixed(Number value) {
+    std::memcpy(bytes_.data() + size_, &value, sizeof(value));
+    size_ += sizeof(value);
+  }
+  void varint(uint64_t value) {
+    for (; value >= 0x80; value >>= 7) bytes_[size_++] = static_cast<char>(value | 0x80);
+    bytes_[size_++] = static_cast<char>(value);
+  }
+  [[nodiscard]] std::string_view bytes() const { return {bytes_.data(), size_}; }
+
+ private:
+  std::array<char, 64> bytes_{};
+  size_t size_ = 0;
+};
+
+void read_record_item(ByteReader& reader, LogItem& item) {
+  protocol::RecordHead& head = item.head;
+  head.sequence = reader.varint();
+  head.time = static_cast<Millis>(reader.varint());
+  head.number = reader.varint();
+  head.sender = 0;
+  if (head.number != 0) {
+    reader(head.sender);
+    head.answered_below = head.number - reader.varint();
+    reader(item.earlier, item.reply);
+  }
+  reader(item.bytes);
+}
+
+}  // namespace
+
+std::string LogFileName::text() const {
+  return concat(node, kLogMark, '-', hex(cluster_id), '-', hex(writer), '-', number, kLogExtension);
+}
+
+std::optional<LogFileName> LogFileName::parse(std::string_view name) {
+  LogFileName parsed;
+  const bool fits = take_suffix(name, kLogExtension) && take_last_number(name, 10, parsed.number) &&
+                    take_last_number(name, 16, parsed.writer) && take_last_number(name, 16, parsed.cluster_id) &&
+                    take_suffix(name, kLogMark);
+  if (!fits) return std::nullopt;
+  parsed.node = name;
+  return parsed;
+}
+
+void append_record_item(std::string& out, const protocol::RecordHead& head, const RecordBody& body) {
+  RecordNumbers numbers;
+  numbers.fixed(LogItemType::record);
+  numbers.fixed(head.slot);
+  numbers.varint(head.sequence);
+  numbers.varint(static_cast<uint64_t>(head.time));
+  numbers.varint(head.number);
+  if (head.number != 0) {
+    numbers.fixed(head.sender);
+    numbers.varint(head.number - head.answered_below);
+  }
+  ByteWriter writer(out);
+  writer.raw(numbers.bytes());
+  if (head.number != 0) writer(body.earlier, body.reply);
+  writer(body.ops);
+}
+
+bool read_item(ByteReader& reader, LogItem& item) {
+  reader(item.type, item.head.slot);
+  switch (item.type) {
+    case LogItemType::record:
+      read_record_item(reader, item);
+      break;
+    case LogItemType::mark:
+      reader(item.mark);
+      break;
+    case LogItemType::copy_ops:
+    case LogItemType::copy_end:
+    case LogItemType::rules:
+      reader(item.bytes);
+      break;
+    case LogItemType::copy_begin:
+    case LogItemType::left:
+    case LogItemType::closed:
+      break;
+    default:
+      return false;
+  }
+  return !reader.failed() && item.head.slot < kSlotCount;
+}
+
+std::string place_text(Incarnation writer, LogPosition position) { return concat(hex(writer), ':', hex(position)); }
+
+std::vector<LogPosition> positions_in(std::string_view places, Incarnation writer) {
+  const std::string prefix = concat(hex(writer), ':');
+  std::vector<LogPosition> positions;
+  for (size_t at = places.find(prefix); at != std::string_view::npos; at = places.find(prefix)) {
+    places.remove_prefix(at + prefix.size());
+    LogPosition position = 0;
+    if (std::from_chars(places.data(), places.data() + places.size(), position, 16).ec == std::errc())
+      positions.push_back(position);
+  }
+  return positions;
+}
+
+}  // namespace chainring::node

@@ -1,0 +1,104 @@
+// The files of an append-only log. Later releases read this format, so nothing here may change its meaning
+// [log-format]. Numbers and strings are encoded by base/bytes.h.
+//
+// A file is named like "n1-log-8c31f0a2de01b457-51f09c3e7a2b44d8-3.aof", after the node, the cluster, the writing
+// process and its number. It is a sequence of frames (base/world/log_frame.h). The first frame has the type 2, and is a
+// LogFileHead. Each further one has the type 1, and is a batch: the time of keys (i64), and then items.
+//
+// An item is its type (u8), a slot (u16; 0 where it has none), and:
+//
+//   1 record      varints: sequence, time, number. With a number: the sender (u64), the varint number - answered_below,
+//                 the earlier answers and the reply. Then the ops (engine/ops.h).
+//   2 mark        the cut number (u64), and the time of keys (i64) at which it was reached
+//   3 copy_begin  nothing
+//   4 copy_ops    ops that belong to the copy of the slot that began last
+//   5 copy_end    a protocol::SlotSummary, as a string
+//   6 left        nothing; the node no longer has the slot
+//   7 rules       the placement rules, a vector of strings, as a string
+//   8 closed      nothing; the process applies no more records
+//
+// A *position* counts the bytes of all items since the process began, across files. Bytes that were dropped count too,
+// so a reader sees a gap wherever a file does not begin at the end of the one before. Each file begins with the latest
+// mark and the rules.
+//
+// Thread-safety: pure functions and plain values.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "node/chain/record.h"
+#include "protocol/wire/log_messages.h"
+
+namespace chainring::node {
+
+using LogPosition = uint64_t;
+
+inline constexpr uint8_t kLogBatchFrame = 1;
+inline constexpr uint8_t kLogHeadFrame = 2;
+inline constexpr uint32_t kLogFormat = 1;
+
+struct LogFileName {
+  std::string node;
+  uint64_t cluster_id = 0;
+  Incarnation writer = 0;
+  uint64_t number = 0;  // from 1
+  void fields(auto& a) { a(node, cluster_id, writer, number); }
+  friend bool operator==(const LogFileName&, const LogFileName&) = default;
+
+  [[nodiscard]] std::string text() const;
+  // Returns nullopt for the name of any other file.
+  [[nodiscard]] static std::optional<LogFileName> parse(std::string_view name);
+  [[nodiscard]] uint64_t frame_seed() const { return writer + number; }  // FramePlace::file
+};
+
+struct LogFileHead {
+  uint32_t format = kLogFormat;  // a later format may have other fields after this one
+  LogFileName name;
+  LogPosition begins_at = 0;
+  void fields(auto& a) { a(format, name, begins_at); }
+};
+
+enum class LogItemType : uint8_t {
+  record = 1,
+  mark = 2,
+  copy_begin = 3,
+  copy_ops = 4,
+  copy_end = 5,
+  left = 6,
+  rules = 7,
+  closed = 8,
+};
+
+struct LogMark {
+  protocol::Cut number = 0;
+  Millis time = 0;
+  void fields(auto& a) { a(number, time); }
+};
+
+// An item as it is read. Only the fields of its type are set. Lifetime of the views: that of the batch.
+struct LogItem {
+  LogItemType type = LogItemType::record;
+  protocol::RecordHead head;  // every type sets its slot
+  std::vector<protocol::EarlierAnswer> earlier;
+  std::string_view reply;
+  std::string_view bytes;  // the ops, the summary or the rules
+  LogMark mark;
+};
+
+void append_record_item(std::string& out, const protocol::RecordHead& head, const RecordBody& body);
+// Appends an item of any other type. `fields` are those that the table above lists.
+template <class... Fields>
+void append_item(std::string& out, LogItemType type, Slot slot, const Fields&... fields) {
+  ByteWriter{out}(type, slot, fields...);
+}
+// Reads the item at the front of `reader`. Returns false when it is malformed.
+[[nodiscard]] bool read_item(ByteReader& reader, LogItem& item);
+
+// Names an item for operators, such as "51f09c3e7a2b44d8:00000000000186a0" [log-stop-at].
+[[nodiscard]] std::string place_text(Incarnation writer, LogPosition position);
+// The positions in this writer's log that a comma-separated list of such names has.
+[[nodiscard]] std::vector<LogPosition> positions_in(std::string_view places, Incarnation writer);
+
+}  // namespace chainring::node

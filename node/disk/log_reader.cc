@@ -1,0 +1,126 @@
+#include "node/disk/log_reader.h"
+
+#include "base/text.h"
+#include "base/world/log_frame.h"
+
+namespace chainring::node {
+namespace {
+
+// The frames of one file.
+class FrameReader {
+ public:
+  FrameReader(DiskFiber& fiber, const LogFileName& name)
+      : fiber_(fiber), next_bytes_(fiber.read(name.text())), place_{name.frame_seed(), 0} {}
+
+  // Returns nothing at the end of the file, and at a broken frame. Lifetime of the payload: until the next call.
+  std::optional<LogFrame> next() {
+    const std::optional<size_t> size = log_frame_size(at_least(kLogFrameHeaderBytes), place_.position);
+    const std::optional<LogFrame> frame = size ? read_log_frame(at_least(*size), place_) : std::nullopt;
+    if (frame) skip(kLogFrameHeaderBytes + frame->payload.size());
+    return frame;
+  }
+
+  // After next() has returned nothing: whether that was more than a write that a crash has cut off.
+  Status damage() {
+    const uint64_t broken_at = place_.position;
+    while (!at_least(kLogFrameHeaderBytes).empty()) {
+      const std::optional<LogFrame> frame = next();
+      if (!frame) skip(1);
+      if (frame && frame->synced > broken_at) return {ErrorCode::corrupt, concat("it is damaged at byte ", broken_at)};
+    }
+    return status_;
+  }
+
+ private:
+  // The unread bytes. There are fewer than `bytes` only at the end of the file.
+  std::string_view at_least(size_t bytes) {
+    while (buffer_.size() - taken_ < bytes && !has_ended_) {
+      const Result<std::string> more = next_bytes_();
+      if (!more) status_ = more.status();
+      has_ended_ = !more || more->empty();
+      if (!has_ended_) buffer_.erase(0, std::exchange(taken_, 0)).append(*more);
+    }
+    return std::string_view(buffer_).substr(taken_);
+  }
+  void skip(size_t bytes) {
+    taken_ += bytes;
+    place_.position += bytes;
+    fiber_.pacer().pace(1 + bytes / 256);
+  }
+
+  DiskFiber& fiber_;
+  DiskFiber::FileBytes next_bytes_;
+  FramePlace place_;  // of the unread bytes
+  std::string buffer_;
+  size_t taken_ = 0;
+  bool has_ended_ = false;
+  Status status_;
+};
+
+class LogReading {
+ public:
+  LogReading(DiskFiber& fiber, LogVisitor& visitor) : fiber_(fiber), visitor_(visitor) {}
+
+  void read_file(const LogFileName& name) {
+    FrameReader frames(fiber_, name);
+    Status outcome;
+    for (bool is_first = true; outcome.ok() && !has_ended_; is_first = false) {
+      const std::optional<LogFrame> frame = frames.next();
+      if (!frame) {
+        outcome = frames.damage();
+        break;
+      }
+      outcome = is_first ? read_head(name, *frame) : read_batch(*frame);
+    }
+    if (!outcome.ok()) visitor_.on_gap(position_, concat(name.text(), ": ", outcome.message()));
+  }
+  [[nodiscard]] LogPosition position() const { return position_; }
+  [[nodiscard]] bool has_ended() const { return has_ended_; }
+
+ private:
+  Status read_head(const LogFileName& name, const LogFrame& frame) {
+    uint32_t format = 0;
+    ByteReader{frame.payload}(format);
+    if (format > kLogFormat)
+      return {ErrorCode::corrupt, concat("it has the format ", format, "; start a newer program")};
+    const std::optional<LogFileHead> head = decode<LogFileHead>(frame.payload);
+    if (frame.type != kLogHeadFrame || !head || head->name != name || head->begins_at < position_)
+      return {ErrorCode::corrupt, "it is from another log than its name says"};
+    if (head->begins_at != position_) visitor_.on_gap(position_, {});
+    position_ = head->begins_at;
+    visitor_.on_file(*head);
+    return {};
+  }
+
+  Status read_batch(const LogFrame& frame) {
+    ByteReader reader(frame.payload);
+    Millis time = 0;
+    reader(time);
+    while (!reader.rest().empty() && !has_ended_) {
+      const size_t left = reader.rest().size();
+      if (frame.type != kLogBatchFrame || !read_item(reader, item_))
+        return {ErrorCode::corrupt, concat("the item at ", position_, " is malformed")};
+      has_ended_ = !visitor_.on_item(item_, position_, time);
+      position_ += left - reader.rest().size();
+    }
+    return {};
+  }
+
+  DiskFiber& fiber_;
+  LogVisitor& visitor_;
+  LogItem item_;
+  LogPosition position_ = 0;
+  bool has_ended_ = false;
+};
+
+}  // namespace
+
+LogPosition read_log(DiskFiber& fiber, std::span<const LogFileName> files, LogVisitor& visitor) {
+  LogReading reading(fiber, visitor);
+  for (const LogFileName& name : files) {
+    if (!reading.has_ended()) reading.read_file(name);
+  }
+  return reading.position();
+}
+
+}  // namespace chainring::node

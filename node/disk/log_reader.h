@@ -1,0 +1,28 @@
+// Reads the items of an append-only log, file after file [log-loading]. The bytes are untrusted.
+//
+// Thread-safety: none; it runs within the work of a DiskFiber, and may throw engine::GivenUp. Memory: the longest
+// frame, or the rest of a file that has a broken frame.
+#pragma once
+
+#include <span>
+
+#include "node/disk/disk_fiber.h"
+#include "node/disk/log_format.h"
+
+namespace chainring::node {
+
+class LogVisitor {
+ public:
+  virtual ~LogVisitor() = default;
+  virtual void on_file(const LogFileHead& head) { static_cast<void>(head); }
+  // `time` is that of the item's batch. Returns false to end the reading.
+  [[nodiscard]] virtual bool on_item(const LogItem& item, LogPosition position, Millis time) = 0;
+  // Items are missing from this position on. `damage` is empty when a file merely does not continue the one before.
+  virtual void on_gap(LogPosition position, std::string_view damage) = 0;
+};
+
+// Returns the position after the last item that was read. A write that a crash has cut off is no gap.
+// REQUIRES: the files are of one log, in ascending order.
+LogPosition read_log(DiskFiber& fiber, std::span<const LogFileName> files, LogVisitor& visitor);
+
+}  // namespace chainring::node

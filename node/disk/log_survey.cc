@@ -1,0 +1,102 @@
+#include "node/disk/log_survey.h"
+
+#include "protocol/wire/runs.h"
+
+namespace chainring::node {
+namespace {
+
+constexpr size_t kKeptMarksMax = 1024;  // far more than protocol::kCutWindow
+
+}  // namespace
+
+LogSurvey::LogSurvey(DiskFiber& fiber, std::vector<LogFileName> files, std::vector<LogPosition> stop_at)
+    : files_(std::move(files)), stop_at_(std::move(stop_at)), slots_(kSlotCount) {
+  report_.writer = files_.front().writer;
+  report_.length = read_log(fiber, files_, *this);
+  list_slots();
+}
+
+void LogSurvey::on_file(const LogFileHead& head) { heads_.push_back(head); }
+
+bool LogSurvey::on_item(const LogItem& item, LogPosition position, Millis time) {
+  report_.ends_at = std::max(report_.ends_at, time);
+  report_.is_closed = item.type == LogItemType::closed;
+  History& history = slots_[item.head.slot];
+  if (!stop_at_.empty() && std::ranges::count(stop_at_, position) != 0) {
+    if (item.type == LogItemType::record) history.refused.push_back(position);
+    if (item.type == LogItemType::copy_ops || item.type == LogItemType::copy_end) history.copying_since = kNowhere;
+  }
+  if (item.type == LogItemType::copy_begin) {
+    history.copying_since = position;
+  } else if (item.type == LogItemType::copy_end && history.copying_since != kNowhere) {
+    const Copy copy{std::exchange(history.copying_since, kNowhere), position};
+    if (history.ends_at != kNowhere) history = {};
+    history.copies.push_back(copy);
+  } else if (item.type == LogItemType::left) {
+    end_history(history, position);
+  } else if (item.type == LogItemType::mark && item.mark.number > report_.last_mark) {
+    report_.last_mark = item.mark.number;
+    report_.marked_at = item.mark.time == 0 ? time : item.mark.time;
+    marks_.emplace_back(item.mark.number, position);
+    if (marks_.size() > kKeptMarksMax) marks_.pop_front();
+  } else if (item.type == LogItemType::rules && item.bytes != rules_) {
+    rules_ = item.bytes;
+    rules_since_ = position;
+  }
+  return true;
+}
+
+void LogSurvey::on_gap(LogPosition position, std::string_view damage) {
+  if (!damage.empty()) report_.trouble = damage;
+  report_.is_closed = false;
+  for (History& history : slots_) end_history(history, position);
+}
+
+void LogSurvey::end_history(History& history, LogPosition position) const {
+  history.copying_since = kNowhere;
+  if (history.ends_at != kNowhere) return;
+  history.ends_at = position;
+  history.until = report_.ends_at;
+}
+
+void LogSurvey::list_slots() {
+  report_.slots.clear();
+  for (uint32_t number = 0; number < kSlotCount; ++number) {
+    const auto slot = static_cast<Slot>(number);
+    if (slots_[slot].copies.empty()) continue;
+    protocol::append_run(report_.slots, protocol::LoggedRun{slot, slot, slots_[slot].until},
+                         [](const auto& a, const auto& b) { return a.until == b.until; });
+  }
+}
+
+void LogSurvey::withdraw(std::span<const Slot> slots, std::string why) {
+  for (const Slot slot : slots) slots_[slot] = {};
+  report_.trouble = std::move(why);
+  list_slots();
+}
+
+// When all copies end after the cut, the slot was not served before the first of them [logged-before-joining].
+std::optional<LogSurvey::Span> LogSurvey::span_of(Slot slot, protocol::Cut cut) const {
+  const History& history = slots_[slot];
+  if (history.copies.empty()) return std::nullopt;
+  const auto mark = std::ranges::lower_bound(marks_, cut, {}, [](const auto& one) { return one.first; });
+  LogPosition stops_at = std::min(history.ends_at, mark == marks_.end() ? report_.length : mark->second);
+  Copy chosen = history.copies.front();
+  for (const Copy& copy : history.copies) {
+    if (copy.ends_at < stops_at) chosen = copy;
+  }
+  for (const LogPosition refused : history.refused) {
+    if (refused > chosen.ends_at) stops_at = std::min(stops_at, refused);
+  }
+  return Span{chosen.begins_at, chosen.ends_at, std::max(stops_at, chosen.ends_at + 1)};
+}
+
+std::span<const LogFileName> LogSurvey::files_from(LogPosition position) const {
+  uint64_t first = 0;
+  for (const LogFileHead& head : heads_) {
+    if (head.begins_at <= position) first = head.name.number;
+  }
+  return {std::ranges::lower_bound(files_, first, {}, &LogFileName::number), files_.end()};
+}
+
+}  // namespace chainring::node

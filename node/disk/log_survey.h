@@ -1,0 +1,71 @@
+// What the first reading of an append-only log finds: how far the log goes, and where it has which slots
+// [log-loading].
+//
+// Thread-safety: none; one owner. Memory: about a megabyte.
+#pragma once
+
+#include <deque>
+
+#include "node/disk/log_reader.h"
+
+namespace chainring::node {
+
+class LogSurvey final : private LogVisitor {
+ public:
+  // The items of one slot that a loader applies: those of a copy, and then the records before `stops_at`.
+  struct Span {
+    LogPosition copy_begins_at = 0;
+    LogPosition copy_ends_at = 0;  // the position of its last item
+    LogPosition stops_at = 0;
+  };
+
+  // Reads the files within the work of the fiber. `stop_at` has items that must not be applied [log-stop-at].
+  // REQUIRES: there are files, of one log, in ascending order.
+  LogSurvey(DiskFiber& fiber, std::vector<LogFileName> files, std::vector<LogPosition> stop_at);
+
+  [[nodiscard]] const protocol::SurveyedLog& report() const { return report_; }
+  // These slots could not be loaded, so the log is not offered for them any more.
+  void withdraw(std::span<const Slot> slots, std::string why);
+
+  // Returns nothing when the log lacks the slot.
+  [[nodiscard]] std::optional<Span> span_of(Slot slot, protocol::Cut cut) const;
+  // The files that have the items from this position on.
+  [[nodiscard]] std::span<const LogFileName> files_from(LogPosition position) const;
+  // Whether these encoded placement rules were in force from this position to the end of the log.
+  [[nodiscard]] bool has_rules_from(LogPosition position, std::string_view rules) const {
+    return rules_ == rules && rules_since_ < position;
+  }
+
+ private:
+  static constexpr LogPosition kNowhere = UINT64_MAX;
+
+  struct Copy {
+    LogPosition begins_at = 0;
+    LogPosition ends_at = 0;
+  };
+  // The last stretch of the log in which the node had the slot, without a gap.
+  struct History {
+    std::vector<Copy> copies;  // the complete ones
+    LogPosition ends_at = kNowhere;
+    Millis until = protocol::LoggedRun::kToTheEnd;
+    LogPosition copying_since = kNowhere;
+    std::vector<LogPosition> refused;  // records that must not be applied
+  };
+
+  void on_file(const LogFileHead& head) override;
+  bool on_item(const LogItem& item, LogPosition position, Millis time) override;
+  void on_gap(LogPosition position, std::string_view damage) override;
+  void end_history(History& history, LogPosition position) const;
+  void list_slots();
+
+  std::vector<LogFileName> files_;
+  std::vector<LogPosition> stop_at_;
+  std::vector<LogFileHead> heads_;
+  std::vector<History> slots_;
+  std::deque<std::pair<protocol::Cut, LogPosition>> marks_;  // the last ones
+  std::string rules_;
+  LogPosition rules_since_ = 0;
+  protocol::SurveyedLog report_;
+};
+
+}  // namespace chainring::node

@@ -1,0 +1,147 @@
+#include "node/disk/log_writer.h"
+
+#include "base/check.h"
+#include "base/text.h"
+#include "base/world/log_frame.h"
+
+namespace chainring::node {
+namespace {
+
+Status check_room(const Disk& disk, uint64_t bytes) {
+  const uint64_t needed = bytes + LogWriter::kReservedBytes;
+  if (disk.free_bytes() >= needed) return {};
+  return {ErrorCode::resource_exhausted, concat("the disk has less than ", needed >> 20, " MiB free")};
+}
+
+}  // namespace
+
+// The files since an open(). After a failure nothing more is written, because nobody knows what the file has then.
+struct LogWriter::Stream {
+  std::unique_ptr<DiskFile> file;
+  FramePlace end;
+  uint64_t synced = 0;
+  Status status;
+
+  Status append(std::string& frame, uint8_t type) {
+    finish_log_frame(frame, end, synced, type);
+    end.position += frame.size();
+    return file->append(frame);
+  }
+  Status sync() {
+    synced = end.position;
+    return file->sync();
+  }
+};
+
+LogWriter::Submitted& LogWriter::submit(std::function<Status(Disk&, Stream&)> work) {
+  return jobs_.emplace_back(Submitted{disk_.submit([stream = stream_, step = std::move(work)](Disk& disk) {
+    if (stream->status.ok()) stream->status = step(disk, *stream);
+    return stream->status;
+  })});
+}
+
+void LogWriter::open(uint64_t room, Micros now) {
+  ASSERT(stream_ == nullptr && is_idle(), "the jobs of the last stream must not report into this one");
+  stream_ = std::make_shared<Stream>();
+  status_ = {};
+  opened_at_ = syncing_ = ++flushed_;  // the gap
+  batch_.assign(kBatchHeadBytes, '\0');
+  create_file(room, now);
+}
+
+// Closing a file may wait for the disk, so a job does that.
+void LogWriter::abandon() {
+  syncing_ = flushed_ = position();
+  batch_ = std::string();
+  jobs_.push_back({disk_.submit([stream = std::exchange(stream_, nullptr)](Disk&) {
+    stream->file.reset();
+    return stream->status;
+  })});
+}
+
+void LogWriter::begin_file(Micros now) {
+  ASSERT(bytes_since_sync() == 0, "a file is complete on the disk before the next one has a name");
+  create_file(0, now);
+}
+
+void LogWriter::create_file(uint64_t room, Micros now) {
+  ++name_.number;
+  files_.push_back({name_.number, 0});
+  file_begins_at_ = flushed_;
+  Submitted& submitted = submit([head = LogFileHead{kLogFormat, name_, flushed_}, room](Disk& disk, Stream& stream) {
+    if (Status fits = check_room(disk, room); !fits.ok()) return fits;
+    Result<std::unique_ptr<DiskFile>> file = disk.open(head.name.text());
+    if (!file) return file.status();
+    stream.file = *std::move(file);
+    stream.end = {head.name.frame_seed(), 0};
+    stream.synced = 0;
+    std::string frame = std::string(kLogFrameHeaderBytes, '\0') + encode(head);
+    Status status = stream.append(frame, kLogHeadFrame);
+    if (status.ok()) status = stream.sync();
+    return status.ok() ? disk.sync_directory() : status;
+  });
+  submitted.at = now;
+}
+
+void LogWriter::flush(Millis time) {
+  static_assert(kBatchHeadBytes == kLogFrameHeaderBytes + sizeof(Millis));
+  constexpr size_t kReservedBatchBytesMax = size_t{512} << 10;
+  const size_t bytes = unflushed_bytes();
+  if (bytes == 0) return;
+  flushed_ += bytes;
+  files_.back().bytes += bytes;
+  encode(time).copy(batch_.data() + kLogFrameHeaderBytes, sizeof(Millis));
+  submit([frame = std::exchange(batch_, {})](Disk& disk, Stream& stream) mutable {
+    Status fits = check_room(disk, frame.size());
+    return fits.ok() ? stream.append(frame, kLogBatchFrame) : fits;
+  });
+  batch_.reserve(std::min(bytes + bytes / 2 + kBatchHeadBytes, kReservedBatchBytesMax));
+  batch_.assign(kBatchHeadBytes, '\0');
+}
+
+void LogWriter::sync(Millis time, protocol::Cut mark, Micros now) {
+  flush(time);
+  if (std::exchange(syncing_, flushed_) == flushed_) return;
+  Submitted& submitted = submit([](Disk&, Stream& stream) { return stream.sync(); });
+  submitted = {submitted.job, now, flushed_, mark};
+}
+
+void LogWriter::remove_files(uint64_t first, uint64_t last) {
+  std::erase_if(files_, [&](const File& file) {
+    const bool goes = file.number >= first && file.number <= last;
+    if (goes) to_remove_.push_back(file.number);
+    return goes;
+  });
+}
+
+// Removing a file takes a while, so only one removal at a time stands in the way of the syncs. A file that cannot be
+// removed is left to the next process.
+void LogWriter::collect(Micros now) {
+  for (; !jobs_.empty() && jobs_.front().job->done; jobs_.pop_front()) {
+    const Submitted& done = jobs_.front();
+    status_ = done.job->status;
+    if (!status_.ok() || done.syncs_to == 0) continue;
+    synced_ = done.syncs_to;
+    synced_mark_ = done.mark;
+    last_sync_took_ = now - done.at;
+  }
+  if (removal_ && removal_->done) removal_.reset();
+  if (removal_ || to_remove_.empty()) return;
+  LogFileName name = name_;
+  name.number = to_remove_.front();
+  to_remove_.pop_front();
+  removal_ = disk_.submit([text = name.text()](Disk& disk) { return disk.remove(text); });
+}
+
+Micros LogWriter::syncing_since() const {
+  const auto oldest = std::ranges::find_if(jobs_, [](const Submitted& one) { return one.at != kNever; });
+  return oldest == jobs_.end() ? kNever : oldest->at;
+}
+
+uint64_t LogWriter::bytes_in_files() const {
+  uint64_t bytes = 0;
+  for (const File& file : files_) bytes += file.bytes;
+  return bytes;
+}
+
+}  // namespace chainring::node

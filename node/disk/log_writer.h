@@ -1,0 +1,92 @@
+// Writes the files of this process's append-only log (node/disk/log_format.h) beside the event loop
+// [log-of-a-process]. It knows nothing about the items, and decides nothing about when to write.
+//
+// Thread-safety: none; one owner. The disk is not owned and outlives it. Units: bytes of items, as LogPosition.
+#pragma once
+
+#include <deque>
+
+#include "base/world/background_disk.h"
+#include "node/disk/log_format.h"
+
+namespace chainring::node {
+
+class LogWriter {
+ public:
+  // A write fails rather than leave less than this free, because a coordinator may share the disk.
+  static constexpr uint64_t kReservedBytes = uint64_t{16} << 20;
+
+  // `name` has no number yet.
+  LogWriter(BackgroundDisk& disk, LogFileName name) : disk_(disk), name_(std::move(name)) {}
+
+  // Begins a file after a gap. It fails unless the disk has `room`. REQUIRES: it is not open.
+  void open(uint64_t room, Micros now);
+  // Drops the items that were not flushed, and writes nothing more.
+  void abandon();
+  // The next four REQUIRE that it is open. `time` is the time of keys.
+  [[nodiscard]] std::string& items() { return batch_; }  // for appending items
+  void flush(Millis time);
+  void sync(Millis time, protocol::Cut mark, Micros now);  // `mark` is the last one among the items
+  void begin_file(Micros now);                             // REQUIRES: sync() was the last call
+
+  // Removes the files with these numbers, one at a time. REQUIRES: none of them is being written.
+  void remove_files(uint64_t first, uint64_t last);
+  // Looks at what the disk has done. The functions below change only then.
+  void collect(Micros now);
+
+  [[nodiscard]] LogPosition position() const { return flushed_ + unflushed_bytes(); }
+  [[nodiscard]] size_t unflushed_bytes() const { return batch_.empty() ? 0 : batch_.size() - kBatchHeadBytes; }
+  [[nodiscard]] uint64_t bytes_since_sync() const { return position() - syncing_; }  // since the last call of sync()
+  [[nodiscard]] uint64_t unsynced_bytes() const { return position() - std::max(synced_, opened_at_); }
+  [[nodiscard]] LogPosition synced() const { return synced_; }
+  [[nodiscard]] protocol::Cut synced_mark() const { return synced_mark_; }
+  // When the oldest sync that has not ended was asked for; kNever for none.
+  [[nodiscard]] Micros syncing_since() const;
+  [[nodiscard]] Micros last_sync_took() const { return last_sync_took_; }  // as seen by collect()
+  [[nodiscard]] const Status& status() const { return status_; }           // the first failure since open()
+  [[nodiscard]] bool is_idle() const { return jobs_.empty(); }
+  [[nodiscard]] bool is_removing() const { return removal_ != nullptr || !to_remove_.empty(); }
+
+  [[nodiscard]] uint64_t file_number() const { return name_.number; }  // of the latest file
+  [[nodiscard]] uint64_t file_bytes() const { return position() - file_begins_at_; }
+  [[nodiscard]] uint64_t bytes_in_files() const;  // without the files that are being removed
+
+ private:
+  static constexpr size_t kBatchHeadBytes = 32;  // the header of the frame, and the time
+
+  struct Stream;  // belongs to the jobs
+  struct Submitted {
+    std::shared_ptr<const BackgroundDisk::Job> job;
+    Micros at = kNever;  // kNever: it does not sync
+    LogPosition syncs_to = 0;
+    protocol::Cut mark = 0;
+  };
+  struct File {
+    uint64_t number = 0;
+    uint64_t bytes = 0;
+  };
+
+  Submitted& submit(std::function<Status(Disk&, Stream&)> work);
+  void create_file(uint64_t room, Micros now);
+
+  BackgroundDisk& disk_;
+  LogFileName name_;
+  std::shared_ptr<Stream> stream_;  // while it is open
+  std::string batch_;               // begins with room for kBatchHeadBytes while it is open
+  std::deque<Submitted> jobs_;
+  Status status_;
+
+  LogPosition opened_at_ = 0;
+  LogPosition file_begins_at_ = 0;
+  LogPosition flushed_ = 0;
+  LogPosition syncing_ = 0;
+  LogPosition synced_ = 0;
+  protocol::Cut synced_mark_ = 0;
+  Micros last_sync_took_ = 0;
+
+  std::deque<File> files_;
+  std::deque<uint64_t> to_remove_;
+  std::shared_ptr<const BackgroundDisk::Job> removal_;
+};
+
+}  // namespace chainring::node

@@ -1,0 +1,120 @@
+// What cluster maps and heartbeats say about the nodes' append-only logs (docs/design/append-only-log.md). The
+// coordinators store LogStatus and LogStart, so their bytes stay as they are.
+//
+// Thread-safety: plain values.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+
+namespace chainring::protocol {
+
+// The number of a mark in the logs. It rises about once a second [one-cut].
+using Cut = uint64_t;
+inline constexpr Cut kNoCut = UINT64_MAX;  // a log is read to its end
+// A cut is at most this far below the last mark of any log that is read.
+inline constexpr Cut kCutWindow = 4;
+
+// The sender has this cut number, or a higher one, for all that follows on the link.
+struct CutNumber {
+  Cut number = 0;
+  void fields(auto& a) { a(number); }
+};
+
+enum class LogState : uint8_t { off = 0, starting = 1, counts = 2, behind = 3 };
+
+// The state of a member's log, as the coordinators have committed it [log-behind].
+struct LogStatus {
+  MemberId member = kNoMember;
+  uint32_t change = 0;  // of the LogReport that said so
+  LogState state = LogState::off;
+  void fields(auto& a) { a(member, change, state); }
+  friend bool operator==(const LogStatus&, const LogStatus&) = default;
+};
+
+// What a heartbeat says about the log that its sender writes.
+struct LogReport {
+  uint32_t change = 0;  // counts the changes of `state`
+  LogState state = LogState::off;
+  uint64_t synced = 0;       // the length of the log that is synced, since the process began [log-lengths]
+  std::string trouble = {};  // why the log is behind
+  void fields(auto& a) { a(change, state, synced, trouble); }
+};
+
+// Slots that can be loaded from a log.
+struct LoggedRun {
+  static constexpr Millis kToTheEnd = INT64_MAX;
+  Slot first = 0;
+  Slot last = 0;
+  Millis until = kToTheEnd;  // the time of keys at which the slots left the node, or at which the log has a gap
+  void fields(auto& a) { a(first, last, until); }
+  friend bool operator==(const LoggedRun&, const LoggedRun&) = default;
+};
+
+// What a node has found in the log of an earlier process with its name.
+struct SurveyedLog {
+  Incarnation writer = 0;
+  uint64_t length = 0;  // as LogReport::synced
+  Cut last_mark = 0;
+  Millis marked_at = 0;               // the time of keys of that mark
+  Millis ends_at = 0;                 // the time of keys of its last entry
+  bool is_closed = false;             // its writer applied no record after its end
+  std::vector<LoggedRun> slots = {};  // ascending
+  std::string trouble = {};           // where it is damaged, or why a slot could not be loaded from it
+  void fields(auto& a) { a(writer, length, last_mark, marked_at, ends_at, is_closed, slots, trouble); }
+  friend bool operator==(const SurveyedLog&, const SurveyedLog&) = default;
+
+  // Returns nullptr when the log does not have the slot.
+  [[nodiscard]] const LoggedRun* run_of(Slot slot) const {
+    const auto run = std::ranges::lower_bound(slots, slot, {}, &LoggedRun::last);
+    return run == slots.end() || run->first > slot ? nullptr : &*run;
+  }
+};
+
+// What a heartbeat says about the logs of earlier processes.
+struct OldLogsReport {
+  std::vector<Incarnation> found = {};  // their writers; only until the node is registered [log-noted-first]
+  // The next three are reported only while the leader asks for them (Grant::wants_logs).
+  bool has_surveyed = false;
+  std::vector<SurveyedLog> surveyed = {};
+  TableVersion loaded_for = 0;  // the LogStart for which the node has loaded all that it could
+  void fields(auto& a) { a(found, has_surveyed, surveyed, loaded_for); }
+  friend bool operator==(const OldLogsReport&, const OldLogsReport&) = default;
+};
+
+// Says from which log sealed slots are loaded.
+struct LogSource {
+  Slot first = 0;
+  Slot last = 0;
+  Epoch epoch = 0;              // of their seal
+  MemberId reader = kNoMember;  // it has the log in its directory, and becomes their first chain
+  Incarnation writer = 0;
+  Cut cut = kNoCut;        // the log is read up to this mark
+  bool keeps_cut = false;  // other slots are served with this cut already [logs-together]
+  void fields(auto& a) { a(first, last, epoch, reader, writer, cut, keeps_cut); }
+  friend bool operator==(const LogSource&, const LogSource&) = default;
+};
+
+// The leader's latest choice of logs.
+struct LogStart {
+  TableVersion id = 0;                  // the version of the cluster map that brought it; 0: there has been none
+  Millis moment = 0;                    // the time of keys to which the data has gone back [crash-kept]
+  Millis ends_at = 0;                   // the latest time of keys in the chosen logs
+  bool is_doubtful = false;             // a chosen log is shorter than its last note [log-lengths]
+  bool is_older = false;                // a chosen log counts only because an operator has said so [serve-older]
+  std::vector<LogSource> sources = {};  // ascending
+  void fields(auto& a) { a(id, moment, ends_at, is_doubtful, is_older, sources); }
+};
+
+// Returns the state `off` for a member that is not listed.
+[[nodiscard]] inline LogStatus log_status_of(const std::vector<LogStatus>& logs, MemberId member) {
+  const auto at = std::ranges::find(logs, member, &LogStatus::member);
+  return at == logs.end() ? LogStatus{member} : *at;
+}
+
+}  // namespace chainring::protocol
