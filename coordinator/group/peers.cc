@@ -27,8 +27,17 @@ bool Peers::on_handshake(ConnId conn, std::span<const std::string> said) {
       peer::answer_peer(env_.transport, env_.log, logged_refusals_, conn, said, ours, peers_.size(), kPeersMax);
   if (!theirs) return false;
   peers_[conn].who = *theirs;
-  if (theirs->role == PeerRole::node) node_links_.emplace(theirs->incarnation, conn);
+  if (theirs->role != PeerRole::node) return true;
+  node_links_.emplace(theirs->incarnation, conn);
+  if (cut_ != 0) env_.send(conn, FrameType::cut, protocol::CutNumber{cut_});
   return true;
+}
+
+void Peers::hear_cut(std::string_view payload) {
+  const auto heard = decode<protocol::CutNumber>(payload);
+  if (!heard || heard->number <= cut_) return;
+  cut_ = heard->number;
+  for (const auto& [incarnation, conn] : node_links_) env_.send(conn, FrameType::cut, protocol::CutNumber{cut_});
 }
 
 void Peers::drop(ConnId conn) {

@@ -42,6 +42,8 @@ class Peers {
   // Answers a handshake. Returns whether the connection has become a Peer's.
   [[nodiscard]] bool on_handshake(ConnId conn, std::span<const std::string> said);
   void on_coordinator_frame(ConnId conn, Peer& peer, const protocol::Frame& frame);
+  // Takes the `cut` frame of a node. A number that has risen is sent to all nodes at once [one-cut].
+  void hear_cut(std::string_view payload);
   void drop(ConnId conn);
 
   [[nodiscard]] Peer* find(ConnId conn);  // nullptr: none. Valid until it is dropped.
@@ -74,6 +76,7 @@ class Peers {
   RaftGroup& group_;
   std::unordered_map<ConnId, Peer> peers_;
   std::set<std::pair<Incarnation, ConnId>> node_links_;  // an index of peers_
+  protocol::Cut cut_ = 0;                                // the highest cut number that a node has sent
   peer::Relays relays_{env_.transport};
   peer::LoggedRefusals logged_refusals_;
   NameClaims name_claims_{env_.micros(Setting::lease_ms)};

@@ -84,9 +84,24 @@ Links::NodeLink& Links::add_node(const protocol::TableMember& member) {
   node = std::make_unique<NodeLink>(transport_, random_, member);
   node->on_frame = [this, lane = &node->lane](const protocol::Frame& frame) {
     if (frame.type == protocol::FrameType::piece) return lane->note_piece();
+    if (frame.type == protocol::FrameType::cut) return hear_cut(frame.payload);
     handler_.on_frame(*lane, frame);
   };
   return *node;
+}
+
+// A client may send its next write to any node as soon as it has the reply that follows this frame [one-cut].
+void Links::hear_cut(std::string_view payload) {
+  const auto heard = decode<protocol::CutNumber>(payload);
+  if (!heard || heard->number <= cut_) return;
+  cut_ = heard->number;
+  for (const auto& [id, node] : nodes_) send_cut(node->lane);
+}
+
+// The frame may pass large requests that leave in pieces. That only moves these requests behind the node's mark.
+void Links::send_cut(Lane& lane) const {
+  std::string* const out = cut_ == 0 ? nullptr : lane.output();
+  if (out != nullptr) protocol::append_frame(*out, protocol::FrameType::cut, protocol::CutNumber{cut_}, {});
 }
 
 void Links::apply_table(const ring::Table& table, Micros now) {
@@ -229,6 +244,7 @@ void Links::update_connection(NodeLink& node, Micros now) {
   }
   node.relays_tried = 0;
   node.lane.open_on(live);
+  send_cut(node.lane);
   handler_.on_open(node.lane);
 }
 

@@ -113,6 +113,8 @@ class Links final : public session::Lanes {
   void index_chains(const ring::Table& table);
   void update_connection(NodeLink& node, Micros now);
   void choose_relay(NodeLink& node);
+  void hear_cut(std::string_view payload);
+  void send_cut(Lane& lane) const;
   void update_leader_lane();
   void check_reachability(Micros now);
 
@@ -130,7 +132,8 @@ class Links final : public session::Lanes {
   std::map<MemberId, std::unique_ptr<NodeLink>> nodes_;
   std::set<MemberId> live_;  // of the table
   std::unordered_map<ConnId, NodeLink*> by_conn_;
-  Micros lease_ = 0;  // 0: nothing is expected
+  protocol::Cut cut_ = 0;  // the highest cut number that a node has sent [one-cut]
+  Micros lease_ = 0;       // 0: nothing is expected
   Micros granted_at_ = 0;
   // Since when this router has heard them without a pause as long as lease_; kNever while it does not hear them.
   Micros reachable_since_ = 0;         // any peer
