@@ -97,7 +97,8 @@ METRIC(node_held_bytes, "chainring_node_held_bytes", gauge, kNode,
 METRIC(node_remembered, "chainring_node_remembered_bytes", gauge, kNode,
     .doc = "Memory used to deduplicate retried writes, and by records that joining replicas have not acknowledged.")
 METRIC(node_backpressure, "chainring_node_door_closed", gauge, kNode,
-    .doc = "1 while the node accepts no requests because its replication backlog is too large.")
+    .doc = "1 while the node accepts no requests because its replication backlog is too large, or because its "
+           "append-only log waits for the disk.")
 METRIC(node_links, "chainring_node_links", gauge, kNode, .labels = "peer",
     .doc = "Open links, by the kind of peer: predecessor, successor, router.")
 METRIC(node_transactions, "chainring_node_transactions_total", counter, kNode,
@@ -114,6 +115,20 @@ METRIC(node_transaction_memory, "chainring_node_transaction_memory_bytes", gauge
     .doc = "Memory that counts against maxmemory-transactions.")
 METRIC(node_locked_key_waiters, "chainring_node_locked_key_waiters", gauge, kNode,
     .doc = "Requests and transactions that wait for keys that a transaction has locked.")
+METRIC(node_log_state, "chainring_node_log_state", gauge, kNode, .labels = "state",
+    .doc = "1 for the state of the node's append-only log, and 0 for the other states: off, starting, counts, behind.")
+METRIC(node_log_bytes, "chainring_node_log_bytes", gauge, kNode,
+    .doc = "The size of the files of the append-only log that this process writes.")
+METRIC(node_log_unsynced, "chainring_node_log_unsynced_bytes", gauge, kNode,
+    .doc = "Bytes of the append-only log that are not synced yet.")
+METRIC(node_log_last_sync, "chainring_node_log_last_sync_seconds", gauge, kNode,
+    .doc = "How long the last sync of the append-only log took. At 2 s, the log is behind.")
+METRIC(node_log_written, "chainring_node_log_written_bytes_total", counter, kNode,
+    .doc = "Bytes written to the append-only log, including its rewrites.")
+METRIC(node_log_rewrites, "chainring_node_log_rewrites_total", counter, kNode,
+    .doc = "Rewrites of the append-only log that have begun because it had doubled.")
+METRIC(node_log_behind, "chainring_node_log_behind_total", counter, kNode,
+    .doc = "How often the append-only log has fallen behind, because the disk was too slow or has failed.")
 METRIC(router_outstanding, "chainring_router_outstanding_requests", gauge, kRouter,
     .doc = "Requests that have no reply yet, including those queued for unavailable slots.")
 METRIC(router_parked, "chainring_router_parked_slots", gauge, kRouter,
@@ -160,6 +175,11 @@ METRIC(coordinator_copies, "chainring_coordinator_copies", gauge, kCoordinator,
     .doc = "The configured number of copies of each slot.")
 METRIC(coordinator_stopped, "chainring_coordinator_stopped", gauge, kCoordinator,
     .doc = "1 from RING SHUTDOWN until the restarted cluster has a cluster map.")
+METRIC(coordinator_log_slots, "chainring_coordinator_log_slots", gauge, kCoordinator, .labels = "state",
+    .doc = "Slots whose append-only logs need attention, by state: behind (all their logs are behind, so writes are "
+           "refused), waiting (they are to be loaded from logs), stuck (no log may be used for them). Leader only.")
+METRIC(coordinator_went_back_to, "chainring_coordinator_went_back_to_seconds", gauge, kCoordinator,
+    .doc = "The Unix time to which the data went back in the last start from append-only logs. 0 if there was none.")
 METRIC(coordinator_routers, "chainring_coordinator_routers", gauge, kCoordinator,
     .doc = "Routers that are in contact with the leader. Leader only.")
 METRIC(coordinator_reshard_slots, "chainring_coordinator_reshard_slots", gauge, kCoordinator, .labels = "state",
