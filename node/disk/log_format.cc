@@ -101,7 +101,11 @@ bool read_item(ByteReader& reader, LogItem& item) {
   return !reader.failed() && item.head.slot < kSlotCount;
 }
 
-std::string place_text(Incarnation writer, LogPosition position) { return concat(hex(writer), ':', hex(position)); }
+// The position always has all its digits, because the loader overwrites them in place.
+std::string place_text(Incarnation writer, LogPosition position) {
+  const std::string digits = hex(position);
+  return concat(hex(writer), ':', std::string(2 * sizeof(position) - digits.size(), '0'), digits);
+}
 
 std::vector<LogPosition> positions_in(std::string_view places, Incarnation writer) {
   const std::string prefix = concat(hex(writer), ':');

@@ -129,11 +129,23 @@ void LogLoading::clear(Slot slot) {
 // The rules could change only because these keys had been deleted, later than the log knows.
 void LogLoading::drop_misplaced_keys(Slot slot) {
   engine::Database& database = *store_.database();
+  const auto is_misplaced = [&](std::string_view key) {
+    const protocol::Placement& placement = view_.table.placement();
+    return placement.slot_of(key) != slot || placement.makes_lock(key);
+  };
+  // An open transaction would bring such a key back, or would find that its ops do not fit.
+  bool changes_misplaced = false;
+  for_each_locked_key(database, slot, [&](std::string_view key) { changes_misplaced |= is_misplaced(key); });
+  if (changes_misplaced) {
+    std::string rollbacks;
+    add_rollbacks(rollbacks, database, slot);
+    const Status noted = database.apply(slot, rollbacks);
+    ASSERT(noted.ok(), "notes can always be added");
+  }
   for (engine::CopyCursor cursor; !cursor.at_end();) {
     std::set<std::string> misplaced;
     const size_t walked = database.walk(slot, cursor, kWalkedKeysAtOnce, [&](std::string_view key) {
-      const protocol::Placement& placement = view_.table.placement();
-      if (placement.slot_of(key) != slot || placement.makes_lock(key)) misplaced.emplace(key);
+      if (is_misplaced(key)) misplaced.emplace(key);
     });
     std::string drops;
     engine::TextScratch scratch;

@@ -50,6 +50,15 @@ void remove_note(std::string& ops, std::string_view name) {
   engine::append_op(ops, {engine::OpCode::drop, engine::kNotesDatabase, name, {}});
 }
 
+void add_rollbacks(std::string& ops, const engine::Database& database, Slot slot) {
+  for (const TransactionLocks::Recorded& lock : read_notes(database, slot).locks) {
+    add_note(ops, piece_note_name(lock.id, kIncompletePiece), {});
+  }
+  for (const std::string_view name : database.keys_in(slot, engine::kNotesDatabase, SIZE_MAX)) {
+    if (name.front() == engine::kStagedNotePrefix) remove_note(ops, name);
+  }
+}
+
 std::string read_note(const engine::Database& database, Slot slot, std::string_view name) {
   engine::TextScratch scratch;
   const auto note = database.view(slot, name, engine::kNotesDatabase, scratch);

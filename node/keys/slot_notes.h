@@ -34,13 +34,20 @@ struct Decision {
 [[nodiscard]] std::string piece_note_name(const protocol::TransactionId& id, uint64_t index);
 // The note in which the transaction stages a long op while it is carried out (engine/change/staging.h).
 [[nodiscard]] std::string staged_note_name(const protocol::TransactionId& id);
-// Of the pieces that the slot has now, in their order.
+// Two empty pieces overrule the outcome that the slot is told [begun-is-finished]. With the first one the transaction
+// rolls back, because the slot lacks some of its pieces. With only the second one it is finished, because the slot has
+// carried out some.
+inline constexpr uint64_t kIncompletePiece = UINT64_MAX - 1;
+inline constexpr uint64_t kBegunPiece = UINT64_MAX;
+// Of the pieces that the slot has now, in their order. These two come last.
 [[nodiscard]] std::vector<std::string> piece_note_names(const engine::Database& database, Slot slot,
                                                         const protocol::TransactionId& id);
 
 // Ops that make and remove notes. Appended to `ops`.
 void add_note(std::string& ops, std::string_view name, std::string_view text);
 void remove_note(std::string& ops, std::string_view name);
+// Appends ops after which all transactions that have voted in the slot roll back there, whatever their outcome is.
+void add_rollbacks(std::string& ops, const engine::Database& database, Slot slot);
 
 struct SlotNotes {
   std::vector<TransactionLocks::Recorded> locks;

@@ -71,43 +71,62 @@ PartRecorder PreparedWrites::recorder(PacedFiber& fiber, const protocol::Transac
   return {*this, database_, chains_, locks_, fiber, id, now};
 }
 
+// The first record marks the pieces as incomplete, and the last one removes that mark [begun-is-finished].
 void PartRecorder::note(Slot slot, std::vector<uint64_t> keys, std::span<const std::string> ops) {
   const Epoch epoch = chains_.epoch(slot);
-  const auto add = [&](std::string_view name, std::string_view text) {
-    std::string note;
-    add_note(note, name, text);
-    record(slot, epoch, note, cost_of(note.size()));
-  };
   if (keys.size() > kNotedKeysMax) keys.clear();
   std::sort(keys.begin(), keys.end());
   const bool in_pieces = prepared_.needs_pieces(ops);
-  add(lock_note_name(id_), encode(LockNote{std::move(keys), in_pieces || ops.empty() ? std::string_view() : ops[0]}));
-  if (!in_pieces) return;
+  std::string notes;  // of the next record
+  add_note(notes, lock_note_name(id_),
+           encode(LockNote{std::move(keys), in_pieces || ops.empty() ? std::string_view() : ops[0]}));
+  if (!in_pieces) return record(slot, epoch, notes, cost_of(notes.size()));
+  const std::string incomplete = piece_note_name(id_, kIncompletePiece);
+  add_note(notes, incomplete, {});
   uint64_t index = 0;
   std::string piece;
   for (const std::string& chunk : ops) {
     for (engine::PieceCutter pieces(chunk, prepared_.piece_bytes(), staged_note_name(id_)); !pieces.done();
          piece.clear()) {
+      record(slot, epoch, notes, cost_of(notes.size()));
+      notes.clear();
       pieces.next(piece);
-      add(piece_note_name(id_, index++), piece);
+      add_note(notes, piece_note_name(id_, index++), piece);
     }
   }
+  remove_note(notes, incomplete);
+  record(slot, epoch, notes, cost_of(notes.size()));
 }
 
 // A slot without the lock has carried out what was committed. What it did may not be committed itself.
+//
+// The marks differ from `committed` only when this slot or home has gone back in time. The record that removes the
+// first piece marks which way the slot has taken, and the record that ends the lock removes the marks.
 void PartRecorder::end(Slot slot, bool committed) {
   if (!locks_.is_recorded(slot, id_)) return rest_on(slot, {});
   const Epoch epoch = chains_.epoch(slot);
+  const std::string incomplete = piece_note_name(id_, kIncompletePiece);
+  const std::string begun = piece_note_name(id_, kBegunPiece);
+  std::vector<std::string> pieces = piece_note_names(*database_, slot, id_);
+  bool is_incomplete = std::erase(pieces, incomplete) > 0;
+  bool has_begun = std::erase(pieces, begun) > 0;
+  const bool carries_out = !is_incomplete && (committed || has_begun);
+
+  std::string ops;  // of the next record
   const auto replace = [&](std::string_view name, std::string_view noted) {
-    std::string ops;
     remove_note(ops, name);
-    if (committed) ops.append(noted);
+    if (carries_out) ops.append(noted);
     record(slot, epoch, ops, cost_of_applying(ops));
+    ops.clear();
   };
-  for (const std::string& name : piece_note_names(*database_, slot, id_)) {
-    replace(name, read_note(*database_, slot, name));
+  if (!pieces.empty() && !is_incomplete && !has_begun) {
+    (carries_out ? has_begun : is_incomplete) = true;
+    add_note(ops, carries_out ? begun : incomplete, {});
   }
+  for (const std::string& name : pieces) replace(name, read_note(*database_, slot, name));
   if (!chains_.heads_under(slot, epoch)) fiber_.give_up();
+  if (is_incomplete) remove_note(ops, incomplete);
+  if (has_begun) remove_note(ops, begun);
   const std::string name = lock_note_name(id_);
   const std::string text = read_note(*database_, slot, name);
   const auto lock = decode<LockNote>(text);

@@ -78,7 +78,8 @@ class PartRecorder {
 
   // Records the lock on `keys` (hashes; none: the whole slot) with the ops, which the database does not have.
   void note(Slot slot, std::vector<uint64_t> keys, std::span<const std::string> ops);
-  // Ends the slot's recorded lock, if it has one.
+  // Ends the slot's recorded lock, if it has one. A change in pieces is never left half done: one that was begun is
+  // finished, and one that lacks pieces rolls back, whatever `committed` says [begun-is-finished].
   void end(Slot slot, bool committed);
 
   // wait_for_commits() also waits for the present records of these keys (none: of the slot).
