@@ -99,6 +99,10 @@ SETTING(save_on_stop, "save-on-stop", boolean, .roles = kDataPath, .initial = "y
 SETTING(appendonly, "appendonly", boolean, .initial = "no", .live = true, .shared = true,
     .doc = "Whether each node writes its changes to an append-only log in dir, and syncs it every second. The data then "
            "survives a crash of all nodes. With yes, nodes also save on stop.")
+SETTING(appendfsync, "appendfsync", choice, .initial = "everysec", .choices = "always|everysec|no", .live = true,
+    .shared = true,
+    .doc = "Nodes always sync their append-only logs every second, so no works like everysec. The value always is "
+           "refused together with appendonly yes, because no write waits for a sync.")
 SETTING(auto_aof_rewrite_min_size, "auto-aof-rewrite-min-size", bytes, .initial = "67108864", .live = true,
     .shared = true,
     .doc = "A node rewrites its append-only log when the log has doubled, and has at least this size.")
@@ -245,7 +249,6 @@ IGNORED(activerehashing, "activerehashing", boolean, .initial = "yes")
 IGNORED(aof_load_truncated, "aof-load-truncated", boolean, .initial = "yes")
 IGNORED(aof_rewrite_incremental_fsync, "aof-rewrite-incremental-fsync", boolean, .initial = "yes")
 IGNORED(aof_use_rdb_preamble, "aof-use-rdb-preamble", boolean, .initial = "yes")
-IGNORED(appendfsync, "appendfsync", choice, .initial = "everysec", .choices = "always|everysec|no")
 IGNORED(auto_aof_rewrite_percentage, "auto-aof-rewrite-percentage", integer, .initial = "100", .greatest = INT32_MAX)
 IGNORED(cluster_node_timeout, "cluster-node-timeout", integer, .initial = "15000")
 IGNORED(cluster_require_full_coverage, "cluster-require-full-coverage", boolean, .initial = "yes")

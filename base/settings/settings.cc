@@ -117,6 +117,16 @@ bool is_file_name(std::string_view text) {
          text.find('/') == std::string_view::npos && !has_control_characters(text);
 }
 
+// A place in an append-only log is the writer's incarnation and a position, both in hexadecimal digits.
+bool is_log_place(std::string_view text) {
+  const auto is_number = [](std::string_view digits) {
+    return !digits.empty() && digits.size() <= 2 * sizeof(uint64_t) &&
+           digits.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+  };
+  const std::vector<std::string_view> numbers = split(text, ':');
+  return numbers.size() == 2 && std::ranges::all_of(numbers, is_number);
+}
+
 bool is_one_of(std::string_view value, std::string_view choices) {
   for (const std::string_view choice : split(choices, '|')) {
     if (value == choice) return true;
@@ -209,6 +219,10 @@ Status Settings::set(Setting id, std::string_view value) {
       if (id == S::dbfilename && !is_file_name(value)) {
         return refuse(spec, value, "expected a file name of at most ", kFileNameBytesMax,
                       " bytes, without a directory (see dir)");
+      }
+      if (id == S::appendonly_stop_at && !std::ranges::all_of(split(value, ','), is_log_place)) {
+        return refuse(spec, value, "expected places as a node prints them, such as 51f09c3e7a2b44d8:00000000000186a0, ",
+                      "with commas between them");
       }
       if (id == S::notify_keyspace_events) {
         const auto events = parse_keyspace_events(value);

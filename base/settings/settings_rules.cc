@@ -114,6 +114,11 @@ void check_coordination(const Settings& settings, Violations& violations) {
                      lease);
 }
 
+// The operator must not believe that acknowledged writes are synced.
+void check_log(const Settings& settings, Violations& violations) {
+  violations.require(!settings.flag(S::appendonly) || settings.text(S::appendfsync) != "always", kNoSyncPerWrite);
+}
+
 }  // namespace
 
 Status Settings::validate() const {
@@ -123,6 +128,7 @@ Status Settings::validate() const {
   if (role_ != kUpCommand) check_identity(*this, violations);
   if (role_ == kRouterRole || role_ == kUpCommand) check_sentinel(*this, violations);
   check_times(*this, violations);
+  check_log(*this, violations);
   if (role_ == kCoordinatorRole || role_ == kUpCommand) check_coordination(*this, violations);
   return std::move(violations).status();
 }

@@ -75,6 +75,13 @@ std::string explain_redis_file(const std::vector<Line>& lines, const std::string
     known = adds ? concat(known, ' ', value) : value;
     number = line.number;
   }
+  const auto says = [&values](Setting id, std::string_view value) {
+    return values.contains(id) && equals_ignoring_case(values.at(id).second, value);
+  };
+  if (says(Setting::appendonly, "yes") && says(Setting::appendfsync, "always")) {  // they are refused together
+    values.erase(Setting::appendfsync);
+    leave_out("appendfsync");
+  }
   std::string same;
   for (const auto& [id, given] : values) {
     const SettingSpec& spec = setting_table()[static_cast<size_t>(id)];

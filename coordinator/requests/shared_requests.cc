@@ -1,6 +1,7 @@
 #include "coordinator/requests/shared_requests.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/text.h"
 
@@ -14,6 +15,28 @@ Result<RaiseTokensEntry> plan_raise(std::span<const std::string_view> args) {
   const auto above = parse_uint(args[3]);
   if (!above) return Status(ErrorCode::invalid_argument, "ERR the token is not an integer or out of range");
   return RaiseTokensEntry{*above};
+}
+
+// A router checks CONFIG SET against its own settings. It does not know the nodes' files, nor what another router is
+// setting at the same time.
+Result<SharedEntry> refuse_sync_per_write(Result<SharedEntry> entry, const State& state) {
+  if (!entry.ok()) return entry;
+  const auto after = [&](std::string_view name) -> std::string_view {
+    for (const auto* const settings : {&std::as_const(entry->settings), &state.shared_settings().settings()}) {
+      const auto found = std::ranges::find(*settings, name, &protocol::SharedSetting::name);
+      if (found != settings->end()) return found->value;
+    }
+    return kOwnValue;
+  };
+  const auto concerns_log = [](const protocol::SharedSetting& one) {
+    return one.name == "appendonly" || one.name == "appendfsync";
+  };
+  if (std::ranges::none_of(entry->settings, concerns_log) || after("appendfsync") != "always") return entry;
+  const auto has_log = [](const protocol::LogStatus& log) { return log.state != protocol::LogState::off; };
+  const bool logs = after("appendonly") == kOwnValue ? std::ranges::any_of(state.ring().table().logs, has_log)
+                                                     : after("appendonly") == "yes";
+  if (!logs) return entry;
+  return Status(ErrorCode::invalid_argument, concat("ERR CONFIG SET failed - ", kNoSyncPerWrite));
 }
 
 }  // namespace
@@ -56,7 +79,8 @@ void SharedRequests::run(LockRequest request) {
     const uint64_t bound = ((state_.locks().token_generation() + 1) << kTokenGenerationShift) - 1;
     return replies_.done(request.origin, concat(':', bound, "\r\n"));
   }
-  if (request.spec->has(protocol::kSetsForAll)) return propose(plan_settings(request.command(), locks_.time()));
+  if (request.spec->has(protocol::kSetsForAll))
+    return propose(refuse_sync_per_write(plan_settings(request.command(), locks_.time()), state_));
   propose(plan_scripts(request.command(), state_.scripts().catalogue()));
 }
 

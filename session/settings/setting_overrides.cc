@@ -36,6 +36,9 @@ bool SettingOverrides::apply(const std::vector<protocol::SharedSetting>& told, S
     log.info(concat(spec.name, " is '", entry.second.own, "' again, this process's own value"));
     return true;
   });
+  // The router has checked the values against its own settings, which may differ from those of this process.
+  if (changed && settings.flag(Setting::appendonly) && settings.text(Setting::appendfsync) == "always")
+    log.warning(kNoSyncPerWrite);
   return changed;
 }
 
