@@ -88,6 +88,10 @@ inline constexpr std::string_view kBusyScript =
 inline constexpr std::string_view kScriptKilled = "ERR Script killed by user with SCRIPT KILL...";
 inline constexpr std::string_view kKeysInUse =
     "TRYAGAIN other transactions use these keys; this one was not executed, try again";
+// [log-brakes]
+inline constexpr std::string_view kLogsBehind =
+    "MISCONF no node with a copy of this slot can write its append-only log in time, so the write was not executed; "
+    "repair a disk (see `chainring status`), or accept writes without a log: CONFIG SET appendonly no";
 inline constexpr std::string_view kBusyFunction =
     "BUSY Redis is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE.";
 inline constexpr std::string_view kNotBusy = "NOTBUSY No scripts in execution right now.";

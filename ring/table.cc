@@ -1,6 +1,7 @@
 #include "ring/table.h"
 
 #include <algorithm>
+#include <set>
 
 #include "base/check.h"
 #include "base/text.h"
@@ -65,6 +66,20 @@ Result<protocol::Placement> placement_of(const protocol::TableMessage& message) 
   return protocol::Placement(*std::move(in_force), *std::move(next));
 }
 
+std::vector<bool> find_ranges_without_log(const protocol::TableMessage& message) {
+  std::set<MemberId> behind;
+  for (const protocol::LogStatus& log : message.logs) {
+    if (log.state == protocol::LogState::behind) behind.insert(log.member);
+  }
+  const auto is_behind = [&behind](MemberId member) { return behind.contains(member); };
+  std::vector<bool> found;
+  found.reserve(message.ranges.size());
+  for (const protocol::TableRange& range : message.ranges) {
+    found.push_back(!range.chain.empty() && std::ranges::all_of(range.chain, is_behind));
+  }
+  return found;
+}
+
 }  // namespace
 
 bool contains(const std::vector<MemberId>& chain, MemberId member) {
@@ -103,6 +118,8 @@ Result<Table> Table::from_message(const protocol::TableMessage& message) {
   if (table.range_of_slot_.size() != kSlotCount) {
     return corrupt(concat("the ranges end at slot ", table.range_of_slot_.size() - 1));
   }
+  table.range_lacks_log_ = find_ranges_without_log(message);
+  table.any_lacks_log_ = std::ranges::count(table.range_lacks_log_, true) > 0;
   return table;
 }
 

@@ -45,6 +45,12 @@ class Table {
   // REQUIRES: has_ranges(), slot < kSlotCount. Lifetime: until the Table is assigned or destroyed.
   [[nodiscard]] const protocol::TableRange& range(Slot slot) const;
   [[nodiscard]] MemberId head(Slot slot) const;  // kNoMember when the chain is empty
+  // Whether the append-only logs of all members of the slot's chain are behind [log-brakes]. It is false for a number
+  // beyond the slots.
+  [[nodiscard]] bool lacks_log(Slot slot) const {
+    return any_lacks_log_ && slot < kSlotCount && range_lacks_log_[range_of_slot_[slot]];
+  }
+  [[nodiscard]] bool any_slot_lacks_log() const { return any_lacks_log_; }
   // nullptr for an id that is not listed.
   [[nodiscard]] const protocol::TableMember* member(MemberId id) const;
   // The slots that `id` heads, as ranges.
@@ -60,6 +66,8 @@ class Table {
   protocol::Placement placement_;
   std::vector<uint32_t> range_of_slot_;
   std::unordered_map<MemberId, size_t> member_index_;
+  std::vector<bool> range_lacks_log_;
+  bool any_lacks_log_ = false;
 };
 
 }  // namespace chainring::ring

@@ -113,6 +113,29 @@ bool RequestScheduler::is_paused(const Request& request) const {
   return view_.now.mono < view_.paused_until && !request.is_direct() && !request.to.any_member;
 }
 
+// Whether the command needs a log [log-brakes]. A message does not, nor a script that has declared that it only reads.
+// REQUIRES: its script is not missing.
+bool RequestScheduler::may_change_keys(const protocol::CommandSpec& command,
+                                       std::span<const std::string_view> args) const {
+  if (!protocol::runs_script(command)) return command.has(protocol::kWrite);
+  const auto library = protocol::is_function(command) ? store_.scripts.catalogue().library_of(args[1]) : nullptr;
+  const auto only_reads = [args](const engine::LibraryFunction& function) {
+    return equals_ignoring_case(function.name, args[1]) && (function.flags & engine::kNoWrites) != 0;
+  };
+  if (library != nullptr && std::ranges::any_of(library->functions, only_reads)) return false;
+  return sessions_.pauses().counts_as_write(command, args);
+}
+
+bool RequestScheduler::lacks_log(std::span<const protocol::SlotRange> slots) const {
+  if (!view_.table.any_slot_lacks_log()) return false;
+  for (const auto& [first, last] : slots) {
+    for (Slot slot = first; slot <= last; ++slot) {
+      if (view_.table.lacks_log(slot)) return true;
+    }
+  }
+  return false;
+}
+
 // Those that a pause does not hold any more. Once a transaction is decided, its locks keep readers waiting.
 bool RequestScheduler::has_writes_under_way(Slot slot) const {
   for (const Slot of : {slot, protocol::kNoSlot}) {
@@ -154,6 +177,7 @@ std::optional<Wait> RequestScheduler::run_command(Request& request, bool in_turn
     std::string name = store_.scripts.missing(command, request.args, *store_.database(), request.to.came_at);
     if (!name.empty()) return wait_for_script(request, std::move(name));
   }
+  if (view_.table.lacks_log(request.slot) && may_change_keys(command, request.args)) return wait_for_log();
   if (!in_turn && store_.locks().any(request.slot)) {
     if (const auto ticket = store_.line_up(request)) return in_line_at(request.slot, *ticket);
   }
@@ -186,6 +210,8 @@ std::optional<Wait> RequestScheduler::run_transaction(Request& request, bool in_
     leader_.begin(request, request.payload, request.db, request.has(protocol::kRequestSingle));
     return request.source->after_try(request, true);
   }
+  const auto writes = [this](const auto& queued) { return may_change_keys(*queued.spec, queued.args); };
+  if (view_.table.lacks_log(request.slot) && std::ranges::any_of(parsed->commands, writes)) return wait_for_log();
   if (!in_turn) {
     if (const auto ticket = store_.line_up(*parsed, request)) return in_line_at(request.slot, *ticket);
   }
@@ -240,6 +266,7 @@ std::optional<Wait> RequestScheduler::read_slots(const Request& request, const W
 // Covers the slots without locks [key-isolation]; the source asks again for the others. It waits in the line of one
 // slot at a time, so no transaction that it waits for can wait for it.
 std::optional<Wait> RequestScheduler::write_slots(const Request& request, const Wait* over) {
+  if (lacks_log(request.slots)) return wait_for_log();
   std::vector<protocol::SlotRange> free;
   for (const auto& [first, last] : request.slots) {
     for (Slot slot = first; slot <= last; ++slot) {
@@ -260,12 +287,13 @@ std::optional<Wait> RequestScheduler::write_slots(const Request& request, const 
 // ---- waiting --------------------------------------------------------------------------------------------------------
 
 // A read that any member may answer has no order, so it goes back to wait in the head's order.
-void RequestScheduler::park(const Request& request, Wait wait) {
+void RequestScheduler::park(Request& request, Wait wait) {
   // Large requests have a limit of their own, so that one of them leaves room for all others.
   const bool ordinary = cost(request) <= kParkedBytesMax;
   size_t& bytes = ordinary ? parked_bytes_ : large_bytes_;
   const bool fits =
       ordinary ? bytes + cost(request) <= kParkedBytesMax : bytes + request.payload.size() <= kLargeBytesMax;
+  if (!fits && wait.reason == HoldReason::log) return give_up(request, protocol::errors::kLogsBehind);
   if (request.to.any_member || (!fits && wait.reason != HoldReason::execution)) {
     if (wait.ticket != 0) store_.locks().leave(wait.slot, wait.ticket);
     return request.source->send_back(request, ReplyStatus::bounced);
@@ -319,6 +347,8 @@ bool RequestScheduler::must_wait(Parked& parked) const {
       return wait.as_of == changes();
     case HoldReason::pause:
       return wait.as_of == view_.shared_revision && is_paused(parked.request);
+    case HoldReason::log:
+      return wait.as_of == view_.table.version();
     case HoldReason::script:
       return store_.scripts.is_wanted(wait.script);
     case HoldReason::keys:
@@ -338,6 +368,8 @@ Micros RequestScheduler::deadline(const Parked& parked) const {
   const HoldReason reason = parked.wait.reason;
   const bool told = !request.is_direct() && request.slot != protocol::kNoSlot;
   if (reason == HoldReason::pause) return view_.paused_until;
+  // The error has to reach the client before the request times out.
+  if (reason == HoldReason::log) return request.to.came_at + view_.request_timeout() / 4 * 3;
   if (reason == HoldReason::execution || (told && is_busy(request))) return kNever;
   return request.to.came_at + view_.request_timeout() * (told && reason == HoldReason::keys ? kLockWaitTimeouts : 1);
 }
@@ -376,6 +408,7 @@ bool RequestScheduler::advance(Iterator parked) {
     return false;
   }
   if (error.empty() && parked->wait.reason == HoldReason::keys) error = protocol::errors::kKeysInUse;
+  if (parked->wait.reason == HoldReason::log) error = protocol::errors::kLogsBehind;
   end_wait(*parked);
   give_up(request, error);
   remove(parked);

@@ -66,7 +66,7 @@ class OwnedRequest : public Request {
 // What a request waits for.
 struct Wait {
   session::HoldReason reason;
-  uint64_t as_of = 0;       // slot: RequestScheduler::changes(); pause: the shared revision; keys: the table's version
+  uint64_t as_of = 0;  // slot: RequestScheduler::changes(); pause: the shared revision; keys, log: the table's version
   std::string script = {};  // script: see KnownScripts
   Slot slot = 0;            // keys: it has this ticket in the line of this slot,
   uint64_t ticket = 0;
@@ -160,6 +160,10 @@ class RequestScheduler {
   [[nodiscard]] std::optional<Wait> wait_unless_running(const Request& request, session::HoldReason reason);
   [[nodiscard]] std::optional<Wait> wait_for_script(const Request& request, std::string name);
   [[nodiscard]] bool is_paused(const Request& request) const;
+  [[nodiscard]] bool may_change_keys(const protocol::CommandSpec& command,
+                                     std::span<const std::string_view> args) const;
+  [[nodiscard]] bool lacks_log(std::span<const protocol::SlotRange> slots) const;
+  [[nodiscard]] Wait wait_for_log() const { return {session::HoldReason::log, view_.table.version()}; }
   [[nodiscard]] bool has_writes_under_way(Slot slot) const;
   // `in_turn`: it has waited in line for its keys, and may go.
   [[nodiscard]] std::optional<Wait> run_command(Request& request, bool in_turn);
@@ -167,7 +171,7 @@ class RequestScheduler {
   [[nodiscard]] std::optional<Wait> read_slots(const Request& request, const Wait* over);
   [[nodiscard]] std::optional<Wait> write_slots(const Request& request, const Wait* over);
 
-  void park(const Request& request, Wait wait);
+  void park(Request& request, Wait wait);
   void end_wait(const Parked& parked);
   void remove(Iterator parked);
   [[nodiscard]] Parked* find_suspended(const Destination& to);

@@ -191,6 +191,7 @@ void Attempt::vote() {
     for (const Unanswered& step : peer.unanswered) records_ = records_ || step.may_change;
   }
   if (!records_) wait_for_results();
+  if (records_ && view_.table.any_slot_lacks_log()) check_logs();
   check_time();
   flush();
   prepared_ = true;
@@ -205,6 +206,13 @@ void Attempt::vote() {
 void Attempt::check_time() {
   if (std::max(now_, valid_from_) >= valid_until_)
     give_up({.verdict = protocol::Vote::Verdict::moved, .expired = true});
+}
+
+// [log-brakes]. A slot that is only read counts too, because it records its vote, and home records the decision.
+void Attempt::check_logs() {
+  const auto lacks_log = [this](const auto& part) { return view_.table.lacks_log(part.first); };
+  if (view_.table.lacks_log(id_.home) || std::ranges::any_of(parts_, lacks_log))
+    give_up({.verdict = protocol::Vote::Verdict::moved, .unserved = true, .lacks_log = true});
 }
 
 void Attempt::on_results(ConnId via, protocol::StepResults results) {

@@ -38,8 +38,9 @@ class Attempt {
   struct Failure {
     protocol::Vote::Verdict verdict;
     std::string error = {};
-    bool unserved = false;  // some slot has no head within reach, or a key no sure slot
-    bool expired = false;   // a key expired before the attempt had claimed all its keys [transaction-time]
+    bool unserved = false;   // some slot has no head within reach, or a key no sure slot
+    bool expired = false;    // a key expired before the attempt had claimed all its keys [transaction-time]
+    bool lacks_log = false;  // it would write, and the logs of one of its slots are all behind [log-brakes]
   };
 
   // `all_bytes` is the memory of all attempts. This one adds its own for as long as it exists.
@@ -134,6 +135,7 @@ class Attempt {
   void wait_until(const Condition& holds);
   void wait_for_results();
   void check_time();
+  void check_logs();
   void count_bytes();
 
   const NodeView& view_;

@@ -32,6 +32,7 @@ constexpr std::string_view kTooMany =
     "TRYAGAIN too many transactions are in flight at this node; this one was not executed, try again";
 
 std::string_view error_for(const Attempt::Failure& failure) {
+  if (failure.lacks_log) return protocol::errors::kLogsBehind;
   if (failure.unserved) return protocol::errors::kClusterDown;
   if (failure.expired) return kKeysExpired;
   return failure.verdict == Verdict::busy ? protocol::errors::kKeysInUse : kInterrupted;
@@ -114,6 +115,7 @@ void TransactionLeader::start_attempt(Running& running) {
     return;
   }
   paused_.erase({running.begins_at, running.number});
+  running.lacks_log = false;
   if (!has_room()) {
     running.obstacle = kTooMany;
     due_.insert(running.number);
@@ -282,7 +284,14 @@ void TransactionLeader::fail(Running& running, const Attempt::Failure& failure) 
   if (met_lock) ++counts_.met_locks;
   running.lines_up = running.lines_up || met_lock || failure.expired;
   running.unserved = failure.unserved;
-  running.begins_at = view_.now.mono + (met_lock ? 0 : kPause);
+  // Only a new cluster map can show a log that counts. Without one, the transaction is refused before this pause ends.
+  running.lacks_log = failure.lacks_log;
+  pause(running, failure.lacks_log ? view_.request_timeout() : met_lock ? 0 : kPause);
+}
+
+void TransactionLeader::pause(Running& running, Micros length) {
+  paused_.erase({running.begins_at, running.number});
+  running.begins_at = view_.now.mono + length;
   paused_.emplace(running.begins_at, running.number);
 }
 
@@ -312,6 +321,9 @@ void TransactionLeader::link_closed(ConnId link) {
 
 void TransactionLeader::follow_table(bool all) {
   fail_if([&](const Attempt& attempt) { return all || !attempt.fits(view_.table); });
+  for (auto& [number, running] : running_) {
+    if (std::exchange(running.lacks_log, false)) pause(running, 0);
+  }
 }
 
 size_t TransactionLeader::kill_scripts(std::span<const protocol::SlotRange> slots, bool functions) {

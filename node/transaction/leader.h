@@ -93,10 +93,11 @@ class TransactionLeader {
     RequestDigest request;  // empty until the first attempt has computed it
     uint64_t seed = 0;
     KnownKeys known;
-    bool lines_up = false;  // it has met a locked key, or one that expired
-    bool unserved = false;  // see Attempt::Failure
-    bool given_up = false;  // by its sender, which has written again since
-    Micros begins_at = 0;   // while there is no attempt
+    bool lines_up = false;   // it has met a locked key, or one that expired
+    bool unserved = false;   // see Attempt::Failure
+    bool lacks_log = false;  // it is paused until the next cluster map [log-brakes]
+    bool given_up = false;   // by its sender, which has written again since
+    Micros begins_at = 0;    // while there is no attempt
     // Its arrival, the end of its first attempt, or the end of the first one that met an expiry. These may have
     // computed for long.
     Micros waits_from = 0;
@@ -129,6 +130,7 @@ class TransactionLeader {
 
   void conclude(Running& running);
   void fail(Running& running, const Attempt::Failure& failure);
+  void pause(Running& running, Micros length);
   void fail_if(const std::function<bool(const Attempt&)>& concerned);
   void end_attempt(Running& running, bool committed = false);
   void refuse(Running& running, std::string_view error);

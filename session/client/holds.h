@@ -31,6 +31,7 @@ enum class HoldReason : uint8_t {
   busy,    // the slot is busy with an execution that takes long
   keys,    // a transaction has locked its keys
   script,  // the coordinators are asked for its script
+  log,     // the append-only logs of all members of the slot's chain are behind
   count_,
 };
 
@@ -62,7 +63,7 @@ class Holds {
  private:
   static constexpr auto kNames =
       std::to_array<std::string_view>({"turn", "pipeline", "output", "order", "pause", "login", "blocked", "execution",
-                                       "parked", "link", "placement", "slot", "busy", "keys", "script"});
+                                       "parked", "link", "placement", "slot", "busy", "keys", "script", "log"});
   static_assert(kNames.size() == static_cast<size_t>(HoldReason::count_));
 
   uint32_t total_ = 0;
