@@ -136,6 +136,22 @@ struct RepairFixture : MoverFixture {
   Planner planner{{0, false, kLease, kRepair}};
 };
 
+TEST_CASE("Mover.plan: copies that settle do not keep the next slots from being copied", "[logged-before-joining]") {
+  MoverFixture f;
+  const MemberId n4 = f.add("n4");
+  f.grant_all();
+  f.set_goals();
+  protocol::Learned learned{.member = n4, .applied = f.ring.version(), .runs = {}};
+  for (const protocol::TableRange& range : f.ring.ranges()) {
+    if (ring::contains(range.goal, n4)) learned.settling.push_back({range.first, range.last, range.epoch});
+  }
+  CHECK(MoverFixture::idle(f.step()));
+  f.mover.on_learned(learned);
+  const Mover::Plan plan = f.step();
+  CHECK(plan.goals);
+  CHECK_FALSE(plan.intention);
+}
+
 }  // namespace
 
 TEST_CASE("Mover.on_learned: asks for a plan, which later statements share") {

@@ -111,6 +111,14 @@ std::string sample(EntryType type) {
       return numbered_entry<LogsFoundEntry>();
     case EntryType::crash_seal:
       return numbered_entry<CrashSealEntry>();
+    case EntryType::log_state:
+      return numbered_entry<LogStateEntry>();
+    case EntryType::log_lengths:
+      return numbered_entry<LogLengthsEntry>();
+    case EntryType::log_start:
+      return numbered_entry<LogStartEntry>();
+    case EntryType::serve_older:
+      return numbered_entry<ServeOlderEntry>();
   }
   return {};
 }

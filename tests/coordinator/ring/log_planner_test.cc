@@ -1,0 +1,235 @@
+// Which append-only logs slots come back from (docs/design/append-only-log.md).
+#include "coordinator/ring/log_planner.h"
+
+#include "coordinator/ring/log_book.h"
+#include "coordinator/state/state.h"
+#include "tests/coordinator/ring/ring_fixture.h"
+
+#include <catch2/catch.hpp>
+
+namespace chainring::coordinator {
+namespace {
+
+using protocol::LogSource;
+using protocol::LogState;
+using protocol::SurveyedLog;
+using Phase = LogPlanner::Phase;
+
+constexpr Slot kLast = kSlotCount - 1;
+
+// The members 1 and 2 held the slots 0 to 9, and the members 3 and 4 the others. All had logs, and have died.
+struct PowerCut : RingFixture {
+  explicit PowerCut(bool empty_on_loss = false) : RingFixture(4, 2), planner(ring, leases, seals, empty_on_loss) {
+    activate(intend({{0, 9, {1, 2}}, {10, kLast, {3, 4}}}, true));
+    for (MemberId id = 1; id <= 4; ++id) {
+      ring.apply(LogStateEntry{{id, 1, LogState::counts}});
+      set_state(id, protocol::MemberState::absent);
+    }
+  }
+  // The member's log, whose mark is also its time in seconds.
+  static SurveyedLog log_of(MemberId id, protocol::Cut mark) {
+    const auto time = static_cast<Millis>(mark) * kMillisPerSecond;
+    const protocol::LoggedRun run = id <= 2 ? protocol::LoggedRun{0, 9} : protocol::LoggedRun{10, kLast};
+    return {100 + Incarnation{id}, 1000, mark, time, time + 500, false, {run}};
+  }
+  // The next process with the member's name has found these logs.
+  MemberId restart(MemberId id, std::vector<SurveyedLog> logs) {
+    const MemberId heir = add(concat("n", id));
+    set_state(id, protocol::MemberState::gone);
+    ring.apply(CrashSealEntry{});
+    grant({heir});
+    reports[heir].old_logs = {.has_surveyed = true, .surveyed = std::move(logs)};
+    return heir;
+  }
+  // The heirs are the members 5 to 8.
+  void restart_all(const std::array<SurveyedLog, 4>& logs) {
+    for (MemberId id = 1; id <= 4; ++id) restart(id, {logs.at(id - 1)});
+  }
+  LogPlanner::Plan plan() {
+    for (auto& [id, report] : reports) {
+      report.searched.clear();
+      for (const protocol::Seal& seal : ring.stop().seals) report.searched.push_back(seal.epoch);
+      seals.on_report(id, report, now);
+    }
+    return planner.plan(now);
+  }
+  // Applies the leader's choice, and returns the reader and the cut of each part.
+  std::vector<std::pair<MemberId, protocol::Cut>> choose() {
+    const std::optional<LogStartEntry> entry = plan().start;
+    std::vector<std::pair<MemberId, protocol::Cut>> chosen;
+    if (!entry) return chosen;
+    ring.apply(*entry);
+    for (const LogSource& source : start().sources) chosen.emplace_back(source.reader, source.cut);
+    return chosen;
+  }
+  const protocol::LogStart& start() const { return ring.stop().append_logs.start(); }
+  void report_loaded(MemberId reader) { reports[reader].old_logs.loaded_for = start().id; }
+
+  SealPlanner seals{ring, leases};
+  LogPlanner planner;
+  SealPlanner::Reports reports;
+};
+
+using Chosen = std::vector<std::pair<MemberId, protocol::Cut>>;
+constexpr auto log_of = PowerCut::log_of;
+
+TEST_CASE("LogPlanner: takes the latest log of each chain, up to the mark that both have", "[one-cut][crash-kept]") {
+  PowerCut f;
+  f.restart_all({log_of(1, 50), log_of(2, 51), log_of(3, 53), log_of(4, 53)});
+  CHECK(f.choose() == Chosen{{6, 51}, {7, 51}});
+  CHECK(f.start().moment == 51'000);
+  CHECK(f.ring.stop().time_on_disks() == 53'500);
+  f.report_loaded(6);
+  CHECK_FALSE(f.plan().intention);
+  f.report_loaded(7);
+  const std::optional<IntentionEntry> first = f.plan().intention;
+  REQUIRE(first);
+  CHECK(first->runs == std::vector<IntendedRun>{{0, 9, {6}}, {10, kLast, {7}}});
+  f.activate(f.intend(first->runs));
+  CHECK_FALSE(f.plan().start);
+  CHECK_FALSE(f.planner.wants_logs());
+  CHECK(f.ring.table().log_start.sources.empty());
+}
+
+TEST_CASE("LogPlanner: a log that ended much earlier, or was closed, does not take the others back", "[one-cut]") {
+  PowerCut f;
+  SurveyedLog early = log_of(1, 60 - protocol::kCutWindow);
+  const int kind = GENERATE(0, 1, 2);
+  if (kind == 1) early = log_of(1, 60 - protocol::kCutWindow - 1);
+  early.is_closed = kind == 2;
+  f.restart_all({early, log_of(2, 40), log_of(3, 60), log_of(4, 60)});
+  const protocol::Cut cut = kind == 0 ? early.last_mark : 60;
+  CHECK(f.choose() == Chosen{{5, cut}, {7, cut}});
+}
+
+TEST_CASE("LogPlanner: no chain starts while another one waits for a node", "[logs-together][memory-before-disk]") {
+  PowerCut f;
+  for (const MemberId id : {1, 2, 3}) f.restart(id, {log_of(id, 50)});
+  CHECK(f.choose().empty());
+  CHECK(f.planner.progress().awaited == std::set<std::string>{"n4"});
+  CHECK(f.planner.holds_files());
+  f.restart(4, {});
+  CHECK(f.choose() == Chosen{{5, 50}, {7, 50}});
+}
+
+TEST_CASE("LogPlanner: a second power cut during the start is waited out", "[logs-together]") {
+  PowerCut f;
+  f.restart_all({log_of(1, 50), log_of(2, 50), log_of(3, 52), log_of(4, 52)});
+  REQUIRE(f.choose() == Chosen{{5, 50}, {7, 50}});
+  f.let_leases_end();
+  for (MemberId heir = 5; heir <= 8; ++heir) f.set_state(heir, protocol::MemberState::gone);
+  for (const MemberId id : {3, 4}) f.restart(id, {log_of(id, 52)});
+  CHECK(f.choose().empty());
+  for (const MemberId id : {1, 2}) f.restart(id, {log_of(id, 50)});
+  CHECK(f.choose() == Chosen{{11, 50}, {9, 50}});
+}
+
+TEST_CASE("LogPlanner: slots keep their cut when others are served with it", "[logs-together]") {
+  PowerCut f;
+  f.restart_all({log_of(1, 50), log_of(2, 50), log_of(3, 52), log_of(4, 52)});
+  REQUIRE(f.choose() == Chosen{{5, 50}, {7, 50}});
+  f.activate(f.intend({{0, 9, {5}}}));
+  f.reports[7].old_logs.surveyed.clear();
+  CHECK(f.choose() == Chosen{{8, 50}});
+  CHECK(f.choose().empty());
+}
+
+TEST_CASE("LogPlanner: an outdated log needs an operator", "[log-of-the-chain][log-behind][log-lengths][serve-older]") {
+  PowerCut f;
+  SurveyedLog log = log_of(1, 50);
+  const int fault = GENERATE(0, 1, 2, 3);
+  if (fault == 0) log.writer = 103;
+  if (fault == 1) f.ring.apply(LogStateEntry{{1, 2, LogState::behind}});
+  if (fault == 2) log.slots[0].until = 49'000;
+  for (const uint64_t synced : {1001, 1002}) {
+    if (fault == 3) f.ring.apply(LogLengthsEntry{{{1, synced}}});
+  }
+  f.restart(1, {log});
+  for (const MemberId id : {2, 3, 4}) f.restart(id, {});
+  CHECK(f.choose().empty());
+  CHECK(f.planner.progress().phase == Phase::stuck);
+  CHECK_FALSE(f.plan().intention);
+  f.ring.apply(ServeOlderEntry{{1, 2}, {}});
+  CHECK(f.choose() == Chosen{{5, protocol::kNoCut}});
+  CHECK(f.start().is_older);
+  CHECK(f.planner.progress().without_log == std::vector<protocol::SlotRange>{{10, kLast}});
+}
+
+TEST_CASE("LogPlanner: a log that ends between its last two notes counts after all others", "[log-lengths]") {
+  PowerCut f;
+  f.ring.apply(LogLengthsEntry{{{1, 2000}, {3, 2000}}});
+  f.restart_all({log_of(1, 51), log_of(2, 50), log_of(3, 51), log_of(1, 51)});
+  CHECK(f.choose() == Chosen{{6, 50}, {7, 50}});
+  CHECK(f.start().is_doubtful);
+}
+
+TEST_CASE("LogPlanner: with on-loss empty, only slots that are in no log restart empty", "[serve-older]") {
+  PowerCut f(true);
+  f.ring.apply(LogStateEntry{{1, 2, LogState::behind}});
+  f.restart(1, {log_of(1, 50)});
+  for (const MemberId id : {2, 3, 4}) f.restart(id, {});
+  const std::optional<IntentionEntry> empty = f.plan().intention;
+  REQUIRE(empty);
+  CHECK(empty->from_empty);
+  CHECK(empty->runs.front().first == 10);
+}
+
+TEST_CASE("LogPlanner: logs are not read while files bring all slots back", "[logs-together]") {
+  PowerCut f;
+  f.restart_all({log_of(1, 50), log_of(2, 50), log_of(3, 50), log_of(4, 50)});
+  f.reports[5].loaded = {{0, 9, f.ring.range_of(0).epoch}};
+  f.reports[7].loaded = {{10, static_cast<Slot>(kLast - GENERATE(0, 1)), f.ring.range_of(10).epoch}};
+  const bool lacks_a_slot = f.reports[7].loaded[0].last != kLast;
+  CHECK(f.choose().size() == (lacks_a_slot ? 2 : 0));
+  CHECK(f.seals.plan(f.now, f.planner.holds_files()).has_value() == !lacks_a_slot);
+}
+
+TEST_CASE("LogBook: withholds the lease until it is committed that a log no longer counts", "[log-behind]") {
+  RingFixture f(1);
+  LogBook book(f.ring);
+  const auto commit = [&] {
+    for (const LogStateEntry& entry : book.news()) f.ring.apply(entry);
+  };
+  book.on_report(1, {1, LogState::counts});
+  commit();
+  book.on_report(1, {2, LogState::behind});
+  book.on_report(1, {1, LogState::counts});  // it comes late
+  CHECK(book.withholds_lease(1));
+  commit();
+  CHECK_FALSE(book.withholds_lease(1));
+  CHECK(book.news().empty());
+  f.ring.apply(LogStateEntry{{1, 1, LogState::counts}});
+  CHECK(f.ring.table().logs == std::vector<protocol::LogStatus>{{1, 2, LogState::behind}});
+}
+
+TEST_CASE("LogBook: notes the lengths of the logs every ten seconds", "[log-lengths]") {
+  RingFixture f(1);
+  LogBook book(f.ring);
+  book.begin(0);
+  f.ring.apply(LogStateEntry{{1, 1, LogState::counts}, 5});
+  for (const uint64_t round : {1, 2}) {
+    const Micros due = static_cast<Micros>(round) * LogBook::kLengthsEvery;
+    book.on_report(1, {1, LogState::counts, 100 * round});
+    CHECK_FALSE(book.take_lengths(due - 1));
+    f.ring.apply(book.take_lengths(due).value());
+  }
+  CHECK(f.ring.stop().append_logs.of(1)->length_demanded == 100);
+  CHECK(f.ring.stop().append_logs.of(1)->length_expected == 200);
+}
+
+TEST_CASE("State.restore: keeps the notes of append-only logs, and the latest start") {
+  State state;
+  uint64_t index = 0;
+  const auto apply = [&](const auto& entry) { REQUIRE(state.apply(++index, encode_entry(entry)).ok()); };
+  apply(found_entry());
+  apply(register_entry("n1", 5));
+  apply(LogStateEntry{{1, 1, LogState::counts}, 7});
+  apply(LogStartEntry{{.moment = 9}, state.ring().ranges_version()});
+  State restored;
+  REQUIRE(restored.restore(state.snapshot()).ok());
+  CHECK(restored.ring().stop().append_logs.of(1)->length_demanded == 7);
+  CHECK(restored.ring().stop().append_logs.start().moment == 9);
+}
+
+}  // namespace
+}  // namespace chainring::coordinator

@@ -1,0 +1,207 @@
+// How the append-only log is written (docs/design/append-only-log.md).
+#include "node/disk/append_log.h"
+
+#include "tests/node/disk/log_rig.h"
+
+namespace chainring::node::test {
+namespace {
+
+using protocol::LogState;
+
+// What the next process loads after a power cut. It does not change the disk of the running one.
+std::vector<uint64_t> digests_after_power_cut(const testing::SimDisk& disk) {
+  testing::SimDisk copy;
+  for (const std::string& name : log_files(disk)) REQUIRE((*copy.open(name))->append(disk.contents(name)).ok());
+  LogRig next(copy, 2);
+  next.survey();
+  next.load();
+  return next.digests();
+}
+
+// Writes to keys of all kinds, among them a list and a hash that take many pieces to copy.
+void write_something(LogRig& rig) {
+  const auto slot = static_cast<Slot>(rig.random.below(LogRig::kLastSlot + 1));
+  const std::string text(rig.random.below(400), 'x'), field = concat(rig.random.below(2000));
+  const std::string key = LogRig::key(slot, static_cast<int>(rig.random.below(200)) + 2);
+  const std::string list = LogRig::key(slot, 0), hash = LogRig::key(slot, 1);
+  const std::vector<std::vector<std::string_view>> writes = {
+      {"SET", key, text},          {"APPEND", key, text},       {"DEL", key},
+      {"EXPIRE", key, "9999"},     {"RPUSH", list, text, text}, {"LPOP", list},
+      {"HSET", hash, field, text}, {"HDEL", hash, field}};
+  const auto& write = writes[rig.random.below(writes.size())];
+  rig.write(write);
+  if (write[0] == "RPUSH") rig.write({"LPOP", list});
+}
+
+TEST_CASE("AppendLog: stays bounded while keys are overwritten, and always has all slots", "[log-passes]") {
+  testing::SimDisk disk;
+  LogRig rig(disk);
+  rig.set(Setting::auto_aof_rewrite_min_size, "100000");
+  rig.serve();
+  uint64_t most_bytes = 0;
+  int checks_in_a_pass = 0;
+  while (rig.log.figures().passes < 6) {
+    for (int i = 0; i < 10; ++i) write_something(rig);
+    rig.turn();
+    most_bytes = std::max(most_bytes, rig.log.figures().bytes);
+    if (!rig.log.figures().is_in_pass || rig.random.below(60) != 0) continue;
+    ++checks_in_a_pass;
+    rig.pass(30 * kMicrosPerMilli);
+    REQUIRE(digests_after_power_cut(disk) == rig.digests());
+  }
+  CHECK(checks_in_a_pass > 0);
+  CHECK(most_bytes < 5 * rig.store.memory.used_bytes());
+  CHECK(most_bytes < rig.log.figures().written_bytes / 2);
+  rig.pass(7 * kSecond);
+  CHECK(log_files(disk).size() == 1);
+  CHECK(digests_after_power_cut(disk) == rig.digests());
+}
+
+TEST_CASE("AppendLog: a pass ends although records come faster than its own pace", "[log-passes]") {
+  testing::SimDisk disk;
+  LogRig rig(disk);
+  rig.set(Setting::auto_aof_rewrite_min_size, "1000000");
+  rig.serve();
+  const std::string key = LogRig::key(0), element(1000, 'x');
+  for (int turns = 0; rig.log.figures().passes == 0 || rig.log.figures().is_in_pass; ++turns) {
+    REQUIRE(turns < 500);
+    for (int i = 0; i < 50; ++i) rig.write({"RPUSH", key, element});
+    rig.turn();
+  }
+}
+
+TEST_CASE("AppendLog: keeps the files before a pass until every cut lies after it", "[one-cut]") {
+  testing::SimDisk disk;
+  LogRig rig(disk);
+  rig.serve();
+  rig.write({"SET", LogRig::key(0), "1"});
+  rig.pass(kSecond);
+  rig.set(Setting::auto_aof_rewrite_min_size, "0");
+  while (rig.log.figures().passes == 0) write_something(rig), rig.turn();
+  rig.set(Setting::auto_aof_rewrite_min_size, "1gb");
+  rig.run_until([&] { return !rig.log.figures().is_in_pass; });
+  const protocol::Cut ended_under = rig.view.cut.number();
+  rig.run_until([&] { return log_files(disk).size() == 1; });
+  CHECK(rig.view.cut.number() > ended_under + protocol::kCutWindow);
+}
+
+TEST_CASE("AppendLog: a node joins a chain only when the slots are synced and its log is noted",
+          "[logged-before-joining]") {
+  testing::SimDisk disk;
+  LogRig rig(disk);
+  bool& missing = GENERATE(true, false) ? rig.disk_works : rig.notes_states;
+  missing = false;
+  rig.intend_empty();
+  rig.pass(kSecond);
+  CHECK(rig.store.chains().membership().stopped().empty());
+  missing = true;
+  rig.run_until([&] { return rig.is_stopped(); });
+  CHECK(rig.log.report().state == LogState::counts);
+}
+
+TEST_CASE("AppendLog: a learner waits until its copy has settled", "[logged-before-joining]") {
+  testing::SimDisk disk;
+  LogRig rig(disk);
+  rig.range().goal = {rig.view.self};
+  rig.apply_map();
+  rig.run_until(LogState::counts);
+  Chains& chains = rig.store.chains();
+  REQUIRE(chains.on_frame(LogRig::kPeer, protocol::FrameType::copy_part, encode(protocol::CopyPart{0, 1, 1})).ok());
+  REQUIRE(
+      chains.on_frame(LogRig::kPeer, protocol::FrameType::copy_end, encode(protocol::CopyEnd{0, 1, 1, 1, {}})).ok());
+  const protocol::Cut copied_under = rig.view.cut.number();
+  CHECK(chains.learner().learned().settling.size() == 1);
+  rig.run_until([&] { return !chains.learner().learned().runs.empty(); });
+  CHECK(rig.view.cut.number() > copied_under + protocol::kCutWindow);
+}
+
+TEST_CASE("AppendLog: a stalled disk brakes the node until the log is noted as behind", "[log-behind][log-brakes]") {
+  testing::SimDisk disk;
+  LogRig rig(disk);
+  rig.serve();
+  rig.disk_works = rig.notes_states = false;
+  rig.pass(AppendLog::kSyncPatience - 100 * kMicrosPerMilli);
+  CHECK_FALSE(rig.log.brakes());
+  rig.pass(kSecond + 200 * kMicrosPerMilli);
+  CHECK(rig.log.report().state == LogState::behind);
+  CHECK(rig.log.brakes());
+  rig.notes_states = true;
+  rig.pass(20 * kMicrosPerMilli);
+  CHECK_FALSE(rig.log.brakes());
+  rig.write({"SET", LogRig::key(0), "1"});
+  rig.disk_works = true;
+  rig.run_until(LogState::counts);
+  CHECK(log_files(disk).size() == 1);  // nothing was dropped
+  CHECK(digests_after_power_cut(disk) == rig.digests());
+}
+
+TEST_CASE("AppendLog: what waits for the disk is limited, and the log is then written anew", "[log-behind]") {
+  constexpr uint64_t kLimit = 400'000;
+  testing::SimDisk disk;
+  LogRig rig(disk);
+  rig.log.set_waiting_bytes_max(kLimit);
+  rig.serve();
+  rig.disk_works = false;
+  const std::string text(10'000, 'x');
+  for (int i = 0; i < 100; ++i) {
+    rig.write({"SET", LogRig::key(0, i % 7), concat(text, i)});
+    rig.turn();
+    REQUIRE(rig.log.figures().unsynced_bytes < kLimit + 2 * text.size());
+    if (i == 20) CHECK(rig.log.brakes());
+  }
+  CHECK(rig.log.report().state == LogState::behind);
+  rig.disk_works = true;
+  rig.run_until(LogState::counts);
+  CHECK(digests_after_power_cut(disk) == rig.digests());
+}
+
+TEST_CASE("AppendLog: after a failed sync it writes nothing more until that is noted", "[log-behind]") {
+  testing::SimDisk disk;
+  LogRig rig(disk);
+  rig.serve();
+  rig.notes_states = false;
+  disk.fail_sync_after(0);
+  rig.pass(10 * kSecond);
+  CHECK(rig.log.report().state == LogState::behind);
+  CHECK(log_files(disk).size() == 1);
+  rig.write({"SET", LogRig::key(0), "1"});
+  rig.notes_states = true;
+  rig.run_until(LogState::behind);
+  rig.run_until(LogState::counts);
+  rig.pass(kSecond);
+  CHECK(log_files(disk).size() == 1);
+  CHECK(digests_after_power_cut(disk) == rig.digests());
+}
+
+TEST_CASE("AppendLog: is switched off only when that is noted, and on without holding anybody up", "[log-behind]") {
+  testing::SimDisk disk;
+  LogRig rig(disk);
+  rig.serve();
+  rig.notes_states = false;
+  rig.set(Setting::appendonly, "no");
+  rig.write({"SET", LogRig::key(0), "1"});
+  rig.pass(kSecond);
+  CHECK(digests_after_power_cut(disk) == rig.digests());
+  rig.notes_states = true;
+  rig.run_until([&] { return log_files(disk).empty(); });
+  rig.write({"SET", LogRig::key(1), "2"});
+  rig.set(Setting::appendonly, "yes");
+  rig.run_until(LogState::starting);
+  rig.run_until(LogState::counts);
+  CHECK(digests_after_power_cut(disk) == rig.digests());
+}
+
+TEST_CASE("CutClock: rises once a second when the time of keys goes back, and follows higher numbers", "[one-cut]") {
+  CutClock clock;
+  CHECK(clock.tick(50'000, 0));
+  CHECK_FALSE(clock.tick(10'000, kSecond - 1));
+  CHECK(clock.tick(10'000, kSecond));
+  CHECK(clock.number() == 51);
+  CHECK_FALSE(clock.hear(51, kSecond));
+  CHECK(clock.hear(60, kSecond));
+  CHECK_FALSE(clock.hear(protocol::kNoCut, kSecond));
+  CHECK(clock.number() == 60);
+}
+
+}  // namespace
+}  // namespace chainring::node::test

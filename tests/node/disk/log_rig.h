@@ -1,0 +1,164 @@
+// A node's store with its append-only log, on a simulated disk. The test plays the coordinators and the event loop.
+#pragma once
+
+#include "node/disk/append_log.h"
+#include "node/disk/old_logs.h"
+#include "tests/node/scene.h"
+#include "tests/support/sim_disk.h"
+
+namespace chainring::node::test {
+
+// The process `id` of the node n1, which is also its member id. Only the first slots are ever n1's.
+class LogRig {
+ public:
+  static constexpr Slot kLastSlot = 3;
+  static constexpr MemberId kPeer = 99;  // serves all other slots
+
+  explicit LogRig(testing::SimDisk& on, MemberId id = 1)
+      : disk(on), background(std::make_shared<testing::SimBackgroundDisk>(on)), view(node_settings(), random, id) {
+    view.identity.cluster_id = kCluster;
+    view.self = id;
+    view.now = {kSecond, 1'700'000'000'000 + Millis{id} * 1'000'000};
+    view.lease.grant({id, 0, kNever / 2, view.now.wall, 1}, view.now);
+    set(Setting::appendonly, "yes");
+    map = {.cluster_id = kCluster, .generation = 1, .hash_seed = kHashSeed, .copies = 1};
+    for (MemberId member = 1; member <= id; ++member) {
+      const auto state = member == id ? protocol::MemberState::up : protocol::MemberState::gone;
+      map.members.push_back({member, "n1", member, "127.0.0.1", 7401, "", "", 100, state});
+    }
+    map.members.push_back({kPeer, "n2", kPeer, "127.0.0.1", 7402, "", "", 100, protocol::MemberState::up});
+    map.ranges = {{0, kLastSlot, 1, {kPeer}, 0, {}, {}}, {kLastSlot + 1, kSlotCount - 1, 1, {kPeer}, 0, {}, {}}};
+    map.logs = {{kPeer, 1, protocol::LogState::counts}};
+  }
+
+  void set(Setting setting, std::string_view value) { REQUIRE(view.settings.set(setting, value).ok()); }
+  protocol::TableRange& range() { return map.ranges.front(); }
+  void apply_map() {
+    ++map.version;
+    Result<ring::Table> table = ring::Table::from_message(map);
+    REQUIRE(table.ok());
+    view.table = *std::move(table);
+    files.follow_table();
+    old_logs.follow_table();
+    REQUIRE(store.apply_table(view.table, view.self, 1).ok());
+    log.follow_table();
+  }
+  void intend_empty() {
+    range() = {0, kLastSlot, range().epoch, {}, range().epoch + 1, {view.self}, {}};
+    apply_map();
+  }
+  void activate() {
+    range() = {0, kLastSlot, range().next_epoch, range().next_chain, 0, {}, {}};
+    map.seals.clear();
+    map.log_start = {};
+    apply_map();
+  }
+  void serve() {
+    intend_empty();
+    run_until([&] { return is_stopped(); });
+    activate();
+  }
+  [[nodiscard]] bool is_stopped() const {
+    const std::vector<protocol::Stopped> said = store.chains().membership().stopped();
+    return !said.empty() && said[0].runs[0].applied.size() == kLastSlot + 1u;
+  }
+
+  // One turn, 10 ms after the last one.
+  void turn() {
+    view.now.mono += 10 * kMicrosPerMilli;
+    if (log.needs_marks() && view.cut.tick(view.key_time(), view.now.mono)) log.write_mark();
+    log.copy();
+    old_logs.work();
+    log.work();
+    if (disk_works) background->run();
+    if (!notes_states || log_status_of(map.logs, view.self).change == log.report().change) return;
+    std::erase_if(map.logs, [&](const protocol::LogStatus& one) { return one.member == view.self; });
+    map.logs.push_back({view.self, log.report().change, log.report().state});
+    apply_map();
+  }
+  void pass(Micros time) {
+    for (const Micros until = view.now.mono + time; view.now.mono < until;) turn();
+  }
+  void run_until(const std::function<bool()>& holds) {
+    for (int turns = 0; !holds(); ++turns) {
+      if (turns == 6000) FAIL("the condition does not hold after a minute");
+      turn();
+    }
+  }
+  void run_until(protocol::LogState state) {
+    run_until([&] { return log_status_of(map.logs, view.self).state == state; });
+  }
+
+  // A key of this slot.
+  static std::string key(Slot slot, int number = 0) {
+    static constexpr std::array<std::string_view, 4> kTags = {"{06S}", "{Qi}", "{5L5}", "{4Iu}"};
+    REQUIRE(protocol::slot_of(kTags.at(slot)) == slot);
+    return concat(kTags.at(slot), number);
+  }
+  // Executes a write of the router, as the head.
+  void write(const std::vector<std::string_view>& args) {
+    const Slot slot = protocol::slot_of(args.at(1));
+    engine::ExecContext context;
+    context.now = view.key_time();
+    context.random = &random;
+    context.slot = slot;
+    std::string reply;
+    protocol::ReplyWriter writer(reply, protocol::RespVersion::resp2);
+    engine::Ops ops;
+    store.database()->execute(*protocol::find_command(args), args, context, writer, ops);
+    if (!ops.empty()) append(slot, ops.slots()[0].bytes, reply);
+  }
+  void append(Slot slot, std::string_view ops, std::string_view reply) {
+    const uint64_t number = store.chains().applied(slot) + 1;
+    store.chains().append({slot, kRouter, number, number, 0, 0, view.key_time(), {}, reply, ops});
+  }
+  [[nodiscard]] std::vector<uint64_t> digests() const {
+    std::vector<uint64_t> all;
+    for (Slot slot = 0; slot <= kLastSlot; ++slot) all.push_back(store.database()->digest(slot));
+    return all;
+  }
+
+  // ---- as a later process
+
+  [[nodiscard]] protocol::OldLogsReport report() const {
+    protocol::OldLogsReport report;
+    old_logs.add_to(report);
+    return report;
+  }
+  // Seals the slots of the process before this one, and returns what this one finds.
+  std::vector<protocol::SurveyedLog> survey() {
+    range() = {0, kLastSlot, 10, {view.self - 1}, 11, {view.self - 1}, {}};
+    map.seals = {{10, 11, 1, 0}};
+    apply_map();
+    old_logs.set_wanted(true);
+    run_until([&] { return report().has_surveyed; });
+    return report().surveyed;
+  }
+  void load(protocol::Cut cut = protocol::kNoCut) {
+    map.log_start = {.id = map.version + 1, .sources = {{0, kLastSlot, 10, view.self, view.self - 1, cut}}};
+    apply_map();
+    run_until([&] { return report().loaded_for == map.log_start.id; });
+  }
+
+  testing::SimDisk& disk;
+  std::shared_ptr<testing::SimBackgroundDisk> background;
+  SeededRandom random{7};
+  NullLog lines;
+  NodeView view;
+  Store store{random};
+  SlotFiles files{view, store, lines, background};
+  AppendLog log{view, store, lines, background};
+  OldLogs old_logs{view, store, files, lines, background.get()};
+  protocol::TableMessage map;
+  bool disk_works = true;
+  bool notes_states = true;  // the coordinators commit what the log reports
+};
+
+inline std::vector<std::string> log_files(const testing::SimDisk& disk) {
+  std::vector<std::string> names = *disk.list();
+  std::erase_if(names, [](const std::string& name) { return !LogFileName::parse(name); });
+  std::ranges::sort(names, {}, [](const std::string& name) { return LogFileName::parse(name)->number; });
+  return names;
+}
+
+}  // namespace chainring::node::test

@@ -1,0 +1,197 @@
+// How the logs of earlier processes are read, loaded and removed (docs/design/append-only-log.md).
+#include "node/disk/old_logs.h"
+
+#include "tests/node/disk/log_rig.h"
+
+namespace chainring::node::test {
+namespace {
+
+using protocol::LoggedRun;
+
+const std::vector<LoggedRun> kAllToTheEnd = {{0, LogRig::kLastSlot}};
+
+// The first process has counted to 5 in each slot, one step in a second, and has lost its power.
+struct CountedLog {
+  CountedLog() {
+    first.serve();
+    for (int step = 0; step < 5; ++step) {
+      first.run_until([&, before = first.view.cut.number()] { return first.view.cut.number() > before; });
+      states[first.view.cut.number()] = first.digests();
+      for (Slot slot = 0; slot <= LogRig::kLastSlot; ++slot) first.write({"INCR", LogRig::key(slot)});
+    }
+    first.pass(kSecond);
+  }
+  std::string file() const { return log_files(disk).back(); }
+
+  testing::SimDisk disk;
+  LogRig first{disk};
+  std::map<protocol::Cut, std::vector<uint64_t>> states;  // at each mark
+  LogRig second{disk, 2};
+};
+
+TEST_CASE("OldLogs: loads the records in their order, with the answers to retries", "[log-in-order]") {
+  CountedLog f;
+  f.disk.crash_keeping(0);
+  const std::vector<protocol::SurveyedLog> found = f.second.survey();
+  REQUIRE(found.size() == 1);
+  CHECK(found[0].slots == kAllToTheEnd);
+  CHECK(found[0].length >= f.first.log.report().synced);
+  CHECK_FALSE(found[0].is_closed);
+  f.second.load();
+  CHECK(f.second.digests() == f.first.digests());
+  CHECK(f.second.store.chains().applied(2) == 5);
+  const auto retry = f.second.store.chains().senders().find(2, kRouter, 5, SlotDeduplication::Sent::again);
+  REQUIRE(retry.verdict == SlotDeduplication::Verdict::known);
+  CHECK(retry.answer->reply == ":5\r\n");
+}
+
+TEST_CASE("OldLogs: reads up to the cut, and loads again for another cut", "[one-cut]") {
+  CountedLog f;
+  f.second.survey();
+  for (const auto& [cut, digests] : f.states) {
+    f.second.load(cut);
+    CHECK(f.second.digests() == digests);
+  }
+}
+
+TEST_CASE("OldLogs: a write that was cut off ends the log, wherever that happens", "[log-loading]") {
+  CountedLog f;
+  const std::string whole = f.disk.contents(f.file());
+  const size_t kept = GENERATE(1, 30, 100, 200);
+  f.disk.replace_contents(f.file(), whole.substr(0, whole.size() - kept) + std::string(GENERATE(0, 500), '\0'));
+  const protocol::SurveyedLog found = f.second.survey().at(0);
+  CHECK(found.slots == kAllToTheEnd);
+  CHECK(found.trouble.empty());
+  CHECK(found.length < f.first.log.figures().written_bytes);
+}
+
+TEST_CASE("OldLogs: a broken entry that had been synced is damage", "[log-loading]") {
+  CountedLog f;
+  std::string bytes = f.disk.contents(f.file());
+  bytes[bytes.size() * 2 / 3] ^= 1;
+  f.disk.replace_contents(f.file(), bytes);
+  const protocol::SurveyedLog found = f.second.survey().at(0);
+  CHECK_THAT(found.trouble, Catch::Contains(f.file()) && Catch::Contains("damaged at byte"));
+  CHECK(found.slots.at(0).until == found.ends_at);
+  f.second.load();
+  CHECK(std::ranges::any_of(f.states, [&](const auto& state) { return state.second == f.second.digests(); }));
+}
+
+TEST_CASE("OldLogs: a file of another process, cluster or node is not taken for this log", "[log-of-a-process]") {
+  CountedLog f;
+  LogFileName name = *LogFileName::parse(f.file());
+  const int change = GENERATE(0, 1, 2, 3);
+  if (change == 0) name.writer = 77;
+  if (change == 1) ++name.cluster_id;
+  if (change == 2) name.node = "n1-log";
+  if (change == 3) name = {name.node, name.cluster_id, name.writer - 1, name.number + 1};  // the same checksums
+  REQUIRE(f.disk.rename(f.file(), name.text()).ok());
+  for (const protocol::SurveyedLog& found : f.second.survey()) CHECK(found.slots.empty());
+}
+
+TEST_CASE("OldLogs: a slot that has left the node ends there, and a closed log says so", "[log-in-order]") {
+  CountedLog f;
+  const std::vector<uint64_t> before = f.first.digests();
+  f.first.range() = {0, LogRig::kLastSlot, 5, {LogRig::kPeer}, 0, {}, {}};
+  f.first.apply_map();
+  f.first.pass(3 * kSecond);
+  f.first.log.close();
+  f.first.run_until([&] { return !f.first.log.is_closing(); });
+  f.disk.crash_keeping(0);
+  const protocol::SurveyedLog found = f.second.survey().at(0);
+  CHECK(found.is_closed);
+  CHECK(found.slots.at(0).until < found.ends_at - 2000);
+  f.second.load();
+  CHECK(f.second.digests() == before);
+}
+
+TEST_CASE("OldLogs: keys that the present placement rules put elsewhere are dropped", "[log-loading]") {
+  CountedLog f;
+  std::string misplaced;
+  for (int i = 0; misplaced.empty() || protocol::slot_of(misplaced) != 1; ++i) misplaced = concat("job:a:", i);
+  const std::vector<uint64_t> before = f.first.digests();
+  f.first.write({"SET", misplaced, "1"});
+  f.first.pass(kSecond);
+  const bool has_changed = GENERATE(false, true);
+  if (has_changed) f.second.map.rules = {"job:(*):**"};
+  f.second.survey();
+  f.second.load();
+  CHECK(f.second.digests() == (has_changed ? before : f.first.digests()));
+}
+
+TEST_CASE("OldLogs: names a record that cannot be applied, and loads up to it on request", "[log-stop-at]") {
+  CountedLog f;
+  const uint64_t before = f.first.digests()[1];
+  f.first.append(1, "\xff no op", "+OK\r\n");
+  for (const Slot slot : {0, 1}) f.first.write({"INCR", LogRig::key(slot)});
+  f.first.pass(kSecond);
+  f.second.survey();
+  f.second.load();
+  const protocol::SurveyedLog after = f.second.report().surveyed.at(0);
+  CHECK(after.slots == std::vector<LoggedRun>{{0, 0}, {2, LogRig::kLastSlot}});
+  REQUIRE_THAT(after.trouble, Catch::StartsWith("slot 1 ") && Catch::Contains("--appendonly-stop-at "));
+
+  LogRig again(f.disk, 2);
+  again.set(Setting::appendonly, "no");
+  again.set(Setting::appendonly_stop_at, after.trouble.substr(after.trouble.rfind(' ') + 1));
+  again.survey();
+  again.load();
+  CHECK(again.report().surveyed.at(0).slots == kAllToTheEnd);
+  CHECK(again.digests()[0] == f.first.digests()[0]);
+  CHECK(again.digests()[1] == before);
+}
+
+TEST_CASE("OldLogs: stay until all chains are whole again and have logs", "[old-logs-stay]") {
+  CountedLog f;
+  const std::string old_file = f.file();
+  const std::string foreign = LogFileName{"n1", kCluster + 1, 1, 1}.text();
+  REQUIRE(f.disk.open(foreign).ok());
+  const auto has = [&](const std::string& name) { return std::ranges::count(log_files(f.disk), name) == 1; };
+  f.second.map.copies = 2;
+  f.second.survey();
+  f.second.load();
+  f.second.range().next_epoch = 12;
+  f.second.range().next_chain = {f.second.view.self};
+  f.second.apply_map();
+  f.second.run_until([&] { return f.second.is_stopped(); });
+  f.second.activate();
+  f.second.pass(10 * kSecond);
+  CHECK(has(old_file));
+
+  f.second.map.copies = 1;
+  f.second.map.logs.front().state = protocol::LogState::behind;
+  f.second.apply_map();
+  f.second.pass(10 * kSecond);
+  CHECK(has(old_file));
+
+  f.second.map.logs.front().state = protocol::LogState::counts;
+  f.second.apply_map();
+  f.second.run_until([&] { return !has(old_file); });
+  f.second.pass(kSecond);
+  CHECK(has(foreign));
+
+  LogRig third(f.disk, 3);
+  third.survey();
+  third.load();
+  CHECK(third.digests() == f.first.digests());
+}
+
+TEST_CASE("log_format: the bytes of the items are those of released programs", "[log-format]") {
+  std::string items;
+  RecordBody body{.earlier = {{6, "e"}}, .reply = "r", .ops = "o"};
+  append_record_item(items, {.slot = 0x102, .sequence = 3, .sender = 4, .number = 7, .answered_below = 5, .time = 300},
+                     body);
+  append_record_item(items, {.slot = 1, .sequence = 4, .time = 1}, body);
+  append_item(items, LogItemType::mark, 0, LogMark{8, 9});
+  using namespace std::string_view_literals;
+  CHECK(items ==
+        "\1\2\1\3\xac\2\7\4\0\0\0\0\0\0\0\2\1\6\0\0\0\0\0\0\0\1e\1r\1o"
+        "\1\1\0\4\1\0\1o"
+        "\2\0\0\10\0\0\0\0\0\0\0\11\0\0\0\0\0\0\0"sv);
+  const LogFileName name{"a-log", 0xc, 0xd, 12};
+  CHECK(name.text() == "a-log-log-000000000000000c-000000000000000d-12.aof");
+  CHECK(LogFileName::parse(name.text()) == name);
+}
+
+}  // namespace
+}  // namespace chainring::node::test
