@@ -49,6 +49,29 @@ BOOST_DESCRIBE_STRUCT(Figures, (),
                       (memory_bytes, memory_max, requests_per_s, writes_per_s, hits_per_s, misses_per_s,
                        evictions_per_s, p50_us, p99_us))
 
+// Slots that no running node holds, and that are to be loaded from append-only logs. A part of the status and of the
+// reply to RING LOST.
+struct LogWaitReport {
+  struct Log {
+    std::string node;
+    // counts, doubtful, incomplete, damaged, behind, too_short, outdated, missing, unread, awaited, given_up, off
+    std::string verdict;
+    std::optional<int64_t> ends_at_ms;  // a time of keys
+    std::string text;                   // explains the verdict; may be empty
+  };
+  std::string state;  // waiting, reading, loading, stuck
+  int64_t slots = 0;
+  std::string text;  // one line
+  // The rest is set only in the states "waiting" and "stuck".
+  std::string next;                  // what an operator can do
+  std::vector<std::string> awaited;  // names of nodes
+  std::vector<Log> logs;
+  int64_t in_no_log = 0;             // of the slots: no running node has found a log with them
+  std::optional<int64_t> oldest_ms;  // about how far the others go back if every log may be used [serve-older]
+};
+BOOST_DESCRIBE_STRUCT(LogWaitReport::Log, (), (node, verdict, ends_at_ms, text))
+BOOST_DESCRIBE_STRUCT(LogWaitReport, (), (state, slots, text, next, awaited, logs, in_no_log, oldest_ms))
+
 // The status without the chains of the slots, for which there are the two forms below.
 struct StatusSummary {
   struct Coordinator {
@@ -84,6 +107,8 @@ struct StatusSummary {
     std::optional<Latency> reads, writes;
     std::optional<std::string> worker_of = {};  // the name of its node, if that runs as several workers
     std::optional<int64_t> workers = {};        // how many that node runs
+    std::optional<std::string> log = {};          // starting, counts, behind; none: it writes no append-only log
+    std::optional<std::string> log_trouble = {};  // why its log is behind
   };
   struct Router {
     std::string name, host;
@@ -125,6 +150,16 @@ struct StatusSummary {
     int64_t slots = 0;
     int64_t last_member = 0;  // the members up to this id had registered by then
   };
+  // A start from append-only logs [crash-kept].
+  struct WentBack {
+    int64_t version = 0;  // of the cluster map that chose the logs
+    int64_t slots = 0;
+    int64_t moment_ms = 0;    // the time of keys to which they went back
+    int64_t last_reader = 0;  // the greatest id of the members that loaded them
+    bool doubtful = false;    // a log was shorter than its node had reported [log-lengths]
+    bool older = false;       // a log was used only because an operator said so [serve-older]
+    std::string text;         // one line
+  };
   struct Quarantined {
     std::string command, digest, process;
     int64_t left_ms = 0;
@@ -156,6 +191,8 @@ struct StatusSummary {
   std::vector<Setting> settings;  // that were set for all processes [shared-settings]
   Stop stop;
   std::optional<Loss> last_loss;  // the last time that slots restarted without their keys
+  std::optional<LogWaitReport> log_wait;
+  std::optional<WentBack> went_back;  // the last time that slots were loaded from logs
   int64_t pause_ms = 0;           // the remaining time of CLIENT PAUSE
   bool expiry_held = false;       // by an import
   std::vector<Quarantined> quarantine;
@@ -170,7 +207,7 @@ BOOST_DESCRIBE_STRUCT(StatusSummary::MemberLoad, (Figures),
 BOOST_DESCRIBE_STRUCT(StatusSummary::Latency, (), (count, mean_us, p99_us))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Member, (),
                       (id, name, incarnation, host, port, state, lease_ms, renewed, head_slots, slots, weight, placed,
-                       failure_host, zone, load, reads, writes, worker_of, workers))
+                       failure_host, zone, load, reads, writes, worker_of, workers, log, log_trouble))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Router, (), (name, host, port, version, last_heard_ms, worker_of))
 BOOST_DESCRIBE_STRUCT(StatusSummary::SlotCounts, (), (assigned, served, changing, lost, standing, short_of))
 BOOST_DESCRIBE_STRUCT(StatusSummary::HotSlot, (), (slot, busy_us_per_s, head))
@@ -178,12 +215,13 @@ BOOST_DESCRIBE_STRUCT(StatusSummary::Locks, (), (count, token, waiters, without_
 BOOST_DESCRIBE_STRUCT(StatusSummary::Setting, (), (name, value))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Stop, (), (state, sealed, saved, on_one_disk, missing, keys, bytes, text))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Loss, (), (version, slots, last_member))
+BOOST_DESCRIBE_STRUCT(StatusSummary::WentBack, (), (version, slots, moment_ms, last_reader, doubtful, older, text))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Quarantined, (), (command, digest, process, left_ms))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Problem, (), (kind, what, next))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Suggestion, (), (kind, what, next, rules))
 BOOST_DESCRIBE_STRUCT(StatusSummary, (),
                       (cluster_id, generation, version, leader, term, copies, wire_version, coordinators, members,
-                       routers, slots, load, hot_slots, reshard, locks, settings, stop, last_loss, pause_ms,
+                       routers, slots, load, hot_slots, reshard, locks, settings, stop, last_loss, log_wait, went_back, pause_ms,
                        expiry_held, quarantine, problems, suggestions))
 
 // The reply to RING STATUS.
@@ -231,8 +269,9 @@ struct LostReport {
     int64_t first = 0, last = 0;
     uint64_t epoch = 0;
     bool lost = false;          // all its members are gone
-    std::optional<bool> saved;  // true: its slots are loaded from files once all its members are gone
+    std::optional<bool> saved;  // true: its slots are loaded from disk once all its members are gone
     std::vector<uint32_t> members;
+    std::optional<bool> logged = {};  // true: some of its members have written append-only logs
   };
   struct Member {
     int64_t id = 0;
@@ -244,10 +283,11 @@ struct LostReport {
   std::vector<Chain> chains;
   int64_t slots = 0, lost = 0;
   std::vector<Member> members;
+  std::optional<LogWaitReport> log_wait;
 };
-BOOST_DESCRIBE_STRUCT(LostReport::Chain, (), (first, last, epoch, lost, saved, members))
+BOOST_DESCRIBE_STRUCT(LostReport::Chain, (), (first, last, epoch, lost, saved, members, logged))
 BOOST_DESCRIBE_STRUCT(LostReport::Member, (), (id, name, host, port, state, slots, lapsed_ms))
-BOOST_DESCRIBE_STRUCT(LostReport, (), (chains, slots, lost, members))
+BOOST_DESCRIBE_STRUCT(LostReport, (), (chains, slots, lost, members, log_wait))
 
 // The reply to RING RECOVER PLAN.
 struct RecoveryReport {

@@ -9,6 +9,7 @@
 #include "base/quantity.h"
 #include "base/settings/worker_name.h"
 #include "base/text_table.h"
+#include "coordinator/report/log_text.h"
 #include "coordinator/report/progress.h"
 
 namespace chainring::coordinator {
@@ -55,14 +56,19 @@ std::vector<const StatusReport::Member*> members_by_name(const StatusReport& rep
 }
 
 std::string members_text(const StatusReport& report) {
-  TextTable table(
-      {"NODE", "ADDRESS", "STATE", "INCARNATION", "LEASE", "HEAD OF", "SLOTS", "WEIGHT", "DOMAIN", "KEYS", "MEMORY"});
+  const bool has_logs = std::ranges::any_of(report.members, [](const auto& one) { return one.log.has_value(); });
+  std::vector<std::string> heads = {"NODE",  "ADDRESS", "STATE",  "INCARNATION", "LEASE", "HEAD OF",
+                                    "SLOTS", "WEIGHT",  "DOMAIN", "KEYS",        "MEMORY"};
+  if (has_logs) heads.emplace_back("LOG");
+  TextTable table(std::move(heads));
   for (const StatusReport::Member* const member : members_by_name(report)) {
     const StatusReport::Member& one = *member;
-    table.add({one.name, address(one.host, one.port), one.state, one.incarnation.substr(0, kIncarnationDigits),
+    std::vector<std::string> row = {one.name, address(one.host, one.port), one.state, one.incarnation.substr(0, kIncarnationDigits),
                one.lease_ms > 0 ? concat(one.lease_ms, " ms") : "lapsed", concat(one.head_slots), concat(one.slots),
                concat(one.weight), one.zone.empty() ? one.failure_host : concat(one.zone, '/', one.failure_host),
-               one.load ? concat(one.load->keys) : "-", one.load ? memory_text(*one.load) : "-"});
+               one.load ? concat(one.load->keys) : "-", one.load ? memory_text(*one.load) : "-"};
+    if (has_logs) row.push_back(one.log.value_or("off"));
+    table.add(std::move(row));
   }
   return table.text();
 }
@@ -142,8 +148,8 @@ std::string slots_text(const StatusReport& report) {
   if (!report.ranges.empty())
     append_text(out, "; ", quantity_text(report.ranges.size(), "range"), ", ", epochs_text(report));
   append_text(out, '\n');
-  if (report.slots.standing > 0) {
-    append_text(out, "STANDING: no node is available for ", quantity_text(report.slots.standing, "slot"),
+  if (const int64_t standing = report.slots.standing - (report.log_wait ? report.log_wait->slots : 0); standing > 0) {
+    append_text(out, "STANDING: no node is available for ", quantity_text(standing, "slot"),
                 ". Service resumes when one of their nodes returns with its data; `chainring serve-empty` lists these "
                 "nodes.\n");
   }
@@ -168,6 +174,18 @@ std::string problems_text(const StatusReport& report) {
   return out;
 }
 
+bool is_told_as_problem(const StatusReport& report, const std::string& text) {
+  return std::ranges::count(report.problems, text, &StatusReport::Problem::what) != 0;
+}
+
+std::string logs_text(const StatusReport& report) {
+  std::string out;
+  if (report.log_wait && !report.log_wait->logs.empty()) append_text(out, '\n', to_text(*report.log_wait), '\n');
+  if (report.went_back && !is_told_as_problem(report, report.went_back->text))
+    append_text(out, printable(report.went_back->text), '\n');
+  return out;
+}
+
 std::string locks_text(const StatusReport& report) {
   std::string out = concat("locks: ", report.locks.count, " held, last token ", report.locks.token, '\n');
   if (report.locks.without_ttl > 0) append_text(out, "locks without a TTL: ", report.locks.without_ttl, '\n');
@@ -182,7 +200,7 @@ std::string settings_text(const StatusReport& report) {
                 "\", by CONFIG SET at a router. It overrides their files; CONFIG SET ", one.name,
                 " default removes it\n");
   }
-  if (!report.stop.text.empty() && report.stop.missing == 0) append_text(out, printable(report.stop.text), "\n");
+  if (!report.stop.text.empty() && report.stop.missing == 0 && !is_told_as_problem(report, report.stop.text)) append_text(out, printable(report.stop.text), "\n");
   if (report.pause_ms > 0) {
     append_text(out, "clients are paused for ", report.pause_ms / 1000,
                 " s more; CLIENT UNPAUSE at a router resumes them\n");
@@ -212,7 +230,7 @@ std::string to_text(const StatusReport& report) {
   append_text(out, coordinators_text(report), '\n', members_text(report), workers_text(report),
               explanations_text(report), '\n');
   if (!report.routers.empty()) append_text(out, routers_text(report), '\n');
-  append_text(out, slots_text(report), problems_text(report), "reshard: ", reshard_text(report.reshard), '\n',
+  append_text(out, slots_text(report), problems_text(report), logs_text(report), "reshard: ", reshard_text(report.reshard), '\n',
               moves_text(report), locks_text(report), settings_text(report));
   if (report.wire_version >= 0) append_text(out, "wire version: ", report.wire_version, '\n');
   return out;

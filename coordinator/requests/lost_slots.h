@@ -1,5 +1,5 @@
 // Slots without any live member: which members held them, and under which conditions an operator may let them begin
-// again, empty [last-copy].
+// again, empty or from older logs [last-copy, serve-older].
 //
 // A chain whose members have all lapsed stands still. A member that is *gone* never comes back, because a later process
 // has registered under its name. A member that is *absent* may be frozen or cut off; when it returns, it continues with
@@ -8,12 +8,14 @@
 // Pure: time is an argument. Thread-safety: plain functions over the caller's values.
 #pragma once
 
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 
 #include "base/result.h"
 #include "base/time.h"
+#include "coordinator/report/reports.h"
 #include "coordinator/ring/lease.h"
 #include "coordinator/state/entries.h"
 #include "coordinator/state/ring_state.h"
@@ -21,13 +23,22 @@
 namespace chainring::coordinator {
 
 // The reply to RING LOST: the chains that stand still and their members, as JSON (docs/status.md).
-[[nodiscard]] std::string lost_json(const RingState& ring, const LeaseBook& leases, Micros now);
+[[nodiscard]] std::string lost_json(const RingState& ring, const LeaseBook& leases, Micros now,
+ const std::optional<LogWaitReport>& logs = std::nullopt);
 
 // The entry for `RING SERVE-EMPTY first-last ... [GONE node ...]`, from the arguments behind SERVE-EMPTY. The error
 // says why these slots are not lost, which node has to be declared gone, or that no node can serve them. Until the
 // entry is applied, no member in entry.gone may be granted a lease. Slots that wait for their crash seal do not begin
-// empty: the entry only declares their absent members gone.
+// empty: the entry only declares their absent members gone. The same holds for slots with append-only logs, until
+// `logs` says that none of these counts.
 [[nodiscard]] Result<ServeEmptyEntry> plan_serve_empty(const RingState& ring, const LeaseBook& leases, Micros now,
-                                                       std::span<const std::string_view> args);
+                                                       std::span<const std::string_view> args,
+ const std::optional<LogWaitReport>& logs = std::nullopt);
+
+// The entry for `RING SERVE-OLDER [GONE node ...]`. It concerns all slots that stand still and have append-only logs,
+// because these start together [logs-together]. Errors and leases are as for plan_serve_empty().
+[[nodiscard]] Result<ServeOlderEntry> plan_serve_older(const RingState& ring, const LeaseBook& leases, Micros now,
+                                                       std::span<const std::string_view> args,
+                                                       const std::optional<LogWaitReport>& logs);
 
 }  // namespace chainring::coordinator

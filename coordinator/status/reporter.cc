@@ -6,6 +6,7 @@
 
 #include "base/settings/worker_name.h"
 #include "base/text.h"
+#include "base/utf8.h"
 #include "coordinator/report/json.h"
 #include "peer/coordinator_list.h"
 #include "raft/configuration.h"
@@ -37,6 +38,14 @@ void reshard(const RingState& ring, const StatusFacts& facts, MetricsWriter& out
   out.value(Metric::coordinator_reshard_slots, ring.slots_left(), {"left"});
   out.value(Metric::coordinator_reshard_slots, facts.moves.learning, {"copying"});
   out.value(Metric::coordinator_reshard_copied, facts.copied.bytes);
+}
+
+void log_slots_by_state(const RingState& ring, const StatusFacts& facts, MetricsWriter& out) {
+  const int64_t waiting = facts.log_wait ? facts.log_wait->slots : 0;
+  const bool is_stuck = facts.log_wait && facts.log_wait->state == "stuck";
+  out.value(Metric::coordinator_log_slots, slots_with_all_logs_behind(ring), {"behind"});
+  out.value(Metric::coordinator_log_slots, is_stuck ? 0 : waiting, {"waiting"});
+  out.value(Metric::coordinator_log_slots, is_stuck ? waiting : 0, {"stuck"});
 }
 
 void quarantine_metrics(const StatusFacts& facts, MetricsWriter& out) {
@@ -90,9 +99,12 @@ void Reporter::metrics(Now now, Millis lock_time, MetricsWriter& out) const {
   members_by_state(ring_, out);
   out.value(Metric::coordinator_copies, ring_.copies());
   out.value(Metric::coordinator_stopped, ring_.stopped() ? 1 : 0);
+  const std::optional<StatusReport::WentBack> back = went_back(ring_);
+  out.value(Metric::coordinator_went_back_to, back ? std::max<Millis>(0, back->moment_ms) / kMillisPerSecond : 0);
   if (group_.ready()) {  // only the leader knows the leases, the routers and what is copied
     const StatusFacts facts = status_facts(lock_time);
     slots_by_state(ring_, facts, out);
+    log_slots_by_state(ring_, facts, out);
     out.value(Metric::coordinator_routers, facts.routers.size());
     reshard(ring_, facts, out);
     out.value(Metric::coordinator_lock_waiters, facts.locks.waiters);
@@ -169,15 +181,25 @@ void Reporter::tick(Millis lock_time) {
     redlock_.sample(std::move(repeated), env_.now.mono);
   }
   log_stop();
+  log_events_.follow(group_.term(), env_.now.mono);
+}
+
+std::optional<LogWait> Reporter::waits_for_logs() const {
+  return log_wait(ring_, leader_.seal_planner().reports(), leader_.log_planner().progress());
 }
 
 void Reporter::log_stop() {
-  if (ring_.stop().seals.empty() && ring_.stop().logs.all().empty()) return;
+  if (ring_.stop().seals.empty() && ring_.stop().logs.all().empty() && !leader_.log_planner().wants_logs())
+    return stop_logged_.clear();
   const bool is_new = std::exchange(stop_logged_for_, ring_.version()) != ring_.version();
   if (!is_new && env_.now.mono < stop_logged_at_ + kMicrosPerSecond) return;
   stop_logged_at_ = env_.now.mono;
-  const StopStatus status = stop_status(ring_, leader_.seal_planner().reports());
-  if (std::exchange(stop_logged_, status.text) != status.text && !status.text.empty()) env_.log.info(status.text);
+  const std::optional<LogWait> logs = waits_for_logs();
+  const StopStatus status = stop_status(ring_, leader_.seal_planner().reports(), logs);
+  if (std::exchange(stop_logged_, status.text) == status.text || status.text.empty()) return;
+  if (!logs || logs->next.empty() || logs->text != status.text) return env_.log.info(status.text);
+  const std::string line = concat(logs->text, ". Next: ", logs->next);
+  logs->state == "stuck" ? env_.log.error(line) : env_.log.warning(line);
 }
 
 StatusFacts Reporter::status_facts(Millis lock_time) const {
@@ -216,7 +238,13 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
   facts.pause_ms = state_.shared_settings().pause_left(lock_time);
   facts.expiry_held = state_.expiry_hold().held();
   facts.quarantined = state_.crashes().refused(lock_time);
-  facts.stop = stop_status(ring_, leader_.seal_planner().reports());
+  const std::optional<LogWait> logs = waits_for_logs();
+  facts.stop = stop_status(ring_, leader_.seal_planner().reports(), logs);
+  facts.log_wait = logs;
+  for (const auto& [id, report] : leader_.log_book().reports()) {
+    if (!report.trouble.empty()) facts.log_troubles[id] = printable(report.trouble);
+  }
+  if (const Micros at = log_events_.went_back_at(); at != kNever) facts.went_back_ms = age_ms(at);
   facts.moves = leader_.mover().progress();
   facts.copied = leader_.change_meter().copied(leader_.mover().copied());
   facts.change_ms = leader_.change_meter().running(env_.now.mono) / kMicrosPerMilli;

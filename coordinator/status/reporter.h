@@ -7,6 +7,7 @@
 #include "coordinator/ring/ring_leader.h"
 #include "coordinator/state/state.h"
 #include "coordinator/status/load.h"
+#include "coordinator/status/log_events.h"
 #include "coordinator/status/redlock_hint.h"
 #include "session/clients.h"
 
@@ -22,6 +23,7 @@ class Reporter {
   [[nodiscard]] StatusFacts status_facts(Millis lock_time) const;  // REQUIRES: RaftGroup::ready()
   // The number of workers of this node, as those report it that have a link to this coordinator; 0: none of them has.
   [[nodiscard]] uint32_t workers_of(std::string_view node) const;
+  [[nodiscard]] std::optional<LogWait> waits_for_logs() const;  // REQUIRES: RaftGroup::ready()
   void info(std::string_view section, session::InfoWriter& out) const;
   void metrics(Now now, Millis lock_time, MetricsWriter& out) const;
   // REQUIRES: RaftGroup::ready().
@@ -41,6 +43,7 @@ class Reporter {
   const RingState& ring_ = state_.ring();
   LoadHistory history_;
   RedlockHint redlock_;
+  LogEvents log_events_{ring_, leader_.log_book(), env_.log};
   std::array<protocol::CachedStatus, kStatusKinds> cached_;
   uint64_t memory_peak_ = 0;  // the greatest size of the state so far, in bytes
   std::string stop_logged_;

@@ -10,6 +10,7 @@
 #include "coordinator/status/rule_suggestions.h"
 #include "coordinator/status/status_problems.h"
 #include "protocol/wire/frame.h"
+#include "protocol/wire/log_state_names.h"
 #include "ring/table.h"
 #include "session/quarantine/request_digest.h"
 
@@ -102,6 +103,10 @@ std::vector<StatusReport::Member> member_reports(const RingState& ring, const St
       out.reads = latency_of(known->second.reads);
       out.writes = latency_of(known->second.writes);
     }
+    const protocol::LogState log = ring.stop().append_logs.state_of(listed.id);
+    if (log != protocol::LogState::off) out.log = protocol::log_state_name(log);
+    if (const auto known = facts.log_troubles.find(listed.id); known != facts.log_troubles.end())
+      out.log_trouble = known->second;
   }
   return members;
 }
@@ -145,6 +150,8 @@ StatusSummary status_summary(const RingState& ring, const StatusFacts& facts) {
   if (const LastLoss& loss = ring.last_loss(); loss.version != 0) {
     status.last_loss = {static_cast<int64_t>(loss.version), loss.slots, loss.last_member};
   }
+  status.log_wait = facts.log_wait;
+  status.went_back = went_back(ring);
   status.pause_ms = facts.pause_ms;
   status.expiry_held = facts.expiry_held;
   for (const protocol::CrashReport& crash : facts.quarantined) {

@@ -9,13 +9,14 @@
 #include "coordinator/group/cluster_clock.h"
 #include "engine/eviction/eviction.h"
 #include "raft/quorum.h"
+#include "ring/table.h"
 #include "session/quarantine/quarantine.h"
 
 namespace chainring::coordinator {
 namespace {
 
 // Long enough for an operator to see it.
-constexpr int64_t kBeganEmptyToldForMs = int64_t{24} * 3600 * 1000;
+constexpr int64_t kLossToldForMs = int64_t{24} * 3600 * 1000;
 
 // The members whose return the slots wait for that nobody serves: they hold them, and no later process has their names.
 std::vector<std::string_view> find_awaited(const RingState& ring, const StatusFacts& facts) {
@@ -47,10 +48,14 @@ void find_unserved_slots(const RingState& ring, const StatusFacts& facts, std::v
   }
   if (facts.stop.missing > 0) {
     problems.push_back({"files_missing", facts.stop.text,
-                        "start these nodes with their directories, or run chainring serve-empty to serve the slots "
-                        "without their keys"});
+                        concat("start these nodes with their directories, or run ",
+                               facts.stop.missing_have_logs
+                                   ? "chainring serve-older to load the slots from the logs of the other nodes"
+                                   : "chainring serve-empty to serve the slots without their keys")});
   }
-  if (slots.standing > facts.stop.sealed) {
+  if (const std::optional<LogWaitReport>& wait = facts.log_wait; wait && !wait->next.empty())
+    problems.push_back({wait->state == "stuck" ? "no_log_counts" : "slots_standing", wait->text, wait->next});
+  if (const int64_t standing = slots.standing - facts.stop.sealed - facts.stop.unsealed_in_logs; standing > 0) {
     std::string names, words;
     for (const std::string_view name : find_awaited(ring, facts)) {
       append_text(names, names.empty() ? "" : ", ", name);
@@ -61,11 +66,11 @@ void find_unserved_slots(const RingState& ring, const StatusFacts& facts, std::v
     }
     problems.push_back(
         {"slots_standing",
-         concat("no node that holds ", quantity_text(slots.standing - facts.stop.sealed, "slot"), " has a lease",
+         concat("no node that holds ", quantity_text(standing, "slot"), " has a lease",
                 names.empty() ? "" : ": they wait for ", names),
          concat("restart their nodes; if these will never run again, run chainring serve-empty", words)});
   }
-  if (facts.began_empty_ms && *facts.began_empty_ms < kBeganEmptyToldForMs) {
+  if (facts.began_empty_ms && *facts.began_empty_ms < kLossToldForMs) {
     const std::string why =
         facts.began_empty_slots == kSlotCount
             ? "all data nodes had restarted, so the cluster"
@@ -149,10 +154,65 @@ void find_missing_room(const RingState& ring, const StatusFacts& facts, std::vec
                         concat("raise maxmemory at ", member->listed.name, " (CONFIG SET maxmemory), delete keys, or ",
                                "add a node (chainring reshard add)")});
   }
+  if (!facts.stop.without_room_for_log.empty()) {
+    problems.push_back({"disk_without_room",
+                        concat("the disk may be too full for the append-only log at ", facts.stop.without_room_for_log,
+                               ": a log needs room for four times the data"),
+                        "free some space in dir there, lower maxmemory, or add a node (chainring reshard add)"});
+  }
   if (facts.stop.without_room.empty()) return;
   problems.push_back({"disk_without_room",
                       concat("the disk may be too full to save the data at shutdown, at ", facts.stop.without_room),
                       "free some space in dir there, or turn saving off: CONFIG SET save-on-stop no"});
+}
+
+// [log-behind, log-brakes]
+void find_logs_behind(const RingState& ring, const StatusFacts& facts, std::vector<StatusProblem>& problems) {
+  if (const uint32_t slots = slots_with_all_logs_behind(ring); slots > 0) {
+    problems.push_back({"all_logs_behind",
+                        concat("all append-only logs of ", quantity_text(slots, "slot"),
+                               " are behind, so their writes wait, and then fail with MISCONF"),
+                        "repair the disk of one of their nodes, or go on without logs: CONFIG SET appendonly no"});
+  }
+  for (const Member& member : ring.members()) {
+    const MemberId id = member.listed.id;
+    if (!member.is_there() || ring.stop().append_logs.state_of(id) != protocol::LogState::behind) continue;
+    const auto trouble = facts.log_troubles.find(id);
+    problems.push_back({"log_behind",
+                        concat("the append-only log of ", member.listed.name,
+                               " is behind, so it does not count after a crash",
+                               trouble == facts.log_troubles.end() ? "" : concat(": ", trouble->second)),
+                        "check the speed and the free space of its disk; the log then catches up by itself"});
+  }
+}
+
+// A node reports its log before it joins a chain, so nodes without slots are left out.
+void find_mixed_logs(const RingState& ring, std::vector<StatusProblem>& problems) {
+  if (ring.stop().append_logs.all().empty()) return;
+  std::string without;
+  bool some_have_logs = false;
+  for (const Member& member : ring.members()) {
+    if (!member.is_there()) continue;
+    if (ring.stop().append_logs.state_of(member.listed.id) != protocol::LogState::off) {
+      some_have_logs = true;
+    } else if (std::ranges::any_of(ring.ranges(), [&](const auto& one) { return ring::contains(one.chain, member.listed.id); })) {
+      append_text(without, without.empty() ? "" : ", ", member.listed.name);
+    }
+  }
+  if (!some_have_logs || without.empty()) return;
+  problems.push_back({"appendonly_differs",
+                      concat("some nodes write an append-only log, but appendonly is off at ", without,
+                             ", so a slot may have fewer logs than copies, or none"),
+                      "send CONFIG SET appendonly yes to a router, which sets it at all nodes"});
+}
+
+void find_bad_start(const RingState& ring, const StatusFacts& facts, std::vector<StatusProblem>& problems) {
+  if (!facts.went_back_ms || *facts.went_back_ms >= kLossToldForMs) return;
+  const std::optional<StatusReport::WentBack> back = went_back(ring);
+  if (!back || !(back->older || back->doubtful)) return;
+  problems.push_back({back->older ? "started_older" : "started_doubtful", back->text,
+                      concat(back->older ? "" : "check that the disks keep what they have synced, and ",
+                             "repeat later writes if necessary; this problem disappears after a day")});
 }
 
 void find_quarantined_requests(const StatusFacts& facts, std::vector<StatusProblem>& problems) {
@@ -226,6 +286,9 @@ std::vector<StatusProblem> find_problems(const RingState& ring, const StatusFact
   find_unserved_slots(ring, facts, problems);
   find_quarantined_requests(facts, problems);
   find_refused_writes(ring, facts, problems);
+  find_logs_behind(ring, facts, problems);
+  find_mixed_logs(ring, problems);
+  find_bad_start(ring, facts, problems);
   find_missing_room(ring, facts, problems);
   find_unfitting_limits(ring, facts, problems);
   find_lock_problems(ring, facts, problems);

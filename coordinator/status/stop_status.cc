@@ -46,11 +46,13 @@ bool is_searched_for(const RingState& ring, const SealPlanner::Reports& reports,
          });
 }
 
-void add_unsealed_slots(const RingState& ring, StopStatus& status) {
+void add_unsealed_slots(const RingState& ring, const Slots& from_logs, StopStatus& status) {
   std::set<std::string_view> awaited;
   for (const protocol::TableRange& range : ring.ranges()) {
     const auto is_there = [&](MemberId id) { return ring.member(id)->is_there(); };
-    if (!ring.stop().has_unsealed_log(range) || std::ranges::any_of(range.chain, is_there)) continue;
+    if (!ring.stop().has_unsealed_log(range)) continue;
+    if (from_logs[range.first]) status.unsealed_in_logs += slot_count(range);
+    if (ring.stop().append_logs.any_of(range.chain) || std::ranges::any_of(range.chain, is_there)) continue;
     status.unsealed += slot_count(range);
     for (const MemberId id : range.chain) {
       const Member& member = *ring.member(id);
@@ -65,15 +67,18 @@ void add_unsealed_slots(const RingState& ring, StopStatus& status) {
                        " saved slots are loaded when all their nodes have been started again; they wait for ", names);
 }
 
-}  // namespace
-
-StopStatus stop_status(const RingState& ring, const SealPlanner::Reports& reports) {
-  StopStatus status;
+void add_nodes_without_room(const RingState& ring, const SealPlanner::Reports& reports, StopStatus& status) {
   for (const auto& [id, report] : reports) {
     if (!report.lacks_room || ring.member(id) == nullptr || !ring.member(id)->is_there()) continue;
-    append_text(status.without_room, status.without_room.empty() ? "" : ", ", ring.member(id)->listed.name);
+    const bool has_log = ring.stop().append_logs.state_of(id) != protocol::LogState::off;
+    std::string& names = has_log ? status.without_room_for_log : status.without_room;
+    append_text(names, names.empty() ? "" : ", ", ring.member(id)->listed.name);
   }
-  add_unsealed_slots(ring, status);
+}
+
+StopStatus status_of_files(const RingState& ring, const SealPlanner::Reports& reports, const Slots& from_logs) {
+  StopStatus status;
+  add_unsealed_slots(ring, from_logs, status);
   if (!ring.stop().saves && ring.stop().seals.empty()) return status;
   uint64_t done = 0, total = 0;
   Millis left_ms = 0;
@@ -117,7 +122,8 @@ StopStatus stop_status(const RingState& ring, const SealPlanner::Reports& report
       }
     }
     for (uint32_t slot = range.first; slot <= range.last && !is_held; ++slot) {
-      if (loaded[slot]) continue;
+      if (loaded[slot] || from_logs[slot]) continue;
+      status.missing_have_logs = status.missing_have_logs || ring.stop().append_logs.any_of(range.chain);
       ++status.missing;
       protocol::append_run(missing, {static_cast<Slot>(slot), static_cast<Slot>(slot)});
     }
@@ -149,6 +155,21 @@ StopStatus stop_status(const RingState& ring, const SealPlanner::Reports& report
                                            " (", ranges_text(missing), ")");
     if (!status.reasons.empty()) append_text(status.text, ": ", status.reasons);
   }
+  return status;
+}
+
+}  // namespace
+
+StopStatus stop_status(const RingState& ring, const SealPlanner::Reports& reports, const std::optional<LogWait>& logs) {
+  StopStatus status = status_of_files(ring, reports, logs ? logs->from_logs : Slots());
+  add_nodes_without_room(ring, reports, status);
+  const bool moves_files = std::ranges::any_of(reports, [&](const auto& one) {
+    const Member* const member = ring.member(one.first);
+    return member != nullptr && member->is_there() && one.second.slots_done < one.second.slots_total;
+  });
+  if (!logs || status.missing > 0 || moves_files) return status;
+  status.state = logs->next.empty() ? "loading" : "waiting";
+  status.text = logs->text;
   return status;
 }
 

@@ -3,17 +3,21 @@
 // Thread-safety: pure functions over the caller's values.
 #pragma once
 
-#include "coordinator/report/reports.h"
-#include "coordinator/ring/seal_planner.h"
+#include "coordinator/status/log_wait.h"
 
 namespace chainring::coordinator {
 
 struct StopStatus : StatusReport::Stop {
-  uint32_t unsealed = 0;     // slots that are in a log, and wait for absent members [memory-before-disk]
+  uint32_t unsealed = 0;     // slots that are in a final save, and wait for absent members [memory-before-disk]
   std::string reasons;       // for each node that should have a sealed slot: why it does not
   std::string without_room;  // the nodes with less free disk space than their data takes in memory
+  std::string without_room_for_log;  // the nodes whose disks cannot take their append-only logs at their largest
+  bool missing_have_logs = false;    // some missing slots also have append-only logs
+  uint32_t unsealed_in_logs = 0;     // of the slots that wait for append-only logs
 };
 
-[[nodiscard]] StopStatus stop_status(const RingState& ring, const SealPlanner::Reports& reports);
+// The slots of `logs` are not expected to come from files. The state and the text then tell of the logs.
+[[nodiscard]] StopStatus stop_status(const RingState& ring, const SealPlanner::Reports& reports,
+                                     const std::optional<LogWait>& logs = std::nullopt);
 
 }  // namespace chainring::coordinator
