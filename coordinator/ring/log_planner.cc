@@ -15,11 +15,11 @@ using protocol::SurveyedLog;
 // The log whose last mark is the cut, or nullptr when all logs are read to their ends [one-cut].
 const SurveyedLog* log_that_ends_first(const std::set<const SurveyedLog*>& logs) {
   if (logs.size() < 2) return nullptr;
-  protocol::Cut highest = 0;
-  for (const SurveyedLog* const log : logs) highest = std::max(highest, log->last_mark);
+  protocol::Cut lowest = 0;
+  for (const SurveyedLog* const log : logs) lowest = std::max(lowest, log->lowest_cut);
   const SurveyedLog* first = nullptr;
   for (const SurveyedLog* const log : logs) {
-    if (log->is_closed || log->last_mark + protocol::kCutWindow < highest) continue;
+    if (log->is_closed || log->last_mark < lowest) continue;
     if (first == nullptr || std::tie(log->last_mark, log->marked_at) < std::tie(first->last_mark, first->marked_at))
       first = log;
   }
@@ -27,8 +27,7 @@ const SurveyedLog* log_that_ends_first(const std::set<const SurveyedLog*>& logs)
 }
 
 bool has_same_source(const LogSource& a, const LogSource& b) {
-  return std::tie(a.epoch, a.reader, a.writer, a.cut, a.keeps_cut) ==
-         std::tie(b.epoch, b.reader, b.writer, b.cut, b.keeps_cut);
+  return std::tie(a.epoch, a.reader, a.writer, a.cut) == std::tie(b.epoch, b.reader, b.writer, b.cut);
 }
 
 }  // namespace
@@ -54,7 +53,7 @@ bool LogPlanner::Offer::is_better_than(const Offer& other) const {
 }
 
 LogPlanner::Plan LogPlanner::plan(Micros now) {
-  progress_ = {};
+  begin();
   if (ring_.stopped() || ring_.stop().append_logs.all().empty()) return {};
   // A member that this leader has not heard yet may be dead, although its lease is assumed to be valid.
   const auto is_heard = [&](MemberId id) { return seals_.report_of(id, now) != nullptr; };
@@ -66,7 +65,9 @@ LogPlanner::Plan LogPlanner::plan(Micros now) {
     const protocol::Seal* const seal = ring_.stop().seal_of(range);
     if (seal != nullptr && range.next_epoch != seal->held && std::ranges::any_of(range.next_chain, is_live)) continue;
     ranges.push_back(&range);
-    any_needs = any_needs || (std::ranges::none_of(range.chain, is_live) && needs_log(range, now));
+    if (any_needs || !needs_log(range, now)) continue;
+    may_need_logs_ = true;
+    any_needs = std::ranges::none_of(range.chain, is_live);
   }
   if (!any_needs) return {};
   for (const protocol::TableRange* const range : ranges)
@@ -92,17 +93,13 @@ bool LogPlanner::has_files(const protocol::TableRange& range, Slot slot, Micros 
   return !seals_.loaders_of(range, slot, slot, now).empty();
 }
 
-// The part of the latest choice that concerns the range's seal; nullptr for none.
-const LogSource* LogPlanner::earlier_source(const protocol::TableRange& range) const {
-  const std::vector<LogSource>& sources = ring_.stop().append_logs.start().sources;
-  const auto at = std::ranges::find(sources, range.epoch, &LogSource::epoch);
-  return at == sources.end() ? nullptr : &*at;
-}
-
 // Whether the files of a graceful shutdown cannot bring all slots of the range back.
 bool LogPlanner::needs_log(const protocol::TableRange& range, Micros now) const {
   const protocol::Seal* const seal = ring_.stop().seal_of(range);
-  if (seal == nullptr || earlier_source(range) != nullptr) return true;
+  const protocol::LogStart& start = ring_.stop().append_logs.start();
+  const bool was_chosen = std::ranges::count(start.sources, range.epoch, &LogSource::epoch) != 0 ||
+                          std::ranges::count(start.kept_cuts, range.epoch, &protocol::KeptCut::epoch) != 0;
+  if (seal == nullptr || was_chosen) return true;
   for (const MemberId id : range.chain) {
     const protocol::DiskReport* const report = seals_.report_of(seals_.heir_of(id), now);
     const AppendLogNote* const note = ring_.stop().append_logs.of(id);
@@ -165,6 +162,7 @@ std::vector<LogPlanner::Choice> LogPlanner::choose(const RangeList& ranges, Micr
   std::vector<Choice> choices;
   for (const protocol::TableRange* const range : ranges) {
     const std::vector<Offer> offers = offers_for(*range, now);
+    const bool has_trouble = std::ranges::any_of(offers, [](const Offer& one) { return !one.log->trouble.empty(); });
     const bool may_be_older = ring_.stop().append_logs.may_be_older(range->chain);
     for (uint32_t number = range->first; number <= range->last; ++number) {
       const auto slot = static_cast<Slot>(number);
@@ -183,41 +181,55 @@ std::vector<LogPlanner::Choice> LogPlanner::choose(const RangeList& ranges, Micr
         choices.push_back({range, slot, *best});
       } else {
         protocol::append_run(progress_.without_log, {slot, slot});
-        in_no_log[slot] = !best;
+        in_no_log[slot] = !best && !has_trouble;
       }
     }
   }
   return choices;
 }
 
-protocol::LogStart LogPlanner::start_for(const std::vector<Choice>& choices, const RangeList& ranges) const {
+// The cuts of the latest choice are final as soon as some of its slots have gone on to their barrier.
+std::vector<protocol::KeptCut> LogPlanner::cuts_to_keep(const RangeList& ranges) const {
   const protocol::LogStart& earlier = ring_.stop().append_logs.start();
   Slots waiting;
   for (const protocol::TableRange* const range : ranges) {
     for (uint32_t slot = range->first; slot <= range->last; ++slot) waiting.set(slot);
   }
   const bool is_partly_served = std::ranges::any_of(earlier.sources, [&](const LogSource& source) {
-    return !waiting[source.first] || ring_.range_of(source.first).epoch != source.epoch;
+    return !waiting[source.first] || !waiting[source.last] || ring_.range_of(source.first).epoch != source.epoch;
   });
-  const auto source_with_cut = [&](const Choice& choice) -> const LogSource* {
-    const LogSource* const source = earlier_source(*choice.range);
-    return source != nullptr && (source->keeps_cut || is_partly_served) ? source : nullptr;
+  std::vector<protocol::KeptCut> kept = earlier.kept_cuts;
+  for (const LogSource& source : earlier.sources) {
+    if (is_partly_served && std::ranges::count(kept, source.epoch, &protocol::KeptCut::epoch) == 0)
+      kept.push_back({source.epoch, source.cut});
+  }
+  std::erase_if(kept, [&](const protocol::KeptCut& one) {
+    return std::ranges::count(ring_.stop().seals, one.epoch, &protocol::Seal::epoch) == 0;
+  });
+  return kept;
+}
+
+protocol::LogStart LogPlanner::start_for(const std::vector<Choice>& choices, const RangeList& ranges) const {
+  const protocol::LogStart& earlier = ring_.stop().append_logs.start();
+  protocol::LogStart start{.moment = INT64_MAX, .kept_cuts = cuts_to_keep(ranges)};
+  const auto kept_cut = [&](const Choice& choice) -> const protocol::KeptCut* {
+    const auto at = std::ranges::find(start.kept_cuts, choice.range->epoch, &protocol::KeptCut::epoch);
+    return at == start.kept_cuts.end() ? nullptr : &*at;
   };
   std::set<const SurveyedLog*> logs;
   for (const Choice& choice : choices) {
-    if (source_with_cut(choice) == nullptr) logs.insert(choice.offer.log);
+    if (kept_cut(choice) == nullptr) logs.insert(choice.offer.log);
   }
   const SurveyedLog* const first = log_that_ends_first(logs);
 
-  protocol::LogStart start{.moment = INT64_MAX};
   for (const Choice& choice : choices) {
     const Offer& offer = choice.offer;
-    const LogSource* const kept = source_with_cut(choice);
+    const protocol::KeptCut* const kept = kept_cut(choice);
     const protocol::Cut cut = kept != nullptr ? kept->cut : first != nullptr ? first->last_mark : protocol::kNoCut;
-    protocol::append_run(start.sources,
-                         LogSource{choice.slot, choice.slot, choice.range->epoch, offer.reader->listed.id,
-                                   offer.log->writer, cut, kept != nullptr},
-                         has_same_source);
+    protocol::append_run(
+        start.sources,
+        LogSource{choice.slot, choice.slot, choice.range->epoch, offer.reader->listed.id, offer.log->writer, cut},
+        has_same_source);
     const Millis cut_at = kept != nullptr ? earlier.moment : first != nullptr ? first->marked_at : INT64_MAX;
     start.moment = std::min({start.moment, cut_at, offer.until, offer.log->ends_at});
     start.ends_at = std::max(start.ends_at, offer.log->ends_at);

@@ -46,7 +46,11 @@ class LogPlanner {
   LogPlanner(const RingState& ring, const LeaseBook& leases, const SealPlanner& seals, bool empty_on_loss)
       : ring_(ring), leases_(leases), seals_(seals), empty_on_loss_(empty_on_loss) {}
 
-  void begin() { progress_ = {}; }  // of a leadership
+  // Call it when a leadership begins.
+  void begin() {
+    progress_ = {};
+    may_need_logs_ = false;
+  }
   // At most one part is set. REQUIRES: no fail-over is due, and what was proposed before has been applied or lost.
   [[nodiscard]] Plan plan(Micros now);
 
@@ -54,9 +58,11 @@ class LogPlanner {
   // Whether the nodes are to survey their logs, and to report what they have found.
   [[nodiscard]] bool wants_logs() const { return progress_.phase != Phase::none; }
   // Whether slots that have logs must not start from files yet [logs-together].
-  [[nodiscard]] bool holds_files() const { return wants_logs() && progress_.phase != Phase::stuck; }
+  [[nodiscard]] bool holds_files() const { return may_need_logs_ && progress_.phase != Phase::stuck; }
   // Sealed slots are about to be served, so a target would not last.
-  [[nodiscard]] bool holds_moves() const { return holds_files() && progress_.phase != Phase::awaiting; }
+  [[nodiscard]] bool holds_moves() const {
+    return progress_.phase == Phase::surveying || progress_.phase == Phase::loading;
+  }
 
  private:
   using RangeList = std::vector<const protocol::TableRange*>;
@@ -78,7 +84,7 @@ class LogPlanner {
 
   [[nodiscard]] bool needs_log(const protocol::TableRange& range, Micros now) const;
   [[nodiscard]] bool has_files(const protocol::TableRange& range, Slot slot, Micros now) const;
-  [[nodiscard]] const protocol::LogSource* earlier_source(const protocol::TableRange& range) const;
+  [[nodiscard]] std::vector<protocol::KeptCut> cuts_to_keep(const RangeList& ranges) const;
   [[nodiscard]] Phase check_nodes(const RangeList& ranges, Micros now);
   [[nodiscard]] std::vector<Offer> offers_for(const protocol::TableRange& range, Micros now) const;
   [[nodiscard]] std::vector<Choice> choose(const RangeList& ranges, Micros now, Slots& in_no_log);
@@ -90,6 +96,7 @@ class LogPlanner {
   const SealPlanner& seals_;
   const bool empty_on_loss_;
   Progress progress_;
+  bool may_need_logs_ = false;  // some chain does, unless one of its members turns out to be alive
 };
 
 }  // namespace chainring::coordinator

@@ -22,7 +22,8 @@ bool AppendLogs::any_of(const std::vector<MemberId>& chain) const {
 }
 
 bool AppendLogs::may_be_older(const std::vector<MemberId>& chain) const {
-  return std::ranges::any_of(chain, [this](MemberId id) { return of(id) != nullptr && of(id)->may_be_older; });
+  const auto is_allowed = [this](MemberId id) { return of(id) == nullptr || of(id)->may_be_older; };
+  return any_of(chain) && std::ranges::all_of(chain, is_allowed);
 }
 
 // A log that begins to count must not be mistaken for its own state before that, so its whole length is demanded.

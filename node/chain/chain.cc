@@ -56,6 +56,7 @@ Sequence Chains::append(const LocalRecord& record) {
   ASSERT(record.time == no_earlier(state.last_time, record.time), "time within a slot never goes back [head-expires]");
   protocol::RecordHead head;
   head.slot = record.slot;
+  head.cut = cut_;
   head.epoch = state.epoch;
   head.sequence = state.applied + 1;
   head.sender = record.sender;

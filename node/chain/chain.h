@@ -64,6 +64,9 @@ class Chains {
     acknowledgements_.note_time(now);
   }
 
+  // Sets the cut number under which records are made from now on [one-cut].
+  void note_cut(protocol::Cut number) { cut_ = static_cast<uint32_t>(number); }
+
   // ---- at the head --------------------------------------------------------------------------------------------------
 
   // Whether this member is the active head of the slot under an epoch that is not below `epoch`. The caller checks the
@@ -191,6 +194,7 @@ class Chains {
   std::array<ReadRecord, engine::kLookedAheadMax> read_records_;  // scratch memory, as the next one
   std::string scratch_;
   Micros now_ = 0;
+  uint32_t cut_ = 0;
 };
 
 }  // namespace chainring::node

@@ -18,10 +18,10 @@ class ChainLog {
   virtual void arrived(Slot slot) = 0;  // the slot was copied or loaded, and is complete
   virtual void dropped(Slot slot) = 0;
 
-  // Whether the log lets this node say `stopped` for a chain that it is not in yet, and `learned`
-  // [logged-before-joining].
-  [[nodiscard]] virtual bool may_join(Slot slot) const = 0;
-  [[nodiscard]] virtual bool has_settled(Slot slot) const = 0;
+  // Whether the log lets this node say `learned`, or `stopped` for a chain that it is not in yet
+  // [logged-before-joining]. With `is_served` the node has copied the slot from a chain. Otherwise it has loaded the
+  // slot, or begins it empty.
+  [[nodiscard]] virtual bool may_join(Slot slot, bool is_served) const = 0;
 
  protected:
   void set_writing(bool is_writing) { is_writing_ = is_writing; }

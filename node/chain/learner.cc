@@ -166,7 +166,7 @@ protocol::Learned Learner::learned() const {
   learned.bytes = learned_bytes_;
   for_each_slot([&](Slot slot, const SlotState& state) {
     if (!state.learning || !state.learning->copied) return;
-    const bool waits = applier_.log() != nullptr && !applier_.log()->has_settled(slot);  // [logged-before-joining]
+    const bool waits = applier_.log() != nullptr && !applier_.log()->may_join(slot, true);  // [logged-before-joining]
     protocol::append_run(waits ? learned.settling : learned.runs,
                          protocol::LearnedRun{slot, slot, state.learning->epoch});
   });

@@ -163,7 +163,9 @@ void Membership::add_statement(Slot slot, std::vector<protocol::Stopped>& statem
   const SlotState& state = slots_[slot];
   if (state.promised == state.epoch) return;
   if (state.learning && !state.learning->copied) return;  // no number describes an incomplete copy
-  if (!state.member && applier_.log() != nullptr && !applier_.log()->may_join(slot)) return;  // [logged-before-joining]
+  const bool is_copy = state.learning && state.learning->source != kNoMember;
+  const ChainLog* const log = state.member ? nullptr : applier_.log();
+  if (log != nullptr && !log->may_join(slot, is_copy)) return;  // [logged-before-joining]
   auto at = std::find_if(statements.begin(), statements.end(),
                          [&](const protocol::Stopped& s) { return s.epoch == state.promised; });
   if (at == statements.end()) {

@@ -31,32 +31,41 @@ AppendLog::AppendLog(const NodeView& view, Store& store, Log& log, std::shared_p
 
 void AppendLog::applied(const protocol::RecordHead& head, const RecordBody& body) {
   const LogPosition before = writer_->position();
-  copier_->write_record(head, body);
+  const uint64_t age = age_of(head, mark_.number);
+  copier_->write_record(head, body, age);
+  has_unmarked_records_ = true;
+  // A reader takes the log of a learner for complete up to the mark before the last one [one-cut].
+  if (is_learning_ && age > mark_.number - earlier_mark_ && !store_.chains().view(head.slot).member) await_sync();
   const size_t bytes = writer_->position() - before;
   owed_bytes_ += bytes;
   longest_record_bytes_ = std::max(longest_record_bytes_, bytes);
-  if (writer_->unflushed_bytes() >= kBatchBytes) writer_->flush(view_.key_time());
+  if (writer_->unflushed_bytes() >= kBatchBytes) writer_->flush(time_);
 }
 
-bool AppendLog::may_join(Slot slot) const {
+// A log that is about to count again holds new slots back too. Otherwise it would never have them all.
+bool AppendLog::may_join(Slot slot, bool is_served) const {
   if (!has_begun_) return disk_ == nullptr;
   if (!is_noted()) return false;
-  if (report_.state != LogState::counts) return true;
+  const bool catches_up = is_writing() && writer_->synced_marks() != 0 && !is_late();
+  if (report_.state != LogState::counts && !catches_up) return true;
   const LogCopier::End* const end = is_writing() ? copier_->first_end(slot) : nullptr;
-  return end != nullptr && end->position <= writer_->synced();
+  if (end == nullptr) return false;
+  return is_served ? is_settled(end->marks) && awaited_ == 0 : end->position <= writer_->synced();
 }
 
-bool AppendLog::has_settled(Slot slot) const {
-  return may_join(slot) && (report_.state != LogState::counts || is_settled(copier_->first_end(slot)->mark));
-}
+// Whether every possible cut lies after what was written when there had been so many marks [one-cut].
+bool AppendLog::is_settled(uint64_t marks) const { return writer_->synced_marks() > marks + protocol::kCutWindow; }
 
-// Whether every possible cut lies after what was written under this mark [one-cut].
-bool AppendLog::is_settled(protocol::Cut mark) const { return writer_->synced_mark() > mark + protocol::kCutWindow; }
+bool AppendLog::is_late() const { return writer_ && view_.now.mono - kSyncPatience >= writer_->syncing_since(); }
 
 // ---- events
 
 void AppendLog::write_mark() {
-  mark_ = {view_.cut.number(), view_.key_time()};
+  if (view_.serving()) time_ = view_.key_time();
+  earlier_mark_ = std::exchange(mark_, {view_.cut.number(), time_, is_learning_}).number;
+  ++marks_;
+  has_unmarked_records_ = false;
+  store_.chains().note_cut(mark_.number);
   if (!is_writing()) return;
   append_item(writer_->items(), LogItemType::mark, 0, mark_);
   sync();
@@ -67,17 +76,18 @@ void AppendLog::follow_table() {
   if (noted_.change != before.change) store_.chains().membership().repeat_statements();
   if (!is_writing()) return;
   follow_slots();
-  if (is_joining_ && !copier_->lacks_slots()) sync_for_barrier();
+  if (is_joining_ && !copier_->lacks_slots()) await_sync();
   if (encode(view_.table.message().rules) != rules_) write_rules();
 }
 
 // A slot that begins empty arrives with a cluster map alone.
 void AppendLog::follow_slots() {
-  serves_slots_ = is_joining_ = false;
+  serves_slots_ = is_joining_ = is_learning_ = false;
   for (const protocol::TableRange& range : view_.table.message().ranges) {
     const bool is_member = ring::contains(range.chain, view_.self);
     serves_slots_ = serves_slots_ || is_member;
     is_joining_ = is_joining_ || (!is_member && range.goal.empty() && ring::contains(range.next_chain, view_.self));
+    is_learning_ = is_learning_ || (!is_member && ring::contains(range.goal, view_.self));
     const bool begins_here = range.chain.empty() && ring::contains(range.next_chain, view_.self);
     for (uint32_t number = range.first; number <= range.last; ++number) {
       const auto slot = static_cast<Slot>(number);
@@ -105,6 +115,7 @@ bool AppendLog::is_closing() const {
 // ---- the state
 
 void AppendLog::advance() {
+  if (view_.serving()) time_ = view_.key_time();
   if (!has_begun_) begin();
   if (writer_) {
     writer_->collect(view_.now.mono);
@@ -145,19 +156,24 @@ void AppendLog::check_state() {
   // A reader takes a gap for the end of all slots, so there must be none while the log may count.
   const bool may_open = is_noted() && view_.now.mono >= waits_until_ && (!writer_ || writer_->is_idle());
   if (!is_writing() && may_open) open();
-  if (writer_ && view_.now.mono - kSyncPatience >= writer_->syncing_since()) {
+  if (is_late()) {
     if (report_.state != LogState::behind)
       change_to(LogState::behind, concat("a sync has taken more than ", kSyncPatience / kMicrosPerSecond, " s"));
-  } else if (is_complete()) {
-    change_to(LogState::counts);
+  } else if (report_.state != LogState::counts && is_writing() && writer_->synced_marks() == marks_) {
+    if (std::exchange(checked_marks_, marks_) != marks_ && is_complete()) change_to(LogState::counts);
   }
 }
 
-// Whether the log has all slots, at every cut that a start may choose, and the disk keeps up.
+// Whether the log has all slots of this node's chains, at every cut that a start may choose.
 bool AppendLog::is_complete() const {
-  if (!is_writing() || copier_->lacks_slots() || writer_->synced_mark() != mark_.number) return false;
-  const LogCopier::End& end = copier_->latest_first_end();
-  return writer_->syncing_since() == kNever && (end.position == 0 || is_settled(end.mark));
+  for (const protocol::TableRange& range : view_.table.message().ranges) {
+    if (!ring::names(range, view_.self)) continue;
+    for (uint32_t slot = range.first; slot <= range.last; ++slot) {
+      const LogCopier::End* const end = copier_->first_end(static_cast<Slot>(slot));
+      if (end == nullptr || !is_settled(end->marks)) return false;
+    }
+  }
+  return true;
 }
 
 void AppendLog::change_to(LogState state, std::string trouble) {
@@ -187,8 +203,8 @@ void AppendLog::open() {
   writer_->open(store_.memory.used_bytes(), view_.now.mono);
   set_writing(true);
   copier_.emplace(store_.chains(), *writer_);
-  pass_ = Pass{writer_->file_number(), writer_->position(), true, std::nullopt};
-  counted_.base_bytes = owed_bytes_ = 0;
+  pass_ = Pass{writer_->file_number(), true, std::nullopt};
+  owed_bytes_ = 0;
   append_item(writer_->items(), LogItemType::mark, 0, mark_);
   write_rules();
   follow_slots();
@@ -209,12 +225,16 @@ void AppendLog::give_up(std::string why) {
   const bool was_retry = pass_ && pass_->follows_gap && noted_.state != LogState::counts;
   const uint64_t first_file = was_retry ? pass_->first_file : 0;
   stop_writing();
-  if (was_retry) writer_->remove_files(all_chains_have_logs(view_.table) ? 0 : first_file, UINT64_MAX);
+  if (was_retry && all_chains_have_logs(view_.table)) {
+    writer_->remove_files(0, UINT64_MAX);
+  } else if (was_retry && (first_file > 1 || writer_->synced() == 0)) {
+    writer_->remove_files(first_file, UINT64_MAX);
+  }
   waits_until_ = view_.now.mono + kRetryAfter;
   change_to(LogState::behind, std::move(why));
 }
 
-void AppendLog::sync() { writer_->sync(view_.key_time(), mark_.number, view_.now.mono); }
+void AppendLog::sync() { writer_->sync(time_, marks_, view_.now.mono); }
 
 void AppendLog::begin_file() {
   sync();
@@ -235,8 +255,9 @@ void AppendLog::write_out() {
   }
   if (writer_->unsynced_bytes() < waiting_max() / kBrakeParts) longest_record_bytes_ = 0;
   if (writer_->file_bytes() >= kLogFileBytes) begin_file();
-  if (writer_->bytes_since_sync() >= waiting_max() / kSyncParts) sync();
-  if (view_.now.mono >= flush_at_ || writer_->unflushed_bytes() >= kBatchBytes) writer_->flush(view_.key_time());
+  const bool is_awaited = awaited_ != 0 && writer_->syncing_since() == kNever;
+  if (is_awaited || writer_->bytes_since_sync() >= waiting_max() / kSyncParts) sync();
+  if (view_.now.mono >= flush_at_ || writer_->unflushed_bytes() >= kBatchBytes) writer_->flush(time_);
   flush_at_ = writer_->unflushed_bytes() == 0 ? kNever : std::min(flush_at_, view_.now.mono + kFlushWithin);
 }
 
@@ -252,28 +273,21 @@ void AppendLog::copy_some() {
   const size_t allowed =
       std::max<uint64_t>(goes_ahead ? own_bytes : 0, std::min<uint64_t>(owed_bytes_, kCopiedBytesAtStart));
   const bool lacked_slots = copier_->lacks_slots();
-  const size_t copied = allowed == 0 ? 0 : copier_->copy(allowed, mark_.number);
+  const size_t copied = allowed == 0 ? 0 : copier_->copy(allowed, marks_);
   owed_bytes_ -= std::min<uint64_t>(owed_bytes_, copied);
   const bool goes_on = goes_ahead && copied >= allowed;
   pace_.copied(now, goes_on && copier_->has_work());
   copy_at_ = goes_on ? now : std::max(pace_.next(now), now + BackgroundDisk::kPollInterval);
   // A learner has to wait for seconds anyway, so only a barrier is worth a sync of its own.
-  if (lacked_slots && !copier_->lacks_slots() && is_joining_) sync_for_barrier();
+  if (lacked_slots && !copier_->lacks_slots() && is_joining_) await_sync();
 }
 
-void AppendLog::sync_for_barrier() {
-  if (writer_->synced() < copier_->latest_first_end().position) {
-    sync();
-    awaited_ = writer_->position();
-  }
-}
+void AppendLog::await_sync() { awaited_ = writer_->position(); }
 
 void AppendLog::check_pass() {
-  counted_.base_bytes += copier_->take_first_bytes();
   if (!copier_->has_work()) owed_bytes_ = 0;
   if (pass_ && !pass_->ended_under && !(pass_->follows_gap ? copier_->lacks_slots() : copier_->is_in_pass())) {
-    pass_->ended_under = mark_.number;
-    counted_.base_bytes = writer_->position() - pass_->begins_at;
+    pass_->ended_under = marks_;
   }
   if (keeps_files_) return;
   if (pass_) {
@@ -282,10 +296,10 @@ void AppendLog::check_pass() {
     return pass_.reset();
   }
   const auto least = static_cast<uint64_t>(view_.settings.number(Setting::auto_aof_rewrite_min_size));
-  if (writer_->bytes_in_files() < std::max(least, 2 * counted_.base_bytes) || !copier_->may_begin_pass()) return;
+  if (writer_->bytes_in_files() < std::max(least, 2 * copier_->base_bytes()) || !copier_->may_begin_pass()) return;
   begin_file();
   copier_->begin_pass();
-  pass_ = Pass{writer_->file_number(), writer_->position(), false, std::nullopt};
+  pass_ = Pass{writer_->file_number(), false, std::nullopt};
   ++counted_.passes;
 }
 
@@ -306,6 +320,7 @@ AppendLog::Figures AppendLog::figures() const {
   figures.last_sync_took = writer_->last_sync_took();
   if (!is_writing()) return figures;
   figures.unsynced_bytes = writer_->unsynced_bytes();
+  figures.base_bytes = copier_->base_bytes();
   figures.is_in_pass = copier_->has_work();
   return figures;
 }

@@ -23,7 +23,7 @@ class AppendLog final : private ChainLog {
   // For INFO and metrics.
   struct Figures {
     uint64_t bytes = 0;           // in its files
-    uint64_t base_bytes = 0;      // the same at the end of the last pass, with the slots that have come since
+    uint64_t base_bytes = 0;      // of the latest copies of its slots
     uint64_t unsynced_bytes = 0;  // that wait for the disk
     uint64_t written_bytes = 0;   // since the start of the process, like the next two
     uint64_t passes = 0;
@@ -56,8 +56,9 @@ class AppendLog final : private ChainLog {
   // Whether the process should wait for the disk before it exits.
   [[nodiscard]] bool is_closing() const;
 
-  // Whether the log is switched on, and this node knows the time of keys.
-  [[nodiscard]] bool needs_marks() const { return has_begun_ && (is_writing() || is_wanted()); }
+  // Whether this node raises the cut number. Without a lease it does so only once more, for its last records, so that
+  // the logs of a cluster that stands still end at the same mark.
+  [[nodiscard]] bool needs_marks() const { return is_writing() && (view_.serving() || has_unmarked_records_); }
   [[nodiscard]] bool brakes() const { return brakes_; }  // as of work() [log-brakes]
   [[nodiscard]] const protocol::LogReport& report() const { return report_; }
   // Whether report() has a new state, so that a heartbeat should be sent at once.
@@ -71,20 +72,19 @@ class AppendLog final : private ChainLog {
   // The copies after which the earlier files are needless: those of a pass, or the first copies after a gap.
   struct Pass {
     uint64_t first_file = 0;
-    LogPosition begins_at = 0;
     bool follows_gap = false;
-    std::optional<protocol::Cut> ended_under;  // the last mark before its end
+    std::optional<uint64_t> ended_under;  // the number of marks before its end
   };
 
   void applied(const protocol::RecordHead& head, const RecordBody& body) override;
   void arrived(Slot slot) override { copier_->add(slot); }
   void dropped(Slot slot) override { copier_->remove(slot); }
-  [[nodiscard]] bool may_join(Slot slot) const override;
-  [[nodiscard]] bool has_settled(Slot slot) const override;
+  [[nodiscard]] bool may_join(Slot slot, bool is_served) const override;
 
   [[nodiscard]] bool is_wanted() const { return !is_closed_ && view_.settings.flag(Setting::appendonly); }
   [[nodiscard]] bool is_noted() const { return noted_.change == report_.change; }
-  [[nodiscard]] bool is_settled(protocol::Cut mark) const;
+  [[nodiscard]] bool is_settled(uint64_t marks) const;
+  [[nodiscard]] bool is_late() const;
   [[nodiscard]] uint64_t waiting_max() const;
   [[nodiscard]] bool has_room_for_copies() const;
   [[nodiscard]] bool is_complete() const;
@@ -98,7 +98,7 @@ class AppendLog final : private ChainLog {
   void give_up(std::string why);
   void write_out();
   void sync();
-  void sync_for_barrier();
+  void await_sync();
   void begin_file();
   void write_rules();
   void follow_slots();
@@ -122,13 +122,19 @@ class AppendLog final : private ChainLog {
   bool brakes_ = false;
   bool serves_slots_ = false;
   bool is_joining_ = false;  // a barrier waits for slots that were loaded, or that begin empty
-  Micros waits_until_ = 0;   // for the next open(), or for the disk after close()
+  bool is_learning_ = false;
+  Micros waits_until_ = 0;  // for the next open(), or for the disk after close()
 
   LogMark mark_;
+  protocol::Cut earlier_mark_ = 0;  // the number of the one before
+  uint64_t marks_ = 1;              // counts them
+  uint64_t checked_marks_ = 0;      // that were synced when is_complete() was last asked
+  bool has_unmarked_records_ = false;
+  Millis time_ = 0;    // of keys, as long as the node has had a lease; its slots may have gone on without it since
   std::string rules_;  // encoded
   Micros flush_at_ = kNever;
   size_t longest_record_bytes_ = 0;  // among those that may wait
-  LogPosition awaited_ = 0;          // chains wait until this is synced; 0: they do not
+  LogPosition awaited_ = 0;          // this node joins no chain until that is synced; 0: nothing is awaited
 
   std::optional<Pass> pass_;  // until it has settled
   CopyPace pace_;

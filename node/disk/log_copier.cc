@@ -18,6 +18,7 @@ void LogCopier::remove(Slot slot) {
   if (is_logged_[slot] || is_open_[slot]) append_item(writer_.items(), LogItemType::left, slot);
   if (is_due_[slot]) end_work_on(slot);
   is_logged_[slot] = false;
+  base_bytes_ -= std::exchange(copy_bytes_[slot], 0);
 }
 
 void LogCopier::end_work_on(Slot slot) {
@@ -39,11 +40,11 @@ void LogCopier::begin_pass() {
 
 void LogCopier::update_copy(Slot slot, std::string_view ops) {
   ops_.clear();
-  chains_.content().copy_ops(slot, open_.at(slot), ops, ops_);
+  chains_.content().copy_ops(slot, open_.at(slot).cursor, ops, ops_);
   if (!ops_.empty()) append_item(writer_.items(), LogItemType::copy_ops, slot, ops_);
 }
 
-size_t LogCopier::copy(size_t bytes_max, protocol::Cut mark) {
+size_t LogCopier::copy(size_t bytes_max, uint64_t marks) {
   constexpr size_t kBusySlotsMax = 64;  // that one call looks at
   const LogPosition begin = writer_.position();
   size_t busy_left = std::min(due_.size(), kBusySlotsMax);
@@ -52,7 +53,7 @@ size_t LogCopier::copy(size_t bytes_max, protocol::Cut mark) {
     if (is_due_[slot] && !chains_.content().may_copy(slot)) {
       due_.push_back(slot);
       --busy_left;
-    } else if (is_due_[slot] && !copy_piece(slot, mark)) {
+    } else if (is_due_[slot] && !copy_piece(slot, marks)) {
       continue;
     }
     if (has_work()) due_.pop_front();
@@ -61,22 +62,22 @@ size_t LogCopier::copy(size_t bytes_max, protocol::Cut mark) {
 }
 
 // Returns whether the copy has ended.
-bool LogCopier::copy_piece(Slot slot, protocol::Cut mark) {
+bool LogCopier::copy_piece(Slot slot, uint64_t marks) {
   const LogPosition begin = writer_.position();
   const auto [at, is_new] = open_.try_emplace(slot);
   is_open_[slot] = true;
   if (is_new) append_item(writer_.items(), LogItemType::copy_begin, slot);
   ops_.clear();
-  chains_.content().copy_out(slot, at->second, CopySource::kPartBytes, ops_);
+  chains_.content().copy_out(slot, at->second.cursor, CopySource::kPartBytes, ops_);
   if (!ops_.empty()) append_item(writer_.items(), LogItemType::copy_ops, slot, ops_);
-  const bool ends = at->second.at_end();
+  const bool ends = at->second.cursor.at_end();
   if (ends) append_item(writer_.items(), LogItemType::copy_end, slot, encode(chains_.summary(slot)));
-  const bool is_first = !is_logged_[slot];
-  if (is_first) first_bytes_ += writer_.position() - begin;
+  at->second.bytes += writer_.position() - begin;
   if (!ends) return false;
+  base_bytes_ += at->second.bytes - std::exchange(copy_bytes_[slot], at->second.bytes);
+  if (!is_logged_[slot]) first_ends_[slot] = {writer_.position(), marks};
   end_work_on(slot);
   is_logged_[slot] = true;
-  if (is_first) latest_first_end_ = first_ends_[slot] = {writer_.position(), mark};
   return true;
 }
 

@@ -21,22 +21,23 @@ class LogCopier {
   // Where a first copy has ended.
   struct End {
     LogPosition position = 0;
-    protocol::Cut mark = 0;  // the last one before it
+    uint64_t marks = 0;  // the number of marks before it
   };
 
-  LogCopier(Chains& chains, LogWriter& writer) : chains_(chains), writer_(writer), first_ends_(kSlotCount) {}
+  LogCopier(Chains& chains, LogWriter& writer)
+      : chains_(chains), writer_(writer), first_ends_(kSlotCount), copy_bytes_(kSlotCount) {}
 
   // The node has the whole slot. It gets a first copy, unless it is logged or about to be.
   void add(Slot slot);
   void remove(Slot slot);
-  void write_record(const protocol::RecordHead& head, const RecordBody& body) {
-    if (is_logged_[head.slot]) append_record_item(writer_.items(), head, body);
+  void write_record(const protocol::RecordHead& head, const RecordBody& body, uint64_t age) {
+    if (is_logged_[head.slot]) append_record_item(writer_.items(), head, body, age);
     if (is_open_[head.slot]) update_copy(head.slot, body.ops);
   }
   // REQUIRES: may_begin_pass().
   void begin_pass();
   // Copies about `bytes_max` bytes, or less when the remaining slots are busy. Returns how many.
-  size_t copy(size_t bytes_max, protocol::Cut mark);
+  size_t copy(size_t bytes_max, uint64_t marks);
 
   [[nodiscard]] bool has_work() const { return first_copies_left_ + pass_copies_left_ > 0; }
   [[nodiscard]] bool lacks_slots() const { return first_copies_left_ > 0; }
@@ -44,13 +45,17 @@ class LogCopier {
   [[nodiscard]] bool may_begin_pass() const { return open_.empty() && !is_in_pass(); }
   // Returns nullptr when the slot is not logged.
   [[nodiscard]] const End* first_end(Slot slot) const { return is_logged_[slot] ? &first_ends_[slot] : nullptr; }
-  [[nodiscard]] const End& latest_first_end() const { return latest_first_end_; }  // zeros for none
-  // The bytes of first copies since the last call.
-  [[nodiscard]] uint64_t take_first_bytes() { return std::exchange(first_bytes_, 0); }
+  // The size of the latest copies of all logged slots.
+  [[nodiscard]] uint64_t base_bytes() const { return base_bytes_; }
 
  private:
+  struct OpenCopy {
+    engine::CopyCursor cursor;
+    uint64_t bytes = 0;
+  };
+
   void update_copy(Slot slot, std::string_view ops);
-  [[nodiscard]] bool copy_piece(Slot slot, protocol::Cut mark);
+  [[nodiscard]] bool copy_piece(Slot slot, uint64_t marks);
   void end_work_on(Slot slot);
 
   Chains& chains_;
@@ -59,12 +64,12 @@ class LogCopier {
   std::bitset<kSlotCount> is_due_;   // it waits for a copy, or is being copied
   std::bitset<kSlotCount> is_open_;  // it is in open_
   std::deque<Slot> due_;             // may also have slots that are due no more
-  std::map<Slot, engine::CopyCursor> open_;
+  std::map<Slot, OpenCopy> open_;
   size_t first_copies_left_ = 0;
   size_t pass_copies_left_ = 0;
   std::vector<End> first_ends_;
-  End latest_first_end_;
-  uint64_t first_bytes_ = 0;
+  std::vector<uint64_t> copy_bytes_;  // of each slot's latest copy
+  uint64_t base_bytes_ = 0;
   std::string ops_;  // scratch memory
 };
 

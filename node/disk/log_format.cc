@@ -26,7 +26,7 @@ class RecordNumbers {
   [[nodiscard]] std::string_view bytes() const { return {bytes_.data(), size_}; }
 
  private:
-  std::array<char, 64> bytes_{};
+  std::array<char, 72> bytes_{};
   size_t size_ = 0;
 };
 
@@ -34,6 +34,7 @@ void read_record_item(ByteReader& reader, LogItem& item) {
   protocol::RecordHead& head = item.head;
   head.sequence = reader.varint();
   head.time = static_cast<Millis>(reader.varint());
+  item.age = reader.varint();
   head.number = reader.varint();
   head.sender = 0;
   if (head.number != 0) {
@@ -60,12 +61,13 @@ std::optional<LogFileName> LogFileName::parse(std::string_view name) {
   return parsed;
 }
 
-void append_record_item(std::string& out, const protocol::RecordHead& head, const RecordBody& body) {
+void append_record_item(std::string& out, const protocol::RecordHead& head, const RecordBody& body, uint64_t age) {
   RecordNumbers numbers;
   numbers.fixed(LogItemType::record);
   numbers.fixed(head.slot);
   numbers.varint(head.sequence);
   numbers.varint(static_cast<uint64_t>(head.time));
+  numbers.varint(age);
   numbers.varint(head.number);
   if (head.number != 0) {
     numbers.fixed(head.sender);

@@ -7,9 +7,10 @@
 //
 // An item is its type (u8), a slot (u16; 0 where it has none), and:
 //
-//   1 record      varints: sequence, time, number. With a number: the sender (u64), the varint number - answered_below,
-//                 the earlier answers and the reply. Then the ops (engine/ops.h).
-//   2 mark        the cut number (u64), and the time of keys (i64) at which it was reached
+//   1 record      varints: sequence, time, age, number. The age is the number of the last mark minus the cut number
+//                 under which the head made the record. With a number follow the sender (u64), the varint
+//                 number - answered_below, the earlier answers and the reply. Then come the ops (engine/ops.h).
+//   2 mark        a LogMark
 //   3 copy_begin  nothing
 //   4 copy_ops    ops that belong to the copy of the slot that began last
 //   5 copy_end    a protocol::SlotSummary, as a string
@@ -73,21 +74,29 @@ enum class LogItemType : uint8_t {
 
 struct LogMark {
   protocol::Cut number = 0;
-  Millis time = 0;
-  void fields(auto& a) { a(number, time); }
+  Millis time = 0;  // of keys, when the number was reached
+  // The node is a learner, so chains may have committed records that have not reached it yet [one-cut].
+  bool is_learning = false;
+  void fields(auto& a) { a(number, time, is_learning); }
 };
 
 // An item as it is read. Only the fields of its type are set. Lifetime of the views: that of the batch.
 struct LogItem {
   LogItemType type = LogItemType::record;
   protocol::RecordHead head;  // every type sets its slot
+  uint64_t age = 0;
   std::vector<protocol::EarlierAnswer> earlier;
   std::string_view reply;
   std::string_view bytes;  // the ops, the summary or the rules
   LogMark mark;
 };
 
-void append_record_item(std::string& out, const protocol::RecordHead& head, const RecordBody& body);
+// By how much the record's cut number is below this one. Records have only the low bits of theirs.
+[[nodiscard]] inline uint64_t age_of(const protocol::RecordHead& head, protocol::Cut number) {
+  return head.cut == 0 ? number : static_cast<uint32_t>(static_cast<uint32_t>(number) - head.cut);
+}
+
+void append_record_item(std::string& out, const protocol::RecordHead& head, const RecordBody& body, uint64_t age);
 // Appends an item of any other type. `fields` are those that the table above lists.
 template <class... Fields>
 void append_item(std::string& out, LogItemType type, Slot slot, const Fields&... fields) {

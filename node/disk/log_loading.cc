@@ -24,12 +24,13 @@ LogLoading::LogLoading(const NodeView& view, Store& store, DiskFiber& fiber, con
       fiber_(fiber),
       survey_(survey),
       wanted_(std::move(wanted)),
+      cut_(survey.cut_for(cut)),
       slots_(kSlotCount),
       activity_(concat("a record of the append-only log; to load its slot up to it, start this node with "
                        "--appendonly-stop-at ",
                        place_text(survey.report().writer, 0))) {
   for (const Wanted& one : wanted_) {
-    const std::optional<LogSurvey::Span> span = survey_.span_of(one.slot, cut);
+    const std::optional<LogSurvey::Span> span = survey_.span_of(one.slot, cut_);
     if (!span) {
       fail(one.slot, "the log does not have it");
       continue;
@@ -48,7 +49,7 @@ LogLoading::~LogLoading() {
 
 void LogLoading::run(const std::function<void(Slot)>& loaded) {
   const LogPosition end = read_log(fiber_, survey_.files_from(begins_at_), *this);
-  const std::string rules = encode(view_.table.message().rules);
+  const bool has_same_rules = survey_.has_rules_from(cut_, encode(view_.table.message().rules));
   for (const Wanted& one : wanted_) {
     const Progress& progress = slots_[one.slot];
     if (progress.span.stops_at == 0) continue;
@@ -56,7 +57,7 @@ void LogLoading::run(const std::function<void(Slot)>& loaded) {
       fail(one.slot, "the log has become shorter");
       continue;
     }
-    if (!survey_.has_rules_from(progress.span.stops_at, rules)) drop_misplaced_keys(one.slot);
+    if (!has_same_rules) drop_misplaced_keys(one.slot);
     finish(one);
     loaded(one.slot);
     fiber_.pacer().pace(cost_of());
@@ -65,6 +66,7 @@ void LogLoading::run(const std::function<void(Slot)>& loaded) {
 
 // Records that came during the copy count only as a part of it.
 bool LogLoading::on_item(const LogItem& item, LogPosition position, Millis /*time*/) {
+  if (item.type == LogItemType::mark) mark_ = item.mark.number;
   Progress& progress = slots_[item.head.slot];
   const LogSurvey::Span& span = progress.span;
   const bool is_of_copy =
@@ -72,6 +74,10 @@ bool LogLoading::on_item(const LogItem& item, LogPosition position, Millis /*tim
   const bool counts = is_of_copy ? position >= span.copy_begins_at && position <= span.copy_ends_at
                                  : item.type == LogItemType::record && position > span.copy_ends_at;
   if (!counts || position >= span.stops_at) return position < stops_at_;
+  if (!is_of_copy && mark_ - std::min(mark_, item.age) >= cut_) {
+    progress.span.stops_at = position;  // [one-cut]
+    return true;
+  }
   set_position(activity_, position);
   if (const Status applied = apply(item, progress); !applied.ok())
     fail(item.head.slot, concat(applied.message(), ", in ", activity_));

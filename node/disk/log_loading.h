@@ -51,6 +51,8 @@ class LogLoading final : private LogVisitor {
   DiskFiber& fiber_;
   const LogSurvey& survey_;
   const std::vector<Wanted> wanted_;
+  const protocol::Cut cut_;
+  protocol::Cut mark_ = 0;  // the last one that was read
   std::vector<Progress> slots_;
   LogPosition begins_at_ = UINT64_MAX;
   LogPosition stops_at_ = 0;

@@ -13,6 +13,7 @@ LogSurvey::LogSurvey(DiskFiber& fiber, std::vector<LogFileName> files, std::vect
     : files_(std::move(files)), stop_at_(std::move(stop_at)), slots_(kSlotCount) {
   report_.writer = files_.front().writer;
   report_.length = read_log(fiber, files_, *this);
+  list_marks();
   list_slots();
 }
 
@@ -34,10 +35,9 @@ bool LogSurvey::on_item(const LogItem& item, LogPosition position, Millis time) 
     history.copies.push_back(copy);
   } else if (item.type == LogItemType::left) {
     end_history(history, position);
-  } else if (item.type == LogItemType::mark && item.mark.number > report_.last_mark) {
-    report_.last_mark = item.mark.number;
-    report_.marked_at = item.mark.time == 0 ? time : item.mark.time;
-    marks_.emplace_back(item.mark.number, position);
+  } else if (item.type == LogItemType::mark && (marks_.empty() || item.mark.number > marks_.back().first.number)) {
+    marks_.emplace_back(item.mark, position);
+    if (item.mark.time == 0) marks_.back().first.time = time;
     if (marks_.size() > kKeptMarksMax) marks_.pop_front();
   } else if (item.type == LogItemType::rules && item.bytes != rules_) {
     rules_ = item.bytes;
@@ -57,6 +57,26 @@ void LogSurvey::end_history(History& history, LogPosition position) const {
   if (history.ends_at != kNowhere) return;
   history.ends_at = position;
   history.until = report_.ends_at;
+}
+
+// A learner's log may lack records that were committed just before its last mark, so that mark does not count.
+void LogSurvey::list_marks() {
+  if (marks_.empty()) return;
+  const bool is_learning = marks_.size() > 1 && marks_.back().first.is_learning && !report_.is_closed;
+  const LogMark& last = marks_[marks_.size() - (is_learning ? 2 : 1)].first;
+  report_.last_mark = last.number;
+  report_.marked_at = last.time;
+  if (marks_.size() > protocol::kCutWindow)
+    report_.lowest_cut = marks_[marks_.size() - 1 - protocol::kCutWindow].first.number;
+  if (!is_learning) return;
+  highest_cut_ = last.number;
+  report_.ends_at = last.time;
+}
+
+// The position of the first mark that is not below the cut; the end of the log for none.
+LogPosition LogSurvey::position_of(protocol::Cut cut) const {
+  const auto mark = std::ranges::lower_bound(marks_, cut, {}, [](const auto& one) { return one.first.number; });
+  return mark == marks_.end() ? report_.length : mark->second;
 }
 
 void LogSurvey::list_slots() {
@@ -79,16 +99,16 @@ void LogSurvey::withdraw(std::span<const Slot> slots, std::string why) {
 std::optional<LogSurvey::Span> LogSurvey::span_of(Slot slot, protocol::Cut cut) const {
   const History& history = slots_[slot];
   if (history.copies.empty()) return std::nullopt;
-  const auto mark = std::ranges::lower_bound(marks_, cut, {}, [](const auto& one) { return one.first; });
-  LogPosition stops_at = std::min(history.ends_at, mark == marks_.end() ? report_.length : mark->second);
+  const LogPosition cut_at = position_of(cut);
+  LogPosition stops_at = std::min(history.ends_at, report_.length);
   Copy chosen = history.copies.front();
   for (const Copy& copy : history.copies) {
-    if (copy.ends_at < stops_at) chosen = copy;
+    if (copy.ends_at < cut_at) chosen = copy;
   }
   for (const LogPosition refused : history.refused) {
     if (refused > chosen.ends_at) stops_at = std::min(stops_at, refused);
   }
-  return Span{chosen.begins_at, chosen.ends_at, std::max(stops_at, chosen.ends_at + 1)};
+  return Span{chosen.begins_at, chosen.ends_at, stops_at};
 }
 
 std::span<const LogFileName> LogSurvey::files_from(LogPosition position) const {

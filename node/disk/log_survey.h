@@ -12,7 +12,8 @@ namespace chainring::node {
 
 class LogSurvey final : private LogVisitor {
  public:
-  // The items of one slot that a loader applies: those of a copy, and then the records before `stops_at`.
+  // The items of one slot that a loader applies: those of a copy, and then the records before `stops_at`, as far as
+  // they were made before the cut.
   struct Span {
     LogPosition copy_begins_at = 0;
     LogPosition copy_ends_at = 0;  // the position of its last item
@@ -27,13 +28,15 @@ class LogSurvey final : private LogVisitor {
   // These slots could not be loaded, so the log is not offered for them any more.
   void withdraw(std::span<const Slot> slots, std::string why);
 
+  // The cut up to which this log is loaded when the leader asks for that one.
+  [[nodiscard]] protocol::Cut cut_for(protocol::Cut asked) const { return std::min(asked, highest_cut_); }
   // Returns nothing when the log lacks the slot.
   [[nodiscard]] std::optional<Span> span_of(Slot slot, protocol::Cut cut) const;
   // The files that have the items from this position on.
   [[nodiscard]] std::span<const LogFileName> files_from(LogPosition position) const;
-  // Whether these encoded placement rules were in force from this position to the end of the log.
-  [[nodiscard]] bool has_rules_from(LogPosition position, std::string_view rules) const {
-    return rules_ == rules && rules_since_ < position;
+  // Whether these encoded placement rules were in force from the cut to the end of the log.
+  [[nodiscard]] bool has_rules_from(protocol::Cut cut, std::string_view rules) const {
+    return rules_ == rules && rules_since_ < position_of(cut);
   }
 
  private:
@@ -56,13 +59,16 @@ class LogSurvey final : private LogVisitor {
   bool on_item(const LogItem& item, LogPosition position, Millis time) override;
   void on_gap(LogPosition position, std::string_view damage) override;
   void end_history(History& history, LogPosition position) const;
+  [[nodiscard]] LogPosition position_of(protocol::Cut cut) const;
+  void list_marks();
   void list_slots();
 
   std::vector<LogFileName> files_;
   std::vector<LogPosition> stop_at_;
   std::vector<LogFileHead> heads_;
   std::vector<History> slots_;
-  std::deque<std::pair<protocol::Cut, LogPosition>> marks_;  // the last ones
+  std::deque<std::pair<LogMark, LogPosition>> marks_;  // the last ones
+  protocol::Cut highest_cut_ = protocol::kNoCut;
   std::string rules_;
   LogPosition rules_since_ = 0;
   protocol::SurveyedLog report_;

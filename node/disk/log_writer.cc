@@ -44,6 +44,7 @@ void LogWriter::open(uint64_t room, Micros now) {
   ASSERT(stream_ == nullptr && is_idle(), "the jobs of the last stream must not report into this one");
   stream_ = std::make_shared<Stream>();
   status_ = {};
+  synced_marks_ = 0;
   opened_at_ = syncing_ = ++flushed_;  // the gap
   batch_.assign(kBatchHeadBytes, '\0');
   create_file(room, now);
@@ -99,11 +100,11 @@ void LogWriter::flush(Millis time) {
   batch_.assign(kBatchHeadBytes, '\0');
 }
 
-void LogWriter::sync(Millis time, protocol::Cut mark, Micros now) {
+void LogWriter::sync(Millis time, uint64_t marks, Micros now) {
   flush(time);
   if (std::exchange(syncing_, flushed_) == flushed_) return;
   Submitted& submitted = submit([](Disk&, Stream& stream) { return stream.sync(); });
-  submitted = {submitted.job, now, flushed_, mark};
+  submitted = {submitted.job, now, flushed_, marks};
 }
 
 void LogWriter::remove_files(uint64_t first, uint64_t last) {
@@ -122,7 +123,7 @@ void LogWriter::collect(Micros now) {
     status_ = done.job->status;
     if (!status_.ok() || done.syncs_to == 0) continue;
     synced_ = done.syncs_to;
-    synced_mark_ = done.mark;
+    synced_marks_ = done.marks;
     last_sync_took_ = now - done.at;
   }
   if (removal_ && removal_->done) removal_.reset();

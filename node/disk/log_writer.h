@@ -26,8 +26,8 @@ class LogWriter {
   // The next four REQUIRE that it is open. `time` is the time of keys.
   [[nodiscard]] std::string& items() { return batch_; }  // for appending items
   void flush(Millis time);
-  void sync(Millis time, protocol::Cut mark, Micros now);  // `mark` is the last one among the items
-  void begin_file(Micros now);                             // REQUIRES: sync() was the last call
+  void sync(Millis time, uint64_t marks, Micros now);  // `marks` counts the marks so far
+  void begin_file(Micros now);                         // REQUIRES: sync() was the last call
 
   // Removes the files with these numbers, one at a time. REQUIRES: none of them is being written.
   void remove_files(uint64_t first, uint64_t last);
@@ -39,7 +39,7 @@ class LogWriter {
   [[nodiscard]] uint64_t bytes_since_sync() const { return position() - syncing_; }  // since the last call of sync()
   [[nodiscard]] uint64_t unsynced_bytes() const { return position() - std::max(synced_, opened_at_); }
   [[nodiscard]] LogPosition synced() const { return synced_; }
-  [[nodiscard]] protocol::Cut synced_mark() const { return synced_mark_; }
+  [[nodiscard]] uint64_t synced_marks() const { return synced_marks_; }  // 0 before the first sync since open()
   // When the oldest sync that has not ended was asked for; kNever for none.
   [[nodiscard]] Micros syncing_since() const;
   [[nodiscard]] Micros last_sync_took() const { return last_sync_took_; }  // as seen by collect()
@@ -59,7 +59,7 @@ class LogWriter {
     std::shared_ptr<const BackgroundDisk::Job> job;
     Micros at = kNever;  // kNever: it does not sync
     LogPosition syncs_to = 0;
-    protocol::Cut mark = 0;
+    uint64_t marks = 0;
   };
   struct File {
     uint64_t number = 0;
@@ -81,7 +81,7 @@ class LogWriter {
   LogPosition flushed_ = 0;
   LogPosition syncing_ = 0;
   LogPosition synced_ = 0;
-  protocol::Cut synced_mark_ = 0;
+  uint64_t synced_marks_ = 0;
   Micros last_sync_took_ = 0;
 
   std::deque<File> files_;

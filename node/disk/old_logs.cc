@@ -65,6 +65,7 @@ void OldLogs::advance() {
   log_.error(concat("the append-only logs of earlier processes are not used: ", stuck.message()));
   cancel();
   surveys_.clear();
+  trouble_ = stuck.message();
   has_surveyed_ = has_removed_ = report_due_ = true;
 }
 
@@ -92,7 +93,10 @@ void OldLogs::begin(Task task, void (OldLogs::*run)()) {
 OldLogs::Logs OldLogs::list_logs() {
   const Result<std::set<std::string>> present = fiber_.list();
   Logs logs;
-  if (!present) return logs;
+  if (!present) {
+    trouble_ = present.status().message();
+    return logs;
+  }
   for (const std::string& name : *present) {
     const std::optional<LogFileName> file = LogFileName::parse(name);
     if (!file || file->text() != name || file->writer == view_.identity.incarnation) continue;
@@ -194,6 +198,7 @@ void OldLogs::add_to(protocol::OldLogsReport& report) const {
   if (!is_wanted_ || !has_surveyed_) return;
   report.has_surveyed = true;
   for (const auto& [writer, survey] : surveys_) report.surveyed.push_back(survey.report());
+  if (!trouble_.empty()) report.surveyed.push_back({.trouble = trouble_});
   report.loaded_for = loaded_for_;
 }
 

@@ -69,6 +69,7 @@ class OldLogs {
   bool has_surveyed_ = false;
   bool has_removed_ = false;
   std::map<Incarnation, LogSurvey> surveys_;
+  std::string trouble_;       // why the logs could not be read at all
   protocol::LogStart start_;  // that is being loaded, or was loaded last
   TableVersion loaded_for_ = 0;
   std::map<Slot, protocol::LogSource> loaded_;  // while they are sealed

@@ -23,7 +23,8 @@ enum class RecordKind : uint8_t {
 struct RecordHead {
   Slot slot = 0;
   RecordKind kind = RecordKind::ops;
-  Epoch epoch = 0;  // of the chain that carries the record; in levelling, the promised epoch
+  uint32_t cut = 0;  // the low bits of the head's cut number when it made the record [one-cut]
+  Epoch epoch = 0;   // of the chain that carries the record; in levelling, the promised epoch
   Sequence sequence = 0;
   Incarnation sender = 0;  // incarnation of the router whose write it was; 0 for none (expiry)
   uint64_t number = 0;
@@ -31,7 +32,7 @@ struct RecordHead {
   // Request::id of the write at the head. The tail answers it, unless this is 0 [tail-answers].
   uint64_t request = 0;
   Millis time = 0;  // wall time of the execution; within a slot it never goes back [head-expires]
-  void fields(auto& a) { a(slot, kind, epoch, sequence, sender, number, answered_below, request, time); }
+  void fields(auto& a) { a(slot, kind, cut, epoch, sequence, sender, number, answered_below, request, time); }
 };
 // The answer to an earlier write of the same sender that changed nothing and so had no record of its own.
 struct EarlierAnswer {

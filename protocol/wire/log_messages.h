@@ -17,8 +17,8 @@ namespace chainring::protocol {
 // The number of a mark in the logs. It rises about once a second [one-cut].
 using Cut = uint64_t;
 inline constexpr Cut kNoCut = UINT64_MAX;  // a log is read to its end
-// A cut is at most this far below the last mark of any log that is read.
-inline constexpr Cut kCutWindow = 4;
+// A cut is at most this many marks before the last mark of any log that is read.
+inline constexpr uint64_t kCutWindow = 4;
 
 // The sender has this cut number, or a higher one, for all that follows on the link.
 struct CutNumber {
@@ -59,14 +59,15 @@ struct LoggedRun {
 // What a node has found in the log of an earlier process with its name.
 struct SurveyedLog {
   Incarnation writer = 0;
-  uint64_t length = 0;  // as LogReport::synced
-  Cut last_mark = 0;
+  uint64_t length = 0;                // as LogReport::synced
+  Cut last_mark = 0;                  // the highest cut for which it has all records
   Millis marked_at = 0;               // the time of keys of that mark
   Millis ends_at = 0;                 // the time of keys of its last entry
   bool is_closed = false;             // its writer applied no record after its end
   std::vector<LoggedRun> slots = {};  // ascending
   std::string trouble = {};           // where it is damaged, or why a slot could not be loaded from it
-  void fields(auto& a) { a(writer, length, last_mark, marked_at, ends_at, is_closed, slots, trouble); }
+  Cut lowest_cut = 0;                 // see kCutWindow
+  void fields(auto& a) { a(writer, length, last_mark, marked_at, ends_at, is_closed, slots, trouble, lowest_cut); }
   friend bool operator==(const SurveyedLog&, const SurveyedLog&) = default;
 
   // Returns nullptr when the log does not have the slot.
@@ -94,10 +95,16 @@ struct LogSource {
   Epoch epoch = 0;              // of their seal
   MemberId reader = kNoMember;  // it has the log in its directory, and becomes their first chain
   Incarnation writer = 0;
-  Cut cut = kNoCut;        // the log is read up to this mark
-  bool keeps_cut = false;  // other slots are served with this cut already [logs-together]
-  void fields(auto& a) { a(first, last, epoch, reader, writer, cut, keeps_cut); }
+  Cut cut = kNoCut;  // only records that were made under lower numbers are loaded
+  void fields(auto& a) { a(first, last, epoch, reader, writer, cut); }
   friend bool operator==(const LogSource&, const LogSource&) = default;
+};
+
+// The slots of this seal keep their cut, because other slots may be served with it already [logs-together].
+struct KeptCut {
+  Epoch epoch = 0;
+  Cut cut = kNoCut;
+  void fields(auto& a) { a(epoch, cut); }
 };
 
 // The leader's latest choice of logs.
@@ -108,7 +115,8 @@ struct LogStart {
   bool is_doubtful = false;             // a chosen log is shorter than its last note [log-lengths]
   bool is_older = false;                // a chosen log counts only because an operator has said so [serve-older]
   std::vector<LogSource> sources = {};  // ascending
-  void fields(auto& a) { a(id, moment, ends_at, is_doubtful, is_older, sources); }
+  std::vector<KeptCut> kept_cuts = {};
+  void fields(auto& a) { a(id, moment, ends_at, is_doubtful, is_older, sources, kept_cuts); }
 };
 
 // Returns the state `off` for a member that is not listed.

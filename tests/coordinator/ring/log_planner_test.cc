@@ -30,7 +30,7 @@ struct PowerCut : RingFixture {
   static SurveyedLog log_of(MemberId id, protocol::Cut mark) {
     const auto time = static_cast<Millis>(mark) * kMillisPerSecond;
     const protocol::LoggedRun run = id <= 2 ? protocol::LoggedRun{0, 9} : protocol::LoggedRun{10, kLast};
-    return {100 + Incarnation{id}, 1000, mark, time, time + 500, false, {run}};
+    return {100 + Incarnation{id}, 1000, mark, time, time + 500, false, {run}, "", mark - protocol::kCutWindow};
   }
   // The next process with the member's name has found these logs.
   MemberId restart(MemberId id, std::vector<SurveyedLog> logs) {

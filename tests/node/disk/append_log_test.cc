@@ -102,16 +102,10 @@ TEST_CASE("AppendLog: a node joins a chain only when the slots are synced and it
 TEST_CASE("AppendLog: a learner waits until its copy has settled", "[logged-before-joining]") {
   testing::SimDisk disk;
   LogRig rig(disk);
-  rig.range().goal = {rig.view.self};
-  rig.apply_map();
-  rig.run_until(LogState::counts);
-  Chains& chains = rig.store.chains();
-  REQUIRE(chains.on_frame(LogRig::kPeer, protocol::FrameType::copy_part, encode(protocol::CopyPart{0, 1, 1})).ok());
-  REQUIRE(
-      chains.on_frame(LogRig::kPeer, protocol::FrameType::copy_end, encode(protocol::CopyEnd{0, 1, 1, 1, {}})).ok());
+  rig.learn_first_slot();
   const protocol::Cut copied_under = rig.view.cut.number();
-  CHECK(chains.learner().learned().settling.size() == 1);
-  rig.run_until([&] { return !chains.learner().learned().runs.empty(); });
+  CHECK(rig.store.chains().learner().learned().settling.size() == 1);
+  rig.run_until([&] { return rig.has_learned(); });
   CHECK(rig.view.cut.number() > copied_under + protocol::kCutWindow);
 }
 
@@ -189,6 +183,22 @@ TEST_CASE("AppendLog: is switched off only when that is noted, and on without ho
   rig.run_until(LogState::starting);
   rig.run_until(LogState::counts);
   CHECK(digests_after_power_cut(disk) == rig.digests());
+}
+
+TEST_CASE("AppendLog: without a lease it writes one more mark, and its time stands still", "[one-cut]") {
+  testing::SimDisk disk;
+  LogRig rig(disk);
+  rig.serve();
+  rig.write({"SET", LogRig::key(0), "1"});
+  const protocol::Cut before = rig.view.cut.number();
+  const Millis ended_at = rig.view.key_time();
+  rig.view.lease.give_up();
+  rig.pass(10 * kSecond);
+  disk.crash_keeping(0);
+  LogRig next(disk, 2);
+  const protocol::SurveyedLog found = next.survey().at(0);
+  CHECK(found.last_mark == before + 1);
+  CHECK(found.ends_at == ended_at);
 }
 
 TEST_CASE("CutClock: rises once a second when the time of keys goes back, and follows higher numbers", "[one-cut]") {

@@ -21,7 +21,9 @@ class LogRig {
     view.now = {kSecond, 1'700'000'000'000 + Millis{id} * 1'000'000};
     view.lease.grant({id, 0, kNever / 2, view.now.wall, 1}, view.now);
     set(Setting::appendonly, "yes");
-    map = {.cluster_id = kCluster, .generation = 1, .hash_seed = kHashSeed, .copies = 1};
+    map.cluster_id = kCluster;
+    map.hash_seed = kHashSeed;
+    map.generation = map.copies = 1;
     for (MemberId member = 1; member <= id; ++member) {
       const auto state = member == id ? protocol::MemberState::up : protocol::MemberState::gone;
       map.members.push_back({member, "n1", member, "127.0.0.1", 7401, "", "", 100, state});
@@ -62,6 +64,17 @@ class LogRig {
     const std::vector<protocol::Stopped> said = store.chains().membership().stopped();
     return !said.empty() && said[0].runs[0].applied.size() == kLastSlot + 1u;
   }
+
+  // The peer sends an empty copy of slot 0.
+  void learn_first_slot() {
+    range().goal = {view.self};
+    apply_map();
+    run_until(protocol::LogState::counts);
+    REQUIRE(store.chains().on_frame(kPeer, protocol::FrameType::copy_part, encode(protocol::CopyPart{0, 1, 1})).ok());
+    REQUIRE(
+        store.chains().on_frame(kPeer, protocol::FrameType::copy_end, encode(protocol::CopyEnd{0, 1, 1, 1, {}})).ok());
+  }
+  [[nodiscard]] bool has_learned() const { return !store.chains().learner().learned().runs.empty(); }
 
   // One turn, 10 ms after the last one.
   void turn() {

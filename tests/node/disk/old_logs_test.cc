@@ -54,6 +54,32 @@ TEST_CASE("OldLogs: reads up to the cut, and loads again for another cut", "[one
   }
 }
 
+TEST_CASE("OldLogs: a record that reaches a learner late still belongs before the cut", "[one-cut]") {
+  testing::SimDisk disk;
+  LogRig learner(disk);
+  learner.learn_first_slot();
+  learner.run_until([&] { return learner.has_learned(); });
+  const protocol::Cut made_under = learner.view.cut.number();
+  const int marks_late = GENERATE(1, 2);
+  learner.run_until([&] { return learner.view.cut.number() == made_under + marks_late; });
+  learner.pass(100 * kMicrosPerMilli);
+  const std::string ops = set_op(LogRig::key(0), "vote");
+  protocol::Record late = record(0, 1, LogRig::key(0), ops);
+  late.cut = static_cast<uint32_t>(made_under);
+  REQUIRE(learner.store.chains()
+              .on_frame(LogRig::kPeer, protocol::FrameType::records, encode(protocol::Records{{late}}))
+              .ok());
+  CHECK(learner.has_learned() == (marks_late == 1));
+  learner.run_until([&] { return learner.has_learned(); });
+  disk.crash_keeping(0);
+
+  LogRig next(disk, 2);
+  const protocol::Cut cut = next.survey().at(0).last_mark;
+  CHECK(cut == made_under + marks_late - 1);
+  next.load(cut);
+  CHECK(next.store.chains().applied(0) == (cut > made_under ? 1 : 0));
+}
+
 TEST_CASE("OldLogs: a write that was cut off ends the log, wherever that happens", "[log-loading]") {
   CountedLog f;
   const std::string whole = f.disk.contents(f.file());
@@ -178,16 +204,16 @@ TEST_CASE("OldLogs: stay until all chains are whole again and have logs", "[old-
 
 TEST_CASE("log_format: the bytes of the items are those of released programs", "[log-format]") {
   std::string items;
-  RecordBody body{.earlier = {{6, "e"}}, .reply = "r", .ops = "o"};
+  const RecordBody body{{}, {}, {{6, "e"}}, "r", "o"};
   append_record_item(items, {.slot = 0x102, .sequence = 3, .sender = 4, .number = 7, .answered_below = 5, .time = 300},
-                     body);
-  append_record_item(items, {.slot = 1, .sequence = 4, .time = 1}, body);
-  append_item(items, LogItemType::mark, 0, LogMark{8, 9});
+                     body, 2);
+  append_record_item(items, {.slot = 1, .sequence = 4, .time = 1}, body, 0);
+  append_item(items, LogItemType::mark, 0, LogMark{8, 9, true});
   using namespace std::string_view_literals;
   CHECK(items ==
-        "\1\2\1\3\xac\2\7\4\0\0\0\0\0\0\0\2\1\6\0\0\0\0\0\0\0\1e\1r\1o"
-        "\1\1\0\4\1\0\1o"
-        "\2\0\0\10\0\0\0\0\0\0\0\11\0\0\0\0\0\0\0"sv);
+        "\1\2\1\3\xac\2\2\7\4\0\0\0\0\0\0\0\2\1\6\0\0\0\0\0\0\0\1e\1r\1o"
+        "\1\1\0\4\1\0\0\1o"
+        "\2\0\0\10\0\0\0\0\0\0\0\11\0\0\0\0\0\0\0\1"sv);
   const LogFileName name{"a-log", 0xc, 0xd, 12};
   CHECK(name.text() == "a-log-log-000000000000000c-000000000000000d-12.aof");
   CHECK(LogFileName::parse(name.text()) == name);
