@@ -9,7 +9,8 @@ add_library(cluster_world STATIC
   clients/node_client.cc clients/operator.cc clients/queue_client.cc clients/recovery_operator.cc
   clients/expiry_client.cc clients/router_client.cc clients/spanning_client.cc clients/waiting_client.cc)
 chainring_compile_together(cluster_world SOURCES cluster.cc hosts.cc invariants.cc lock_invariants.cc world.cc
-  faults/fault_injector.cc faults/last_words.cc faults/parent.cc faults/recovery_duties.cc faults/restarts.cc)
+  faults/fault_injector.cc faults/last_words.cc faults/parent.cc faults/recovery_duties.cc faults/restarts.cc
+  power/ledger.cc power/ledger_client.cc power/load_checker.cc power/power_cuts.cc)
 target_link_libraries(cluster_world PUBLIC histories chainring_node chainring_router chainring_coordinator
   raft_simulation sim_disk)
 add_executable(cluster_sim cluster_sim.cc)
@@ -38,6 +39,9 @@ set_tests_properties("cluster simulation: calm" "cluster simulation: failure" "c
   PROPERTIES TIMEOUT 600 COST 30)
 chainring_test_needs("cluster simulation: calm" "cluster simulation: failure" "cluster simulation: restart"
   TARGETS cluster_sim)
+add_test(NAME "cluster simulation: power" COMMAND cluster_sim --seeds 8 --power)
+set_tests_properties("cluster simulation: power" PROPERTIES TIMEOUT 600 COST 30)
+chainring_test_needs("cluster simulation: power" TARGETS cluster_sim)
 add_test(NAME "cluster simulation: a few seeds" COMMAND cluster_sim --seeds 6 --first 201)
 set_tests_properties("cluster simulation: a few seeds" PROPERTIES TIMEOUT 600 COST 10)
 chainring_test_needs("cluster simulation: a few seeds" TARGETS cluster_sim QUICK)

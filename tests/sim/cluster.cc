@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "tests/sim/clients/expiry_client.h"
 #include "tests/sim/clients/waiting_client.h"
+#include "tests/sim/power/power_cuts.h"
 
 namespace chainring::sim {
 namespace {
@@ -39,7 +40,7 @@ bool is_pair(const std::string& key) {
 }
 
 // Mostly the smallest cluster that survives the loss of a node and a coordinator.
-Shape draw_shape(Random& random, Scenario scenario) {
+Shape draw_shape(Random& random, const ClusterPlan& plan) {
   Shape shape;
   if (random.percent(25)) shape.nodes = 3 + random.below(3);
   if (random.percent(10)) shape.coordinators = 5;
@@ -61,10 +62,12 @@ Shape draw_shape(Random& random, Scenario scenario) {
         shape.waiting_clients = 0;
   }
   if (random.percent(30) && shape.long_per_mille == 0 && !shape.slow_commands) shape.piece_bytes = 6;
-  if (scenario == Scenario::restart) {
+  if (plan.scenario == Scenario::restart) {
     shape.saves = true;
     shape.slow_commands = false;
   }
+  if (plan.logs) shape.saves = shape.logs = true;
+  if (plan.scenario == Scenario::power) PowerCuts::adapt(shape, plan.nodes, random);
   return shape;
 }
 
@@ -73,7 +76,7 @@ Shape draw_shape(Random& random, Scenario scenario) {
 Cluster::Cluster(const ClusterPlan& plan)
     : plan_(plan),
       world_(plan.seed, plan.verbose),
-      hosts_(world_, draw_shape(world_.random(), plan.scenario), notebook_, world_time_),
+      hosts_(world_, draw_shape(world_.random(), plan), notebook_, world_time_),
       invariants_(world_, hosts_, slots_in_use()),
       duties_(hosts_, invariants_, notebook_, world_time_),
       fault_injector_(world_, hosts_),
@@ -87,6 +90,7 @@ Cluster::Cluster(const ClusterPlan& plan)
     if (hosts_.is_node(host)) fault_injector_.note_turn(host);
     invariants_.after_turn(host);
     if (!invariants_.violation().empty()) violate(invariants_.violation());
+    if (hosts_.is_node(host) && hosts_.shape().logs) violate(loads_.after_turn(host));
     violate(lock_invariants_.after_turn(host));
     if (hosts_.is_coordinator(host)) duties_.check_begun_slots();
   };
@@ -99,7 +103,7 @@ Cluster::Cluster(const ClusterPlan& plan)
   };
   world_.on_end = [this](HostId host) {
     const Status outcome = world_.process(host)->outcome();
-    if (plan_.scenario == Scenario::restart &&
+    if ((plan_.scenario == Scenario::restart || plan_.scenario == Scenario::power) &&
         (outcome.ok() || outcome.message().starts_with("the slots could not be saved")))
       return;
     const auto failed_with = [&](ErrorCode code) { return !outcome.ok() && outcome.code() == code; };
@@ -149,10 +153,10 @@ void Cluster::wait(Micros most, std::string_view violation, const std::function<
   }
 }
 
-RunReport Cluster::run() {
+void Cluster::found() {
   if (plan_.scenario != Scenario::all_faults) {
     world_.faults() = NetworkFaults();
-    if (plan_.scenario != Scenario::restart) notebook_.no_errors_from = 0;
+    if (plan_.scenario == Scenario::calm || plan_.scenario == Scenario::failure) notebook_.no_errors_from = 0;
     notebook_.memory_is_short = false;
   }
   parent_.begin();
@@ -162,6 +166,11 @@ RunReport Cluster::run() {
   wait(kFoundedWithin, "the cluster did not come up", [this] { return all_served(); });
   duties_.check_begun_slots();
   notebook_.lost_slots.clear();  // the first beginning is no loss
+}
+
+RunReport Cluster::run() {
+  found();
+  if (plan_.scenario == Scenario::power) return PowerCuts(*this).run();
   for (const HostId host : hosts_.clients()) world_.start(host);
   for (const HostId host : hosts_.node_clients()) world_.start(host);
   for (const HostId host : hosts_.spanning_clients()) world_.start(host);
@@ -210,7 +219,6 @@ RunReport Cluster::run() {
   if (violation_.empty()) judge_queues_of_workers(report);
   if (violation_.empty()) judge_locks(report);
   if (violation_.empty()) judge_what_was_given_up();
-  report.violation = violation_;
   report.operations = notebook_.operations.size();
   report.answered = notebook_.answered;
   report.errors = notebook_.errors;
@@ -221,6 +229,9 @@ RunReport Cluster::run() {
     if (node == nullptr || node->store().database() == nullptr) continue;
     report.given_up += node->store().database()->statistics().evicted;
   }
+  if (violation_.empty() && plan_.logs) PowerCuts(*this).cut_at_rest();
+  report.violation = violation_;
+  report.loads_compared = loads_.compared();
   report.faults = world_.counts();
   return report;
 }

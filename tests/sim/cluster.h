@@ -5,6 +5,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "tests/sim/clients/client.h"
@@ -15,6 +16,8 @@
 #include "tests/sim/hosts.h"
 #include "tests/sim/invariants.h"
 #include "tests/sim/lock_invariants.h"
+#include "tests/sim/power/episode.h"
+#include "tests/sim/power/load_checker.h"
 #include "tests/sim/world.h"
 
 namespace chainring::sim {
@@ -25,6 +28,7 @@ enum class Scenario {
   calm,        // no faults; only the operator's changes
   failure,     // the same, and one fault: a node dies, stalls or is cut off
   restart,     // the same as calm, and the whole cluster is stopped and started twice
+  power,       // nodes have append-only logs, and meet power cuts and bad disks (power/power_cuts.h)
 };
 
 struct ClusterPlan {
@@ -32,6 +36,10 @@ struct ClusterPlan {
   Scenario scenario = Scenario::all_faults;
   Micros faults_for = 6 * kMicrosPerSecond;
   bool verbose = false;
+  bool logs = false;  // nodes have append-only logs in any scenario, and the run ends with a power cut
+  // For Scenario::power. The seed decides what is not given.
+  std::optional<Episode> episode = std::nullopt;
+  size_t nodes = 0;
 };
 
 // The result of a run. `violation` is empty when everything held.
@@ -49,6 +57,8 @@ struct RunReport {
   uint64_t given_up = 0;          // keys, for lack of memory, by nodes that lived until the end
   uint64_t waiters_in_order = 0;  // pairs of clients that waited for the same queue
   uint64_t unjudged_keys = 0;     // keys for which the search for a linearization was cut off
+  uint64_t loads_compared = 0;    // slots from logs whose content was compared with that in their writer's memory
+  uint64_t writes_undone = 0;     // acknowledged writes that power cuts took back
   FaultCounts faults;
   Micros served_after = 0;  // from the end of the faults until every slot was served again
   Micros longest_wait = 0;  // of a router's client, for the answer to one request
@@ -60,9 +70,12 @@ class Cluster {
   [[nodiscard]] RunReport run();
 
  private:
+  friend class PowerCuts;  // it directs the run in Scenario::power
+
   // Runs until `done()`. It is a violation when that takes longer than `most`.
   void wait(Micros most, std::string_view violation, const std::function<bool()>& done);
   void run_for(Micros length);
+  void found();
   void go_through(Scenario scenario);
   void stop_and_start(bool with_faults);
   void restart_twice();
@@ -94,6 +107,7 @@ class Cluster {
   Hosts hosts_;
   Invariants invariants_;
   LockInvariants lock_invariants_{hosts_, invariants_, notebook_};
+  LoadChecker loads_{hosts_};
   RecoveryDuties duties_;
   FaultInjector fault_injector_;
   Parent parent_{world_, hosts_};

@@ -2,7 +2,9 @@
 //   cluster_sim --seeds N [--first S]   seeds S .. S + N - 1
 //   cluster_sim --seed S [--verbose]    one seed, with what its processes say
 // With --calm nothing fails; with --failure one node fails, once. Then the time that clients wait is judged too.
-// With --restart the whole cluster is stopped in order and started again.
+// With --restart the whole cluster is stopped in order and started again. With --power the nodes have append-only
+// logs, and meet power cuts and bad disks; --episode NAME and --nodes N fix what the seed decides otherwise.
+// In the other courses, the nodes have logs in every tenth seed, or in all seeds with --logs.
 // Exit status: 0 all held, 1 a violation (its seed is printed), 2 used wrongly.
 //
 // It finds by itself when these are broken:
@@ -11,6 +13,8 @@
 // [durable-vote] [presumed-abort] [decision-kept] [transaction-once] [key-isolation] [pinned-keys] [readers-vote]
 // [prepared-hidden] [no-deadlock] [transaction-time]
 // [lock-line] [waiter-leaves] [leader-times-out] [all-names] [shared-locks] [lock-guard] [lock-patterns]
+// [crash-kept] [log-passes] [logged-before-joining] [log-of-the-chain] [log-behind] [log-lengths] [one-cut]
+// [memory-before-disk] [logs-together]
 
 #include <algorithm>
 #include <cmath>
@@ -33,36 +37,49 @@ using chainring::concat;
 using chainring::parse_uint;
 namespace sim = chainring::sim;
 
+constexpr uint64_t kLogsEvery = 10;  // seeds
+constexpr uint64_t kNodesLeast = 3, kNodesMost = 20;
+
 struct Options {
   uint64_t first = 1;
   uint64_t seeds = 1;
-  bool verbose = false;
-  sim::Scenario scenario = sim::Scenario::all_faults;
-  std::string_view scenario_name = "";  // the option's name
+  sim::ClusterPlan plan;
+  std::string course;  // the options that choose what happens, to play a seed again
 };
+
+std::optional<sim::Scenario> scenario_named(std::string_view option) {
+  if (option == "--calm") return sim::Scenario::calm;
+  if (option == "--failure") return sim::Scenario::failure;
+  if (option == "--restart") return sim::Scenario::restart;
+  if (option == "--power") return sim::Scenario::power;
+  return std::nullopt;
+}
 
 std::optional<Options> parse(int argc, char** argv) {
   Options options;
   for (int i = 1; i < argc; ++i) {
     const std::string_view name = argv[i];
     if (name == "--verbose") {
-      options.verbose = true;
+      options.plan.verbose = true;
       continue;
     }
-    if (name == "--restart") {
-      options.scenario = sim::Scenario::restart;
+    if (const auto scenario = scenario_named(name); scenario || name == "--logs") {
+      options.plan.scenario = scenario.value_or(options.plan.scenario);
+      options.plan.logs = options.plan.logs || !scenario;
+      append_text(options.course, " ", name);
       continue;
     }
-    if (name == "--calm" || name == "--failure") {
-      options.scenario = name == "--calm" ? sim::Scenario::calm : sim::Scenario::failure;
-      options.scenario_name = name;
-      continue;
-    }
-    const auto value = i + 1 < argc ? parse_uint(argv[++i]) : std::nullopt;
-    if (!value) return std::nullopt;
-    if (name == "--seeds") {
+    const std::string_view text = i + 1 < argc ? argv[++i] : "";
+    const auto value = parse_uint(text);
+    if (name == "--episode" && sim::episode_named(text)) {
+      options.plan.episode = sim::episode_named(text);
+      append_text(options.course, " ", name, " ", text);
+    } else if (name == "--nodes" && value && *value >= kNodesLeast && *value <= kNodesMost) {
+      options.plan.nodes = *value;
+      append_text(options.course, " ", name, " ", text);
+    } else if (name == "--seeds" && value) {
       options.seeds = *value;
-    } else if (name == "--first" || name == "--seed") {
+    } else if ((name == "--first" || name == "--seed") && value) {
       options.first = *value;
     } else {
       return std::nullopt;
@@ -95,6 +112,8 @@ struct Total {
     runs.ring_changes.of_placement_rules += run.ring_changes.of_placement_rules;
     runs.ring_changes.of_duty += run.ring_changes.of_duty;
     runs.unjudged_keys += run.unjudged_keys;
+    runs.loads_compared += run.loads_compared;
+    runs.writes_undone += run.writes_undone;
     runs.faults.add(run.faults);
     cpu.push_back(millis);
     served_after.push_back(run.served_after);
@@ -119,7 +138,8 @@ std::string summary(const Total& total) {
              " elements of queues, ", runs.given_up, " keys given up, ", runs.waiters_in_order,
              " pairs of waiting clients, ", runs.ring_changes.of_the_ring, " changes of the ring, ",
              runs.ring_changes.of_placement_rules, " of placement rules, ", runs.ring_changes.of_duty,
-             " after losses, ", runs.unjudged_keys, " keys unjudged; milliseconds of CPU: median ",
+             " after losses, ", runs.loads_compared, " slots from logs compared, ", runs.writes_undone,
+             " writes undone, ", runs.unjudged_keys, " keys unjudged; milliseconds of CPU: median ",
              std::llround(total.cpu[middle]), ", most ", std::llround(total.cpu.back()),
              "; served again after: median ", total.served_after[middle] / chainring::kMicrosPerMilli, " ms, most ",
              total.served_after.back() / chainring::kMicrosPerMilli, " ms; longest wait of a client: median ",
@@ -137,17 +157,17 @@ int main(int argc, char** argv) {
   const auto options = parse(argc, argv);
   if (!options) {
     std::fprintf(stderr,
-                 "usage: cluster_sim --seeds N [--first S] | --seed S [--verbose] [--calm | --failure | --restart]\n");
+                 "usage: cluster_sim --seeds N [--first S] | --seed S [--verbose] [--logs]\n"
+                 "  [--calm | --failure | --restart | --power [--episode NAME] [--nodes N]]\n");
     return 2;
   }
   Total total;
   for (uint64_t i = 0; i < options->seeds; ++i) {
-    sim::ClusterPlan plan;
+    sim::ClusterPlan plan = options->plan;
     plan.seed = options->first + i;
-    plan.verbose = options->verbose;
-    plan.scenario = options->scenario;
+    plan.logs = plan.logs || plan.seed % kLogsEvery == 0;
     chainring::testing::set_abort_line(concat("SEED=", plan.seed, "  run again: ./dev sim cluster --seed ", plan.seed,
-                                              " --verbose ", options->scenario_name, "\n"));
+                                              " --verbose", options->course, "\n"));
     const double begun = cpu_millis();
     const sim::RunReport report = sim::Cluster(plan).run();
     if (!report.violation.empty()) {

@@ -40,13 +40,13 @@ std::vector<Address> addresses_from(uint16_t first_port, size_t count) {
 // Each job takes a while. Those of a process that is gone are not done. The disk of a coordinator wakes it after each.
 class SlowDisk final : public BackgroundDisk, public std::enable_shared_from_this<SlowDisk> {
  public:
-  SlowDisk(World& world, Disk& disk, const Micros& job_takes = kDiskJobTakes, std::optional<HostId> coordinator = {})
-      : world_(world), disk_(disk), job_takes_(job_takes), coordinator_(coordinator) {}
+  SlowDisk(World& world, Disk& disk, const DiskPace& pace, std::optional<HostId> coordinator = {})
+      : world_(world), disk_(disk), pace_(pace), coordinator_(coordinator) {}
 
  private:
   void enqueue(std::shared_ptr<Job> job) override {
-    const uint64_t takes = world_.random().below(2 * static_cast<uint64_t>(job_takes_));
-    free_at_ = std::max(free_at_, world_.now()) + static_cast<Micros>(takes);
+    const uint64_t takes = world_.random().below(2 * static_cast<uint64_t>(pace_.job_takes));
+    free_at_ = std::max({free_at_, world_.now(), pace_.stalled_until}) + static_cast<Micros>(takes);
     world_.at(free_at_, [weak = weak_from_this(), due = std::move(job)] {
       if (const auto self = weak.lock()) self->run(*due);
     });
@@ -59,7 +59,7 @@ class SlowDisk final : public BackgroundDisk, public std::enable_shared_from_thi
 
   World& world_;
   Disk& disk_;
-  const Micros& job_takes_;
+  const DiskPace& pace_;
   const std::optional<HostId> coordinator_;
   Micros free_at_ = 0;
 };
@@ -67,7 +67,7 @@ class SlowDisk final : public BackgroundDisk, public std::enable_shared_from_thi
 }  // namespace
 
 Hosts::Hosts(World& world, const Shape& shape, Notebook& notebook, const Micros& world_time)
-    : world_(world), shape_(shape), disk_times_(shape.coordinators, kDiskJobTakes) {
+    : world_(world), shape_(shape), disk_paces_(shape.coordinators + shape.nodes + shape.routers) {
   for (size_t i = 0; i < shape.coordinators; ++i) {
     append_text(coordinator_list_, i == 0 ? "" : ",", "c", i + 1, "=127.0.0.1:", port_from(kCoordinatorPorts, i));
   }
@@ -137,6 +137,10 @@ Settings Hosts::settings(Role role, const std::string& name, uint16_t port) cons
   if (role == kRouterRole && shape_.listening_clients > 0) must(settings.set(Setting::notify_keyspace_events, "K$"));
   if (role == kNodeRole) must(settings.set(Setting::maxmemory, concat(shape_.maxmemory)));
   if (role == kNodeRole && !shape_.saves) must(settings.set(Setting::save_on_stop, "no"));
+  if (role == kNodeRole && shape_.logs) {
+    must(settings.set(Setting::appendonly, "yes"));
+    must(settings.set(Setting::auto_aof_rewrite_min_size, "65536"));
+  }
   if (role == kNodeRole && shape_.evicts) must(settings.set(Setting::maxmemory_policy, "allkeys-random"));
   if (role == kNodeRole && shape_.nodes_per_host > 0) {
     must(settings.set(Setting::failure_host, concat("host", (port - kNodePorts) / shape_.nodes_per_host)));
@@ -168,7 +172,7 @@ void Hosts::add_coordinators(const Shape& shape) {
     return [this, own, disk, host, threads = std::array<std::shared_ptr<SlowDisk>, 2>()](
                Transport& transport, Random& random, Log& log) mutable {
       must(own.set(Setting::founding, founding_));
-      for (auto& thread : threads) thread = std::make_shared<SlowDisk>(world_, *disk, disk_times_[host], host);
+      for (auto& thread : threads) thread = std::make_shared<SlowDisk>(world_, *disk, disk_paces_[host], host);
       return std::make_unique<coordinator::Coordinator>(
           own, transport, raft::ReplicaDisks{*disk, *threads[0], *threads[1]}, random, log);
     };
@@ -178,14 +182,17 @@ void Hosts::add_coordinators(const Shape& shape) {
 template <class Runs>
 std::vector<HostId> Hosts::add_processes(Role role, const Row& row) {
   return add(row, [&](size_t, const std::string& name, uint16_t port) {
+    const DiskPace* const pace = &disk_paces_[disks_.size()];
     Disk* const disk = disks_.emplace_back(std::make_unique<testing::SimDisk>()).get();
-    return [&world = world_, disk, own = settings(role, name, port), shape = shape_](Transport& transport,
-                                                                                     Random& random, Log& log) {
+    return [&world = world_, disk, pace, own = settings(role, name, port), shape = shape_](Transport& transport,
+                                                                                           Random& random, Log& log) {
       session::RoleFacts facts;
-      if (shape.saves) facts.disk = std::make_shared<SlowDisk>(world, *disk);
+      if (shape.saves) facts.disk = std::make_shared<SlowDisk>(world, *disk, *pace);
       auto process = std::make_unique<Runs>(own, transport, random, log, std::move(facts));
-      if (shape.piece_bytes == 0) return process;
-      if constexpr (std::is_same_v<Runs, node::Node>) process->set_piece_bytes(shape.piece_bytes);
+      if constexpr (std::is_same_v<Runs, node::Node>) {
+        if (shape.piece_bytes != 0) process->set_piece_bytes(shape.piece_bytes);
+        process->set_log_waiting_bytes(kLogWaitingBytes);
+      }
       return process;
     };
   });

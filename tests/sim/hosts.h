@@ -49,11 +49,19 @@ struct Shape {
   Millis repair_after = 60'000;  // the default
   uint64_t maxmemory = 0;        // of each node; 0: no limit
   bool saves = false;            // nodes have disks
+  bool logs = false;             // nodes write append-only logs; REQUIRES: saves
   Millis lease = 0;              // 0: the default
 };
 
-inline constexpr Micros kDiskJobTakes = 300;       // usually, on average
-inline constexpr uint16_t kSecondNodePort = 8997;  // of the node that add_second_node() makes
+inline constexpr Micros kDiskJobTakes = 300;                     // usually, on average
+inline constexpr uint64_t kLogWaitingBytes = uint64_t{2} << 20;  // so that a stalled disk reaches the limit
+inline constexpr uint16_t kSecondNodePort = 8997;                // of the node that add_second_node() makes
+
+// How fast a host's disk is.
+struct DiskPace {
+  Micros job_takes = kDiskJobTakes;  // on average
+  Micros stalled_until = 0;
+};
 
 class Hosts {
  public:
@@ -109,8 +117,10 @@ class Hosts {
   // Coordinators that start with an empty disk from now on found no group by themselves: they wait for RING RECOVER.
   void let_coordinators_recover() { founding_ = "recover"; }
   [[nodiscard]] testing::SimDisk& disk_of(HostId host) const { return *disks_[host]; }
-  // How long each job of a coordinator's disk takes from now on, on average.
-  void set_disk_time(HostId coordinator, Micros time = kDiskJobTakes) { disk_times_[coordinator] = time; }
+  // How long each job of the host's disk takes from now on, on average.
+  void set_disk_time(HostId host, Micros time = kDiskJobTakes) { disk_paces_[host].job_takes = time; }
+  // The jobs that the host's disk gets from now on wait until this time has passed.
+  void stall_disk(HostId host, Micros length) { disk_paces_[host].stalled_until = world_.now() + length; }
 
  private:
   // Hosts of one kind: "n1", "n2", ... on ports that follow each other.
@@ -143,7 +153,7 @@ class Hosts {
   std::string second_name_;
   std::string founding_ = "new";
   std::vector<std::unique_ptr<testing::SimDisk>> disks_;  // by host
-  std::vector<Micros> disk_times_;                        // by coordinator
+  std::vector<DiskPace> disk_paces_;                      // by host
   std::string coordinator_list_;
 };
 

@@ -20,7 +20,9 @@ class SimDisk::File final : public DiskFile {
   File(SimDisk& disk, std::shared_ptr<Inode> inode) : disk_(disk), inode_(std::move(inode)), life_(disk.life_) {}
 
   Status append(std::string_view bytes) override {
-    if (Status status = usable(); !status) {
+    Status status = usable();
+    if (status.ok() && disk_.is_full_) status = {ErrorCode::io_error, "the simulated disk is full"};
+    if (!status) {
       if (life_ == disk_.life_) inode_->data += bytes.substr(0, bytes.size() / 2);
       return status;
     }
@@ -187,6 +189,18 @@ void SimDisk::replace_contents(std::string_view name, std::string bytes) {
   Inode& inode = *found->second;
   inode = Inode{std::move(bytes), 0, {}, false};
   inode.durable = inode.data.size();
+}
+
+SimDisk::Files SimDisk::files() const {
+  Files files;
+  for (const auto& [name, inode] : names_) files[name] = inode->data;
+  return files;
+}
+
+void SimDisk::restore(const Files& files) {
+  durable_names_.clear();
+  for (const auto& [name, bytes] : files) durable_names_[name] = std::make_shared<Inode>(Inode{bytes, 0, {}, false});
+  restart();
 }
 
 }  // namespace chainring::testing

@@ -28,7 +28,7 @@ class SimDisk final : public Disk {
   [[nodiscard]] Status rename(std::string_view from, std::string_view to) override;
   [[nodiscard]] Status remove(std::string_view name) override;
   [[nodiscard]] Status sync_directory() override;
-  [[nodiscard]] uint64_t free_bytes() const override { return changes_ < power_cut_ ? UINT64_MAX : 0; }
+  [[nodiscard]] uint64_t free_bytes() const override { return changes_ < power_cut_ && !is_full_ ? UINT64_MAX : 0; }
 
   // The power fails. Open files are unusable from now on, and the disk has only the data that survived.
   void crash(Random& random);
@@ -45,10 +45,16 @@ class SimDisk final : public Disk {
   // done.
   void cut_power_after(uint64_t changes) { power_cut_ = changes_ + changes; }
   void disarm() { failing_sync_ = power_cut_ = UINT64_MAX; }
+  // While the disk is full, each append is half done and fails. A crash does not change that.
+  void set_full(bool is_full) { is_full_ = is_full; }
 
   // For tests that damage or inspect a file. REQUIRES: the file exists.
   [[nodiscard]] const std::string& contents(std::string_view name) const;
   void replace_contents(std::string_view name, std::string bytes);  // durably
+  // A backup of all files, by name. restore() replaces the disk by one that has exactly these files.
+  using Files = std::map<std::string, std::string>;
+  [[nodiscard]] Files files() const;
+  void restore(const Files& files);
 
   [[nodiscard]] uint64_t syncs() const { return syncs_; }
   [[nodiscard]] uint64_t directory_syncs() const { return directory_syncs_; }
@@ -84,6 +90,7 @@ class SimDisk final : public Disk {
   uint64_t failing_sync_ = UINT64_MAX;
   uint64_t directory_syncs_ = 0;
   uint64_t lost_bytes_ = 0;
+  bool is_full_ = false;
 };
 
 // Its jobs run when the test says so. The disk outlives it.

@@ -47,6 +47,11 @@ enum class Fault : uint8_t {
   exit_notice_late,
   exit_notice_repeated,
   exit_notice_lost,
+  power_cut,          // of several hosts, whose nodes have append-only logs
+  node_disk_stalled,  // it does nothing for up to some seconds
+  node_disk_full,
+  node_disk_sync_failed,
+  node_disk_spoilt,  // it is empty, has a wrong bit, or is put back from a backup
   count_,
 };
 inline constexpr size_t kFaultKinds = static_cast<size_t>(Fault::count_);
@@ -86,7 +91,12 @@ inline constexpr std::array<std::string_view, kFaultKinds> kFaultNames = {"strea
                                                                           "exit notice prompt",
                                                                           "exit notice late",
                                                                           "exit notice repeated",
-                                                                          "exit notice lost"};
+                                                                          "exit notice lost",
+                                                                          "power cut",
+                                                                          "node disk stalled",
+                                                                          "node disk full",
+                                                                          "node disk sync failed",
+                                                                          "node disk spoilt"};
 
 class FaultCounts {
  public:

@@ -523,6 +523,7 @@ bool FaultInjector::cut_off_coordinators() {
 
 bool FaultInjector::lose_chain() {
   const coordinator::Coordinator* leader = hosts_.leader();
+  if (hosts_.shape().logs) return false;  // its slots would go back in time, which only PowerCuts can judge
   if (lost_a_chain_ || leader == nullptr || leader->state().ring().ranges().empty()) return false;
   const std::vector<Slot> slots = slots_in_use();
   const Slot slot = slots[world_.random().below(slots.size())];

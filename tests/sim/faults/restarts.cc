@@ -43,6 +43,12 @@ void Restarts::stop() {
   stop_without_leader(spread);
 }
 
+void Restarts::cut_power(std::vector<HostId> hosts, Micros spread) {
+  ending_ = std::move(hosts);
+  for (const HostId host : ending_) within(spread, [this, host] { kill(host); });
+  world_.counts().add(Fault::power_cut);
+}
+
 void Restarts::stop_with_leader(Micros spread) {
   Random& random = world_.random();
   const HostId coordinator = random.below(hosts_.coordinators().size());
@@ -123,13 +129,6 @@ bool Restarts::has_stopped() const {
   return steps_left_ == 0 && std::ranges::none_of(ending_, [&](HostId host) { return world_.running(host); });
 }
 
-Restarts::Files Restarts::files_of(HostId node) const {
-  Files files;
-  const std::vector<std::string> names = *hosts_.disk_of(node).list();
-  for (const std::string& name : names) files[name] = hosts_.disk_of(node).contents(name);
-  return files;
-}
-
 // It becomes the disk of the stop before, another node's, or one with a wrong bit.
 void Restarts::spoil_disk(HostId node) {
   if (hosts_.leader() == nullptr) return;
@@ -137,14 +136,10 @@ void Restarts::spoil_disk(HostId node) {
   if (std::ranges::any_of(ring.ranges(), [&](const auto& range) { return ring.stop().disks_with(range) < 2; })) return;
   Random& random = world_.random();
   Files files = random.percent(30) ? old_files_[node] : files_of(random.percent(30) ? hosts_.nodes().front() : node);
-  testing::SimDisk& disk = hosts_.disk_of(node);
-  disk.wipe();
   for (auto& [name, bytes] : files) {
     if (!bytes.empty() && random.percent(20)) bytes[random.below(bytes.size())] ^= 4;
-    static_cast<void>(disk.open(name));
-    disk.replace_contents(name, bytes);
   }
-  static_cast<void>(disk.sync_directory());
+  hosts_.disk_of(node).restore(files);
 }
 
 // Once a slot is served again, it is in memory alone.

@@ -14,6 +14,9 @@ class Restarts {
   Restarts(World& world, Hosts& hosts) : world_(world), hosts_(hosts), old_files_(hosts.end()) {}
 
   void stop();
+  void ask_to_end(const std::vector<HostId>& hosts, Micros spread);  // each within `spread`
+  // Instead of stop(): the power of each of these hosts fails within `spread`, which is above 0.
+  void cut_power(std::vector<HostId> hosts, Micros spread);
   [[nodiscard]] bool has_stopped() const;
   // `with_faults`: a disk may be spoilt, and the power may fail. REQUIRES for that: all slots were served since the
   // start before.
@@ -21,12 +24,11 @@ class Restarts {
   [[nodiscard]] bool has_started() const { return steps_left_ == 0; }
 
  private:
-  using Files = std::map<std::string, std::string>;
+  using Files = testing::SimDisk::Files;
 
   void after(Micros delay, std::function<void()> step);
   void within(Micros most, std::function<void()> step);
   void kill(HostId host);
-  void ask_to_end(const std::vector<HostId>& hosts, Micros spread);
   void stop_with_leader(Micros spread);
   void stop_without_leader(Micros spread);
   void lose_leader();
@@ -35,7 +37,7 @@ class Restarts {
   [[nodiscard]] std::vector<MemberId> running_beside(HostId node) const;
   void spoil_disk(HostId node);
   void fail_power();
-  [[nodiscard]] Files files_of(HostId node) const;
+  [[nodiscard]] Files files_of(HostId node) const { return hosts_.disk_of(node).files(); }
 
   World& world_;
   Hosts& hosts_;

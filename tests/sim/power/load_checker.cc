@@ -1,0 +1,91 @@
+#include "tests/sim/power/load_checker.h"
+
+#include <algorithm>
+#include <set>
+
+#include "base/text.h"
+#include "protocol/slot.h"
+#include "tests/sim/clients/expiry_client.h"
+#include "tests/sim/power/ledger.h"
+
+namespace chainring::sim {
+namespace {
+
+// The source from which the node has loaded the slot, while it is about to become the slot's first chain.
+const protocol::LogSource* source_of_first_chain(const node::Node& node, Slot slot) {
+  const protocol::TableRange& range = node.table().range(slot);
+  if (!ring::contains(range.next_chain, node.self())) return nullptr;
+  for (const protocol::LogSource& source : node.table().message().log_start.sources) {
+    if (source.first <= slot && slot <= source.last && source.epoch == range.epoch && source.reader == node.self())
+      return &source;
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+LoadChecker::LoadChecker(const Hosts& hosts) : hosts_(hosts) {
+  std::set<Slot> slots;
+  for (const Slot slot : slots_in_use()) slots.insert(slot);
+  for (const std::vector<std::string>& keys : {all_keys(), spanning_keys(), expiry_keys(), queue_keys()}) {
+    for (const std::string& key : keys) slots.insert(protocol::slot_of(key));
+  }
+  for (size_t client = 0; client < Ledger::kClients; ++client) {
+    for (size_t index = 0; index < Ledger::kKeys; ++index) slots.insert(protocol::slot_of(Ledger(client).key(index)));
+  }
+  watched_.assign(slots.begin(), slots.end());
+}
+
+LoadChecker::Content LoadChecker::content_of(const node::Node& node, Slot slot) {
+  return {node.store().database()->digest(slot), protocol::key_hash(encode(node.table().message().rules))};
+}
+
+std::string LoadChecker::after_turn(HostId host) {
+  const node::Node& node = *hosts_.node(host);
+  if (!node.table().has_ranges() || node.store().database() == nullptr) return {};
+  const node::Chains& chains = node.store().chains();
+  std::vector<Past>& pasts = pasts_.try_emplace(node.incarnation(), watched_.size()).first->second;
+  const bool is_any_sealed = !node.table().message().seals.empty();
+  for (size_t index = 0; index < watched_.size(); ++index) {
+    const Slot slot = watched_[index];
+    Past& past = pasts[index];
+    const bool was_there = std::exchange(past.is_there, chains.has_whole(slot));
+    if (!past.is_there) continue;
+    if (!was_there) past.contents.clear();
+    const protocol::LogSource* const source = is_any_sealed ? source_of_first_chain(node, slot) : nullptr;
+    if (source != nullptr && past.checked_for != node.table().message().log_start.id) {
+      past.checked_for = node.table().message().log_start.id;
+      past.contents.clear();
+      if (std::string wrong = check_load(node, index, *source); !wrong.empty()) return wrong;
+    }
+    // A suspended execution has made changes that are in no record yet.
+    if (node.store().busy.contains(slot)) continue;
+    const Sequence applied = chains.applied(slot);
+    if (past.contents.empty() || past.contents.rbegin()->first != applied)
+      past.contents[applied] = content_of(node, slot);
+  }
+  return {};
+}
+
+std::string LoadChecker::check_load(const node::Node& node, size_t index, const protocol::LogSource& source) {
+  const Slot slot = watched_[index];
+  for (const MemberId member : node.table().range(slot).chain) {
+    if (hosts_.node_of(member) != nullptr)
+      return concat("slot ", slot, " is loaded from a log, although member ", member, " of its chain still runs");
+  }
+  const Millis moment = node.table().message().log_start.moment;
+  Millis& earliest = loads_.try_emplace(slot, moment).first->second;
+  earliest = std::min(earliest, moment);
+
+  const Sequence applied = node.store().chains().applied(slot);
+  const std::map<Sequence, Content>& contents = pasts_.at(source.writer)[index].contents;
+  const auto written = contents.find(applied);
+  const Content loaded = content_of(node, slot);
+  if (written == contents.end() || written->second.rules != loaded.rules) return {};
+  ++compared_;
+  if (written->second.digest == loaded.digest) return {};
+  return concat("slot ", slot, " is loaded from the log of process ", hex(source.writer), " up to record ", applied,
+                ", and differs from what that process had in memory then");
+}
+
+}  // namespace chainring::sim
