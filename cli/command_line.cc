@@ -325,6 +325,7 @@ struct Parser {
     add_secret(*password, password_command);
     add_secret(*secret, secret_command);
     secret_command.of_peers = true;
+    add_restart();
     add_recover();
   }
 
@@ -379,6 +380,21 @@ struct Parser {
         "interrupted, run it again with the same new value. See docs/operations/changes.md.");
   }
 
+  void add_restart() {
+    constexpr int kTimeoutSecondsMax = 86400;
+    add_cluster_options(*restart, restart_command);
+    restart
+        ->add_option("--timeout", restart_command.timeout_seconds,
+                     "How long to wait for the processes to come back, apart from saving and loading. [60]")
+        ->type_name("SECONDS")
+        ->check(CLI::Range(1, kTimeoutSecondsMax));
+    restart->add_flag("--yes", restart_command.yes, "Do not ask for confirmation.");
+    restart->footer(
+        "The nodes save their data, and then every process exits. A service manager such as systemd has to start them\n"
+        "again. Clients are not served meanwhile. If saving fails, no process exits. See docs/operations/upgrade.md.\n"
+        "Exit status: 0 when all processes are back and all slots are served, 1 otherwise, 2 for a usage error.");
+  }
+
   void add_recover() {
     recover->add_option("--nodes", recover_nodes, "The addresses of all nodes that are running.")
         ->type_name("HOST:PORT,...")
@@ -393,9 +409,10 @@ struct Parser {
                       "Recover even if some slots are on none of these nodes.");
     recover->add_flag("--yes", recover_command.yes, "Do not ask for confirmation.");
     recover->footer(
-        "Use this when a majority of the coordinators has lost its disks, but the nodes are still running. Do not\n"
-        "restart the nodes. Stop all old coordinators, start new ones at the old addresses with empty directories and\n"
-        "--founding recover, and then run this command. All Raft locks are lost. See docs/operations/recovery.md.");
+        "Use this when a majority of the coordinators has lost its disks. Do not restart the nodes: a node that has\n"
+        "restarted has data only with appendonly yes. Stop all old coordinators, start new ones at the old addresses\n"
+        "with empty directories and --founding recover, and then run this command. All Raft locks are lost.\n"
+        "See docs/operations/recovery.md.");
   }
 
   CLI::App app{"Chainring: a strongly consistent, self-resharding distributed cache that speaks the Redis protocol.",
@@ -411,8 +428,9 @@ struct Parser {
       app.add_subcommand("serve-empty", "Accept the loss of slots that have no copy left, and serve them empty.");
   CLI::App* password = app.add_subcommand("password", "Change the clients' password without a restart.");
   CLI::App* secret = app.add_subcommand("secret", "Change the peer secret without a restart.");
+  CLI::App* restart = app.add_subcommand("restart", "Save all data and restart all processes, such as for an upgrade.");
   CLI::App* recover =
-      app.add_subcommand("recover", "Bootstrap new coordinators from the running nodes, after the old ones are lost.");
+      app.add_subcommand("recover", "Bootstrap new coordinators from the nodes, after the old ones are lost.");
   CLI::App* node = app.add_subcommand("node", "Run a node, which stores data.");
   CLI::App* router = app.add_subcommand("router", "Run a router, which looks like a single Redis server to clients.");
   CLI::App* coordinator =
@@ -423,6 +441,7 @@ struct Parser {
   RulesCommand rules_command;
   ServeEmptyCommand serve_empty_command;
   SecretCommand password_command, secret_command;
+  RestartCommand restart_command;
   RecoverCommand recover_command;
   std::string recover_nodes, recover_coordinators;
   ReshardParser reshard_parser{*reshard};
@@ -523,6 +542,7 @@ Result<Invocation> invocation(Parser& parser) {
   if (parser.secret->parsed()) return Invocation(parser.secret_command);
   if (parser.transfer.in->parsed()) return parser.transfer.import_invocation();
   if (parser.transfer.out->parsed()) return Invocation(parser.transfer.export_command);
+  if (parser.restart->parsed()) return Invocation(parser.restart_command);
   if (parser.recover->parsed()) return recover_invocation(parser);
   if (parser.reshard->parsed()) return parser.reshard_parser.invocation();
   UpCommand& up = parser.up_command;

@@ -87,6 +87,11 @@ struct SecretCommand : ClusterOptions {
   bool yes = false;       // do not ask for confirmation
 };
 
+struct RestartCommand : ClusterOptions {
+  int64_t timeout_seconds = 60;  // for the processes to come back
+  bool yes = false;              // do not ask for confirmation
+};
+
 struct RecoverCommand {
   std::vector<Settings::NamedAddress> nodes;         // the living nodes, whose tables are read
   std::vector<Settings::NamedAddress> coordinators;  // new ones, with empty directories
@@ -114,9 +119,9 @@ struct ShowText {  // --help, --version
   std::string text;
 };
 
-using Invocation =
-    std::variant<ShowText, RoleCommand, UpCommand, StatusCommand, ReshardCommand, RulesCommand, ServeEmptyCommand,
-                 SecretCommand, RecoverCommand, ImportCommand, ExportCommand, LockCommand, LockRunCommand>;
+using Invocation = std::variant<ShowText, RoleCommand, UpCommand, StatusCommand, ReshardCommand, RulesCommand,
+                                ServeEmptyCommand, SecretCommand, RestartCommand, RecoverCommand, ImportCommand,
+                                ExportCommand, LockCommand, LockRunCommand>;
 
 // `arguments` does not include the program's name. An error says what is wrong and what would be right; the program
 // then exits with kUsedWrongly.

@@ -3,6 +3,7 @@
 #include "cli/command_line.h"
 #include "cli/commands/recover.h"
 #include "cli/commands/reshard.h"
+#include "cli/commands/restart.h"
 #include "cli/commands/rules.h"
 #include "cli/commands/secret.h"
 #include "cli/commands/serve_empty.h"
@@ -34,6 +35,7 @@ struct Runner {
   int operator()(const RulesCommand& rules) const { return run_rules(rules); }
   int operator()(const ServeEmptyCommand& serve_empty) const { return run_serve_empty(serve_empty); }
   int operator()(const SecretCommand& secret) const { return run_secret(secret); }
+  int operator()(const RestartCommand& restart) const { return run_restart(restart); }
   int operator()(const RecoverCommand& recover) const { return run_recover(recover); }
   int operator()(const ReshardCommand& reshard) const { return run_reshard(reshard); }
   int operator()(const ImportCommand& command) const { return run_import(command); }

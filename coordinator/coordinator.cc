@@ -64,6 +64,7 @@ void Coordinator::turn(Now now, std::span<const NetEvent> events) {
   if (!group_.replica().founded()) peers_.log_strangers();
   if (!stopping()) outages_.tick();
   if (group_.ready()) peers_.push_tables();
+  if (ring_requests_.take_restart_due()) order_restart();
   reporter_.end_turn();
   state_.locks().free_some(kFreedLocksPerTurnMax);
   if (asked_to_end_at_ != kNever && !stopping()) end_unless_needed();
@@ -114,6 +115,19 @@ void Coordinator::request_stop(Now now) {
   stays_until_ = now.mono + 2 * env_.micros(Setting::heartbeat_ms);  // others may be asked at the same time
   group_.announce_end();
   end_unless_needed();
+}
+
+// The order goes out once, on the links of this moment, so it never reaches a process that has restarted already. It
+// follows the cluster map that lets the nodes exit [restart-in-order].
+void Coordinator::order_restart() {
+  peers_.order_restart();
+  for (const auto& other : group_.links().others()) other->link->send(FrameType::restart, protocol::RestartOrder{});
+  exit_for_restart();
+}
+
+void Coordinator::exit_for_restart() {
+  env_.log.info("exiting for a restart of the whole cluster");
+  request_stop(env_.now);
 }
 
 // Nodes that end need a majority to save their slots [orderly-stop].
@@ -205,6 +219,7 @@ void Coordinator::on_peer_frame(ConnId conn, Peer& peer, const protocol::Frame& 
   // A follower keeps the report, too: it may be the next leader.
   if (frame.type == FrameType::crashed) return static_cast<void>(quarantine_.add(frame.payload));
   if (frame.type == FrameType::exited) return on_exit_notice(peer, frame.payload);
+  if (frame.type == FrameType::restart && peer.holds_name) return exit_for_restart();
   if (peer.who.role == PeerRole::coordinator) return peers_.on_coordinator_frame(conn, peer, frame);
   if (peer.who.role == PeerRole::node && frame.type == FrameType::cut) return peers_.hear_cut(frame.payload);
   if (peer.who.role == PeerRole::node && LockParticipant::handles(frame.type)) {
@@ -482,6 +497,7 @@ void Coordinator::leadership(bool leading, raft::Term term, raft::ServerId leade
   group_.set_leader(leading, term, leader);
   if (!begins) return;
   leader_.begin();
+  grants_.begin();
   outages_.begin();
   locks_.begin(std::max(group_.replica().heartbeat_note(), state_.lock_time()), cluster_now());
   founder_.begin();

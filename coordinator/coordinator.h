@@ -55,6 +55,8 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   [[nodiscard]] bool refuse_quarantined(const Origin& origin, const session::RawRequest& request,
                                         protocol::Sent sent = protocol::Sent::once);
   void run_as_leader();
+  void order_restart();
+  void exit_for_restart();
   void end_unless_needed();
   void table_changed();
   // The turn's reading, with the time of keys in the place of this process's wall clock.

@@ -113,7 +113,7 @@ void CoordinatorClient::tick(bool stopping) {
     accepted_links_.confirm_alive();
   }
   // The first heartbeat registers this process, and has to name the logs of earlier ones [log-noted-first].
-  if (!link_.up() || !files_.has_listed() || files_.is_final()) return;
+  if (!link_.up() || !files_.has_listed() || !map_file_.has_read() || files_.is_final()) return;
   if (regular) files_.measure_room(append_log_.figures().bytes);
   if (files_.take_report_due()) send_soon();
   if (append_log_.take_report_due()) send_soon();
@@ -156,6 +156,7 @@ void CoordinatorClient::send_heartbeat() {
   heartbeat.disk = files_.report();
   heartbeat.disk.ending = drain_.ending();
   old_logs_.add_to(heartbeat.disk.old_logs);
+  map_file_.add_to(heartbeat.disk.old_logs);
   heartbeat.log = append_log_.report();
   heartbeat.room = store_.memory.copy_room();
   heartbeat.silent_members = member_links_.silent_members();

@@ -7,6 +7,7 @@
 #include "base/outage.h"
 #include "node/disk/append_log.h"
 #include "node/disk/drain.h"
+#include "node/disk/map_file.h"
 #include "node/disk/old_logs.h"
 #include "node/keys/moved_keys_check.h"
 #include "node/serve/accepted_links.h"
@@ -19,8 +20,8 @@ class CoordinatorClient {
  public:
   CoordinatorClient(NodeView& view, Store& store, peer::CoordinatorLink& link, const MemberLinks& member_links,
                     AcceptedLinks& accepted_links, SlotFiles& files, AppendLog& append_log, OldLogs& old_logs,
-                    const Drain& drain, MovedKeysCheck& moved_keys_check, const TransactionLeader& transactions,
-                    Log& log)
+                    const MapFile& map_file, const Drain& drain, MovedKeysCheck& moved_keys_check,
+                    const TransactionLeader& transactions, Log& log)
       : view_(view),
         store_(store),
         link_(link),
@@ -29,6 +30,7 @@ class CoordinatorClient {
         files_(files),
         append_log_(append_log),
         old_logs_(old_logs),
+        map_file_(map_file),
         drain_(drain),
         moved_keys_check_(moved_keys_check),
         transactions_(transactions),
@@ -72,6 +74,7 @@ class CoordinatorClient {
   SlotFiles& files_;
   AppendLog& append_log_;
   OldLogs& old_logs_;
+  const MapFile& map_file_;
   const Drain& drain_;
   MovedKeysCheck& moved_keys_check_;
   const TransactionLeader& transactions_;

@@ -36,6 +36,7 @@ Node::Node(Settings settings, Transport& transport, Random& random, Log& log, se
       files_(view_, store_, log, facts.disk),
       append_log_(view_, store_, log, facts.disk),
       old_logs_(view_, store_, files_, log, facts.disk.get()),
+      map_file_(view_, view_.map_on_disk, log, facts.disk.get()),
       direct_clients_(view_, view_.settings, store_, requests_, channels_, info_, transport, random, log,
                       node_facts(std::move(facts), random)) {
   store_.apply_settings(view_.settings, log);
@@ -107,9 +108,9 @@ Micros Node::next_wake() const {
   const Micros now = view_.now.mono;
   Micros next = std::min({coordinator_.next_tick(), direct_clients_.next_tick(), requests_.next_tick(), next_expiry(),
                           drain_.next_tick(), files_.next_tick(), append_log_.next_tick(), old_logs_.next_tick(),
-                          accepted_links_.next_tick(), member_links_.next_tick(), transactions_.next_tick(),
-                          channels_.next_tick(), router_requests_.next_give_up(), store_.chains().next_message_at(),
-                          store_.blocking.waiters().next_call()});
+                          map_file_.next_tick(), accepted_links_.next_tick(), member_links_.next_tick(),
+                          transactions_.next_tick(), channels_.next_tick(), router_requests_.next_give_up(),
+                          store_.chains().next_message_at(), store_.blocking.waiters().next_call()});
   if (view_.table.has_ranges()) next = std::min(next, store_.eviction.next_work(now));
   if (!files_.is_at_work()) next = std::min(next, store_.defragmenter.next_work());
   if (copying_goes_on_) next = std::min(next, std::max(copy_rate_.next(now), copy_pace_.next(now)));
@@ -155,6 +156,8 @@ void Node::begin_final_save() {
 
 Status Node::health(Now now) const {
   if (stopping_ || files_.is_final()) return Status(ErrorCode::unavailable, "this node is stopping");
+  if (map_file_.is_refused())
+    return Status(ErrorCode::unavailable, "this node has a newer cluster map on its disk than the coordinators");
   if (view_.table.version() == 0)
     return Status(ErrorCode::unavailable, "this node has no cluster map yet: the coordinators have no leader");
   if (files_.is_loading() || old_logs_.is_loading())
@@ -216,6 +219,7 @@ void Node::work_on_disk() {
   files_.work();
   old_logs_.work();
   append_log_.work();
+  map_file_.work();
   store_.memory.set_waits_for_disk(append_log_.brakes());
   store_.prepared.set_waits_for_disk(append_log_.brakes());
 }
@@ -246,6 +250,13 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
         end(peer::name_taken(view_.identity, {taken->host, taken->port}));
       }
       break;
+    case protocol::FrameType::map_refused:
+      if (const auto refusal = decode<protocol::MapRefusal>(frame.payload)) map_file_.on_refusal(*refusal);
+      break;
+    case protocol::FrameType::restart:
+      log_.info("exiting for a restart of the whole cluster");
+      sessions_.facts().on_restart();
+      return request_stop(view_.now);
     case protocol::FrameType::level:
       if (const auto level = decode<protocol::Level>(frame.payload)) store_.chains().membership().on_level(*level);
       break;

@@ -89,6 +89,7 @@ class Node final : public Process, private PeerFrameHandler {
   SlotFiles files_;
   AppendLog append_log_;
   OldLogs old_logs_;
+  MapFile map_file_;
   DirectClients direct_clients_;
   peer::CoordinatorLink coordinator_link_{transport_, random_, log_, view_.settings};
   MemberLinks member_links_{view_, store_, *this, transport_, random_};
@@ -101,18 +102,10 @@ class Node final : public Process, private PeerFrameHandler {
   AcceptedLinks accepted_links_{view_, store_, member_links_, router_requests_, reply_frames_, *this, transport_, log_};
   MovedKeysCheck moved_keys_check_;
   Drain drain_{view_, store_, log_, coordinator_link_, files_};
-  CoordinatorClient coordinator_{view_,
-                                 store_,
-                                 coordinator_link_,
-                                 member_links_,
-                                 accepted_links_,
-                                 files_,
-                                 append_log_,
-                                 old_logs_,
-                                 drain_,
-                                 moved_keys_check_,
-                                 transactions_.leader(),
-                                 log_};
+  CoordinatorClient coordinator_{
+      view_,       store_,    coordinator_link_, member_links_, accepted_links_,   files_,
+      append_log_, old_logs_, map_file_,         drain_,        moved_keys_check_, transactions_.leader(),
+      log_};
   NodeMetrics metrics_{view_,         store_,        requests_,      direct_clients_, router_requests_,
                        transactions_, member_links_, accepted_links_};
 

@@ -269,7 +269,11 @@ void Router::on_leader_frame(const protocol::Frame& frame) {
   if (frame.type == protocol::FrameType::table) return apply_table(frame.payload);
   if (frame.type == protocol::FrameType::routers) return sentinel_.on_list(frame.payload);
   if (frame.type == protocol::FrameType::name_taken) return on_name_taken(frame.payload);
-  if (frame.type == protocol::FrameType::grant) {
+  if (frame.type == protocol::FrameType::restart) {
+    log_.info("exiting for a restart of the whole cluster");
+    clients_.facts().on_restart();
+    request_stop(now_);
+  } else if (frame.type == protocol::FrameType::grant) {
     const auto grant = decode<protocol::Grant>(frame.payload);
     if (!grant) return;
     links_.on_grant(grant->lease_us, now_.mono);

@@ -63,6 +63,8 @@ struct RoleFacts {
   std::function<void(std::function<void(SettingPairs)>)> take_config_setter;
   // Takes the payload of a frame `status`: see Process::ask_status().
   std::function<void(std::string_view, Micros)> on_status = [](std::string_view, Micros) {};
+  // Called before the role begins to stop because the leader has ordered a restart [restart-in-order].
+  std::function<void()> on_restart = [] {};
   Micros started_at = 0;  // monotonic
   const ProcessFigures* figures = nullptr;
   Allocator* allocator = nullptr;  // not owned; nullptr in the simulator and under sanitizers

@@ -1,5 +1,7 @@
 #include "cli/commands/recover.h"
 
+#include <algorithm>
+
 #include "base/text.h"
 #include "cli/cluster/coordinator_survey.h"
 #include "cli/cluster/recovery_report.h"
@@ -109,6 +111,8 @@ class Recover {
     }
     print_now(concat("generation ", plan.generation,
                      " is bootstrapped; `chainring status` shows when all slots are served\n"));
+    if (std::ranges::any_of(plan.stated, [](const RecoveryReport::Node& node) { return node.from_disk.has_value(); }))
+      print_now("some nodes have restarted: if slots stand still, `chainring serve-older` loads them from the logs\n");
     return kDone;
   }
 

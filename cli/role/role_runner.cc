@@ -300,6 +300,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
     loop.transport().set_keepalive(static_cast<int>(now.number(Setting::tcp_keepalive)));
   };
   if (parent) share_settings(*parent, loop, facts);
+  if (parent) facts.on_restart = [&] { parent->report_restart(); };
   Pages pages(std::string(role_name(settings.role())), name);
   facts.on_status = [&](std::string_view payload, Micros now) { pages.on_status(payload, now); };
   const auto role =

@@ -116,7 +116,8 @@ std::vector<protocol::TableStatement> node_statements(const ClusterPlan& plan, c
     for (int i = 0; i < process.workers; ++i, ++worker.port) {
       const Result<RedisReply> answer = ask_once(worker, {"RING", "TABLE"});
       if (!answer) continue;
-      if (auto statement = decode<protocol::TableStatement>(answer->text)) statements.push_back(*std::move(statement));
+      auto statement = decode<protocol::TableStatement>(answer->text);
+      if (statement && !statement->is_from_disk) statements.push_back(*std::move(statement));
     }
   }
   return statements;

@@ -33,7 +33,8 @@ struct MessageToParent {
   std::string trouble;         // why the worker does not serve; empty: it serves
   uint64_t stop_progress = 0;  // Process::stop_progress()
   SettingList settings;        // that clients have set at this worker; no more follow until they are acknowledged
-  void fields(auto& a) { a(trouble, stop_progress, settings); }
+  bool restarts = false;       // the leader has ordered a restart, so the parent has to exit too [restart-in-order]
+  void fields(auto& a) { a(trouble, stop_progress, settings, restarts); }
 };
 
 class WorkerChannel {

@@ -70,6 +70,7 @@ class WorkerParent {
   Status serve() {
     for (bool has_served = false; !signals_.stop_asked();) {
       if (Status checked = pool_.check(io::read_mono()); !checked.ok()) return checked;
+      if (pool_.is_stopping()) break;
       if (takeover_) takeover_->advance(io::read_mono());
       const Status health = pool_.health();
       if (health.ok() && !std::exchange(has_served, true)) log_.info("all workers are serving");

@@ -55,6 +55,11 @@ void ParentLink::report(const Status& health, uint64_t stop_progress) {
   flush();
 }
 
+void ParentLink::report_restart() {
+  restarts_ = is_due_ = true;
+  flush();
+}
+
 void ParentLink::on_config_set(const Settings& settings, std::span<const std::string_view> pairs) {
   for (size_t i = 0; i + 1 < pairs.size(); i += 2) {
     const SettingSpec* const spec = find_setting(pairs[i]);
@@ -84,7 +89,8 @@ bool ParentLink::receive(const Setter& set) {
 void ParentLink::flush() {
   const bool has_settings = !unsent_.empty() && unacknowledged_.empty();
   if (!is_due_ && !has_settings) return;
-  is_due_ = !channel_.send(MessageToParent{trouble_, stop_progress_, has_settings ? to_list(unsent_) : SettingList()});
+  is_due_ = !channel_.send(
+      MessageToParent{trouble_, stop_progress_, has_settings ? to_list(unsent_) : SettingList(), restarts_});
   if (!is_due_ && has_settings) unacknowledged_.swap(unsent_);
 }
 

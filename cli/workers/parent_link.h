@@ -36,6 +36,9 @@ class ParentLink {
   void report(const Status& health, uint64_t stop_progress);
   [[nodiscard]] bool has_reported(uint64_t stop_progress) const { return !is_due_ && stop_progress == stop_progress_; }
 
+  // The leader has ordered a restart of the whole cluster.
+  void report_restart();
+
   // A client has set these names and values at this worker, which now has `settings`.
   void on_config_set(const Settings& settings, std::span<const std::string_view> pairs);
   // Reads the parent's messages, and gives `set` what was set at other workers. Returns false once the parent is gone.
@@ -48,6 +51,7 @@ class ParentLink {
   std::vector<io::Listener> listeners_;
   std::string trouble_ = "it is starting";
   uint64_t stop_progress_ = 0;
+  bool restarts_ = false;
   bool is_due_ = false;  // a message has to be sent
   SettingValues unsent_, unacknowledged_;
 };

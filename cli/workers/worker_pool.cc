@@ -127,6 +127,7 @@ void WorkerPool::receive(Worker& worker) {
     worker.trouble = std::move(message->trouble);
     worker.has_served = worker.has_served || worker.trouble.empty();
     worker.stop_progress = message->stop_progress;
+    if (message->restarts && !is_stopping_) stop();
     for (size_t i = 0; i + 1 < message->settings.size(); i += 2) {
       const std::string &name = message->settings[i], &value = message->settings[i + 1];
       const SettingSpec* const spec = find_setting(name);

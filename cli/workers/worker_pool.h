@@ -47,6 +47,8 @@ class WorkerPool {
 
   // Asks all workers for a graceful shutdown. None is started afterwards.
   void stop();
+  // Whether stop() was called. check() calls it when a worker exits for a restart of the cluster [restart-in-order].
+  [[nodiscard]] bool is_stopping() const { return is_stopping_; }
   void kill();  // and waits until all have exited
   void signal(int number) const;
   [[nodiscard]] bool any_runs() const;

@@ -103,11 +103,19 @@ void Peers::send_not_leader(ConnId conn) {
   env_.send(conn, FrameType::not_leader, protocol::NotLeader{leader.host, leader.port, group_.has_heard_leader()});
 }
 
+void Peers::order_restart() {
+  for (const auto& [conn, peer] : peers_) {
+    if (peer.who.role == PeerRole::node || peer.who.role == PeerRole::router)
+      env_.send(conn, FrameType::restart, protocol::RestartOrder{});
+  }
+}
+
 // Nodes and routers that were served here have to find the next leader.
 void Peers::resign() {
   for (auto& [conn, peer] : peers_) {
     if (peer.tables.wanted()) send_not_leader(conn);
     peer.tables.leadership_ended();
+    peer.has_newer_map = false;
   }
   tables_ = {};
   tables_due_.clear();

@@ -32,6 +32,7 @@ struct Peer {
   bool has_waits = false;                            // it has sent a protocol::LockWait on this link,
   bool is_superseded = false;      // or on a later one: then those on this link are late copies [leader-times-out]
   bool holds_name = false;         // of a coordinator: it is the one process of its name that is heard here
+  bool has_newer_map = false;      // it is a node that is not registered for that reason [newer-map-refused]
   bool logged_as_foreign = false;  // it is a coordinator outside the group, and that was logged
 };
 
@@ -64,6 +65,7 @@ class Peers {
   void update_table_feeds();
   void push_tables();
   void send_not_leader(ConnId conn);
+  void order_restart();  // of the nodes and routers that are linked now
   void resign();
   void log_strangers();
 

@@ -81,7 +81,8 @@ struct StatusSummary {
     uint64_t applied = 0;       // the leader's last applied log index, or the last one that another has acknowledged
     int64_t last_heard_ms = 0;  // -1: never
     bool voter = true;
-    std::optional<int64_t> clock_ahead_ms = {};  // of the time of keys [head-expires]
+    std::optional<int64_t> clock_ahead_ms = {};   // of the time of keys [head-expires]
+    std::optional<std::string> incarnation = {};  // while the leader is linked with it
   };
   struct MemberLoad : Figures {
     static constexpr bool kFlattened = true;  // in JSON, the fields belong to the member's own object
@@ -105,8 +106,8 @@ struct StatusSummary {
     std::string failure_host, zone;
     std::optional<MemberLoad> load;
     std::optional<Latency> reads, writes;
-    std::optional<std::string> worker_of = {};  // the name of its node, if that runs as several workers
-    std::optional<int64_t> workers = {};        // how many that node runs
+    std::optional<std::string> worker_of = {};    // the name of its node, if that runs as several workers
+    std::optional<int64_t> workers = {};          // how many that node runs
     std::optional<std::string> log = {};          // starting, counts, behind; none: it writes no append-only log
     std::optional<std::string> log_trouble = {};  // why its log is behind
   };
@@ -116,6 +117,7 @@ struct StatusSummary {
     uint64_t version = 0;
     int64_t last_heard_ms = 0;
     std::optional<std::string> worker_of = {};  // the name of its router, if that runs as several workers
+    std::optional<std::string> incarnation = {};
   };
   // A slot may count in several of these states.
   struct SlotCounts {
@@ -193,22 +195,22 @@ struct StatusSummary {
   std::optional<Loss> last_loss;  // the last time that slots restarted without their keys
   std::optional<LogWaitReport> log_wait;
   std::optional<WentBack> went_back;  // the last time that slots were loaded from logs
-  int64_t pause_ms = 0;           // the remaining time of CLIENT PAUSE
-  bool expiry_held = false;       // by an import
+  int64_t pause_ms = 0;               // the remaining time of CLIENT PAUSE
+  bool expiry_held = false;           // by an import
   std::vector<Quarantined> quarantine;
   std::vector<Problem> problems;
   std::vector<Suggestion> suggestions;
   bool shut_down = false;  // not in the JSON, so only the text of RING STATUS shows it
 };
 BOOST_DESCRIBE_STRUCT(StatusSummary::Coordinator, (),
-                      (name, host, port, state, applied, last_heard_ms, voter, clock_ahead_ms))
+                      (name, host, port, state, applied, last_heard_ms, voter, clock_ahead_ms, incarnation))
 BOOST_DESCRIBE_STRUCT(StatusSummary::MemberLoad, (Figures),
                       (keys, protected_keys, protected_bytes, refuses_writes, busy_us_per_s))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Latency, (), (count, mean_us, p99_us))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Member, (),
                       (id, name, incarnation, host, port, state, lease_ms, renewed, head_slots, slots, weight, placed,
                        failure_host, zone, load, reads, writes, worker_of, workers, log, log_trouble))
-BOOST_DESCRIBE_STRUCT(StatusSummary::Router, (), (name, host, port, version, last_heard_ms, worker_of))
+BOOST_DESCRIBE_STRUCT(StatusSummary::Router, (), (name, host, port, version, last_heard_ms, worker_of, incarnation))
 BOOST_DESCRIBE_STRUCT(StatusSummary::SlotCounts, (), (assigned, served, changing, lost, standing, short_of))
 BOOST_DESCRIBE_STRUCT(StatusSummary::HotSlot, (), (slot, busy_us_per_s, head))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Locks, (), (count, token, waiters, without_ttl, protected_keys))
@@ -221,8 +223,8 @@ BOOST_DESCRIBE_STRUCT(StatusSummary::Problem, (), (kind, what, next))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Suggestion, (), (kind, what, next, rules))
 BOOST_DESCRIBE_STRUCT(StatusSummary, (),
                       (cluster_id, generation, version, leader, term, copies, wire_version, coordinators, members,
-                       routers, slots, load, hot_slots, reshard, locks, settings, stop, last_loss, log_wait, went_back, pause_ms,
-                       expiry_held, quarantine, problems, suggestions))
+                       routers, slots, load, hot_slots, reshard, locks, settings, stop, last_loss, log_wait, went_back,
+                       pause_ms, expiry_held, quarantine, problems, suggestions))
 
 // The reply to RING STATUS.
 struct StatusReport : StatusSummary {
@@ -293,8 +295,9 @@ BOOST_DESCRIBE_STRUCT(LostReport, (), (chains, slots, lost, members, log_wait))
 struct RecoveryReport {
   struct Node {
     std::string name;
-    uint64_t version = 0;  // of the cluster map that it has reported; 0: it has none
-    int64_t slots = 0;     // that it holds according to the newest map
+    uint64_t version = 0;                // of the cluster map that it has reported; 0: it has none
+    int64_t slots = 0;                   // that it holds according to the newest map
+    std::optional<bool> from_disk = {};  // true: it has restarted, and has only what is in its directory
   };
   struct Range {
     int64_t first = 0, last = 0;
@@ -307,7 +310,7 @@ struct RecoveryReport {
   std::vector<Range> uncovered;
   int64_t uncovered_slots = 0;
 };
-BOOST_DESCRIBE_STRUCT(RecoveryReport::Node, (), (name, version, slots))
+BOOST_DESCRIBE_STRUCT(RecoveryReport::Node, (), (name, version, slots, from_disk))
 BOOST_DESCRIBE_STRUCT(RecoveryReport::Range, (), (first, last))
 BOOST_DESCRIBE_STRUCT(RecoveryReport, (),
                       (cluster_id, generation, version, lease_ms, stated, silent, uncovered, uncovered_slots))

@@ -37,6 +37,8 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, std::string_view payload) {
   if (group_.ended()) return;
   peer.host = heartbeat->host;
   peer.port = heartbeat->port;
+  if (refuse_newer_map(conn, peer, *heartbeat)) return;
+  map_check_.on_heard(heartbeat->name, ring_.version());
   peers_.on_table_version(conn, peer, heartbeat->applied);
   // All coordinators were down, and the nodes went on.
   if (!group_.clock().known() && heartbeat->time_ms != 0) group_.clock().follow(heartbeat->time_ms, env_.now.mono);
@@ -99,6 +101,23 @@ void Grants::check_generation(std::string_view peer, TableVersion applied) {
       ErrorCode::invalid_argument,
       concat(peer, " has a cluster map of a later generation: the cluster was recovered without this coordinator, ",
              "whose directory is now obsolete")));
+}
+
+// The node gets no cluster map, so it loads nothing, and a recovery finds the map of its file. The coordinators go on,
+// because one node's disk must not stop a cluster that serves [newer-map-refused].
+bool Grants::refuse_newer_map(ConnId conn, Peer& peer, const protocol::Heartbeat& heartbeat) {
+  const std::vector<protocol::KeptMap>& maps = heartbeat.disk.old_logs.maps;
+  const auto kept = std::ranges::find(maps, ring_.cluster_id(), &protocol::KeptMap::cluster_id);
+  if (kept == maps.end() || ring_.members().find(heartbeat.incarnation) != nullptr) return false;
+  if (!peer.has_newer_map && !map_check_.is_unknown(heartbeat.name, *kept, ring_.version())) return false;
+  if (!std::exchange(peer.has_newer_map, true)) {
+    env_.log.error(concat("node ", heartbeat.name,
+                          " is refused, because these coordinators have never had the cluster map ", kept->version,
+                          " on its disk. Their directories have been put back to an earlier state: "
+                          "replace them with `chainring recover`"));
+  }
+  env_.send(conn, FrameType::map_refused, protocol::MapRefusal{ring_.cluster_id()});
+  return true;
 }
 
 // One read round confirms the leadership for all heartbeats and requests that arrived before it began [lease-grant].

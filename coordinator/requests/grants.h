@@ -6,6 +6,7 @@
 
 #include <map>
 
+#include "coordinator/group/map_check.h"
 #include "coordinator/group/router_book.h"
 #include "coordinator/requests/shared_requests.h"
 #include "coordinator/ring/ring_leader.h"
@@ -18,6 +19,7 @@ class Grants {
          SharedRequests& shared, LockService& locks)
       : env_(env), state_(state), group_(group), peers_(peers), leader_(leader), shared_(shared), locks_(locks) {}
 
+  void begin() { map_check_.begin(ring_.version()); }  // of a leadership
   void on_heartbeat(ConnId conn, Peer& peer, std::string_view payload);
   void on_subscribe(ConnId conn, Peer& peer, std::string_view payload);
   void link_closed(ConnId conn) { routers_.on_closed(conn); }
@@ -48,6 +50,7 @@ class Grants {
   void grant(ConnId conn, const protocol::Heartbeat& heartbeat);
   void send_grant(ConnId conn, MemberId member, Micros sent_at);
   void check_generation(std::string_view peer, TableVersion applied);
+  [[nodiscard]] bool refuse_newer_map(ConnId conn, Peer& peer, const protocol::Heartbeat& heartbeat);
   void register_member(ConnId conn, const protocol::Heartbeat& heartbeat);
   void start_draining(const Member& member);
   [[nodiscard]] const Member* name_holder(const protocol::Heartbeat& newcomer) const;
@@ -66,6 +69,7 @@ class Grants {
   const RingState& ring_ = state_.ring();
   const LeaseBook& leases_ = leader_.leases();
   RouterBook routers_{env_.micros(Setting::lease_ms), env_.micros(Setting::heartbeat_ms)};
+  MapCheck map_check_;
   std::vector<ConnId> new_routers_;           // links that have not been sent the list of routers yet
   std::vector<PendingGrant> pending_grants_;  // for the next round
   std::map<uint64_t, Round> rounds_;          // by the context of Raft's read

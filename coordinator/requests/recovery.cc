@@ -52,12 +52,12 @@ const TableMessage& newest_of(const std::vector<TableStatement>& statements) {
   return std::max_element(statements.begin(), statements.end(), older)->table;
 }
 
-Status check_newest(const TableMessage& newest) {
+Status check_newest(const TableMessage& newest, bool any_from_disk) {
   if (newest.version == 0 || newest.ranges.empty()) {
     return refused(
         "none of these nodes has a cluster map with slots, so there is nothing to recover; bootstrap a new cluster");
   }
-  if (newest.stopped) {
+  if (newest.stopped && !any_from_disk) {
     return refused("the cluster was shut down gracefully, so its nodes hold no data in memory that could be recovered");
   }
   return {};
@@ -75,7 +75,11 @@ Result<Recovery> evaluate_statements(std::span<const std::string_view> statement
   if (parsed.empty()) return refused("no node has reported a cluster map");
   Recovery recovery;
   recovery.table = newest_of(parsed);
-  if (Status usable = check_newest(recovery.table); !usable.ok()) return usable;
+  std::set<std::string_view> restarted;  // these nodes have the logs of all their earlier processes [map-on-disk]
+  for (const TableStatement& statement : parsed) {
+    if (statement.is_from_disk) restarted.insert(statement.name);
+  }
+  if (Status usable = check_newest(recovery.table, !restarted.empty()); !usable.ok()) return usable;
   uint64_t last_generation = recovery.table.generation;
   std::map<Incarnation, const TableStatement*> asked;
   for (const TableStatement& statement : parsed) {
@@ -89,7 +93,7 @@ Result<Recovery> evaluate_statements(std::span<const std::string_view> statement
   recovery.generation = last_generation + 1;
   std::set<MemberId> present;
   for (const protocol::TableMember& member : recovery.table.members) {
-    if (asked.contains(member.incarnation)) present.insert(member.id);
+    if (asked.contains(member.incarnation) || restarted.contains(member.name)) present.insert(member.id);
   }
   std::map<MemberId, uint32_t> held;
   for (const protocol::TableRange& range : recovery.table.ranges) {
@@ -101,13 +105,17 @@ Result<Recovery> evaluate_statements(std::span<const std::string_view> statement
     if (!covered) protocol::append_run(recovery.uncovered, {range.first, range.last});
   }
   std::map<Incarnation, uint32_t> slots_of;
+  std::map<std::string_view, uint32_t> slots_by_name;
   for (const protocol::TableMember& member : recovery.table.members) {
     slots_of[member.incarnation] = held[member.id];
+    slots_by_name[member.name] += held[member.id];
     if (held[member.id] == 0 || present.contains(member.id)) continue;
     recovery.silent.push_back({member.name, 0, held[member.id]});
   }
   for (const auto& [incarnation, statement] : asked) {
-    recovery.stated.push_back({statement->name, statement->table.version, slots_of[incarnation]});
+    const uint32_t slots = statement->is_from_disk ? slots_by_name[statement->name] : slots_of[incarnation];
+    recovery.stated.push_back({statement->name, statement->table.version, slots});
+    if (statement->is_from_disk) recovery.stated.back().from_disk = true;
   }
   return recovery;
 }

@@ -64,9 +64,9 @@ constexpr std::string_view kRingHelp[] = {
     "    Keep all keys from expiring while this connection to a router imports data.",
     "TOKENS [ABOVE <token>]",
     "    Return an upper bound of the fencing tokens, or make all later tokens greater than a number.",
-    "SHUTDOWN",
+    "SHUTDOWN [RESTART]",
     "    Shut down the whole cluster gracefully. OK means that the nodes have saved their slots, unless save-on-stop "
-    "is off. Then stop the processes.",
+    "is off. Then stop the processes. With RESTART they exit by themselves, for a service manager to start them again.",
     "HELP",
     "    Print this help.",
 };
@@ -110,6 +110,26 @@ std::optional<RulesEntry> parse_rules_request(std::span<const std::string_view> 
   if (equals_ignoring_case(args[0], "add")) return RulesEntry{RulesVerb::add, std::string(args[1])};
   if (equals_ignoring_case(args[0], "remove")) return RulesEntry{RulesVerb::remove, std::string(args[1])};
   return std::nullopt;
+}
+
+// The error reply to RING SHUTDOWN RESTART; empty when the nodes can be asked to save.
+std::string_view why_no_restart(const RingState& ring, bool saves) {
+  if (ring.ranges().empty()) return "ERR the cluster has no slots yet; restart its processes on their hosts";
+  if (ring.stopped() && !ring.stop().saves) return "ERR the cluster has been shut down without saving";
+  if (saves) return {};
+  return "ERR no node saves its data, so a restart would lose all keys; make sure that each node can write in its dir, "
+         "and run CONFIG SET save-on-stop yes";
+}
+
+// A restart is planned, so it can wait until a failing disk has been repaired [restart-in-order].
+bool have_all_saved(const RingState& ring) {
+  const auto has_failed = [&](const protocol::Saved& saved) {
+    const Member* const member = ring.member(saved.member);
+    return !saved.trouble.empty() && member != nullptr && member->is_there();
+  };
+  return ring.stop().saves && std::ranges::none_of(ring.stop().seals, [&](const protocol::Seal& seal) {
+           return std::ranges::any_of(seal.saved, has_failed);
+         });
 }
 
 std::string joined(std::span<const std::string_view> args) {
@@ -163,8 +183,7 @@ void RingRequests::run(const LockRequest& request, Millis lock_time) {
     case CommandId::ring_rules:
       return run_rules(request, args.subspan(1));
     case CommandId::ring_shutdown:
-      env_.log.info("a graceful shutdown of the whole cluster was requested");
-      return shut_down(request.origin);
+      return shut_down(request.origin, args.subspan(1));
     default: {
       std::optional<ReshardEntry> change = parse_ring_request(args);
       if (!change) return replies_.error(request.origin, protocol::errors::kSyntax);
@@ -177,14 +196,21 @@ void RingRequests::run(const LockRequest& request, Millis lock_time) {
   replies_.done(request.origin, body);
 }
 
-void RingRequests::shut_down(const Origin& origin) {
-  if (!leader_.seal_planner().saves(env_.now.mono) || ring_.ranges().empty()) {
+void RingRequests::shut_down(const Origin& origin, std::span<const std::string_view> args) {
+  const bool restarts = args.size() == 1 && equals_ignoring_case(args[0], "restart");
+  if (!args.empty() && !restarts) return replies_.error(origin, protocol::errors::kSyntax);
+  const bool saves = leader_.seal_planner().saves(env_.now.mono);
+  if (restarts && has_ordered_restart_) return replies_.done(origin, "+OK\r\n");
+  if (const std::string_view why = restarts ? why_no_restart(ring_, saves) : ""; !why.empty())
+    return replies_.error(origin, why);
+  env_.log.info(concat(restarts ? "a restart" : "a graceful shutdown", " of the whole cluster was requested"));
+  if (!saves || ring_.ranges().empty()) {
     propose(origin, ShutdownEntry{});
     return;
   }
   const auto index = stoppers_.size() < kPendingRepliesMax ? group_.propose(StopEntry{true}) : std::nullopt;
   if (!index) return replies_.answer(origin, ReplyStatus::bounced, {});
-  stoppers_.emplace(*index, origin);
+  stoppers_.emplace(*index, Stopper{origin, restarts});
 }
 
 // RING SHUTDOWN is answered when the nodes have saved. Routers would give it up without a message now and then.
@@ -193,14 +219,17 @@ void RingRequests::answer_stoppers() {
   const bool tells = env_.now.mono >= tell_stoppers_at_;
   if (tells) tell_stoppers_at_ = env_.now.mono + env_.micros(Setting::heartbeat_ms);
   std::erase_if(stoppers_, [&](const auto& waiting) {
-    const auto& [index, origin] = waiting;
-    if (group_.is_pending(index) || saving == Saving::under_way) {
+    const auto& [origin, restarts] = waiting.second;
+    if (group_.is_pending(waiting.first) || saving == Saving::under_way) {
       if (tells && origin.link != kNoConn) replies_.answer(origin, ReplyStatus::in_line, {});
       return false;
     }
-    if (saving == Saving::done) {
+    if (saving == Saving::done && (!restarts || have_all_saved(ring_))) {
       replies_.done(origin, "+OK\r\n");
+      if (restarts && !std::exchange(has_ordered_restart_, true)) restart_due_ = true;
     } else {
+      // The other copies are saved, so the shutdown would not end by itself.
+      if (saving == Saving::done) static_cast<void>(group_.propose(StopLapsedEntry{}));
       const std::string why = stop_status(ring_, leader_.seal_planner().reports()).reasons;
       replies_.error(origin, concat("ERR some slots could not be saved, so the cluster keeps running",
                                     why.empty() ? "" : ": ", why));
@@ -309,7 +338,8 @@ Micros RingRequests::next_tick() const {
 }
 
 void RingRequests::resign() {
-  for (const auto& [index, origin] : std::exchange(stoppers_, {})) replies_.answer(origin, ReplyStatus::bounced, {});
+  for (const auto& [index, stopper] : std::exchange(stoppers_, {}))
+    replies_.answer(stopper.origin, ReplyStatus::bounced, {});
   for (const auto& [index, origin] : std::exchange(proposed_, {})) replies_.outcome_unknown(origin);
   for (const PendingRulesReply& pending : std::exchange(pending_rules_replies_, {})) {
     replies_.answer(pending.origin, ReplyStatus::bounced, {});  // the client's router sends it again

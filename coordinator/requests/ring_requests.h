@@ -30,6 +30,8 @@ class RingRequests {
   void tick();
   [[nodiscard]] Micros next_tick() const;
   void resign();
+  // Returns true once, when RING SHUTDOWN RESTART has been answered with OK [restart-in-order].
+  [[nodiscard]] bool take_restart_due() { return std::exchange(restart_due_, false); }
 
  private:
   // A request of an operator that is answered when the change of the placement rules has ended.
@@ -39,7 +41,13 @@ class RingRequests {
     Micros until = 0;
   };
 
-  void shut_down(const Origin& origin);
+  // A RING SHUTDOWN that is answered when the nodes have saved.
+  struct Stopper {
+    Origin origin;
+    bool restarts = false;
+  };
+
+  void shut_down(const Origin& origin, std::span<const std::string_view> args);
   void answer_stoppers();
   void serve_empty(const LockRequest& request, std::span<const std::string_view> args);
   void run_rules(const LockRequest& request, std::span<const std::string_view> args);
@@ -52,8 +60,10 @@ class RingRequests {
   Replies& replies_;
   const RingState& ring_ = state_.ring();
   std::map<raft::Index, Origin> proposed_;
-  std::map<raft::Index, Origin> stoppers_;
+  std::map<raft::Index, Stopper> stoppers_;
   Micros tell_stoppers_at_ = 0;
+  bool restart_due_ = false;
+  bool has_ordered_restart_ = false;  // this process is about to exit
   std::vector<PendingRulesReply> pending_rules_replies_;
 };
 

@@ -49,11 +49,17 @@ std::optional<LogsFoundEntry> logs_to_note(const RingState& ring, std::string_vi
 
 std::vector<LogStateEntry> append_logs_to_note(const RingState& ring, std::string_view node,
                                                const protocol::DiskReport& report) {
+  // The recovered map may be older than the node's logs, and name only processes before their writers [map-on-disk].
+  const bool predates_recovery = std::ranges::any_of(report.old_logs.maps, [&](const protocol::KeptMap& kept) {
+    return kept.cluster_id == ring.cluster_id() &&
+           kept.version >> kGenerationShift < ring.version() >> kGenerationShift;
+  });
+  const std::vector<Incarnation>& found = report.old_logs.found;
   std::vector<LogStateEntry> entries;
-  for (const Incarnation found : report.old_logs.found | std::views::take(protocol::kFoundLogsMax)) {
-    const Member* const writer = ring.members().find(found);
-    if (writer == nullptr || writer->listed.name != node) continue;
-    const MemberId id = writer->listed.id;
+  for (const Member& writer : ring.members()) {
+    if (writer.listed.name != node || found.empty()) continue;
+    if (!predates_recovery && std::ranges::count(found, writer.listed.incarnation) == 0) continue;
+    const MemberId id = writer.listed.id;
     if (ring.in_any_chain(id) && ring.stop().append_logs.of(id) == nullptr)
       entries.push_back({{id, 0, protocol::LogState::behind}});
   }

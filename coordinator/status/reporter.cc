@@ -139,7 +139,9 @@ void Reporter::info(std::string_view section, session::InfoWriter& out) const {
 CoordinatorStatus Reporter::status_of(const ListedCoordinator& listed) const {
   CoordinatorStatus status{{listed.name, listed.host, listed.port, "leader", group_.replica().applied()}};
   status.voter = raft::is_voter(group_.replica().configuration(), listed.disk_id);
-  if (listed.disk_id != group_.identity().disk_id) {
+  if (listed.disk_id == group_.identity().disk_id) {
+    status.incarnation = hex(group_.self().incarnation);
+  } else {
     const GroupLinks::Other* other = group_.links().find(listed.disk_id);
     const Micros heard_at = other == nullptr ? -1 : other->heard_at;
     const bool caught_up = group_.replica().core()->has_caught_up(listed.disk_id);
@@ -147,6 +149,7 @@ CoordinatorStatus Reporter::status_of(const ListedCoordinator& listed) const {
                    : status.voter           ? "follower"
                    : caught_up              ? "learner"
                                             : "catching up";
+    if (other != nullptr && other->link->up()) status.incarnation = hex(other->link->theirs().incarnation);
     status.applied = other == nullptr ? 0 : other->matched;
     status.last_heard_ms = heard_at < 0 ? -1 : (env_.now.mono - heard_at) / kMicrosPerMilli;
   }
@@ -223,9 +226,11 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
       if (peer.secrets.peer_secret != group_.secrets().peer_secret) facts.other_peer_secret.insert(peer.who.id);
       if (peer.secrets.password != group_.secrets().password) facts.other_password.insert(peer.who.id);
     }
+    if (peer.has_newer_map) facts.with_newer_map.insert(peer.who.id);
     if (peer.who.role != PeerRole::router || !peer.tables.wanted()) continue;
     for (const protocol::NodeTimes& times : peer.times) facts.times[times.member].add(times);
     facts.routers.push_back({peer.who.id, peer.host, peer.port, peer.tables.has(), age_ms(peer.heard_at)});
+    facts.routers.back().incarnation = hex(peer.who.incarnation);
   }
   std::ranges::sort(facts.routers, {}, &StatusReport::Router::name);
   mark_router_workers(facts.routers);

@@ -53,6 +53,7 @@ struct StatusFacts {
   std::map<std::string, uint32_t, std::less<>> workers;  // by the name of each node whose workers this leader hears
   // Names of processes whose secrets are not those of the leader.
   std::set<std::string> other_password, other_peer_secret;
+  std::set<std::string> with_newer_map;           // names of nodes that are refused [newer-map-refused]
   StatusReport::Locks locks;                      // without protected_keys, which comes from `loads`
   bool sees_redlock = false;                      // see RedlockHint
   std::vector<protocol::SharedSetting> settings;  // that clients have set for all processes [shared-settings]

@@ -178,11 +178,11 @@ void find_logs_behind(const RingState& ring, const StatusFacts& facts, std::vect
     const MemberId id = member.listed.id;
     if (!member.is_there() || ring.stop().append_logs.state_of(id) != protocol::LogState::behind) continue;
     const auto trouble = facts.log_troubles.find(id);
-    problems.push_back({"log_behind",
-                        concat("the append-only log of ", member.listed.name,
-                               " is behind, so it does not count after a crash",
-                               trouble == facts.log_troubles.end() ? "" : concat(": ", trouble->second)),
-                        "check the speed and the free space of its disk; the log then catches up by itself"});
+    problems.push_back(
+        {"log_behind",
+         concat("the append-only log of ", member.listed.name, " is behind, so it does not count after a crash",
+                trouble == facts.log_troubles.end() ? "" : concat(": ", trouble->second)),
+         "check the speed and the free space of its disk; the log then catches up by itself"});
   }
 }
 
@@ -195,7 +195,8 @@ void find_mixed_logs(const RingState& ring, std::vector<StatusProblem>& problems
     if (!member.is_there()) continue;
     if (ring.stop().append_logs.state_of(member.listed.id) != protocol::LogState::off) {
       some_have_logs = true;
-    } else if (std::ranges::any_of(ring.ranges(), [&](const auto& one) { return ring::contains(one.chain, member.listed.id); })) {
+    } else if (std::ranges::any_of(ring.ranges(),
+                                   [&](const auto& one) { return ring::contains(one.chain, member.listed.id); })) {
       append_text(without, without.empty() ? "" : ", ", member.listed.name);
     }
   }
@@ -249,6 +250,18 @@ void find_missing_coordinators(const StatusFacts& facts, std::vector<StatusProbl
   }
 }
 
+// [newer-map-refused]
+void find_newer_maps(const StatusFacts& facts, std::vector<StatusProblem>& problems) {
+  if (facts.with_newer_map.empty()) return;
+  std::string names;
+  for (const std::string& name : facts.with_newer_map) append_text(names, names.empty() ? "" : ", ", name);
+  problems.push_back({"coordinators_outdated",
+                      concat("the directories of the coordinators have been put back to an earlier state, so they "
+                             "refuse the nodes that have a newer cluster map on their disks: ",
+                             names),
+                      "replace the coordinators with chainring recover, and then run chainring serve-older"});
+}
+
 void find_odd_clocks(const StatusFacts& facts, std::vector<StatusProblem>& problems) {
   for (const CoordinatorStatus& one : facts.coordinators) {
     if (!one.clock_ahead_ms || std::abs(*one.clock_ahead_ms) < ClusterClock::kOddFrom) continue;
@@ -283,6 +296,7 @@ void find_other_secrets(const StatusFacts& facts, std::vector<StatusProblem>& pr
 
 std::vector<StatusProblem> find_problems(const RingState& ring, const StatusFacts& facts) {
   std::vector<StatusProblem> problems;
+  find_newer_maps(facts, problems);
   find_unserved_slots(ring, facts, problems);
   find_quarantined_requests(facts, problems);
   find_refused_writes(ring, facts, problems);

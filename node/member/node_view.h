@@ -1,9 +1,9 @@
 // What a node knows about itself and the cluster: its settings, the time, its lease and the cluster map.
 //
 // The components of a node get it as a const reference. It holds only values, so no component can reach another one
-// through it. Node sets the time and the cut number, and CoordinatorClient sets what the coordinators send. The two
-// other writers get a reference to one field: CONFIG SET changes `settings`, and a transaction may advance the clock of
-// `lease`.
+// through it. Node sets the time and the cut number, and CoordinatorClient sets what the coordinators send. The three
+// other writers get a reference to one field: CONFIG SET changes `settings`, MapFile sets `map_on_disk`, and a
+// transaction may advance the clock of `lease`.
 //
 // Thread-safety: none; all calls come from one event loop. Node owns it, and it outlives the components.
 #pragma once
@@ -46,6 +46,7 @@ struct NodeView {
   Now now;            // read once for each turn of the event loop
   uint64_t turn = 0;
   CutClock cut;
+  std::optional<protocol::TableStatement> map_on_disk;  // as an earlier process has left it [map-on-disk]
 
   // From the coordinators.
   NodeLease lease;

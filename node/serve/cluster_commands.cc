@@ -35,8 +35,10 @@ void ClusterCommands::answer_ring_table(const session::ClientRequest& request) {
   const protocol::TableStatement statement{
       protocol::kWireVersion,           view_.identity.id,     view_.identity.incarnation, view_.lease.length(),
       view_.lease.left(view_.now.mono), view_.table.message(), view_.token_generation};
+  const bool has_no_map = view_.table.version() == 0;
   std::string reply;
-  protocol::ReplyWriter(reply, request.resp).bulk(encode(statement));
+  protocol::ReplyWriter(reply, request.resp)
+      .bulk(encode(has_no_map ? view_.map_on_disk.value_or(statement) : statement));
   clients_.complete(request.ticket, reply);
 }
 

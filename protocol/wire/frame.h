@@ -82,7 +82,10 @@ enum class FrameType : uint16_t {
   lock_leave = 62,       // router or node -> coordinator: LockLeave
   lock_give_back = 63,   // router or node -> coordinator: LockGiveBack
   // Append-only logs: protocol/wire/log_messages.h.
-  cut = 64,  // node <-> node, router, coordinator: CutNumber
+  cut = 64,          // node <-> node, router, coordinator: CutNumber
+  map_refused = 65,  // coordinator -> node: MapRefusal
+  // protocol/wire/stop_messages.h.
+  restart = 66,  // coordinator -> node, router, coordinator: RestartOrder
 };
 
 // Header: payload length u32, type u16, zero u16; little-endian.

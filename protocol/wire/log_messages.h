@@ -77,14 +77,30 @@ struct SurveyedLog {
   }
 };
 
+// A cluster map that an earlier process has left in the node's directory [map-on-disk].
+struct KeptMap {
+  uint64_t cluster_id = 0;
+  TableVersion version = 0;
+  bool is_refused = false;  // a leader has answered it with a MapRefusal
+  void fields(auto& a) { a(cluster_id, version, is_refused); }
+  friend bool operator==(const KeptMap&, const KeptMap&) = default;
+};
+
+// The leader does not register the node, because it has never had the node's kept map [newer-map-refused].
+struct MapRefusal {
+  uint64_t cluster_id = 0;
+  void fields(auto& a) { a(cluster_id); }
+};
+
 // What a heartbeat says about the logs of earlier processes.
 struct OldLogsReport {
   std::vector<Incarnation> found = {};  // their writers; only until the node is registered [log-noted-first]
   // The next three are reported only while the leader asks for them (Grant::wants_logs).
   bool has_surveyed = false;
   std::vector<SurveyedLog> surveyed = {};
-  TableVersion loaded_for = 0;  // the LogStart for which the node has loaded all that it could
-  void fields(auto& a) { a(found, has_surveyed, surveyed, loaded_for); }
+  TableVersion loaded_for = 0;     // the LogStart for which the node has loaded all that it could
+  std::vector<KeptMap> maps = {};  // one for each cluster; only until the node is registered
+  void fields(auto& a) { a(found, has_surveyed, surveyed, loaded_for, maps); }
   friend bool operator==(const OldLogsReport&, const OldLogsReport&) = default;
 };
 

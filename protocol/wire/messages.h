@@ -229,7 +229,10 @@ struct TableStatement {
   Micros lease_left_us = 0;  // 0: the node holds no lease
   TableMessage table;
   uint64_t token_generation = 0;  // see Shared
-  void fields(auto& a) { a(wire_version, name, incarnation, lease_us, lease_left_us, table, token_generation); }
+  bool is_from_disk = false;      // an earlier process has left the table in the node's directory [map-on-disk]
+  void fields(auto& a) {
+    a(wire_version, name, incarnation, lease_us, lease_left_us, table, token_generation, is_from_disk);
+  }
 };
 
 struct NotLeader {

@@ -62,6 +62,13 @@ struct FoundLog {
 };
 inline constexpr size_t kFoundLogsMax = 64;  // in one report, the latest first
 
+// All slots are saved. The receiver exits as on SIGTERM, so that its service manager starts it again
+// [restart-in-order].
+struct RestartOrder {
+  template <class A>
+  void fields(A&) {}
+};
+
 // How far a node is on its way to the end of its process.
 enum class Ending : uint8_t {
   no,

@@ -140,6 +140,10 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       return check_message<protocol::LockWait>(payload);
     case lock_wait_reply:
       return check_message<protocol::LockWaitReply>(payload);
+    case map_refused:
+      return check_message<protocol::MapRefusal>(payload);
+    case restart:
+      return check_message<protocol::RestartOrder>(payload);
     case lock_leave:
       return check_message<protocol::LockLeave>(payload);
     case lock_give_back:

@@ -59,9 +59,9 @@ COMMAND(ring_serve_empty, "ring|serve-empty", "slots [slots ...] [GONE node [nod
 COMMAND(ring_serve_older, "ring|serve-older", "[GONE node [node ...]]", -2, kAdmin | kNoScript | kWrite | kRingCommand,
   Routing::coordinator, .group = Group::ring, .since = "0.2.0", .complexity = "O(N) where N is the number of slots",
   .summary = "Lets slots that have lost all their nodes start from append-only logs that may lack writes.")
-COMMAND(ring_shutdown, "ring|shutdown", "", 2, kAdmin | kNoScript | kRingCommand, Routing::coordinator,
+COMMAND(ring_shutdown, "ring|shutdown", "[RESTART]", -2, kAdmin | kNoScript | kRingCommand, Routing::coordinator,
   .group = Group::ring, .since = "0.1.0", .complexity = "O(N) where N is the number of members",
-  .summary = "Begins a graceful shutdown: all nodes save their data. Stop the processes afterwards.")
+  .summary = "Begins a graceful shutdown: all nodes save their data. With RESTART, all processes then exit.")
 COMMAND(ring_status, "ring|status", "[JSON]", -2, kAdmin | kNoScript | kRingCommand, Routing::coordinator,
   .group = Group::ring, .since = "0.1.0", .complexity = "O(N) where N is the number of members",
   .summary = "Returns the state of the cluster: members, roles, epochs, leases and slots.")

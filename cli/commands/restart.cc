@@ -1,0 +1,159 @@
+#include "cli/commands/restart.h"
+
+#include <list>
+#include <map>
+
+#include "base/ids.h"
+#include "base/text.h"
+#include "base/utf8.h"
+#include "cli/cluster/coordinator_survey.h"
+#include "cli/cluster/ring_connection.h"
+#include "cli/command_error.h"
+#include "cli/commands/restart_progress.h"
+#include "cli/console/confirm.h"
+#include "cli/console/interrupt.h"
+#include "cli/console/phrases.h"
+#include "cli/console/print.h"
+#include "io/real_clock.h"
+
+namespace chainring::cli {
+namespace {
+
+constexpr Millis kSavingTimeout = 3600 * kMillisPerSecond;
+constexpr Millis kProcessInfoTimeout = 1000;
+constexpr Micros kRestartPollInterval = 100 * kMicrosPerMilli;
+
+int restart_failed(std::string_view why) { return fail_command("restart", why); }
+
+class Restart {
+ public:
+  Restart(const RestartCommand& command, const FoundCluster& found) : command_(command), found_(found) {
+    rings_.emplace_back(found.endpoint, found.origin);
+  }
+
+  int run() {
+    RingConnection& ring = rings_.front();
+    const Result<StatusReport> before = ring.status();
+    if (!before) return restart_failed(ring.explain(before.status()));
+    remember(*before);
+    print_now(concat("These processes will exit, and their service managers have to start them again: ",
+                     printable(titles_of(services_)),
+                     ".\nThe cluster serves no client while the nodes save and load their data.\n"));
+    if (!command_.yes && !confirm("Restart the whole cluster?")) return restart_failed("nothing was done");
+    const Micros began_at = io::read_mono();
+    print_now("the nodes are saving their slots\n");
+    const Result<RedisReply> answer = ring.command({"RING", "SHUTDOWN", "RESTART"}, kSavingTimeout);
+    if (answer) {
+      print_now("all slots are saved, and the processes are exiting\n");
+    } else if (answer.status().code() == ErrorCode::outcome_unknown) {
+      print_now("the reply was lost; waiting to see whether the processes restart\n");
+    } else if (answer.status().message().find("wrong number of arguments") != std::string_view::npos) {
+      return restart_failed(
+          "the running release does not have this command, so nothing was done; stop and start the processes as "
+          "docs/operations/upgrade.md describes");
+    } else {
+      return restart_failed(concat(ring.explain(answer.status()), "\nno process was asked to exit"));
+    }
+    return await_return(began_at);
+  }
+
+ private:
+  static std::string titles_of(const std::vector<RunningService>& services) {
+    std::vector<std::string_view> titles;
+    titles.reserve(services.size());
+    for (const RunningService& service : services) titles.push_back(service.title);
+    return join_with(", ", titles);
+  }
+
+  // The given router may come back with another wire version than the coordinators, so these are asked too.
+  void remember(const StatusReport& before) {
+    services_ = running_services(before);
+    for (const StatusReport::Coordinator& one : before.coordinators)
+      rings_.emplace_back(RedisEndpoint{one.host, static_cast<uint16_t>(one.port), found_.endpoint.password});
+    for (const RunningService& service : services_) {
+      if (const Result<ProcessInfo> info = ask_process(service)) old_run_ids_[service.title] = info->run_id;
+    }
+  }
+
+  [[nodiscard]] Result<ProcessInfo> ask_process(const RunningService& service) const {
+    Result<RedisClient> client =
+        RedisClient::connect({service.host, service.port, found_.endpoint.password}, kProcessInfoTimeout);
+    if (!client) return client.status();
+    const Result<RedisReply> info = client->command({"INFO", "server"});
+    if (!info) return info.status();
+    return ProcessInfo{info_field(info->text, "run_id"), info_field(info->text, "chainring_wire_version")};
+  }
+
+  // Whoever has answered last is asked first.
+  std::optional<StatusReport> ask_status() {
+    for (size_t left = rings_.size(); left > 0; --left) {
+      if (Result<StatusReport> report = rings_.front().status()) return *std::move(report);
+      rings_.splice(rings_.end(), rings_, rings_.begin());
+    }
+    return std::nullopt;
+  }
+
+  // Saving and loading take as long as the data needs, so that time does not count.
+  int await_return(Micros began_at) {
+    Interrupts interrupts;
+    const Micros patience = command_.timeout_seconds * kMicrosPerSecond;
+    std::optional<StatusReport> report;
+    std::vector<RunningService> missing;
+    std::string state;
+    for (Micros end = io::read_mono() + patience; io::read_mono() < end;) {
+      report = ask_status();
+      missing = report ? not_restarted(services_, running_services(*report)) : services_;
+      if (report && missing.empty() && report->slots.served == kSlotCount) return succeed(*report, began_at);
+      if (report && (report->stop.state == "loading" || report->stop.state == "saving")) {
+        if (std::exchange(state, report->stop.state) != report->stop.state)
+          print_now(concat(printable(report->stop.text), '\n'));
+        end = io::read_mono() + patience;
+      }
+      if (!interrupts.wait(kRestartPollInterval))
+        return restart_failed("the restart goes on without this command; see `chainring status`");
+    }
+    return explain(report, missing);
+  }
+
+  [[nodiscard]] int succeed(const StatusReport& report, Micros began_at) const {
+    print_now(concat("all processes have restarted with wire version ", report.wire_version,
+                     ", and all slots are served again after ", (io::read_mono() - began_at) / kMicrosPerMilli,
+                     " ms\n"));
+    return kDone;
+  }
+
+  int explain(const std::optional<StatusReport>& report, const std::vector<RunningService>& missing) {
+    std::string text = concat("the restart is not complete after ", command_.timeout_seconds, " s");
+    for (const RunningService& service : missing) {
+      const int64_t wire_version = report ? report->wire_version : -1;
+      const std::string why = why_not_back(service, ask_process(service), old_run_ids_[service.title], wire_version);
+      append_text(text, "\n  ", printable(why));
+    }
+    if (report) {
+      append_text(text, '\n', report->slots.served, " of ", kSlotCount, " slots are served");
+      if (!report->stop.text.empty()) append_text(text, "; ", printable(report->stop.text));
+    }
+    return restart_failed(concat(text, "\n`chainring status` shows how the cluster goes on"));
+  }
+
+  const RestartCommand& command_;
+  const FoundCluster& found_;
+  std::list<RingConnection> rings_;
+  std::vector<RunningService> services_;            // before the restart
+  std::map<std::string, std::string> old_run_ids_;  // by title
+};
+
+}  // namespace
+
+int run_restart(const RestartCommand& command) {
+  const Result<FoundCluster> found = find_cluster(command);
+  if (!found) return restart_failed(found.status().message());
+  if (found->up) {
+    return restart_failed(
+        "`chainring up` runs this cluster, and would itself remain the old program. Stop it with Ctrl-C, which saves "
+        "the keys, and start it again");
+  }
+  return Restart(command, *found).run();
+}
+
+}  // namespace chainring::cli

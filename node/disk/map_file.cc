@@ -1,0 +1,150 @@
+#include "node/disk/map_file.h"
+
+#include "base/text.h"
+#include "node/disk/log_format.h"
+
+namespace chainring::node {
+namespace {
+
+uint64_t serial_of_file(const std::pair<const uint64_t, StoredMap>& file) { return file.second.serial; }
+
+}  // namespace
+
+void MapFile::work() {
+  if (disk_ == nullptr) return;
+  if (!fiber_.is_running()) return plan();
+  const Status stuck = fiber_.advance();
+  if (stuck.ok()) return;
+  log_.warning(concat("the cluster map could not be read or written: ", stuck.message()));
+  fiber_.cancel();
+  has_read_ = true;
+}
+
+void MapFile::plan() {
+  if (!has_read_) return fiber_.start([this] { read_files(); });
+  if (!found_clusters_.empty() && view_.table.version() != 0) warn_of_other_clusters();
+  if (view_.now.mono < next_write_at_) return;
+  if (refused_) return fiber_.start([this, map = *refused_] { write(map); });
+  // The settings of the cluster come with the first lease.
+  if (view_.self == kNoMember || view_.lease.length() == 0) return;
+  const auto stored = stored_.find(view_.identity.cluster_id);
+  const bool is_wanted = view_.settings.flag(Setting::appendonly);
+  if (stored == stored_.end() ? is_wanted : is_outdated(stored->second)) {
+    fiber_.start([this] { write(newest_map()); });
+  } else if (stored != stored_.end() && !is_wanted) {
+    fiber_.start([this] { remove_unless_logs_remain(); });
+  }
+}
+
+bool MapFile::is_outdated(const StoredMap& stored) const {
+  return stored.table.version != view_.table.version() || stored.token_generation < view_.token_generation ||
+         stored.serial != serial_;
+}
+
+StoredMap MapFile::newest_map() const {
+  return {.serial = serial_,
+          .lease_us = view_.lease.length(),
+          .token_generation = view_.token_generation,
+          .table = view_.table.message()};
+}
+
+void MapFile::warn_of_other_clusters() {
+  for (const uint64_t other : std::exchange(found_clusters_, {})) {
+    if (other == view_.identity.cluster_id) continue;
+    log_.warning(concat(view_.settings.text(Setting::dir), " has the append-only log or the cluster map of cluster ",
+                        hex(other), ", but the coordinators run cluster ", hex(view_.identity.cluster_id),
+                        ". This node leaves these files as they are. If the coordinators have lost their directories, "
+                        "`chainring recover` can bring that data back: see docs/operations/recovery.md"));
+  }
+}
+
+void MapFile::add_to(protocol::OldLogsReport& report) const {
+  if (view_.self != kNoMember) return;
+  for (const auto& [cluster_id, map] : stored_) report.maps.push_back({cluster_id, map.table.version, map.is_refused});
+}
+
+// The mark outlasts this process, because the version of the coordinators' map may catch up with that of the file.
+void MapFile::on_refusal(const protocol::MapRefusal& refusal) {
+  const auto stored = stored_.find(refusal.cluster_id);
+  if (stored == stored_.end() || view_.self != kNoMember || std::exchange(is_refused_, true)) return;
+  log_.error(concat("the coordinators refuse this node, because they have never had the cluster map ",
+                    stored->second.table.version, " in ", map_file_name(view_.identity.id, refusal.cluster_id),
+                    ". Their directories have been put back to an earlier state. This node loads nothing until "
+                    "`chainring recover` has replaced them: see docs/operations/recovery.md"));
+  if (!std::exchange(stored->second.is_refused, true)) refused_ = stored->second;
+}
+
+// SlotFiles reports a directory that cannot be listed.
+void MapFile::read_files() {
+  if (const Result<std::set<std::string>> present = fiber_.list()) {
+    for (const std::string& name : *present) {
+      if (const auto cluster_id = cluster_of_map_file(name, view_.identity.id)) read_file(name, *cluster_id);
+      const std::optional<LogFileName> log = LogFileName::parse(name);
+      if (log && log->node == view_.identity.id && found_clusters_.size() < kClustersMax)
+        found_clusters_.insert(log->cluster_id);
+    }
+  }
+  has_read_ = true;
+  if (stored_.empty()) return;
+  for (const auto& [cluster_id, map] : stored_) found_clusters_.insert(cluster_id);
+  const StoredMap& last = std::ranges::max_element(stored_, {}, serial_of_file)->second;
+  serial_ = last.serial + 1;
+  found_ = protocol::TableStatement{.wire_version = protocol::kWireVersion,
+                                    .name = view_.identity.id,
+                                    .incarnation = view_.identity.incarnation,
+                                    .lease_us = last.lease_us,
+                                    .table = last.table,
+                                    .token_generation = last.token_generation,
+                                    .is_from_disk = true};
+  log_.info(concat("found cluster map ", last.table.version, " of cluster ", hex(last.table.cluster_id), " in ",
+                   view_.settings.text(Setting::dir)));
+}
+
+void MapFile::read_file(const std::string& name, uint64_t cluster_id) {
+  const auto bytes = std::make_shared<std::string>();
+  const Status read = fiber_.run([name, bytes](Disk& disk) {
+    Result<std::string> all = disk.read(name);
+    if (all) bytes->swap(*all);
+    return all.status();
+  });
+  Result<StoredMap> map = read.ok() ? parse_map_file(*bytes) : Result<StoredMap>(read);
+  if (!map || map->table.cluster_id != cluster_id) {
+    return log_.warning(concat("ignoring the cluster map in ", name, ": ",
+                               map ? "it is from another cluster than its name says" : map.status().message()));
+  }
+  stored_[cluster_id] = *std::move(map);
+  if (stored_.size() > kClustersMax) stored_.erase(std::ranges::min_element(stored_, {}, serial_of_file));
+}
+
+void MapFile::write(const StoredMap& map) {
+  next_write_at_ = view_.now.mono + kWriteEvery;
+  const uint64_t cluster_id = map.table.cluster_id;
+  FileWriter writer(*disk_, map_file_name(view_.identity.id, cluster_id), concat(view_.identity.id, ".unfinished-map"));
+  writer.append(map_file_bytes(map));
+  writer.finish();
+  fiber_.await([&] { return writer.idle(); });
+  const bool had_failed = std::exchange(has_failed_, !writer.status().ok());
+  if (!has_failed_) {
+    stored_[cluster_id] = map;
+    refused_.reset();
+  } else if (!had_failed) {
+    log_.warning(concat("the cluster map could not be written, and this is tried again: ", writer.status().message()));
+  }
+}
+
+// Old logs stay until the cluster no longer needs them [old-logs-stay], and a recovery from them needs the map.
+void MapFile::remove_unless_logs_remain() {
+  next_write_at_ = view_.now.mono + kWriteEvery;
+  const uint64_t cluster_id = view_.identity.cluster_id;
+  const auto is_own_log = [&](const std::string& name) {
+    const std::optional<LogFileName> log = LogFileName::parse(name);
+    return log && log->node == view_.identity.id && log->cluster_id == cluster_id;
+  };
+  const Result<std::set<std::string>> present = fiber_.list();
+  if (!present || std::ranges::any_of(*present, is_own_log)) return;
+  const std::string name = map_file_name(view_.identity.id, cluster_id);
+  if (!present->contains(name) || fiber_.run([name](Disk& disk) { return disk.remove(name); }).ok())
+    stored_.erase(cluster_id);
+}
+
+}  // namespace chainring::node

@@ -1,0 +1,68 @@
+// Keeps the node's newest cluster map in a file beside its append-only log [map-on-disk]. A recovery starts from that
+// file when the coordinators' disks are lost. The file also shows when their directories have been put back
+// [newer-map-refused]. Each cluster has a file of its own, and those of other clusters are never changed.
+//
+// Thread-safety: none; one owner. The arguments of the constructor outlive it.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "node/disk/disk_fiber.h"
+#include "node/disk/map_format.h"
+
+namespace chainring::node {
+
+class MapFile {
+ public:
+  // The file is written at most this often, because its syncs delay those of the log.
+  static constexpr Micros kWriteEvery = kMicrosPerSecond;
+  static constexpr size_t kClustersMax = 16;  // the files of earlier clusters are ignored
+
+  // `found` is set to what the directory has about the cluster that the node has belonged to last. `disk` may be null.
+  MapFile(const NodeView& view, std::optional<protocol::TableStatement>& found, Log& log, BackgroundDisk* disk)
+      : view_(view), found_(found), log_(log), disk_(disk), fiber_(view, disk), has_read_(disk == nullptr) {}
+  ~MapFile() { fiber_.cancel(); }
+  MapFile(const MapFile&) = delete;
+  MapFile& operator=(const MapFile&) = delete;
+
+  // Each turn. A write that has to wait begins in a later turn, at the latest with the next heartbeat.
+  void work();
+  [[nodiscard]] Micros next_tick() const { return fiber_.next_tick(); }
+
+  // Whether add_to() reports the files of the directory.
+  [[nodiscard]] bool has_read() const { return has_read_; }
+  void add_to(protocol::OldLogsReport& report) const;
+
+  // The leader does not register this node, because of the map in its file.
+  void on_refusal(const protocol::MapRefusal& refusal);
+  [[nodiscard]] bool is_refused() const { return is_refused_ && view_.self == kNoMember; }
+
+ private:
+  void plan();
+  void warn_of_other_clusters();
+  [[nodiscard]] bool is_outdated(const StoredMap& stored) const;
+  [[nodiscard]] StoredMap newest_map() const;
+
+  // These run on the fiber.
+  void read_files();
+  void read_file(const std::string& name, uint64_t cluster_id);
+  void write(const StoredMap& map);
+  void remove_unless_logs_remain();
+
+  const NodeView& view_;
+  std::optional<protocol::TableStatement>& found_;
+  Log& log_;
+  BackgroundDisk* const disk_;
+  DiskFiber fiber_;
+  bool has_read_;
+  bool is_refused_ = false;
+  bool has_failed_ = false;  // the last write
+  Micros next_write_at_ = 0;
+  uint64_t serial_ = 1;                   // above those of all files that were found
+  std::map<uint64_t, StoredMap> stored_;  // by cluster, as the files have them
+  std::optional<StoredMap> refused_;      // still to be written
+  std::set<uint64_t> found_clusters_;     // of maps and logs, until the node knows its own cluster
+};
+
+}  // namespace chainring::node

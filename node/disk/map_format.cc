@@ -1,0 +1,45 @@
+#include "node/disk/map_format.h"
+
+#include "base/bytes.h"
+#include "base/text.h"
+#include "base/world/log_frame.h"
+#include "node/disk/name_parts.h"
+
+namespace chainring::node {
+namespace {
+
+constexpr uint8_t kMapFrame = 1;
+constexpr std::string_view kMapSuffix = ".map";
+
+}  // namespace
+
+std::string map_file_name(std::string_view node, uint64_t cluster_id) {
+  return concat(node, '-', hex(cluster_id), kMapSuffix);
+}
+
+std::optional<uint64_t> cluster_of_map_file(std::string_view name, std::string_view node) {
+  std::string_view rest = name;
+  uint64_t cluster_id = 0;
+  if (!take_suffix(rest, kMapSuffix) || !take_last_number(rest, 16, cluster_id)) return std::nullopt;
+  return name == map_file_name(node, cluster_id) ? std::optional(cluster_id) : std::nullopt;
+}
+
+std::string map_file_bytes(const StoredMap& map) {
+  std::string bytes(kLogFrameHeaderBytes, '\0');
+  ByteWriter{bytes}(map);
+  finish_log_frame(bytes, {}, 0, kMapFrame);
+  return bytes;
+}
+
+Result<StoredMap> parse_map_file(std::string_view bytes) {
+  const std::optional<LogFrame> frame = read_log_frame(bytes, {});
+  if (!frame || frame->type != kMapFrame) return Status(ErrorCode::corrupt, "it is damaged");
+  uint32_t format = 0;
+  ByteReader{frame->payload}(format);
+  if (format > kMapFormat) return Status(ErrorCode::corrupt, "a later release has written it");
+  std::optional<StoredMap> map = decode<StoredMap>(frame->payload);
+  if (!map) return Status(ErrorCode::corrupt, "it is malformed");
+  return *std::move(map);
+}
+
+}  // namespace chainring::node

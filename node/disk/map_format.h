@@ -1,0 +1,42 @@
+// The file in which a node keeps its newest cluster map [map-on-disk]. Later releases read this format, so nothing here
+// may change its meaning.
+//
+// The file is named like "n1-8c31f0a2de01b457.map", after the node and the cluster. It is one frame of the type 1
+// (base/world/log_frame.h), whose payload is a StoredMap in the encoding of base/bytes.h.
+//
+// Thread-safety: pure functions and plain values.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+#include "protocol/wire/messages.h"
+
+namespace chainring::node {
+
+inline constexpr uint32_t kMapFormat = 1;
+
+struct StoredMap {
+  uint32_t format = kMapFormat;  // a later format may have other fields after this one
+  uint64_t serial = 0;           // it is highest for the cluster that the node has belonged to last
+  Micros lease_us = 0;
+  uint64_t token_generation = 0;
+  bool is_refused = false;            // coordinators of the map's generation have lacked it [newer-map-refused]
+  protocol::TableMessage table = {};  // only its logged_fields()
+  void fields(auto& a) {
+    a(format, serial, lease_us, token_generation, is_refused);
+    table.logged_fields(a);
+  }
+};
+
+[[nodiscard]] std::string map_file_name(std::string_view node, uint64_t cluster_id);
+// Returns the id of the cluster, or nullopt unless this is the name of a map file of that node.
+[[nodiscard]] std::optional<uint64_t> cluster_of_map_file(std::string_view name, std::string_view node);
+
+[[nodiscard]] std::string map_file_bytes(const StoredMap& map);
+// Fails if the bytes are damaged, or have a later format.
+[[nodiscard]] Result<StoredMap> parse_map_file(std::string_view bytes);
+
+}  // namespace chainring::node
