@@ -42,6 +42,15 @@ chainring_test_needs("cluster simulation: calm" "cluster simulation: failure" "c
 add_test(NAME "cluster simulation: power" COMMAND cluster_sim --seeds 8 --power)
 set_tests_properties("cluster simulation: power" PROPERTIES TIMEOUT 600 COST 30)
 chainring_test_needs("cluster simulation: power" TARGETS cluster_sim)
+# Each episode of power/episode.h once, with the number of nodes after the colon.
+foreach(SCENE cut:3 cut:7 cut-in-start:5 cut-in-pass:3 cut-in-move:5 cut-in-shutdown:5 frozen-member:3 chain-lost:7
+    bad-disk:3 spoilt-disk:5 left-behind:3 logs-behind:3 old-disks:3 switched-on:3)
+  string(REPLACE ":" ";--nodes;" OPTIONS ${SCENE})
+  string(REPLACE ":" " with " NAME "cluster simulation of the episode ${SCENE} nodes")
+  add_test(NAME "${NAME}" COMMAND cluster_sim --seed 1 --power --episode ${OPTIONS})
+  set_tests_properties("${NAME}" PROPERTIES TIMEOUT 600 COST 5)
+  chainring_test_needs("${NAME}" TARGETS cluster_sim)
+endforeach()
 add_test(NAME "cluster simulation: a few seeds" COMMAND cluster_sim --seeds 6 --first 201)
 set_tests_properties("cluster simulation: a few seeds" PROPERTIES TIMEOUT 600 COST 10)
 chainring_test_needs("cluster simulation: a few seeds" TARGETS cluster_sim QUICK)

@@ -344,8 +344,10 @@ void PowerCuts::switched_on() {
 
 void PowerCuts::start_writing() {
   clients_read_ = false;
-  for (const HostId client : ledger_clients_) {
-    if (!world_.running(client)) world_.start(client);
+  for (const auto* kind : {&ledger_clients_, &other_clients_}) {
+    for (const HostId client : *kind) {
+      if (!world_.running(client)) world_.start(client);
+    }
   }
 }
 
@@ -356,9 +358,6 @@ void PowerCuts::stop_clients() {
 
 void PowerCuts::write_for(Micros least, Micros most) {
   start_writing();
-  for (const HostId client : other_clients_) {
-    if (!world_.running(client)) world_.start(client);
-  }
   run_for(least + up_to(most - least));
 }
 
