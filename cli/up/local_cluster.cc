@@ -180,8 +180,31 @@ void LocalCluster::note_pid(Member& member) {
   if (!noted.ok() && !was_told) print_(concat(noted.message(), "; retrying"));
 }
 
+// Returns what the operator has to know if the node, or one of its workers, has crashed at a record of its append-only
+// log since the last call. Otherwise it returns an empty text.
+std::string LocalCluster::take_crash_at_record(Member& member) const {
+  constexpr std::string_view kOption = "--appendonly-stop-at ";
+  if (member.process.role != kNodeRole) return {};
+  const Result<std::string> output = read_file(output_path(member.process));
+  if (!output) return {};
+  const size_t found = output->find(kOption, member.output_seen);
+  const size_t end = output->find('\n', found);
+  if (end == std::string::npos) return {};
+  member.output_seen = end;
+  const size_t begin = output->rfind('\n', found) + 1;  // 0 in the first line
+  const size_t place = found + kOption.size();
+  const std::string_view earlier = settings_.text(Setting::appendonly_stop_at);
+  return concat(member.process.name, " could not load its append-only log: ", output->substr(begin, end - begin),
+                "\nto load the slot of that record up to it, and all other slots in full, start `chainring up` with ",
+                kOption, earlier, earlier.empty() ? "" : ",",
+                output->substr(place, output->find_first_of(";\n", place) - place));
+}
+
 Status LocalCluster::check_children(Micros now) {
   for (Member& member : members_) {
+    // The exit of a worker is not seen here, so this does not wait for an exit.
+    if (std::string crash = was_ready_ ? "" : take_crash_at_record(member); !crash.empty())
+      return Status(ErrorCode::corrupt, std::move(crash));
     if (Status status = check_child(member, now); !status.ok()) return status;
   }
   remove_stopped_members();
@@ -217,6 +240,7 @@ Status LocalCluster::on_child_exit(Member& member, const ChildExit& end, Micros 
     return Status(ErrorCode::unavailable,
                   concat(member.process.name, " could not start: ", output_tail(member.process)));
   }
+  if (const std::string crash = was_ready_ ? take_crash_at_record(member) : ""; !crash.empty()) print_(crash);
   if (!restart_) return {};
   start_later(member, concat("its log is ", member.process.directory, "/log"), now);
   return {};

@@ -44,7 +44,7 @@ class LocalCluster {
 
   // Notices children that have ended, and restarts them after a delay. So it does with those that the system could not
   // start. Returns an error with the child's own output when a child fails before the cluster was ever ready, because
-  // it would fail again.
+  // it would fail again. That includes a node that crashes at a record of its append-only log [log-stop-at].
   [[nodiscard]] Status check_children(Micros now);
   void set_ready() { was_ready_ = true; }
 
@@ -74,6 +74,7 @@ class LocalCluster {
     Incarnation incarnation = 0;  // of a node's last process; if it has workers, no member has this incarnation
     Micros kill_at = kNever;      // set while stop_node() waits for its end
     bool lacks_pid_file = false;  // it could not be written, and the operator was told
+    size_t output_seen = 0;       // the bytes of its output that were searched for a crash at a record
     [[nodiscard]] bool is_leaving() const { return kill_at != kNever; }
   };
 
@@ -83,6 +84,7 @@ class LocalCluster {
   void start_later(Member& member, std::string_view why, Micros now);
   void note_pid(Member& member);
   [[nodiscard]] Status check_child(Member& member, Micros now);
+  [[nodiscard]] std::string take_crash_at_record(Member& member) const;
   void remove_stopped_members();
   void tell_of_exit(const Member& member);  // [early-failover]
   [[nodiscard]] Status on_child_exit(Member& member, const ChildExit& end, Micros now);

@@ -7,6 +7,7 @@
 #include "cli/cluster/up_report.h"
 #include "cli/host/system.h"
 #include "cli/up/probe.h"
+#include "cli/up/stop_outcome.h"
 
 namespace chainring::cli {
 namespace {
@@ -186,7 +187,10 @@ void NodeManager::save_for_next_start() {
   const Result<StatusReport> report =
       ring_status(cluster_.plan(), std::string(up_.settings.text(Setting::requirepass)));
   std::set<std::string> emptied = leaving_;  // the others may have the only file of a slot
-  if (up_.settings.flag(Setting::save_on_stop)) {
+  StopFacts stop{.save_on_stop = up_.settings.flag(Setting::save_on_stop),
+                 .appendonly = up_.settings.flag(Setting::appendonly)};
+  if (report) stop.before = *report;
+  if (is_meant_to_keep(stop)) {
     std::erase_if(emptied,
                   [&](const auto& name) { return !report || removal_step(*report, name) != RemovalStep::stop; });
   }

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "cli/cluster/redis_client.h"
 #include "io/entropy.h"
+#include "ring/table.h"
 
 namespace chainring::cli {
 namespace {
@@ -40,33 +41,48 @@ Status try_key(RedisClient& client) {
   return client.command({"DEL", key}).status();
 }
 
+bool any_slot_lacks_log(const ClusterPlan& plan, const std::string& password) {
+  return std::ranges::any_of(node_statements(plan, password), [](const protocol::TableStatement& statement) {
+    const Result<ring::Table> table = ring::Table::from_message(statement.table);
+    return table && table->any_slot_lacks_log();
+  });
+}
+
 Result<StatusReport> ask_status(RedisClient& client) {
   const auto answer = client.command({"RING", "STATUS", "JSON"});
   if (!answer) return answer.status();
   return parse_status(answer->text);
 }
 
-Result<Probe> ask_router(const RedisEndpoint& router, int nodes) {
+Result<Probe> ask_router(const ClusterPlan& plan, const RedisEndpoint& router, Millis request_timeout) {
+  const auto nodes = static_cast<int>(plan.shape.nodes.size()) * plan.workers;
   Result<RedisClient> client = RedisClient::connect(router, kProbeTimeout);
   if (!client) return client.status();
   Result<StatusReport> report = ask_status(*client);
   if (!report) return report.status();
   WaitReason reason = startup_wait_reason(*report, nodes);
   if (!reason.what.empty()) return Probe{std::move(reason), *std::move(report)};
-  if (Status tried = try_key(*client); !tried.ok()) return tried;
+  Status tried = try_key(*client);
+  if (!tried.ok() && any_slot_lacks_log(plan, router.password)) {  // the write is held back for longer [log-brakes]
+    client = RedisClient::connect(router, request_timeout);
+    if (!client) return client.status();
+    tried = try_key(*client);
+  }
+  // With full disks the cluster still serves reads, and the command that switches the logs off.
+  const size_t refusal = tried.message().find("MISCONF ");
+  if (!tried.ok() && refusal == std::string::npos) return tried;
   report = ask_status(*client);  // the slots may have started empty while the key was written
   if (!report) return report.status();
-  return Probe{{}, *std::move(report)};
+  return Probe{{}, *std::move(report), tried.ok() ? "" : first_line(tried.message().substr(refusal))};
 }
 
 }  // namespace
 
-Probe probe_cluster(const ClusterPlan& plan, const std::string& password) {
-  const auto nodes = static_cast<int>(plan.shape.nodes.size()) * plan.workers;
+Probe probe_cluster(const ClusterPlan& plan, const std::string& password, Millis request_timeout) {
   Probe probe;
   for (const PlannedProcess& process : plan.processes) {
     if (process.role != kRouterRole) continue;
-    Result<Probe> asked = ask_router(endpoint(plan, process, password), nodes);
+    Result<Probe> asked = ask_router(plan, endpoint(plan, process, password), request_timeout);
     if (!asked) {
       probe.reason = {concat("router ", process.name, " does not serve yet: ", first_line(asked.status().message()))};
       break;

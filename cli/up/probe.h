@@ -16,8 +16,10 @@ struct Probe {
   // and a key could be written, read and removed.
   WaitReason reason;
   std::optional<StatusReport> report = {};  // always there when `reason` is empty, and then newer than that key
+  std::string refusal = {};  // the MISCONF error for that key, which does not keep the cluster from being ready
 };
-[[nodiscard]] Probe probe_cluster(const ClusterPlan& plan, const std::string& password);
+// It waits up to `request_timeout` for the write only while the logs of some slot are all behind.
+[[nodiscard]] Probe probe_cluster(const ClusterPlan& plan, const std::string& password, Millis request_timeout);
 
 // The lock-prefixes that are in force, as the first router reports them.
 [[nodiscard]] Result<std::string> lock_prefixes_in_force(const ClusterPlan& plan, const std::string& password);

@@ -42,13 +42,27 @@ std::string cause_of_loss(const StopFacts& facts) {
   return concat(causes, "; see the nodes' logs");
 }
 
+// The value of a switch after CONFIG SET, or else the one that was given to `up`.
+bool is_switched_on(const StopFacts& facts, std::string_view name, bool given) {
+  const std::optional<StatusReport>& report = facts.after ? facts.after : facts.before;
+  if (!report) return given;
+  const auto shared = std::ranges::find(report->settings, name, &StatusReport::Setting::name);
+  return shared == report->settings.end() ? given : shared->value != "no";
+}
+
+bool has_logs(const StopFacts& facts) { return is_switched_on(facts, "appendonly", facts.appendonly); }
+
+Status left_to_logs(const StopFacts& facts) {
+  return {ErrorCode::outcome_unknown,
+          concat("stopped, but not all slots are known to be saved; the next start loads them from the append-only "
+                 "logs, which may lack the latest writes (",
+                 cause_of_loss(facts), ")")};
+}
+
 }  // namespace
 
 bool is_meant_to_keep(const StopFacts& facts) {
-  const std::optional<StatusReport>& report = facts.after ? facts.after : facts.before;
-  if (!report) return facts.save_on_stop;
-  const auto shared = std::ranges::find(report->settings, "save-on-stop", &StatusReport::Setting::name);
-  return shared == report->settings.end() ? facts.save_on_stop : shared->value != "no";
+  return is_switched_on(facts, "save-on-stop", facts.save_on_stop) || has_logs(facts);
 }
 
 // The coordinators know best. Without their confirmation the exit statuses decide: a node exits with 0 only if it has
@@ -58,6 +72,7 @@ Status judge_stop(const StopFacts& facts) {
   const std::optional<StatusReport>& report = facts.after ? facts.after : facts.before;
   if (!report) {
     if (!facts.may_hold_data || facts.failed_nodes.empty() || has_each_chain_saved(facts)) return {};
+    if (has_logs(facts)) return left_to_logs(facts);
     return {ErrorCode::outcome_unknown,
             concat("stopped, but keys may be LOST: no coordinator confirmed that they were saved (",
                    cause_of_loss(facts), ")")};
@@ -68,6 +83,7 @@ Status judge_stop(const StopFacts& facts) {
     lost = std::min(lost, slots_held_only_by(*report, has_failed));
   }
   if (lost == 0) return {};
+  if (has_logs(facts)) return left_to_logs(facts);
   // A killed node may have finished some files that it did not live to report.
   return {ErrorCode::io_error, concat("stopped, but the keys of up to ", lost, " of ", kSlotCount,
                                       " slots were not saved and are LOST (", cause_of_loss(facts), ")")};

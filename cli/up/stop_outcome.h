@@ -16,6 +16,7 @@ namespace chainring::cli {
 
 struct StopFacts {
   bool save_on_stop = true;   // as given to `up`; CONFIG SET overrides it, which the reports show
+  bool appendonly = false;    // the same
   bool may_hold_data = true;  // false: the cluster was never seen with a leader and slots since `up` started
   bool confirmed = false;     // RING SHUTDOWN was answered with OK
   std::string refusal = {};   // why RING SHUTDOWN was refused; empty if it was not
@@ -27,7 +28,7 @@ struct StopFacts {
   std::vector<protocol::TableStatement> statements = {};
 };
 
-// Whether the operator wants the keys to survive the shutdown.
+// Whether the operator wants the keys to survive the shutdown. With append-only logs, nodes always save.
 [[nodiscard]] bool is_meant_to_keep(const StopFacts& facts);
 
 // An error if keys that were meant to be kept are lost, or may be. Its message is the last line of `up`.

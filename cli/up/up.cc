@@ -141,7 +141,8 @@ class ClusterRun {
     Micros give_up_at = io::read_mono() + kReadyTimeout;
     while (!signals_.stop_asked()) {
       if (Status checked = cluster_.check_children(io::read_mono()); !checked.ok()) return checked;
-      const auto [reason, report] = probe_cluster(cluster_.plan(), password());
+      const auto [reason, report, refusal] =
+          probe_cluster(cluster_.plan(), password(), settings_.number(Setting::request_timeout_ms));
       may_hold_data_ = may_hold_data_ || (report && report->slots.served > 0);
       if (reason.needs_operator && settings_.text(Setting::on_loss) == "wait") {
         losses_.name_backups(false);
@@ -152,6 +153,7 @@ class ClusterRun {
         phase_ = UpPhase::serving;
         losses_.check_start(*report);
         warn_of_ignored_prefixes();
+        if (!refusal.empty()) print_progress(concat("writes are refused: ", refusal));
         print_endpoints(cluster_.plan(), !password().empty());
         service_knows_ = tell_service_manager(service_socket_, kServesNotice);
         return {};
@@ -195,7 +197,9 @@ class ClusterRun {
     const bool was_ready = std::exchange(phase_, UpPhase::stopping) == UpPhase::serving;
     has_warned_ = false;
     warn_of_second_interrupt();
-    StopFacts stop{.save_on_stop = settings_.flag(Setting::save_on_stop), .may_hold_data = may_hold_data_};
+    StopFacts stop{.save_on_stop = settings_.flag(Setting::save_on_stop),
+                   .appendonly = settings_.flag(Setting::appendonly),
+                   .may_hold_data = may_hold_data_};
     stop.before = leader_status();
     if (was_ready) nodes_.save_for_next_start();
     end(kRouterRole, kStopTimeout);  // first, so that the requests in flight are answered

@@ -2,7 +2,10 @@
 // receive in files of their directory. A test steers a role by files there:
 //   slow-stop       the role does not finish its shutdown while the file exists
 //   failing-stop    the role exits with status 1
+//   last-words      the role prints this text at its start, and is killed
 //   shutdown-reply  the reply to RING SHUTDOWN
+#include <csignal>
+#include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -35,6 +38,10 @@ class Double final : public Process {
     if (Status made = io::make_directory(directory); !made.ok()) return made;
     if (read_file(directory + "/refuse").ok()) {
       return Status(ErrorCode::corrupt, concat("the files in ", directory, " are not mine"));
+    }
+    if (const auto words = read_file(path_of("last-words"))) {
+      std::fputs(words->c_str(), stderr);
+      std::raise(SIGKILL);
     }
     const auto port = parts_.transport.listen({std::string(parts_.settings.text(Setting::bind)),
                                                static_cast<uint16_t>(parts_.settings.number(Setting::port))});

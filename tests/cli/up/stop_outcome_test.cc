@@ -32,6 +32,21 @@ TEST_CASE("judge_stop: CONFIG SET save-on-stop overrides the option", "[loss-is-
   CHECK_FALSE(judge_stop(facts).ok());
 }
 
+TEST_CASE("judge_stop: nodes with append-only logs save in any case, and what they have not saved is not called lost",
+          "[loss-is-reported]") {
+  StopFacts facts{.save_on_stop = false, .appendonly = true, .failed_nodes = {{"n1", "died"}, {"n2", "died"}}};
+  SECTION("without a coordinator") {}
+  SECTION("with one") { facts.before = two_chains(); }
+  SECTION("after CONFIG SET") {
+    facts.appendonly = false;
+    facts.before.emplace(two_chains()).settings = {{"appendonly", "yes"}};
+  }
+  CHECK(is_meant_to_keep(facts));
+  const Status outcome = judge_stop(facts);
+  CHECK(contains(outcome.message(), "the next start loads them from the append-only logs"));
+  CHECK_FALSE(contains(outcome.message(), "LOST"));
+}
+
 TEST_CASE("judge_stop: without a coordinator, any failed node may have lost keys", "[loss-is-reported]") {
   StopFacts facts;
   CHECK(judge_stop(facts).ok());
