@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -96,6 +97,7 @@ class Scene {
     message.members[1].state = other_state;
     message.members[2].state = third_state;
     message.ranges = {{0, kSlotCount - 1, epoch, std::move(chain), next_epoch, std::move(next), goal}};
+    if (edit_table) edit_table(message);
     send(coordinator, protocol::FrameType::table, message);
   }
   void lease(Micros length = 100 * kSecond) {
@@ -280,9 +282,10 @@ class Scene {
   protocol::MemberState self_state = protocol::MemberState::up;
   protocol::MemberState other_state = protocol::MemberState::up;
   protocol::MemberState third_state = protocol::MemberState::up;
-  std::vector<MemberId> goal;                          // the goal of all chains in later tables
-  std::vector<std::string> rules;                      // the placement rules of later tables
-  std::optional<std::vector<std::string>> next_rules;  // the rules that a change under way will bring
+  std::vector<MemberId> goal;                               // the goal of all chains in later tables
+  std::vector<std::string> rules;                           // the placement rules of later tables
+  std::optional<std::vector<std::string>> next_rules;       // the rules that a change under way will bring
+  std::function<void(protocol::TableMessage&)> edit_table;  // makes any other change to later tables
 
  private:
   static protocol::TableMember member(MemberId id, std::string name, Incarnation incarnation, uint16_t port) {

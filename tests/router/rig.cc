@@ -232,6 +232,10 @@ void Rig::take_frames(Peer& peer) {
       reader(said.message);
       said.tail = reader.rest();
       if (said.message.kind == protocol::BetweenRouters::Kind::call) said.args = parse_args(said.tail);
+    } else if (frame.type == protocol::FrameType::cut) {
+      protocol::CutNumber cut;
+      reader(cut);
+      peer.cuts.emplace_back(cut.number, peer.request_frames);
     } else if (frame.type == protocol::FrameType::crashed) {
       ++forwarded_crashes_;
     } else if (frame.type == protocol::FrameType::ping) {

@@ -97,6 +97,9 @@ class Rig {
   [[nodiscard]] std::vector<Arrived> requests(MemberId member);
   [[nodiscard]] size_t request_frames(MemberId member) const { return find(member)->request_frames; }  // ever
   [[nodiscard]] std::vector<ArrivedCall> calls(MemberId member);
+  // Each cut number on the present link, with the number of request frames that came before it.
+  using Cuts = std::vector<std::pair<protocol::Cut, size_t>>;
+  [[nodiscard]] const Cuts& cuts(MemberId member) const { return find(member)->cuts; }
   void reply(MemberId member, uint64_t id, std::string_view body, Epoch epoch = 1,
              protocol::ReplyStatus status = protocol::ReplyStatus::done);
   void bounce(MemberId member, uint64_t id, Epoch epoch = 0);
@@ -152,6 +155,7 @@ class Rig {
     peer::PieceReceiver pieces;
     std::vector<Arrived> requests;
     size_t request_frames = 0;
+    Cuts cuts;
     std::vector<ArrivedCall> calls;
     std::vector<uint64_t> stopped;
     std::vector<LockFrame> lock_frames;

@@ -156,7 +156,7 @@ TEST_CASE("Settings.set: a refusal names the setting, what was given and what is
   CHECK(message_of(settings.set(Setting::port, "70000")) ==
         "port: '70000' is not allowed: expected a whole number from 0 to 65535");
   CHECK(message_of(settings.set(Setting::on_loss, "panic")) == "on-loss: 'panic' is not allowed: expected wait, empty");
-  CHECK(message_of(settings.set(Setting::appendonly, "yes")) == "appendonly: 'yes' is not allowed: it is always 'no'");
+  CHECK(message_of(settings.set(Setting::save, "60 1")) == "save: '60 1' is not allowed: it is always ''");
   CHECK(message_of(settings.set(Setting::coordinators, "c1")) ==
         "coordinators: 'c1' is not allowed: expected name=host:port,name=host:port, at most 64 of them");
   CHECK_FALSE(settings.set(Setting::port, "7 379").ok());
@@ -197,6 +197,30 @@ TEST_CASE("Settings.validate: the defaults of every role hold, and promise less 
   CHECK(2 * settings.number(Setting::election_ms) + settings.number(Setting::lease_ms) +
             settings.number(Setting::drift_margin_ms) <
         1000);
+}
+
+TEST_CASE("Settings.validate: appendfsync always is refused only together with appendonly yes") {
+  for (const Role role : {kNodeRole, kRouterRole, kCoordinatorRole, kUpCommand}) {
+    INFO(int(role));
+    Settings settings = valid(role);
+    REQUIRE(settings.set(Setting::appendfsync, "always").ok());
+    CHECK(settings.validate().ok());
+    REQUIRE(settings.set(Setting::appendonly, "yes").ok());
+    CHECK(message_of(settings.validate()) == kNoSyncPerWrite);
+    REQUIRE(settings.set(Setting::appendfsync, "no").ok());
+    CHECK(settings.validate().ok());
+  }
+}
+
+TEST_CASE("Settings.set: appendonly-stop-at takes only places as nodes print them", "[log-stop-at]") {
+  Settings settings(kNodeRole);
+  for (const char* places : {"", "51f09c3e7a2b44d8:00000000000186a0", "1f:0,2e:ff"}) {
+    CHECK(message_of(settings.set(Setting::appendonly_stop_at, places)).empty());
+  }
+  for (const char* wrong : {"186a0", "1f:", ":1f", "1f:2:3", "1f:2,", "1f:2;", "1F:2", "1f:10000000000000000"}) {
+    INFO(wrong);
+    CHECK(mentions(settings.set(Setting::appendonly_stop_at, wrong), "expected places as a node prints them"));
+  }
 }
 
 TEST_CASE("Settings.validate: a lease outlasts heartbeat, election and two fsyncs", "[times-fit]") {

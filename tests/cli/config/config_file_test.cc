@@ -129,8 +129,9 @@ TEST_CASE("apply_config: a file of Redis is called that, with the TOML that says
   CHECK(contains(mistakes, "\nmaxmemory = \"2gb\"\n"));
   CHECK(contains(mistakes, "\nmaxmemory-policy = \"allkeys-lru\""));
   CHECK(contains(mistakes, "\nrequirepass = \"...\"  # the value from line 10"));
-  CHECK(contains(mistakes, "\nNot converted: "));
-  CHECK_FALSE(contains(mistakes, "timeout"));  // it is the default
+  CHECK(contains(mistakes, "\nappendonly = true\n"));
+  CHECK(contains(mistakes, "\nNot converted: save, appendfsync"));  // always is refused together with appendonly
+  CHECK_FALSE(contains(mistakes, "timeout"));                       // it is the default
   CHECK_FALSE(contains(mistakes, "hidden"));
 }
 

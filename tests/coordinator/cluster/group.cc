@@ -71,6 +71,7 @@ void FakeNode::heartbeat() {
   heartbeat.applied = std::max(table_.version(), applied_before);
   heartbeat.time_ms = time(now_.mono);
   heartbeat.shared_revision = unaware ? 0 : shared_.revision;
+  heartbeat.log = log_report;
   link_.link().send(protocol::FrameType::heartbeat, heartbeat);
   state_stops();
 }
@@ -115,6 +116,8 @@ void FakeNode::on_frame(const protocol::Frame& frame) {
     lease_until_ = std::max(lease_until_, grant->sent_at + grant->lease_us);
     time_base_ = grant->wall_ms - now_.mono / kMicrosPerMilli;
     ++grants_;
+  } else if (frame.type == protocol::FrameType::cut) {
+    cuts.push_back(decode<protocol::CutNumber>(frame.payload).value_or(protocol::CutNumber()).number);
   } else if (frame.type == protocol::FrameType::level) {
     const auto level = decode<protocol::Level>(frame.payload);
     if (!level) return;

@@ -24,6 +24,35 @@ const std::vector<protocol::SharedSetting> kOneByte = {{"maxmemory", "1"}};
 
 }  // namespace
 
+TEST_CASE("Group: a cut number that has risen is passed on to all nodes, and to those that come later", "[one-cut]") {
+  using Cuts = std::vector<protocol::Cut>;
+  Sharing group;
+  CHECK(group.running("n2").cuts.empty());
+  for (const protocol::Cut number : Cuts{7, 7, 6, 8}) group.running("n1").say_cut(number);
+  group.pass(100 * kMicrosPerMilli);
+  CHECK(group.running("n2").cuts == Cuts{7, 8});
+  const FakeNode& later = group.node("n3");
+  group.pass(kMicrosPerSecond);
+  CHECK(later.cuts == Cuts{8});
+}
+
+TEST_CASE("Group: appendfsync always is refused together with append-only logs, whichever comes first") {
+  Sharing group;
+  const std::string refusal = concat("-ERR CONFIG SET failed - ", kNoSyncPerWrite, "\r\n");
+  SECTION("appendfsync") {
+    CHECK(group.ask("CONFIG SET appendfsync always") == "+OK\r\n");
+    CHECK(group.ask("CONFIG SET appendonly yes") == refusal);
+    CHECK(group.ask("CONFIG SET appendonly yes appendfsync no") == "+OK\r\n");
+  }
+  SECTION("appendonly") { CHECK(group.ask("CONFIG SET appendonly yes") == "+OK\r\n"); }
+  SECTION("appendonly in the file of a node") {
+    group.running("n1").log_report = {1, protocol::LogState::counts};
+    group.pass(kMicrosPerSecond);
+  }
+  CHECK(group.ask("CONFIG SET appendfsync always") == refusal);
+  CHECK(group.ask("CONFIG SET appendonly no appendfsync always") == "+OK\r\n");
+}
+
 TEST_CASE("Group: CONFIG SET is OK when all nodes with a lease and all routers that are heard know",
           "[shared-settings]") {
   Sharing group;

@@ -137,9 +137,9 @@ TEST_CASE("CONFIG SET: client-output-buffer-limit changes the classes that it na
 TEST_CASE("CONFIG SET: a fixed setting may be set to what it is") {
   Rig rig;
   const ConnId conn = rig.connect();
-  CHECK(rig.ask(conn, "CONFIG SET appendonly no") == kDone);
-  CHECK(rig.ask(conn, "CONFIG SET appendonly yes")
-            .starts_with("-ERR CONFIG SET failed (possibly related to argument 'appendonly') - "));
+  CHECK(rig.ask(conn, "CONFIG SET save \"\"") == kDone);
+  CHECK(rig.ask(conn, "CONFIG SET save 900")
+            .starts_with("-ERR CONFIG SET failed (possibly related to argument 'save') - "));
 }
 
 TEST_CASE("CONFIG REWRITE, RESETSTAT") {
