@@ -322,6 +322,7 @@ struct Parser {
     status->add_flag("--watch", status_command.watch, "Refresh every second, until Ctrl-C.");
     add_rules();
     add_serve_empty();
+    add_serve_older();
     add_secret(*password, password_command);
     add_secret(*secret, secret_command);
     secret_command.of_peers = true;
@@ -357,17 +358,30 @@ struct Parser {
                      .pattern = "A pattern such as bull:(*):**, quoted for the shell."});
   }
 
-  void add_serve_empty() {
-    add_cluster_options(*serve_empty, serve_empty_command);
-    serve_empty
-        ->add_option("--gone", serve_empty_command.gone,
-                     "Declare that this absent node will never run again. Can be repeated.")
+  static void add_loss_options(CLI::App& to, ServeLostCommand& command) {
+    add_cluster_options(to, command);
+    to.add_option("--gone", command.gone, "Declare that this absent node will never run again. Can be repeated.")
         ->type_name("NAME");
-    serve_empty->add_flag("--yes", serve_empty_command.yes, "Do not ask for confirmation.");
+    to.add_flag("--yes", command.yes, "Do not ask for confirmation.");
+  }
+
+  void add_serve_older() {
+    add_loss_options(*serve_older, serve_older_command);
+    serve_older_command.from_older_logs = true;
+    serve_older->footer(
+        "After a crash, slots come back from the append-only logs when all their nodes run again and a log counts.\n"
+        "Use this command when a node cannot be started, or when no log counts. It shows when each log ends, and\n"
+        "then loads the latest ones. Later writes are lost, and it cannot be undone.\n"
+        "See docs/operations/persistence.md.");
+  }
+
+  void add_serve_empty() {
+    add_loss_options(*serve_empty, serve_empty_command);
     serve_empty->footer(
         "A slot is lost when all nodes that held it are gone. This command accepts the loss, and cannot be undone.\n"
         "It applies only to the slots that are lost when you run it. It skips those of a node that is only absent,\n"
-        "because that node may come back with its data. See docs/operations/recovery.md.");
+        "because that node may come back with its data. With appendonly yes, try chainring serve-older first.\n"
+        "See docs/operations/recovery.md.");
   }
 
   static void add_secret(CLI::App& to, SecretCommand& command) {
@@ -426,6 +440,8 @@ struct Parser {
   TransferParser transfer{app};
   CLI::App* serve_empty =
       app.add_subcommand("serve-empty", "Accept the loss of slots that have no copy left, and serve them empty.");
+  CLI::App* serve_older =
+      app.add_subcommand("serve-older", "Load slots from older append-only logs, when the latest ones are lost.");
   CLI::App* password = app.add_subcommand("password", "Change the clients' password without a restart.");
   CLI::App* secret = app.add_subcommand("secret", "Change the peer secret without a restart.");
   CLI::App* restart = app.add_subcommand("restart", "Save all data and restart all processes, such as for an upgrade.");
@@ -439,7 +455,7 @@ struct Parser {
   UpCommand up_command{Settings(kUpCommand), {}, {}, {}, {}, {}, {}};
   StatusCommand status_command;
   RulesCommand rules_command;
-  ServeEmptyCommand serve_empty_command;
+  ServeLostCommand serve_empty_command, serve_older_command;
   SecretCommand password_command, secret_command;
   RestartCommand restart_command;
   RecoverCommand recover_command;
@@ -538,6 +554,7 @@ Result<Invocation> invocation(Parser& parser) {
   if (parser.rules->parsed()) return Invocation(parser.rules_command);
   if (parser.lock->parsed()) return parser.lock_arguments.invocation();
   if (parser.serve_empty->parsed()) return Invocation(parser.serve_empty_command);
+  if (parser.serve_older->parsed()) return Invocation(parser.serve_older_command);
   if (parser.password->parsed()) return Invocation(parser.password_command);
   if (parser.secret->parsed()) return Invocation(parser.secret_command);
   if (parser.transfer.in->parsed()) return parser.transfer.import_invocation();

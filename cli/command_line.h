@@ -75,7 +75,9 @@ struct LockRunCommand : ClusterOptions {
   std::vector<std::string> command;  // the program and its arguments; not empty
 };
 
-struct ServeEmptyCommand : ClusterOptions {
+// `chainring serve-empty` and `chainring serve-older`.
+struct ServeLostCommand : ClusterOptions {
+  bool from_older_logs = false;   // the slots are loaded from logs that may not count, instead of restarting empty
   std::vector<std::string> gone;  // names of absent nodes that will never come back
   bool yes = false;               // do not ask for confirmation
 };
@@ -120,7 +122,7 @@ struct ShowText {  // --help, --version
 };
 
 using Invocation = std::variant<ShowText, RoleCommand, UpCommand, StatusCommand, ReshardCommand, RulesCommand,
-                                ServeEmptyCommand, SecretCommand, RestartCommand, RecoverCommand, ImportCommand,
+                                ServeLostCommand, SecretCommand, RestartCommand, RecoverCommand, ImportCommand,
                                 ExportCommand, LockCommand, LockRunCommand>;
 
 // `arguments` does not include the program's name. An error says what is wrong and what would be right; the program

@@ -6,7 +6,7 @@
 #include "cli/commands/restart.h"
 #include "cli/commands/rules.h"
 #include "cli/commands/secret.h"
-#include "cli/commands/serve_empty.h"
+#include "cli/commands/serve_lost.h"
 #include "cli/commands/status.h"
 #include "cli/console/print.h"
 #include "cli/lock/inspect.h"
@@ -33,7 +33,7 @@ struct Runner {
   int operator()(const UpCommand& up) const { return run_up(up); }
   int operator()(const StatusCommand& status) const { return run_status(status); }
   int operator()(const RulesCommand& rules) const { return run_rules(rules); }
-  int operator()(const ServeEmptyCommand& serve_empty) const { return run_serve_empty(serve_empty); }
+  int operator()(const ServeLostCommand& command) const { return run_serve_lost(command); }
   int operator()(const SecretCommand& secret) const { return run_secret(secret); }
   int operator()(const RestartCommand& restart) const { return run_restart(restart); }
   int operator()(const RecoverCommand& recover) const { return run_recover(recover); }

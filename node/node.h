@@ -106,8 +106,8 @@ class Node final : public Process, private PeerFrameHandler {
       view_,       store_,    coordinator_link_, member_links_, accepted_links_,   files_,
       append_log_, old_logs_, map_file_,         drain_,        moved_keys_check_, transactions_.leader(),
       log_};
-  NodeMetrics metrics_{view_,         store_,        requests_,      direct_clients_, router_requests_,
-                       transactions_, member_links_, accepted_links_};
+  NodeMetrics metrics_{view_,         store_,        requests_,       direct_clients_, router_requests_,
+                       transactions_, member_links_, accepted_links_, append_log_};
 
   Micros expire_at_ = 0;
   CopyRate copy_rate_;

@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "peer/coordinator_list.h"
+#include "protocol/wire/log_state_names.h"
 
 namespace chainring::node {
 namespace {
@@ -27,6 +28,33 @@ void slots_and_keys(const Store& store, MetricsWriter& out) {
   out.value(Metric::node_expired, database->statistics().expired);
   out.value(Metric::node_evicted, database->statistics().evicted);
   out.value(Metric::node_compressed, database->strings_compressed());
+}
+
+// As in Redis, the first copy after CONFIG SET appendonly yes counts as a rewrite in progress.
+void append_log_info(const AppendLog& log, session::InfoWriter& out) {
+  const protocol::LogState state = log.report().state;
+  const AppendLog::Figures figures = log.figures();
+  out.field("aof_enabled", state == protocol::LogState::off ? 0 : 1);
+  out.field("aof_rewrite_in_progress", figures.is_in_pass || state == protocol::LogState::starting ? 1 : 0);
+  out.field("aof_rewrites", static_cast<int64_t>(figures.passes));
+  out.field("aof_last_write_failed", state == protocol::LogState::behind ? 1 : 0);
+  if (state == protocol::LogState::off) return;
+  out.field("aof_current_size", static_cast<int64_t>(figures.bytes));
+  out.field("aof_base_size", static_cast<int64_t>(figures.base_bytes));
+  out.field("aof_buffer_length", static_cast<int64_t>(figures.unsynced_bytes));
+  out.field("aof_delayed_fsync", static_cast<int64_t>(figures.times_behind));
+}
+
+void append_log_metrics(const AppendLog& log, MetricsWriter& out) {
+  for (const std::string_view state : protocol::kLogStateNames)
+    out.value(Metric::node_log_state, state == protocol::log_state_name(log.report().state) ? 1 : 0, {state});
+  const AppendLog::Figures figures = log.figures();
+  out.value(Metric::node_log_bytes, figures.bytes);
+  out.value(Metric::node_log_unsynced, figures.unsynced_bytes);
+  out.seconds(Metric::node_log_last_sync, figures.last_sync_took);
+  out.value(Metric::node_log_written, figures.written_bytes);
+  out.value(Metric::node_log_rewrites, figures.passes);
+  out.value(Metric::node_log_behind, figures.times_behind);
 }
 
 }  // namespace
@@ -71,6 +99,8 @@ void NodeMetrics::info(std::string_view section, session::InfoWriter& out) const
       out.field(concat("db", int{db}), concat("keys=", counts.keys, ",expires=", counts.expires, ",avg_ttl=", mean_ttl,
                                               ",subexpiry=", counts.subexpiry));
     }
+  } else if (section == "append-log") {
+    append_log_info(append_log_, out);
   } else if (equals_ignoring_case(section, "chainring")) {
     out.field("chainring_member", view_.self);
     out.field(peer::kCoordinatorsField, peer::coordinator_list(view_.table.message().coordinators, view_.settings));
@@ -82,6 +112,7 @@ void NodeMetrics::info(std::string_view section, session::InfoWriter& out) const
     out.field("chainring_held_replies", static_cast<int64_t>(store_.committer.outbox().count()));
     out.field("chainring_held_bytes", static_cast<int64_t>(store_.committer.outbox().bytes()));
     out.field("chainring_remembered_bytes", static_cast<int64_t>(chains.remembered_bytes()));
+    out.field("chainring_log_state", protocol::log_state_name(append_log_.report().state));
   }
 }
 
@@ -128,6 +159,7 @@ void NodeMetrics::write(Now now, MetricsWriter& out) const {
   out.value(Metric::node_links, accepted_links_.count() - routers, {"predecessor"});
   out.value(Metric::node_links, member_links_.count_up(), {"successor"});
   out.value(Metric::node_links, routers, {"router"});
+  append_log_metrics(append_log_, out);
 }
 
 }  // namespace chainring::node

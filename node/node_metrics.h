@@ -3,6 +3,7 @@
 // Thread-safety: none; one owner. It only reads the components of the node, which outlive it.
 #pragma once
 
+#include "node/disk/append_log.h"
 #include "node/serve/accepted_links.h"
 #include "node/serve/direct_clients.h"
 #include "node/transaction/transaction_manager.h"
@@ -14,7 +15,7 @@ class NodeMetrics {
   NodeMetrics(const NodeView& view, const Store& store, const RequestScheduler& requests,
               const DirectClients& direct_clients, const RouterRequests& router_requests,
               const TransactionManager& transactions, const MemberLinks& member_links,
-              const AcceptedLinks& accepted_links)
+              const AcceptedLinks& accepted_links, const AppendLog& append_log)
       : view_(view),
         store_(store),
         requests_(requests),
@@ -22,7 +23,8 @@ class NodeMetrics {
         router_requests_(router_requests),
         transactions_(transactions),
         member_links_(member_links),
-        accepted_links_(accepted_links) {}
+        accepted_links_(accepted_links),
+        append_log_(append_log) {}
 
   // Call it at the end of each turn.
   void note_memory() { memory_peak_ = std::max(memory_peak_, store_.memory.used_bytes()); }
@@ -38,6 +40,7 @@ class NodeMetrics {
   const TransactionManager& transactions_;
   const MemberLinks& member_links_;
   const AcceptedLinks& accepted_links_;
+  const AppendLog& append_log_;
   uint64_t memory_peak_ = 0;  // bytes
 };
 

@@ -47,6 +47,24 @@ groups:
           summary: All nodes of {{ $value }} slots are unreachable
           description: The slots are served again when one of their nodes comes back. Do not restart nodes that are cut off.
 
+      - alert: ChainringNoLogCounts
+        expr: max by (cluster) (chainring_coordinator_log_slots{state="stuck"}) > 0
+        for: 5s
+        labels: { severity: critical }
+        annotations:
+          summary: No append-only log counts for {{ $value }} slots
+          description: These slots wait for an operator. `chainring serve-older` shows which logs there are.
+
+      - alert: ChainringAllLogsBehind
+        expr: >-
+          max by (cluster) (chainring_coordinator_log_slots{state="behind"}) > 0
+          unless on (cluster) cluster:stopped_in_order == 1
+        for: 10s
+        labels: { severity: critical }
+        annotations:
+          summary: All append-only logs of {{ $value }} slots are behind
+          description: Writes to these slots fail with MISCONF. Repair a disk, or run CONFIG SET appendonly no.
+
       - alert: ChainringRouterNotServing
         expr: >-
           (chainring_router_slots_served or 0 * up{job="chainring-router"}) < 16384
@@ -136,13 +154,28 @@ groups:
           summary: Coordinator {{ $labels.instance }} has {{ $value | humanize1024 }}B of disk left
           description: It exits when it cannot write its Raft log. Free some space, or give it a disk of its own.
 
+      - alert: ChainringLogBehind
+        expr: chainring_node_log_state{state="behind"} == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: The append-only log of node {{ $labels.instance }} is behind
+          description: Its disk is full, slow or failing, so the log does not count after a crash. `chainring status` shows why.
+
+      - alert: ChainringLogOftenBehind
+        expr: increase(chainring_node_log_behind_total[10m]) > 3
+        labels: { severity: warning }
+        annotations:
+          summary: The append-only log of node {{ $labels.instance }} keeps falling behind
+          description: Clients may have to wait each time. Give the node a faster disk, or one that it does not share.
+
       - alert: ChainringNodeBackpressure
         expr: chainring_node_door_closed == 1
         for: 10s
         labels: { severity: warning }
         annotations:
           summary: Node {{ $labels.instance }} has stopped accepting requests
-          description: Too many writes are waiting for the next nodes in its chains. Check their hosts and the network.
+          description: Too many writes are waiting for its disk, or for the next nodes in its chains. Check these and the network.
 
       - alert: ChainringCoordinatorDiskSlow
         expr: >-

@@ -19,6 +19,23 @@ uint64_t served_slots(const Links& links) {
   return served;
 }
 
+// The logs of the whole cluster, as the cluster map shows them. Members that have ended do not count as behind.
+void append_logs_info(const ring::Table& table, session::InfoWriter& out) {
+  bool is_enabled = false, is_starting = false, is_behind = false;
+  for (const protocol::LogStatus& log : table.message().logs) {
+    is_enabled = is_enabled || log.state != protocol::LogState::off;
+    const protocol::TableMember* const member = table.member(log.member);
+    if (member == nullptr || member->state == protocol::MemberState::absent ||
+        member->state == protocol::MemberState::gone)
+      continue;
+    is_starting = is_starting || log.state == protocol::LogState::starting;
+    is_behind = is_behind || log.state == protocol::LogState::behind;
+  }
+  out.field("aof_enabled", is_enabled ? 1 : 0);
+  out.field("aof_rewrite_in_progress", is_starting ? 1 : 0);
+  out.field("aof_last_write_failed", is_behind ? 1 : 0);
+}
+
 }  // namespace
 
 void Diagnostics::metrics(MetricsWriter& out) const {
@@ -115,6 +132,8 @@ void Diagnostics::info(std::string_view section, session::InfoWriter& out) const
       out.field(concat("db", db), concat("keys=", sum.keys, ",expires=", sum.expires, ",avg_ttl=", average_ttl,
                                          ",subexpiry=", sum.subexpiry));
     }
+  } else if (section == "append-log") {
+    append_logs_info(table_, out);
   } else if (section == "chainring") {
     out.field("chainring_table_version", static_cast<int64_t>(table_.version()));
     out.field(peer::kCoordinatorsField, peer::coordinator_list(table_.message().coordinators, settings_));

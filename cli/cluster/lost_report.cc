@@ -1,10 +1,12 @@
 #include "cli/cluster/lost_report.h"
 
 #include <algorithm>
+#include <set>
 
 #include "base/quantity.h"
 #include "base/text.h"
 #include "base/text_table.h"
+#include "coordinator/report/log_text.h"
 
 namespace chainring::cli {
 namespace {
@@ -23,8 +25,9 @@ std::string to_text(const LostReport& report) {
     table.add({concat(member.id), member.name, concat(member.host, ':', member.port), concat(member.slots),
                explain_state(member)});
   }
+  const bool has_logs = report.log_wait && !report.log_wait->logs.empty();
   return concat(quantity_text(report.slots, "slot"), " cannot be served, because all of their nodes are unavailable:\n",
-                table.text());
+                table.text(), has_logs ? concat('\n', coordinator::to_text(*report.log_wait)) : "");
 }
 
 SlotsToEmpty slots_to_empty(const LostReport& report, const std::vector<std::string>& gone) {
@@ -42,7 +45,8 @@ SlotsToEmpty slots_to_empty(const LostReport& report, const std::vector<std::str
   for (const LostReport::Chain& chain : report.chains) {
     if (!std::all_of(chain.members.begin(), chain.members.end(), is_given_up)) continue;
     given.count += chain.last - chain.first + 1;
-    if (chain.saved.value_or(false)) given.saved += chain.last - chain.first + 1;
+    if (chain.saved.value_or(false))
+      (chain.logged.value_or(false) ? given.in_logs : given.saved) += chain.last - chain.first + 1;
     if (chain.first != next) {
       end_run();
       first = chain.first;
@@ -51,6 +55,28 @@ SlotsToEmpty slots_to_empty(const LostReport& report, const std::vector<std::str
   }
   end_run();
   return given;
+}
+
+int64_t logged_slots(const LostReport& report) {
+  int64_t slots = 0;
+  for (const LostReport::Chain& chain : report.chains) {
+    if (chain.logged.value_or(false)) slots += chain.last - chain.first + 1;
+  }
+  return slots;
+}
+
+std::vector<std::string> awaited_nodes(const LostReport& report, const std::vector<std::string>& gone) {
+  std::set<int64_t> holders;
+  for (const LostReport::Chain& chain : report.chains) {
+    if (chain.logged.value_or(false)) holders.insert(chain.members.begin(), chain.members.end());
+  }
+  std::set<std::string> names;
+  if (report.log_wait) names.insert(report.log_wait->awaited.begin(), report.log_wait->awaited.end());
+  for (const LostReport::Member& member : report.members) {
+    if (member.state != "gone" && holders.contains(member.id)) names.insert(member.name);
+  }
+  for (const std::string& name : gone) names.erase(name);
+  return {names.begin(), names.end()};
 }
 
 std::string_view first_unknown_name(const std::vector<std::string>& gone, const LostReport& report) {

@@ -17,16 +17,25 @@ using coordinator::LostReport;
 // As parse_status().
 [[nodiscard]] Result<LostReport> parse_lost(std::string_view json);
 
-// Lists for people the nodes that held the slots that are not served.
+// Lists for people the nodes that held the slots that are not served, and their append-only logs.
 [[nodiscard]] std::string to_text(const LostReport& report);
 
 // The slots that can be served empty: each member of their chains is gone, or is absent and listed in `gone`.
 struct SlotsToEmpty {
   std::vector<std::string> slots;  // "0-5460", "7"
   int64_t count = 0;
-  int64_t saved = 0;  // of these slots; they are loaded instead, and keep their keys
+  // The next two count those of these slots that are loaded instead.
+  int64_t saved = 0;    // from files, with all their keys
+  int64_t in_logs = 0;  // from append-only logs, if one counts
+
+  [[nodiscard]] int64_t emptied() const { return count - saved - in_logs; }
 };
 [[nodiscard]] SlotsToEmpty slots_to_empty(const LostReport& report, const std::vector<std::string>& gone);
+
+// The slots whose members have written append-only logs.
+[[nodiscard]] int64_t logged_slots(const LostReport& report);
+// The nodes of those slots that may still come back, and that are not in `gone`.
+[[nodiscard]] std::vector<std::string> awaited_nodes(const LostReport& report, const std::vector<std::string>& gone);
 
 // The first name in `gone` that is no node of the report, or an empty text.
 [[nodiscard]] std::string_view first_unknown_name(const std::vector<std::string>& gone, const LostReport& report);

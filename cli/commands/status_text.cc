@@ -23,7 +23,10 @@ WaitReason startup_wait_reason(const StatusReport& report, int nodes) {
             true};
   }
   if (report.stop.state == "loading" || report.stop.state == "waiting") {
-    const bool stuck = report.stop.missing > 0 && count("joining", "up", "leaving") >= nodes;
+    const bool all_run = count("joining", "up", "leaving") >= nodes;
+    if (report.log_wait && report.log_wait->state == "stuck" && all_run)
+      return {printable(concat(report.log_wait->text, ". Next: ", report.log_wait->next)), false, true};
+    const bool stuck = report.stop.missing > 0 && all_run;
     return {concat(printable(report.stop.text), stuck ? "; `chainring serve-empty` accepts the loss" : ""), false,
             true};
   }

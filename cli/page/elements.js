@@ -52,4 +52,5 @@ const micros = scaled(['µs', 'ms', 's']);
 const percent = part => `${Math.floor(part * 1000) / 10}\u00a0%`;
 const duration = ms => ms < 120e3 ? `${Math.ceil(ms / 1e3)}\u00a0s` : `${Math.round(ms / 60e3)}\u00a0min`;
 const clock = new Intl.DateTimeFormat('en-GB', {timeStyle: 'medium'}).format;
+const utc = ms => `${new Date(ms).toJSON()?.slice(0, 19).replace('T', ' ')}\u00a0UTC`;
 const compareNames = new Intl.Collator('en', {numeric: true}).compare;

@@ -17,8 +17,12 @@ const namesOf = members => [listed(members.slice(0, NAMES_MAX).map(member => nam
 const loadOf = member => isAlive(member) ? member : {};
 const isDown = member => !isAlive(member) && (member.placed || member.slots > 0);
 const isSilent = router => router.last_heard_ms > PATIENCE_MS;
-const COMMAND =
-  /(chainring (?:reshard \w+(?: \d+)?|rules add '[^']+'|[a-z-]+)|CONFIG SET [a-z-]+(?: no)?|CLIENT UNPAUSE)/;
+const COMMAND = new RegExp(`(${[
+  /chainring (?:reshard \w+(?: \d+)?|rules add '[^']+'|[a-z-]+(?: --gone [\w.-]+)*)/,
+  /CONFIG SET [a-z-]+(?: no| yes)?/,
+  /CLIENT UNPAUSE/,
+].map(form => form.source).join('|')})`);
+const hasProblem = wanted => status.problems.some(({kind}) => kind === wanted);
 const withCommands = text => [text].flat().map(part =>
   part.split?.(COMMAND).map((words, i) => i % 2 ? el('code', {}, words) : words) ?? part);
 
@@ -64,10 +68,12 @@ function findProblems(down) {
     idle.length > 0 && stop.state === 'none' && status.slots.assigned > 0 &&
       {what: ['Running, but not in the ring: ', namesOf(idle)],
         next: 'stop a node that was removed, or add a new one with chainring reshard add'},
+    ...(status.log_wait?.logs ?? []).filter(log => log.ends_at_ms).map(({node, ends_at_ms, text}) =>
+      ({what: ['The log of ', named(node), ` ends at ${utc(ends_at_ms)}`, text ? `: ${text}` : ', and counts']})),
     routers.length === 0 && {what: 'No router is running', next: 'start one, unless all clients connect to nodes'},
     routers.some(isSilent) && {what: ['Routers that do not answer: ', namesOf(routers.filter(isSilent))], next: 'start them again'},
     reshard.state === 'paused' && {what: 'Resharding is paused', next: 'chainring reshard resume'},
-    stop.text && stop.missing === 0 &&
+    stop.text && stop.missing === 0 && !status.problems.some(({what}) => what === stop.text) &&
       {what: stop.text, next: stop.state === 'saved' &&
         'stop the processes, or the cluster serves again in half a minute'},
     pause_ms > 0 &&
@@ -86,7 +92,8 @@ function findVerdict(down) {
   if (status.stop.state === 'saved') return ['warn', 'The cluster has shut down gracefully'];
   if (status.stop.state === 'loading') return ['warn', 'The nodes are loading their data'];
   if (servedSlots() < SLOTS) return ['bad', servedSlots() === 0 ? 'No keys are served' : 'Some keys are not served'];
-  if (status.problems.some(({kind}) => kind === 'writes_refused')) return ['bad', 'Memory is full: writes are refused'];
+  if (hasProblem('all_logs_behind')) return ['bad', 'The logs are behind: writes are refused'];
+  if (hasProblem('writes_refused')) return ['bad', 'Memory is full: writes are refused'];
   if (status.routers.every(isSilent)) return ['warn', 'The nodes serve all keys, but no router answers'];
   if (status.pause_ms > 0) return ['warn', 'Clients are paused'];
   if (down.length > 0) {
@@ -140,6 +147,7 @@ function logChanges(before, nodesBefore) {
   }
   if (before.leader !== status.leader) log(named(status.leader), ' is the new leader');
   if (before.slots.short > 0 && status.slots.short === 0) log('All slots have their copies');
+  if (status.went_back && status.went_back.version !== before.went_back?.version) log(status.went_back.text);
   const {last} = status.reshard;
   if (last && JSON.stringify(last) !== JSON.stringify(before.reshard.last)) {
     log('Resharded: ', named(last.change), `, ${plural(last.slots, 'slot')} in ${duration(last.took_ms)}`);
@@ -184,13 +192,20 @@ function drawLoad() {
     ['Locks', `${count(status.locks.count)} held`,
       small(`${plural(status.locks.waiters, 'client waits', 'clients wait')} for one`)],
     ['Slowest node', slowestNode()],
-  ].map(([term, ...text]) => el('div', {}, el('dt', {}, term), el('dd', {}, text))));
+    status.went_back &&
+      ['Data last went back to', utc(status.went_back.moment_ms), small(plural(status.went_back.slots, 'slot'))],
+  ].filter(Boolean).map(([term, ...text]) => el('div', {}, el('dt', {}, term), el('dd', {}, text))));
+}
+
+function logText({log, log_trouble}) {
+  if (log === 'behind') return [stated('warn', 'log is behind'), log_trouble && `: ${log_trouble}`];
+  return log === 'counts' ? 'log counts' : 'log is starting';
 }
 
 const COLUMNS = Object.entries({
   'State': member => {
     const [level, state, meaning] = stateOf(member);
-    return [stated(level, state), small(meaning)];
+    return [stated(level, state), small(meaning), isAlive(member) && member.log && small(logText(member))];
   },
   'Slots': member => [count(member.slots), small(`head of ${count(member.head_slots)}`)],
   'Requests/s': (member, load) => [figure('requests', load), lines.chart(member.name, ['requests'], 30).picture],

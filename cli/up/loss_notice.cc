@@ -8,6 +8,7 @@
 
 #include "base/ids.h"
 #include "base/text.h"
+#include "base/utf8.h"
 #include "cli/console/phrases.h"
 #include "cli/up/probe.h"
 #include "cli/up/stop_outcome.h"
@@ -53,6 +54,11 @@ void LossNotice::check_start(const StatusReport& report) {
   known_version_ = loss.version;
   node_exits_ = cluster_.node_exits();
   if (cluster_.plan().workers > 1) ask_at_ = io::read_mono() + kWorkerLossCheckInterval;
+  if (const std::optional<StatusReport::WentBack>& back = report.went_back) {
+    known_start_ = back->version;
+    const auto reader = std::ranges::find(report.members, back->last_reader, &StatusReport::Member::id);
+    if (reader != report.members.end() && reader->state != "gone") print_(printable(back->text));
+  }
   warn_of_single_copies(report);
   for (const std::string& name : cluster_.running(kNodeRole)) {
     int64_t newest = 0;
@@ -83,6 +89,10 @@ void LossNotice::check_running(Micros now) {
   const bool is_over = report && report->slots.served == kSlotCount && now >= lapsed_by_;
   ask_at_ = io::read_mono() + (is_over ? kWorkerLossCheckInterval : kLossCheckInterval);
   if (is_over && cluster_.plan().workers == 1) ask_at_ = kNever;
+  if (report && report->went_back && report->went_back->version > known_start_) {
+    known_start_ = report->went_back->version;
+    print_(printable(report->went_back->text));
+  }
   if (!report || !report->last_loss || report->last_loss->version <= known_version_) return;
   known_version_ = report->last_loss->version;
   tell(*report->last_loss);

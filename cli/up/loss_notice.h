@@ -1,4 +1,5 @@
 // Tells the operator of `chainring up` that slots have lost their keys, and where the backups are [loss-is-reported].
+// It also names the moment to which slots have gone back [crash-kept].
 //
 // Thread-safety: none. What the constructor takes by reference is not owned and outlives it.
 #pragma once
@@ -33,6 +34,7 @@ class LossNotice {
   const std::string directory_;
   const LinePrinter print_;
   int64_t known_version_ = 0;  // of the last loss that needs no report any more
+  int64_t known_start_ = 0;    // the same of the last start from append-only logs
   uint64_t node_exits_ = 0;    // that were seen
   Micros lapsed_by_ = 0;       // when the coordinators know of the last of them
   Micros ask_at_ = kNever;

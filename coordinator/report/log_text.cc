@@ -41,8 +41,7 @@ std::string to_text(const LogWaitReport& wait) {
   TextTable table({"NODE", "LOG ENDS", "COUNTS", "REMARK"});
   for (const LogWaitReport::Log& log : wait.logs) {
     table.add({printable(log.node), log.ends_at_ms ? utc_text(*log.ends_at_ms) : "-",
-               std::string(whether_it_counts(log.verdict)),
-               printable(log.text)});
+               std::string(whether_it_counts(log.verdict)), printable(log.text)});
   }
   return table.text();
 }

@@ -63,10 +63,17 @@ std::string members_text(const StatusReport& report) {
   TextTable table(std::move(heads));
   for (const StatusReport::Member* const member : members_by_name(report)) {
     const StatusReport::Member& one = *member;
-    std::vector<std::string> row = {one.name, address(one.host, one.port), one.state, one.incarnation.substr(0, kIncarnationDigits),
-               one.lease_ms > 0 ? concat(one.lease_ms, " ms") : "lapsed", concat(one.head_slots), concat(one.slots),
-               concat(one.weight), one.zone.empty() ? one.failure_host : concat(one.zone, '/', one.failure_host),
-               one.load ? concat(one.load->keys) : "-", one.load ? memory_text(*one.load) : "-"};
+    std::vector<std::string> row = {one.name,
+                                    address(one.host, one.port),
+                                    one.state,
+                                    one.incarnation.substr(0, kIncarnationDigits),
+                                    one.lease_ms > 0 ? concat(one.lease_ms, " ms") : "lapsed",
+                                    concat(one.head_slots),
+                                    concat(one.slots),
+                                    concat(one.weight),
+                                    one.zone.empty() ? one.failure_host : concat(one.zone, '/', one.failure_host),
+                                    one.load ? concat(one.load->keys) : "-",
+                                    one.load ? memory_text(*one.load) : "-"};
     if (has_logs) row.push_back(one.log.value_or("off"));
     table.add(std::move(row));
   }
@@ -200,7 +207,8 @@ std::string settings_text(const StatusReport& report) {
                 "\", by CONFIG SET at a router. It overrides their files; CONFIG SET ", one.name,
                 " default removes it\n");
   }
-  if (!report.stop.text.empty() && report.stop.missing == 0 && !is_told_as_problem(report, report.stop.text)) append_text(out, printable(report.stop.text), "\n");
+  if (!report.stop.text.empty() && report.stop.missing == 0 && !is_told_as_problem(report, report.stop.text))
+    append_text(out, printable(report.stop.text), "\n");
   if (report.pause_ms > 0) {
     append_text(out, "clients are paused for ", report.pause_ms / 1000,
                 " s more; CLIENT UNPAUSE at a router resumes them\n");
@@ -230,8 +238,9 @@ std::string to_text(const StatusReport& report) {
   append_text(out, coordinators_text(report), '\n', members_text(report), workers_text(report),
               explanations_text(report), '\n');
   if (!report.routers.empty()) append_text(out, routers_text(report), '\n');
-  append_text(out, slots_text(report), problems_text(report), logs_text(report), "reshard: ", reshard_text(report.reshard), '\n',
-              moves_text(report), locks_text(report), settings_text(report));
+  append_text(out, slots_text(report), problems_text(report), logs_text(report),
+              "reshard: ", reshard_text(report.reshard), '\n', moves_text(report), locks_text(report),
+              settings_text(report));
   if (report.wire_version >= 0) append_text(out, "wire version: ", report.wire_version, '\n');
   return out;
 }

@@ -169,7 +169,8 @@ std::string lost_json(const RingState& ring, const LeaseBook& leases, Micros now
 }
 
 Result<ServeEmptyEntry> plan_serve_empty(const RingState& ring, const LeaseBook& leases, Micros now,
-   std::span<const std::string_view> args, const std::optional<LogWaitReport>& logs) {
+                                         std::span<const std::string_view> args,
+                                         const std::optional<LogWaitReport>& logs) {
   Result<LossDeclaration> declaration = parse_declaration(args);
   if (!declaration.ok()) return declaration.status();
   if (ring.ranges().empty()) return refused("there is no ring yet, so no slots are lost");

@@ -24,7 +24,7 @@ namespace chainring::coordinator {
 
 // The reply to RING LOST: the chains that stand still and their members, as JSON (docs/status.md).
 [[nodiscard]] std::string lost_json(const RingState& ring, const LeaseBook& leases, Micros now,
- const std::optional<LogWaitReport>& logs = std::nullopt);
+                                    const std::optional<LogWaitReport>& logs = std::nullopt);
 
 // The entry for `RING SERVE-EMPTY first-last ... [GONE node ...]`, from the arguments behind SERVE-EMPTY. The error
 // says why these slots are not lost, which node has to be declared gone, or that no node can serve them. Until the
@@ -33,7 +33,7 @@ namespace chainring::coordinator {
 // `logs` says that none of these counts.
 [[nodiscard]] Result<ServeEmptyEntry> plan_serve_empty(const RingState& ring, const LeaseBook& leases, Micros now,
                                                        std::span<const std::string_view> args,
- const std::optional<LogWaitReport>& logs = std::nullopt);
+                                                       const std::optional<LogWaitReport>& logs = std::nullopt);
 
 // The entry for `RING SERVE-OLDER [GONE node ...]`. It concerns all slots that stand still and have append-only logs,
 // because these start together [logs-together]. Errors and leases are as for plan_serve_empty().

@@ -54,6 +54,8 @@ constexpr std::string_view kRingHelp[] = {
     "    Return as JSON the slots that no node can serve, and the nodes that held them.",
     "SERVE-EMPTY <first>-<last> [...] [GONE <node> [...]]",
     "    Serve lost slots again, without their keys. GONE declares that absent nodes will never return.",
+    "SERVE-OLDER [GONE <node> [...]]",
+    "    Load slots that no node can serve from the latest append-only logs, even if these do not count.",
     "LIFT <digest> | ALL",
     "    Lift the quarantine of a request that crashed a process. STATUS lists the digests.",
     "TABLE",
@@ -175,10 +177,12 @@ void RingRequests::run(const LockRequest& request, Millis lock_time) {
                                                   leader_.leases().lease_us(), 0, ring_.table()}));
       break;
     case CommandId::ring_lost:
-      writer.bulk(lost_json(ring_, leader_.leases(), env_.now.mono));
+      writer.bulk(lost_json(ring_, leader_.leases(), env_.now.mono, reporter_.waits_for_logs()));
       break;
     case CommandId::ring_serve_empty:
       return serve_empty(request, args.subspan(1));
+    case CommandId::ring_serve_older:
+      return serve_older(request, args.subspan(1));
     case CommandId::ring_locks:
     case CommandId::ring_rules:
       return run_rules(request, args.subspan(1));
@@ -238,26 +242,43 @@ void RingRequests::answer_stoppers() {
   });
 }
 
-// [last-copy]: the request declares members without a lease lost. They are granted none until the entry is applied or
-// void.
-void RingRequests::serve_empty(const LockRequest& request, std::span<const std::string_view> args) {
+// Returns false when it has answered the request, because that is a repetition or comes during a start.
+bool RingRequests::may_plan_loss(const LockRequest& request) {
   if (const auto before = state_.answered_before(request.tag)) {
-    const auto status = before->expired ? ReplyStatus::expired : ReplyStatus::done;
-    return replies_.answer(request.origin, status, before->reply.resp);
+    replies_.answer(request.origin, before->expired ? ReplyStatus::expired : ReplyStatus::done, before->reply.resp);
+    return false;
   }
-  if (leader_.seal_planner().holds_moves()) {
-    return replies_.error(request.origin,
-                          "ERR nodes are loading saved slots, or are about to serve them; try again afterwards");
-  }
-  Result<ServeEmptyEntry> planned = plan_serve_empty(ring_, leader_.leases(), env_.now.mono, args);
+  if (!leader_.seal_planner().holds_moves() && !leader_.log_planner().holds_moves()) return true;
+  replies_.error(request.origin, "ERR nodes are loading saved slots, or are about to serve them; try again afterwards");
+  return false;
+}
+
+// [last-copy]: the entry declares members without a lease lost. They are granted none until it is applied or void.
+void RingRequests::propose_loss(const LockRequest& request, auto entry) {
+  entry.tag = request.tag;
+  if (const auto index = propose(request.origin, entry)) leader_.deny_leases(entry.gone, *index);
+}
+
+void RingRequests::serve_older(const LockRequest& request, std::span<const std::string_view> args) {
+  if (!may_plan_loss(request)) return;
+  Result<ServeOlderEntry> planned =
+      plan_serve_older(ring_, leader_.leases(), env_.now.mono, args, reporter_.waits_for_logs());
+  if (!planned.ok()) return replies_.error(request.origin, concat("ERR ", planned.status().message()));
+  env_.log.warning(concat("an operator lets slots start from older append-only logs: RING SERVE-OLDER", joined(args)));
+  propose_loss(request, *std::move(planned));
+}
+
+void RingRequests::serve_empty(const LockRequest& request, std::span<const std::string_view> args) {
+  if (!may_plan_loss(request)) return;
+  Result<ServeEmptyEntry> planned =
+      plan_serve_empty(ring_, leader_.leases(), env_.now.mono, args, reporter_.waits_for_logs());
   if (!planned.ok()) return replies_.error(request.origin, concat("ERR ", planned.status().message()));
   if (planned->runs.empty()) {
     env_.log.info(concat("an operator declares nodes gone; their slots are saved: RING SERVE-EMPTY", joined(args)));
   } else {
     env_.log.warning(concat("an operator declares slots lost; they restart empty: RING SERVE-EMPTY", joined(args)));
   }
-  planned->tag = request.tag;
-  if (const auto index = propose(request.origin, *planned)) leader_.deny_leases(planned->gone, *index);
+  propose_loss(request, *std::move(planned));
 }
 
 // RING LOCKS is the same for the rules that are lock patterns [lock-patterns].

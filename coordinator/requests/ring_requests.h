@@ -49,7 +49,10 @@ class RingRequests {
 
   void shut_down(const Origin& origin, std::span<const std::string_view> args);
   void answer_stoppers();
+  [[nodiscard]] bool may_plan_loss(const LockRequest& request);
+  void propose_loss(const LockRequest& request, auto entry);
   void serve_empty(const LockRequest& request, std::span<const std::string_view> args);
+  void serve_older(const LockRequest& request, std::span<const std::string_view> args);
   void run_rules(const LockRequest& request, std::span<const std::string_view> args);
 
   const Environment& env_;

@@ -31,7 +31,7 @@ class LogEvents {
   Log& log_;
   uint64_t term_ = 0;
   TableVersion version_ = 0;
-  std::set<MemberId> behind_;       // as last logged, like the next one
+  std::set<MemberId> behind_;  // as last logged, like the next one
   uint32_t refused_slots_ = 0;
   TableVersion pending_start_ = 0;  // that was seen under way in this term
   TableVersion told_start_ = 0;

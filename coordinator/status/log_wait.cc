@@ -110,7 +110,8 @@ LogLine judge_log_of(const RingState& ring, const SealPlanner::Reports& reports,
 
 // Adds the newest log of each node whose writer is in none of the chains, and what [serve-older] would lead to. The
 // logs of the chains' members are taken to be preferred, so the estimate is never much too late.
-void add_older_logs(const RingState& ring, const SealPlanner::Reports& reports, const SlotsByWriter& writers, const Slots& waiting, LogWait& wait) {
+void add_older_logs(const RingState& ring, const SealPlanner::Reports& reports, const SlotsByWriter& writers,
+                    const Slots& waiting, LogWait& wait) {
   std::vector<std::pair<bool, Millis>> best(kSlotCount);  // whether its writer is in the chain, and until when
   Slots logged;
   for (const Member& reader : ring.members()) {
@@ -148,8 +149,10 @@ void explain_awaiting(LogWait& wait) {
                      ", and the append-only logs are used only when all their nodes have been started again: they wait "
                      "for ",
                      listed_names(wait.awaited, "", ", "));
-  wait.next = concat("start these nodes with their directories, unless they only hang or are cut off; if they will never run again, run chainring serve-older",
-                     listed_names(wait.awaited, " --gone ", " --gone "));
+  wait.next = concat(
+      "start these nodes with their directories, unless they only hang or are cut off; if they will never run again, "
+      "run chainring serve-older",
+      listed_names(wait.awaited, " --gone ", " --gone "));
 }
 
 void explain_stuck(LogWait& wait) {

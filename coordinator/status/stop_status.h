@@ -8,9 +8,9 @@
 namespace chainring::coordinator {
 
 struct StopStatus : StatusReport::Stop {
-  uint32_t unsealed = 0;     // slots that are in a final save, and wait for absent members [memory-before-disk]
-  std::string reasons;       // for each node that should have a sealed slot: why it does not
-  std::string without_room;  // the nodes with less free disk space than their data takes in memory
+  uint32_t unsealed = 0;             // slots that are in a final save, and wait for absent members [memory-before-disk]
+  std::string reasons;               // for each node that should have a sealed slot: why it does not
+  std::string without_room;          // the nodes with less free disk space than their data takes in memory
   std::string without_room_for_log;  // the nodes whose disks cannot take their append-only logs at their largest
   bool missing_have_logs = false;    // some missing slots also have append-only logs
   uint32_t unsealed_in_logs = 0;     // of the slots that wait for append-only logs

@@ -105,8 +105,25 @@ void memory(Clients& clients, InfoWriter& out) {
               "lazyfree_pending_objects", "lazyfreed_objects"});
 }
 
-// Data is not persisted, but clients and frameworks wait for loading:0. As in Redis, the last save counts from the
-// start.
+// The fields of Redis' append-only file. As in Redis, the sizes are there only while a log is written.
+void append_only_log(Clients& clients, InfoWriter& out) {
+  InfoWriter log;  // only nodes and routers tell of any
+  clients.env().backend.info("append-log", log);
+  for (const std::string_view name : {"aof_enabled", "aof_rewrite_in_progress", "aof_rewrite_scheduled"})
+    out.field(name, log.number(name).value_or(0));
+  out.field("aof_last_rewrite_time_sec", -1);
+  out.field("aof_current_rewrite_time_sec", -1);
+  out.field("aof_last_bgrewrite_status", "ok");
+  out.field("aof_rewrites", log.number("aof_rewrites").value_or(0));
+  out.field("aof_rewrites_consecutive_failures", 0);
+  out.field("aof_last_write_status", log.number("aof_last_write_failed") == 1 ? "err" : "ok");
+  zeros(out, {"aof_last_cow_size", "module_fork_in_progress", "module_fork_last_cow_size"});
+  for (const std::string_view name : {"aof_current_size", "aof_base_size", "aof_buffer_length", "aof_delayed_fsync"}) {
+    if (const std::optional<int64_t> value = log.number(name)) out.field(name, *value);
+  }
+}
+
+// Clients and frameworks wait for loading:0. As in Redis, the last save counts from the start.
 void persistence(Clients& clients, InfoWriter& out) {
   const Now now = clients.env().now;
   zeros(out, {"loading", "async_loading", "current_cow_peak", "current_cow_size", "current_cow_size_age"});
@@ -123,14 +140,8 @@ void persistence(Clients& clients, InfoWriter& out) {
   told("rdb_last_bgsave_time_sec", -1);
   told("rdb_current_bgsave_time_sec", -1);
   told("rdb_saves", 0);
-  zeros(out, {"rdb_last_cow_size", "rdb_last_load_keys_expired", "rdb_last_load_keys_loaded", "aof_enabled",
-              "aof_rewrite_in_progress", "aof_rewrite_scheduled"});
-  out.field("aof_last_rewrite_time_sec", -1);
-  out.field("aof_current_rewrite_time_sec", -1);
-  out.field("aof_last_bgrewrite_status", "ok");
-  zeros(out, {"aof_rewrites", "aof_rewrites_consecutive_failures"});
-  out.field("aof_last_write_status", "ok");
-  zeros(out, {"aof_last_cow_size", "module_fork_in_progress", "module_fork_last_cow_size"});
+  zeros(out, {"rdb_last_cow_size", "rdb_last_load_keys_expired", "rdb_last_load_keys_loaded"});
+  append_only_log(clients, out);
   out.field("expiry_held", clients.pauses().holds_expiry() ? 1 : 0);
 }
 

@@ -109,7 +109,8 @@ TEST_CASE("parse_command_line: help and version are texts, for every command") {
   CHECK(contains(parsed<ShowText>({"--help"}).text, "coordinator"));
   CHECK(parsed<ShowText>({"--version"}).text ==
         concat("chainring ", session::kChainringVersion, "\nwire version ", protocol::kWireVersion, "\n"));
-  for (const char* command : {"up", "node", "router", "coordinator", "status", "reshard", "serve-empty", "recover"}) {
+  for (const char* command :
+       {"up", "node", "router", "coordinator", "status", "reshard", "serve-empty", "serve-older", "recover"}) {
     CHECK(contains(parsed<ShowText>({command, "--help"}).text, "Usage: "));
   }
 }
@@ -238,10 +239,13 @@ TEST_CASE("parse_command_line: password and secret take no value, for ps would s
 }
 
 TEST_CASE("parse_command_line: serve-empty and recover") {
-  const auto lost = parsed<ServeEmptyCommand>({"serve-empty", "--gone", "n1", "--gone", "n2", "--port", "1"});
+  const auto lost = parsed<ServeLostCommand>({"serve-empty", "--gone", "n1", "--gone", "n2", "--port", "1"});
   CHECK(lost.gone == std::vector<std::string>{"n1", "n2"});
   CHECK(lost.port == 1);
   CHECK_FALSE(lost.yes);
+  CHECK_FALSE(lost.from_older_logs);
+  const auto older = parsed<ServeLostCommand>({"serve-older", "--gone", "n3", "--yes"});
+  CHECK((older.from_older_logs && older.yes && older.gone == std::vector<std::string>{"n3"}));
   const auto recover = parsed<RecoverCommand>({"recover", "--nodes", "10.0.0.1:7401,10.0.0.2:7401", "--coordinators",
                                                "c1=10.0.0.1:7301", "--yes", "--accept-loss"});
   REQUIRE(recover.nodes.size() == 2);

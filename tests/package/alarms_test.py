@@ -51,7 +51,12 @@ def healthy():
             tell(instance, "chainring_coordinator_disk_sync_duration_seconds_bucket", f"0+10{ALWAYS}", le=upper_bound)
     for state in ("lost", "standing", "short"):  # known to the leader alone
         tell("c1", "chainring_coordinator_slots", "0", state=state)
+    for state in ("behind", "waiting", "stuck"):
+        tell("c1", "chainring_coordinator_log_slots", "0", state=state)
     for instance in NODES:
+        for state in ("counts", "behind"):
+            tell(instance, "chainring_node_log_state", "1" if state == "counts" else "0", state=state)
+        tell(instance, "chainring_node_log_behind_total", "9")
         tell(instance, "chainring_node_lease_left_seconds", "0.4")
         tell(instance, "chainring_node_data_bytes", "500")
         tell(instance, "chainring_node_data_max_bytes", "1000")
@@ -118,6 +123,10 @@ CASES = [
     ("two lead", changed("1", "chainring_coordinator_leads", '"c2"'), ["ChainringNoLeader"]),
     ("slots are lost", changed("512", '"lost"'), ["ChainringSlotsLost"]),
     ("slots wait for their nodes", changed("512", '"standing"'), ["ChainringSlotsStanding"]),
+    ("no log counts", changed("512", '"stuck"'), ["ChainringNoLogCounts"]),
+    ("all logs are behind", changed("512", "log_slots", '"behind"'), ["ChainringAllLogsBehind"]),
+    ("a log is behind", changed("1", "log_state", '"behind"', '"n2"'), ["ChainringLogBehind"]),
+    ("a log keeps falling behind", changed(f"0+1{ALWAYS}", "log_behind_total", '"n2"'), ["ChainringLogOftenBehind"]),
     ("slots have too few copies", changed("512", '"short"'), ["ChainringCopiesMissing"]),
     ("a router misses slots", changed("16383", "slots_served", '"r1"'), ["ChainringRouterNotServing"]),
     ("a router is dead", dead("r1"), ["ChainringRouterNotServing"]),

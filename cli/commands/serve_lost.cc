@@ -1,0 +1,146 @@
+#include "cli/commands/serve_lost.h"
+
+#include "base/text.h"
+#include "base/utf8.h"
+#include "cli/cluster/lost_report.h"
+#include "cli/cluster/ring_connection.h"
+#include "cli/command_error.h"
+#include "cli/console/confirm.h"
+#include "cli/console/phrases.h"
+#include "cli/console/print.h"
+#include "coordinator/report/log_text.h"
+
+namespace chainring::cli {
+namespace {
+
+// What the operator is asked, and what is sent after a yes.
+struct LossProposal {
+  std::string consequences;
+  std::string question;
+  std::vector<std::string> words;  // behind RING, and before GONE
+  std::string outcome;
+  friend bool operator==(const LossProposal&, const LossProposal&) = default;
+};
+
+Status no_proposal(std::string why) { return {ErrorCode::unavailable, std::move(why)}; }
+
+std::string consequences_of_emptying(const LostReport& report, const SlotsToEmpty& given) {
+  std::string text;
+  if (given.saved > 0)
+    append_text(text, "\n", quantity_text(given.saved, "slot"), " will be loaded from disk, without losing keys.\n");
+  if (given.in_logs > 0) {
+    append_text(text, "\n", quantity_text(given.in_logs, "slot"),
+                " will be loaded from append-only logs, if these count. They may lose their last writes.\n");
+  }
+  if (given.emptied() == 0) return text;
+  if (report.log_wait && report.log_wait->oldest_ms) {
+    append_text(text, "\nTry `chainring serve-older` first. It loads slots from the append-only logs above.\n");
+  }
+  return concat(text, "\n", quantity_text(given.emptied(), "slot"),
+                " will be served again, EMPTY: ", given.emptied() < given.count ? "the unsaved ones among " : "",
+                join_with(" ", given.slots),
+                "\nTheir keys are then lost permanently, even if one of these nodes comes back.\n");
+}
+
+Result<LossProposal> propose_empty(const LostReport& report, const std::vector<std::string>& gone) {
+  const SlotsToEmpty given = slots_to_empty(report, gone);
+  if (given.emptied() == 0 && gone.empty() && report.log_wait) {
+    const std::string& next = report.log_wait->next;
+    return no_proposal(printable(concat(report.log_wait->text, next.empty() ? "" : ". Next: ", next)));
+  }
+  if (given.count == 0) {
+    return no_proposal(
+        "the absent nodes may still come back with their data. Wait for them, or restart them under their old names, "
+        "which tells the cluster that the old processes are gone. If a node will never run again, name it with --gone "
+        "NAME");
+  }
+  LossProposal proposal{consequences_of_emptying(report, given),
+                        "Continue without these nodes?",
+                        {"SERVE-EMPTY"},
+                        "the saved slots are being loaded"};
+  proposal.words.insert(proposal.words.end(), given.slots.begin(), given.slots.end());
+  if (given.emptied() > 0) {
+    proposal.question = "Serve them empty?";
+    proposal.outcome = concat(quantity_text(given.emptied(), "slot"), " will start empty");
+  }
+  return proposal;
+}
+
+Result<LossProposal> propose_older(const LostReport& report, const std::vector<std::string>& gone) {
+  const std::optional<coordinator::LogWaitReport>& wait = report.log_wait;
+  if (logged_slots(report) == 0) return no_proposal("these slots have no append-only logs; see chainring serve-empty");
+  if (wait && wait->next.empty()) return no_proposal(concat(printable(wait->text), "; try again afterwards"));
+  if (const std::vector<std::string> awaited = awaited_nodes(report, gone); !awaited.empty()) {
+    return no_proposal(concat("the latest data may be at ", join_with(", ", awaited),
+                              ". Wait for these nodes, or restart them with their directories. If they will never run "
+                              "again, add --gone ",
+                              join_with(" --gone ", awaited)));
+  }
+  if (wait && gone.empty() && wait->in_no_log == wait->slots)
+    return no_proposal(concat("no running node has a log of these slots: ", printable(wait->next)));
+  std::string text = concat("\n", quantity_text(wait ? wait->slots : logged_slots(report), "slot"),
+                            " will be loaded from the latest logs of the running nodes, even if these do not count.\n");
+  if (wait && wait->oldest_ms)
+    append_text(text, "The data goes back to about ", coordinator::utc_text(*wait->oldest_ms), ".\n");
+  append_text(text,
+              "Later writes are then lost permanently. If a log does not count, a transaction may be there by half.\n");
+  if (wait && wait->in_no_log > 0) {
+    append_text(text, "No running node has found a log of ", wait->in_no_log,
+                " of these slots so far. Without one, they stay unavailable.\n");
+  }
+  return LossProposal{std::move(text), "Serve them from these logs?", {"SERVE-OLDER"}, "the slots are being loaded"};
+}
+
+Result<LossProposal> propose(const ServeLostCommand& command, const LostReport& report) {
+  if (const std::string_view unknown = first_unknown_name(command.gone, report); !unknown.empty())
+    return no_proposal(concat("--gone ", unknown, ": no node of this name held any of these slots"));
+  return command.from_older_logs ? propose_older(report, command.gone) : propose_empty(report, command.gone);
+}
+
+Result<LostReport> ask_for_lost(RingConnection& ring) {
+  const Result<std::string> json = ring.ask({"LOST"});
+  if (!json) return Status(json.status().code(), ring.explain(json.status()));
+  return parse_lost(*json);
+}
+
+// Nodes may have come or gone while the operator was thinking, and the same words could then lose more data.
+Status confirm_proposal(const ServeLostCommand& command, RingConnection& ring, const LossProposal& proposal) {
+  if (!confirm(proposal.question)) return no_proposal("nothing was done");
+  const Result<LostReport> report = ask_for_lost(ring);
+  if (!report) return report.status();
+  if (const Result<LossProposal> again = propose(command, *report); !again || *again != proposal)
+    return no_proposal("the cluster has changed meanwhile, so nothing was done; run the command again");
+  return {};
+}
+
+}  // namespace
+
+int run_serve_lost(const ServeLostCommand& command) {
+  const auto failed = [&](std::string_view why) {
+    return fail_command(command.from_older_logs ? "serve-older" : "serve-empty", why);
+  };
+  const Result<FoundCluster> found = find_cluster(command);
+  if (!found) return failed(found.status().message());
+  RingConnection ring(found->endpoint, found->origin);
+  const Result<LostReport> report = ask_for_lost(ring);
+  if (!report) return failed(report.status().message());
+  if (report->slots == 0) {
+    print_now("nothing is lost: every slot has a running node\n");
+    return kDone;
+  }
+  print_now(to_text(*report));
+  Result<LossProposal> proposal = propose(command, *report);
+  if (!proposal) return failed(proposal.status().message());
+  print_now(proposal->consequences);
+  if (const Status agreed = command.yes ? Status() : confirm_proposal(command, ring, *proposal); !agreed.ok())
+    return failed(agreed.message());
+  std::vector<std::string>& words = proposal->words;
+  if (!command.gone.empty()) words.emplace_back("GONE");
+  words.insert(words.end(), command.gone.begin(), command.gone.end());
+  const Result<std::string> answer = ring.ask(words);
+  if (!answer) return failed(ring.explain(answer.status()));
+  print_now(concat(proposal->outcome, "; `chainring status` shows when they are served\n"));
+  return kDone;
+}
+
+}  // namespace chainring::cli
