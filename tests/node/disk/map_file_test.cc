@@ -1,0 +1,142 @@
+// The cluster map that a node keeps beside its append-only log (docs/design/append-only-log.md).
+#include "node/disk/map_file.h"
+
+#include "tests/node/disk/log_rig.h"
+
+namespace chainring::node::test {
+namespace {
+
+// A process of the node n1. Its log is not written.
+struct MapKeeper {
+  explicit MapKeeper(testing::SimDisk& disk) : rig(disk) {}
+  void pass(Micros time = 2 * kSecond) {
+    for (const Micros until = rig.view.now.mono + time; rig.view.now.mono < until; rig.view.now.mono += kSecond / 100) {
+      file.work();
+      if (rig.disk_works) rig.background->run();
+    }
+  }
+  // What it finds before it is registered.
+  std::vector<protocol::KeptMap> find() {
+    rig.view.self = kNoMember;
+    pass();
+    protocol::OldLogsReport report;
+    file.add_to(report);
+    return report.maps;
+  }
+
+  LogRig rig;
+  std::optional<protocol::TableStatement> found;
+  MapFile file{rig.view, found, rig.lines, rig.background.get()};
+};
+
+struct WrittenMap {
+  WrittenMap() {
+    first.rig.view.token_generation = 5;
+    first.rig.apply_map();
+    first.pass();
+  }
+  const std::string name = map_file_name("n1", kCluster);
+  testing::SimDisk disk;
+  MapKeeper first{disk};
+  MapKeeper second{disk};
+};
+
+TEST_CASE("MapFile: the next process finds the newest cluster map after a power cut", "[map-on-disk]") {
+  WrittenMap f;
+  const uint64_t syncs = f.disk.syncs();
+  f.first.rig.disk_works = false;
+  for (int change = 0; change < 20; ++change) {
+    f.first.rig.apply_map();
+    f.first.pass(kSecond / 5);
+  }
+  f.first.rig.disk_works = true;
+  f.first.pass(5 * kSecond);
+  CHECK(f.disk.syncs() == syncs + 2);  // the write that had to wait, and one for all later changes
+  f.disk.crash_keeping(0);
+  CHECK(f.second.find() == std::vector<protocol::KeptMap>{{kCluster, 21}});
+  const protocol::TableStatement found = f.second.found.value_or(protocol::TableStatement{});
+  CHECK(found.is_from_disk);
+  CHECK(found.table.ranges == f.first.rig.map.ranges);
+  CHECK(found.table.members == f.first.rig.map.members);
+  CHECK(found.token_generation == 5);
+  CHECK(found.lease_us == f.first.rig.view.lease.length());
+}
+
+TEST_CASE("MapFile: a failed write keeps the earlier map, and is repeated") {
+  WrittenMap f;
+  f.disk.set_full(true);
+  f.first.rig.apply_map();
+  f.first.pass();
+  CHECK(parse_map_file(f.disk.contents(f.name))->table.version == 1);
+  f.disk.set_full(false);
+  f.first.pass();
+  CHECK(parse_map_file(f.disk.contents(f.name))->table.version == 2);
+}
+
+TEST_CASE("MapFile: a damaged file is ignored") {
+  WrittenMap f;
+  std::string bytes = f.disk.contents(f.name);
+  bytes.back() ^= 1;
+  f.disk.replace_contents(f.name, bytes);
+  CHECK(f.second.find().empty());
+  CHECK_FALSE(f.second.found);
+}
+
+TEST_CASE("MapFile: a refusal outlasts the process", "[newer-map-refused]") {
+  WrittenMap f;
+  f.second.find();
+  f.second.file.on_refusal({kCluster});
+  CHECK(f.second.file.is_refused());
+  f.second.pass();
+  CHECK(MapKeeper(f.disk).find() == std::vector<protocol::KeptMap>{{kCluster, 1, true}});
+}
+
+TEST_CASE("MapFile: a new cluster gets a file of its own, which a recovery prefers", "[map-on-disk]") {
+  WrittenMap f;
+  const std::string before = f.disk.contents(f.name);
+  const uint64_t other = GENERATE(kCluster - 1, kCluster + 1);
+  f.second.rig.view.identity.cluster_id = f.second.rig.map.cluster_id = other;
+  f.second.rig.apply_map();
+  f.second.pass();
+  CHECK(f.disk.contents(f.name) == before);
+  MapKeeper third(f.disk);
+  CHECK(third.find().size() == 2);
+  CHECK(third.found.value_or(protocol::TableStatement{}).table.cluster_id == other);
+}
+
+TEST_CASE("MapFile: with appendonly off, the file stays as long as a log does", "[map-on-disk]") {
+  WrittenMap f;
+  const std::string log = LogFileName{"n1", kCluster, 7, 1}.text();
+  REQUIRE(f.disk.open(log).ok());
+  f.first.rig.set(Setting::appendonly, "no");
+  f.first.rig.apply_map();
+  f.first.pass(5 * kSecond);
+  CHECK(parse_map_file(f.disk.contents(f.name))->table.version == 2);
+  REQUIRE(f.disk.remove(log).ok());
+  f.first.pass(5 * kSecond);
+  CHECK(f.disk.list()->empty());
+}
+
+TEST_CASE("map_format: a released file stays readable", "[map-on-disk]") {
+  StoredMap map{.serial = 2, .lease_us = 3, .token_generation = 4, .is_refused = true};
+  map.table = {5, 6, 7, 8, 9, false, {"lock:"}, {"a:(*)"}, 0, {}, {{"c1", "h", 10}}, {}, {}};
+  map.table.members = {{1, "n1", 11, "h", 12, "f", "z", 100, protocol::MemberState::up}};
+  map.table.ranges = {{0, kSlotCount - 1, 13, {1}, 14, {1}, {}}};
+  std::string text;
+  for (const char byte : map_file_bytes(map)) text += hex(static_cast<uint8_t>(byte)).substr(14);
+  CHECK(text == "GOLDEN");
+  CHECK(encode(*parse_map_file(map_file_bytes(map))) == encode(map));
+
+  map.format = kMapFormat + 1;
+  CHECK(parse_map_file(map_file_bytes(map)).status().message() == "a later release has written it");
+}
+
+TEST_CASE("map_format: a name belongs to one node") {
+  CHECK(map_file_name("a-1", 0xab) == "a-1-00000000000000ab.map");
+  CHECK(cluster_of_map_file("a-1-00000000000000ab.map", "a-1") == 0xab);
+  CHECK_FALSE(cluster_of_map_file("a-1-00000000000000ab.map", "a"));
+  CHECK_FALSE(cluster_of_map_file("a-1.unfinished-map", "a-1"));
+}
+
+}  // namespace
+}  // namespace chainring::node::test
