@@ -79,7 +79,7 @@ class Restart {
     Result<RedisClient> client =
         RedisClient::connect({service.host, service.port, found_.endpoint.password}, kProcessInfoTimeout);
     if (!client) return client.status();
-    const Result<RedisReply> info = client->command({"INFO", "server"});
+    const Result<RedisReply> info = client->command({"INFO", "server", "chainring"});
     if (!info) return info.status();
     return ProcessInfo{info_field(info->text, "run_id"), info_field(info->text, "chainring_wire_version")};
   }

@@ -131,6 +131,7 @@ void Reporter::info(std::string_view section, session::InfoWriter& out) const {
   out.field("chainring_leader", host_and_port(group_.leading() ? group_.own_address() : group_.leader_address()));
   out.field("chainring_term", static_cast<int64_t>(group_.term()));
   out.field("chainring_applied", static_cast<int64_t>(group_.replica().founded() ? group_.replica().applied() : 0));
+  out.field("chainring_wire_version", int64_t{protocol::kWireVersion});
   out.field("chainring_table_version", static_cast<int64_t>(ring_.version()));
   out.field("chainring_locks", static_cast<int64_t>(state_.locks().count()));
   out.field("chainring_peers", static_cast<int64_t>(peers_.all().size()));

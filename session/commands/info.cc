@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "protocol/wire/frame.h"
 #include "session/commands/commands.h"
 #include "session/version.h"
 
@@ -67,7 +66,6 @@ void server(Clients& clients, InfoWriter& out) {
   out.field("config_file", facts.config_file);
   out.field("io_threads_active", 0);
   out.field("chainring_version", kChainringVersion);
-  out.field("chainring_wire_version", int64_t{protocol::kWireVersion});
   out.field("chainring_role", facts.role.name);
   if (!facts.from_environment.empty()) out.field("chainring_from_environment", facts.from_environment);
 }

@@ -109,8 +109,8 @@ TEST_CASE("parse_command_line: help and version are texts, for every command") {
   CHECK(contains(parsed<ShowText>({"--help"}).text, "coordinator"));
   CHECK(parsed<ShowText>({"--version"}).text ==
         concat("chainring ", session::kChainringVersion, "\nwire version ", protocol::kWireVersion, "\n"));
-  for (const char* command :
-       {"up", "node", "router", "coordinator", "status", "reshard", "serve-empty", "serve-older", "recover"}) {
+  for (const char* command : {"up", "node", "router", "coordinator", "status", "reshard", "serve-empty", "serve-older",
+                              "restart", "recover"}) {
     CHECK(contains(parsed<ShowText>({command, "--help"}).text, "Usage: "));
   }
 }

@@ -42,7 +42,8 @@ TEST_CASE("why_not_back: tells a dead process, an old one and another wire versi
   CHECK_THAT(why(ProcessInfo{"new", "29"}), Catch::Contains("has wire version 29, but the leader has 30"));
   CHECK_THAT(why(ProcessInfo{"new", ""}), Catch::Contains("has an earlier wire version"));
   CHECK_THAT(why(ProcessInfo{"new", "30"}), Catch::Contains("has not joined"));
-  CHECK_THAT(why(ProcessInfo{"new", "29"}, -1), Catch::Contains("wire version 29, but the coordinators have no leader"));
+  CHECK_THAT(why(ProcessInfo{"new", "29"}, -1),
+             Catch::Contains("wire version 29, but the coordinators have no leader"));
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "coordinator/ring/seal_planner.h"
 #include "coordinator/state/state.h"
 #include "protocol/wire/frame.h"
 #include "ring/table.h"
@@ -214,6 +215,29 @@ TEST_CASE("evaluate_statements: the next generation is above tokens that an impo
   CHECK(after.ring().generation() == 8);
   raised.token_generation = kGenerationMax;
   CHECK(says(why_not({raised}), "last generation"));
+}
+
+TEST_CASE("evaluate_statements: a map from a disk stands for the earlier processes of its node", "[map-on-disk]") {
+  Lost lost;
+  TableStatement restarted = lost.of(2);
+  restarted.incarnation = 0xabc;
+  CHECK_FALSE(weigh({restarted})->uncovered.empty());
+  restarted.is_from_disk = true;
+  restarted.table.stopped = GENERATE(false, true);
+  const Result<Recovery> recovery = weigh({restarted});
+  REQUIRE(recovery.ok());
+  CHECK(recovery->uncovered.empty());
+  CHECK(recovery->stated.at(0).slots == kSlotCount);
+
+  // The map is older than the node's log, so it does not name that log's writer.
+  const RingState ring = recovered(*recovery);
+  protocol::DiskReport report;
+  report.old_logs.found = {0xdef};
+  CHECK(append_logs_to_note(ring, "n2", report).empty());
+  report.old_logs.maps = {{ring.cluster_id(), restarted.table.version}};
+  const std::vector<LogStateEntry> notes = append_logs_to_note(ring, "n2", report);
+  REQUIRE(notes.size() == 1);
+  CHECK(notes[0].status == protocol::LogStatus{2, 0, protocol::LogState::behind});
 }
 
 TEST_CASE("State.apply: tokens of a recovered generation are greater than all before", "[token-counter]") {

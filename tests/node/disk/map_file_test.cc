@@ -124,7 +124,11 @@ TEST_CASE("map_format: a released file stays readable", "[map-on-disk]") {
   map.table.ranges = {{0, kSlotCount - 1, 13, {1}, 14, {1}, {}}};
   std::string text;
   for (const char byte : map_file_bytes(map)) text += hex(static_cast<uint8_t>(byte)).substr(14);
-  CHECK(text == "GOLDEN");
+  CHECK(text ==
+        "3937e0603e78e41900000000000000009e0000000100000001000000020000000000000003000000000000000400000000000000010500"
+        "000000000000060000000000000007000000000000000800000000000000090000000001056c6f636b3a0105613a282a29000000000000"
+        "0000000102633101680a000101000000026e310b0000000000000001680c000166017a6400000001010000ff3f0d000000000000000101"
+        "0000000e00000000000000010100000000");
   CHECK(encode(*parse_map_file(map_file_bytes(map))) == encode(map));
 
   map.format = kMapFormat + 1;
