@@ -36,6 +36,8 @@ def next_release(directory):
 class Processes:
     """Three coordinators, three nodes and two routers, each started by itself, as a service manager does."""
 
+    options = ()  # further ones, for all processes
+
     def __init__(self):
         self.directory = tempfile.mkdtemp(prefix="chainring-test-")
         base = free_base_port()
@@ -50,7 +52,8 @@ class Processes:
         self.running[name] = subprocess.Popen(
             [program, role, "--name", name, "--port", str(self.ports[name]), "--http-port", "none", "--lease-ms",
              "2000", "--dir", os.path.join(self.directory, name), "--logfile", self.log(name), "--coordinators",
-             self.coordinators, *options], env={**os.environ, "CHAINRING_PEER_SECRET": "rolled"})
+             self.coordinators, *options, *self.options],
+            env={**os.environ, "CHAINRING_PEER_SECRET": "rolled"})
 
     def log(self, name):
         return os.path.join(self.directory, name + ".log")

@@ -21,6 +21,25 @@ LostReport lost_example() {
 
 }  // namespace
 
+TEST_CASE("slots_to_empty: slots that may come back from logs are not counted as emptied") {
+  LostReport report = lost_example();
+  report.chains[0].logged = report.chains[1].logged = report.chains[1].saved = report.chains[3].saved = true;
+  const SlotsToEmpty given = slots_to_empty(report, {"n2"});
+  CHECK(given.in_logs == 1);
+  CHECK(given.saved == 10);
+  CHECK(given.emptied() == 10);
+  CHECK(logged_slots(report) == 11);
+}
+
+TEST_CASE("awaited_nodes: absent nodes of slots with logs, and gone ones that the leader waits for") {
+  LostReport report = lost_example();
+  report.chains[1].logged = true;
+  CHECK(awaited_nodes(report, {}) == std::vector<std::string>{"n2"});
+  report.log_wait.emplace().awaited = {"n1"};
+  CHECK(awaited_nodes(report, {}) == std::vector<std::string>{"n1", "n2"});
+  CHECK(awaited_nodes(report, {"n2", "n1"}).empty());
+}
+
 TEST_CASE("slots_to_empty: slots of which everybody is gone, or absent and named, as runs") {
   const LostReport report = lost_example();
   CHECK(slots_to_empty(report, {}).slots == std::vector<std::string>{"0-9"});

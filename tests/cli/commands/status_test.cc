@@ -181,6 +181,20 @@ TEST_CASE("startup_wait_reason: slots that are lost need the operator once all n
   CHECK_FALSE(contains(startup_wait_reason(report, 3).what, "serve-empty"));  // `up` ends, and nobody is left to ask
 }
 
+TEST_CASE("startup_wait_reason: when no log counts, the cluster stays up for chainring serve-older") {
+  StatusReport report = example();
+  report.slots.lost = 0;
+  report.members[1].state = "joining";
+  report.stop.state = "waiting";
+  coordinator::LogWaitReport& wait = report.log_wait.emplace();
+  wait.state = "stuck";
+  wait.text = "no log counts";
+  wait.next = "chainring serve-older helps";
+  const WaitReason reason = startup_wait_reason(report, 3);
+  CHECK(reason.what == "no log counts. Next: chainring serve-older helps");
+  CHECK((reason.has_no_limit && !reason.needs_operator));
+}
+
 TEST_CASE("to_text: what a process calls itself cannot forge a row, or move the cursor") {
   StatusReport report = example();
   const std::string honest = to_text(report);

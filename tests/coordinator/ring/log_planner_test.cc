@@ -3,72 +3,18 @@
 
 #include "coordinator/ring/log_book.h"
 #include "coordinator/state/state.h"
-#include "tests/coordinator/ring/ring_fixture.h"
+#include "tests/coordinator/ring/power_cut.h"
 
 #include <catch2/catch.hpp>
 
 namespace chainring::coordinator {
 namespace {
 
-using protocol::LogSource;
 using protocol::LogState;
 using protocol::SurveyedLog;
 using Phase = LogPlanner::Phase;
 
-constexpr Slot kLast = kSlotCount - 1;
-
-// The members 1 and 2 held the slots 0 to 9, and the members 3 and 4 the others. All had logs, and have died.
-struct PowerCut : RingFixture {
-  explicit PowerCut(bool empty_on_loss = false) : RingFixture(4, 2), planner(ring, leases, seals, empty_on_loss) {
-    activate(intend({{0, 9, {1, 2}}, {10, kLast, {3, 4}}}, true));
-    for (MemberId id = 1; id <= 4; ++id) {
-      ring.apply(LogStateEntry{{id, 1, LogState::counts}});
-      set_state(id, protocol::MemberState::absent);
-    }
-  }
-  // The member's log, whose mark is also its time in seconds.
-  static SurveyedLog log_of(MemberId id, protocol::Cut mark) {
-    const auto time = static_cast<Millis>(mark) * kMillisPerSecond;
-    const protocol::LoggedRun run = id <= 2 ? protocol::LoggedRun{0, 9} : protocol::LoggedRun{10, kLast};
-    return {100 + Incarnation{id}, 1000, mark, time, time + 500, false, {run}, "", mark - protocol::kCutWindow};
-  }
-  // The next process with the member's name has found these logs.
-  MemberId restart(MemberId id, std::vector<SurveyedLog> logs) {
-    const MemberId heir = add(concat("n", id));
-    set_state(id, protocol::MemberState::gone);
-    ring.apply(CrashSealEntry{});
-    grant({heir});
-    reports[heir].old_logs = {.has_surveyed = true, .surveyed = std::move(logs)};
-    return heir;
-  }
-  // The heirs are the members 5 to 8.
-  void restart_all(const std::array<SurveyedLog, 4>& logs) {
-    for (MemberId id = 1; id <= 4; ++id) restart(id, {logs.at(id - 1)});
-  }
-  LogPlanner::Plan plan() {
-    for (auto& [id, report] : reports) {
-      report.searched.clear();
-      for (const protocol::Seal& seal : ring.stop().seals) report.searched.push_back(seal.epoch);
-      seals.on_report(id, report, now);
-    }
-    return planner.plan(now);
-  }
-  // Applies the leader's choice, and returns the reader and the cut of each part.
-  std::vector<std::pair<MemberId, protocol::Cut>> choose() {
-    const std::optional<LogStartEntry> entry = plan().start;
-    std::vector<std::pair<MemberId, protocol::Cut>> chosen;
-    if (!entry) return chosen;
-    ring.apply(*entry);
-    for (const LogSource& source : start().sources) chosen.emplace_back(source.reader, source.cut);
-    return chosen;
-  }
-  const protocol::LogStart& start() const { return ring.stop().append_logs.start(); }
-  void report_loaded(MemberId reader) { reports[reader].old_logs.loaded_for = start().id; }
-
-  SealPlanner seals{ring, leases};
-  LogPlanner planner;
-  SealPlanner::Reports reports;
-};
+constexpr Slot kLast = PowerCut::kLast;
 
 using Chosen = std::vector<std::pair<MemberId, protocol::Cut>>;
 constexpr auto log_of = PowerCut::log_of;
