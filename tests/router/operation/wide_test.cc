@@ -303,6 +303,23 @@ TEST_CASE("Router.INFO: sections that need no node are answered without one") {
   CHECK(pair.rig.calls(1).empty());
 }
 
+TEST_CASE("Router.INFO: persistence shows the append-only logs as the cluster map has them") {
+  using enum protocol::LogState;
+  TwoNodes pair;
+  const auto with_logs = [&](protocol::LogState first, protocol::LogState second) {
+    protocol::TableMessage table = pair.rig.table({1, 2});
+    table.logs = {{1, 1, first}, {2, 1, second}};
+    pair.rig.publish(table);
+    pair.rig.request(pair.client, {"INFO", "persistence"});
+    return pair.rig.read(pair.client);
+  };
+  CHECK_THAT(with_logs(off, off), Catch::Contains("aof_enabled:0\r\naof_rewrite_in_progress:0"));
+  CHECK_THAT(with_logs(counts, starting), Catch::Contains("aof_enabled:1\r\naof_rewrite_in_progress:1"));
+  CHECK_THAT(with_logs(counts, counts),
+             Catch::Contains("aof_rewrite_in_progress:0") && Catch::Contains("aof_last_write_status:ok"));
+  CHECK_THAT(with_logs(behind, counts), Catch::Contains("aof_last_write_status:err"));
+}
+
 TEST_CASE("Router.INFO: answers with what it has when nodes are silent or gone") {
   TwoNodes pair;
   pair.rig.request(pair.client, {"INFO", "keyspace"});
