@@ -31,6 +31,15 @@ constexpr uint64_t kLogBytesMost = uint64_t{16} << 20;
 // Ends the run. The cluster has the text of the violation.
 struct Violated {};
 
+std::vector<node::LogFileName> log_files_on(const testing::SimDisk& disk) {
+  std::vector<node::LogFileName> files;
+  const std::vector<std::string> names = *disk.list();
+  for (const std::string& name : names) {
+    if (const std::optional<node::LogFileName> file = node::LogFileName::parse(name)) files.push_back(*file);
+  }
+  return files;
+}
+
 }  // namespace
 
 void PowerCuts::adapt(Shape& shape, size_t nodes, Random& random) {
@@ -162,7 +171,6 @@ void PowerCuts::cut_in_pass() {
   start_writing();
   const HostId node = any_member();
   const auto figures = [&] { return hosts_.node(node)->append_log().figures(); };
-  const auto files = [&] { return hosts_.disk_of(node).list()->size(); };
   const uint64_t passes = figures().passes + 1 + random_.below(2);
   run_until(kWholeWithin, [&] { return figures().passes >= passes; });
   if (figures().passes < passes) fail("a log grows, and is not rewritten");
@@ -171,10 +179,9 @@ void PowerCuts::cut_in_pass() {
   if (way == 0) run_for(up_to(kSecond / 5));
   if (way == 1) run_for(up_to(6 * kSecond));
   if (way == 2) {
-    run_until(kSecond, [&] { return files() > 1; });
-    run_until(kStartedWithin, [&, before = hosts_.disk_of(node).list()->front()] {
-      return hosts_.disk_of(node).list()->front() != before;
-    });
+    const testing::SimDisk& disk = hosts_.disk_of(node);
+    run_until(kSecond, [&] { return log_files_on(disk).size() > 1; });
+    run_until(kStartedWithin, [&, before = log_files_on(disk)] { return log_files_on(disk) != before; });
   }
   crash_all();
   recover();
@@ -440,16 +447,13 @@ void PowerCuts::make_whole() {
 void PowerCuts::check_files() {
   const auto is_tidy = [this](HostId node) {
     const testing::SimDisk& disk = hosts_.disk_of(node);
-    const std::vector<std::string> names = *disk.list();
-    uint64_t files = 0, bytes = 0;
-    for (const std::string& name : names) {
-      const std::optional<node::LogFileName> file = node::LogFileName::parse(name);
-      if (!file) continue;
-      if (file->writer != hosts_.node(node)->incarnation()) return false;
-      ++files;
-      bytes += disk.contents(name).size();
+    const std::vector<node::LogFileName> files = log_files_on(disk);
+    uint64_t bytes = 0;
+    for (const node::LogFileName& file : files) {
+      if (file.writer != hosts_.node(node)->incarnation()) return false;
+      bytes += disk.contents(file.text()).size();
     }
-    return files <= kLogFilesMost && bytes <= kLogBytesMost;
+    return files.size() <= kLogFilesMost && bytes <= kLogBytesMost;
   };
   wait(kStartedWithin, "a node keeps logs that nobody needs",
        [&] { return std::ranges::all_of(hosts_.nodes(), is_tidy); });
