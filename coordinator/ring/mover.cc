@@ -56,6 +56,16 @@ bool is_staying(const RingState& ring, const LeaseBook& leases, MemberId id, Mic
   return member != nullptr && !member->draining && !leases.lapsed(id, now) && !leases.is_excluded(id, now);
 }
 
+// Whether the move would take the slots from the last disks that keep up with them [log-behind].
+bool leaves_last_log(const RingState& ring, const Chain& chain, const Chain& wanted) {
+  const AppendLogs& logs = ring.stop().append_logs;
+  const auto is_behind = [&](MemberId id) { return logs.state_of(id) == protocol::LogState::behind; };
+  const auto keeps_log = [&](MemberId id) {
+    return logs.state_of(id) == protocol::LogState::counts && !ring.member(id)->draining;
+  };
+  return std::ranges::all_of(wanted, is_behind) && std::ranges::any_of(chain, keeps_log);
+}
+
 // How many members of the chain are on a host that an earlier one is on, too.
 size_t shared_hosts(const RingState& ring, const Chain& chain) {
   std::set<std::string_view> hosts;
@@ -382,7 +392,8 @@ void Mover::classify(const RingState& ring, const LeaseBook& leases, Micros now,
     return;
   }
   if (range.chain.empty() || ring.lost(range)) return;
-  bool can_go = true;
+  bool can_go = !leaves_last_log(ring, range.chain, wanted);
+  if (!can_go) work.awaited.insert(concat("the append-only log of ", describe_member(ring, wanted.front())));
   for (const Chain* chain : {&range.chain, &wanted}) {
     for (const MemberId id : *chain) {
       const Member* member = ring.member(id);

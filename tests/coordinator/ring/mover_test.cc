@@ -136,6 +136,21 @@ struct RepairFixture : MoverFixture {
   Planner planner{{0, false, kLease, kRepair}};
 };
 
+TEST_CASE("Mover.plan: slots stay with the last log that counts", "[log-behind]") {
+  MoverFixture f(1, 1);
+  const MemberId n2 = f.add("n2");
+  f.grant_all();
+  f.ring.apply(LogStateEntry{{1, 1, protocol::LogState::counts}});
+  f.ring.apply(LogStateEntry{{n2, 1, protocol::LogState::behind}});
+  REQUIRE(f.wish(ReshardVerb::add, "n2"));
+  f.go_on();
+  CHECK(f.slots_of(n2) == 0);
+  CHECK(f.mover.progress().trouble == "waiting for the append-only log of node n2");
+  f.ring.apply(LogStateEntry{{n2, 2, protocol::LogState::counts}});
+  f.go_on();
+  CHECK(f.slots_of(n2) > 0);
+}
+
 TEST_CASE("Mover.plan: copies that settle do not keep the next slots from being copied", "[logged-before-joining]") {
   MoverFixture f;
   const MemberId n4 = f.add("n4");

@@ -215,7 +215,7 @@ TEST_CASE("log_format: the bytes of the items are those of released programs", "
         "\1\1\0\4\1\0\0\1o"
         "\2\0\0\10\0\0\0\0\0\0\0\11\0\0\0\0\0\0\0\1"sv);
   const LogFileName name{"a-log", 0xc, 0xd, 12};
-  CHECK(name.text() == "a-log-log-000000000000000c-000000000000000d-12.aof");
+  CHECK(name.text() == "a-log-log-c-d-12.aof");
   CHECK(LogFileName::parse(name.text()) == name);
 }
 
