@@ -80,10 +80,13 @@ def commands():
 
 
 def status():
-    """Asks a coordinator, because the commands of the routers are counted."""
-    port = str(CLUSTER.endpoints()["c1"][1])
-    return json.loads(subprocess.run([BINARY, "status", "--json", "--port", port], check=True, capture_output=True,
-                                     timeout=30).stdout)
+    """Asks a coordinator, because the commands of the routers are counted. It has no answer during an election."""
+    command = [BINARY, "status", "--json", "--port", str(CLUSTER.endpoints()["c1"][1])]
+
+    def ask():
+        run = subprocess.run(command, check=False, capture_output=True, timeout=30)
+        return run.returncode == 0 and json.loads(run.stdout)
+    return wait_for("the status", ask)
 
 
 class Applications(unittest.TestCase):
@@ -125,14 +128,20 @@ class Applications(unittest.TestCase):
 
     def lose_a_node(self):
         victim = next(member["id"] for member in status()["members"] if member["name"] == "n2")
-        os.kill(CLUSTER.pid("n2"), signal.SIGKILL)
-        before = commands()
 
         def served_without_it():
             now = status()
             return now["slots"]["served"] == now["slots"]["assigned"] and not any(
                 member["id"] == victim and member["slots"] for member in now["members"])
-        wait_for("all slots to be served without the node that was killed", served_without_it)
+
+        # `up` would report the exit, and the fail-over could end before the programs have had the processor.
+        os.kill(CLUSTER.process.pid, signal.SIGSTOP)
+        try:
+            before = commands()
+            os.kill(CLUSTER.pid("n2"), signal.SIGKILL)
+            wait_for("all slots to be served without the node that was killed", served_without_it)
+        finally:
+            os.kill(CLUSTER.process.pid, signal.SIGCONT)
         self.assertGreater(commands() - before, 20, "the programs did nothing during the fail-over")
 
     def add_a_node(self):

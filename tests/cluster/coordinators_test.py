@@ -145,6 +145,8 @@ class ChangeTheGroup(unittest.TestCase):
             wait_for("three voters again", lambda: voters(cluster) == rest, 20)
             self.check_held(cluster, tokens)
 
+            # Each grant waits for an fsync, so a slow disk may have allowed only a few so far.
+            wait_for("many grants", lambda: all(locker.errors or len(locker.tokens) > 50 for locker in lockers), 120)
             for locker in lockers:
                 locker.stop()
                 self.assertEqual(locker.errors, [])

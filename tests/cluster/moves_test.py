@@ -130,7 +130,8 @@ class Moves(unittest.TestCase):
         loads = [Load(self.cluster.port, f"load{i}") for i in range(2)]
         for load in loads:
             load.start()
-        wait_for("the load", lambda: all(load.operations > 300 for load in loads))
+        # check() compares DBSIZE with the keys of the loads, so their number must not grow any more.
+        wait_for("all keys of the loads", lambda: all(len(load.acknowledged) == OWN_KEYS for load in loads))
 
         adding = subprocess.run([BINARY, "reshard", "add", "--port", str(self.cluster.port), "--dir",
                                  self.cluster.directory], capture_output=True, text=True, timeout=300, check=False)

@@ -39,7 +39,9 @@ class Routers(unittest.TestCase):
         with self.assertRaises(ConnectionError):
             victim.call("PING")
         self.assertEqual(self.here.call("CLIENT", "KILL", "ID", number), 0)
-        address = "%s:%d" % self.connect("r2").socket.getsockname()
+        victim = self.connect("r2")
+        victim.call("PING")  # The router knows a connection only once it has accepted it.
+        address = "%s:%d" % victim.socket.getsockname()
         self.assertEqual(self.here.call("CLIENT", "KILL", address), "OK")
         with self.assertRaisesRegex(RedisError, "No such client"):
             self.here.call("CLIENT", "KILL", address)
@@ -84,6 +86,7 @@ class Routers(unittest.TestCase):
             writer.call("SET", "cached", "v")
             self.assertEqual(self.there.read(), [b"invalidate", [b"cached"]])
         self.there.close()
+        wait_for("its router to notice", lambda: not writer.call("CLIENT", "LIST", "ID", told))
         self.here.call("GET", "cached")
         writer.call("SET", "cached", "v")
         self.assertEqual(self.here.read(), [b"tracking-redir-broken", told])

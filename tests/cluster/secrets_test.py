@@ -58,6 +58,8 @@ def read(path):
 
 
 class Secrets(SharedCluster):
+    # A request to a frozen node waits for its whole lease, and then for the failover.
+    OPTIONS = (*SharedCluster.OPTIONS, "--request-timeout-ms", 15000)
     ENVIRONMENT = {"CHAINRING_REQUIREPASS": PASSWORD, "CHAINRING_PEER_SECRET": SECRET}
 
     def refused(self, client, *words):

@@ -202,6 +202,8 @@ class TwoMachines(unittest.TestCase):
 
     def test_each_worker_is_a_member_with_its_own_ports_and_log(self):
         machines = self.machines
+        # A worker that another test has killed answers clients before it has registered again.
+        wait_for("both workers of the router", lambda: len(machines.status()["routers"]) == 2)
         status = machines.settle(*self.ALL)
         members = {member["name"]: member for member in status["members"] if member["state"] == "up"}
         for number, name in enumerate(("n1-1", "n1-2")):

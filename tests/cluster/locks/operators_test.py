@@ -1,5 +1,6 @@
 """What operators and cron use: LOCK INFO, BREAK and HELP, the status, and `chainring lock`."""
 
+import itertools
 import os
 import pathlib
 import signal
@@ -63,11 +64,16 @@ class Status(LockTest):
     def test_it_notices_redlock_over_several_addresses(self):
         routers = [self.connect("r1"), self.connect("r2")]
         self.assertEqual(warnings(self.cluster, "Redlock"), [])
-        for attempt in range(20):
-            replies = [router.call("SET", "lock:a", f"{attempt:032}", "NX", "PX", LONG_MS) for router in routers]
+        attempts = itertools.count()
+
+        # A leader counts only what happens after its first sample, so the client keeps trying.
+        def try_to_acquire():
+            value = f"{next(attempts):032}"
+            replies = [router.call("SET", "lock:a", value, "NX", "PX", LONG_MS) for router in routers]
             self.assertEqual(replies, ["OK", None])
             self.client.call("DEL", "lock:a")
-        wait_for("the warning", lambda: warnings(self.cluster, "Redlock"))
+            return warnings(self.cluster, "Redlock")
+        wait_for("the warning", try_to_acquire)
 
 
 class CommandLine(LockTest):
