@@ -40,6 +40,7 @@ Result<uint16_t> Loop::serve_http(const Address& address, HttpServer::Pages page
 
 void Loop::watch_signals() {
   std::signal(SIGPIPE, SIG_IGN);  // the log may go into a pipe whose reader has ended
+  std::signal(SIGXFSZ, SIG_IGN);  // a limit on the size of files fails the write, as a full disk does
   for (const int signal : {SIGTERM, SIGINT, kStopSignal}) {
     signals_.emplace_back(poller_, signal, [this, signal](int) { on_stop_signal(signal); }).set(EV_SIGNAL);
   }
