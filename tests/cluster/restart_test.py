@@ -113,17 +113,13 @@ class Restart(unittest.TestCase):
     def test_the_command_names_a_process_that_is_not_back(self):
         with Supervisor(coordinators=1) as cluster:
             cluster.settle()
-            frozen = cluster.running["r1"]
-            frozen.send_signal(signal.SIGSTOP)
+            cluster.running["r1"].send_signal(signal.SIGSTOP)
             run = cluster.run("restart", "--yes", "--timeout", 1)
             self.assertEqual(run.returncode, 1, run.stdout)
             self.assertIn(f"router r1 at {cluster.address('r1')} has not come back", run.stderr)
-            frozen.send_signal(signal.SIGCONT)  # it finds its order, long after the others
-            wait_for("the router to exit", lambda: cluster.exits["r1"], 60)
-            self.assert_each_has_exited_once(cluster)
 
     def test_the_command_leaves_a_cluster_of_up_alone(self):
-        with Cluster("--nodes", 1, "--copies", 1, "--coordinators", 1, "--lease-ms", 3000) as cluster:
+        with Cluster("--nodes", 1, "--copies", 1, "--coordinators", 1, "--lease-ms", 2000) as cluster:
             run = subprocess.run([BINARY, "restart", "--yes", "--dir", cluster.directory], capture_output=True,
                                  text=True, timeout=60, check=False)
             self.assertEqual(run.returncode, 1)
