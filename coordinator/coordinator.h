@@ -97,7 +97,7 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   Reporter reporter_{env_, state_, group_, peers_, leader_, locks_};
   SharedRequests shared_{env_, state_, group_, peers_, replies_, leader_.leases(), locks_};
   Grants grants_{env_, state_, group_, peers_, leader_, shared_, locks_};
-  RingRequests ring_requests_{env_, state_, group_, leader_, reporter_, replies_};
+  RingRequests ring_requests_{env_, state_, group_, peers_, leader_, reporter_, replies_};
   ClusterFounder founder_{env_, state_.ring(), group_, ring_requests_, replies_};
   GroupChangeService group_changes_{env_, group_, replies_};
 

@@ -2,6 +2,7 @@
 
 #include <list>
 #include <map>
+#include <thread>
 
 #include "base/ids.h"
 #include "base/text.h"
@@ -20,6 +21,7 @@ namespace chainring::cli {
 namespace {
 
 constexpr Millis kSavingTimeout = 3600 * kMillisPerSecond;
+constexpr int kRestartTriesMax = 5;
 constexpr Millis kProcessInfoTimeout = 1000;
 constexpr Micros kRestartPollInterval = 100 * kMicrosPerMilli;
 
@@ -33,7 +35,7 @@ class Restart {
 
   int run() {
     RingConnection& ring = rings_.front();
-    const Result<StatusReport> before = ring.status();
+    const Result<StatusReport> before = with_leader([&] { return ring.status(); });
     if (!before) return restart_failed(ring.explain(before.status()));
     remember(*before);
     print_now(concat("These processes will exit, and their service managers have to start them again: ",
@@ -42,7 +44,8 @@ class Restart {
     if (!command_.yes && !confirm("Restart the whole cluster?")) return restart_failed("nothing was done");
     const Micros began_at = io::read_mono();
     print_now("the nodes are saving their slots\n");
-    const Result<RedisReply> answer = ring.command({"RING", "SHUTDOWN", "RESTART"}, kSavingTimeout);
+    const Result<RedisReply> answer =
+        with_leader([&] { return ring.command({"RING", "SHUTDOWN", "RESTART"}, kSavingTimeout); });
     if (answer) {
       print_now("all slots are saved, and the processes are exiting\n");
     } else if (answer.status().code() == ErrorCode::outcome_unknown) {
@@ -58,6 +61,17 @@ class Restart {
   }
 
  private:
+  // Repeats a request that was not executed, because the leader may change at any time.
+  template <class Ask>
+  std::invoke_result_t<Ask> with_leader(const Ask& ask) {
+    for (int tries = 1;; ++tries) {
+      std::invoke_result_t<Ask> answer = ask();
+      const bool may_work = !answer && answer.status().code() == ErrorCode::unavailable;
+      if (!may_work || !rings_.front().has_connected() || tries == kRestartTriesMax) return answer;
+      std::this_thread::sleep_for(std::chrono::seconds(1));
+    }
+  }
+
   static std::string titles_of(const std::vector<RunningService>& services) {
     std::vector<std::string_view> titles;
     titles.reserve(services.size());

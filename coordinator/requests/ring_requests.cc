@@ -134,6 +134,13 @@ bool have_all_saved(const RingState& ring) {
          });
 }
 
+// A node that is dialling again would miss the order to restart. If it does not come back, its lease expires.
+bool are_all_linked(const RingState& ring, const Peers& peers) {
+  return std::ranges::all_of(ring.members(), [&](const Member& member) {
+    return !member.is_there() || peers.link_of(member.listed.incarnation) != kNoConn;
+  });
+}
+
 std::string joined(std::span<const std::string_view> args) {
   std::string text;
   for (const std::string_view arg : args) append_text(text, " ", arg);
@@ -224,7 +231,8 @@ void RingRequests::answer_stoppers() {
   if (tells) tell_stoppers_at_ = env_.now.mono + env_.micros(Setting::heartbeat_ms);
   std::erase_if(stoppers_, [&](const auto& waiting) {
     const auto& [origin, restarts] = waiting.second;
-    if (group_.is_pending(waiting.first) || saving == Saving::under_way) {
+    const bool awaits_link = restarts && saving == Saving::done && !are_all_linked(ring_, peers_);
+    if (group_.is_pending(waiting.first) || saving == Saving::under_way || awaits_link) {
       if (tells && origin.link != kNoConn) replies_.answer(origin, ReplyStatus::in_line, {});
       return false;
     }

@@ -12,9 +12,15 @@ namespace chainring::coordinator {
 
 class RingRequests {
  public:
-  RingRequests(const Environment& env, const State& state, RaftGroup& group, RingLeader& leader,
+  RingRequests(const Environment& env, const State& state, RaftGroup& group, const Peers& peers, RingLeader& leader,
                const Reporter& reporter, Replies& replies)
-      : env_(env), state_(state), group_(group), leader_(leader), reporter_(reporter), replies_(replies) {}
+      : env_(env),
+        state_(state),
+        group_(group),
+        peers_(peers),
+        leader_(leader),
+        reporter_(reporter),
+        replies_(replies) {}
 
   // REQUIRES: a subcommand of RING other than RECOVER and COORDINATOR.
   void run(const LockRequest& request, Millis lock_time);
@@ -58,6 +64,7 @@ class RingRequests {
   const Environment& env_;
   const State& state_;
   RaftGroup& group_;
+  const Peers& peers_;
   RingLeader& leader_;
   const Reporter& reporter_;
   Replies& replies_;

@@ -64,7 +64,7 @@ class RecoverFromLogs(unittest.TestCase):
         self.assertIn("chainring serve-older", run.stdout)
 
         def waits_for_operator():
-            status = cluster.status()
+            status = wait_for("the status", cluster.status)
             self.assertEqual(status["slots"]["lost"], 0)
             kinds = [one["kind"] for one in status["problems"]]
             self.assertNotIn("began_empty", kinds)
@@ -125,14 +125,14 @@ class RecoverFromLogs(unittest.TestCase):
                 self.assertIn(f"node {name} is refused", cluster.log("c1"))
 
             # The version catches up, and every process forgets what it knew.
-            while cluster.status()["version"] <= newest:
+            while wait_for("the status", cluster.status)["version"] <= newest:
                 self.assertEqual(cluster.run("reshard", "pause").returncode, 0)
                 self.assertEqual(cluster.run("reshard", "resume").returncode, 0)
             cluster.kill(*cluster.ports)
             cluster.start("c1")
             self.start_nodes(cluster)
             wait_for("all nodes to be refused again", lambda: refused_nodes(cluster) == list(NODES), 60, 0.1)
-            self.assertEqual(len(cluster.status()["members"]), len(NODES))
+            self.assertEqual(len(wait_for("the status", cluster.status)["members"]), len(NODES))
             self.assertFalse(any(cluster.exits.values()), cluster.exits)
 
             cluster.kill("c1")
