@@ -174,6 +174,13 @@ void RouterRequests::refuse(const Request& request, std::string_view why) {
   answer(request.to.link, request.to.request, request.slot, ReplyStatus::done, error);
 }
 
+// The request may have used most of its time before it was read, such as while this node waited for its own disk. So
+// the router is told at once to wait on, and the client gets MISCONF instead of a time-out [log-brakes].
+void RouterRequests::hold(const Request& request, session::HoldReason /*reason*/) {
+  if (view_.table.lacks_log(request.slot))
+    answer(request.to.link, request.to.request, request.slot, ReplyStatus::in_line, {});
+}
+
 void RouterRequests::on_stop_waiting(ConnId link, std::string_view payload) {
   const auto said = decode<protocol::StopWaiting>(payload);
   if (said && said->slot < kSlotCount) store_.blocking.waiters().remove({link, said->waiter}, said->slot);

@@ -109,6 +109,7 @@ class RouterRequests final : private RequestSource, private AnswerSink {
     send_back(request.slot, request.to, status);
   }
   void refuse(const Request& request, std::string_view why) override;
+  void hold(const Request& request, session::HoldReason reason) override;
 
   // Sets the command and its arguments. Returns whether the payload is one known command whose arity fits.
   [[nodiscard]] bool parse(Request& request, const session::ParsedRequest* batched = nullptr);

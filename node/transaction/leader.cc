@@ -279,6 +279,8 @@ void TransactionLeader::fail(Running& running, const Attempt::Failure& failure) 
   if (!running.has_failed || (failure.expired && !running.met_expiry)) running.waits_from = view_.now.mono;
   running.has_failed = true;
   running.met_expiry = running.met_expiry || failure.expired;
+  // The router may be near its time-out already, and has to wait for MISCONF [log-brakes].
+  if (failure.lacks_log && running.obstacle != protocol::errors::kLogsBehind) tell_sender(running);
   running.obstacle = error_for(failure);
   const bool met_lock = failure.verdict == Verdict::busy;
   if (met_lock) ++counts_.met_locks;
@@ -366,6 +368,13 @@ void TransactionLeader::work() {
   start_due();
 }
 
+void TransactionLeader::tell_sender(Running& running) {
+  running.told_at = view_.now.mono;
+  const Destination& to = running.requested.to;
+  const protocol::Reply told{to.request, store_.chains().epoch(running.requested.slot), protocol::ReplyStatus::in_line};
+  messenger_.send(to.link, protocol::FrameType::reply, encode(told));
+}
+
 // A sender gives its request up after request-timeout-ms without a message, and then nobody knows whether it ran. So it
 // is told in time that the transaction is under way, or that is refused before [abort-is-told].
 void TransactionLeader::check_timeouts() {
@@ -374,16 +383,10 @@ void TransactionLeader::check_timeouts() {
   const Micros timeout = view_.request_timeout();
   for (auto at = running_.begin(); at != running_.end();) {
     Running& running = (at++)->second;
-    const Destination& to = running.requested.to;
     const bool due = now >= running.told_at + timeout / 2;
     // The attempts of one that meets an unserved slot again and again are short, and show nothing.
     const bool in_doubt = running.unserved && now < running.begins_at + timeout / 8;
-    if (due && !in_doubt && may_wait_on(running)) {
-      running.told_at = now;
-      const protocol::Reply told{to.request, store_.chains().epoch(running.requested.slot),
-                                 protocol::ReplyStatus::in_line};
-      messenger_.send(to.link, protocol::FrameType::reply, encode(told));
-    }
+    if (due && !in_doubt && may_wait_on(running)) tell_sender(running);
     if (is_out_of_patience(running) || running.told_at + timeout / 4 * 3 <= now) {
       refuse(running, running.attempt == nullptr || running.unserved ? running.obstacle : kStillWaits);
     } else if (running.attempt == nullptr && running.begins_at <= now) {

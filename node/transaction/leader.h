@@ -134,7 +134,8 @@ class TransactionLeader {
   void fail_if(const std::function<bool(const Attempt&)>& concerned);
   void end_attempt(Running& running, bool committed = false);
   void refuse(Running& running, std::string_view error);
-  void forget(Running& running);  // destroys it
+  void forget(Running& running);       // destroys it
+  void tell_sender(Running& running);  // that the transaction is under way
   void check_timeouts();
   [[nodiscard]] bool is_out_of_patience(const Running& running) const;
   [[nodiscard]] bool may_wait_on(const Running& running) const;

@@ -81,6 +81,13 @@ TEST_CASE("RequestScheduler: held writes go on in their order when a log counts 
   CHECK(node.answers() == Said{"1 0 1 :2\r\n", "2 0 1 :3\r\n"});
 }
 
+TEST_CASE("RouterRequests: a router is told at once that its write waits for a log", "[log-brakes]") {
+  Braked node;
+  node.scene.ask(node.router, 1, {"INCR", "a"}, 1);
+  node.exec_over_slots(2, {{"INCR", "b"}, {"INCR", "c"}});
+  CHECK(node.scene.replies(node.router) == Said{"1 8 1 ", "2 8 1 "});
+}
+
 TEST_CASE("RequestScheduler: a write that has run gets its own reply again, although the logs are behind",
           "[log-brakes][run-once]") {
   Braked node;
