@@ -188,7 +188,7 @@ bool is_told_as_problem(const StatusReport& report, const std::string& text) {
 std::string logs_text(const StatusReport& report) {
   std::string out;
   if (report.log_wait && !report.log_wait->logs.empty()) append_text(out, '\n', to_text(*report.log_wait), '\n');
-  if (report.went_back && !is_told_as_problem(report, report.went_back->text))
+  if (report.went_back && !report.log_wait && !is_told_as_problem(report, report.went_back->text))
     append_text(out, printable(report.went_back->text), '\n');
   return out;
 }

@@ -1,7 +1,7 @@
 #include "coordinator/status/log_wait.h"
 
+#include <iterator>
 #include <map>
-#include <set>
 
 #include "base/quantity.h"
 #include "base/text.h"
@@ -185,14 +185,18 @@ std::optional<LogWait> log_wait(const RingState& ring, const SealPlanner::Report
   LogWait wait;
   wait.from_logs = waiting | starting;
   wait.slots = static_cast<int64_t>(waiting.count());
-  wait.awaited.assign(progress.awaited.begin(), progress.awaited.end());
-  if (progress.phase == awaiting || is_stuck) {
-    const SlotsByWriter writers = writers_of(ring, waiting);
+  const SlotsByWriter writers = writers_of(ring, waiting);
+  // The planner also waits for a new process that has registered, but has not reported yet.
+  std::ranges::copy_if(progress.awaited, std::back_inserter(wait.awaited), [&](const std::string& name) {
+    const Member* const newest = ring.members().newest(name);
+    return newest == nullptr || !newest->is_there() || writers.contains(newest->listed.id);
+  });
+  if (!wait.awaited.empty() || is_stuck) {
     for (const auto& [id, needed] : writers) wait.logs.push_back(judge_log_of(ring, reports, *ring.member(id), needed));
     add_older_logs(ring, reports, writers, waiting, wait);
     std::ranges::stable_sort(wait.logs, {}, &LogLine::node);
     is_stuck ? explain_stuck(wait) : explain_awaiting(wait);
-  } else if (progress.phase == surveying) {
+  } else if (progress.phase == awaiting || progress.phase == surveying) {
     wait.state = "reading";
     wait.text = concat("the nodes are reading their append-only logs, to find the latest one for ",
                        quantity_text(wait.slots, "slot"));

@@ -225,6 +225,7 @@ ReshardReport reshard_report(const RingState& ring, const StatusFacts& facts) {
   report.running_ms = facts.change_ms;
   report.left_ms = time_left_ms(total, ring.slots_left(), facts.moving_ms);
   report.trouble = facts.moves.trouble;
+  if (facts.log_wait && !report.trouble.empty()) report.trouble = "some slots have yet to come back from their logs";
   if (const auto& last = facts.last_change) {
     report.last = {last->change, last->slots, last->bytes, last->took / kMicrosPerMilli};
   }

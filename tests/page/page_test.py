@@ -141,6 +141,24 @@ class Page(unittest.TestCase):
             page.expect("#verdict", "The cluster has shut down gracefully")
             self.assertNotIn("moving", page.text("#slots"))
 
+    def test_it_tells_of_append_only_logs(self):
+        with Cluster("--nodes", 1, "--copies", 1, "--coordinators", 1, "--lease-ms", 2000, "--appendonly", "yes") \
+                as cluster, LargeCluster(url_of(cluster)) as large:
+            self.page.open(url_of(cluster))
+            self.told("#nodes", "log counts", 60)
+            large.status["members"][DEAD].update(state="up", lease_ms=400)
+            large.status["members"][0].update(log="behind", log_trouble="<b>no space</b>")
+            large.status.update(
+                problems=[{"kind": "all_logs_behind", "what": "stuck", "next": "run chainring serve-older --gone n3"}],
+                log_wait={"logs": [{"node": "n1", "ends_at_ms": 86400000, "text": "it was behind"}]},
+                went_back={"version": 9, "moment_ms": 1000, "slots": 7})
+            self.page.open(large.url)
+            self.told("#verdict", "The logs are behind", 30)
+            self.assertEqual(self.page.text("#problems code"), "chainring serve-older --gone n3")
+            self.assertRegex(self.page.text("#problems"), r"n1 ends at 1970-01-02 00:00:00\sUTC: it was behind")
+            self.assertIn("log is behind: <b>no space</b>", self.page.text("#nodes"))
+            self.assertRegex(self.page.text("#facts"), r"1970-01-01 00:00:01\sUTC")
+
     def test_two_hundred_odd_names_stay_text_and_are_found_by_keyboard(self):
         page = self.page
         with Cluster("--nodes", 1, "--copies", 1, "--coordinators", 1) as cluster, \

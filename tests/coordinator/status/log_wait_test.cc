@@ -86,9 +86,11 @@ TEST_CASE("status_report: follows a start from logs, and then names its moment",
     CHECK(f.new_lines().empty());
   };
   const MemberId last = f.restart(4, {f.log_of(4, 53)});
-  f.reports[last].old_logs.has_surveyed = false;
+  const protocol::DiskReport surveyed = f.reports.extract(last).mapped();
   check_progress("reading their append-only logs");
-  f.reports[last].old_logs.has_surveyed = true;
+  f.reports[last] = {};
+  check_progress("reading their append-only logs");
+  f.reports[last] = surveyed;
   check_progress("loading 16384 slots");
   const Epoch first = f.load();
   check_progress("loading 16384 slots");
