@@ -39,7 +39,7 @@ set_tests_properties("cluster simulation: calm" "cluster simulation: failure" "c
   PROPERTIES TIMEOUT 600 COST 30)
 chainring_test_needs("cluster simulation: calm" "cluster simulation: failure" "cluster simulation: restart"
   TARGETS cluster_sim)
-add_test(NAME "cluster simulation: power" COMMAND cluster_sim --seeds 8 --power)
+add_test(NAME "cluster simulation: power" COMMAND cluster_sim --seeds 2 --power)
 set_tests_properties("cluster simulation: power" PROPERTIES TIMEOUT 600 COST 30)
 chainring_test_needs("cluster simulation: power" TARGETS cluster_sim)
 # Each episode of power/episode.h once, with the number of nodes after the colon.

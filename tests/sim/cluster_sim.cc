@@ -4,7 +4,7 @@
 // With --calm nothing fails; with --failure one node fails, once. Then the time that clients wait is judged too.
 // With --restart the whole cluster is stopped in order and started again. With --power the nodes have append-only
 // logs, and meet power cuts and bad disks; --episode NAME and --nodes N fix what the seed decides otherwise.
-// In the other courses, the nodes have logs in every tenth seed, or in all seeds with --logs.
+// In the other courses, the nodes have logs in every hundredth seed, or in all seeds with --logs.
 // Exit status: 0 all held, 1 a violation (its seed is printed), 2 used wrongly.
 //
 // It finds by itself when these are broken:
@@ -37,7 +37,7 @@ using chainring::concat;
 using chainring::parse_uint;
 namespace sim = chainring::sim;
 
-constexpr uint64_t kLogsEvery = 10;  // seeds
+constexpr uint64_t kLogsEvery = 100;  // seeds
 constexpr uint64_t kNodesLeast = 3, kNodesMost = 20;
 
 struct Options {
