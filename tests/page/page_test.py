@@ -54,7 +54,10 @@ class Page(unittest.TestCase):
 
     def test_what_happens_is_told_within_two_seconds(self):
         page = self.page
-        with Cluster("--no-restart", "--copy-rate", "20kb") as cluster, cluster.client() as client:
+        # A node that lost its lease beside the browser would need minutes to get its copies back at this rate. The
+        # killed node is replaced at once all the same, because `up` reports its exit.
+        options = ("--no-restart", "--copy-rate", "20kb", "--lease-ms", 2000)
+        with Cluster(*options) as cluster, cluster.client() as client:
             self.assertIn("dashboard: " + url_of(cluster), cluster.lines)
             page.open(url_of(cluster))
             self.told("#verdict", "All keys are served, with 3 copies", 30)
