@@ -218,6 +218,7 @@ void Node::spread_cut() {
 void Node::work_on_disk() {
   files_.work();
   old_logs_.work();
+  if (view_.cut.hear(old_logs_.last_mark(), view_.now.mono)) spread_cut();
   append_log_.work();
   map_file_.work();
   store_.memory.set_waits_for_disk(append_log_.brakes());

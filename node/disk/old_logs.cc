@@ -117,6 +117,7 @@ void OldLogs::survey() {
   for (auto& [writer, files] : list_logs()) {
     const std::string_view stop_at = view_.settings.text(Setting::appendonly_stop_at);
     LogSurvey surveyed(fiber_, std::move(files), positions_in(stop_at, writer));
+    last_mark_ = std::max(last_mark_, surveyed.report().last_mark);
     if (!surveyed.report().trouble.empty()) log_.error(surveyed.report().trouble);
     if (!surveyed.report().slots.empty() || !surveyed.report().trouble.empty())
       surveys_.emplace(writer, std::move(surveyed));

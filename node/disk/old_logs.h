@@ -34,6 +34,8 @@ class OldLogs {
   }
 
   [[nodiscard]] bool is_loading() const { return task_ == Task::load; }
+  // The highest mark in the surveyed logs; 0 for none. New logs go on from there, even if the clock was set back.
+  [[nodiscard]] protocol::Cut last_mark() const { return last_mark_; }
   void add_to(protocol::OldLogsReport& report) const;
   // Whether the report has news for the leader, so that a heartbeat should be sent at once.
   [[nodiscard]] bool take_report_due() { return std::exchange(report_due_, false); }
@@ -69,6 +71,7 @@ class OldLogs {
   bool has_surveyed_ = false;
   bool has_removed_ = false;
   std::map<Incarnation, LogSurvey> surveys_;
+  protocol::Cut last_mark_ = 0;
   std::string trouble_;       // why the logs could not be read at all
   protocol::LogStart start_;  // that is being loaded, or was loaded last
   TableVersion loaded_for_ = 0;

@@ -37,6 +37,7 @@ TEST_CASE("OldLogs: loads the records in their order, with the answers to retrie
   CHECK(found[0].slots == kAllToTheEnd);
   CHECK(found[0].length >= f.first.log.report().synced);
   CHECK_FALSE(found[0].is_closed);
+  CHECK(f.second.old_logs.last_mark() == f.first.view.cut.number());
   f.second.load();
   CHECK(f.second.digests() == f.first.digests());
   CHECK(f.second.store.chains().applied(2) == 5);
