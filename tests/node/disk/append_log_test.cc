@@ -44,7 +44,7 @@ TEST_CASE("AppendLog: stays bounded while keys are overwritten, and always has a
     for (int i = 0; i < 10; ++i) write_something(rig);
     rig.turn();
     most_bytes = std::max(most_bytes, rig.log.figures().bytes);
-    if (!rig.log.figures().is_in_pass || rig.random.below(60) != 0) continue;
+    if (!rig.log.figures().is_in_pass || rig.random.below(10) != 0) continue;
     ++checks_in_a_pass;
     rig.pass(30 * kMicrosPerMilli);
     REQUIRE(digests_after_power_cut(disk) == rig.digests());
@@ -62,6 +62,7 @@ TEST_CASE("AppendLog: a pass ends although records come faster than its own pace
   LogRig rig(disk);
   rig.set(Setting::auto_aof_rewrite_min_size, "1000000");
   rig.serve();
+  rig.pass(6 * kSecond);
   const std::string key = LogRig::key(0), element(1000, 'x');
   for (int turns = 0; rig.log.figures().passes == 0 || rig.log.figures().is_in_pass; ++turns) {
     REQUIRE(turns < 500);

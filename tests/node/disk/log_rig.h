@@ -9,7 +9,7 @@
 namespace chainring::node::test {
 
 // The process `id` of the node n1, which is also its member id. Only the first slots are ever n1's.
-class LogRig {
+class LogRig final : private AnswerSink {
  public:
   static constexpr Slot kLastSlot = 3;
   static constexpr MemberId kPeer = 99;  // serves all other slots
@@ -18,6 +18,7 @@ class LogRig {
       : disk(on), background(std::make_shared<testing::SimBackgroundDisk>(on)), view(node_settings(), random, id) {
     view.identity.cluster_id = kCluster;
     view.self = id;
+    store.chains().answer_by(*this);
     view.now = {kSecond, 1'700'000'000'000 + Millis{id} * 1'000'000};
     view.lease.grant({id, 0, kNever / 2, view.now.wall, 1}, view.now);
     set(Setting::appendonly, "yes");
@@ -165,6 +166,10 @@ class LogRig {
   protocol::TableMessage map;
   bool disk_works = true;
   bool notes_states = true;  // the coordinators commit what the log reports
+
+ private:
+  bool answer_for(MemberId, const WriteAnswer&) override { return true; }
+  void answer_as_head(const WriteAnswer&, bool) override {}
 };
 
 inline std::vector<std::string> log_files(const testing::SimDisk& disk) {
