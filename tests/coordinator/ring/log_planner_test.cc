@@ -14,8 +14,6 @@ using protocol::LogState;
 using protocol::SurveyedLog;
 using Phase = LogPlanner::Phase;
 
-constexpr Slot kLast = PowerCut::kLast;
-
 using Chosen = std::vector<std::pair<MemberId, protocol::Cut>>;
 constexpr auto log_of = PowerCut::log_of;
 
@@ -30,7 +28,7 @@ TEST_CASE("LogPlanner: takes the latest log of each chain, up to the mark that b
   f.report_loaded(7);
   const std::optional<IntentionEntry> first = f.plan().intention;
   REQUIRE(first);
-  CHECK(first->runs == std::vector<IntendedRun>{{0, 9, {6}}, {10, kLast, {7}}});
+  CHECK(first->runs == std::vector<IntendedRun>{{0, 9, {6}}, {10, PowerCut::kLast, {7}}});
   f.activate(f.intend(first->runs));
   CHECK_FALSE(f.plan().start);
   CHECK_FALSE(f.planner.wants_logs());
@@ -98,7 +96,7 @@ TEST_CASE("LogPlanner: an outdated log needs an operator", "[log-of-the-chain][l
   f.ring.apply(ServeOlderEntry{{1, 2}, {}});
   CHECK(f.choose() == Chosen{{5, protocol::kNoCut}});
   CHECK(f.start().is_older);
-  CHECK(f.planner.progress().without_log == std::vector<protocol::SlotRange>{{10, kLast}});
+  CHECK(f.planner.progress().without_log == std::vector<protocol::SlotRange>{{10, PowerCut::kLast}});
 }
 
 TEST_CASE("LogPlanner: a log that ends between its last two notes counts after all others", "[log-lengths]") {
@@ -124,8 +122,8 @@ TEST_CASE("LogPlanner: logs are not read while files bring all slots back", "[lo
   PowerCut f;
   f.restart_all({log_of(1, 50), log_of(2, 50), log_of(3, 50), log_of(4, 50)});
   f.reports[5].loaded = {{0, 9, f.ring.range_of(0).epoch}};
-  f.reports[7].loaded = {{10, static_cast<Slot>(kLast - GENERATE(0, 1)), f.ring.range_of(10).epoch}};
-  const bool lacks_a_slot = f.reports[7].loaded[0].last != kLast;
+  f.reports[7].loaded = {{10, static_cast<Slot>(PowerCut::kLast - GENERATE(0, 1)), f.ring.range_of(10).epoch}};
+  const bool lacks_a_slot = f.reports[7].loaded[0].last != PowerCut::kLast;
   CHECK(f.choose().size() == (lacks_a_slot ? 2 : 0));
   CHECK(f.seals.plan(f.now, f.planner.holds_files()).has_value() == !lacks_a_slot);
 }
