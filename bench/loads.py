@@ -33,9 +33,9 @@ class Effort:
 
 
 @contextlib.contextmanager
-def running(sides: Sequence[Side]) -> Iterator[dict[str, Server]]:
+def running(sides: Sequence[Side], *settings: str) -> Iterator[dict[str, Server]]:
     with contextlib.ExitStack() as stack:
-        yield {side.name: stack.enter_context(side.start()) for side in sides}
+        yield {side.name: stack.enter_context(side.start(*settings)) for side in sides}
 
 
 def alternate(part: str, servers: Mapping[str, Server], loads: Mapping[Row, Callable[[Server], Figures]],
@@ -57,17 +57,23 @@ def send_command(words: Sequence[str], requests: int, pipeline: int, server: Ser
 
 
 def send_batches(server: Server, *, connections: int, batch: int, requests: int, keys: int, value_bytes: int = 64,
-                 reads_per_write: int = 0, rate: float = 0, seconds_max: float = BATCHES_SECONDS_MAX) -> Figures:
-    """Runs bench/load/batches.cc. With a `rate` in requests a second, latency counts from when a request was due."""
+                 reads_per_write: int = 0, rate: float = 0, seconds_max: float = BATCHES_SECONDS_MAX,
+                 meanwhile: Callable[[], None] | None = None) -> Figures:
+    """Runs bench/load/batches.cc. With a `rate` in requests a second, latency counts from when a request was due. The
+    `seconds_max` count from the end of `meanwhile`."""
     numbers = [server.port, connections, batch, requests, keys, server.replicas, rate / connections / batch,
                value_bytes, reads_per_write]
     before = server.cpu_microseconds()
     with subprocess.Popen([os.environ["BATCHES_BINARY"], *map(str, numbers)], stdout=subprocess.PIPE) as client:
         try:
+            if meanwhile:
+                meanwhile()
             printed, _ = client.communicate(timeout=seconds_max)
         except subprocess.TimeoutExpired:
             client.send_signal(signal.SIGINT)  # it finishes the batches in flight, and reports
             printed, _ = client.communicate()
+        finally:
+            client.kill()  # if `meanwhile` has failed
     if client.returncode != 0:
         sys.exit("bench: the client has failed")
     sent, seconds, p50, p99, p999 = map(float, printed.split())
@@ -155,6 +161,10 @@ def with_three_copies(peers: Sequence[Peer]) -> list[Side]:
 
 def writes(peers: Sequence[Peer], effort: Effort) -> list[Comparison]:
     """SETs that are acknowledged when three processes have them."""
+    return writes_of(with_three_copies(peers), effort)
+
+
+def writes_of(sides: Sequence[Side], effort: Effort, *settings: str) -> list[Comparison]:
     rate = Comparison("writes", "Writes a second", ("connections", "batch"), False)
     cpu = Comparison("writes cpu", "CPU time of all processes for each write, in us", rate.keys, True)
     keys = effort.of(1_000_000)
@@ -163,7 +173,7 @@ def writes(peers: Sequence[Peer], effort: Effort) -> list[Comparison]:
             send_batches, connections=connections, batch=batch, keys=keys,
             requests=effort.of(min(8000 * batch, 100_000) * (1 if connections == 1 else 3)))
         for connections in (1, 8) for batch in (1, 16, 100)}
-    with running(with_three_copies(peers)) as servers:
+    with running(sides, *settings) as servers:
         fill(servers, keys)
         for row, side, figures in alternate("writes", servers, loads, effort):
             rate.add(row, side, figures["rate"])

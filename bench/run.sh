@@ -13,6 +13,7 @@
 # ./dev bench cache [resident|bytes|cpu]: resident memory, bytes for each key and CPU time, beside each --peer PATH.
 # ./dev bench large [KIND...]: what others wait for a value of ten million elements, or for one element of 100 MB.
 # ./dev bench disk [--keys N]: import, backup under load, orderly stop and start, beside redis-server.
+# ./dev bench persistence [PART...]: writes, rewrites and the start after a crash with appendonly yes, beside Valkey.
 # ./dev bench page: what open pages cost a router, and a cluster of 200 members the browser.
 # ./dev bench ring [ARGS]: how good the placement of slots is; a wrong argument prints the right ones.
 # ./dev bench failover [--rounds N] [--quick]: what clients see when something fails and while slots move; see --help.
@@ -49,7 +50,7 @@ if [[ ${1:-} == hops ]]; then
   cmake --build build/release --target relay write_hops >&2
   export RELAY_BINARY=$PWD/build/release/bench/load/relay HOPS_BINARY=$PWD/build/release/tests/sim/write_hops
 fi
-if [[ ${1:-} == disk ]]; then
+if [[ (${1:-} == disk || ${1:-} == persistence) && -z ${BATCHES_BINARY:-} ]]; then
   cmake --build build/release --target batches >&2
   export BATCHES_BINARY=$PWD/build/release/bench/load/batches
 fi
@@ -70,7 +71,7 @@ if [[ ${1:-} == several ]]; then
   export NODE_PATH=$PWD/build/clients/node_modules
 fi
 case ${1:-} in
-  hops | transactions | several | messages | locks | reads | pipe | memory | hits | cache | large | disk)
+  hops | transactions | several | messages | locks | reads | pipe | memory | hits | cache | large | disk | persistence)
     exec python3 "bench/$1.py" "${@:2}"
     ;;
 esac

@@ -72,16 +72,23 @@ class Side:
 class Chainring(Side):
     """Every node holds a copy of every key. Clients connect to the router, or directly to a lone node."""
 
-    def __init__(self, nodes: int, *settings: str) -> None:
-        self.name = OURS
+    def __init__(self, nodes: int, *settings: str, name: str = OURS, program: str = BINARY) -> None:
+        self.name = name
+        self.program = program
         self.nodes = nodes
         self.settings = settings
 
+    def cluster(self, *settings: str, directory: str | None = None) -> Cluster:
+        """A cluster that has not been started."""
+        # The long lease keeps a busy machine from causing a failover.
+        cluster = Cluster("--nodes", self.nodes, "--copies", self.nodes, "--coordinators", 1, "--lease-ms", 2000,
+                          "--save-on-stop", "no", *self.settings, *settings, port=self.port, directory=directory)
+        cluster.program = self.program
+        return cluster
+
     @contextlib.contextmanager
     def start(self, *settings: str) -> Iterator[Server]:
-        # The long lease keeps a busy machine from causing a failover.
-        with Cluster("--nodes", self.nodes, "--copies", self.nodes, "--coordinators", 1, "--lease-ms", 2000,
-                     "--save-on-stop", "no", *self.settings, *settings, port=self.port) as cluster:
+        with self.cluster(*settings) as cluster:
             nodes = [Process(port, cluster.pid(name))
                      for name, (role, port) in cluster.endpoints().items() if role == "node"]
             others = {role: [cluster.pid(name)] for name, (role, _) in cluster.endpoints().items() if role != "node"}

@@ -1,8 +1,10 @@
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
-foreach(name stop loss released export import replay streams)
+foreach(name stop loss released export import replay streams power_cut bad_log log_format)
   add_test(NAME "disk: ${name}" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   set_tests_properties("disk: ${name}" PROPERTIES TIMEOUT 900 COST 15
     ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster")
   chainring_test_needs("disk: ${name}")
 endforeach()
-chainring_test_needs("disk: released" PACKAGES iproute2)
+foreach(name released power_cut bad_log log_format)
+  chainring_test_needs("disk: ${name}" PACKAGES iproute2)
+endforeach()

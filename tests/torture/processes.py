@@ -117,11 +117,11 @@ class Member(Server):
 class Disk:
     """A small file system of its own for one directory, which can be filled."""
 
-    def __init__(self, directory):
+    def __init__(self, directory, size=DISK_BYTES):
         self.directory = directory
         self.filler = os.path.join(directory, "filler")
         os.makedirs(directory, exist_ok=True)
-        run("mount", "-t", "tmpfs", "-o", f"size={DISK_BYTES}", "tmpfs", directory)
+        run("mount", "-t", "tmpfs", "-o", f"size={size}", "tmpfs", directory)
 
     def fill(self):
         with open(self.filler, "wb", buffering=0) as file:
@@ -147,14 +147,15 @@ class Cluster:
     """h1 to h3: a coordinator and a node each. h4: a spare node. Routers where they are wanted.
 
     `group` are options of the coordinators; those have disks of their own if wanted, small ones that can be filled.
+    `settings` are options of all processes. With four `initial_nodes`, the spare node is in the ring too.
     """
 
-    def __init__(self, hosts, directory, routers, group=(), small_disks=False):
+    def __init__(self, hosts, directory, routers, group=(), small_disks=False, initial_nodes=3, settings=()):
         self.directory = directory
         coordinators = ",".join(f"c{i}={hosts[i - 1].address}:{PORTS['coordinator']}" for i in (1, 2, 3))
         # Faults part processes by their ports, also those of one host.
-        common = ["--coordinators", coordinators, "--http-port", "none", "--local-sockets", "no"]
-        group = ["--copies", "3", "--initial-nodes", "3", *group]
+        common = ["--coordinators", coordinators, "--http-port", "none", "--local-sockets", "no", *settings]
+        group = ["--copies", "3", "--initial-nodes", str(initial_nodes), *group]
         self.members, self.disks = {}, {}
         self.seen = {}  # name of a node -> (which of its lives, its incarnation)
 

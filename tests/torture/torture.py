@@ -20,6 +20,7 @@ import threading
 import time
 
 import faults
+import power_cuts
 from audit import Auditor, fill, limit_memory
 from board import SETTLED_SECONDS, Board
 from clients import Plan
@@ -232,16 +233,21 @@ def parse_options():
     length.add_argument("--minutes", type=float, default=5, help="how long incidents are made (default: 5)")
     length.add_argument("--rounds", type=int, help="make every kind of incident so many times instead")
     parser.add_argument("--seed", type=int, default=None, help="draws the incidents and what clients call")
-    parser.add_argument("--kinds", default=",".join(faults.ALL),
-                        help="kinds of incidents, separated by commas; all are: " + ", ".join(faults.ALL))
+    parser.add_argument("--power-cuts", action="store_true",
+                        help="set appendonly yes, and kill all processes at once in every incident")
+    parser.add_argument("--kinds", help=f"kinds of incidents, separated by commas; all are: {', '.join(faults.ALL)}; "
+                                        f"with --power-cuts they say when the cut comes: {', '.join(power_cuts.KINDS)}")
     parser.add_argument("--keys", type=int, default=50_000, help="how many keys are there from the beginning")
     parser.add_argument("--pause", type=float, default=0, metavar="SECONDS", help="least time between two incidents")
     parser.add_argument("--markdown", metavar="FILE", type=argparse.FileType("w"),
                         help="write the table to this file as well, for docs/benchmarks.md")
     parser.add_argument("--keep", action="store_true", help="keep logs and histories in any case")
     options = parser.parse_args()
-    options.kinds = options.kinds.split(",")
-    unknown = [kind for kind in options.kinds if kind not in faults.ALL]
+    if options.power_cuts and (options.pause or options.markdown):
+        parser.error("--power-cuts cannot be combined with --pause or --markdown")
+    known = power_cuts.KINDS if options.power_cuts else faults.ALL
+    options.kinds = list(known) if options.kinds is None else options.kinds.split(",")
+    unknown = [kind for kind in options.kinds if kind not in known]
     if unknown:
         parser.error(f"there is no kind of incident {unknown[0]!r}")
     if options.rounds is not None:
@@ -262,7 +268,7 @@ def main():
     directory = tempfile.mkdtemp(prefix="chainring-torture-")
     length = f"{options.minutes} minutes" if options.rounds is None else f"{options.rounds} rounds"
     print(f"seed {options.seed}, {length}, logs and histories in {directory}", flush=True)
-    torture, status = Torture(options, directory), 1
+    torture, status = (power_cuts.PowerCuts if options.power_cuts else Torture)(options, directory), 1
     try:
         status = torture.run()
     except KeyboardInterrupt:

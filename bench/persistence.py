@@ -1,0 +1,243 @@
+"""Three nodes with `appendonly yes`, beside Valkey with two replicas and `appendfsync everysec`. The parts are:
+
+  writes    The rate of SETs, and the CPU time of all processes for each.
+  rewrite   The latency of SETs at a fixed rate while all three processes rewrite their logs.
+  start     The time from starting all processes after a SIGKILL until a SET succeeds.
+
+The sides take turns. The output is Markdown, and has the medians of the rounds. All files are written below $TMPDIR.
+"""
+
+import argparse
+import contextlib
+import functools
+import os
+import pathlib
+import shutil
+import signal
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator, Sequence
+
+import peers
+import servers
+from loads import COPIES, Effort, Figures, Row, alternate, fill, running, send_batches, with_three_copies, writes_of
+from servers import Chainring, Peer, PeerServer, Process, Server
+from tables import OURS, Comparison
+
+from harness import Client, RedisError, alive, free_base_port, wait_for  # servers.py has put it on the path
+
+LOGGING = ("--appendonly", "yes", "--appendfsync", "everysec")
+MIN_SIZE, NEVER = "auto-aof-rewrite-min-size", str(1 << 40)
+FIXED_RATE = 20_000  # SETs a second during a rewrite
+QUIET_SECONDS = 2
+LONG_SECONDS = 600
+POLL_SECONDS = 0.02
+DISTINCT = 2 ** 62  # so many possible keys that no random one repeats
+
+
+def ask(port: int, *words: object) -> object:
+    with Client(port, LONG_SECONDS) as client:
+        return client.call(*words)
+
+
+def is_rewriting(process: Process) -> bool:
+    return process.info("aof_rewrite_in_progress") != 0
+
+
+def writes(peer: Peer, options: argparse.Namespace) -> list[Comparison]:
+    sides = with_three_copies([peer])
+    return writes_of(sides, Effort(options.rounds, options.scale), *LOGGING, f"--{MIN_SIZE}", NEVER)
+
+
+def rewrite_logs(server: Server) -> None:
+    """Returns when all processes have written a new copy of their data."""
+    before = [process.info("aof_rewrites") for process in server.processes]
+    if server.replicas:
+        for process in server.processes:
+            ask(process.port, "BGREWRITEAOF")
+    else:
+        ask(server.port, "CONFIG", "SET", MIN_SIZE, 1)
+    for process, count in zip(server.processes, before):
+        wait_for("a rewrite", lambda: process.info("aof_rewrites") > count and not is_rewriting(process),
+                 LONG_SECONDS, POLL_SECONDS)
+    ask(server.port, "CONFIG", "SET", MIN_SIZE, NEVER)
+
+
+def measure_rewrite(keys: int, server: Server) -> Figures:
+    # A node begins a pass only when its log has doubled, and the earlier pass has removed its files.
+    def has_doubled() -> bool:
+        send_batches(server, connections=1, batch=20_000, requests=keys // 2, keys=keys, seconds_max=LONG_SECONDS)
+        return all(process.info("aof_current_size") > 2 * process.info("aof_base_size")
+                   for process in server.processes)
+
+    def timed_rewrite() -> None:
+        begun = time.perf_counter()
+        rewrite_logs(server)
+        figures["seconds"] = time.perf_counter() - begun
+
+    figures: Figures = {}
+    wait_for("the logs to double", has_doubled, LONG_SECONDS)
+    os.sync()  # so that neither side pays for the bytes that were written before
+    send = functools.partial(send_batches, server, connections=2, batch=10, requests=DISTINCT, keys=keys,
+                             rate=FIXED_RATE)
+    figures["quiet"] = send(seconds_max=QUIET_SECONDS)["p99"]
+    return send(seconds_max=0, meanwhile=timed_rewrite) | figures
+
+
+def rewrite(peer: Peer, options: argparse.Namespace) -> list[Comparison]:
+    effort = Effort(options.rounds, options.scale)
+    keys = effort.of(1_000_000)
+    table = Comparison("rewrite", f"Rewriting the logs of {keys:,} keys, at {FIXED_RATE:,} SETs a second", ("figure",),
+                       True)
+    names = {"p99": "p99 during the rewrite, us", "p99.9": "p99.9 during the rewrite, us",
+             "quiet": "p99 without a rewrite, us", "seconds": "duration of the rewrite, s"}
+    loads: dict[Row, Callable[[Server], Figures]] = {(): functools.partial(measure_rewrite, keys)}
+    with running(with_three_copies([peer]), *LOGGING, f"--{MIN_SIZE}", NEVER) as started:
+        fill(started, keys)
+        for _, side, figures in alternate("rewrite", started, loads, effort):
+            for figure, name in names.items():
+                table.add((name,), side, figures[figure])
+    return [table]
+
+
+def kill_all(pids: Sequence[int]) -> None:
+    for how in (signal.SIGSTOP, signal.SIGKILL):  # so that none notices the death of another
+        for pid in pids:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, how)
+    wait_for("all processes to exit", lambda: not any(map(alive, pids)), LONG_SECONDS)
+
+
+def children_of(pid: int) -> list[int]:
+    return list(map(int, pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text(encoding="ascii").split()))
+
+
+@contextlib.contextmanager
+def our_processes(side: Chainring, directory: pathlib.Path) -> Iterator[int]:
+    """Starts the processes without waiting for them, yields the port for clients, and kills them."""
+    cluster = side.cluster(*LOGGING, directory=str(directory))
+    cluster.launch()
+    try:
+        yield cluster.port
+    finally:
+        kill_all([cluster.process.pid, *children_of(cluster.process.pid)])
+        cluster.process.wait()
+
+
+@contextlib.contextmanager
+def peer_processes(peer: Peer, ports: Sequence[int], directory: pathlib.Path) -> Iterator[int]:
+    """The same for a primary at the first port, and its replicas at the others."""
+    with contextlib.ExitStack() as stack:
+        pids = []
+        for port in ports:
+            (directory / str(port)).mkdir(parents=True, exist_ok=True)
+            role = ["--repl-diskless-sync-delay", "0"] if port == ports[0] else ["--replicaof", "127.0.0.1",
+                                                                                 str(ports[0])]
+            server = PeerServer(peer.program, port, [*LOGGING, "--dir", str(directory / str(port)), *role])
+            pids.append(stack.push(server).process.pid)
+        try:
+            yield ports[0]
+        finally:
+            kill_all([*pids, *(child for pid in pids for child in children_of(pid))])
+
+
+def wait_for_a_write(port: int) -> None:
+    def succeeds() -> bool:
+        try:
+            return ask(port, "SET", "probe", 1) == "OK"
+        except (OSError, RedisError):
+            return False
+    wait_for("a write", succeeds, LONG_SECONDS, POLL_SECONDS)
+
+
+def write_distinct_keys(port: int, replicas: int, keys: int) -> object:
+    """Returns the number of keys, when the logs have them all."""
+    wait_for_a_write(port)
+    send_batches(Server(port, [], replicas=replicas), connections=2, batch=5000, requests=keys, keys=DISTINCT,
+                 seconds_max=LONG_SECONDS)
+    time.sleep(5)  # the longest loss that Chainring allows itself
+    return ask(port, "DBSIZE")
+
+
+def copy_file(source: str, target: str) -> None:
+    """A start changes none of the large files, except that Valkey appends the SET that ends the measurement."""
+    if source.endswith((".aof", ".rdb")):
+        os.link(source, target)
+    elif os.path.isfile(source):
+        shutil.copy2(source, target)
+
+
+def start(peer: Peer, options: argparse.Namespace) -> list[Comparison]:
+    keys = int(10_000_000 * options.scale)
+    table = Comparison("start", f"Seconds from the start after a crash until a SET succeeds, with {keys:,} keys",
+                       ("processes",), True)
+    ports = [peer.port, *(free_base_port() for _ in range(COPIES - 1))]
+    alone = f"{peer.name}, primary alone"
+    sides = {OURS: functools.partial(our_processes, Chainring(COPIES)),
+             peer.name: functools.partial(peer_processes, peer, ports),
+             alone: functools.partial(peer_processes, peer, ports[:1])}
+    with tempfile.TemporaryDirectory(prefix="chainring-bench-") as folder:
+        live, written = pathlib.Path(folder, "live"), {}
+        for name, replicas in ((OURS, 0), (peer.name, COPIES - 1)):
+            print(f"start: filling {name}", file=sys.stderr, flush=True)
+            with sides[name](live) as port:
+                written[name] = write_distinct_keys(port, replicas, keys)
+            live.rename(live.with_name(name))
+        for number in range(options.rounds):
+            print(f"start: round {number + 1} of {options.rounds}", file=sys.stderr, flush=True)
+            seconds = {}
+            for name in reversed(sides) if number % 2 else sides:
+                filled = OURS if name == OURS else peer.name
+                shutil.copytree(live.with_name(filled), live, copy_function=copy_file)
+                os.sync()
+                begun = time.perf_counter()
+                with sides[name](live) as port:
+                    wait_for_a_write(port)
+                    seconds[name] = time.perf_counter() - begun
+                    if (found := ask(port, "DBSIZE")) != written[filled]:
+                        sys.exit(f"bench: {name} has {found} of {written[filled]} keys after its start")
+                shutil.rmtree(live)
+            for row, theirs in (("three on each side", peer.name), ("the peer's primary alone", alone)):
+                table.add((row,), OURS, seconds[OURS])
+                table.add((row,), peer.name, seconds[theirs])
+    return [table]
+
+
+PARTS = {part.__name__: part for part in (writes, rewrite, start)}
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(prog="./dev bench persistence", description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("parts", nargs="*", metavar="PART", help="all by default")
+    parser.add_argument("--rounds", type=servers.positive, default=3, help="3 by default")
+    parser.add_argument("--scale", type=float, default=1, help="multiplies the numbers of keys and requests")
+    parser.add_argument("--valkey", metavar="PATH", help="the peer; by default the current Valkey")
+    parser.add_argument("--before", metavar="PROGRAM",
+                        help="compare writes with `appendonly no` to those of another chainring program instead")
+    options = parser.parse_args()
+    if unknown := [part for part in options.parts if part not in PARTS]:
+        parser.error(f"there is no part '{unknown[0]}'; the parts are {', '.join(PARTS)}")
+    if not options.scale >= 0.01:
+        parser.error("--scale must be at least 0.01")
+    if options.before:
+        if options.parts or not os.access(options.before, os.X_OK):
+            parser.error("--before takes the path of a program, and no part")
+        print(f"Measured on {servers.describe([])}. Rounds: {options.rounds}.\n", flush=True)
+        sides = [Chainring(COPIES), Chainring(COPIES, name="before", program=os.path.abspath(options.before))]
+        for table in writes_of(sides, Effort(options.rounds, options.scale)):
+            print(table.table(), flush=True)
+        return
+    try:
+        peer = Peer(options.valkey or peers.current("valkey") or parser.error("name the peer with --valkey"))
+    except ValueError as error:
+        parser.error(str(error))
+    print(f"Measured on {servers.describe([peer])}. Rounds: {options.rounds}.\n", flush=True)
+    for part in options.parts or PARTS:
+        for table in PARTS[part](peer, options):
+            print(table.table(), flush=True)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,96 @@
+"""A cluster of `chainring up` with append-only logs, whose power a test can cut.
+
+Its directory is a file system in memory. No sync is slow there, so a busy disk cannot make a log fall behind, and a
+test can fill it. REQUIRES: the program has called enter_own_network(), which also gives it mounts of its own.
+"""
+
+import json
+import os
+import pathlib
+import subprocess
+import uuid
+
+from harness import Cluster, RedisError, wait_for
+from log_files import files_of
+from loss_test import kill_all
+from stop_test import ask
+
+SLOTS = 16384
+PATIENCE_SECONDS = 120
+DISK_BYTES = 1 << 30
+
+
+class LoggedCluster(Cluster):
+    def __init__(self, nodes, *options, appendonly="yes", copies=3, coordinators=1, port=None):
+        super().__init__("--nodes", nodes, "--copies", min(nodes, copies), "--coordinators", coordinators, "--lease-ms",
+                         3000, "--request-timeout-ms", 10000, "--appendonly", appendonly, *options, port=port)
+        self.nodes = [f"n{number + 1}" for number in range(nodes)]
+        self.folder = pathlib.Path(self.directory)
+        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_BYTES},mode=700", "tmpfs", self.folder], check=True)
+
+    def __exit__(self, kind, *_):
+        self.cut_power()
+        super().__exit__(kind)
+        subprocess.run(["umount", "--lazy", self.folder], check=True)
+        self.folder.rmdir()
+
+    def cut_power(self):
+        """Kills all processes at once."""
+        if self.process.poll() is None:
+            children = pathlib.Path(f"/proc/{self.process.pid}/task/{self.process.pid}/children").read_text()
+            kill_all([self.process.pid, *map(int, children.split())])
+            self.process.wait()
+
+    def leave_free(self, free_bytes):
+        disk = os.statvfs(self.folder)
+        size = (disk.f_blocks - disk.f_bfree) * disk.f_frsize + free_bytes
+        subprocess.run(["mount", "-o", f"remount,size={size}", self.folder], check=True)
+
+    def wait_for_status(self, what, condition):
+        """Returns the first status that meets the condition."""
+        def fitting_status():
+            try:
+                with self.client() as client:
+                    status = json.loads(client.call("RING", "STATUS", "JSON"))
+            except (OSError, RedisError):
+                return None
+            seen[:] = [status]
+            return condition(status) and status
+
+        seen = []
+        try:
+            return wait_for(what, fitting_status, PATIENCE_SECONDS, every=0.05)
+        except AssertionError as error:
+            raise AssertionError(f"{error}; the last status was {seen}") from None
+
+    def wait_for_logs(self, state, names=None):
+        """Waits until the cluster map shows this state for the logs of the running nodes, or of the named ones."""
+        def have_state(status):
+            states = {one["name"]: one.get("log") or "off" for one in status["members"] if one["state"] == "up"}
+            return all(states.get(name) == state for name in names or self.nodes)
+        return self.wait_for_status(f"the logs to be '{state}'", have_state)
+
+    def wait_for_all_copies(self):
+        self.wait_for_status("all copies", lambda status: (status["slots"]["served"], status["slots"]["short"])
+                             == (SLOTS, 0))
+
+    def wait_until_logged(self, names=None):
+        """Waits until the files have all writes so far. REQUIRES: these nodes have all slots."""
+        token = uuid.uuid4().hex.encode()
+        ask(self.port, [("SET", "token", token), ("DEL", "token")])
+        for name in names or self.nodes:
+            wait_for(f"the log of {name}", lambda name=name: any(token in data for data in self.logs(name).values()),
+                     PATIENCE_SECONDS)
+
+    def logs(self, name=""):
+        """{path: bytes} for the log files of one node, or of all nodes."""
+        while True:
+            try:
+                return {path: path.read_bytes() for path in files_of(self.folder / name)}
+            except FileNotFoundError:  # a node has just removed it
+                continue
+
+    def info(self, name, field):
+        with self.client(name) as client:
+            lines = client.call("INFO", "persistence").decode().splitlines()
+        return int(dict(line.split(":", 1) for line in lines if ":" in line)[field])

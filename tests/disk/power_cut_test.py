@@ -1,0 +1,125 @@
+"""With `appendonly yes`, the data survives when all processes are killed at once."""
+
+import time
+import unittest
+
+from harness import wait_for
+from log_files import ItemType, files_of, items_of
+from logged_cluster import PATIENCE_SECONDS, LoggedCluster
+from loss_test import said
+from released_record import enter_own_network
+from stop_test import READS, WRITES, ask
+from transfers import Teller
+
+
+def last_marks(cluster):
+    """The highest mark in the files of each node."""
+    def last_mark(name):
+        newest = max(files_of(cluster.folder / name), key=lambda path: path.stat().st_mtime_ns)
+        return max((item.mark for item in items_of(newest) if item.type == ItemType.MARK), default=0)
+    return [last_mark(name) for name in cluster.nodes]
+
+
+class PowerCut(unittest.TestCase):
+    def cut_under_load(self, cluster, tellers):
+        """Cuts the power while transactions are open, and starts again. All steps before the cut's mark survive."""
+        cluster.wait_for_logs("counts")
+        before = [teller.steps for teller in tellers]
+        for teller in tellers:
+            teller.start(cluster.client)
+        wait_for("some steps", lambda: all(teller.steps > steps + 5 or teller.errors
+                                           for teller, steps in zip(tellers, before)), PATIENCE_SECONDS)
+        acknowledged, acknowledged_at = [teller.steps for teller in tellers], time.time()
+        later_mark = max(last_marks(cluster)) + 2  # the next one may be on its way to a file already
+        wait_for("a later mark in all logs", lambda: min(last_marks(cluster)) >= later_mark, PATIENCE_SECONDS, 0.2)
+        self.assertEqual([error for teller in tellers for error in teller.errors], [])
+        cluster.cut_power()
+        cut_at = time.time()
+        for teller in tellers:
+            teller.stop()
+
+        cluster.start(PATIENCE_SECONDS)
+        with cluster.client() as client:
+            for teller, least in zip(tellers, acknowledged):
+                self.assertEqual(teller.check(client, least), [])
+        self.assertEqual(said(cluster, "gone"), [])
+        moment = cluster.status()["went_back"]["moment_ms"] / 1000
+        self.assertTrue(acknowledged_at - 1 < moment < cut_at + 1, (acknowledged_at, moment, cut_at))
+
+    def cut_twice(self, cluster):
+        ask(cluster.port, [*WRITES, ("SELECT", 0), ("SET", "brief", "v", "PX", 1500)])
+        reads = READS[1:]  # without DBSIZE, which counts the tellers' keys
+        before = ask(cluster.port, reads)
+        tellers = [Teller(f"teller{number}") for number in range(4)]
+        for _ in range(2):  # The second cut comes before the repair has made further copies.
+            self.cut_under_load(cluster, tellers)
+            self.assertEqual(ask(cluster.port, reads), before)
+        self.assertEqual(ask(cluster.port, [("EXISTS", "brief")]), [0])
+
+    def test_three_nodes_come_back_twice_and_then_remove_their_old_logs(self):
+        """[crash-kept] [crash-seal] [one-log-wins] [logged-before-joining] [log-in-order] [old-logs-stay]"""
+        with LoggedCluster(3) as cluster:
+            self.cut_twice(cluster)
+            cluster.wait_for_all_copies()
+            wait_for("one log at each node", lambda: len(files_of(cluster.folder)) == 3, PATIENCE_SECONDS)
+
+    def test_five_nodes_come_back_twice_without_half_a_transaction(self):
+        """[crash-kept] [one-cut] [logs-together]"""
+        with LoggedCluster(5) as cluster:
+            self.cut_twice(cluster)
+
+    def test_the_log_is_switched_on_and_off_while_the_cluster_serves(self):
+        """[log-behind] [log-of-a-process]"""
+        with LoggedCluster(3, appendonly="no") as cluster:
+            ask(cluster.port, WRITES)
+            before = ask(cluster.port, READS[1:])
+            self.assertEqual(cluster.logs(), {})
+            teller = Teller("teller")
+            teller.start(cluster.client)
+            ask(cluster.port, [("CONFIG", "SET", "appendonly", "yes")])
+            cluster.wait_for_logs("counts")
+            teller.stop()
+            self.assertEqual(teller.errors, [])
+            cluster.wait_until_logged()
+            cluster.cut_power()
+
+            cluster.start(PATIENCE_SECONDS)
+            self.assertEqual(ask(cluster.port, [("CONFIG", "GET", "appendonly")]), [[b"appendonly", b"yes"]])
+            self.assertEqual(ask(cluster.port, READS[1:]), before)
+            with cluster.client() as client:
+                self.assertEqual(teller.check(client, teller.steps), [])
+            ask(cluster.port, [("CONFIG", "SET", "appendonly", "no")])
+            cluster.wait_for_logs("off")
+            wait_for("the files to go", lambda: not files_of(cluster.folder), PATIENCE_SECONDS)
+            cluster.cut_power()
+
+            cluster.start(PATIENCE_SECONDS)
+            self.assertEqual(ask(cluster.port, [("KEYS", "*")]), [[b"lock:a"]])
+            self.assertTrue(said(cluster, "all keys are gone"))
+
+    def test_the_log_stays_bounded_while_keys_are_overwritten(self):
+        """[log-passes]"""
+        keys, value_bytes, least_bytes = 100, 10_000, 4 << 20
+
+        def overwrite(version):
+            ask(cluster.port, [("SET", key, str(version).rjust(value_bytes)) for key in range(keys)])
+
+        with LoggedCluster(1, "--auto-aof-rewrite-min-size", least_bytes) as cluster:
+            version = 0
+            for passes in (1, 2):
+                # A pass begins at `least_bytes` at the latest, because the data has less than half of that.
+                while cluster.info("n1", "aof_current_size") < least_bytes:
+                    version += 1
+                    overwrite(version)
+                cluster.wait_until_logged()
+                wait_for("the earlier files to go", lambda: sum(map(len, cluster.logs().values())) < least_bytes,
+                         PATIENCE_SECONDS, every=0.2)
+                self.assertEqual(cluster.info("n1", "aof_rewrites"), passes)
+            cluster.cut_power()
+            cluster.start(PATIENCE_SECONDS)
+            self.assertEqual({int(value) for value in ask(cluster.port, [("MGET", *range(keys))])[0]}, {version})
+
+
+if __name__ == "__main__":
+    enter_own_network()
+    unittest.main(verbosity=2)
