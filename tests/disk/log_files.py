@@ -103,12 +103,22 @@ def frames_of(data):
         begin = end
 
 
-def items_of(path):
-    data = path.read_bytes()
-    for kind, begin, end in frames_of(data):
+def items_in(data, frames):
+    for kind, begin, end in frames:
         reader = Reader(data, begin + FRAME_HEADER.size + 8)  # after the time of the batch
         while kind == BATCH_FRAME and reader.offset < end:
             yield reader.item()
+
+
+def items_of(path):
+    data = path.read_bytes()
+    return items_in(data, frames_of(data))
+
+
+def last_mark(data):
+    """The number of the last mark in the bytes of a file, or 0. Only the last frames are parsed."""
+    marks = (max((item.mark for item in items_in(data, [frame])), default=0) for frame in [*frames_of(data)][::-1])
+    return next(filter(None, marks), 0)
 
 
 def replace_byte(path, offset, value):

@@ -29,7 +29,8 @@ OP_CODES = {*range(1, 14), 16, *range(32, 35), 48, 49, *range(64, 67), *range(80
 TELLERS = 8
 
 READS = {"string": [("GET",)], "list": [("LRANGE", 0, -1)], "set": [("SMEMBERS",)],
-         "zset": [("ZRANGE", 0, -1, "WITHSCORES")], "hash": [("HGETALL",), ("HPEXPIRETIME", "FIELDS", 3, "a", "b", "c")]}
+         "zset": [("ZRANGE", 0, -1, "WITHSCORES")],
+         "hash": [("HGETALL",), ("HPEXPIRETIME", "FIELDS", 3, "a", "b", "c")]}
 
 
 def changes(key):
@@ -117,13 +118,12 @@ def missing_from(folder):
 
 def crash_in_transactions(cluster):
     """Returns the number of acknowledged steps of each teller."""
-    log = files_of(cluster.folder / "n2")[-1]
     tellers = [Teller(f"teller{number}") for number in range(TELLERS)]
     for teller in tellers:
         teller.start(cluster.client)
     wait_for("some steps", lambda: all(teller.steps > 2 for teller in tellers))
-    seen = max(item.mark for item in items_of(log))
-    wait_for("a mark", lambda: max(item.mark for item in items_of(log)) > seen)
+    seen = max(cluster.last_marks())
+    wait_for("a mark", lambda: min(cluster.last_marks()) > seen)
     survivor = cluster.pid("n1")
     os.kill(survivor, signal.SIGSTOP)
     kill_all([cluster.process.pid, *(pid for pid in cluster.pids() if pid != survivor)])

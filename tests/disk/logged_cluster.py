@@ -11,7 +11,7 @@ import subprocess
 import uuid
 
 from harness import Cluster, RedisError, wait_for
-from log_files import files_of
+from log_files import files_of, last_mark
 from loss_test import kill_all
 from stop_test import ask
 
@@ -89,6 +89,10 @@ class LoggedCluster(Cluster):
                 return {path: path.read_bytes() for path in files_of(self.folder / name)}
             except FileNotFoundError:  # a node has just removed it
                 continue
+
+    def last_marks(self):
+        """The highest mark in the files of each node."""
+        return [max(map(last_mark, self.logs(name).values())) for name in self.nodes]
 
     def info(self, name, field):
         with self.client(name) as client:

@@ -4,20 +4,12 @@ import time
 import unittest
 
 from harness import wait_for
-from log_files import ItemType, files_of, items_of
+from log_files import files_of
 from logged_cluster import PATIENCE_SECONDS, LoggedCluster
 from loss_test import said
 from released_record import enter_own_network
 from stop_test import READS, WRITES, ask
 from transfers import Teller
-
-
-def last_marks(cluster):
-    """The highest mark in the files of each node."""
-    def last_mark(name):
-        newest = max(files_of(cluster.folder / name), key=lambda path: path.stat().st_mtime_ns)
-        return max((item.mark for item in items_of(newest) if item.type == ItemType.MARK), default=0)
-    return [last_mark(name) for name in cluster.nodes]
 
 
 class PowerCut(unittest.TestCase):
@@ -30,8 +22,8 @@ class PowerCut(unittest.TestCase):
         wait_for("some steps", lambda: all(teller.steps > steps + 5 or teller.errors
                                            for teller, steps in zip(tellers, before)), PATIENCE_SECONDS)
         acknowledged, acknowledged_at = [teller.steps for teller in tellers], time.time()
-        later_mark = max(last_marks(cluster)) + 2  # the next one may be on its way to a file already
-        wait_for("a later mark in all logs", lambda: min(last_marks(cluster)) >= later_mark, PATIENCE_SECONDS, 0.2)
+        later_mark = max(cluster.last_marks()) + 2  # the next one may be on its way to a file already
+        wait_for("a later mark in all logs", lambda: min(cluster.last_marks()) >= later_mark, PATIENCE_SECONDS, 0.2)
         self.assertEqual([error for teller in tellers for error in teller.errors], [])
         cluster.cut_power()
         cut_at = time.time()
@@ -88,6 +80,8 @@ class PowerCut(unittest.TestCase):
             self.assertEqual(ask(cluster.port, READS[1:]), before)
             with cluster.client() as client:
                 self.assertEqual(teller.check(client, teller.steps), [])
+                client.call("INCR", teller.key(0))  # The check must notice half a transfer, and a lost step.
+                self.assertEqual(len(teller.check(client, teller.steps + 1)), 2)
             ask(cluster.port, [("CONFIG", "SET", "appendonly", "no")])
             cluster.wait_for_logs("off")
             wait_for("the files to go", lambda: not files_of(cluster.folder), PATIENCE_SECONDS)
