@@ -14,10 +14,12 @@ import os
 import pathlib
 import shutil
 import signal
+import subprocess
 import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
+from typing import Any
 
 import peers
 import servers
@@ -101,49 +103,23 @@ def rewrite(peer: Peer, options: argparse.Namespace) -> list[Comparison]:
     return [table]
 
 
-def kill_all(pids: Sequence[int]) -> None:
+def kill_with_children(processes: "Sequence[subprocess.Popen[Any]]") -> None:
+    pids = [process.pid for process in processes if process.poll() is None]
+    pids += [int(child) for pid in pids
+             for child in pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_bytes().split()]
     for how in (signal.SIGSTOP, signal.SIGKILL):  # so that none notices the death of another
         for pid in pids:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, how)
     wait_for("all processes to exit", lambda: not any(map(alive, pids)), LONG_SECONDS)
+    for process in processes:
+        process.wait()
 
 
-def children_of(pid: int) -> list[int]:
-    return list(map(int, pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text(encoding="ascii").split()))
-
-
-@contextlib.contextmanager
-def our_processes(side: Chainring, directory: pathlib.Path) -> Iterator[int]:
-    """Starts the processes without waiting for them, yields the port for clients, and kills them."""
-    cluster = side.cluster(*LOGGING, directory=str(directory))
-    cluster.launch()
-    try:
-        yield cluster.port
-    finally:
-        kill_all([cluster.process.pid, *children_of(cluster.process.pid)])
-        cluster.process.wait()
-
-
-@contextlib.contextmanager
-def peer_processes(peer: Peer, ports: Sequence[int], directory: pathlib.Path) -> Iterator[int]:
-    """The same for a primary at the first port, and its replicas at the others."""
-    with contextlib.ExitStack() as stack:
-        pids = []
-        for port in ports:
-            (directory / str(port)).mkdir(parents=True, exist_ok=True)
-            role = ["--repl-diskless-sync-delay", "0"] if port == ports[0] else ["--replicaof", "127.0.0.1",
-                                                                                 str(ports[0])]
-            server = PeerServer(peer.program, port, [*LOGGING, "--dir", str(directory / str(port)), *role])
-            pids.append(stack.push(server).process.pid)
-        try:
-            yield ports[0]
-        finally:
-            kill_all([*pids, *(child for pid in pids for child in children_of(pid))])
-
-
-def wait_for_a_write(port: int) -> None:
+def wait_for_a_write(port: int, server: "subprocess.Popen[Any]") -> None:
     def succeeds() -> bool:
+        if server.poll() is not None:
+            sys.exit(f"bench: {server.args!r} has exited with status {server.returncode}")
         try:
             return ask(port, "SET", "probe", 1) == "OK"
         except (OSError, RedisError):
@@ -151,9 +127,38 @@ def wait_for_a_write(port: int) -> None:
     wait_for("a write", succeeds, LONG_SECONDS, POLL_SECONDS)
 
 
+@contextlib.contextmanager
+def our_processes(side: Chainring, directory: pathlib.Path) -> Iterator[int]:
+    """Starts the processes, yields the port for clients as soon as a write succeeds, and then kills them."""
+    cluster = side.cluster(*LOGGING, directory=str(directory))
+    cluster.launch()
+    try:
+        wait_for_a_write(cluster.port, cluster.process)
+        yield cluster.port
+    finally:
+        kill_with_children([cluster.process])
+
+
+@contextlib.contextmanager
+def peer_processes(peer: Peer, ports: Sequence[int], directory: pathlib.Path) -> Iterator[int]:
+    """The same for a primary at the first port, and its replicas at the others."""
+    with contextlib.ExitStack() as stack:
+        processes = []
+        for port in ports:
+            (directory / str(port)).mkdir(parents=True, exist_ok=True)
+            follows = ["--replicaof", "127.0.0.1", str(ports[0])]
+            role = ["--repl-diskless-sync-delay", "0"] if port == ports[0] else follows
+            server = PeerServer(peer.program, port, [*LOGGING, "--dir", str(directory / str(port)), *role])
+            processes.append(stack.push(server).process)
+        try:
+            wait_for_a_write(ports[0], processes[0])
+            yield ports[0]
+        finally:
+            kill_with_children(processes)
+
+
 def write_distinct_keys(port: int, replicas: int, keys: int) -> object:
     """Returns the number of keys, when the logs have them all."""
-    wait_for_a_write(port)
     send_batches(Server(port, [], replicas=replicas), connections=2, batch=5000, requests=keys, keys=DISTINCT,
                  seconds_max=LONG_SECONDS)
     time.sleep(5)  # the longest loss that Chainring allows itself
@@ -193,7 +198,6 @@ def start(peer: Peer, options: argparse.Namespace) -> list[Comparison]:
                 os.sync()
                 begun = time.perf_counter()
                 with sides[name](live) as port:
-                    wait_for_a_write(port)
                     seconds[name] = time.perf_counter() - begun
                     if (found := ask(port, "DBSIZE")) != written[filled]:
                         sys.exit(f"bench: {name} has {found} of {written[filled]} keys after its start")

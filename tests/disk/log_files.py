@@ -59,7 +59,7 @@ class Reader:
             yield Op(self.number(1), self.number(1), self.string(), self.string(), offset)
 
     def skip_to_ops_of_record(self):
-        _, _, number = self.varint(), self.varint(), self.varint()
+        _, _, _, number = (self.varint() for _ in range(4))
         if number != 0:
             self.raw(8)
             self.varint()
@@ -75,7 +75,7 @@ class Reader:
         if item.type in (ItemType.RECORD, ItemType.COPY_OPS):
             item.ops = tuple(self.ops())
         elif item.type == ItemType.MARK:
-            item.mark, _ = self.number(8), self.number(8)
+            item.mark, _ = self.number(8), self.raw(9)
         elif item.type in (ItemType.COPY_END, ItemType.RULES):
             self.string()
         return item

@@ -22,7 +22,8 @@ class PowerCut(unittest.TestCase):
         wait_for("some steps", lambda: all(teller.steps > steps + 5 or teller.errors
                                            for teller, steps in zip(tellers, before)), PATIENCE_SECONDS)
         acknowledged, acknowledged_at = [teller.steps for teller in tellers], time.time()
-        later_mark = max(cluster.last_marks()) + 2  # the next one may be on its way to a file already
+        # The next mark may be on its way to a file already, and the last mark of a learner does not count.
+        later_mark = max(cluster.last_marks()) + 3
         wait_for("a later mark in all logs", lambda: min(cluster.last_marks()) >= later_mark, PATIENCE_SECONDS, 0.2)
         self.assertEqual([error for teller in tellers for error in teller.errors], [])
         cluster.cut_power()
