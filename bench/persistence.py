@@ -27,7 +27,7 @@ from loads import COPIES, Effort, Figures, Row, alternate, fill, running, send_b
 from servers import Chainring, Peer, PeerServer, Process, Server
 from tables import OURS, Comparison
 
-from harness import Client, RedisError, alive, free_base_port, wait_for  # servers.py has put it on the path
+from harness import Client, Cluster, RedisError, alive, free_base_port, wait_for  # servers.py has put it on the path
 
 LOGGING = ("--appendonly", "yes", "--appendfsync", "everysec")
 MIN_SIZE, NEVER = "auto-aof-rewrite-min-size", str(1 << 40)
@@ -105,8 +105,9 @@ def rewrite(peer: Peer, options: argparse.Namespace) -> list[Comparison]:
 
 def kill_with_children(processes: "Sequence[subprocess.Popen[Any]]") -> None:
     pids = [process.pid for process in processes if process.poll() is None]
-    pids += [int(child) for pid in pids
-             for child in pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_bytes().split()]
+    # The children go first, because the death of `chainring up` would make them save.
+    pids[:0] = [int(child) for pid in pids
+                for child in pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_bytes().split()]
     for how in (signal.SIGSTOP, signal.SIGKILL):  # so that none notices the death of another
         for pid in pids:
             with contextlib.suppress(ProcessLookupError):
@@ -128,9 +129,10 @@ def wait_for_a_write(port: int, server: "subprocess.Popen[Any]") -> None:
 
 
 @contextlib.contextmanager
-def our_processes(side: Chainring, directory: pathlib.Path) -> Iterator[int]:
+def our_processes(port: int, directory: pathlib.Path) -> Iterator[int]:
     """Starts the processes, yields the port for clients as soon as a write succeeds, and then kills them."""
-    cluster = side.cluster(*LOGGING, directory=str(directory))
+    # A start waits for the leases of the dead nodes, so these have their default length here.
+    cluster = Cluster("--coordinators", 1, *LOGGING, port=port, directory=str(directory))
     cluster.launch()
     try:
         wait_for_a_write(cluster.port, cluster.process)
@@ -179,7 +181,7 @@ def start(peer: Peer, options: argparse.Namespace) -> list[Comparison]:
                        ("processes",), True)
     ports = [peer.port, *(free_base_port() for _ in range(COPIES - 1))]
     alone = f"{peer.name}, primary alone"
-    sides = {OURS: functools.partial(our_processes, Chainring(COPIES)),
+    sides = {OURS: functools.partial(our_processes, free_base_port()),
              peer.name: functools.partial(peer_processes, peer, ports),
              alone: functools.partial(peer_processes, peer, ports[:1])}
     with tempfile.TemporaryDirectory(prefix="chainring-bench-") as folder:

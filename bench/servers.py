@@ -78,17 +78,13 @@ class Chainring(Side):
         self.nodes = nodes
         self.settings = settings
 
-    def cluster(self, *settings: str, directory: str | None = None) -> Cluster:
-        """A cluster that has not been started."""
-        # The long lease keeps a busy machine from causing a failover.
-        cluster = Cluster("--nodes", self.nodes, "--copies", self.nodes, "--coordinators", 1, "--lease-ms", 2000,
-                          "--save-on-stop", "no", *self.settings, *settings, port=self.port, directory=directory)
-        cluster.program = self.program
-        return cluster
-
     @contextlib.contextmanager
     def start(self, *settings: str) -> Iterator[Server]:
-        with self.cluster(*settings) as cluster:
+        # The long lease keeps a busy machine from causing a failover.
+        cluster = Cluster("--nodes", self.nodes, "--copies", self.nodes, "--coordinators", 1, "--lease-ms", 2000,
+                          "--save-on-stop", "no", *self.settings, *settings, port=self.port)
+        cluster.program = self.program
+        with cluster:
             nodes = [Process(port, cluster.pid(name))
                      for name, (role, port) in cluster.endpoints().items() if role == "node"]
             others = {role: [cluster.pid(name)] for name, (role, _) in cluster.endpoints().items() if role != "node"}

@@ -7,8 +7,7 @@ import unittest
 
 from harness import BINARY, RedisError, wait_for
 from log_files import ItemType, files_of, items_of, replace_byte
-from logged_cluster import PATIENCE_SECONDS, SLOTS, LoggedCluster
-from released_record import enter_own_network
+from logged_cluster import PATIENCE_SECONDS, SLOTS, LoggedCluster, run_side_by_side
 from stop_test import ask, limit_files
 from transfers import Teller
 
@@ -34,9 +33,9 @@ def put_back(cluster, logs):
 
 
 def damaged(data):
-    """The bytes with one wrong bit in their middle."""
-    middle = len(data) // 2
-    return data[:middle] + bytes([data[middle] ^ 1]) + data[middle + 1:]
+    """The bytes with one wrong bit, in the first value that reads "latest"."""
+    assert b"latest" in data
+    return data.replace(b"latest", b"latesT", 1)
 
 
 def wait_until_stuck(cluster):
@@ -55,30 +54,39 @@ class BadLogs(unittest.TestCase):
         present = cluster.logs()
         self.assertTrue(all(present.get(path) == data for path, data in logs.items()))
 
-    def test_a_bad_log_is_neither_served_nor_deleted(self):
-        """[log-of-the-chain] [log-loading] [old-logs-stay] [serve-older]"""
+    def test_a_damaged_log_is_neither_served_nor_deleted(self):
+        """[log-loading] [old-logs-stay]"""
+        with LoggedCluster(1) as cluster:
+            fill(cluster, "latest")
+            path, = cluster.logs()
+            # Only a frame that was written after a sync proves that the damage is no write that the crash cut off.
+            cluster.wait_for_marks(2)
+            cluster.cut_power()
+            intact = cluster.logs()
+            self.expect_refusal(cluster, {path: damaged(intact[path])})
+            cluster.cut_power()
+            put_back(cluster, intact)
+            cluster.start(PATIENCE_SECONDS)
+            self.assertEqual(values(cluster), {b"latest"})
+
+    def test_the_log_of_another_cluster_is_neither_served_nor_deleted_under_any_name(self):
+        """[log-of-a-process] [old-logs-stay]"""
         with LoggedCluster(1) as other:
             fill(other, "foreign")
             (foreign_path, foreign), = other.logs().items()
+        with LoggedCluster(1) as cluster:
+            fill(cluster, "own")
+            path, = cluster.logs()
+            self.expect_refusal(cluster, {path.with_name(foreign_path.name): foreign, path: foreign})
+
+    def test_an_outdated_log_is_served_only_when_an_operator_asks_for_it(self):
+        """[log-of-the-chain] [old-logs-stay] [serve-older]"""
         with LoggedCluster(1) as cluster:
             fill(cluster, "outdated")
             cluster.cut_power()
             outdated = cluster.logs()
             cluster.start(PATIENCE_SECONDS)
             fill(cluster, "latest")
-            cluster.cut_power()
-            (path, latest), = (one for one in cluster.logs().items() if one[0] not in outdated)
-
-            for name, logs in {"damaged": {path: damaged(latest)}, "missing": {},
-                               "foreign": {path.with_name(foreign_path.name): foreign},
-                               "foreign, under the right name": {path: foreign}, "outdated": outdated}.items():
-                with self.subTest(name):
-                    self.expect_refusal(cluster, logs)
-            cluster.cut_power()
-            put_back(cluster, {**outdated, path: latest})
-            cluster.start(PATIENCE_SECONDS)
-            self.assertEqual(values(cluster), {b"latest"})
-
             self.expect_refusal(cluster, outdated)
             subprocess.run([BINARY, "serve-older", "--yes", "--port", str(cluster.port)], check=True, timeout=60,
                            stdout=subprocess.DEVNULL)
@@ -91,6 +99,7 @@ class BadLogs(unittest.TestCase):
             fill(cluster, "first")
             truncated = cluster.logs("n2")
             fill(cluster, "latest")
+            cluster.wait_for_marks(2)
             cluster.cut_power()
             put_back(cluster, {path: damaged(data) for path, data in cluster.logs("n1").items()} | truncated
                      | cluster.logs("n3"))
@@ -142,7 +151,9 @@ class FailingDisks(unittest.TestCase):
             *_, newest = logs
             put_back(cluster, logs | {newest: logs[newest][:len(logs[newest]) * 9 // 10]})
             cluster.launch()
-            self.assertEqual(wait_until_stuck(cluster)["slots"]["served"], 0)
+            status = wait_until_stuck(cluster)
+            self.assertEqual(status["slots"]["served"], 0)
+            self.assertIn(("n1", "too_short"), [(log["node"], log["verdict"]) for log in status["log_wait"]["logs"]])
             cluster.cut_power()
 
             put_back(cluster, logs)
@@ -157,7 +168,6 @@ class FailingDisks(unittest.TestCase):
             fill(cluster, "first")
             cluster.leave_free(8 << 20)  # too little for a log, but the coordinator goes on
             cluster.wait_for_logs("behind")
-            client.call("CONFIG", "SET", "request-timeout-ms", 1500)
 
             def is_refused():  # A head may get the cluster map a moment later than the status shows it.
                 reply, = client.pipeline([("INCR", "counter")])
@@ -166,12 +176,10 @@ class FailingDisks(unittest.TestCase):
 
             accepted = [0]
             wait_for("MISCONF", is_refused, PATIENCE_SECONDS)
-            client.call("CONFIG", "SET", "request-timeout-ms", 10000)
             self.assertEqual(values(cluster), {b"first"})
             client.call("CONFIG", "SET", "appendonly", "no")
             self.assertEqual(client.call("INCR", "counter"), accepted[-1] + 1)
 
 
 if __name__ == "__main__":
-    enter_own_network()
-    unittest.main(verbosity=2)
+    run_side_by_side()

@@ -42,13 +42,16 @@ def changes(key):
         ("SET", key("expires"), 1), ("PEXPIREAT", key("expires"), FAR_FUTURE_MS + 1),
         ("SET", key("old name"), 2), ("RENAME", key("old name"), key("new name")), ("COPY", key("put"), key("copy")),
         ("SET", key("protected"), "owner", "NX"), ("SET", key("written"), "abc"), ("SETRANGE", key("written"), 9, "z"),
-        ("PUBLISH", "channel", "message"), ("SPUBLISH", key("channel"), "message"),
+        ("MULTI",), ("INCR", key("published")), ("PUBLISH", "channel", "message"),
+        ("SPUBLISH", key("channel"), "message"), ("EXEC",),
         ("RPUSH", key("staged"), "short"), ("RPUSH", key("staged"), "long" * 800_000),
         ("RPUSH", key("list"), *"abcdbe"), ("LINSERT", key("list"), "BEFORE", "c", 1), ("LREM", key("list"), 0, "b"),
         ("LSET", key("list"), -1, "last"), ("LPOP", key("list")),
         ("SADD", key("members"), *"abc"), ("SADD", key("members"), *MANY), ("SREM", key("members"), "b"),
         ("ZADD", key("zset"), 1, "a", 2, "b", 3, "c", 4, "d"), ("ZADD", key("zset"), 2.5, "e"),
         ("ZREM", key("zset"), "c"), ("ZREMRANGEBYRANK", key("zset"), 0, 1),
+        ("ZADD", key("large zset"), *(word for pair in enumerate(MANY) for word in pair)),
+        ("ZREMRANGEBYRANK", key("large zset"), 10, 400),
         ("HSET", key("hash"), "a", 1, "gone", 2), ("HSET", key("hash"), "b", 2), ("HDEL", key("hash"), "gone"),
         ("HSETEX", key("hash"), "PXAT", FAR_FUTURE_MS + 2, "FIELDS", 1, "c", 3),
         ("HPEXPIREAT", key("hash"), FAR_FUTURE_MS + 3, "FIELDS", 1, "a"), ("HINCRBY", key("hash"), "a", 5),
@@ -122,11 +125,10 @@ def crash_in_transactions(cluster):
     for teller in tellers:
         teller.start(cluster.client)
     wait_for("some steps", lambda: all(teller.steps > 2 for teller in tellers))
-    seen = max(cluster.last_marks())
-    wait_for("a mark", lambda: min(cluster.last_marks()) > seen)
+    cluster.wait_for_marks(2)
     survivor = cluster.pid("n1")
     os.kill(survivor, signal.SIGSTOP)
-    kill_all([cluster.process.pid, *(pid for pid in cluster.pids() if pid != survivor)])
+    kill_all([*(pid for pid in cluster.pids() if pid != survivor), cluster.process.pid])
     os.kill(survivor, signal.SIGCONT)  # The death of `up` makes it save.
     wait_for("the final save", lambda: not alive(survivor), PATIENCE_SECONDS)
     for path in cluster.folder.rglob("*.rdb"):
@@ -137,10 +139,17 @@ def crash_in_transactions(cluster):
 
 
 def record(cluster):
-    with cluster.client(timeout=PATIENCE_SECONDS) as client:
+    with cluster.client(timeout=PATIENCE_SECONDS) as client, cluster.client() as listener:
+        listener.pipeline([("SUBSCRIBE", "channel"), ("SSUBSCRIBE", "{logged}channel")])
         add_placement_rule(client)
-        reads = write_keys(client) + write_every_op(client, "copied", (6, 7))
+        client.pipeline([("SET", f"flushed:{number}", number) for number in range(20)])
+        reads = write_every_op(client, "copied", (6, 7))
         make_passes(cluster, client)
+        for name in cluster.nodes:  # At a node, FLUSHALL covers only the slots of that node.
+            with cluster.client(name) as node:
+                if not node.call("KEYS", "{copied}*"):
+                    node.call("FLUSHALL")
+        reads += [("KEYS", "flushed:*"), *write_keys(client)]
         log_until_snapshot(client, cluster.folder)
         client.call("RING", "WEIGHT", "n1", 90)
         wait_for("slots to leave", lambda: any(item.type == ItemType.LEFT for item in items_by_node(cluster.folder)[0]),

@@ -1,18 +1,24 @@
 """A cluster of `chainring up` with append-only logs, whose power a test can cut.
 
 Its directory is a file system in memory. No sync is slow there, so a busy disk cannot make a log fall behind, and a
-test can fill it. REQUIRES: the program has called enter_own_network(), which also gives it mounts of its own.
+test can fill it. REQUIRES: the program has mounts of its own, from run_side_by_side() or enter_own_network().
 """
 
+import concurrent.futures
+import io
 import json
 import os
 import pathlib
+import signal
 import subprocess
+import sys
+import unittest
 import uuid
 
 from harness import Cluster, RedisError, wait_for
 from log_files import files_of, last_mark
 from loss_test import kill_all
+from released_record import enter_own_network
 from stop_test import ask
 
 SLOTS = 16384
@@ -37,8 +43,9 @@ class LoggedCluster(Cluster):
     def cut_power(self):
         """Kills all processes at once."""
         if self.process.poll() is None:
-            children = pathlib.Path(f"/proc/{self.process.pid}/task/{self.process.pid}/children").read_text()
-            kill_all([self.process.pid, *map(int, children.split())])
+            pid = self.process.pid
+            os.kill(pid, signal.SIGSTOP)  # It goes last, because its death would make its children save.
+            kill_all([*map(int, pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_bytes().split()), pid])
             self.process.wait()
 
     def leave_free(self, free_bytes):
@@ -90,11 +97,31 @@ class LoggedCluster(Cluster):
             except FileNotFoundError:  # a node has just removed it
                 continue
 
-    def last_marks(self):
-        """The highest mark in the files of each node."""
-        return [max(map(last_mark, self.logs(name).values())) for name in self.nodes]
+    def wait_for_marks(self, count):
+        """Waits until every node has written a mark that is `count` above the highest one in any file now."""
+        def last_marks():
+            return [max(map(last_mark, self.logs(name).values())) for name in self.nodes]
+        wanted = max(last_marks()) + count
+        wait_for("later marks", lambda: min(last_marks()) >= wanted, PATIENCE_SECONDS, every=0.1)
 
     def info(self, name, field):
         with self.client(name) as client:
             lines = client.call("INFO", "persistence").decode().splitlines()
         return int(dict(line.split(":", 1) for line in lines if ":" in line)[field])
+
+
+def run_side_by_side():
+    """Runs the program's tests, or those that its arguments name, and exits. They all run at once, because they spend
+    most of their time waiting for leases to expire and for logs to settle."""
+    def run(test):
+        output = io.StringIO()
+        result = unittest.TextTestRunner(output, verbosity=2).run(test)
+        print(output.getvalue(), flush=True)
+        return result.wasSuccessful()
+
+    enter_own_network()
+    loader, module = unittest.defaultTestLoader, sys.modules["__main__"]
+    suites = loader.loadTestsFromNames(sys.argv[1:], module) if sys.argv[1:] else loader.loadTestsFromModule(module)
+    tests = [test for suite in suites for test in suite]
+    with concurrent.futures.ThreadPoolExecutor(len(tests)) as pool:
+        sys.exit(0 if all([*pool.map(run, tests)]) else 1)

@@ -5,9 +5,8 @@ import unittest
 
 from harness import wait_for
 from log_files import files_of
-from logged_cluster import PATIENCE_SECONDS, LoggedCluster
+from logged_cluster import PATIENCE_SECONDS, LoggedCluster, run_side_by_side
 from loss_test import said
-from released_record import enter_own_network
 from stop_test import READS, WRITES, ask
 from transfers import Teller
 
@@ -23,8 +22,7 @@ class PowerCut(unittest.TestCase):
                                            for teller, steps in zip(tellers, before)), PATIENCE_SECONDS)
         acknowledged, acknowledged_at = [teller.steps for teller in tellers], time.time()
         # The next mark may be on its way to a file already, and the last mark of a learner does not count.
-        later_mark = max(cluster.last_marks()) + 3
-        wait_for("a later mark in all logs", lambda: min(cluster.last_marks()) >= later_mark, PATIENCE_SECONDS, 0.2)
+        cluster.wait_for_marks(3)
         self.assertEqual([error for teller in tellers for error in teller.errors], [])
         cluster.cut_power()
         cut_at = time.time()
@@ -116,5 +114,4 @@ class PowerCut(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    enter_own_network()
-    unittest.main(verbosity=2)
+    run_side_by_side()

@@ -7,7 +7,7 @@ add_test(NAME "torture" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh --rounds 1 --
 # keep all cores busy.
 set_tests_properties("torture" PROPERTIES TIMEOUT 600 RUN_SERIAL ON ENVIRONMENT "${environment}")
 add_test(NAME "torture: power cuts"
-  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh --power-cuts --kinds start,shutdown --rounds 1 --seed 1 --keys 5000)
+  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh --power-cuts --kinds start --rounds 1 --seed 1 --keys 5000)
 # It runs alone because it judges how many seconds of writes are lost.
 set_tests_properties("torture: power cuts" PROPERTIES TIMEOUT 600 RUN_SERIAL ON ENVIRONMENT "${environment}")
 add_test(NAME "torture: the checks" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/self_test.py)

@@ -11,7 +11,7 @@ import threading
 import time
 
 import faults
-from audit import base_keys, fill
+from audit import base_keys, fill, told_by_nodes
 from harness import RedisError, wait_for
 from network import Network
 from processes import Cluster, Disk
@@ -39,11 +39,13 @@ def in_repair(run):
 
 
 def in_pass(run):
-    def is_in_pass(node):
-        with node.client(PATIENCE_SECONDS) as client:
-            return b"aof_rewrite_in_progress:1" in client.call("INFO", "persistence")
+    def passes():
+        run.cluster.ask("SET", "filler", b"x" * 100_000)  # so that the logs of its nodes double soon
+        return sum(told_by_nodes(run.cluster, "persistence", "aof_rewrites"))
     run.wait_for_all_copies()
-    wait_for("a pass", lambda: any(map(is_in_pass, run.cluster.role("node"))), PATIENCE_SECONDS, every=0.01)
+    before = passes()
+    wait_for("a pass", lambda: passes() > before, PATIENCE_SECONDS, every=0.01)
+    run.pause(0, run.random.choice((0.05, 6)))  # while it copies, or while it settles and removes files
 
 
 def in_move(run):
@@ -143,6 +145,8 @@ class PowerCuts:
     def incident(self, kind):
         for teller, router in zip(self.tellers, itertools.cycle(self.cluster.role("router"))):
             teller.start(lambda router=router: router.client(PATIENCE_SECONDS))
+        wait_for("a step of each client", lambda: all(teller.times or teller.errors for teller in self.tellers),
+                 PATIENCE_SECONDS)
         KINDS[kind](self)
         self.cut_power()
         for teller in self.tellers:
@@ -150,12 +154,16 @@ class PowerCuts:
             if teller.errors and kind != "shutdown":
                 self.violate(f"{teller.name} got an error before the cut: {teller.errors[0]}")
             teller.errors.clear()
+        acknowledged = [teller.steps for teller in self.tellers]
+        made = sum(len(teller.times) for teller in self.tellers)
         begun = time.monotonic()
         self.start()
         took = time.monotonic() - begun
         self.losses.append(self.check(kind))
         self.cut_at = None
-        print(f"cut in {kind + ':':10s} served after {took:.1f} s, writes of {self.losses[-1]:.1f} s lost", flush=True)
+        lost = sum(max(0, steps - teller.steps) for teller, steps in zip(self.tellers, acknowledged))
+        print(f"cut in {kind + ':':10s} served after {took:.1f} s; {lost} of {made} transactions lost, "
+              f"the oldest from {self.losses[-1]:.2f} s before the cut", flush=True)
 
     def check(self, kind):
         """Returns how long before the cut the oldest lost transaction was acknowledged."""
