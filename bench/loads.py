@@ -16,6 +16,7 @@ from tables import Comparison
 COPIES = 3
 READS_PER_WRITE = 10
 CONNECTIONS = 8  # of the mixed load
+WRITE_SHAPES = [(connections, batch) for connections in (1, 8) for batch in (1, 16, 100)]
 FIXED_RATE = 4000  # requests a second, over all connections
 BATCHES_SECONDS_MAX = 2.5  # a slow side gets fewer requests, so that it does not prolong the run
 
@@ -164,7 +165,8 @@ def writes(peers: Sequence[Peer], effort: Effort) -> list[Comparison]:
     return writes_of(with_three_copies(peers), effort)
 
 
-def writes_of(sides: Sequence[Side], effort: Effort, *settings: str) -> list[Comparison]:
+def writes_of(sides: Sequence[Side], effort: Effort, *settings: str,
+              shapes: Sequence[tuple[int, int]] = WRITE_SHAPES) -> list[Comparison]:
     rate = Comparison("writes", "Writes a second", ("connections", "batch"), False)
     cpu = Comparison("writes cpu", "CPU time of all processes for each write, in us", rate.keys, True)
     keys = effort.of(1_000_000)
@@ -172,7 +174,7 @@ def writes_of(sides: Sequence[Side], effort: Effort, *settings: str) -> list[Com
         (str(connections), str(batch)): functools.partial(
             send_batches, connections=connections, batch=batch, keys=keys,
             requests=effort.of(min(8000 * batch, 100_000) * (1 if connections == 1 else 3)))
-        for connections in (1, 8) for batch in (1, 16, 100)}
+        for connections, batch in shapes}
     with running(sides, *settings) as servers:
         fill(servers, keys)
         for row, side, figures in alternate("writes", servers, loads, effort):

@@ -49,7 +49,8 @@ def is_rewriting(process: Process) -> bool:
 
 def writes(peer: Peer, options: argparse.Namespace) -> list[Comparison]:
     sides = with_three_copies([peer])
-    return writes_of(sides, Effort(options.rounds, options.scale), *LOGGING, f"--{MIN_SIZE}", NEVER)
+    return writes_of(sides, Effort(options.rounds, options.scale), *LOGGING, f"--{MIN_SIZE}", NEVER,
+                     shapes=((1, 1), (8, 16), (8, 100)))
 
 
 def rewrite_logs(server: Server) -> None:
@@ -67,9 +68,9 @@ def rewrite_logs(server: Server) -> None:
 
 
 def measure_rewrite(keys: int, server: Server) -> Figures:
-    # A node begins a pass only when its log has doubled, and the earlier pass has removed its files.
+    # A node begins a pass only when its log has doubled. One write for each key is about enough for that.
     def has_doubled() -> bool:
-        send_batches(server, connections=1, batch=20_000, requests=keys // 2, keys=keys, seconds_max=LONG_SECONDS)
+        send_batches(server, connections=1, batch=20_000, requests=keys * 5 // 4, keys=keys, seconds_max=LONG_SECONDS)
         return all(process.info("aof_current_size") > 2 * process.info("aof_base_size")
                    for process in server.processes)
 
@@ -159,12 +160,10 @@ def peer_processes(peer: Peer, ports: Sequence[int], directory: pathlib.Path) ->
             kill_with_children(processes)
 
 
-def write_distinct_keys(port: int, replicas: int, keys: int) -> object:
-    """Returns the number of keys, when the logs have them all."""
+def write_distinct_keys(port: int, replicas: int, keys: int) -> None:
     send_batches(Server(port, [], replicas=replicas), connections=2, batch=5000, requests=keys, keys=DISTINCT,
                  seconds_max=LONG_SECONDS)
     time.sleep(5)  # the longest loss that Chainring allows itself
-    return ask(port, "DBSIZE")
 
 
 def copy_file(source: str, target: str) -> None:
@@ -185,11 +184,11 @@ def start(peer: Peer, options: argparse.Namespace) -> list[Comparison]:
              peer.name: functools.partial(peer_processes, peer, ports),
              alone: functools.partial(peer_processes, peer, ports[:1])}
     with tempfile.TemporaryDirectory(prefix="chainring-bench-") as folder:
-        live, written = pathlib.Path(folder, "live"), {}
+        live = pathlib.Path(folder, "live")
         for name, replicas in ((OURS, 0), (peer.name, COPIES - 1)):
             print(f"start: filling {name}", file=sys.stderr, flush=True)
             with sides[name](live) as port:
-                written[name] = write_distinct_keys(port, replicas, keys)
+                write_distinct_keys(port, replicas, keys)
             live.rename(live.with_name(name))
         for number in range(options.rounds):
             print(f"start: round {number + 1} of {options.rounds}", file=sys.stderr, flush=True)
@@ -201,8 +200,8 @@ def start(peer: Peer, options: argparse.Namespace) -> list[Comparison]:
                 begun = time.perf_counter()
                 with sides[name](live) as port:
                     seconds[name] = time.perf_counter() - begun
-                    if (found := ask(port, "DBSIZE")) != written[filled]:
-                        sys.exit(f"bench: {name} has {found} of {written[filled]} keys after its start")
+                    if (found := Server(port, []).keys()) <= keys:  # the probe is a key too
+                        sys.exit(f"bench: {name} has {found} of {keys} keys after its start")
                 shutil.rmtree(live)
             for row, theirs in (("three on each side", peer.name), ("the peer's primary alone", alone)):
                 table.add((row,), OURS, seconds[OURS])
