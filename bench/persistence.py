@@ -31,7 +31,6 @@ from harness import Client, Cluster, RedisError, alive, free_base_port, wait_for
 
 LOGGING = ("--appendonly", "yes", "--appendfsync", "everysec")
 MIN_SIZE, NEVER = "auto-aof-rewrite-min-size", str(1 << 40)
-FIXED_RATE = 20_000  # SETs a second during a rewrite
 QUIET_SECONDS = 2
 LONG_SECONDS = 600
 POLL_SECONDS = 0.02
@@ -67,7 +66,7 @@ def rewrite_logs(server: Server) -> None:
     ask(server.port, "CONFIG", "SET", MIN_SIZE, NEVER)
 
 
-def measure_rewrite(keys: int, server: Server) -> Figures:
+def measure_rewrite(keys: int, rate: int, server: Server) -> Figures:
     # A node begins a pass only when its log has doubled. One write for each key is about enough for that.
     def has_doubled() -> bool:
         send_batches(server, connections=1, batch=20_000, requests=keys * 5 // 4, keys=keys, seconds_max=LONG_SECONDS)
@@ -82,8 +81,7 @@ def measure_rewrite(keys: int, server: Server) -> Figures:
     figures: Figures = {}
     wait_for("the logs to double", has_doubled, LONG_SECONDS)
     os.sync()  # so that neither side pays for the bytes that were written before
-    send = functools.partial(send_batches, server, connections=2, batch=10, requests=DISTINCT, keys=keys,
-                             rate=FIXED_RATE)
+    send = functools.partial(send_batches, server, connections=2, batch=10, requests=DISTINCT, keys=keys, rate=rate)
     figures["quiet"] = send(seconds_max=QUIET_SECONDS)["p99"]
     return send(seconds_max=0, meanwhile=timed_rewrite) | figures
 
@@ -91,11 +89,11 @@ def measure_rewrite(keys: int, server: Server) -> Figures:
 def rewrite(peer: Peer, options: argparse.Namespace) -> list[Comparison]:
     effort = Effort(options.rounds, options.scale)
     keys = effort.of(1_000_000)
-    table = Comparison("rewrite", f"Rewriting the logs of {keys:,} keys, at {FIXED_RATE:,} SETs a second", ("figure",),
-                       True)
+    table = Comparison("rewrite", f"Rewriting the logs of {keys:,} keys, at {options.rate:,} SETs a second",
+                       ("figure",), True)
     names = {"p99": "p99 during the rewrite, us", "p99.9": "p99.9 during the rewrite, us",
              "quiet": "p99 without a rewrite, us", "seconds": "duration of the rewrite, s"}
-    loads: dict[Row, Callable[[Server], Figures]] = {(): functools.partial(measure_rewrite, keys)}
+    loads: dict[Row, Callable[[Server], Figures]] = {(): functools.partial(measure_rewrite, keys, options.rate)}
     with running(with_three_copies([peer]), *LOGGING, f"--{MIN_SIZE}", NEVER) as started:
         fill(started, keys)
         for _, side, figures in alternate("rewrite", started, loads, effort):
@@ -218,6 +216,7 @@ def main() -> None:
     parser.add_argument("parts", nargs="*", metavar="PART", help="all by default")
     parser.add_argument("--rounds", type=servers.positive, default=3, help="3 by default")
     parser.add_argument("--scale", type=float, default=1, help="multiplies the numbers of keys and requests")
+    parser.add_argument("--rate", type=servers.positive, default=20_000, help="SETs a second during a rewrite")
     parser.add_argument("--valkey", metavar="PATH", help="the peer; by default the current Valkey")
     parser.add_argument("--before", metavar="PROGRAM",
                         help="compare writes with `appendonly no` to those of another chainring program instead")
