@@ -267,6 +267,8 @@ bool FaultInjector::dies_sending(HostId node, const std::vector<std::string_view
 }
 
 bool FaultInjector::end_node() {
+  // Nodes with logs save on stop, so this could shut the whole cluster down. Restarts and PowerCuts play that.
+  if (hosts_.shape().logs) return false;
   const HostId node = any(hosts_.nodes());
   if (!world_.running(node) || !may_lose(node)) return false;
   asked_to_end_.insert(node);

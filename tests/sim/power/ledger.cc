@@ -91,7 +91,8 @@ std::string Ledger::judge(const std::vector<std::string>& values, const Rollback
     if (rollback.is_of_all && first_undone && there.any())
       return violation("has survived without write ", *first_undone);
     write.is_torn = is_half;
-    write.loaded = (write.loaded | from_logs) & there;
+    // A router that has outlived the crash may have sent the write after the start.
+    write.loaded = (write.loaded | (rollback.is_of_all ? from_logs : Keys())) & there;
     if (write.acknowledged == kNever || (missing & ~write.lost).none()) continue;
     write.lost = missing;
     ++undone_;
