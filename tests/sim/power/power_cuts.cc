@@ -261,6 +261,8 @@ void PowerCuts::chain_lost() {
   recover();
 }
 
+// Here and in the next episode, all hosts crash at the same moment. Otherwise a failover could leave the node with the
+// bad disk as the only member of a chain, and then no log would count.
 void PowerCuts::bad_disk() {
   make_whole();
   start_writing();
@@ -282,12 +284,11 @@ void PowerCuts::bad_disk() {
     if (ledger.last_error_at() >= began_at || ledger.longest_wait(began_at) > kDiskPauseMost)
       fail("one bad disk has cost a client more than a pause");
   }
-  crash_all();
+  crash(servers(), kSameMoment);
   if (catches_up && hosts_.nodes().size() == 3) static_cast<void>(lose_disks_but(node));
   recover();
 }
 
-// The disks of a chain that fails over may be the only ones that count, so the hosts crash at the same moment.
 void PowerCuts::spoilt_disk() {
   make_whole();
   write_for(kSecond, 4 * kSecond);
