@@ -11,6 +11,16 @@ namespace {
 // The nodes write the same mark at slightly different times, and know the time of keys only roughly.
 constexpr Micros kMomentSkew = 100 * kMicrosPerMilli;
 
+// A transaction whose decision is lost is rolled back in all its slots, also in those that stayed in memory.
+std::optional<Micros> earliest_of(const std::vector<std::optional<Micros>>& moments, Ledger::Keys keys) {
+  std::optional<Micros> earliest;
+  for (size_t index = 0; index < moments.size(); ++index) {
+    const std::optional<Micros> moment = moments[index];
+    if (keys[index] && moment) earliest = std::min(earliest.value_or(kNever), *moment);
+  }
+  return earliest;
+}
+
 }  // namespace
 
 std::string Ledger::key(size_t index) const { return concat("{ledger:", client_, ":", index, "}"); }
@@ -56,7 +66,7 @@ std::string Ledger::judge_part(const Write& write, size_t key, bool is_there, st
   if (write.lost[key]) return {};
   if (write.loaded[key] && !rollback.is_older) return "had survived a crash, and is missing now";
   if (write.acknowledged == kNever) return {};
-  if (!moment) return "is missing, although its slot did not come from a log";
+  if (!moment) return "is missing, although none of its slots came from a log";
   if (write.acknowledged < *moment - kMomentSkew)
     return concat("is missing, although the start names the moment ", *moment);
   if (write.acknowledged < rollback.kept_before && !rollback.is_older)
@@ -80,9 +90,10 @@ std::string Ledger::judge(const std::vector<std::string>& values, const Rollback
       return concat("write ", number, " of ledger ", client_, ", sent at ", write.called, " and acknowledged at ",
                     write.acknowledged, ", ", what...);
     };
+    const std::optional<Micros> moment = earliest_of(moments, write.keys);
     for (size_t index = 0; index < kKeys; ++index) {
       if (!write.keys[index]) continue;
-      const std::string wrong = judge_part(write, index, there[index], moments[index], rollback);
+      const std::string wrong = judge_part(write, index, there[index], moment, rollback);
       if (!wrong.empty()) return violation("in slot ", protocol::slot_of(key(index)), " ", wrong);
     }
     const bool is_half = there.any() && missing.any();

@@ -13,9 +13,9 @@ constexpr uint64_t kPaddingKeys = 16;
 
 void LedgerClient::call() {
   if (!reads_) return write();
-  Command read = {"MGET"};
-  for (size_t index = 0; index < Ledger::kKeys; ++index) read.push_back(ledger_.key(index));
-  send(read);
+  set_up({"MULTI"});
+  for (size_t index = 0; index < Ledger::kKeys; ++index) set_up({"GET", ledger_.key(index)});
+  send({"EXEC"});
 }
 
 void LedgerClient::write() {
