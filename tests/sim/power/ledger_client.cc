@@ -12,7 +12,7 @@ constexpr uint64_t kPaddingKeys = 16;
 }  // namespace
 
 void LedgerClient::call() {
-  if (!reads_) return write();
+  if (task_ != Task::read) return write();
   set_up({"MULTI"});
   for (size_t index = 0; index < Ledger::kKeys; ++index) set_up({"GET", ledger_.key(index)});
   send({"EXEC"});
@@ -30,14 +30,14 @@ void LedgerClient::write() {
     if (keys[index]) set_up({"APPEND", ledger_.key(index), entry});
   }
   const std::string padding = concat(ledger_.key(first), ":", first == 0 ? random_.below(kPaddingKeys) : 0);
-  set_up({"SET", padding, entry + std::string(kPaddingBytes, '.')});
+  if (task_ == Task::write) set_up({"SET", padding, entry + std::string(kPaddingBytes, '.')});
   send({"EXEC"});
 }
 
 void LedgerClient::take_reply(const protocol::ReplyValue& reply) {
   const auto is_error = [](const protocol::ReplyValue& one) { return one.kind == protocol::ReplyValue::Kind::error; };
   if (is_error(reply) || std::ranges::any_of(reply.items, is_error)) return ledger_.note_error(world_time_);
-  if (!reads_) return ledger_.note_acknowledged(world_time_);
+  if (task_ != Task::read) return ledger_.note_acknowledged(world_time_);
   for (const protocol::ReplyValue& value : reply.items) values_.emplace_back(value.text);
   stop_calling();
 }

@@ -11,10 +11,14 @@ namespace chainring::sim {
 
 class LedgerClient final : public RouterClient {
  public:
-  // With `reads`, it writes nothing. It reads all its keys at once, until that succeeds.
-  LedgerClient(Ledger& ledger, bool reads, Plan plan, Notebook& notebook, const Micros& world_time,
-               Transport& transport, Random& random)
-      : RouterClient(std::move(plan), notebook, world_time, transport, random), ledger_(ledger), reads_(reads) {}
+  enum class Task : uint8_t {
+    write,
+    write_little,  // without the long values, so that only the time makes a node sync its log
+    read,          // all its keys at once, until that succeeds
+  };
+  LedgerClient(Ledger& ledger, Task task, Plan plan, Notebook& notebook, const Micros& world_time, Transport& transport,
+               Random& random)
+      : RouterClient(std::move(plan), notebook, world_time, transport, random), ledger_(ledger), task_(task) {}
 
   [[nodiscard]] const std::vector<std::string>& values() const { return values_; }  // empty until it has read them
 
@@ -26,7 +30,7 @@ class LedgerClient final : public RouterClient {
   void write();
 
   Ledger& ledger_;
-  const bool reads_;
+  const Task task_;
   std::vector<std::string> values_;
 };
 

@@ -4,7 +4,6 @@
 
 #include "base/text.h"
 #include "protocol/slot.h"
-#include "tests/sim/power/ledger_client.h"
 
 namespace chainring::sim {
 namespace {
@@ -16,6 +15,7 @@ constexpr size_t kEpisodesPerRun = 3;
 constexpr uint16_t kLedgerPorts = 9500;
 constexpr Micros kLedgerThinksMost = 40 * kMicrosPerMilli;
 constexpr Micros kLostMost = 5 * kSecond;  // [crash-kept]
+constexpr uint32_t kTurnsSlowedBy = 60;
 constexpr Micros kSameMoment = 1;
 constexpr Micros kALittleApart = 800 * kMicrosPerMilli;  // longer than a lease, so chains fail over meanwhile
 constexpr Micros kStartedWithin = 10 * kSecond;
@@ -60,8 +60,8 @@ void PowerCuts::add_clients() {
                                      .routers = {{"127.0.0.1", hosts_.router_port(i % hosts_.routers().size())}},
                                      .think_most = kLedgerThinksMost};
     const auto factory = [this, plan](Transport& transport, Random& random, Log&) {
-      return std::make_unique<LedgerClient>(ledgers_[plan.id], clients_read_, plan, cluster_.notebook_,
-                                            cluster_.world_time_, transport, random);
+      return std::make_unique<LedgerClient>(ledgers_[plan.id], task_, plan, cluster_.notebook_, cluster_.world_time_,
+                                            transport, random);
     };
     ledger_clients_.push_back(
         world_.add_host(concat("ledger", i), static_cast<uint16_t>(kLedgerPorts + i), factory, 0));
@@ -132,13 +132,15 @@ void PowerCuts::play(Episode episode) {
   const auto index = static_cast<size_t>(episode);
   episode_name_ = kEpisodeNames[index];
   world_.say("episode", episode_name_);
+  task_ = LedgerClient::Task::write;
   rollback_ = {.moment_of = nullptr, .kept_before = kNever, .is_of_all = true, .ends_at_moment = true};
   (this->*kPlays[index])();
 }
 
 // After another episode, this also cuts the power during the repair.
 void PowerCuts::cut() {
-  write_for(0, 7 * kSecond);
+  if (random_.percent(50)) task_ = LedgerClient::Task::write_little;
+  write_for(0, 12 * kSecond);
   crash_all();
   recover();
 }
@@ -166,8 +168,10 @@ void PowerCuts::cut_in_start() {
   recover();
 }
 
+// Turns take time here, so that records come while a slot is being copied.
 void PowerCuts::cut_in_pass() {
   make_whole();
+  for (const HostId node : hosts_.nodes()) world_.slow(node, kTurnsSlowedBy);
   start_writing();
   const HostId node = any_member();
   const auto figures = [&] { return hosts_.node(node)->append_log().figures(); };
@@ -184,6 +188,7 @@ void PowerCuts::cut_in_pass() {
     run_until(kStartedWithin, [&, before = log_files_on(disk)] { return log_files_on(disk) != before; });
   }
   crash_all();
+  for (const HostId host : hosts_.nodes()) world_.slow(host, 1);
   recover();
 }
 
@@ -351,7 +356,6 @@ void PowerCuts::switched_on() {
 // ---- their steps ---------------------------------------------------------------------------------------------------
 
 void PowerCuts::start_writing() {
-  clients_read_ = false;
   for (const auto* kind : {&ledger_clients_, &other_clients_}) {
     for (const HostId client : *kind) {
       if (!world_.running(client)) world_.start(client);
@@ -413,7 +417,7 @@ void PowerCuts::stand_still(const Disks& good_disks) {
 void PowerCuts::read_and_judge() {
   wait(kStartedWithin, "all hosts run again, and some slot is not served", [this] { return cluster_.all_served(); });
   stop_clients();
-  clients_read_ = true;
+  task_ = LedgerClient::Task::read;
   for (const HostId client : ledger_clients_) world_.start(client);
   const auto values_of = [this](HostId client) -> const std::vector<std::string>& {
     return static_cast<const LedgerClient*>(world_.process(client))->values();

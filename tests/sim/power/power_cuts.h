@@ -8,7 +8,7 @@
 #pragma once
 
 #include "tests/sim/cluster.h"
-#include "tests/sim/power/ledger.h"
+#include "tests/sim/power/ledger_client.h"
 
 namespace chainring::sim {
 
@@ -86,8 +86,8 @@ class PowerCuts final : private Duties {
   Random& random_;
   std::vector<Ledger> ledgers_;
   std::vector<HostId> ledger_clients_;
-  std::vector<HostId> other_clients_;  // empty in most runs, because they cost time
-  bool clients_read_ = false;          // what the clients of the ledgers do when they are started
+  std::vector<HostId> other_clients_;                    // empty in most runs, because they cost time
+  LedgerClient::Task task_ = LedgerClient::Task::write;  // of the clients of the ledgers, when they are started
   std::vector<std::string> order_;
   std::string_view episode_name_;
   Rollback rollback_;  // what the present episode may do to the data
