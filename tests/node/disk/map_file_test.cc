@@ -1,6 +1,7 @@
 // The cluster map that a node keeps beside its append-only log (docs/design/append-only-log.md).
 #include "node/disk/map_file.h"
 
+#include "base/hex_bytes.h"
 #include "tests/node/disk/log_rig.h"
 
 namespace chainring::node::test {
@@ -122,9 +123,7 @@ TEST_CASE("map_format: a released file stays readable", "[map-on-disk]") {
   map.table = {5, 6, 7, 8, 9, false, {"lock:"}, {"a:(*)"}, 0, {}, {{"c1", "h", 10}}, {}, {}};
   map.table.members = {{1, "n1", 11, "h", 12, "f", "z", 100, protocol::MemberState::up}};
   map.table.ranges = {{0, kSlotCount - 1, 13, {1}, 14, {1}, {}}};
-  std::string text;
-  for (const char byte : map_file_bytes(map)) text += hex(static_cast<uint8_t>(byte)).substr(14);
-  CHECK(text ==
+  CHECK(hex_of_bytes(map_file_bytes(map)) ==
         "3937e0603e78e41900000000000000009e0000000100000001000000020000000000000003000000000000000400000000000000010500"
         "000000000000060000000000000007000000000000000800000000000000090000000001056c6f636b3a0105613a282a29000000000000"
         "0000000102633101680a000101000000026e310b0000000000000001680c000166017a6400000001010000ff3f0d000000000000000101"
@@ -136,9 +135,9 @@ TEST_CASE("map_format: a released file stays readable", "[map-on-disk]") {
 }
 
 TEST_CASE("map_format: a name belongs to one node") {
-  CHECK(map_file_name("a-1", 0xab) == "a-1-00000000000000ab.map");
-  CHECK(cluster_of_map_file("a-1-00000000000000ab.map", "a-1") == 0xab);
-  CHECK_FALSE(cluster_of_map_file("a-1-00000000000000ab.map", "a"));
+  CHECK(map_file_name("a-1", 0xab) == "a-1-ab.map");
+  CHECK(cluster_of_map_file("a-1-ab.map", "a-1") == 0xab);
+  CHECK_FALSE(cluster_of_map_file("a-1-ab.map", "a"));
   CHECK_FALSE(cluster_of_map_file("a-1.unfinished-map", "a-1"));
 }
 
