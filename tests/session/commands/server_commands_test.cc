@@ -137,9 +137,9 @@ TEST_CASE("CONFIG SET: client-output-buffer-limit changes the classes that it na
 TEST_CASE("CONFIG SET: a fixed setting may be set to what it is") {
   Rig rig;
   const ConnId conn = rig.connect();
-  CHECK(rig.ask(conn, "CONFIG SET save \"\"") == kDone);
-  CHECK(rig.ask(conn, "CONFIG SET save 900")
-            .starts_with("-ERR CONFIG SET failed (possibly related to argument 'save') - "));
+  CHECK(rig.ask(conn, "CONFIG SET cluster-enabled no") == kDone);
+  CHECK(rig.ask(conn, "CONFIG SET cluster-enabled yes")
+            .starts_with("-ERR CONFIG SET failed (possibly related to argument 'cluster-enabled') - "));
 }
 
 TEST_CASE("CONFIG REWRITE, RESETSTAT") {
@@ -184,7 +184,7 @@ TEST_CASE("Commands of Redis that are not here: the error names what there is in
   CHECK(rig.ask(conn, "SHUTDOWN NOSAVE") ==
         "-ERR unknown command 'SHUTDOWN', with args beginning with: 'NOSAVE' (Send SIGTERM to stop one process, or "
         "RING SHUTDOWN to stop the whole cluster.)\r\n");
-  CHECK(rig.ask(conn, "waitaof").starts_with("-ERR unknown command 'waitaof', with args beginning with: (There is"));
+  CHECK(rig.ask(conn, "waitaof").starts_with("-ERR unknown command 'waitaof', with args beginning with: (No write"));
   CHECK(rig.ask(conn, "REPLICAOF h 1").find("RING COPIES") != std::string::npos);
   CHECK(rig.ask(conn, "CLUSTER FAILOVER")
             .starts_with("-ERR unknown subcommand 'FAILOVER'. Try CLUSTER HELP. (The coordinators decide"));
