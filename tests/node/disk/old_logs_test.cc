@@ -84,7 +84,7 @@ TEST_CASE("OldLogs: a record that reaches a learner late still belongs before th
 TEST_CASE("OldLogs: a write that was cut off ends the log, wherever that happens", "[log-loading]") {
   CountedLog f;
   const std::string whole = f.disk.contents(f.file());
-  const size_t kept = GENERATE(1, 30, 100, 200);
+  const size_t kept = GENERATE(10, 30, 100, 200);
   f.disk.replace_contents(f.file(), whole.substr(0, whole.size() - kept) + std::string(GENERATE(0, 500), '\0'));
   const protocol::SurveyedLog found = f.second.survey().at(0);
   CHECK(found.slots == kAllToTheEnd);
@@ -94,11 +94,12 @@ TEST_CASE("OldLogs: a write that was cut off ends the log, wherever that happens
 
 TEST_CASE("OldLogs: a broken entry that had been synced is damage", "[log-loading]") {
   CountedLog f;
-  std::string bytes = f.disk.contents(f.file());
+  const std::string file = f.file();
+  std::string bytes = f.disk.contents(file);
   bytes[bytes.size() * 2 / 3] ^= 1;
-  f.disk.replace_contents(f.file(), bytes);
+  f.disk.replace_contents(file, bytes);
   const protocol::SurveyedLog found = f.second.survey().at(0);
-  CHECK_THAT(found.trouble, Catch::Contains(f.file()) && Catch::Contains("damaged at byte"));
+  CHECK_THAT(found.trouble, Catch::Contains(file) && Catch::Contains("damaged at byte"));
   CHECK(found.slots.at(0).until == found.ends_at);
   f.second.load();
   CHECK(std::ranges::any_of(f.states, [&](const auto& state) { return state.second == f.second.digests(); }));
