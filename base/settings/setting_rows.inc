@@ -96,9 +96,9 @@ SETTING(drain_timeout_ms, "drain-timeout-ms", milliseconds, .roles = kDataPath, 
            "over its slots, and a router until the requests in flight are answered.")
 SETTING(save_on_stop, "save-on-stop", boolean, .roles = kDataPath, .initial = "yes", .live = true, .shared = true,
     .doc = "Whether nodes save their slots in dir during a graceful shutdown of the cluster, for the next start.")
-SETTING(appendonly, "appendonly", boolean, .initial = "no", .live = true, .shared = true,
-    .doc = "Whether each node writes its changes to an append-only log in dir, and syncs it every second. The data then "
-           "survives a crash of all nodes. With yes, nodes also save on stop.")
+SETTING(appendonly, "appendonly", boolean, .initial = "no", .live = true, .shared = true, .doc =
+    "Whether each node writes its changes to an append-only log in dir, and syncs it every second. The data then "
+    "survives a crash of all nodes. With yes, nodes also save on stop.")
 SETTING(appendfsync, "appendfsync", choice, .initial = "everysec", .choices = "always|everysec|no", .live = true,
     .shared = true,
     .doc = "Nodes always sync their append-only logs every second, so no works like everysec. The value always is "
@@ -106,9 +106,9 @@ SETTING(appendfsync, "appendfsync", choice, .initial = "everysec", .choices = "a
 SETTING(auto_aof_rewrite_min_size, "auto-aof-rewrite-min-size", bytes, .initial = "67108864", .live = true,
     .shared = true,
     .doc = "A node rewrites its append-only log when the log has doubled, and has at least this size.")
-SETTING(appendonly_stop_at, "appendonly-stop-at", text, .roles = kNode | kUpCommand,
-    .doc = "Comma-separated places in append-only logs, as a node prints them when it cannot load a record. The slot of "
-           "such a record is loaded up to it.")
+SETTING(appendonly_stop_at, "appendonly-stop-at", text, .roles = kNode | kUpCommand, .doc =
+    "Comma-separated places in append-only logs, as a node prints them when it cannot load a record. The slot of "
+    "such a record is loaded up to it.")
 SETTING(dbfilename, "dbfilename", text, .roles = kRouter | kUpCommand, .initial = "dump.rdb",
     .doc = "The file in a router's dir that SAVE and BGSAVE write.")
 SETTING(copy_rate, "copy-rate", bytes, .roles = kDataPath, .initial = "0", .live = true, .shared = true,
