@@ -63,10 +63,15 @@ def in_shutdown(run):
 
 def in_start(run):
     """Two cuts, of which the second interrupts the start after the first."""
+    def has_begun():  # Before that, the leader only waits for the old leases to expire.
+        status = run.cluster.status() or {}
+        is_over = (status.get("went_back") or {}).get("moment_ms", run.named_moment) != run.named_moment
+        return is_over or (status.get("log_wait") or {}).get("state") in ("reading", "loading")
     run.pause(0.2, 2)
     run.cut_power()
     run.cluster.start(run.cluster.members)
-    run.pause(0.3, 3)
+    wait_for("the start", has_begun, PATIENCE_SECONDS, every=0.005)
+    run.pause(0, 0.2)
 
 
 KINDS = {"service": in_service, "repair": in_repair, "pass": in_pass, "move": in_move, "shutdown": in_shutdown,
@@ -174,7 +179,8 @@ class PowerCuts:
             self.named_moment = moment
             if moment / 1000 < kept_until:
                 self.violate(f"the named moment is {self.cut_at - moment / 1000:.1f} s before the cut")
-            kept_until = max(kept_until, moment / 1000 - MOMENT_SLACK_SECONDS)
+            if moment / 1000 < self.cut_at:  # A later one is that of a second cut, after a start that had finished.
+                kept_until = max(kept_until, moment / 1000 - MOMENT_SLACK_SECONDS)
         elif kind != "shutdown":  # whose files may have all slots
             self.violate("the status names no moment for this start")
         loss = 0.0
