@@ -93,12 +93,14 @@ class PowerCuts:
         self.stopping = threading.Event()
         self.cut_at = None  # the wall-clock time of the first cut since the cluster last served
         self.named_moment = None
+        self.filled_at = None  # the wall-clock time at which the keys that never change were acknowledged
         self.losses = []  # in seconds, for each cut
         self.violations = []
 
     def run(self):
         self.start()
         fill(self.cluster, self.options.keys)
+        self.filled_at = time.time()
         until = time.monotonic() + self.options.minutes * 60
         for kind in faults.deck(self.random, self.options.kinds, self.options.rounds):
             if time.monotonic() > until or self.violations:
@@ -150,8 +152,10 @@ class PowerCuts:
     def incident(self, kind):
         for teller, router in zip(self.tellers, itertools.cycle(self.cluster.role("router"))):
             teller.start(lambda router=router: router.client(PATIENCE_SECONDS))
-        wait_for("a step of each client", lambda: all(teller.times or teller.errors for teller in self.tellers),
-                 PATIENCE_SECONDS)
+        # An earlier cut would be allowed to lose the keys that never change.
+        safe_at = self.filled_at + LOSS_SECONDS_MAX
+        wait_for("a step of each client", lambda: all(teller.errors or teller.times and teller.times[-1] > safe_at
+                                                      for teller in self.tellers), PATIENCE_SECONDS)
         KINDS[kind](self)
         self.cut_power()
         for teller in self.tellers:
