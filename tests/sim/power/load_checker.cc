@@ -84,6 +84,11 @@ std::string LoadChecker::check_load(const node::Node& node, size_t index, const 
   if (written == contents.end() || written->second.rules != loaded.rules) return {};
   ++compared_;
   if (written->second.digest == loaded.digest) return {};
+  // The memory of a head may also have provisional changes of open transactions. The other members never have them.
+  for (const auto& [process, pasts] : pasts_) {
+    const auto other = pasts[index].contents.find(applied);
+    if (other != pasts[index].contents.end() && other->second.digest == loaded.digest) return {};
+  }
   return concat("slot ", slot, " is loaded from the log of process ", hex(source.writer), " up to record ", applied,
                 ", and differs from what that process had in memory then");
 }
