@@ -58,8 +58,8 @@ std::string LoadChecker::after_turn(HostId host) {
       past.contents.clear();
       if (std::string wrong = check_load(node, index, *source); !wrong.empty()) return wrong;
     }
-    // A suspended execution has made changes that are in no record yet.
-    if (node.store().busy.contains(slot)) continue;
+    // Suspended executions, and open transactions at a head, have made changes that are in no record yet.
+    if (node.store().busy.contains(slot) || (chains.heads(slot, 0) && node.store().provisional->bytes() != 0)) continue;
     const Sequence applied = chains.applied(slot);
     if (past.contents.empty() || past.contents.rbegin()->first != applied)
       past.contents[applied] = content_of(node, slot);
@@ -84,11 +84,6 @@ std::string LoadChecker::check_load(const node::Node& node, size_t index, const 
   if (written == contents.end() || written->second.rules != loaded.rules) return {};
   ++compared_;
   if (written->second.digest == loaded.digest) return {};
-  // The memory of a head may also have provisional changes of open transactions. The other members never have them.
-  for (const auto& [process, pasts] : pasts_) {
-    const auto other = pasts[index].contents.find(applied);
-    if (other != pasts[index].contents.end() && other->second.digest == loaded.digest) return {};
-  }
   return concat("slot ", slot, " is loaded from the log of process ", hex(source.writer), " up to record ", applied,
                 ", and differs from what that process had in memory then");
 }
