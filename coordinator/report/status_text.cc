@@ -74,7 +74,7 @@ std::string members_text(const StatusReport& report) {
                                     one.zone.empty() ? one.failure_host : concat(one.zone, '/', one.failure_host),
                                     one.load ? concat(one.load->keys) : "-",
                                     one.load ? memory_text(*one.load) : "-"};
-    if (has_logs) row.push_back(one.log.value_or("off"));
+    if (has_logs) row.push_back(one.state == "gone" ? "-" : one.log.value_or("off"));
     table.add(std::move(row));
   }
   return table.text();
@@ -88,7 +88,8 @@ std::string explain_state(const StatusReport::Member& member) {
                              : "is receiving slots";
   }
   if (member.state == "leaving") return "is handing over its slots, and then leaves the ring";
-  if (member.state == "gone") return "will not come back; the chains that contain it are waiting to be changed";
+  if (member.state == "gone")
+    return "is a process that will not come back; the chains that contain it are waiting to be changed";
   if (member.state != "absent") return "";
   if (member.slots == 0 && !member.placed) return "has lost its lease; it is not in the ring, and will be forgotten";
   return member.slots == 0

@@ -15,7 +15,8 @@ namespace chainring::coordinator {
 
 class LogBook {
  public:
-  static constexpr Micros kLengthsEvery = 10 * kMicrosPerSecond;
+  // Twice this time is what an outdated log may lack without an operator, so it has to fit [crash-kept].
+  static constexpr Micros kLengthsEvery = 2 * kMicrosPerSecond;
 
   explicit LogBook(const RingState& ring) : ring_(ring) {}
 

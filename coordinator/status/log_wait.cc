@@ -225,7 +225,9 @@ std::optional<StatusReport::WentBack> went_back(const RingState& ring) {
   if (start.is_older) {
     append_text(back.text, "; an operator has accepted logs that did not count, so a transaction may be there by half");
   } else if (start.is_doubtful) {
-    append_text(back.text, "; a log was shorter than its node had reported as synced, so its disk has lost writes");
+    append_text(
+        back.text,
+        "; a log was shorter than its node had reported as synced, so it was put back or its disk has lost writes");
   }
   return back;
 }

@@ -162,9 +162,30 @@ void OldLogs::load_from(LogSurvey& survey, protocol::Cut cut) {
   loading.run([&](Slot slot) { loaded_[slot] = {slot, slot, view_.table.range(slot).epoch, view_.self, writer, cut}; });
   log_.info(concat("loaded ", wanted.size() - loading.failed().size(), " of ", wanted.size(), " slots in ",
                    (view_.now.mono - began_at) / kMicrosPerMilli, " ms"));
-  if (loading.failed().empty()) return;
+  if (loading.failed().empty()) return remove_superseded(survey);
   log_.error(loading.trouble());
   survey.withdraw(loading.failed(), loading.trouble());
+}
+
+// This log has proved that it can be loaded, and it is on the same disk [superseded-logs-go].
+void OldLogs::remove_superseded(const LogSurvey& source) {
+  if (start_.is_older || start_.is_doubtful) return;
+  const auto is_loaded = [&](const protocol::LoggedRun& run) {
+    for (uint32_t slot = run.first; slot <= run.last; ++slot) {
+      const auto loaded = loaded_.find(static_cast<Slot>(slot));
+      if (loaded == loaded_.end() || loaded->second.writer != source.report().writer) return false;
+    }
+    return true;
+  };
+  std::vector<LogFileName> files;
+  std::erase_if(surveys_, [&](const auto& one) {
+    const protocol::SurveyedLog& log = one.second.report();
+    const bool goes =
+        log.ends_at < source.report().ends_at && log.trouble.empty() && std::ranges::all_of(log.slots, is_loaded);
+    if (goes) std::ranges::copy(one.second.files_from(0), std::back_inserter(files));
+    return goes;
+  });
+  remove_files(files);
 }
 
 // After a crash, a cluster map may list dead members as running. But it then names this node's predecessor, unless
@@ -182,17 +203,23 @@ bool OldLogs::are_needless() const {
   return std::ranges::none_of(table.logs, is_on) || all_chains_have_logs(view_.table);
 }
 
-// The oldest file of a log goes first, so what is left never looks like an earlier state of that log.
 void OldLogs::remove() {
   surveys_.clear();
   has_surveyed_ = false;
-  for (const auto& [writer, files] : list_logs()) {
-    for (const LogFileName& file : files) {
-      const Status removed = fiber_.run([name = file.text()](Disk& disk) { return disk.remove(name); });
-      if (!removed.ok()) log_.warning(concat("an old append-only log could not be removed: ", removed.message()));
-    }
-  }
+  const Logs logs = list_logs();
+  if (!logs.empty() && view_.lease.length() != 0 && !view_.settings.flag(Setting::appendonly))
+    log_.warning(
+        "appendonly is off, so the append-only logs of earlier processes are removed, and no new one is written");
+  for (const auto& [writer, files] : logs) remove_files(files);
   has_removed_ = true;
+}
+
+// The oldest file of a log goes first, so what is left never looks like an earlier state of that log.
+void OldLogs::remove_files(const std::vector<LogFileName>& files) {
+  for (const LogFileName& file : files) {
+    const Status removed = fiber_.run([name = file.text()](Disk& disk) { return disk.remove(name); });
+    if (!removed.ok()) log_.warning(concat("an old append-only log could not be removed: ", removed.message()));
+  }
 }
 
 void OldLogs::add_to(protocol::OldLogsReport& report) const {

@@ -56,7 +56,9 @@ class OldLogs {
   void survey();
   void load();
   void load_from(LogSurvey& survey, protocol::Cut cut);
+  void remove_superseded(const LogSurvey& source);
   void remove();
+  void remove_files(const std::vector<LogFileName>& files);
 
   const NodeView& view_;
   Store& store_;

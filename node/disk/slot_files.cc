@@ -439,6 +439,8 @@ void SlotFiles::end_loading() {
   if (slots_total_ == 0) return;
   slots_done_ = slots_total_;
   report_due_ = true;
+  // After a crash there are no such files, and the slots come from an append-only log.
+  if (!append_logs_.empty() && bytes_moved() == 0) return;
   log_.info(concat("loaded ", loaded, " of ", slots_total_, " slots, ", bytes_moved(), " bytes, in ",
                    (view_.now.mono - began_at_) / kMicrosPerMilli, " ms"));
   if (loaded < slots_total_) log_.error(concat("some slots could not be loaded: ", trouble_));

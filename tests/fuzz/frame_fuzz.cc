@@ -140,6 +140,8 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       return check_message<protocol::LockWait>(payload);
     case lock_wait_reply:
       return check_message<protocol::LockWaitReply>(payload);
+    case cut:
+      return check_message<protocol::CutNumber>(payload);
     case map_refused:
       return check_message<protocol::MapRefusal>(payload);
     case restart:

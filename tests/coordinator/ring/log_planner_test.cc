@@ -146,7 +146,7 @@ TEST_CASE("LogBook: withholds the lease until it is committed that a log no long
   CHECK(f.ring.table().logs == std::vector<protocol::LogStatus>{{1, 2, LogState::behind}});
 }
 
-TEST_CASE("LogBook: notes the lengths of the logs every ten seconds", "[log-lengths]") {
+TEST_CASE("LogBook: notes the lengths of the logs at regular times", "[log-lengths]") {
   RingFixture f(1);
   LogBook book(f.ring);
   book.begin(0);

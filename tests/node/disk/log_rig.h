@@ -154,6 +154,14 @@ class LogRig final : private AnswerSink {
     run_until([&] { return report().loaded_for == map.log_start.id; });
   }
 
+  void serve_loaded() {
+    range().next_epoch = 12;
+    range().next_chain = {view.self};
+    apply_map();
+    run_until([&] { return is_stopped(); });
+    activate();
+  }
+
   testing::SimDisk& disk;
   std::shared_ptr<testing::SimBackgroundDisk> background;
   SeededRandom random{7};

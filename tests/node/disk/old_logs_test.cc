@@ -169,6 +169,20 @@ TEST_CASE("OldLogs: names a record that cannot be applied, and loads up to it on
   CHECK(again.digests()[1] == before);
 }
 
+TEST_CASE("OldLogs: crashes in a row leave no growing pile of logs", "[superseded-logs-go]") {
+  CountedLog f;
+  for (MemberId id = 2; id < 6; ++id) {
+    LogRig next(f.disk, id);
+    next.map.copies = 2;
+    next.survey();
+    next.load();
+    CHECK(next.digests() == f.first.digests());
+    next.serve_loaded();
+    next.pass(kSecond);
+    CHECK(log_files(f.disk).size() == 2);
+  }
+}
+
 TEST_CASE("OldLogs: stay until all chains are whole again and have logs", "[old-logs-stay]") {
   CountedLog f;
   const std::string old_file = f.file();
@@ -178,11 +192,7 @@ TEST_CASE("OldLogs: stay until all chains are whole again and have logs", "[old-
   f.second.map.copies = 2;
   f.second.survey();
   f.second.load();
-  f.second.range().next_epoch = 12;
-  f.second.range().next_chain = {f.second.view.self};
-  f.second.apply_map();
-  f.second.run_until([&] { return f.second.is_stopped(); });
-  f.second.activate();
+  f.second.serve_loaded();
   f.second.pass(10 * kSecond);
   CHECK(has(old_file));
 

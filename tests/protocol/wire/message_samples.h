@@ -76,6 +76,7 @@ void for_each_message(Visit visit) {
   visit("LockWaitReply", FrameType::lock_wait_reply, LockWaitReply{});
   visit("LockLeave", FrameType::lock_leave, LockLeave{});
   visit("LockGiveBack", FrameType::lock_give_back, LockGiveBack{});
+  visit("CutNumber", FrameType::cut, CutNumber{});
   visit("MapRefusal", FrameType::map_refused, MapRefusal{});
   visit("RestartOrder", FrameType::restart, RestartOrder{});
   visit("LockMessage", FrameType::reply, LockMessage{});
