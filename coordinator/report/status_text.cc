@@ -89,7 +89,7 @@ std::string explain_state(const StatusReport::Member& member) {
   }
   if (member.state == "leaving") return "is handing over its slots, and then leaves the ring";
   if (member.state == "gone")
-    return "is a process that will not come back; the chains that contain it are waiting to be changed";
+    return "will not come back as this process; the chains that contain it are waiting to be changed";
   if (member.state != "absent") return "";
   if (member.slots == 0 && !member.placed) return "has lost its lease; it is not in the ring, and will be forgotten";
   return member.slots == 0
