@@ -80,6 +80,9 @@ TEST_CASE("PartRecorder: a slot that has carried out some pieces finishes, altho
   REQUIRE((head.notes() > 2 && head.notes() < all));
   head.tell(false);
   CHECK(head.scene.say(head.scene.client(), "STRLEN a") == concat(':', head.text.size(), "\r\n"));
+  // The value has its full length from the first piece on, so only its bytes show that it is whole.
+  for (size_t at = 0; at < head.text.size(); at += head.text.size() / 16)
+    CHECK(head.scene.say(head.scene.client(), concat("GETRANGE a ", at, ' ', at)) == "$1\r\nv\r\n");
   CHECK(head.notes() == 0);
 }
 
