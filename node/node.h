@@ -58,7 +58,6 @@ class Node final : public Process, private PeerFrameHandler {
   void hear_cut(std::string_view payload);
   void spread_cut();
   void work_on_disk();
-  [[nodiscard]] bool saves_or_loads() const { return files_.is_at_work() || old_logs_.is_loading(); }
   void continue_executions();
   void call_waiters();
   void check_drain();
