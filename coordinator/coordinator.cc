@@ -221,7 +221,7 @@ void Coordinator::on_peer_frame(ConnId conn, Peer& peer, const protocol::Frame& 
   if (frame.type == FrameType::exited) return on_exit_notice(peer, frame.payload);
   if (frame.type == FrameType::restart && peer.holds_name) return exit_for_restart();
   if (peer.who.role == PeerRole::coordinator) return peers_.on_coordinator_frame(conn, peer, frame);
-  if (peer.who.role == PeerRole::node && frame.type == FrameType::cut) return peers_.hear_cut(frame.payload);
+  if (peer.who.role == PeerRole::node && frame.type == FrameType::cut) return peers_.on_cut(frame.payload);
   if (peer.who.role == PeerRole::node && LockParticipant::handles(frame.type)) {
     return locks_.participant().on_frame(conn, frame, group_.ready());
   }

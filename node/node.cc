@@ -190,7 +190,7 @@ void Node::on_event(const NetEvent& event) {
 }
 
 void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId via, const protocol::Frame& frame) {
-  if (frame.type == protocol::FrameType::cut) return hear_cut(frame.payload);
+  if (frame.type == protocol::FrameType::cut) return on_cut(frame.payload);
   if (ChannelBroker::handles(frame.type)) return channels_.on_frame(peer.incarnation, via, frame);
   if (TransactionManager::handles(frame.type)) {
     if (from != kNoMember) transactions_.on_frame(via, frame.type, frame.payload);
@@ -203,7 +203,7 @@ void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId v
   if (!taken.ok()) log_.warning(concat("from node ", peer.id, ": ", taken.message()));
 }
 
-void Node::hear_cut(std::string_view payload) {
+void Node::on_cut(std::string_view payload) {
   const auto heard = decode<protocol::CutNumber>(payload);
   if (heard && view_.cut.hear(heard->number, view_.now.mono)) spread_cut();
 }
@@ -228,7 +228,7 @@ void Node::work_on_disk() {
 void Node::on_coordinator_frame(const protocol::Frame& frame) {
   // A leader that can grant no lease may still send this one.
   if (frame.type == protocol::FrameType::status) return sessions_.facts().on_status(frame.payload, view_.now.mono);
-  if (frame.type == protocol::FrameType::cut) return hear_cut(frame.payload);
+  if (frame.type == protocol::FrameType::cut) return on_cut(frame.payload);
   if (files_.is_final()) return;
   coordinator_.heard();
   switch (frame.type) {

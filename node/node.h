@@ -55,7 +55,7 @@ class Node final : public Process, private PeerFrameHandler {
   // ---- life
   void on_event(const NetEvent& event);
   void on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId via, const protocol::Frame& frame) override;
-  void hear_cut(std::string_view payload);
+  void on_cut(std::string_view payload);
   void spread_cut();
   void work_on_disk();
   void continue_executions();

@@ -33,7 +33,7 @@ bool Peers::on_handshake(ConnId conn, std::span<const std::string> said) {
   return true;
 }
 
-void Peers::hear_cut(std::string_view payload) {
+void Peers::on_cut(std::string_view payload) {
   const auto heard = decode<protocol::CutNumber>(payload);
   if (!heard || heard->number <= cut_) return;
   cut_ = heard->number;

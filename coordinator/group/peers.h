@@ -44,7 +44,7 @@ class Peers {
   [[nodiscard]] bool on_handshake(ConnId conn, std::span<const std::string> said);
   void on_coordinator_frame(ConnId conn, Peer& peer, const protocol::Frame& frame);
   // Takes the `cut` frame of a node. A number that has risen is sent to all nodes at once [one-cut].
-  void hear_cut(std::string_view payload);
+  void on_cut(std::string_view payload);
   void drop(ConnId conn);
 
   [[nodiscard]] Peer* find(ConnId conn);  // nullptr: none. Valid until it is dropped.

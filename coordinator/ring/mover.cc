@@ -59,11 +59,10 @@ bool is_staying(const RingState& ring, const LeaseBook& leases, MemberId id, Mic
 // Whether the move would take the slots from the last disks that keep up with them [log-behind].
 bool leaves_last_log(const RingState& ring, const Chain& chain, const Chain& wanted) {
   const AppendLogs& logs = ring.stop().append_logs;
-  const auto is_behind = [&](MemberId id) { return logs.state_of(id) == protocol::LogState::behind; };
   const auto keeps_log = [&](MemberId id) {
     return logs.state_of(id) == protocol::LogState::counts && !ring.member(id)->draining;
   };
-  return std::ranges::all_of(wanted, is_behind) && std::ranges::any_of(chain, keeps_log);
+  return logs.all_behind(wanted) && std::ranges::any_of(chain, keeps_log);
 }
 
 // How many members of the chain are on a host that an earlier one is on, too.

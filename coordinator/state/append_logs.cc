@@ -21,6 +21,10 @@ bool AppendLogs::any_of(const std::vector<MemberId>& chain) const {
   return std::ranges::any_of(chain, [this](MemberId id) { return state_of(id) != protocol::LogState::off; });
 }
 
+bool AppendLogs::all_behind(const std::vector<MemberId>& chain) const {
+  return std::ranges::all_of(chain, [this](MemberId id) { return state_of(id) == protocol::LogState::behind; });
+}
+
 bool AppendLogs::may_be_older(const std::vector<MemberId>& chain) const {
   const auto is_allowed = [this](MemberId id) { return of(id) == nullptr || of(id)->may_be_older; };
   return any_of(chain) && std::ranges::all_of(chain, is_allowed);

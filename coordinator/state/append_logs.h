@@ -32,6 +32,7 @@ class AppendLogs {
   [[nodiscard]] protocol::LogState state_of(MemberId member) const;
   // Whether a member of the chain writes a log, or did so when it ended. That log need not count.
   [[nodiscard]] bool any_of(const std::vector<MemberId>& chain) const;
+  [[nodiscard]] bool all_behind(const std::vector<MemberId>& chain) const;  // [log-brakes]
   [[nodiscard]] bool may_be_older(const std::vector<MemberId>& chain) const;
   // It stays when its slots are served again, so that the status can name its moment.
   [[nodiscard]] const protocol::LogStart& start() const { return start_; }

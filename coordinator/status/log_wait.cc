@@ -233,11 +233,10 @@ std::optional<StatusReport::WentBack> went_back(const RingState& ring) {
 }
 
 uint32_t slots_with_all_logs_behind(const RingState& ring) {
-  const auto is_behind = [&](MemberId id) { return ring.stop().append_logs.state_of(id) == LogState::behind; };
   const auto is_there = [&](MemberId id) { return ring.member(id)->is_there(); };
   uint32_t slots = 0;
   for (const protocol::TableRange& range : ring.ranges()) {
-    if (std::ranges::all_of(range.chain, is_behind) && std::ranges::any_of(range.chain, is_there))
+    if (ring.stop().append_logs.all_behind(range.chain) && std::ranges::any_of(range.chain, is_there))
       slots += slot_count(range);
   }
   return slots;

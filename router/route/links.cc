@@ -84,14 +84,14 @@ Links::NodeLink& Links::add_node(const protocol::TableMember& member) {
   node = std::make_unique<NodeLink>(transport_, random_, member);
   node->on_frame = [this, lane = &node->lane](const protocol::Frame& frame) {
     if (frame.type == protocol::FrameType::piece) return lane->note_piece();
-    if (frame.type == protocol::FrameType::cut) return hear_cut(frame.payload);
+    if (frame.type == protocol::FrameType::cut) return on_cut(frame.payload);
     handler_.on_frame(*lane, frame);
   };
   return *node;
 }
 
 // A client may send its next write to any node as soon as it has the reply that follows this frame [one-cut].
-void Links::hear_cut(std::string_view payload) {
+void Links::on_cut(std::string_view payload) {
   const auto heard = decode<protocol::CutNumber>(payload);
   if (!heard || heard->number <= cut_) return;
   cut_ = heard->number;

@@ -113,7 +113,7 @@ class Links final : public session::Lanes {
   void index_chains(const ring::Table& table);
   void update_connection(NodeLink& node, Micros now);
   void choose_relay(NodeLink& node);
-  void hear_cut(std::string_view payload);
+  void on_cut(std::string_view payload);
   void send_cut(Lane& lane) const;
   void update_leader_lane();
   void check_reachability(Micros now);
