@@ -27,7 +27,8 @@ SNAPSHOT_ENTRIES = 100
 OPTIONS = ("--nodes", 3, "--copies", 2, "--lease-ms", 2000, "--snapshot-entries", SNAPSHOT_ENTRIES)
 WITHOUT_SAVED_KEYS = {"955918a"}  # It has no exports either, and its coordinators store no settings.
 FAR_FUTURE_MS = 7_258_118_400_000  # the year 2200
-DAY_MS = 86_400_000  # The time of locks stands still while a cluster is stopped.
+# An export states the date on which a lock expires, so a recorded lock has to last as long as the archive is used.
+LOCK_TTL_MS = 100 * 365 * 86_400_000
 MANY = [f"element:{i}" for i in range(600)]  # more than the compact encodings hold
 
 # For each key: the commands that write it, and those that read it, without the key's name.
@@ -105,12 +106,12 @@ def add_placement_rule(client):
 def write_at_coordinators(client, name):
     """Writes locks, a script and a function. Returns the reads that also hold after an export, and the others."""
     lock = f"lock:{name}"
-    client.call("LOCK", "ACQUIRE", lock, f"owner of {name}", "TTL", DAY_MS)
+    client.call("LOCK", "ACQUIRE", lock, f"owner of {name}", "TTL", LOCK_TTL_MS)
     client.call("HSET", f"{lock}:hash", "holder", 2)
     library = f"#!lua name={name}\nredis.register_function('{name}', function() return '{name}' end)"
     client.call("FUNCTION", "LOAD", library)
     script = client.call("SCRIPT", "LOAD", f"return '{name}'").decode()
-    has_its_ttl = f"local ttl = redis.call('PTTL', KEYS[1]) return ttl > {DAY_MS // 2} and ttl <= {DAY_MS}"
+    has_its_ttl = f"local ttl = redis.call('PTTL', KEYS[1]) return ttl > {LOCK_TTL_MS // 2} and ttl <= {LOCK_TTL_MS}"
     return ([("GET", lock), ("HGETALL", f"{lock}:hash"), ("FCALL", name, 0)],
             [("LOCK", "TOKEN", lock, f"owner of {name}"), ("EVALSHA", script, 0), ("EVAL", has_its_ttl, 1, lock)])
 
