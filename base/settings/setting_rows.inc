@@ -40,6 +40,13 @@ SETTING(peer_secret, "peer-secret", secret, .live = true,
            "them. If it is empty, it is derived from requirepass.")
 SETTING(peer_secret_previous, "peer-secret-previous", secret, .live = true,
     .doc = "A second peer secret that is accepted while you rotate peer-secret.")
+SETTING(protected_mode, "protected-mode", boolean, .initial = "yes", .live = true, .shared = true,
+    .doc = "Whether clients of other machines are refused while the user default needs no password.")
+SETTING(acl_pubsub_default, "acl-pubsub-default", choice, .roles = kRoles, .initial = "resetchannels",
+    .choices = "resetchannels|allchannels", .live = true, .shared = true,
+    .doc = "Whether a new user may use no channels or all channels.")
+SETTING(acllog_max_len, "acllog-max-len", integer, .roles = kRoles, .initial = "128", .greatest = 100000, .live = true,
+    .shared = true, .doc = "The number of refusals that ACL LOG keeps at each process.")
 SETTING(failure_host, "failure-host", text, .roles = kNode,
     .doc = "The name of the machine of this node. Copies of a slot go to different machines. Empty means the "
            "announced host.")
@@ -261,7 +268,6 @@ IGNORED(lazyfree_lazy_user_del, "lazyfree-lazy-user-del", boolean, .initial = "n
 IGNORED(lazyfree_lazy_user_flush, "lazyfree-lazy-user-flush", boolean, .initial = "no")
 IGNORED(maxmemory_eviction_tenacity, "maxmemory-eviction-tenacity", integer, .initial = "10", .greatest = 100)
 IGNORED(no_appendfsync_on_rewrite, "no-appendfsync-on-rewrite", boolean, .initial = "no")
-IGNORED(protected_mode, "protected-mode", boolean, .initial = "yes")
 IGNORED(rdb_save_incremental_fsync, "rdb-save-incremental-fsync", boolean, .initial = "yes")
 IGNORED(rdbchecksum, "rdbchecksum", boolean, .initial = "yes")
 IGNORED(rdbcompression, "rdbcompression", boolean, .initial = "yes")

@@ -47,6 +47,13 @@ struct NetEvent {
   ConnId conn;
 };
 
+// How the other end of an accepted connection has come.
+struct ConnOrigin {
+  bool is_local = true;       // from this machine
+  bool is_tls = false;        // known once the connection has had input
+  bool has_peer_key = false;  // by TLS with the key that is derived from the peers' secret [peers-by-key]
+};
+
 class Transport {
  public:
   virtual ~Transport() = default;
@@ -86,6 +93,8 @@ class Transport {
 
   // The port of the listener that has accepted the connection. 0 for a dialled connection or a dead id.
   [[nodiscard]] virtual uint16_t accepted_at(ConnId /*conn*/) const { return 0; }
+
+  [[nodiscard]] virtual ConnOrigin origin(ConnId /*conn*/) const { return {}; }
 
   // Whether an accepted connection has taken one of the last places, which this process needs for itself. It is to be
   // told so, and closed at once.

@@ -173,6 +173,10 @@ struct CommandSpec {
   return command.id == CommandId::publish || command.id == CommandId::spublish;
 }
 [[nodiscard]] inline bool may_write(const CommandSpec& command) { return command.has(kWrite | kMayWrite); }
+[[nodiscard]] inline bool changes_users(const CommandSpec& command) {
+  return command.id == CommandId::acl_setuser || command.id == CommandId::acl_deluser ||
+         command.id == CommandId::acl_replace;
+}
 // EVAL, FCALL and their like.
 [[nodiscard]] inline bool runs_script(const CommandSpec& command) { return command.has(kNoMandatoryKeys); }
 // KEYS, FLUSHALL and their like: commands on the keys of all slots.

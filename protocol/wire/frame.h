@@ -17,7 +17,7 @@ namespace chainring::protocol {
 
 // Both ends of a link must have the same one. A change of the messages, or of the entries of the coordinators' log,
 // takes the next number; tests compare recorded bytes of both.
-inline constexpr uint32_t kWireVersion = 26;
+inline constexpr uint32_t kWireVersion = 27;
 
 // Pinned: a number on the wire never changes its meaning.
 enum class FrameType : uint16_t {
@@ -86,6 +86,10 @@ enum class FrameType : uint16_t {
   map_refused = 65,  // coordinator -> node: MapRefusal
   // protocol/wire/stop_messages.h.
   restart = 66,  // coordinator -> node, router, coordinator: RestartOrder
+  // protocol/wire/user_messages.h.
+  users = 67,        // coordinator or node -> any process: UserList
+  users_query = 68,  // router, coordinator -> coordinator: UsersQuery
+  users_valid = 69,  // the other way: UsersValid
 };
 
 // Header: payload length u32, type u16, zero u16; little-endian.

@@ -24,7 +24,8 @@ struct LockWait {
   uint8_t db = 0;
   RespVersion resp = RespVersion::resp2;
   Micros waited = 0;  // so far; it counts for the place in the line, and against the time-out
-  void fields(auto& a) { a(id, term, client, address, db, resp, waited); }
+  uint64_t users_revision = 0;  // see Judgement
+  void fields(auto& a) { a(id, term, client, address, db, resp, waited, users_revision); }
 };
 
 // With the status `done`, the client's reply follows. With any other one the sender asks again.

@@ -22,6 +22,7 @@
 #include "protocol/wire/load_messages.h"
 #include "protocol/wire/status_messages.h"
 #include "protocol/wire/stop_messages.h"
+#include "protocol/wire/user_messages.h"
 
 namespace chainring::protocol {
 
@@ -202,8 +203,10 @@ struct Shared {
   // The time of keys after which no deadline counts as passed; INT64_MAX: expiry is not held [import-holds-expiry].
   Millis expiry_stops_at = INT64_MAX;
   uint64_t token_generation = 0;  // the high bits of the fencing tokens [tokens-go-on]
+  bool has_users = false;  // UserList::is_in_use(); the list has then come before on the same link
   void fields(auto& a) {
     a(revision, scripts, settings, resets, pause_ms, pauses_all, readers, crashes, expiry_stops_at, token_generation);
+    a(has_users);
   }
 };
 
@@ -356,6 +359,7 @@ enum RequestFlag : uint16_t {
   kRequestMonitored = 1u << 12,
   // A write to locks: the address of its client stands between the header and the command, for LOCK INFO.
   kRequestAddressed = 1u << 13,
+  kRequestJudged = 1u << 14,  // the header has a Judgement; the flag is set once the cluster has users
   // With kRequestTransaction: none of its commands is a script, so the receiver need not look for missing ones.
   kRequestNoScripts = 1u << 15,
 };
@@ -386,7 +390,13 @@ struct Request {
   uint64_t answered_below = 0;  // all writes of the sender to this slot with lower numbers are answered
   uint64_t client = 0;          // a waiter, or a client that tracks keys
   uint32_t body_bytes = kRestOfFrame;
-  void fields(auto& a) { a(id, slot, db, flags, attempt, epoch, number, answered_below, client, body_bytes); }
+  Judgement judged = {};  // only with kRequestJudged; read it by judgement()
+
+  [[nodiscard]] Judgement judgement() const { return (flags & kRequestJudged) != 0 ? judged : Judgement(); }
+  void fields(auto& a) {
+    a(id, slot, db, flags, attempt, epoch, number, answered_below, client, body_bytes);
+    if ((flags & kRequestJudged) != 0) a(judged);
+  }
 };
 
 enum class ReplyStatus : uint8_t {
@@ -465,7 +475,8 @@ struct SlotsRequest {
   uint8_t db = 0;
   uint16_t flags = 0;
   std::vector<SlotRange> slots;
-  void fields(auto& a) { a(id, db, flags, slots); }
+  uint64_t users_revision = 0;  // see Judgement
+  void fields(auto& a) { a(id, db, flags, slots, users_revision); }
 };
 // The RESP reply for the slots in `answered` follows. The sender of the request asks again for the others.
 struct SlotsReply {

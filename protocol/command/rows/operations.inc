@@ -4,12 +4,29 @@ COMMAND(acl, "acl", "", -2, kContainer, Routing::session, .group = Group::server
 COMMAND(acl_cat, "acl|cat", "[category]", -2, kNoScript | kLoading | kStale, Routing::session, .group = Group::server,
   .since = "6.0.0", .complexity = "O(N) where N is the number of commands",
   .summary = "Lists the ACL categories, or the commands in one category.")
+COMMAND(acl_deluser, "acl|deluser", "username [username ...]", -3, kAdmin | kNoScript | kLoading | kStale | kSetsForAll,
+  Routing::session, .group = Group::server, .since = "6.0.0", .complexity = "O(N) where N is the number of users",
+  .summary = "Deletes users at all processes, and closes their connections.")
+COMMAND(acl_dryrun, "acl|dryrun", "username command [arg [arg ...]]", -4, kAdmin | kNoScript | kLoading | kStale,
+  Routing::session, .group = Group::server, .since = "7.0.0", .complexity = "O(1)",
+  .summary = "Says whether a user may send a request, without executing it.")
+COMMAND(acl_genpass, "acl|genpass", "[bits]", -2, kNoScript | kLoading | kStale, Routing::session,
+  .group = Group::server, .since = "6.0.0", .complexity = "O(1)", .summary = "Returns a random password.")
 COMMAND(acl_getuser, "acl|getuser", "username", 3, kAdmin | kNoScript | kLoading | kStale, Routing::session,
   .group = Group::server, .since = "6.0.0", .complexity = "O(1)", .summary = "Describes a user.")
 COMMAND(acl_help, "acl|help", "", 2, kLoading | kStale, Routing::session, .group = Group::server, .since = "6.0.0",
   .complexity = "O(1)", .summary = "Lists the subcommands.")
 COMMAND(acl_list, "acl|list", "", 2, kAdmin | kNoScript | kLoading | kStale, Routing::session, .group = Group::server,
   .since = "6.0.0", .complexity = "O(1)", .summary = "Lists the users with their permissions.")
+COMMAND(acl_log, "acl|log", "[count | RESET]", -2, kAdmin | kNoScript | kLoading | kStale | kAllRouters,
+  Routing::session, .group = Group::server, .since = "6.0.0", .complexity = "O(N) where N is the number of entries",
+  .summary = "Lists the latest refusals and failed logins.")
+COMMAND(acl_replace, "acl|replace", "[line [line ...]]", -2, kAdmin | kNoScript | kLoading | kStale | kSetsForAll,
+  Routing::session, .group = Group::server, .since = "0.2.0", .complexity = "O(N) where N is the number of users",
+  .summary = "Replaces all users by these lines of ACL LIST. Without a line for default, that user stays as it is.")
+COMMAND(acl_setuser, "acl|setuser", "username [rule [rule ...]]", -3,
+  kAdmin | kNoScript | kLoading | kStale | kSetsForAll, Routing::session, .group = Group::server, .since = "6.0.0",
+  .complexity = "O(N) where N is the number of users", .summary = "Creates or changes a user at all processes.")
 COMMAND(acl_users, "acl|users", "", 2, kAdmin | kNoScript | kLoading | kStale, Routing::session, .group = Group::server,
   .since = "6.0.0", .complexity = "O(1)", .summary = "Lists the users' names.")
 COMMAND(acl_whoami, "acl|whoami", "", 2, kNoScript | kLoading | kStale, Routing::session, .group = Group::server,
