@@ -64,11 +64,20 @@ class Push(list):
 
 class Client:
     """A blocking client, RESP2 by default. Errors of the server are returned as RedisError values by pipeline() and
-    raised by call()."""
+    raised by call(). With `tls`, an ssl.SSLContext, it connects by TLS. With `password` it logs in, as `user` if there
+    is one."""
 
-    def __init__(self, port, timeout=20.0, host="127.0.0.1"):
+    def __init__(self, port, timeout=20.0, host="127.0.0.1", *, tls=None, user=None, password=None):
         self.socket = socket.create_connection((host, port), timeout=timeout)
+        if tls is not None:
+            self.socket = tls.wrap_socket(self.socket, server_hostname=host)
         self.file = self.socket.makefile("rb")
+        if password is not None:
+            try:
+                self.call("AUTH", *([] if user is None else [user]), password)
+            except (RedisError, OSError):
+                self.close()
+                raise
 
     def close(self):
         self.file.close()
@@ -203,8 +212,16 @@ class Cluster:
         with open(secret, encoding="ascii") as file:
             return {**self.environment, "CHAINRING_PEER_SECRET": file.read().strip()}
 
-    def client(self, name=None, timeout=20.0):
-        return Client(self.endpoints()[name][1] if name else self.port, timeout)
+    def client(self, name=None, timeout=20.0, **login):
+        """`login` is what Client takes: tls, user and password."""
+        return Client(self.endpoints()[name][1] if name else self.port, timeout, **login)
+
+    def command(self, *words, stdin="", timeout=120):
+        """Runs `chainring WORDS` on this cluster's directory, as its operator would."""
+        first, rest = str(words[0]), [str(word) for word in words[1:]]
+        line = [first, "--dir", self.directory, *rest] if first == "ask" else [first, *rest, "--dir", self.directory]
+        return subprocess.run([self.program, *line], input=stdin, capture_output=True, text=True, timeout=timeout,
+                              check=False, env=self.environment)
 
     def status(self):
         import json
