@@ -188,6 +188,8 @@ METRIC(coordinator_reshard_copied, "chainring_coordinator_reshard_copied_bytes",
     .doc = "Bytes copied since the current resharding began. Leader only.")
 METRIC(coordinator_lease_grants, "chainring_coordinator_lease_grants_total", counter, kCoordinator,
     .doc = "Leases that this coordinator has granted or renewed.")
+METRIC(coordinator_users, "chainring_coordinator_users", gauge, kCoordinator,
+    .doc = "The number of users, including default.")
 METRIC(coordinator_locks, "chainring_coordinator_locks", gauge, kCoordinator,
     .doc = "Locks that are held.")
 METRIC(coordinator_lock_waiters, "chainring_coordinator_lock_waiters", gauge, kCoordinator,

@@ -190,6 +190,7 @@ struct StatusSummary {
   std::vector<HotSlot> hot_slots;
   ReshardReport reshard;
   Locks locks;
+  uint64_t users = 1;             // how many there are, with `default`; nothing else is told of them [page-is-public]
   std::vector<Setting> settings;  // that were set for all processes [shared-settings]
   Stop stop;
   std::optional<Loss> last_loss;  // the last time that slots restarted without their keys
@@ -223,8 +224,8 @@ BOOST_DESCRIBE_STRUCT(StatusSummary::Problem, (), (kind, what, next))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Suggestion, (), (kind, what, next, rules))
 BOOST_DESCRIBE_STRUCT(StatusSummary, (),
                       (cluster_id, generation, version, leader, term, copies, wire_version, coordinators, members,
-                       routers, slots, load, hot_slots, reshard, locks, settings, stop, last_loss, log_wait, went_back,
-                       pause_ms, expiry_held, quarantine, problems, suggestions))
+                       routers, slots, load, hot_slots, reshard, locks, users, settings, stop, last_loss, log_wait,
+                       went_back, pause_ms, expiry_held, quarantine, problems, suggestions))
 
 // The reply to RING STATUS.
 struct StatusReport : StatusSummary {
@@ -309,10 +310,14 @@ struct RecoveryReport {
   std::vector<Node> stated, silent;
   std::vector<Range> uncovered;
   int64_t uncovered_slots = 0;
+  // Both are set only if the cluster has had users [users-recovered].
+  std::optional<uint64_t> users;   // how many come back, with `default`
+  std::optional<bool> users_lost;  // true: no node has the newest list, so `default` will be off
 };
 BOOST_DESCRIBE_STRUCT(RecoveryReport::Node, (), (name, version, slots, from_disk))
 BOOST_DESCRIBE_STRUCT(RecoveryReport::Range, (), (first, last))
 BOOST_DESCRIBE_STRUCT(RecoveryReport, (),
-                      (cluster_id, generation, version, lease_ms, stated, silent, uncovered, uncovered_slots))
+                      (cluster_id, generation, version, lease_ms, stated, silent, uncovered, uncovered_slots, users,
+                       users_lost))
 
 }  // namespace chainring::coordinator

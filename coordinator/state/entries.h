@@ -68,6 +68,7 @@ enum class EntryType : uint8_t {
   log_lengths = 60,
   log_start = 61,
   serve_older = 62,
+  recover_with_users = 64,
 };
 
 // Settings that an operator changes by restarting the coordinators with other values; the leader proposes its own.
@@ -117,6 +118,15 @@ struct RecoverEntry {
     a(found);
     table.logged_fields(a);
   }
+};
+
+// Replaces RecoverEntry if the cluster has had users. They are in the same entry, so the next generation never exists
+// without them [users-recovered].
+struct RecoverWithUsersEntry {
+  static constexpr EntryType kType = EntryType::recover_with_users;
+  RecoverEntry recover;
+  std::vector<std::string> lines;  // as in protocol::UserList
+  void fields(auto& a) { a(recover, lines); }
 };
 
 // The next list of coordinators [cluster-identity]. It changes nothing when its version is not the next one, or when it

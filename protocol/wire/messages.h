@@ -161,9 +161,11 @@ struct Heartbeat {
   SecretMarks secrets = {};
   DiskReport disk = {};
   LogReport log = {};
+  Millis certificate_ends_ms = 0;  // Unix time; 0: the process has no certificate
   void fields(auto& a) {
     a(name, incarnation, host, port, failure_host, failure_zone, weight, sent_at, applied, leaving, room,
-      silent_members, load, shared_revision, wanted_scripts, functions, time_ms, secrets, disk, log);
+      silent_members, load, shared_revision, wanted_scripts, functions, time_ms, secrets, disk, log,
+      certificate_ends_ms);
   }
 };
 
@@ -203,7 +205,7 @@ struct Shared {
   // The time of keys after which no deadline counts as passed; INT64_MAX: expiry is not held [import-holds-expiry].
   Millis expiry_stops_at = INT64_MAX;
   uint64_t token_generation = 0;  // the high bits of the fencing tokens [tokens-go-on]
-  bool has_users = false;  // UserList::is_in_use(); the list has then come before on the same link
+  bool has_users = false;         // UserList::is_in_use(); the list has then come before on the same link
   void fields(auto& a) {
     a(revision, scripts, settings, resets, pause_ms, pauses_all, readers, crashes, expiry_stops_at, token_generation);
     a(has_users);
@@ -222,6 +224,20 @@ struct Grant {
   void fields(auto& a) { a(member, sent_at, lease_us, wall_ms, generation, wants_logs); }
 };
 
+// What is left of a UserList where its hashes must not be kept [users-recovered].
+struct UsersNote {
+  uint64_t revision = 0;
+  bool is_in_use = false;
+
+  [[nodiscard]] static UsersNote of(const UserList& list) { return {list.revision, list.is_in_use()}; }
+  // A cluster that has had users never ceases to have them.
+  [[nodiscard]] UsersNote merged_with(const UsersNote& other) const {
+    return {other.revision > revision ? other.revision : revision, is_in_use || other.is_in_use};
+  }
+  friend bool operator==(const UsersNote&, const UsersNote&) = default;
+  void fields(auto& a) { a(revision, is_in_use); }
+};
+
 // The newest table that a node has applied. Recovery founds the cluster's next generation from these statements
 // [next-generation].
 struct TableStatement {
@@ -231,10 +247,14 @@ struct TableStatement {
   Micros lease_us = 0;       // full length of the node's newest lease
   Micros lease_left_us = 0;  // 0: the node holds no lease
   TableMessage table;
-  uint64_t token_generation = 0;  // see Shared
-  bool is_from_disk = false;      // an earlier process has left the table in the node's directory [map-on-disk]
+  uint64_t token_generation = 0;         // see Shared
+  bool is_from_disk = false;             // an earlier process has left the table in the node's directory [map-on-disk]
+  std::vector<std::string> proofs = {};  // peer/statement_proof.h
+  UsersNote newest_users = {};           // the newest list that the node has known, by its memory or its map file
+  UserList users = {};  // the list that it still has. It comes last, because SLOWLOG shows how an argument begins.
   void fields(auto& a) {
     a(wire_version, name, incarnation, lease_us, lease_left_us, table, token_generation, is_from_disk);
+    a(proofs, newest_users, users);
   }
 };
 
@@ -265,12 +285,13 @@ struct Subscribe {
   bool tells_times = false;           // about once a second
   std::vector<NodeTimes> times = {};  // of nodes that were asked of late
   SecretMarks secrets = {};
-  uint16_t sentinel_port = 0;  // 0: it has none
-  bool serves = false;         // clients should be sent to it: it reaches a node, and it does not drain
-  Micros sent_at = 0;          // the Grant that answers it has the same value
+  uint16_t sentinel_port = 0;      // 0: it has none
+  bool serves = false;             // clients should be sent to it: it reaches a node, and it does not drain
+  Micros sent_at = 0;              // the Grant that answers it has the same value
+  Millis certificate_ends_ms = 0;  // as in Heartbeat
   void fields(auto& a) {
     a(name, incarnation, host, port, version, shared_revision, silent_members, tells_times, times, secrets);
-    a(sentinel_port, serves, sent_at);
+    a(sentinel_port, serves, sent_at, certificate_ends_ms);
   }
 };
 
@@ -528,8 +549,11 @@ struct Probe {
   Millis wall_ms = 0;    // its wall clock
   Millis time_ms = 0;    // the time of keys, as it carries it on [head-expires]; 0: not known
   SecretMarks secrets = {};
-  bool ending = false;  // it was asked to end
-  void fields(auto& a) { a(name, disk_id, founded, cluster_id, host, port, list, wall_ms, time_ms, secrets, ending); }
+  bool ending = false;             // it was asked to end
+  Millis certificate_ends_ms = 0;  // as in Heartbeat
+  void fields(auto& a) {
+    a(name, disk_id, founded, cluster_id, host, port, list, wall_ms, time_ms, secrets, ending, certificate_ends_ms);
+  }
 };
 
 }  // namespace chainring::protocol
