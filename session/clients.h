@@ -61,6 +61,9 @@ struct RoleFacts {
   using SettingPairs = std::span<const std::string_view>;
   std::function<void(const Settings&, SettingPairs)> on_config_set;
   std::function<void(std::function<void(SettingPairs)>)> take_config_setter;
+  // The last step of a client's CONFIG SET that can fail. It gets the new settings, and loads the files that they name.
+  // After an error nothing has changed. May be empty.
+  std::function<Status(const Settings&, SettingPairs)> load_files;
   // Takes the payload of a frame `status`: see Process::ask_status().
   std::function<void(std::string_view, Micros)> on_status = [](std::string_view, Micros) {};
   // Called before the role begins to stop because the leader has ordered a restart [restart-in-order].

@@ -31,6 +31,20 @@ METRIC(clients_closed, "chainring_clients_closed_total", counter, kRoles, .label
     .doc = "Clients disconnected because of a limit, by reason: idle, output, query, memory, login.")
 METRIC(failed_logins, "chainring_failed_logins_total", counter, kRoles,
     .doc = "Failed authentication attempts. A high rate suggests that someone is guessing passwords.")
+METRIC(tls_connections, "chainring_tls_connections", gauge, kRoles, .labels = "by",
+    .doc = "Open TLS connections, by what this process proved itself with: certificate, peer_key.")
+METRIC(tls_handshakes, "chainring_tls_handshakes_total", counter, kRoles,
+    .doc = "TLS handshakes that succeeded.")
+METRIC(tls_handshakes_failed, "chainring_tls_handshakes_failed_total", counter, kRoles, .labels = "reason",
+    .doc = "TLS handshakes that failed, by reason: certificate (one end refused the other's, or had none), peer_key "
+           "(the secrets differ), timeout, closed (the other end gave up), protocol.")
+METRIC(tls_handshakes_waiting, "chainring_tls_handshakes_waiting", gauge, kRoles,
+    .doc = "Connections that wait for their TLS handshake to begin.")
+METRIC(tls_certificate_left, "chainring_tls_certificate_left_seconds", gauge, kRoles, .labels = "setting",
+    .doc = "Time until the certificates in use expire, or 0 if they have expired, by setting: tls-cert-file (the first "
+           "of the chain to expire), tls-ca-cert-file (the last authority to expire).")
+METRIC(plain_peer_links, "chainring_plain_peer_links", gauge, kRoles,
+    .doc = "Links with other processes of the cluster that use TCP without TLS. It is 0 once all have tls-cluster yes.")
 METRIC(client_input, "chainring_client_input_bytes_total", counter, kRoles,
     .doc = "Bytes of requests received from clients.")
 METRIC(client_output, "chainring_client_output_bytes_total", counter, kRoles,

@@ -5,7 +5,8 @@ SETTING(name, "name", text, .roles = kRoles,
 SETTING(bind, "bind", text, .initial = "127.0.0.1",
     .doc = "The address to listen on, also for HTTP. A non-loopback address requires requirepass and peer-secret.")
 SETTING(port, "port", integer, .initial = "0", .greatest = 65535,
-    .doc = "The port for clients and peers. With 0, the system chooses one.")
+    .doc = "The port for clients and peers. With 0, it is tls-port if that is set, and otherwise the system "
+           "chooses one.")
 SETTING(http_port, "http-port", derived_port, .roles = kRoles, .initial = "auto", .greatest = 65535,
     .doc = "The HTTP port for the dashboard, /metrics and /healthz. auto is port + 1000, and none disables HTTP.")
 SETTING(workers, "workers", count_or_auto, .roles = kDataPath, .initial = "1", .least = 1, .greatest = kWorkersMax,
@@ -47,6 +48,36 @@ SETTING(acl_pubsub_default, "acl-pubsub-default", choice, .roles = kRoles, .init
     .doc = "Whether a new user may use no channels or all channels.")
 SETTING(acllog_max_len, "acllog-max-len", integer, .roles = kRoles, .initial = "128", .greatest = 100000, .live = true,
     .shared = true, .doc = "The number of refusals that ACL LOG keeps at each process.")
+SETTING(tls_port, "tls-port", integer, .initial = "0", .greatest = 65535,
+    .doc = "A further port that accepts only TLS; 0 disables it. It is optional, because port accepts TLS, too. If it "
+           "equals port, or port is 0, no port of this process accepts plain TCP.")
+SETTING(tls_cert_file, "tls-cert-file", text, .live = true,
+    .doc = "The PEM file with the certificate for clients and HTTP, followed by any intermediate certificates. It is "
+           "reloaded when it changes. Empty means that clients cannot use TLS.")
+SETTING(tls_key_file, "tls-key-file", text, .live = true,
+    .doc = "The PEM file with the private key of tls-cert-file.")
+SETTING(tls_key_file_pass, "tls-key-file-pass", secret, .live = true,
+    .doc = "The passphrase of tls-key-file, if that file is encrypted.")
+SETTING(tls_ca_cert_file, "tls-ca-cert-file", text, .live = true,
+    .doc = "The PEM file with the certificate authorities that sign clients' certificates.")
+SETTING(tls_ca_cert_dir, "tls-ca-cert-dir", text, .live = true,
+    .doc = "A directory with such certificate authorities, as openssl rehash prepares it.")
+SETTING(tls_auth_clients, "tls-auth-clients", choice, .initial = "yes", .choices = "yes|no|optional", .live = true,
+    .doc = "Whether clients need a certificate once tls-cert-file is set. With yes, clients of other machines must "
+           "therefore use TLS. With optional, a certificate is checked if the client has one. HTTP needs none.")
+SETTING(tls_cluster, "tls-cluster", boolean, .initial = "no", .live = true,
+    .doc = "Whether this process encrypts the TCP links that it opens to other processes of the cluster. The key is "
+           "derived from peer-secret, so no certificate is needed. Every process accepts both kinds of link.")
+SETTING(tls_protocols, "tls-protocols", text, .live = true,
+    .doc = "The TLS versions for clients, separated by spaces. Empty means `TLSv1.2 TLSv1.3`.")
+SETTING(tls_ciphers, "tls-ciphers", text, .live = true,
+    .doc = "The ciphers for clients of TLS 1.2, in OpenSSL's format. Empty means OpenSSL's default.")
+SETTING(tls_ciphersuites, "tls-ciphersuites", text, .live = true,
+    .doc = "The cipher suites for clients of TLS 1.3, in OpenSSL's format. Empty means OpenSSL's default.")
+SETTING(tls_prefer_server_ciphers, "tls-prefer-server-ciphers", boolean, .initial = "no", .live = true,
+    .doc = "Whether the server's order of ciphers counts instead of the client's.")
+SETTING(tls_session_caching, "tls-session-caching", boolean, .initial = "yes", .live = true,
+    .doc = "Accepted for compatibility with Redis. TLS sessions are never resumed.")
 SETTING(failure_host, "failure-host", text, .roles = kNode,
     .doc = "The name of the machine of this node. Copies of a slot go to different machines. Empty means the "
            "announced host.")
@@ -283,5 +314,7 @@ IGNORED(replica_lazy_flush, "replica-lazy-flush", boolean, .initial = "no")
 IGNORED(replica_priority, "replica-priority", integer, .initial = "100", .greatest = INT32_MAX)
 IGNORED(replica_serve_stale_data, "replica-serve-stale-data", boolean, .initial = "yes")
 IGNORED(stop_writes_on_bgsave_error, "stop-writes-on-bgsave-error", boolean, .initial = "yes")
+IGNORED(tls_session_cache_size, "tls-session-cache-size", integer, .initial = "20480", .greatest = INT32_MAX)
+IGNORED(tls_session_cache_timeout, "tls-session-cache-timeout", integer, .initial = "300", .greatest = INT32_MAX)
 IGNORED(tracking_table_max_keys, "tracking-table-max-keys", integer, .initial = "1000000")
 #undef IGNORED

@@ -293,6 +293,9 @@ Status Settings::set(Setting id, std::string_view value) {
   }
   values_[static_cast<size_t>(id)] = std::move(canonical);
   numbers_[static_cast<size_t>(id)] = number.value_or(0);
+  if ((id == S::port || id == S::tls_port) && text(S::port) == "0") {
+    numbers_[static_cast<size_t>(S::port)] = numbers_[static_cast<size_t>(S::tls_port)];
+  }
   if (id == S::maxmemory || id == S::memory_share || id == S::workers) update_budget();
   return {};
 }
@@ -346,6 +349,12 @@ std::optional<uint16_t> Settings::http_port() const {
   if (given != kAutomatic) return static_cast<uint16_t>(number(S::http_port));
   const int64_t port = number(S::port);
   return port == 0 ? uint16_t{0} : static_cast<uint16_t>(port + kHttpPortOffset);
+}
+
+bool Settings::is_tls_only() const { return number(S::tls_port) != 0 && number(S::tls_port) == number(S::port); }
+
+bool Settings::demands_client_certificates() const {
+  return !text(S::tls_cert_file).empty() && text(S::tls_auth_clients) == "yes";
 }
 
 std::string_view Settings::announced_host() const {

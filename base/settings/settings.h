@@ -124,6 +124,11 @@ class Settings {
   // The port for HTTP; 0: the system chooses one; nullopt: HTTP is off.
   [[nodiscard]] std::optional<uint16_t> http_port() const;
 
+  // Whether no port accepts plain TCP [one-port]. Beside a tls-port, number(Setting::port) is that port if port is 0.
+  [[nodiscard]] bool is_tls_only() const;
+  // Whether clients need a certificate, so that those of other machines cannot come without TLS [one-port].
+  [[nodiscard]] bool demands_client_certificates() const;
+
   [[nodiscard]] const OutputLimit& output_limit(ClientClass which) const {
     return output_limits_[static_cast<size_t>(which)];
   }

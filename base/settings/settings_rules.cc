@@ -86,6 +86,24 @@ void check_sentinel(const Settings& settings, Violations& violations) {
                      "sentinel-port: ", port, " must differ from port and http-port");
 }
 
+void check_tls(const Settings& settings, Violations& violations) {
+  const auto is_set = [&settings](Setting id) { return !settings.text(id).empty(); };
+  violations.require(is_set(S::tls_key_file) || !is_set(S::tls_cert_file), "tls-cert-file: requires tls-key-file");
+  violations.require(is_set(S::tls_cert_file) || !is_set(S::tls_key_file), "tls-key-file: requires tls-cert-file");
+  violations.require(!is_set(S::tls_cert_file) || settings.text(S::tls_auth_clients) == "no" ||
+                         is_set(S::tls_ca_cert_file) || is_set(S::tls_ca_cert_dir),
+                     "tls-auth-clients: ", settings.text(S::tls_auth_clients),
+                     " requires tls-ca-cert-file or tls-ca-cert-dir; set it to no if clients have no certificates");
+  const int64_t port = settings.number(S::tls_port);
+  if (port == 0) return;
+  const bool has_clients = settings.role() != kCoordinatorRole;
+  violations.require(is_set(S::tls_cert_file) || !has_clients, "tls-port: requires tls-cert-file and tls-key-file");
+  violations.require(port != settings.number(S::sentinel_port) && port != settings.http_port().value_or(0),
+                     "tls-port: ", port, " must differ from sentinel-port and http-port");
+  violations.require(!settings.is_tls_only() || settings.flag(S::tls_cluster),
+                     "tls-cluster: must be yes, because with this port and tls-port no port accepts plain TCP");
+}
+
 // These rules hold for every role, because the requests of every process wait while a node or a leader is replaced.
 void check_times(const Settings& settings, Violations& violations) {
   const int64_t lease = settings.number(S::lease_ms);
@@ -127,6 +145,7 @@ Status Settings::validate() const {
   check_exposure(*this, violations);
   if (role_ != kUpCommand) check_identity(*this, violations);
   if (role_ == kRouterRole || role_ == kUpCommand) check_sentinel(*this, violations);
+  check_tls(*this, violations);
   check_times(*this, violations);
   check_log(*this, violations);
   if (role_ == kCoordinatorRole || role_ == kUpCommand) check_coordination(*this, violations);

@@ -113,6 +113,10 @@ void config_set(CommandContext& call) {
         "ERR CONFIG SET failed - give the present peer-secret, too: CONFIG SET peer-secret NEW peer-secret-previous "
         "PRESENT");
   }
+  if (const auto& load = call.clients.facts().load_files) {
+    const Status loaded = load(changed, call.args.subspan(2));
+    if (!loaded.ok()) return call.reply.error(concat("ERR CONFIG SET failed - ", loaded.message()));
+  }
   settings = std::move(changed);
   call.clients.overrides().note_own(call.args.subspan(2), settings);
   call.clients.settings_changed();
