@@ -151,7 +151,8 @@ struct CommandSpec {
   KeySearch search = {};                      // finds more keys, after those at fixed positions
   DataType type = DataType::any;
 
-  // The remaining fields are documentation. Only COMMAND, ACL CAT, the HELP subcommands and docs/commands.md use them.
+  // The remaining fields are documentation. Only COMMAND, the HELP subcommands and docs/commands.md use them, except
+  // that the rights of users depend on `categories` and `key_use`.
   Group group;
   std::string_view since;  // the version of Redis, or of Chainring for our own commands
   std::string_view complexity;

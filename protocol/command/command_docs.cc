@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "protocol/command/categories.h"
 #include "protocol/command/key_specs.h"
 #include "protocol/command/syntax.h"
 #include "protocol/command/words.h"
@@ -39,40 +40,12 @@ constexpr std::pair<uint32_t, std::string_view> kFlagNames[] = {{kWrite, "write"
                                                                 {kSkipMonitor, "skip_monitor"},
                                                                 {kNoMandatoryKeys, "no_mandatory_keys"}};
 
-// ACL categories in Redis' order.
-constexpr std::string_view kCategories[] = {
-    "keyspace", "read",   "write",       "set",       "sortedset",  "list",        "hash",
-    "string",   "bitmap", "hyperloglog", "geo",       "stream",     "pubsub",      "admin",
-    "fast",     "slow",   "blocking",    "dangerous", "connection", "transaction", "scripting"};
-
-// The rows of a container's subcommands. The table is sorted, so they follow the container: "name|...".
-std::span<const CommandSpec> subcommands(const CommandSpec& container) {
-  const std::span<const CommandSpec> table = command_table();
-  const std::string prefix = concat(container.name, "|");
-  const auto of_container = [&](const CommandSpec& row) { return row.name.starts_with(prefix); };
-  const auto first = std::find_if(table.begin(), table.end(), of_container);
-  const auto last = std::find_if_not(first, table.end(), of_container);
-  return table.subspan(static_cast<size_t>(first - table.begin()), static_cast<size_t>(last - first));
-}
-
 std::vector<const CommandSpec*> top_level_commands() {
   std::vector<const CommandSpec*> commands;
   for (const CommandSpec& row : command_table()) {
     if (!row.has(kSubcommand)) commands.push_back(&row);
   }
   return commands;
-}
-
-bool has_category(const CommandSpec& command, std::string_view category) {
-  if (category == "write") return command.has(kWrite);
-  if (category == "read") return command.has(kReadonly) && !runs_script(command);
-  if (category == "fast") return command.has(kFast);
-  if (category == "slow") return !command.has(kFast);
-  if (category == "blocking") return command.has(kBlocking);
-  if (category == "pubsub") return command.has(kPubSub);
-  if ((category == "admin" || category == "dangerous") && command.has(kAdmin)) return true;
-  const std::vector<std::string_view> named = split_words(command.categories, ' ');
-  return std::find(named.begin(), named.end(), category) != named.end();
 }
 
 // ---- COMMAND INFO ------------------------------------------------------------------------------------------
@@ -92,7 +65,7 @@ void write_flags(const CommandSpec& command, ReplyWriter& reply) {
 
 void write_categories(const CommandSpec& command, ReplyWriter& reply) {
   std::vector<std::string_view> names;
-  for (const std::string_view category : kCategories) {
+  for (const std::string_view category : categories()) {
     if (has_category(command, category)) names.push_back(category);
   }
   reply.set(names.size());
@@ -379,12 +352,12 @@ std::span<const std::string_view> known_help(CommandId container) {
 void answer_categories(Args args, ReplyWriter& reply) {
   if (args.size() > 1) return reply.error(errors::kSyntax);
   if (args.empty()) {
-    reply.array(std::size(kCategories));
-    for (const std::string_view category : kCategories) reply.bulk(category);
+    reply.array(categories().size());
+    for (const std::string_view category : categories()) reply.bulk(category);
     return;
   }
   const std::string category = to_lower(args[0]);
-  if (std::find(std::begin(kCategories), std::end(kCategories), category) == std::end(kCategories)) {
+  if (std::ranges::count(categories(), category) == 0) {
     return reply.error(concat("ERR Unknown category '", args[0], "'"));
   }
   std::vector<const CommandSpec*> commands;

@@ -1,6 +1,6 @@
 #include "protocol/command/differences.h"
 
-#include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "base/text.h"
@@ -38,6 +38,20 @@ std::span<const Difference> absent_commands() {
   return all;
 }
 
+const Difference* find_absent(std::string_view name) {
+  static const std::vector<std::pair<std::string_view, const Difference*>> names = [] {
+    std::vector<std::pair<std::string_view, const Difference*>> all;
+    for (const Difference& group : absent_commands()) {
+      for (const std::string_view listed : split_words(group.command, ' ')) all.emplace_back(listed, &group);
+    }
+    return all;
+  }();
+  for (const auto& [listed, group] : names) {
+    if (listed.ends_with('*') ? name.starts_with(listed.substr(0, listed.size() - 1)) : name == listed) return group;
+  }
+  return nullptr;
+}
+
 // The beginning is Redis' own, by which programs know that a command is missing.
 std::string unknown_command(std::span<const std::string_view> args) {
   const CommandSpec* const container = find_command(args);
@@ -51,14 +65,8 @@ std::string explain_absent(std::string error, std::span<const std::string_view> 
   const CommandSpec* const container = find_command(args);
   std::string name = to_lower(args[container == nullptr ? 0 : 1].substr(0, kNameBytesMax));
   if (container != nullptr) name = concat(container->name, '|', name);
-  const auto matches = [&name](std::string_view listed) {
-    return listed.ends_with('*') ? name.starts_with(listed.substr(0, listed.size() - 1)) : name == listed;
-  };
-  for (const Difference& group : absent_commands()) {
-    if (std::ranges::none_of(split_words(group.command, ' '), matches)) continue;
-    return concat(error, error.ends_with(' ') ? "(" : " (", group.text, ')');
-  }
-  return error;
+  const Difference* const absent = find_absent(name);
+  return absent == nullptr ? std::move(error) : concat(error, error.ends_with(' ') ? "(" : " (", absent->text, ')');
 }
 
 }  // namespace chainring::protocol

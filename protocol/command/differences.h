@@ -20,6 +20,8 @@ struct Difference {
 // Commands of Redis that are not here, and what there is instead. "json.*" stands for all names that begin with
 // "json.".
 [[nodiscard]] std::span<const Difference> absent_commands();
+// The entry of absent_commands() for a name in lower case, such as "acl|load"; nullptr if there is none.
+[[nodiscard]] const Difference* find_absent(std::string_view name);
 // The error for a request of which find_command() knows nothing, or only the container. To a command of Redis it says
 // what there is instead.
 [[nodiscard]] std::string unknown_command(std::span<const std::string_view> args);

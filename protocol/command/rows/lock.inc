@@ -11,7 +11,7 @@ COMMAND(lock_acquire, "lock|acquire",
 COMMAND(lock_break, "lock|break", "key", 3, kWrite | kNoScript | kLockCommand, Routing::coordinator, .first_key = 2,
   .last_key = 2, .step = 1, .group = Group::lock, .since = "0.2.0", .complexity = "O(1)",
   .summary = "Releases a lock by force, whoever holds it, and logs this. Returns 1, or 0 if the lock was free.",
-  .categories = "dangerous", .key_use = "RW delete")
+  .categories = "admin dangerous", .key_use = "RW delete")
 COMMAND(lock_flush, "lock|flush", "", 2, kWrite | kNoScript | kOnLocks | kLockCommand, Routing::coordinator,
   .group = Group::lock, .since = "0.1.0", .complexity = "O(1)",
   .summary = "Deletes all locks of all databases, whoever holds them, and returns their number. Meant for test suites. "
