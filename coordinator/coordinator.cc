@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "session/client/limits.h"
 #include "session/settings/setting_overrides.h"
+#include "session/users/judge.h"
 
 namespace chainring::coordinator {
 namespace {
@@ -54,6 +55,7 @@ void Coordinator::turn(Now now, std::span<const NetEvent> events) {
   if (group_.leading()) run_as_leader();
   group_.flush();
   group_.sync_roster();
+  user_feed_.follow();
   if (std::exchange(followed_shared_revision_, state_.shared_revision()) != state_.shared_revision()) {
     const protocol::Shared shared = shared_.shared();
     clients_.follow(shared);
@@ -90,6 +92,7 @@ void Coordinator::run_as_leader() {
   reporter_.tick(locks_.time());
   ring_requests_.tick();
   shared_.end_lapsed_hold();
+  shared_.change_users();
   shared_.tick();
   shared_.replicate_crashes(quarantine_);
   const DigestMark& mark = state_.digest_mark();
@@ -186,7 +189,7 @@ void Coordinator::on_event(const NetEvent& event) {
   if (group_.links().owns(event.conn)) {
     return group_.links().on_event(
         event, env_.now.mono, group_.self(), group_.probe(), [this](const auto& answer) { group_.on_probe(answer); },
-        clients_.facts().on_status);
+        [this](const protocol::Frame& frame) { on_leader_frame(frame); });
   }
   if (Peer* peer = peers_.find(event.conn)) return on_peer_event(event, *peer);
   if (peers_.relays().owns(event.conn)) return peers_.relays().on_event(event, env_.now.mono);
@@ -194,6 +197,11 @@ void Coordinator::on_event(const NetEvent& event) {
       peers_.on_handshake(event.conn, clients_.peer_args())) {
     on_peer_event({NetEvent::Kind::input, event.conn}, *peers_.find(event.conn));
   }
+}
+
+void Coordinator::on_leader_frame(const protocol::Frame& frame) {
+  if (frame.type == FrameType::status) return clients_.facts().on_status(frame.payload, env_.now.mono);
+  if (frame.type == FrameType::users || frame.type == FrameType::users_valid) user_feed_.on_leader_frame(frame);
 }
 
 void Coordinator::drop_peer(ConnId conn) {
@@ -216,6 +224,7 @@ void Coordinator::on_peer_event(const NetEvent& event, Peer& peer) {
 
 void Coordinator::on_peer_frame(ConnId conn, Peer& peer, const protocol::Frame& frame) {
   if (frame.type == FrameType::status_wanted) return on_status_wanted(conn, frame.payload);
+  if (frame.type == FrameType::users_query) return user_feed_.on_query(conn, peer, frame.payload);
   // A follower keeps the report, too: it may be the next leader.
   if (frame.type == FrameType::crashed) return static_cast<void>(quarantine_.add(frame.payload));
   if (frame.type == FrameType::exited) return on_exit_notice(peer, frame.payload);
@@ -269,8 +278,10 @@ void Coordinator::on_request(ConnId conn, Peer& peer, std::string_view payload) 
   // It was sent to an earlier leader, which may have answered another copy without leaving an entry [run-once]. Its
   // sender learns this term from the answer, and sends what it still waits for again.
   const bool other_term = header.number != 0 && header.epoch != group_.term();
-  if (apart && other_term) peer.ring_bounced = std::max(peer.ring_bounced, std::optional(header.attempt));
-  if (other_term || (apart && header.attempt <= peer.ring_bounced)) {
+  const protocol::Judgement judged = header.judgement();
+  const bool is_outdated = has_missed_revocation(conn, judged.revision) || other_term;
+  if (apart && is_outdated) peer.ring_bounced = std::max(peer.ring_bounced, std::optional(header.attempt));
+  if (is_outdated || (apart && header.attempt <= peer.ring_bounced)) {
     return replies_.answer(origin, ReplyStatus::bounced, {});
   }
   const auto of_peer = [&](LockRequest request) {
@@ -279,6 +290,8 @@ void Coordinator::on_request(ConnId conn, Peer& peer, std::string_view payload) 
     request.tag = {sender, header.number, header.answered_below, protocol::sent_of(header.flags)};
     request.of_router = peer.who.role == PeerRole::router;
     request.client = header.client;
+    request.user = clients_.users().users()->for_scripts(judged.user);
+    request.users_revision = judged.revision;
     request.address = address.substr(0, kAddressBytesMax);
     request.db = header.db;
     request.resp = protocol::resp_of(header.flags);
@@ -292,6 +305,13 @@ void Coordinator::on_request(ConnId conn, Peer& peer, std::string_view payload) 
   if (const protocol::CommandSpec* const spec = parse(origin, command, header.db)) {
     run(of_peer(LockRequest(origin, *spec, parser_.args())));
   }
+}
+
+// The sender then gets the list before its request comes back [requests-state-revision].
+bool Coordinator::has_missed_revocation(ConnId conn, uint64_t users_revision) {
+  if (!clients_.users().is_outdated(users_revision)) return false;
+  user_feed_.send(conn);
+  return true;
 }
 
 const protocol::CommandSpec* Coordinator::parse(const Origin& origin, std::string_view bytes, uint8_t db) {
@@ -325,7 +345,8 @@ void Coordinator::on_lock_wait(ConnId conn, Peer& peer, std::string_view payload
   }
   const Origin origin{.link = conn, .request = wait.id, .ticket = {}, .waits = true};
   if (!group_.ready()) return replies_.answer(origin, ReplyStatus::not_leader, {});
-  if (wait.term != group_.term()) return replies_.answer(origin, ReplyStatus::bounced, {});
+  if (has_missed_revocation(conn, wait.users_revision) || wait.term != group_.term())
+    return replies_.answer(origin, ReplyStatus::bounced, {});
   const session::RawRequest raw{command};
   if (refuse_quarantined(origin, raw)) return;
   const Activity activity(raw);
@@ -335,6 +356,7 @@ void Coordinator::on_lock_wait(ConnId conn, Peer& peer, std::string_view payload
     return replies_.error(origin, "ERR a peer asked to wait in a command other than LOCK ACQUIRE");
   LockRequest request(origin, *spec, parser_.args());
   request.client = wait.client;
+  request.users_revision = wait.users_revision;
   request.address = wait.address.substr(0, kAddressBytesMax);
   request.db = wait.db;
   request.resp = wait.resp == protocol::RespVersion::resp3 ? wait.resp : protocol::RespVersion::resp2;
@@ -355,6 +377,14 @@ bool Coordinator::refuse_quarantined(const Origin& origin, const session::RawReq
   return true;
 }
 
+// For a request of a client that is connected here.
+void Coordinator::add_client(LockRequest& request) const {
+  const session::Ticket ticket = request.origin.ticket;
+  request.address = clients_.address_of(ticket.client);
+  request.user = clients_.judge().user_of_scripts(ticket);
+  request.users_revision = clients_.users().list().revision;
+}
+
 void Coordinator::request(const session::ClientRequest& from) {
   Origin origin{kNoConn, 0, from.ticket};
   const CommandId id = from.command->id;
@@ -364,15 +394,15 @@ void Coordinator::request(const session::ClientRequest& from) {
   if (refuse_quarantined(origin, raw)) return;
   const Activity activity(raw);
   origin.waits = from.blocks && id == CommandId::lock_acquire;
-  // A walk takes several turns, and must not see what its client sends after it [client-order].
-  origin.holds_client = LockCommand{from.command, from.args}.walks();
+  // These take several turns, and must not see what their client sends after them [client-order].
+  origin.holds_client = LockCommand{from.command, from.args}.walks() || protocol::changes_users(*from.command);
   if (origin.holds_client) clients_.hold(from.ticket.client, session::HoldReason::execution);
   LockRequest request(origin, *from.command, from.args);
   if (origin.waits) {
     request.waiter = {0, from.ticket.client};
     request.waits_since = env_.now.mono;
   }
-  request.address = clients_.address_of(from.ticket.client);
+  add_client(request);
   request.db = from.db;
   request.resp = from.resp;
   run(std::move(request));
@@ -400,7 +430,7 @@ void Coordinator::transaction(const session::ClientTransaction& transaction) {
   if (refuse_quarantined(origin, raw)) return;
   const Activity activity(raw);
   LockRequest request(origin, transaction.payload);
-  request.address = clients_.address_of(transaction.ticket.client);
+  add_client(request);
   request.db = transaction.db;
   request.resp = transaction.resp;
   locks_.submit(std::move(request));

@@ -43,6 +43,7 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   void on_event(const NetEvent& event);
   void on_peer_event(const NetEvent& event, Peer& peer);
   void on_peer_frame(ConnId conn, Peer& peer, const protocol::Frame& frame);
+  void on_leader_frame(const protocol::Frame& frame);
   void on_status_wanted(ConnId conn, std::string_view payload);
   void on_exit_notice(const Peer& peer, std::string_view payload);
   void drop_peer(ConnId conn);
@@ -50,6 +51,8 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   void on_lock_wait(ConnId conn, Peer& peer, std::string_view payload);
   // The command in a peer's frame. If it is none, the peer is answered and the result is nullptr.
   [[nodiscard]] const protocol::CommandSpec* parse(const Origin& origin, std::string_view bytes, uint8_t db);
+  [[nodiscard]] bool has_missed_revocation(ConnId conn, uint64_t users_revision);
+  void add_client(LockRequest& request) const;
   void run(LockRequest request);
   void follow_rules();
   [[nodiscard]] bool refuse_quarantined(const Origin& origin, const session::RawRequest& request,
@@ -95,8 +98,9 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   Replies replies_{env_, state_, group_, peers_, clients_};
   LockService locks_{state_.locks(), state_.answers(), replies_, env_.random};
   Reporter reporter_{env_, state_, group_, peers_, leader_, locks_};
-  SharedRequests shared_{env_, state_, group_, peers_, replies_, leader_.leases(), locks_};
-  Grants grants_{env_, state_, group_, peers_, leader_, shared_, locks_};
+  UserFeed user_feed_{env_, state_, group_, peers_, leader_.leases(), clients_};
+  SharedRequests shared_{env_, state_, group_, peers_, replies_, leader_.leases(), locks_, user_feed_};
+  Grants grants_{env_, state_, group_, peers_, leader_, shared_, locks_, user_feed_};
   RingRequests ring_requests_{env_, state_, group_, peers_, leader_, reporter_, replies_};
   ClusterFounder founder_{env_, state_.ring(), group_, ring_requests_, replies_};
   GroupChangeService group_changes_{env_, group_, replies_};

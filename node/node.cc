@@ -146,6 +146,7 @@ void Node::check_drain() {
 // does not talk to the coordinators again, who treat it like a node that has died.
 void Node::begin_final_save() {
   coordinator_.give_up_lease();
+  sessions_.users().stop_relying();
   transactions_.abort_all();
   store_.executions.abort_all();
   store_.chains().membership().stop_for_good();
@@ -191,6 +192,7 @@ void Node::on_event(const NetEvent& event) {
 
 void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId via, const protocol::Frame& frame) {
   if (frame.type == protocol::FrameType::cut) return on_cut(frame.payload);
+  if (frame.type == protocol::FrameType::users) return apply_users(frame.payload);
   if (ChannelBroker::handles(frame.type)) return channels_.on_frame(peer.incarnation, via, frame);
   if (TransactionManager::handles(frame.type)) {
     if (from != kNoMember) transactions_.on_frame(via, frame.type, frame.payload);
@@ -233,7 +235,10 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
   coordinator_.heard();
   switch (frame.type) {
     case protocol::FrameType::grant:
-      return coordinator_.on_grant(frame.payload);
+      coordinator_.on_grant(frame.payload);
+      return sessions_.users().rely_until(view_.now.mono + view_.lease.left(view_.now.mono));
+    case protocol::FrameType::users:
+      return apply_users(frame.payload);
     case protocol::FrameType::table:
       if (const auto message = ring::decode_table(frame.payload, view_.table.message())) apply_table(*message);
       break;
@@ -241,6 +246,7 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
       if (const auto said = decode<protocol::Shared>(frame.payload)) {
         coordinator_.on_shared(*said);
         sessions_.follow(*said);
+        sessions_.users().note_leader();
         requests_.note_change();
       }
       break;
@@ -273,6 +279,14 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
     default:
       break;  // frames of newer coordinators are ignored
   }
+}
+
+void Node::apply_users(std::string_view payload) {
+  auto list = decode<protocol::UserList>(payload);
+  const uint64_t revoked_at = sessions_.users().list().revoked_at;
+  if (!list || !sessions_.follow(*std::move(list))) return;
+  direct_clients_.leader_requests().follow_users();
+  if (sessions_.users().list().revoked_at != revoked_at) accepted_links_.tell_users(sessions_.users().users());
 }
 
 void Node::apply_table(const protocol::TableMessage& message) {

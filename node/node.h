@@ -66,6 +66,7 @@ class Node final : public Process, private PeerFrameHandler {
 
   // ---- coordinators
   void on_coordinator_frame(const protocol::Frame& frame);
+  void apply_users(std::string_view payload);
   void apply_table(const protocol::TableMessage& message);
   [[nodiscard]] std::string why_gone() const;
 

@@ -147,6 +147,8 @@ void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
     case protocol::FrameType::listeners_known:
     case protocol::FrameType::published:
       return channels_.on_frame(lane, frame, now_.mono);
+    case protocol::FrameType::users:
+      return apply_users(frame.payload);
     case protocol::FrameType::memory_state: {
       protocol::MemoryState state;
       if (std::string_view rest; protocol::split_payload(frame.payload, state, rest)) lane.memory() = state;
@@ -278,6 +280,9 @@ void Router::on_leader_frame(const protocol::Frame& frame) {
     if (!grant) return;
     links_.on_grant(grant->lease_us, now_.mono);
     sentinel_.on_grant(grant->sent_at);
+  } else if (frame.type == protocol::FrameType::users_valid) {
+    if (const auto valid = decode<protocol::UsersValid>(frame.payload))
+      clients_.users().rely_until(valid->sent_at + valid->valid_us);
   } else if (frame.type == protocol::FrameType::exited) {
     if (const auto notice = decode<protocol::ExitNotice>(frame.payload)) links_.on_exit(notice->incarnation, now_.mono);
   } else if (frame.type == protocol::FrameType::shared) {
@@ -287,7 +292,20 @@ void Router::on_leader_frame(const protocol::Frame& frame) {
     eval_texts_.set_flushes(shared->scripts.flushes);
     quarantine_.follow(shared->crashes);
     clients_.follow(*shared);
+    clients_.users().note_leader();
+    sentinel_port_.clients().users().note_leader();
   }
+}
+
+// The list comes from the leader, or from a node that knows of a revocation [requests-state-revision].
+void Router::apply_users(std::string_view payload) {
+  auto list = decode<protocol::UserList>(payload);
+  if (!list || !clients_.follow(*std::move(list))) return;
+  const session::KnownUsers& users = clients_.users();
+  sentinel_port_.clients().follow(users.users());
+  dispatcher_.follow_users(clients_.judge(), now_.mono);
+  leader_.confirm_users(users.is_in_use() ? users.list().revision : 0, now_.mono);
+  links_opened_ = true;  // so that operations ask again for the slots that were refused
 }
 
 void Router::apply_table(std::string_view payload) {

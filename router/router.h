@@ -60,6 +60,7 @@ class Router final : public Process, private Links::Handler {
   void note_answer(Lane& lane, const Outstanding& request);
   void on_item_lost(InFlight& item, const Lane& lane);
   void apply_table(std::string_view payload);
+  void apply_users(std::string_view payload);
   void on_name_taken(std::string_view payload);
   void retry_operations();
 

@@ -9,6 +9,9 @@
 #include "session/commands/commands.h"
 #include "session/commands/debug_commands.h"
 #include "session/commands/transactions.h"
+#include "session/users/judge.h"
+#include "session/users/revocations.h"
+#include "session/users/user_changes.h"
 #include "session/version.h"
 
 namespace chainring::session {
@@ -76,6 +79,17 @@ std::string refusal(const Environment& env, const Client& client, const CommandS
   return {};
 }
 
+// The error for a client that may not come in this way [safe-defaults, one-port]; empty for none.
+std::string_view denial(const Environment& env, const ConnOrigin& origin) {
+  if (origin.is_local) return {};
+  if (!origin.is_tls && env.settings.demands_client_certificates()) {
+    return "DENIED this server requires TLS with a client certificate (tls-auth-clients yes)";
+  }
+  if (env.default_is_closed() || env.is_open_to_all() || !env.settings.flag(Setting::protected_mode)) return {};
+  return "DENIED the user default needs no password, so only clients on the server's machine are served. Give it one "
+         "with ACL SETUSER default, or set protected-mode to no";
+}
+
 HandlerTable make_table() {
   HandlerTable table{};
   add_acl_commands(table);
@@ -97,7 +111,7 @@ Handler find_handler(protocol::CommandId id) {
 }
 
 Clients::Clients(Settings& settings, Transport& transport, Random& random, Log& log, Backend& backend, RoleFacts facts)
-    : env_{settings, transport, log, backend, now_, facts.role},
+    : env_{settings, transport, log, backend, now_, facts.role, users_},
       random_(random),
       facts_(std::move(facts)),
       port_(static_cast<uint16_t>(settings.number(Setting::port))),
@@ -105,11 +119,15 @@ Clients::Clients(Settings& settings, Transport& transport, Random& random, Log& 
       connections_(std::make_unique<Connections>(env_, *latency_events_, facts_.client_ids_from)),
       limits_(std::make_unique<Limits>(env_, *connections_)),
       logins_(std::make_unique<Logins>(env_, *connections_)),
+      refusal_log_(std::make_unique<RefusalLog>(env_, *connections_)),
+      judge_(std::make_unique<Judge>(env_, *connections_, *logins_, *refusal_log_)),
       monitors_(std::make_unique<Monitors>(env_, *connections_)),
       slow_log_(std::make_unique<SlowLog>(env_, *connections_, facts_.client_ids_from)),
       subscriptions_(std::make_unique<Subscriptions>(env_, *connections_)),
       tracking_(std::make_unique<Tracking>(*connections_, *subscriptions_)),
       blocked_(std::make_unique<BlockedClients>(env_, *connections_)),
+      revocations_(std::make_unique<Revocations>(env_, *connections_, *logins_, *monitors_, *subscriptions_, *tracking_,
+                                                 *blocked_)),
       pauses_(std::make_unique<Pauses>(env_, *connections_)),
       overrides_(std::make_unique<SettingOverrides>()),
       sleepers_(std::make_unique<Sleepers>(env_, *connections_)),
@@ -137,7 +155,7 @@ size_t Clients::count() const { return connections_->by_id().size(); }
 
 void Clients::accepted(ConnId conn, Now now) {
   now_ = now;
-  if (Client* const client = limits_->accept(conn)) logins_->set_authenticated(*client, !env_.password_needed());
+  if (Client* const client = limits_->accept(conn)) logins_->log_out(*client);
 }
 
 Clients::Outcome Clients::on_event(const NetEvent& event, Now now) {
@@ -291,6 +309,22 @@ Clients::Outcome Clients::serve(Client& client) {
   return Outcome::became_peer;
 }
 
+// Decides at a client's first request whether it is served. Otherwise it is told why not, and closed.
+bool Clients::is_admitted(Client& client) {
+  const std::string_view error = denial(env_, env_.transport.origin(client.conn));
+  if (error.empty()) return limits_->admit(client);
+  connections_->close_after_replies(client);
+  connections_->answer_error(client, error);
+  return false;
+}
+
+// WAIT counts the members that the earlier writes have reached. A login must not change the user of earlier requests,
+// which may be judged again.
+bool Clients::follows_earlier_requests(const Client& client, const CommandSpec& command) const {
+  if (command.id == CommandId::wait) return !client.transaction.open();
+  return command.has(protocol::kNoAuth) && users_.is_in_use();
+}
+
 Clients::Verdict Clients::execute(Client& client, const ParsedRequest& request) {
   const CommandSpec* const command = request.command;
   const auto args = request.args;
@@ -298,7 +332,7 @@ Clients::Verdict Clients::execute(Client& client, const ParsedRequest& request) 
   if (!client.state.asked) {
     client.state.asked = true;
     if (command != nullptr && command->id == CommandId::peer) return shake_hands(client, args);
-    if (!limits_->admit(client)) return Verdict::executed;
+    if (!is_admitted(client)) return Verdict::executed;
   }
   if (command == nullptr && is_http(args[0])) {
     env_.log.stranger_warning(
@@ -307,13 +341,17 @@ Clients::Verdict Clients::execute(Client& client, const ParsedRequest& request) 
     connections_->kill(client);
     return Verdict::executed;
   }
-  const std::string error = refusal(env_, client, command, args);
+  std::string error = refusal(env_, client, command, args);
+  if (error.empty() && !judge_->allows_all(client)) {
+    if (judge_->hold_back(client, *command, args)) return Verdict::postponed;
+    error = judge_->refusal(client, *command, args);
+  }
   if (error.empty() && pauses_->holds(client, *command, args)) {
     connections_->hold(client, HoldReason::pause);
     return Verdict::postponed;
   }
-  if (error.empty() && command->id == CommandId::wait && !client.transaction.open() && client.replies.pending() > 0) {
-    connections_->hold(client, HoldReason::order);  // it counts the members that the earlier writes have reached
+  if (error.empty() && follows_earlier_requests(client, *command) && client.replies.pending() > 0) {
+    connections_->hold(client, HoldReason::order);
     return Verdict::postponed;
   }
   client.options.skip_this = std::exchange(client.options.skip_next, false);
@@ -335,7 +373,9 @@ void Clients::dispatch(Client& client, const ParsedRequest& request) {
   ++connections_->counters().commands;
   ++connections_->counters().calls[static_cast<size_t>(command.id)];
   if (monitors_->active()) monitors_->show(command, args, client.options.db, env_.transport.peer_name(client.conn));
+  if (!client.transaction.open()) client.login.changes_own_user = false;
   if (command.id == CommandId::exec) return transactions_->exec(client);
+  if (protocol::changes_users(command)) return change_users(client, request);
   if (client.transaction.open() && !acts_at_once(command.id)) return transactions_->queue(client, command, args);
   if (changes_subscriptions(command) && find_handler(command.id) == nullptr) {  // its confirmation waits
     return subscriptions_->subscribe(client, command, args);
@@ -362,6 +402,19 @@ void Clients::dispatch(Client& client, const ParsedRequest& request) {
   connections_->answer(client, scratch_);
   if (scratch_.capacity() > kKeptScratchBytesMax) scratch_ = {};
   slow_log_->note_answered_at_once(client.id, args);
+}
+
+void Clients::change_users(Client& client, const ParsedRequest& request) {
+  const CommandSpec& command = *request.command;
+  const Result<std::vector<std::string>> prepared = prepare_user_change(env_, *logins_, client, command, request.args);
+  if (!prepared.ok()) {
+    return connections_->answer_error(client,
+                                      Transactions::fail(client, &command, std::string(prepared.status().message())));
+  }
+  if (may_change_user(command, request.args, client.login.name())) client.login.changes_own_user = true;
+  const std::vector<std::string_view> args(prepared->begin(), prepared->end());
+  if (client.transaction.open()) return transactions_->queue(client, command, args);
+  ask_backend(client, {{}, args, &command});
 }
 
 void Clients::ask_backend(Client& client, const ParsedRequest& request) {
@@ -486,13 +539,15 @@ void Clients::flush(Now now) {
   connections_->recent().sample(connections_->counters(), now.mono);
   pauses_->tick();
   logins_->tick();
+  judge_->tick();
   if (end_by_ != kNever) wind_up();
   if (winding_up_) {  // for all that wait the time is up
-    for (const Client* client : connections_->oldest_first()) blocked_->unblock(client->id, false);
+    for (const Client* client : connections_->oldest_first()) blocked_->unblock(client->id);
   }
   blocked_->tick(pauses_->holds_writes());
   sleepers_->tick(*slow_log_);
   resume_all();
+  revocations_->review_logins();
   limits_->check_timeouts();
   limits_->evict_clients();
   while (Client* const dead = connections_->close_next_dead()) forget(*dead);
@@ -501,7 +556,7 @@ void Clients::flush(Now now) {
 Micros Clients::next_tick() const {
   if (!waiting_for_turn_.empty() || (end_by_ != kNever && !winding_up_)) return 0;
   return std::min({connections_->next_tick(), limits_->next_tick(subscriptions_->clients() > 0), pauses_->next_tick(),
-                   logins_->next_tick(), blocked_->next_tick(), sleepers_->next_tick(), end_by_});
+                   logins_->next_tick(), judge_->next_tick(), blocked_->next_tick(), sleepers_->next_tick(), end_by_});
 }
 
 // ---- settings and figures ---------------------------------------------------------------------------------------
@@ -510,6 +565,18 @@ void Clients::follow(const protocol::Shared& shared) {
   if (overrides_->apply(shared.settings, env_.settings, env_.log)) settings_changed();
   if (std::exchange(resets_, shared.resets) != shared.resets) reset_statistics();
   pauses_->apply(shared);
+}
+
+bool Clients::follow(protocol::UserList list) {
+  if (list.revision <= users_.list().revision) return false;
+  follow(std::make_shared<const protocol::Users>(std::move(list), *users_.users()));
+  return true;
+}
+
+void Clients::follow(std::shared_ptr<const protocol::Users> users) {
+  const bool needed_password = env_.password_needed();
+  users_.set(std::move(users));
+  revocations_->follow(needed_password);
 }
 
 void Clients::set_own_settings(RoleFacts::SettingPairs pairs) {
@@ -523,8 +590,10 @@ void Clients::set_own_settings(RoleFacts::SettingPairs pairs) {
 }
 
 void Clients::settings_changed() {
-  for (const auto& [id, client] : connections_->by_id())
+  for (const auto& [id, client] : connections_->by_id()) {
+    logins_->set_user(*client, client->login.user);
     logins_->set_authenticated(*client, client->login.authenticated);
+  }
   env_.backend.settings_changed();
   if (facts_.settings_changed) facts_.settings_changed(env_.settings);
 }

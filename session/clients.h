@@ -22,11 +22,14 @@
 namespace chainring::session {
 
 class BlockedClients;
+class Judge;
 class LatencyEvents;
 class Limits;
 class Logins;
 class Monitors;
 class Pauses;
+class RefusalLog;
+class Revocations;
 class SettingOverrides;
 class Sleepers;
 class SlowLog;
@@ -152,6 +155,10 @@ class Clients {
 
   // Applies what all processes share, as the leader tells it [shared-settings].
   void follow(const protocol::Shared& shared);
+  // Applies the list of users, if it is newer than the known one [clients-follow]. Returns whether it was. It may call
+  // Backend::stop_waiting().
+  bool follow(protocol::UserList list);
+  void follow(std::shared_ptr<const protocol::Users> users);  // REQUIRES: they are newer
   // Call it after settings were changed: gives all clients the new limits, and tells the role and the process.
   void settings_changed();
   void set_own_settings(RoleFacts::SettingPairs pairs);  // see RoleFacts::take_config_setter
@@ -159,11 +166,15 @@ class Clients {
 
   [[nodiscard]] const Environment& env() const { return env_; }
   [[nodiscard]] const RoleFacts& facts() const { return facts_; }
+  [[nodiscard]] KnownUsers& users() { return users_; }
+  [[nodiscard]] const KnownUsers& users() const { return users_; }
   // The parts. They are only declared here, since nearly every file includes this one.
   [[nodiscard]] LatencyEvents& latency_events() const { return *latency_events_; }
   [[nodiscard]] Connections& connections() const { return *connections_; }
   [[nodiscard]] Limits& limits() const { return *limits_; }
   [[nodiscard]] Logins& logins() const { return *logins_; }
+  [[nodiscard]] RefusalLog& refusal_log() const { return *refusal_log_; }
+  [[nodiscard]] Judge& judge() const { return *judge_; }
   [[nodiscard]] Monitors& monitors() const { return *monitors_; }
   [[nodiscard]] SlowLog& slow_log() const { return *slow_log_; }
   [[nodiscard]] Subscriptions& subscriptions() const { return *subscriptions_; }
@@ -179,13 +190,17 @@ class Clients {
   [[nodiscard]] std::span<const ParsedRequest> parse(Client& client, std::string_view input);
   Verdict execute(Client& client, const ParsedRequest& request);
   Verdict shake_hands(Client& client, std::span<const std::string_view> args);
+  [[nodiscard]] bool is_admitted(Client& client);
+  [[nodiscard]] bool follows_earlier_requests(const Client& client, const protocol::CommandSpec& command) const;
   void dispatch(Client& client, const ParsedRequest& request);
+  void change_users(Client& client, const ParsedRequest& request);
   void ask_backend(Client& client, const ParsedRequest& request);
   void resume_all();
   void wind_up();
   void forget(Client& client);
 
   Now now_;  // of the present turn
+  KnownUsers users_;
   const Environment env_;
   Random& random_;
   const RoleFacts facts_;
@@ -195,11 +210,14 @@ class Clients {
   const std::unique_ptr<Connections> connections_;
   const std::unique_ptr<Limits> limits_;
   const std::unique_ptr<Logins> logins_;
+  const std::unique_ptr<RefusalLog> refusal_log_;
+  const std::unique_ptr<Judge> judge_;
   const std::unique_ptr<Monitors> monitors_;
   const std::unique_ptr<SlowLog> slow_log_;
   const std::unique_ptr<Subscriptions> subscriptions_;
   const std::unique_ptr<Tracking> tracking_;
   const std::unique_ptr<BlockedClients> blocked_;
+  const std::unique_ptr<Revocations> revocations_;
   const std::unique_ptr<Pauses> pauses_;
   const std::unique_ptr<SettingOverrides> overrides_;
   const std::unique_ptr<Sleepers> sleepers_;

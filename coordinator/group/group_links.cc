@@ -178,7 +178,7 @@ GroupLinks::Other* GroupLinks::owner_of(ConnId conn) const {
 bool GroupLinks::owns(ConnId conn) const { return owner_of(conn) != nullptr; }
 
 void GroupLinks::on_event(const NetEvent& event, Micros now, const peer::PeerIdentity& ours,
-                          const protocol::Probe& probe, const OnProbe& on_probe, const OnStatus& on_status) {
+                          const protocol::Probe& probe, const OnProbe& on_probe, const OnFrame& on_frame) {
   Other& other = *owner_of(event.conn);
   if (other.link->on_event(event, now, ours) == peer::PeerLink::Change::up) {
     const peer::PeerIdentity& theirs = other.link->theirs();
@@ -197,8 +197,7 @@ void GroupLinks::on_event(const NetEvent& event, Micros now, const peer::PeerIde
       if (const auto taken = decode<protocol::NameTaken>(frame.payload)) name_holder_ = {taken->host, taken->port};
       return;
     }
-    if (frame.type == protocol::FrameType::status) return on_status(frame.payload, now);
-    if (frame.type != protocol::FrameType::probe) return;
+    if (frame.type != protocol::FrameType::probe) return on_frame(frame);
     const auto answer = decode<protocol::Probe>(frame.payload);
     if (!answer || answer->name != other.name) return;
     other.founded = answer->founded;  // also when the disk is not the roster's: no further probe is needed

@@ -44,7 +44,7 @@ class GroupLinks {
     Micros heard_at = -1;        // time of its last frame; -1: never
     raft::Index matched = 0;     // the last index that it acknowledged while this coordinator led
   };
-  using OnStatus = std::function<void(std::string_view payload, Micros now)>;
+  using OnFrame = std::function<void(const protocol::Frame&)>;
   using OnProbe = std::function<void(const protocol::Probe&)>;
 
   // `configured`: all configured coordinators but this one. They are dialled until follow() names the group. Later
@@ -68,9 +68,9 @@ class GroupLinks {
   void tick(Micros now, const peer::PeerIdentity& ours, const protocol::Probe& probe);
   [[nodiscard]] Micros next_tick() const;
   [[nodiscard]] bool owns(ConnId conn) const;
-  // `on_probe` is called for answers to probes. REQUIRES: owns(event.conn).
+  // `on_probe` is called for answers to probes, and `on_frame` for answers of other kinds. REQUIRES: owns(event.conn).
   void on_event(const NetEvent& event, Micros now, const peer::PeerIdentity& ours, const protocol::Probe& probe,
-                const OnProbe& on_probe, const OnStatus& on_status);
+                const OnProbe& on_probe, const OnFrame& on_frame);
 
   // The message is dropped when the link is down or has too much unsent; Raft sends again.
   void send(const raft::Message& message, Transport& transport);

@@ -43,7 +43,9 @@ void Peers::on_cut(std::string_view payload) {
 void Peers::drop(ConnId conn) {
   const auto dropped = peers_.extract(conn);
   if (dropped.empty()) return;
-  node_links_.erase({dropped.mapped().who.incarnation, conn});
+  const Peer& peer = dropped.mapped();
+  node_links_.erase({peer.who.incarnation, conn});
+  if (peer.relies_on_queries()) closed_link_heard_at_ = std::max(closed_link_heard_at_, peer.heard_at);
   env_.transport.close(conn);
 }
 

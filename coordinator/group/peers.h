@@ -28,12 +28,19 @@ struct Peer {
   std::optional<uint32_t> bounced;         // the last attempt of which a request was bounced [client-order]
   std::optional<uint32_t> ring_bounced;    // the same for RING commands
   uint64_t shared_revision = 0;            // that a node or router knows [shared-scripts, shared-settings]
+  uint64_t users_revision = 0;             // that a router or coordinator has confirmed [shared-users]
+  uint64_t users_sent = 0;                 // the revision of the last list on this link
   std::vector<protocol::RunningFunction> functions;  // of a node, as its last heartbeat said
   bool has_waits = false;                            // it has sent a protocol::LockWait on this link,
   bool is_superseded = false;      // or on a later one: then those on this link are late copies [leader-times-out]
   bool holds_name = false;         // of a coordinator: it is the one process of its name that is heard here
   bool has_newer_map = false;      // it is a node that is not registered for that reason [newer-map-refused]
   bool logged_as_foreign = false;  // it is a coordinator outside the group, and that was logged
+
+  // Whether it has no lease, and asks the leader whether its users are the newest [admin-needs-contact].
+  [[nodiscard]] bool relies_on_queries() const {
+    return who.role == PeerRole::router || who.role == PeerRole::coordinator;
+  }
 };
 
 class Peers {
@@ -52,6 +59,8 @@ class Peers {
   [[nodiscard]] ConnId link_of(Incarnation incarnation) const;  // of a node; kNoConn: none
   // Marks the earlier links of the same process as superseded, and returns them.
   [[nodiscard]] std::vector<ConnId> supersede_earlier(ConnId conn);
+  // When a peer that relies_on_queries() was last heard on a link that has closed since.
+  [[nodiscard]] Micros closed_link_heard_at() const { return closed_link_heard_at_; }
   [[nodiscard]] peer::Relays& relays() { return relays_; }
   [[nodiscard]] Micros next_tick() const { return relays_.next_tick(); }
   [[nodiscard]] const NameClaims& name_claims() const { return name_claims_; }
@@ -79,6 +88,7 @@ class Peers {
   std::unordered_map<ConnId, Peer> peers_;
   std::set<std::pair<Incarnation, ConnId>> node_links_;  // an index of peers_
   protocol::Cut cut_ = 0;                                // the highest cut number that a node has sent
+  Micros closed_link_heard_at_ = INT64_MIN / 2;
   peer::Relays relays_{env_.transport};
   peer::LoggedRefusals logged_refusals_;
   NameClaims name_claims_{env_.micros(Setting::lease_ms)};

@@ -76,6 +76,7 @@ void Grants::on_subscribe(ConnId conn, Peer& peer, std::string_view payload) {
   }
   leader_.accuse({true, subscribe->incarnation}, subscribe->silent_members);
   peer.shared_revision = known_revision(subscribe->shared_revision);
+  user_feed_.send(conn);
   if (peer.shared_revision != state_.shared_revision()) shared_.send(conn);
   // A router has no lease. This grant only tells it that a leader is there and responds.
   send_grant(conn, kNoMember, subscribe->sent_at);
@@ -120,9 +121,15 @@ bool Grants::refuse_newer_map(ConnId conn, Peer& peer, const protocol::Heartbeat
   return true;
 }
 
+// Routers and coordinators rely on their users for as long as rounds confirm this leader, also while no node asks.
+Micros Grants::next_round() const {
+  if (!pending_grants_.empty()) return next_round_at_;
+  return state_.users().is_in_use() ? next_round_at_ + env_.micros(Setting::heartbeat_ms) : kNever;
+}
+
 // One read round confirms the leadership for all heartbeats and requests that arrived before it began [lease-grant].
 void Grants::begin_round() {
-  Round round{{}, locks_.take_round()};
+  Round round{{}, locks_.take_round(), env_.now.mono};
   if (round.requests == 0 && env_.now.mono < next_round()) return;
   round.grants = std::exchange(pending_grants_, {});
   next_round_at_ = env_.now.mono + env_.micros(Setting::heartbeat_ms) / kRoundsPerHeartbeatMax;
@@ -138,6 +145,7 @@ void Grants::end_round(uint64_t context, bool confirmed) {
   const auto round = rounds_.extract(context);
   if (round.empty()) return;
   if (!confirmed) return locks_.lost();
+  user_feed_.note_confirmed(round.mapped().began_at);
   for (const PendingGrant& pending : round.mapped().grants) grant(pending.conn, pending.heartbeat);
   locks_.confirmed(round.mapped().requests);
 }
@@ -147,6 +155,7 @@ void Grants::grant(ConnId conn, const protocol::Heartbeat& heartbeat) {
   if (member == nullptr || env_.transport.output(conn) == nullptr) return;
   if (!leader_.grant_lease(*member, heartbeat.applied)) return;
   // The round began after the heartbeat came, so nothing is missing that was set or loaded before.
+  user_feed_.send(conn);
   if (!heartbeat.wanted_scripts.empty() || heartbeat.shared_revision != state_.shared_revision()) {
     shared_.send(conn, heartbeat.sent_at, heartbeat.wanted_scripts);
   }

@@ -16,8 +16,15 @@ namespace chainring::coordinator {
 class Grants {
  public:
   Grants(const Environment& env, const State& state, RaftGroup& group, Peers& peers, RingLeader& leader,
-         SharedRequests& shared, LockService& locks)
-      : env_(env), state_(state), group_(group), peers_(peers), leader_(leader), shared_(shared), locks_(locks) {}
+         SharedRequests& shared, LockService& locks, UserFeed& user_feed)
+      : env_(env),
+        state_(state),
+        group_(group),
+        peers_(peers),
+        leader_(leader),
+        shared_(shared),
+        locks_(locks),
+        user_feed_(user_feed) {}
 
   void begin() { map_check_.begin(ring_.version()); }  // of a leadership
   void on_heartbeat(ConnId conn, Peer& peer, std::string_view payload);
@@ -38,6 +45,7 @@ class Grants {
   struct Round {
     std::vector<PendingGrant> grants;
     uint64_t requests = 0;  // the id that LockService::take_round() returned; 0: none
+    Micros began_at = 0;
   };
   // A node whose registration was proposed.
   struct Registration {
@@ -46,7 +54,7 @@ class Grants {
     Micros holds_until = 0;  // until then it holds its name, although it has not been granted a lease yet
   };
 
-  [[nodiscard]] Micros next_round() const { return pending_grants_.empty() ? kNever : next_round_at_; }
+  [[nodiscard]] Micros next_round() const;
   void grant(ConnId conn, const protocol::Heartbeat& heartbeat);
   void send_grant(ConnId conn, MemberId member, Micros sent_at);
   void check_generation(std::string_view peer, TableVersion applied);
@@ -66,6 +74,7 @@ class Grants {
   RingLeader& leader_;
   SharedRequests& shared_;
   LockService& locks_;
+  UserFeed& user_feed_;
   const RingState& ring_ = state_.ring();
   const LeaseBook& leases_ = leader_.leases();
   RouterBook routers_{env_.micros(Setting::lease_ms), env_.micros(Setting::heartbeat_ms)};

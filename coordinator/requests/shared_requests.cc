@@ -4,9 +4,15 @@
 #include <utility>
 
 #include "base/text.h"
+#include "session/users/user_changes.h"
 
 namespace chainring::coordinator {
 namespace {
+
+constexpr size_t kWaitingUserChangesMax = 1024;
+constexpr std::string_view kUsersNeedSecret =
+    "ERR users need a peer secret: without one, whoever knows requirepass can pass for a node. Set it with "
+    "`chainring secret`";
 
 Result<RaiseTokensEntry> plan_raise(std::span<const std::string_view> args) {
   if (args.size() != 4 || !equals_ignoring_case(args[2], "above")) {
@@ -59,17 +65,33 @@ const protocol::RunningFunction* SharedRequests::longest_function() const {
   return longest;
 }
 
+// Returns the entry's index, or 0 if the request has been answered instead.
+template <class Entry>
+raft::Index SharedRequests::propose(LockRequest request, Result<Entry> entry) {
+  if (!entry.ok()) {
+    replies_.error(request.origin, entry.status().message());
+    return 0;
+  }
+  entry->tag = request.tag;
+  const auto index = group_.propose(*entry);
+  if (index) {
+    proposed_.emplace(*index, std::move(request));
+  } else {
+    replies_.answer(request.origin, ReplyStatus::bounced, {});
+  }
+  return index.value_or(0);
+}
+
 void SharedRequests::run(LockRequest request) {
   if (request.spec->id == protocol::CommandId::script_kill || request.spec->id == protocol::CommandId::function_kill) {
     return replies_.done(request.origin, ":0\r\n");  // scripts on locks are short [leader-runs]
   }
-  const auto propose = [&](auto entry) {
-    if (!entry.ok()) return replies_.error(request.origin, entry.status().message());
-    entry->tag = request.tag;
-    const auto index = group_.propose(*entry);
-    if (!index) return replies_.answer(request.origin, ReplyStatus::bounced, {});
-    proposed_.emplace(*index, std::move(request));
-  };
+  if (protocol::changes_users(*request.spec)) {
+    if (user_changes_.size() == kWaitingUserChangesMax)
+      return replies_.answer(request.origin, ReplyStatus::bounced, {});
+    return user_changes_.push_back(std::move(request));
+  }
+  const auto propose = [&](auto entry) { this->propose(std::move(request), std::move(entry)); };
   if (request.spec->id == protocol::CommandId::ring_lift)
     return propose(plan_lift(request.command().args[2], locks_.time()));
   if (request.spec->id == protocol::CommandId::ring_expiry)
@@ -82,6 +104,33 @@ void SharedRequests::run(LockRequest request) {
   if (request.spec->has(protocol::kSetsForAll))
     return propose(refuse_sync_per_write(plan_settings(request.command(), locks_.time()), state_));
   propose(plan_scripts(request.command(), state_.scripts().catalogue()));
+}
+
+// A retry gets the answer that its first copy got, so its entry need not say anything.
+Result<UsersEntry> SharedRequests::plan_users(const LockRequest& request) const {
+  if (state_.answered_before(request.tag)) return UsersEntry();
+  Result<UsersEntry> entry = state_.users().plan(request.command(), session::new_channels(env_.settings));
+  if (!entry.ok() || !entry->changes_users()) return entry;
+  if (env_.settings.text(Setting::peer_secret).empty()) {
+    return Status(ErrorCode::invalid_argument, std::string(kUsersNeedSecret));  // [secret-first]
+  }
+  std::string refusal = state_.users().is_in_use() ? std::string() : user_feed_.refuse_first_change();
+  if (refusal.empty()) return entry;
+  return Status(ErrorCode::unavailable, std::move(refusal));
+}
+
+// The change before this one may have revoked the right to it.
+void SharedRequests::change_users() {
+  while (has_user_change_due()) {
+    LockRequest request = std::move(user_changes_.front());
+    user_changes_.pop_front();
+    if (request.users_revision < state_.users().revoked_at()) {
+      replies_.answer(request.origin, ReplyStatus::bounced, {});
+      continue;
+    }
+    Result<UsersEntry> entry = plan_users(request);
+    users_index_ = propose(std::move(request), std::move(entry));
+  }
 }
 
 void SharedRequests::replicate_crashes(const session::Quarantine& heard) {
@@ -115,7 +164,8 @@ void SharedRequests::applied(raft::Index index, const LockOutcome& outcome) {
     return replies_.done(request.origin, reply);
   }
   const Micros until = leases_.all_expired_at(env_.now.mono);
-  answers_.push_back({request.origin, std::move(reply), revision, until});
+  const bool of_users = protocol::changes_users(*request.spec) && state_.users().is_in_use();
+  answers_.push_back({request.origin, std::move(reply), revision, until, of_users ? state_.users_revision() : 0});
   tick();
 }
 
@@ -125,6 +175,7 @@ void SharedRequests::broadcast() {
   const bool paused = state_.shared_settings().pause_left(locks_.time()) > 0;
   for (const auto& [conn, peer] : peers_.all()) {
     const bool is_router = peer.who.role == PeerRole::router;
+    if (is_router || peer.who.role == PeerRole::node) user_feed_.send(conn);
     if (is_router || (peer.who.role == PeerRole::node && !paused)) send(conn);
   }
 }
@@ -144,6 +195,7 @@ protocol::Shared SharedRequests::shared() const {
 }
 
 void SharedRequests::send(ConnId conn, Micros asked_at, const std::vector<std::string>& wanted_scripts) {
+  user_feed_.send(conn);
   protocol::Shared said = shared();
   said.scripts.asked_at = asked_at;
   for (const std::string& name : wanted_scripts) said.scripts.known.push_back(state_.scripts().find(name));
@@ -195,6 +247,8 @@ void SharedRequests::tick() {
     const bool nodes_know = env_.now.mono >= one.until || all_nodes_know(one.revision);
     one.look_at = nodes_know ? env_.now.mono : one.until;
     for (const auto& [conn, peer] : peers_.all()) one.look_at = std::max(one.look_at, ignored_at(peer, one.revision));
+    if (one.users_revision != 0)
+      one.look_at = std::max(one.look_at, user_feed_.all_know_at(one.users_revision, one.until));
     if (one.look_at > env_.now.mono) return false;
     replies_.done(one.origin, one.reply);
     return true;
@@ -202,7 +256,7 @@ void SharedRequests::tick() {
 }
 
 Micros SharedRequests::next_tick() const {
-  Micros next = kNever;
+  Micros next = has_user_change_due() ? env_.now.mono : kNever;
   for (const SharedAnswer& one : answers_) next = std::min(next, one.look_at);
   return next;
 }
@@ -211,6 +265,9 @@ void SharedRequests::resign() {
   unpause_index_ = 0;
   lapse_index_ = 0;
   proposed_crash_ = 0;
+  users_index_ = 0;
+  for (const LockRequest& one : std::exchange(user_changes_, {}))
+    replies_.answer(one.origin, ReplyStatus::not_leader, {});
   for (const auto& [index, one] : std::exchange(proposed_, {})) replies_.answer(one.origin, ReplyStatus::unsettled, {});
   for (const SharedAnswer& one : std::exchange(answers_, {})) replies_.answer(one.origin, ReplyStatus::unsettled, {});
 }

@@ -1,13 +1,16 @@
 // What all processes share: scripts and functions [shared-scripts], what clients set for all at a router
-// [shared-settings], the requests that are refused after a crash [crash-once], and what an import asks for
-// [import-holds-expiry, tokens-go-on]. The leader proposes the commands, and sends the outcome to nodes and routers.
+// [shared-settings], the users [shared-users], the requests that are refused after a crash [crash-once], and what an
+// import asks for [import-holds-expiry, tokens-go-on]. The leader proposes the commands, and sends the outcome to nodes
+// and routers.
 //
 // Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once
 
+#include <deque>
 #include <map>
 
 #include "coordinator/requests/replies.h"
+#include "coordinator/requests/user_feed.h"
 #include "coordinator/ring/lease.h"
 #include "session/quarantine/quarantine.h"
 
@@ -16,8 +19,15 @@ namespace chainring::coordinator {
 class SharedRequests {
  public:
   SharedRequests(const Environment& env, const State& state, RaftGroup& group, Peers& peers, Replies& replies,
-                 const LeaseBook& leases, const LockService& locks)
-      : env_(env), state_(state), group_(group), peers_(peers), replies_(replies), leases_(leases), locks_(locks) {}
+                 const LeaseBook& leases, const LockService& locks, UserFeed& user_feed)
+      : env_(env),
+        state_(state),
+        group_(group),
+        peers_(peers),
+        replies_(replies),
+        leases_(leases),
+        locks_(locks),
+        user_feed_(user_feed) {}
 
   [[nodiscard]] static bool takes(const protocol::CommandSpec& command);
   // REQUIRES: takes() the command.
@@ -28,6 +38,7 @@ class SharedRequests {
   void applied(raft::Index index, const LockOutcome& outcome);
   void end_pause_after_restart();  // in each turn of a leader
   void end_lapsed_hold();          // in each turn of a leader
+  void change_users();             // in each turn of a leader
   void tick();                     // answers the commands whose change all processes know
   [[nodiscard]] Micros next_tick() const;
   void resign();
@@ -41,11 +52,16 @@ class SharedRequests {
   struct SharedAnswer {
     Origin origin;
     std::string reply;
-    uint64_t revision = 0;  // that all have to know first
-    Micros until = 0;       // when no node that does not can have a lease any more
-    Micros look_at = 0;     // when there is something new to see, unless a process says that it knows
+    uint64_t revision = 0;        // that all have to know first
+    Micros until = 0;             // when no node that does not can have a lease any more
+    uint64_t users_revision = 0;  // that routers and coordinators have to confirm; 0: none
+    Micros look_at = 0;           // when there is something new to see, unless a process says that it knows
   };
 
+  template <class Entry>
+  raft::Index propose(LockRequest request, Result<Entry> entry);
+  [[nodiscard]] Result<UsersEntry> plan_users(const LockRequest& request) const;
+  [[nodiscard]] bool has_user_change_due() const { return !user_changes_.empty() && !group_.is_pending(users_index_); }
   void broadcast();
   [[nodiscard]] const protocol::RunningFunction* longest_function() const;
   [[nodiscard]] Micros ignored_at(const Peer& peer, uint64_t revision) const;
@@ -57,10 +73,13 @@ class SharedRequests {
   Replies& replies_;
   const LeaseBook& leases_;
   const LockService& locks_;
+  UserFeed& user_feed_;
+  std::deque<LockRequest> user_changes_;  // they wait, because each is worked out from the result of the one before
   std::map<raft::Index, LockRequest> proposed_;
   std::vector<SharedAnswer> answers_;
   uint64_t sent_revision_ = 1;
   raft::Index unpause_index_ = 0;   // of the entry that end_pause_after_restart() has proposed
+  raft::Index users_index_ = 0;     // of the last change of users
   raft::Index lapse_index_ = 0;     // of the entry that end_lapsed_hold() has proposed
   raft::Index proposed_crash_ = 0;  // the last entry of replicate_crashes()
 };

@@ -68,6 +68,7 @@ enum class EntryType : uint8_t {
   log_lengths = 60,
   log_start = 61,
   serve_older = 62,
+  users = 63,
   recover_with_users = 64,
 };
 
@@ -469,6 +470,19 @@ struct SharedEntry {
   bool pauses_all = false;
   RequestTag tag = {};
   void fields(auto& a) { a(verb, time, settings, pause_until, pauses_all, tag); }
+};
+
+// A change of the users, as the leader has worked it out [shared-users].
+struct UsersEntry {
+  static constexpr EntryType kType = EntryType::users;
+  std::vector<std::string> lines = {};    // of the users that are new or changed
+  std::vector<std::string> deleted = {};  // names
+  bool revokes = false;
+  std::string reply = {};
+  RequestTag tag = {};
+
+  [[nodiscard]] bool changes_users() const { return !lines.empty() || !deleted.empty(); }
+  void fields(auto& a) { a(lines, deleted, revokes, reply, tag); }
 };
 
 // Changes the hold on expiry [import-holds-expiry].

@@ -8,7 +8,8 @@
 namespace chainring::coordinator {
 namespace {
 
-constexpr uint32_t kSnapshotFormat = 13;
+constexpr uint32_t kSnapshotFormat = 14;
+constexpr uint32_t kFormatWithoutUsers = 13;       // there was only the user `default`
 constexpr uint32_t kFormatWithoutAppendLogs = 12;  // nodes wrote no append-only logs
 constexpr uint32_t kFormatWithoutHold = 11;        // no import could hold expiry
 constexpr uint32_t kFormatWithoutClients = 10;     // locks did not know their clients, and none was shared
@@ -81,8 +82,8 @@ Result<Applied> State::apply(uint64_t index, std::string_view entry) {
                         CoordinatorsEntry, StopLapsedEntry, RulesEntry, RulesOutcomeEntry, StopEntry, SealEntry,
                         SavedEntry, LogsFoundEntry, CrashSealEntry, QuarantineEntry, FoundWithRulesEntry,
                         ExpiryHoldEntry, RaiseTokensEntry, LogStateEntry, LogLengthsEntry, LogStartEntry,
-                        ServeOlderEntry>(type, reader,
-                                         [&](const auto& decoded) { return run(index, decoded, applied); })) {
+                        ServeOlderEntry, UsersEntry>(
+                 type, reader, [&](const auto& decoded) { return run(index, decoded, applied); })) {
     return corrupt(index, "it is malformed, or of a type that this program does not know");
   }
   applied.table_changed = ring_.version() != table_before;
@@ -209,6 +210,14 @@ bool State::run(uint64_t index, const SharedEntry& entry, Applied& applied) {
   return true;
 }
 
+bool State::run(uint64_t index, const UsersEntry& entry, Applied& applied) {
+  applied.shared = answer_once(index, entry.tag, [&] {
+    users_.apply(entry, ring_.generation());
+    return entry.reply;
+  });
+  return true;
+}
+
 // The lock time is logged with the entry, so that a quarantine does not grow when all coordinators restart. No lock
 // expires by it: the next batch of locks may have been made already [one-entry].
 bool State::run(uint64_t index, const QuarantineEntry& entry, Applied& applied) {
@@ -281,7 +290,7 @@ void State::write_tail(ByteWriter& out) const {
   out(shared_settings_);
   out(ring_.place_sizes(), ring_.stop());
   ring_.write_newest_fields(out);
-  out(last_member_at_pause_, crashes_, quarantine_time_, expiry_hold_, ring_.stop().append_logs);
+  out(last_member_at_pause_, crashes_, quarantine_time_, expiry_hold_, ring_.stop().append_logs, users_);
 }
 
 std::string State::snapshot() const {
@@ -357,6 +366,7 @@ Status State::restore(std::string_view snapshot) {
   if (format > kFormatWithoutClients) reader(restored.quarantine_time_);
   if (format > kFormatWithoutHold) reader(restored.expiry_hold_);
   if (format > kFormatWithoutAppendLogs) restored.ring_.read_append_logs(reader);
+  if (format > kFormatWithoutUsers) reader(restored.users_);
   if (!reader.complete()) return corrupt_snapshot("is malformed");
   *this = std::move(restored);
   return {};

@@ -1,6 +1,6 @@
-// The state machine that the coordinators replicate with Raft. It holds the ring, the locks, the scripts and the shared
-// settings. Only applying a log entry changes it, and the same entries produce the same state at every coordinator
-// [deterministic-apply]. It therefore uses no clock, no randomness and no I/O.
+// The state machine that the coordinators replicate with Raft. It holds the ring, the locks, the scripts, the users and
+// the shared settings. Only applying a log entry changes it, and the same entries produce the same state at every
+// coordinator [deterministic-apply]. It therefore uses no clock, no randomness and no I/O.
 //
 // The replies to applied requests are stored for retries, so their texts are part of the state. Changing such a text
 // changes the state that an existing log produces.
@@ -22,6 +22,7 @@
 #include "coordinator/state/ring_state.h"
 #include "coordinator/state/script_space.h"
 #include "coordinator/state/shared_settings.h"
+#include "coordinator/state/user_book.h"
 #include "raft/checksum.h"
 #include "raft/replica.h"
 
@@ -68,12 +69,16 @@ class State {
   [[nodiscard]] Millis lock_time() const { return std::max({locks_.time(), quarantine_time_, expiry_hold_.time()}); }
   [[nodiscard]] const ScriptSpace& scripts() const { return scripts_; }
   [[nodiscard]] const SharedSettings& shared_settings() const { return shared_settings_; }
+  [[nodiscard]] const UserBook& users() const { return users_; }
+  [[nodiscard]] uint64_t users_revision() const { return ring_.founded() ? users_.revision(ring_.generation()) : 0; }
+  [[nodiscard]] protocol::UserList user_list() const { return users_.list(ring_.generation()); }
   [[nodiscard]] const CrashList& crashes() const { return crashes_; }
   [[nodiscard]] const ExpiryHold& expiry_hold() const { return expiry_hold_; }
   // Grows when something changes that all processes have to know of: what was loaded is taken back, or they get other
-  // settings. Never 0.
+  // settings or users. Never 0.
   [[nodiscard]] uint64_t shared_revision() const {
-    return scripts_.revision() + shared_settings_.revision() + crashes_.revision() + expiry_hold_.revision();
+    return scripts_.revision() + shared_settings_.revision() + crashes_.revision() + expiry_hold_.revision() +
+           users_.changes();
   }
   // Whether the whole cluster has been restarted since the last CLIENT PAUSE [pause-ends-at-restart]: a node with a
   // place in the ring runs, every such node has registered since then, and no running node holds a slot yet.
@@ -122,6 +127,7 @@ class State {
   bool run(uint64_t index, const RulesOutcomeEntry& entry, Applied& applied);
   bool run(uint64_t index, const ScriptsEntry& entry, Applied& applied);
   bool run(uint64_t index, const SharedEntry& entry, Applied& applied);
+  bool run(uint64_t index, const UsersEntry& entry, Applied& applied);
   bool run(uint64_t index, const QuarantineEntry& entry, Applied& applied);
   bool run(uint64_t index, const ExpiryHoldEntry& entry, Applied& applied);
   bool run(uint64_t index, const RaiseTokensEntry& entry, Applied& applied);
@@ -139,6 +145,7 @@ class State {
   ScriptSpace scripts_;
   SharedSettings shared_settings_;
   MemberId last_member_at_pause_ = kNoMember;  // the newest member when the last CLIENT PAUSE was applied
+  UserBook users_;
   CrashList crashes_;
   ExpiryHold expiry_hold_;
   DeduplicationTable answers_;

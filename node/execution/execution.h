@@ -67,6 +67,7 @@ struct RequestContext {
   bool looks = false;      // it takes nothing, and its client keeps its turn until it says that it does not wait
   bool stays = false;      // it is kept when it comes before its client's turn (BlockingCommands)
   bool may_span = false;   // its sender leads it over several slots when a script needs that (ReplyReceiver::undone)
+  protocol::UserRef user;  // by whose rights its scripts run; nullptr: they are not limited [scripts-judged]
   Destination to;
 };
 

@@ -48,6 +48,7 @@ void AcceptedLinks::on_handshake(ConnId conn, std::span<const std::string> said)
   store_.chains().acknowledgements().repeat_reports_to(view_.member_of(peer.who.incarnation));
   const bool is_short = memory_state_ != protocol::MemoryState();
   if (is_short && peer.is_router()) reply_frames_.send(conn, FrameType::memory_state, memory_state_);
+  if (peer.is_router()) send_users(conn);
   on_peer_event({NetEvent::Kind::input, conn}, peer);
 }
 
@@ -230,6 +231,9 @@ void AcceptedLinks::on_frame(ConnId conn, Peer& peer, const protocol::Frame& fra
       return requests_.on_stop_waiting(conn, frame.payload);
     case FrameType::between_routers:
       return pass_on(conn, peer, frame);
+    case FrameType::listeners:
+      if (!std::exchange(peer.listens, true) && !peer.is_router()) send_users(conn);
+      [[fallthrough]];
     default:
       return handler_.on_peer_frame(peer.who, from, conn, frame);
   }
@@ -261,6 +265,19 @@ void AcceptedLinks::tell_memory_state(const protocol::MemoryState& memory_state)
   for (const auto& [conn, peer] : peers_) {
     if (peer.is_router()) reply_frames_.send(conn, FrameType::memory_state, memory_state_);
   }
+}
+
+void AcceptedLinks::tell_users(std::shared_ptr<const protocol::Users> users) {
+  users_ = std::move(users);
+  for (const auto& [conn, peer] : peers_) {
+    if (peer.is_router() || peer.listens) send_users(conn);
+  }
+}
+
+// The frame is not sent in pieces, which later frames could pass.
+void AcceptedLinks::send_users(ConnId conn) {
+  std::string* const out = users_ == nullptr ? nullptr : transport_.output(conn);
+  if (out != nullptr) protocol::append_frame(*out, FrameType::users, users_->list(), {});
 }
 
 void AcceptedLinks::confirm_alive() {

@@ -57,6 +57,9 @@ class AcceptedLinks {
 
   // Tells routers when this has changed.
   void tell_memory_state(const protocol::MemoryState& memory_state);
+  // A right has been revoked. Sends the list to routers and to nodes that listen to channels, now and on their later
+  // links, ahead of all further replies and messages [requests-state-revision].
+  void tell_users(std::shared_ptr<const protocol::Users> users);
   // Tells routers that this node is alive while backpressure keeps it from reading their pings.
   void confirm_alive();
 
@@ -74,6 +77,7 @@ class AcceptedLinks {
     RouterRequests::Sender& sender;
     session::TurnShare share;
     peer::PieceReceiver pieces;
+    bool listens = false;         // it has told this node its listeners
     bool waits_for_turn = false;  // its share of the turn is used up
     size_t batch_taken = 0;       // bytes of the requests in the first frame of its input that are submitted already
     // Too many of its replies are unsent, so no more requests are read from it [memory-backpressure].
@@ -95,6 +99,7 @@ class AcceptedLinks {
   [[nodiscard]] bool is_full(ConnId conn) const;
   [[nodiscard]] bool is_stale(const Peer& peer) const;
   void note_read(Peer& peer, size_t taken, size_t left);
+  void send_users(ConnId conn);
   void drop(ConnId conn);
 
   const NodeView& view_;
@@ -106,8 +111,9 @@ class AcceptedLinks {
   Transport& transport_;
   Log& log_;
   std::unordered_map<ConnId, Peer> peers_;
-  std::vector<ConnId> waiting_;         // they go on in the next turn
-  protocol::MemoryState memory_state_;  // as told to routers
+  std::vector<ConnId> waiting_;                   // they go on in the next turn
+  protocol::MemoryState memory_state_;            // as told to routers
+  std::shared_ptr<const protocol::Users> users_;  // as of the last revocation; nullptr before the first
   peer::LoggedRefusals logged_refusals_;
   peer::Relays relays_{transport_};
 };

@@ -10,6 +10,7 @@
 #include "session/diagnostics/monitors.h"
 #include "session/diagnostics/slow_log.h"
 #include "session/pubsub/tracking.h"
+#include "session/users/judge.h"
 
 namespace chainring::node {
 namespace {
@@ -79,6 +80,7 @@ void DirectClients::request(const session::ClientRequest& asked) {
   using protocol::CommandId;
   using protocol::Routing;
   const protocol::CommandSpec& command = *asked.command;
+  if (protocol::changes_users(command)) return leader_.forward(asked);
   if (command.routing == Routing::session) return cluster_.answer(asked);
   if (command.routing == Routing::coordinator) {
     return command.id == CommandId::ring_table ? cluster_.answer_ring_table(asked) : leader_.forward(asked);
@@ -242,9 +244,19 @@ bool DirectClients::find_slot(Request& request) {
   return true;
 }
 
+// The request may have waited while its user lost a right. Returns false when it has been refused for that.
+bool DirectClients::judge_again(Request& request) {
+  const session::Judge& judge = clients_.judge();
+  request.user = judge.user_of_scripts(request.to.ticket);
+  const std::string error = judge.refusal_now(request.to.ticket, request.raw());
+  if (!error.empty()) refuse(request, error);
+  return error.empty();
+}
+
 RequestSource::Admission DirectClients::admit(Request& request) {
   store_.memory.update_backpressure();
   undone_at_once_.reset();
+  if (clients_.users().is_in_use() && !judge_again(request)) return Admission::answered;
   if (request.slot == protocol::kNoSlot) return admit_to_all_slots(request);
   if (!request.key_hash && !request.slot_is_fixed && !find_slot(request)) return Admission::answered;
   if (request.waiter != 0) blocked_in_[request.waiter] = request.slot;

@@ -115,6 +115,7 @@ class DirectClients final : private session::Backend, private RequestSource {
   [[nodiscard]] session::CommandPlacement locate(const protocol::CommandSpec& command,
                                                  std::span<const std::string_view> args) const;
   [[nodiscard]] Slot own_slot() const;
+  [[nodiscard]] bool judge_again(Request& request);
   [[nodiscard]] bool find_slot(Request& request);
   [[nodiscard]] std::string redirection(Slot slot) const;
   [[nodiscard]] bool redirect(const Request& request);

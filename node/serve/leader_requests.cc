@@ -17,11 +17,12 @@ constexpr std::string_view kNoLeader =
 
 void LeaderRequests::forward(const session::ClientRequest& request) {
   if (session::LockWaits::takes(request)) return lock_waits_.add(request);
-  const bool writes = protocol::may_write(*request.command);
-  if (writes && request.written != nullptr) request.written->add(kLocks);
+  const bool changes_users = protocol::changes_users(*request.command);
+  const bool writes = protocol::may_write(*request.command) || changes_users;
+  if (writes && !changes_users && request.written != nullptr) request.written->add(kLocks);
   if (request.command->id == protocol::CommandId::script_exists) told_scripts_[request.ticket.client] = told(request);
-  const bool of_ring =
-      request.command->routing == protocol::Routing::coordinator && !request.command->has(protocol::kLockCommand);
+  const bool of_ring = changes_users || (request.command->routing == protocol::Routing::coordinator &&
+                                         !request.command->has(protocol::kLockCommand));
   submit(request.ticket, of_ring ? session::kRingPlace : kLocks, request.db,
          protocol::request_flags(request.resp, writes), request.bytes);
 }

@@ -44,6 +44,7 @@ class LeaderRequests final : private session::Dispatcher::Receiver {
   // Follows the link, and gives up what is late. Call it once in a turn.
   void tick(peer::CoordinatorLink& coordinator);
   [[nodiscard]] Micros next_tick() const { return std::min(dispatcher_.next_tick(), lock_waits_.next_tick()); }
+  void follow_users() { dispatcher_.follow_users(clients_.judge(), view_.now.mono); }
   [[nodiscard]] session::LockWaits& lock_waits() { return lock_waits_; }
   void forget(session::ClientId client) { told_scripts_.erase(client); }
 

@@ -36,6 +36,7 @@ struct Request : Execution {
   std::string_view payload;                    // one RESP request, or a transaction as in protocol/wire/transaction.h
   std::span<const protocol::SlotRange> slots;  // where the command runs when `slot` is kNoSlot
   Epoch epoch = 0;                             // of the slot, as a router knows it
+  uint64_t users_revision = 0;                 // by which a router has judged it
   uint16_t flags = 0;                          // of protocol::RequestFlag
   bool slot_is_fixed = false;                  // a direct client's: the slot does not follow from its arguments
 

@@ -95,6 +95,9 @@ void RouterRequests::submit(const Sender& sender, const Parsed& parsed) {
   request.tracks = request.has(protocol::kRequestTracks);
   request.monitored = request.has(protocol::kRequestMonitored);
   request.client = head.client;
+  const protocol::Judgement judged = head.judgement();
+  request.users_revision = judged.revision;
+  if (!judged.user.empty()) request.user = sessions_.users().users()->for_scripts(judged.user);
   request.to = {this, sender.link, head.id, {}, view_.now.mono, head.attempt, false, is_replica_read(head)};
   if (request.has(protocol::kRequestTransaction)) return requests_.submit(request);
   if (!parse(request, parsed.batched) ||
@@ -109,6 +112,10 @@ void RouterRequests::submit(const Sender& sender, const Parsed& parsed) {
 
 RequestSource::Admission RouterRequests::admit(Request& request) {
   request.stays = keeps_early_ && early_bytes_ < kEarlyBytesMax;
+  if (has_other_users(request)) {
+    send_back(request, ReplyStatus::bounced);
+    return Admission::answered;
+  }
   if (request.slot == protocol::kNoSlot) {
     if (view_.serving()) return Admission::head;
   } else if (!request.to.any_member) {
@@ -120,6 +127,14 @@ RequestSource::Admission RouterRequests::admit(Request& request) {
   }
   send_back(request, ReplyStatus::bounced);
   return Admission::answered;
+}
+
+// Whether the sender has missed a revocation [requests-state-revision], or knows more about the user of a script than
+// this node does [scripts-judged].
+bool RouterRequests::has_other_users(const Request& request) const {
+  const session::KnownUsers& users = sessions_.users();
+  return users.is_outdated(request.users_revision) ||
+         (request.user != nullptr && request.users_revision > users.list().revision);
 }
 
 // Whether this member cannot execute the request now. Later requests must not overtake a bounced request of the same
@@ -227,6 +242,8 @@ void RouterRequests::on_slots_request(ConnId link, std::string_view payload) {
   request.db = head.db;
   request.resp = protocol::resp_of(head.flags);
   request.to = {this, link, head.id, {}, view_.now.mono};
+  request.users_revision = head.users_revision;
+  if (has_other_users(request)) return send_back(request, ReplyStatus::bounced);
   const bool whole = parse(request);
   if (const auto reply = about_node(request, served)) return release_all(request.to, served, *reply);
   if (const std::string_view busy = requests_.busy_error(protocol::kNoSlot, view_.now.mono); !busy.empty()) {

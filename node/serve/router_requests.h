@@ -115,6 +115,7 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   [[nodiscard]] bool parse(Request& request, const session::ParsedRequest* batched = nullptr);
   [[nodiscard]] std::optional<std::string> about_node(const Request& request,
                                                       std::span<const protocol::SlotRange> served);
+  [[nodiscard]] bool has_other_users(const Request& request) const;
   [[nodiscard]] bool may_read(const Request& request) const;
   [[nodiscard]] bool must_bounce(const Request& request);
   void send_back(Slot slot, const Destination& to, protocol::ReplyStatus status);
@@ -129,7 +130,7 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   RequestScheduler& requests_;
   const MemberLinks& links_;
   ReplyFrames& reply_frames_;
-  session::Clients& sessions_;  // for LATENCY and MEMORY PURGE
+  session::Clients& sessions_;  // for the users, LATENCY and MEMORY PURGE
   const InfoSource info_;
   Transport& transport_;
   std::unordered_map<ConnId, Sender> senders_;      // by link

@@ -192,7 +192,7 @@ struct SharedSetting {
   friend bool operator==(const SharedSetting&, const SharedSetting&) = default;
 };
 
-// What all processes share [shared-settings]. To a node it comes before the Grant.
+// What all processes share [shared-settings]. To a node it comes before the Grant. The users come before it.
 struct Shared {
   uint64_t revision = 0;  // grows with every change that is in force only when its receivers know of it
   Scripts scripts = {};
@@ -205,10 +205,8 @@ struct Shared {
   // The time of keys after which no deadline counts as passed; INT64_MAX: expiry is not held [import-holds-expiry].
   Millis expiry_stops_at = INT64_MAX;
   uint64_t token_generation = 0;  // the high bits of the fencing tokens [tokens-go-on]
-  bool has_users = false;         // UserList::is_in_use(); the list has then come before on the same link
   void fields(auto& a) {
     a(revision, scripts, settings, resets, pause_ms, pauses_all, readers, crashes, expiry_stops_at, token_generation);
-    a(has_users);
   }
 };
 

@@ -6,6 +6,8 @@
 #include "base/check.h"
 #include "protocol/resp.h"
 
+#include "session/users/judge.h"
+
 namespace chainring::router {
 
 void Operation::forget_calls() {
@@ -56,6 +58,8 @@ void Operation::submit_leg(uint32_t leg, Place place, uint16_t leg_flags, std::s
 }
 
 void Operation::send_call(Lane& lane, uint32_t tag, std::vector<protocol::SlotRange> slots, std::string_view bytes) {
+  if (refusal_.empty()) refusal_ = services_.clients.judge().refusal_now(ticket_, {bytes});
+  if (!refusal_.empty()) return;
   auto call = std::find_if(calls_.begin(), calls_.end(), [](const SlotsCall& one) { return one.lane == nullptr; });
   if (call == calls_.end()) {
     calls_.emplace_back();
@@ -68,6 +72,7 @@ void Operation::send_call(Lane& lane, uint32_t tag, std::vector<protocol::SlotRa
   header.db = db_;
   header.flags = flags(false);
   header.slots = call->slots;
+  header.users_revision = services_.clients.users().list().revision;
   lane.send(*call, protocol::FrameType::slots_request, header, bytes);
 }
 

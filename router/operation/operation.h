@@ -83,9 +83,13 @@ class Operation : public session::LegOwner {
     if (!answered_) try_again(now);
   }
   void tick(Micros now) {
-    if (next_tick() <= now) time_passed(now);
+    if (next_tick() > now) return;
+    refusal_.empty() ? time_passed(now) : answer_error(refusal_);
   }
-  [[nodiscard]] Micros next_tick() const { return answered_ ? kNever : next_attempt(); }
+  [[nodiscard]] Micros next_tick() const {
+    if (answered_) return kNever;
+    return refusal_.empty() ? next_attempt() : 0;
+  }
 
   [[nodiscard]] bool answered() const { return answered_; }
   // It has been answered, and no leg is in flight that would still be reported to it.
@@ -141,6 +145,7 @@ class Operation : public session::LegOwner {
   void reply_to_client(std::string_view reply);
 
   std::list<SlotsCall> calls_;  // their addresses stay
+  std::string refusal_;         // of a call to which the user has lost the right; the next tick answers with it
   uint32_t open_legs_ = 0;
   bool answered_ = false;
 };

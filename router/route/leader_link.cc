@@ -43,6 +43,8 @@ void LeaderLink::log_outage(Micros now) {
 void LeaderLink::subscribe(Micros now) {
   subscribe_at_ = now + heartbeat();
   for (const auto& report : quarantine_.unconfirmed()) links_.tell_leader(protocol::FrameType::crashed, report);
+  if (users_revision_ != 0)
+    links_.tell_leader(protocol::FrameType::users_query, protocol::UsersQuery{users_revision_, now});
   protocol::Subscribe message;
   message.name = settings_.text(Setting::name);
   message.incarnation = incarnation_;

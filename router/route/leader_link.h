@@ -35,6 +35,11 @@ class LeaderLink {
   void confirm_shared(uint64_t revision, Micros now) {
     if (std::exchange(shared_revision_, revision) != revision) subscribe_at_ = now;
   }
+  // The router has this revision of the users, and asks from now on whether it is the newest. 0: there are no users.
+  void confirm_users(uint64_t revision, Micros now) {
+    users_revision_ = revision;
+    subscribe_at_ = now;
+  }
   void tick(Micros now);
   [[nodiscard]] Micros next_tick() const { return links_.leader().open() ? subscribe_at_ : kNever; }
 
@@ -56,6 +61,7 @@ class LeaderLink {
   uint16_t port_ = 0;
   bool draining_ = false;
   uint64_t shared_revision_ = 0;
+  uint64_t users_revision_ = 0;
   Micros subscribe_at_ = 0;
   Micros report_times_at_ = 0;
   Micros times_period_ends_ = 0;

@@ -129,7 +129,9 @@ void Blocking::leg_ended(uint32_t leg, Ending ending, std::string_view reply, Mi
   }
   if (found && !services_.clients.has(ticket_.client)) {
     const std::string back = give_back(reply);
-    return back.empty() ? finish({}, waiter) : submit_leg(kGiveBack, part.place, Leg::write, back, now);
+    if (back.empty()) return finish({}, waiter);
+    waiting_.remove(std::exchange(ticket_, {}).client);  // the request is the router's own, which no revocation stops
+    return submit_leg(kGiveBack, part.place, Leg::write, back, now);
   }
   if (found && call_.takes != Takes::all) return finish(reply, waiter);
   if (found) found_.emplace_back(reply);

@@ -55,6 +55,7 @@ bool Channels::publish_here(const session::ClientRequest& request, Micros now) {
   const Leases& leases = leases_[static_cast<size_t>(message.kind)];
   const auto lease = leases.find(message.channel);
   if (!request.alone || lease == leases.end() || now >= lease->second) return false;
+  if (!clients_.users().is_current(now)) return false;  // a node has to check the revision [requests-state-revision]
   clients_.complete(request.ticket, concat(":", clients_.subscriptions().deliver(message), "\r\n"));
   return true;
 }

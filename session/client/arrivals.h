@@ -33,8 +33,9 @@ class Arrivals {
 
   // REQUIRES: the reply of this position has not left.
   [[nodiscard]] protocol::CommandId command_at(uint64_t position) const {
-    const auto at =
-        std::find_if(batches_.begin(), batches_.end(), [=](const Batch& batch) { return position < batch.end; });
+    if (!batches_.empty() && position < batches_[0].end) return batches_[0].command;
+    const auto at = std::partition_point(batches_.begin(), batches_.end(),
+                                         [=](const Batch& batch) { return batch.end <= position; });
     ASSERT(at != batches_.end(), "a request that is answered has come");
     return at->command;
   }

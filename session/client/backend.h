@@ -12,6 +12,7 @@
 #include "base/settings/settings.h"
 #include "base/world/transport.h"
 #include "protocol/reply.h"
+#include "session/client/known_users.h"
 #include "session/client/place.h"
 #include "session/client/request_batch.h"
 
@@ -181,10 +182,16 @@ struct Environment {
   Backend& backend;
   const Now& now;  // of the present turn
   RoleTraits role;
+  const KnownUsers& users;
 
-  [[nodiscard]] bool password_needed() const {
-    return !settings.text(Setting::requirepass).empty() && (!role.is_sentinel || settings.flag(Setting::sentinel_auth));
+  // Whether this is a Sentinel port that answers everybody, whatever the users are.
+  [[nodiscard]] bool is_open_to_all() const { return role.is_sentinel && !settings.flag(Setting::sentinel_auth); }
+  // Whether the user `default` needs a password, or cannot log in at all.
+  [[nodiscard]] bool default_is_closed() const {
+    const protocol::UserRef& user = users.default_user();
+    return user == nullptr ? !settings.text(Setting::requirepass).empty() : user->needs_password() || !user->is_on();
   }
+  [[nodiscard]] bool password_needed() const { return default_is_closed() && !is_open_to_all(); }
 };
 
 }  // namespace chainring::session

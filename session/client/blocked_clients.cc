@@ -12,7 +12,6 @@ constexpr Micros kLastPoll = 200 * kMicrosPerMilli;
 // Of requests that a client sends while it waits. Beyond it, they stay in its socket.
 constexpr size_t kInputWhileBlockedMax = 64 * 1024;
 constexpr int kWaiterProbeSeconds = 10;
-constexpr std::string_view kUnblocked = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
 
 }  // namespace
 
@@ -140,12 +139,18 @@ bool BlockedClients::try_again(ClientId client) {
   return true;
 }
 
-bool BlockedClients::unblock(ClientId id, bool with_error) {
+std::vector<std::string_view> BlockedClients::request_of(ClientId client) const {
+  const auto at = clients_.find(client);
+  if (at == clients_.end()) return {};
+  return {at->second.args.begin(), at->second.args.end()};
+}
+
+bool BlockedClients::unblock(ClientId id, std::string_view error) {
   Client* const client = connections_.find_alive(id);
   if (client == nullptr || !has(id)) return false;
   std::string answer;
   protocol::ReplyWriter reply(answer, client->options.resp);
-  with_error ? reply.error(kUnblocked) : reply.null_array();
+  error.empty() ? reply.null_array() : reply.error(error);
   if (Blocked& blocked = clients_.at(id); blocked.under_way) {
     if (blocked.waits_for_lock() && blocked.answer.empty()) gave_up_.push_back(id);
     blocked.answer = std::move(answer);
@@ -168,7 +173,7 @@ void BlockedClients::tick(bool writes_paused) {
     set_timer(client, blocked, kNever);
     (blocked.until <= env_.now.mono ? over : again).push_back(client);
   }
-  for (const ClientId id : over) unblock(id, false);
+  for (const ClientId id : over) unblock(id);
   for (const ClientId id : again) try_again(id);
   for (const ClientId id : std::exchange(trying_, {})) {
     Client* const client = connections_.find_alive(id);

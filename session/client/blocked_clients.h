@@ -30,8 +30,10 @@ class BlockedClients {
   void on_reply(Client& client, std::string_view reply);  // to a try
   // There may be something for the client. Returns false when it does not wait. It never calls the Backend.
   bool try_again(ClientId client);
-  // Its time is up, or CLIENT UNBLOCK came. Returns whether the client waited.
-  bool unblock(ClientId id, bool with_error);
+  // Ends the wait with this error, or without one as if its time were up. Returns whether the client waited.
+  bool unblock(ClientId id, std::string_view error = {});
+  // The arguments of the command in which the client waits; empty if it does not wait. Lifetime: that of the wait.
+  [[nodiscard]] std::vector<std::string_view> request_of(ClientId client) const;
   void watch_for_end(Client& client);
   void forget(ClientId client);
   [[nodiscard]] bool has(ClientId client) const { return clients_.contains(client); }

@@ -87,10 +87,22 @@ struct Client {
     Micros over_soft_since = kNever;  // when its unread replies rose above the soft limit
   } memory;
 
-  struct {
+  struct Login {
     bool authenticated = false;
-    Micros deadline = kNever;  // closed then, unless it has logged in
-    uint32_t failures = 0;     // since it last logged in
+    bool is_limited = false;        // its requests are judged by the rights of `user`
+    bool is_built_in = false;       // [built-in-user]
+    bool changes_own_user = false;  // by its last command or transaction
+    // nullptr for the built-in user, and for a `default` that has no line. Before a login it is `default`.
+    protocol::UserRef user;
+    std::string password_hash;   // of the password that it has given; empty if it has given none
+    uint64_t doubted_below = 0;  // the requests at earlier positions were judged by rights that it may have lost
+    Micros deadline = kNever;    // closed then, unless it has logged in
+    uint32_t failures = 0;       // since it last logged in
+
+    [[nodiscard]] std::string_view name() const {
+      if (user != nullptr) return user->name();
+      return is_built_in ? protocol::kBuiltInUser : protocol::kDefaultUser;
+    }
   } login;
   // Of a peer that is in its handshake: the words of its first request, and the nonce that it was sent.
   std::unique_ptr<std::vector<std::string>> peer_words;

@@ -20,6 +20,7 @@ enum class HoldReason : uint8_t {
   order,      // its earlier requests have to be answered first
   pause,      // CLIENT PAUSE
   login,      // it has given wrong passwords
+  users,      // this process cannot rely on its list of users
   blocked,    // it is in a blocking command
   execution,  // a request is under way that no later one may overtake
   // At routers.
@@ -61,9 +62,9 @@ class Holds {
   }
 
  private:
-  static constexpr auto kNames =
-      std::to_array<std::string_view>({"turn", "pipeline", "output", "order", "pause", "login", "blocked", "execution",
-                                       "parked", "link", "placement", "slot", "busy", "keys", "script", "log"});
+  static constexpr auto kNames = std::to_array<std::string_view>(
+      {"turn", "pipeline", "output", "order", "pause", "login", "users", "blocked", "execution", "parked", "link",
+       "placement", "slot", "busy", "keys", "script", "log"});
   static_assert(kNames.size() == static_cast<size_t>(HoldReason::count_));
 
   uint32_t total_ = 0;

@@ -1,11 +1,13 @@
 #include "session/client/logins.h"
 
+#include "base/text.h"
 #include "peer/secret.h"
 #include "session/client/connections.h"
 
 namespace chainring::session {
 namespace {
 
+constexpr std::array kPasswordSettings = {Setting::requirepass, Setting::requirepass_previous};
 constexpr Micros kLoginTimeout = 60 * kMicrosPerSecond;
 // The delay after the second failed login of a client. It doubles with each further one, up to 10 s.
 constexpr Micros kLoginDelay = 10 * kMicrosPerMilli;
@@ -13,13 +15,65 @@ constexpr uint32_t kLoginDelayDoublingsMax = 10;
 
 }  // namespace
 
-bool Logins::log_in(Client& client, std::string_view user, std::string_view password) {
-  const std::string_view previous = env_.settings.text(Setting::requirepass_previous);
-  const bool is_previous = peer::secrets_equal(previous, password) && !previous.empty();
-  const bool is_known = peer::secrets_equal(env_.settings.text(Setting::requirepass), password) || is_previous;
-  const bool fits = user == kDefaultUser && (is_known || !env_.password_needed());
-  fits ? set_authenticated(client, true) : note_failure(client);
+bool Logins::is_requirepass(std::string_view password) const {
+  bool fits = false;
+  for (const Setting setting : kPasswordSettings) {
+    const std::string_view known = env_.settings.text(setting);
+    fits |= peer::secrets_equal(known, password) && !known.empty();
+  }
   return fits;
+}
+
+protocol::UserRef Logins::user_named(std::string_view name) const {
+  if (protocol::UserRef user = env_.users.users()->find(name); user != nullptr || name != kDefaultUser) return user;
+  std::string line = concat("user ", kDefaultUser, " on", env_.default_is_closed() ? "" : " nopass");
+  for (const Setting setting : kPasswordSettings) {
+    const std::string_view password = env_.settings.text(setting);
+    if (!password.empty()) append_text(line, " #", protocol::hash_password(password));
+  }
+  Result<protocol::User> user = protocol::User::parse(concat(line, " ~* &* +@all"));
+  ASSERT(user.ok(), "these rules are valid");
+  return std::make_shared<const protocol::User>(*std::move(user));
+}
+
+bool Logins::log_in(Client& client, std::string_view name, std::string_view password) {
+  protocol::UserRef user = env_.users.users()->find(name);
+  std::string hash = protocol::hash_password(password);
+  const bool is_default = name == kDefaultUser;
+  const bool fits = user != nullptr ? user->is_on() && user->accepts(hash) : is_default && is_requirepass(password);
+  if (!fits && (!is_default || env_.password_needed())) {
+    note_failure(client);
+    return false;
+  }
+  client.login.is_built_in = false;
+  client.login.password_hash = std::move(hash);
+  set_user(client, std::move(user));
+  set_authenticated(client, true);
+  if (client.login.is_limited) newly_limited_.push_back(client.id);
+  return true;
+}
+
+void Logins::log_in_built_in(Client& client) const {
+  client.login.is_built_in = true;
+  set_user(client, nullptr);
+  set_authenticated(client, true);
+}
+
+void Logins::log_out(Client& client) const {
+  client.login.is_built_in = false;
+  client.login.password_hash.clear();
+  set_user(client, env_.users.default_user());
+  set_authenticated(client, !env_.password_needed());
+}
+
+void Logins::set_user(Client& client, protocol::UserRef user) const {
+  client.login.is_limited = user != nullptr && !user->rights().is_unlimited() && !env_.is_open_to_all();
+  client.login.user = std::move(user);
+}
+
+bool Logins::is_built_in(ClientId client) const {
+  const Client* const found = connections_.find(client);
+  return found != nullptr && found->login.is_built_in;
 }
 
 void Logins::set_authenticated(Client& client, bool authenticated) const {

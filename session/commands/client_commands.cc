@@ -279,7 +279,8 @@ void unblock(CommandContext& call) {
   if (!by_error) return call.reply.error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
   const auto id = parse_int(call.args[2]);
   if (!id) return call.reply.error(protocol::errors::kNotInteger);
-  call.reply.integer(call.clients.blocked().unblock(static_cast<ClientId>(*id), *by_error) ? 1 : 0);
+  const std::string_view error = *by_error ? "UNBLOCKED client unblocked via CLIENT UNBLOCK" : "";
+  call.reply.integer(call.clients.blocked().unblock(static_cast<ClientId>(*id), error) ? 1 : 0);
 }
 
 }  // namespace

@@ -12,6 +12,7 @@
 #include "session/pubsub/tracking.h"
 #include "session/settings/pause.h"
 #include "session/settings/setting_overrides.h"
+#include "session/users/refusal_log.h"
 
 namespace chainring::session {
 

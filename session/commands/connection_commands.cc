@@ -14,16 +14,28 @@ using protocol::RespVersion;
 
 constexpr std::string_view kWrongPassword = "WRONGPASS invalid username-password pair or user is disabled.";
 
+// Returns false, and answers, if the login fails.
+bool log_in(CommandContext& call, std::string_view user, std::string_view password) {
+  if (call.clients.logins().log_in(call.client, user, password)) return true;
+  call.clients.refusal_log().note_failed_login(call.client, user);
+  call.reply.error(kWrongPassword);
+  return false;
+}
+
+bool default_has_no_password(const Environment& env) {
+  const protocol::UserRef& user = env.users.default_user();
+  return user == nullptr ? env.settings.text(Setting::requirepass).empty() : !user->needs_password();
+}
+
 void auth(CommandContext& call) {
   if (call.args.size() > 3) return call.reply.error(protocol::errors::kSyntax);
-  if (call.args.size() == 2 && call.clients.env().settings.text(Setting::requirepass).empty()) {
+  if (call.args.size() == 2 && default_has_no_password(call.clients.env())) {
     return call.reply.error(
         "ERR AUTH <password> called without any password configured for the default user. Are you sure your "
         "configuration is correct?");
   }
   const std::string_view user = call.args.size() == 3 ? call.args[1] : kDefaultUser;
-  if (!call.clients.logins().log_in(call.client, user, call.args.back())) return call.reply.error(kWrongPassword);
-  call.reply.ok();
+  if (log_in(call, user, call.args.back())) call.reply.ok();
 }
 
 // The arguments of a well-formed HELLO.
@@ -89,9 +101,7 @@ void describe_server(CommandContext& call) {
 void hello(CommandContext& call) {
   const Result<HelloRequest> hello = parse_hello(call.args);
   if (!hello.ok()) return call.reply.error(hello.status().message());
-  if (hello->login && !call.clients.logins().log_in(call.client, hello->login->user, hello->login->password)) {
-    return call.reply.error(kWrongPassword);
-  }
+  if (hello->login && !log_in(call, hello->login->user, hello->login->password)) return;
   if (call.clients.connections().must_log_in(call.client)) {
     return call.reply.error(
         "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> "
@@ -151,7 +161,7 @@ void reset(CommandContext& call) {
   call.clients.monitors().remove(client.id);
   call.clients.tracking().stop(client);
   call.clients.subscriptions().forget(client);
-  call.clients.logins().set_authenticated(client, !call.clients.env().password_needed());
+  call.clients.logins().log_out(client);
   call.reply.simple("RESET");
 }
 

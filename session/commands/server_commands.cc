@@ -20,9 +20,14 @@ bool is_ours(const SettingSpec& spec, const Settings& settings) { return (spec.r
 
 bool is_peer_secret(Setting id) { return id == Setting::peer_secret || id == Setting::peer_secret_previous; }
 
+// These settings have no effect once the user `default` has passwords of its own [default-taken-over].
+bool is_superseded(Setting id, const Environment& env) {
+  return (id == Setting::requirepass || id == Setting::requirepass_previous) && env.users.default_user() != nullptr;
+}
+
 // The peers' secrets are shown to no client.
-bool is_shown(const SettingSpec& spec, const Settings& settings) {
-  return is_ours(spec, settings) && !is_peer_secret(spec.id);
+bool is_shown(const SettingSpec& spec, const Environment& env) {
+  return is_ours(spec, env.settings) && !is_peer_secret(spec.id) && !is_superseded(spec.id, env);
 }
 
 const SettingSpec* find_own_setting(std::string_view name, const Settings& settings) {
@@ -38,7 +43,7 @@ void config_get(CommandContext& call) {
     const bool wanted = std::any_of(patterns.begin(), patterns.end(), [&](std::string_view pattern) {
       return protocol::glob_match(pattern, name, protocol::GlobCase::ignored);
     });
-    if (wanted && is_shown(spec, settings)) found.emplace_back(name, settings.text(spec.id));
+    if (wanted && is_shown(spec, call.clients.env())) found.emplace_back(name, settings.text(spec.id));
   };
   for (const SettingSpec& spec : setting_table()) add_if_wanted(spec.name, spec);
   for (const SettingAlias& alias : setting_aliases()) add_if_wanted(alias.name, *find_setting(alias.name));
@@ -94,9 +99,14 @@ std::string set_all(Settings& settings, std::span<const std::string_view> pairs)
 }
 
 // The error that CONFIG SET gets, or empty. `changed`: a copy of the settings, so that either all change or none.
-std::string refuse_change(const Settings& settings, std::span<const std::string_view> args, Settings& changed) {
+std::string refuse_change(const Environment& env, std::span<const std::string_view> args, Settings& changed) {
+  const Settings& settings = env.settings;
   if (args.size() % 2 != 0) return std::string(protocol::errors::kSyntax);
   if (std::string error = set_all(changed, args.subspan(2)); !error.empty()) return error;
+  for (size_t i = 2; i < args.size(); i += 2) {
+    if (!is_superseded(find_setting(args[i])->id, env)) continue;
+    return config_failure(args[i], "the coordinators keep the passwords of the user default; use ACL SETUSER default");
+  }
   const Status rules = changed.validate();
   const bool breaks_rules = !rules.ok() && settings.validate().ok();
   return breaks_rules ? concat("ERR CONFIG SET failed - ", rules.message()) : std::string();
@@ -105,7 +115,7 @@ std::string refuse_change(const Settings& settings, std::span<const std::string_
 void config_set(CommandContext& call) {
   Settings& settings = call.clients.env().settings;
   Settings changed = settings;
-  const std::string error = refuse_change(settings, call.args, changed);
+  const std::string error = refuse_change(call.clients.env(), call.args, changed);
   if (!error.empty()) return call.reply.error(error);
   if (!may_change_peer_secret(settings, call.args.subspan(2))) {
     call.clients.logins().note_failure(call.client);
@@ -211,7 +221,7 @@ SettingForAll split_setting(Clients& clients, std::span<const std::string_view> 
   Settings& settings = clients.env().settings;
   Settings changed = settings;
   const bool refused =
-      !refuse_change(settings, args, changed).empty() || !may_change_peer_secret(settings, args.subspan(2));
+      !refuse_change(clients.env(), args, changed).empty() || !may_change_peer_secret(settings, args.subspan(2));
   if (refused) return {{}, whole};
   SettingForAll split = {{"CONFIG", "SET"}, {"CONFIG", "SET"}};
   for (size_t i = 2; i < args.size(); i += 2) {

@@ -20,6 +20,7 @@ namespace chainring::session {
 class Subscriptions {
  public:
   using Kind = protocol::ChannelKind;
+  using Names = std::set<std::string, std::less<>>;
   static constexpr size_t kNamesMax = 100'000;
   // Clients of a sentinel-port may have given no password, so they get little memory.
   static constexpr size_t kSentinelNamesMax = 64;
@@ -38,6 +39,7 @@ class Subscriptions {
     unconfirmed_.push_back({version_ + 1, ticket, std::move(reply)});
   }
 
+  [[nodiscard]] const Names& names(ClientId client, Kind kind) const;
   [[nodiscard]] size_t count(ClientId client, Kind kind) const { return names(client, kind).size(); }
   [[nodiscard]] size_t clients() const { return clients_.size(); }
   [[nodiscard]] size_t names(Kind kind) const { return listeners_[static_cast<size_t>(kind)].size(); }
@@ -63,9 +65,7 @@ class Subscriptions {
     Ticket ticket;
     std::string reply;
   };
-  using Names = std::set<std::string, std::less<>>;
 
-  [[nodiscard]] const Names& names(ClientId client, Kind kind) const;
   void remove(Client& client, Kind kind, std::string_view name);
   void confirm(const Client& client, const protocol::CommandSpec& command, std::optional<std::string_view> name,
                protocol::ReplyWriter& reply) const;

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "protocol/reply.h"
+#include "session/users/judge.h"
 
 namespace chainring::session {
 namespace {
@@ -45,6 +46,10 @@ Outstanding& Dispatcher::keep(const Submission& submission) {
   request.misplaced = false;
   request.lost_at.fill(kNoMember);
   request.quarantine_version = 0;
+  request.is_forbidden = false;
+  if (judge_ != nullptr) {
+    request.user = submission.user != nullptr ? *submission.user : judge_->user_of_scripts(submission.to.ticket);
+  }
   request.alone = submission.alone;
   request.holds = false;
   request.number = 0;
@@ -88,6 +93,10 @@ void Dispatcher::submit(const Submission& submission, Micros now) {
     refused_.emplace_back(submission.to, protocol::error_reply(quarantine_.refusal(*crash)));
     return;
   }
+  if (judge_ != nullptr && revoked_at_ != 0) {
+    const std::string error = judge_->refusal_now(submission.to.ticket, {submission.bytes, is_transaction});
+    if (!error.empty()) return static_cast<void>(refused_.emplace_back(submission.to, protocol::error_reply(error)));
+  }
   SlotQueue& queue = queues_[submission.place];
   Outstanding& request = keep(submission);
   request.came_at = now;
@@ -99,6 +108,11 @@ void Dispatcher::submit(const Submission& submission, Micros now) {
 
 void Dispatcher::send(SlotQueue& queue, Outstanding& request, Lane& lane) {
   protocol::Request header = queue.header(request.place, request);
+  if (judge_ != nullptr) {
+    header.flags |= protocol::kRequestJudged;
+    header.judged.revision = judge_->users().list().revision;
+    if (request.user != nullptr) header.judged.user = request.user->name();
+  }
   queue.sent(request);
   request.sent_at = now_;
   // A head that seems to be alone may know of a tail by now, to which this router has closed the link.
@@ -134,7 +148,7 @@ void Dispatcher::queue_for_head(SlotQueue& queue, Outstanding& request, Micros n
 Lane* Dispatcher::reader_for(const SlotQueue& queue, Outstanding& read, const Lane* but) {
   const std::span<Lane* const> chain = lanes_.chain(read.place);
   if (!read.may_be_replica_read() || chain.size() < 2) return nullptr;
-  if (queue.has_unknown_outcome() || is_quarantined(read)) return nullptr;
+  if (queue.has_unknown_outcome() || is_refused(read)) return nullptr;
   const SlotQueue::OrderConstraint order_constraint = queue.order_constraint(read);
   if (order_constraint.kind == SlotQueue::OrderConstraint::Kind::none) {
     const bool hot = queue.out() + queue.replica_reads() >= kHotFrom;
@@ -387,7 +401,7 @@ void Dispatcher::advance_parked(SlotQueue& queue, Micros now) {
   if (!queue.parked() || queue.out() > 0) return;  // this is called again when those come back
   if (misplaced_ > 0) return_misplaced(queue);
   if (receiver_.has_scripts_again()) postpone_behind_scripts(queue);
-  if (!quarantine_.empty()) give_up_quarantined(queue);
+  if (!quarantine_.empty() || revoked_at_ != 0) give_up_refused(queue);
   Outstanding* const first = queue.first_waiting();
   if (first == nullptr) return queues_.unpark(queue);
   Lane* const lane = lanes_.lane(queues_.place_of(queue));
@@ -439,8 +453,14 @@ void Dispatcher::postpone_behind_scripts(SlotQueue& queue) {
 // A request that has not run, and neither waits nor is in flight, begins anew: `take` gets it.
 template <class Take>
 void Dispatcher::give_back(SlotQueue& queue, Outstanding& request, Take&& take) {
+  if (request.is_forbidden) {
+    request.may_have_run = false;
+    return finish_unanswered(queue, request);
+  }
   const SharedBytes bytes = std::exchange(request.bytes, {});
+  const protocol::UserRef user = request.user;
   Submission anew{request.place, request.db, request.flags, bytes, request.to, request.deadline, false, request.client};
+  anew.user = &user;
   Outstanding* const freed = queue.freed_by(request);
   discard(queue, request);
   take(anew);
@@ -551,7 +571,9 @@ void Dispatcher::finish_unanswered(SlotQueue& queue, Outstanding& request) {
   const bool unknown = request.is_write() && request.may_have_run;
   if (unknown) queue.note_unknown_outcome();
   const Quarantine::Entry* const crash = quarantine_.find(request.raw());
-  if (crash == nullptr) {
+  if (request.is_forbidden && !unknown) {
+    finish(queue, request, Ending::replied, protocol::error_reply(protocol::errors::kRightRevoked));
+  } else if (crash == nullptr) {
     finish(queue, request, unknown ? Ending::unknown : Ending::not_run, unknown ? unknown_reply_ : not_run_reply_);
   } else if (request.may_have_run || request.was_lost()) {
     finish(queue, request, Ending::unknown, protocol::error_reply(Quarantine::unknown_outcome(*crash)));

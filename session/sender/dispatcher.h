@@ -6,7 +6,7 @@
 // such a read comes back unanswered, it goes to another member or waits in the order of the head.
 //
 // A request that may be poison is not retried: two members lapsed under it [short-turns], or it crashed a process
-// [crash-once].
+// [crash-once]. Nor is one to which its user has lost the right [requests-state-revision].
 //
 // Thread-safety: none. Lanes, the Receiver, the Quarantine and the random source are not owned and outlive it.
 #pragma once
@@ -43,6 +43,8 @@ class Dispatcher {
     Micros deadline;
     bool alone = false;   // all earlier requests of the client have been answered
     uint64_t client = 0;  // see protocol::Request
+    // Of a request that begins again: Outstanding::user, which outlasts its client. Not owned.
+    const protocol::UserRef* user = nullptr;
   };
 
   class Receiver {
@@ -115,6 +117,9 @@ class Dispatcher {
   // do not continue those of the last table.
   void on_table(const protocol::TableMessage& table, bool anew, Micros now);
 
+  // The process has applied a new list of users. Lifetime: the judge outlives the dispatcher.
+  void follow_users(const Judge& judge, Micros now);
+
   // The placement rules have changed: calls is_elsewhere(request) for everything that is outstanding. Call it before
   // on_table(), which hands back the misplaced requests that have not run.
   template <class IsElsewhere>
@@ -150,11 +155,12 @@ class Dispatcher {
   enum class PoisonCheck : uint8_t { clear, suspected, confirmed };
 
   [[nodiscard]] PoisonCheck check_poison(Outstanding& request, Micros now) const;
-  [[nodiscard]] bool is_quarantined(Outstanding& request) const {
-    return !quarantine_.empty() && look_up_crash(request);
+  // Whether it must not be sent again.
+  [[nodiscard]] bool is_refused(Outstanding& request) const {
+    return request.is_forbidden || (!quarantine_.empty() && look_up_crash(request));
   }
   [[nodiscard]] bool look_up_crash(Outstanding& request) const;
-  void give_up_quarantined(SlotQueue& queue);
+  void give_up_refused(SlotQueue& queue);
   Outstanding& keep(const Submission& submission);
   void discard(SlotQueue& queue, Outstanding& request);
   void send(SlotQueue& queue, Outstanding& request, Lane& lane);
@@ -192,6 +198,8 @@ class Dispatcher {
   Receiver& receiver_;
   const Quarantine& quarantine_;
   Random& random_;
+  const Judge* judge_ = nullptr;  // nullptr while the cluster has no users
+  uint64_t revoked_at_ = 0;       // as of the last follow_users()
   size_t read_locality_ = 0;
   Micros slow_after_ = kNever;
   uint16_t more_flags_ = 0;  // of each request

@@ -1,7 +1,9 @@
-// The part of Dispatcher that keeps a request from stopping or crashing one member after the other.
+// The part of Dispatcher that decides which requests are not sent again: those that may stop or crash one member after
+// the other, and those that have become forbidden.
 #include <algorithm>
 
 #include "session/sender/dispatcher.h"
+#include "session/users/judge.h"
 
 namespace chainring::session {
 
@@ -9,7 +11,7 @@ namespace chainring::session {
 // what stopped them, and is not tried again either [short-turns]. A member may be silent while others serve the place
 // without it. Then it is about to lapse, or will turn out to be alive; the router waits for that.
 Dispatcher::PoisonCheck Dispatcher::check_poison(Outstanding& request, Micros now) const {
-  if (is_quarantined(request)) return PoisonCheck::confirmed;
+  if (is_refused(request)) return PoisonCheck::confirmed;
   PoisonCheck poison = PoisonCheck::confirmed;
   for (const MemberId member : request.lost_at) {
     if (member == kNoMember) return PoisonCheck::clear;
@@ -31,15 +33,30 @@ bool Dispatcher::look_up_crash(Outstanding& request) const {
 }
 
 // These requests need not wait until the place is served again. There may be thousands of equal ones.
-void Dispatcher::give_up_quarantined(SlotQueue& queue) {
+void Dispatcher::give_up_refused(SlotQueue& queue) {
   std::vector<Outstanding*> poison;
   for (Outstanding& request : queue.requests()) {
-    if (request.waits() && is_quarantined(request)) poison.push_back(&request);
+    if (request.waits() && is_refused(request)) poison.push_back(&request);
   }
   for (Outstanding* const request : poison) {
     parked_bytes_ -= request->cost();
     finish_unanswered(queue, *request);
   }
+}
+
+// Nobody knows the user of a client that is gone, and nobody waits for its requests. Requests that were bounced for
+// their revision may leave at once.
+void Dispatcher::follow_users(const Judge& judge, Micros now) {
+  const protocol::UserList& list = judge.users().list();
+  judge_ = list.is_in_use() ? &judge : nullptr;
+  if (std::exchange(revoked_at_, list.revoked_at) == list.revoked_at) return;
+  for (Outstanding& request : pool_) {
+    const Ticket ticket = request.to.ticket;
+    request.is_forbidden =
+        request.is_forbidden || judge.is_orphan(ticket) || !judge.refusal_now(ticket, request.raw()).empty();
+    request.user = judge.user_of_scripts(ticket);
+  }
+  on_open(now);
 }
 
 void Dispatcher::schedule_recheck(SlotQueue& queue, Micros now) {

@@ -3,6 +3,8 @@
 #include "protocol/command/lock_call.h"
 #include "protocol/wire/lock_messages.h"
 
+#include "session/users/judge.h"
+
 namespace chainring::session {
 
 using protocol::FrameType;
@@ -70,10 +72,22 @@ void LockWaits::on_reply(std::string_view payload, Micros now) {
 void LockWaits::ask(uint64_t id, Wait& wait, Micros now) {
   const ClientId client = wait.ticket.client;
   const std::string address = clients_.address_of(client);
-  send(FrameType::lock_wait, protocol::LockWait{id, term_, client, address, wait.db, wait.resp, now - wait.came_at},
+  send(FrameType::lock_wait,
+       protocol::LockWait{id, term_, client, address, wait.db, wait.resp, now - wait.came_at,
+                          clients_.users().list().revision},
        wait.bytes);
   if (wait.leaves) send(FrameType::lock_leave, protocol::LockLeave{id});
   wait.was_sent = true;
+}
+
+// A lock that was granted on an earlier link is not known here, and expires by its TTL [requests-state-revision].
+void LockWaits::give_up_forbidden() {
+  for (auto next = unsent_.begin(); next != unsent_.end();) {
+    const auto at = waits_.find(*next++);
+    const std::string error = clients_.judge().refusal_now(at->second.ticket, {at->second.bytes});
+    if (!error.empty())
+      finish(at, protocol::error_reply(at->second.was_sent ? protocol::errors::kOutcomeUnknown : error));
+  }
 }
 
 void LockWaits::tick(Micros now) {
@@ -90,6 +104,7 @@ void LockWaits::tick(Micros now) {
                                                          : protocol::errors::kClusterDown));
   }
   if (!leader_.open() || retry_at_ != 0) return;
+  give_up_forbidden();
   // A wait begins when the earlier requests of its client are answered [client-order].
   std::erase_if(unsent_, [&](uint64_t id) {
     Wait& wait = waits_.at(id);

@@ -50,6 +50,7 @@ class LockWaits {
   };
   using Waits = std::map<uint64_t, Wait>;  // by id, which is the order of arrival
 
+  void give_up_forbidden();
   void ask(uint64_t id, Wait& wait, Micros now);
   void set_give_up(Waits::iterator at, Micros time);
   void finish(Waits::iterator at, std::string_view reply);

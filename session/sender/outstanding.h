@@ -84,6 +84,8 @@ struct Outstanding : InFlight {
   // Whether an equal request has crashed a process, as of this Quarantine::version(). Version 0: not looked up yet.
   uint32_t quarantine_version = 0;
   bool quarantined = false;
+  bool is_forbidden = false;  // its user has lost the right to it, so it is not sent again [requests-state-revision]
+  protocol::UserRef user;     // see Judge::user_of_scripts()
 
   void lost(MemberId member) {
     if (member != lost_at[0] && member != lost_at[1]) lost_at = {member, lost_at[0]};
@@ -124,6 +126,7 @@ class RequestPool {
   void remove(Outstanding& request) {
     by_deadline_.erase(by_deadline_.iterator_to(request));
     request.bytes.clear();
+    request.user.reset();
     free_.push_back(&request);
   }
   [[nodiscard]] size_t size() const { return by_deadline_.size(); }

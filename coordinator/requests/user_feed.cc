@@ -1,0 +1,91 @@
+#include "coordinator/requests/user_feed.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+
+namespace chainring::coordinator {
+
+// ---- at every coordinator -------------------------------------------------------------------------------------------
+
+void UserFeed::follow() {
+  session::KnownUsers& users = clients_.users();
+  if (users.list().revision < state_.users_revision()) clients_.follow(state_.user_list());
+  if (!group_.ready()) return ask_leader();
+  users.note_leader();
+  users.rely_until(confirmed_at_ + leases_.lease_us());
+}
+
+// Raft's heartbeats give a follower a turn often enough, so this needs no timer.
+void UserFeed::ask_leader() {
+  const session::KnownUsers& users = clients_.users();
+  const bool may_have_users = !users.is_known() && !env_.settings.text(Setting::peer_secret).empty();
+  if (!users.is_in_use() && !may_have_users) return;
+  if (env_.now.mono < ask_at_ && asked_with_ == users.list().revision) return;
+  const auto* const leader = group_.replica().founded() ? group_.links().find(group_.replica().leader()) : nullptr;
+  if (leader == nullptr || !leader->link->up()) return;
+  ask_at_ = env_.now.mono + env_.micros(Setting::heartbeat_ms);
+  asked_with_ = users.list().revision;
+  leader->link->send(FrameType::users_query, protocol::UsersQuery{asked_with_, env_.now.mono});
+}
+
+void UserFeed::on_leader_frame(const protocol::Frame& frame) {
+  if (frame.type == FrameType::users) {
+    if (auto list = decode<protocol::UserList>(frame.payload)) clients_.follow(*std::move(list));
+  } else if (const auto valid = decode<protocol::UsersValid>(frame.payload)) {
+    clients_.users().note_leader();
+    clients_.users().rely_until(valid->sent_at + valid->valid_us);
+  }
+}
+
+// ---- at the leader --------------------------------------------------------------------------------------------------
+
+// After a recovery, a process may have a list that the new generation lacks. It has to hear that there are no users.
+void UserFeed::send(ConnId conn) {
+  Peer* const peer = peers_.find(conn);
+  if (peer != nullptr && (state_.users().is_in_use() || state_.ring().generation() > 1)) send(conn, *peer);
+}
+
+void UserFeed::send(ConnId conn, Peer& peer) {
+  if (std::max(peer.users_sent, peer.users_revision) >= state_.users_revision()) return;
+  peer.users_sent = state_.users_revision();
+  env_.send(conn, FrameType::users, state_.user_list());
+}
+
+// A later leader was elected after the confirmed round began, and acknowledges no change for a lease.
+void UserFeed::on_query(ConnId conn, Peer& peer, std::string_view payload) {
+  const auto query = decode<protocol::UsersQuery>(payload);
+  if (!query || !group_.ready()) return;
+  peer.users_revision = query->revision;
+  send(conn, peer);
+  const Micros valid = std::max<Micros>(confirmed_at_ + leases_.lease_us() - env_.now.mono, 0);
+  env_.send(conn, FrameType::users_valid, protocol::UsersValid{query->sent_at, valid});
+}
+
+Micros UserFeed::all_know_at(uint64_t revision, Micros latest) const {
+  if (clients_.users().list().revision < revision) return env_.now.mono + 1;  // follow() is about to be called
+  Micros heard_at = peers_.closed_link_heard_at();
+  for (const auto& [conn, peer] : peers_.all()) {
+    if (peer.relies_on_queries() && peer.users_revision < revision) heard_at = std::max(heard_at, peer.heard_at);
+  }
+  return std::min(latest, std::max(leases_.inherited_until(), heard_at + leases_.length()));
+}
+
+std::string UserFeed::refuse_first_change() const {
+  const auto refusal = [](std::string_view role, std::string_view name) {
+    return concat("TRYAGAIN the first user can only be made while all processes are reachable, and ", role, ' ', name,
+                  " is not; see `chainring status`");
+  };
+  for (const Member& member : state_.ring().members()) {
+    if (member.gone() || state_.ring().members().superseded(member)) continue;
+    const bool is_linked = peers_.link_of(member.listed.incarnation) != kNoConn;
+    if (!is_linked || !member.is_there()) return refusal("node", member.listed.name);
+  }
+  for (const ListedCoordinator& listed : state_.ring().coordinators().coordinators) {
+    if (listed.disk_id != group_.identity().disk_id && !group_.is_heard(listed))
+      return refusal("coordinator", listed.name);
+  }
+  return {};
+}
+
+}  // namespace chainring::coordinator

@@ -1,0 +1,100 @@
+#include "session/users/revocations.h"
+
+#include "session/client/connections.h"
+#include "session/users/judge.h"
+
+namespace chainring::session {
+namespace {
+
+// Whether the client's user may send this request.
+bool may_send(const Client& client, std::span<const std::string_view> args) {
+  return !client.login.user->rights().judge(*protocol::find_command(args), args);
+}
+
+void doubt_requests(Client& client) { client.login.doubted_below = client.replies.head() + client.replies.pending(); }
+
+}  // namespace
+
+void Revocations::follow(bool needed_password) {
+  for (Client* const client : connections_.oldest_first()) {
+    if (client->login.is_built_in || client->state.dead || client->login.user == nobody()) continue;
+    follow(*client, client->login.authenticated || !needed_password);
+  }
+}
+
+void Revocations::follow(Client& client, bool was_logged_in) {
+  const protocol::UserRef older = client.login.user;
+  const protocol::UserRef user = env_.users.users()->find(client.login.name());
+  if (user == older) return;
+  const bool has_begun_nothing = !was_logged_in || !client.state.asked || client.peer_words != nullptr;
+  if (has_begun_nothing || env_.is_open_to_all()) return logins_.log_out(client);
+  const bool has_asked = client.login.changes_own_user && client.replies.pending() > 0;
+  const bool stays = user != nullptr && (has_asked || (user->is_on() && user->accepts(client.login.password_hash)));
+  if (!stays && env_.users.is_known()) return shut_out(client, has_asked);
+  if (stays) {
+    logins_.set_user(client, user);
+    logins_.set_authenticated(client, true);
+    if (older != nullptr && user->rights().covers(older->rights())) return;
+  } else {
+    logins_.log_out(client);  // its commands have waited for this list, and one of them may be AUTH
+  }
+  review(client);
+}
+
+void Revocations::shut_out(Client& client, bool answers) {
+  logins_.set_user(client, nobody());
+  doubt_requests(client);
+  if (!answers) return connections_.kill(client);
+  review(client);
+  connections_.close_after_replies(client);
+}
+
+void Revocations::review_logins() {
+  for (const ClientId id : logins_.take_newly_limited()) {
+    if (Client* const client = connections_.find_alive(id)) review(*client);
+  }
+}
+
+// A client that is not told of messages or changes any more would not notice that, so it is closed.
+void Revocations::review(Client& client) {
+  if (!client.login.is_limited) return;
+  doubt_requests(client);
+  if (!may_listen(client) || !may_track(client)) return connections_.kill(client);
+  const protocol::Rights& rights = client.login.user->rights();
+  if (!rights.allows(protocol::command(protocol::CommandId::monitor))) monitors_.remove(client.id);
+  const auto is_forbidden = [&](const protocol::CommandSpec& command, std::span<const std::string_view> args) {
+    return rights.judge(command, args).has_value();
+  };
+  // While the client awaits a reply, its EXEC has begun.
+  if (client.transaction.open() && !client.awaited && client.transaction.any_command(is_forbidden)) {
+    client.transaction.fail();
+  }
+  const std::vector<std::string_view> blocking = blocked_.request_of(client.id);
+  if (blocking.empty()) return;
+  if (const auto denial = rights.judge(*protocol::find_command(blocking), blocking)) {
+    blocked_.unblock(client.id, denial->error(client.login.name()));
+  }
+}
+
+bool Revocations::may_listen(const Client& client) const {
+  using Kind = Subscriptions::Kind;
+  constexpr std::pair<Kind, std::string_view> kCommands[] = {
+      {Kind::channel, "SUBSCRIBE"}, {Kind::pattern, "PSUBSCRIBE"}, {Kind::shard, "SSUBSCRIBE"}};
+  for (const auto& [kind, command] : kCommands) {
+    for (const std::string& name : subscriptions_.names(client.id, kind)) {
+      if (!may_send(client, std::array<std::string_view, 2>{command, name})) return false;
+    }
+  }
+  return true;
+}
+
+bool Revocations::may_track(const Client& client) const {
+  const Tracking::Mode* const mode = tracking_.mode(client.id);
+  if (mode == nullptr) return true;
+  std::vector<std::string_view> args = {"CLIENT", "TRACKING", "ON"};
+  if (mode->broadcasts) args.emplace_back("BCAST");
+  for (const std::string& prefix : mode->prefixes) args.insert(args.end(), {"PREFIX", prefix});
+  return may_send(client, args);
+}
+
+}  // namespace chainring::session

@@ -1,0 +1,47 @@
+// Makes the connected clients follow a new list of users [clients-follow]. It closes those who could not log in any
+// more, and ends what the others have begun and may not do any more.
+//
+// Thread-safety: none; owned by the Clients. What the constructor gets is not owned and outlives it.
+#pragma once
+
+#include "session/client/blocked_clients.h"
+#include "session/client/logins.h"
+#include "session/diagnostics/monitors.h"
+#include "session/pubsub/tracking.h"
+
+namespace chainring::session {
+
+class Revocations {
+ public:
+  Revocations(const Environment& env, Connections& connections, Logins& logins, Monitors& monitors,
+              Subscriptions& subscriptions, Tracking& tracking, BlockedClients& blocked)
+      : env_(env),
+        connections_(connections),
+        logins_(logins),
+        monitors_(monitors),
+        subscriptions_(subscriptions),
+        tracking_(tracking),
+        blocked_(blocked) {}
+
+  // Call it when the known users have changed. `needed_password`: Environment::password_needed() before the change.
+  void follow(bool needed_password);
+  // A client must not keep what it has begun as another user. Call it once in a turn.
+  void review_logins();
+
+ private:
+  void follow(Client& client, bool was_logged_in);
+  void shut_out(Client& client, bool answers);
+  void review(Client& client);
+  [[nodiscard]] bool may_listen(const Client& client) const;
+  [[nodiscard]] bool may_track(const Client& client) const;
+
+  const Environment env_;
+  Connections& connections_;
+  Logins& logins_;
+  Monitors& monitors_;
+  Subscriptions& subscriptions_;
+  Tracking& tracking_;
+  BlockedClients& blocked_;
+};
+
+}  // namespace chainring::session
