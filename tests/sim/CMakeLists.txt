@@ -10,7 +10,9 @@ add_library(cluster_world STATIC
   clients/expiry_client.cc clients/router_client.cc clients/spanning_client.cc clients/waiting_client.cc)
 chainring_compile_together(cluster_world SOURCES cluster.cc hosts.cc invariants.cc lock_invariants.cc world.cc
   faults/fault_injector.cc faults/last_words.cc faults/parent.cc faults/recovery_duties.cc faults/restarts.cc
-  power/ledger.cc power/ledger_client.cc power/load_checker.cc power/power_cuts.cc)
+  power/ledger.cc power/ledger_client.cc power/load_checker.cc power/power_cuts.cc
+  users/limited_client.cc users/pipelining_client.cc users/revocations.cc users/rights_history.cc
+  users/users_operator.cc)
 target_link_libraries(cluster_world PUBLIC histories chainring_node chainring_router chainring_coordinator
   raft_simulation sim_disk)
 add_executable(cluster_sim cluster_sim.cc)
@@ -39,6 +41,9 @@ set_tests_properties("cluster simulation: calm" "cluster simulation: failure" "c
   PROPERTIES TIMEOUT 600 COST 30)
 chainring_test_needs("cluster simulation: calm" "cluster simulation: failure" "cluster simulation: restart"
   TARGETS cluster_sim)
+add_test(NAME "cluster simulation: users" COMMAND cluster_sim --seeds 30 --users)
+set_tests_properties("cluster simulation: users" PROPERTIES TIMEOUT 600 COST 30)
+chainring_test_needs("cluster simulation: users" TARGETS cluster_sim)
 add_test(NAME "cluster simulation: power" COMMAND cluster_sim --seeds 2 --power)
 set_tests_properties("cluster simulation: power" PROPERTIES TIMEOUT 600 COST 30)
 chainring_test_needs("cluster simulation: power" TARGETS cluster_sim)
@@ -59,5 +64,6 @@ chainring_test(sim_tests LINK cluster_world
        "Steps: a script runs once or not at all*"
   SOURCES commands_test.cc deaths_test.cc eviction_test.cc expiry_hold_test.cc history/history_test.cc
   history/history_file_test.cc leases_test.cc history/list_history_test.cc memory_test.cc steps_test.cc
-  history/lock_history_test.cc history/queue_history_test.cc final_save_test.cc stop_test.cc world_test.cc)
+  history/lock_history_test.cc history/queue_history_test.cc final_save_test.cc stop_test.cc world_test.cc
+  users/rights_history_test.cc)
 chainring_test(extremes_test LINK cluster_world SLOW "Every role survives*" SOURCES extremes_test.cc)

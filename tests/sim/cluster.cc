@@ -7,6 +7,7 @@
 #include "tests/sim/clients/expiry_client.h"
 #include "tests/sim/clients/waiting_client.h"
 #include "tests/sim/power/power_cuts.h"
+#include "tests/sim/users/revocations.h"
 
 namespace chainring::sim {
 namespace {
@@ -68,6 +69,7 @@ Shape draw_shape(Random& random, const ClusterPlan& plan) {
   }
   if (plan.logs) shape.saves = shape.logs = true;
   if (plan.scenario == Scenario::power) PowerCuts::adapt(shape, plan.nodes, random);
+  if (plan.scenario == Scenario::users) Revocations::adapt(shape);
   return shape;
 }
 
@@ -183,9 +185,13 @@ RunReport Cluster::run() {
   hosts_.the_operator()->follow(duties_);
   if (plan_.scenario != Scenario::all_faults) hosts_.the_operator()->leave_the_rules();
   everybody_knows_at_ = world_.now() + kKnownWithin;
-  go_through(plan_.scenario);
-
   RunReport report;
+  if (plan_.scenario == Scenario::users) {
+    Revocations(*this).run(report);
+  } else {
+    go_through(plan_.scenario);
+  }
+
   const Micros healed = world_.now();
   notebook_.memory_is_short = false;
   duties_.end_pauses();

@@ -29,6 +29,7 @@ enum class Scenario {
   failure,     // the same, and one fault: a node dies, stalls or is cut off
   restart,     // the same as calm, and the whole cluster is stopped and started twice
   power,       // nodes have append-only logs, and meet power cuts and bad disks (power/power_cuts.h)
+  users,       // operators take rights away, while faults are aimed at these moments (users/revocations.h)
 };
 
 struct ClusterPlan {
@@ -59,6 +60,9 @@ struct RunReport {
   uint64_t unjudged_keys = 0;     // keys for which the search for a linearization was cut off
   uint64_t loads_compared = 0;    // slots from logs whose content was compared with that in their writer's memory
   uint64_t writes_undone = 0;     // acknowledged writes that power cuts took back
+  uint64_t revocations = 0;       // that were acknowledged
+  uint64_t limited_calls_done = 0;
+  uint64_t limited_calls_refused = 0;
   FaultCounts faults;
   Micros served_after = 0;  // from the end of the faults until every slot was served again
   Micros longest_wait = 0;  // of a router's client, for the answer to one request
@@ -70,7 +74,8 @@ class Cluster {
   [[nodiscard]] RunReport run();
 
  private:
-  friend class PowerCuts;  // it directs the run in Scenario::power
+  friend class PowerCuts;    // it directs the run in Scenario::power
+  friend class Revocations;  // it directs the faults in Scenario::users
 
   // Runs until `done()`. It is a violation when that takes longer than `most`.
   void wait(Micros most, std::string_view violation, const std::function<bool()>& done);

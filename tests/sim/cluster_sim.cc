@@ -4,6 +4,7 @@
 // With --calm nothing fails; with --failure one node fails, once. Then the time that clients wait is judged too.
 // With --restart the whole cluster is stopped in order and started again. With --power the nodes have append-only
 // logs, and meet power cuts and bad disks; --episode NAME and --nodes N fix what the seed decides otherwise.
+// With --users operators take rights away from users, and give them back.
 // In the other courses, the nodes have logs in every hundredth seed, or in all seeds with --logs.
 // Exit status: 0 all held, 1 a violation (its seed is printed), 2 used wrongly.
 //
@@ -15,6 +16,7 @@
 // [lock-line] [waiter-leaves] [leader-times-out] [all-names] [shared-locks] [lock-guard] [lock-patterns]
 // [crash-kept] [log-passes] [logged-before-joining] [log-of-the-chain] [log-behind] [log-lengths] [one-cut]
 // [memory-before-disk] [logs-together]
+// [ok-means-everywhere] [clients-follow] [requests-state-revision] [admin-needs-contact] [users-before-service]
 
 #include <algorithm>
 #include <cmath>
@@ -52,6 +54,7 @@ std::optional<sim::Scenario> scenario_named(std::string_view option) {
   if (option == "--failure") return sim::Scenario::failure;
   if (option == "--restart") return sim::Scenario::restart;
   if (option == "--power") return sim::Scenario::power;
+  if (option == "--users") return sim::Scenario::users;
   return std::nullopt;
 }
 
@@ -114,6 +117,9 @@ struct Total {
     runs.unjudged_keys += run.unjudged_keys;
     runs.loads_compared += run.loads_compared;
     runs.writes_undone += run.writes_undone;
+    runs.revocations += run.revocations;
+    runs.limited_calls_done += run.limited_calls_done;
+    runs.limited_calls_refused += run.limited_calls_refused;
     runs.faults.add(run.faults);
     cpu.push_back(millis);
     served_after.push_back(run.served_after);
@@ -131,20 +137,21 @@ bool too_much_unjudged(const Total& total) { return total.runs.unjudged_keys > 3
 std::string summary(const Total& total) {
   const sim::RunReport& runs = total.runs;
   const size_t middle = total.cpu.size() / 2;
-  std::string text =
-      concat(total.cpu.size(), " seeds: ", runs.operations, " operations, ", runs.answered, " answers, ", runs.errors,
-             " errors, ", runs.grants, " locks granted, ", runs.guarded_writes, " guarded writes, ", runs.spanning,
-             " transactions over slots, ", runs.on_expiring_keys, " calls on expiring keys, ", runs.taken,
-             " elements of queues, ", runs.given_up, " keys given up, ", runs.waiters_in_order,
-             " pairs of waiting clients, ", runs.ring_changes.of_the_ring, " changes of the ring, ",
-             runs.ring_changes.of_placement_rules, " of placement rules, ", runs.ring_changes.of_duty,
-             " after losses, ", runs.loads_compared, " slots from logs compared, ", runs.writes_undone,
-             " writes undone, ", runs.unjudged_keys, " keys unjudged; milliseconds of CPU: median ",
-             std::llround(total.cpu[middle]), ", most ", std::llround(total.cpu.back()),
-             "; served again after: median ", total.served_after[middle] / chainring::kMicrosPerMilli, " ms, most ",
-             total.served_after.back() / chainring::kMicrosPerMilli, " ms; longest wait of a client: median ",
-             total.longest_waits[middle] / chainring::kMicrosPerMilli, " ms, most ",
-             total.longest_waits.back() / chainring::kMicrosPerMilli, " ms; faults:");
+  std::string text = concat(
+      total.cpu.size(), " seeds: ", runs.operations, " operations, ", runs.answered, " answers, ", runs.errors,
+      " errors, ", runs.grants, " locks granted, ", runs.guarded_writes, " guarded writes, ", runs.spanning,
+      " transactions over slots, ", runs.on_expiring_keys, " calls on expiring keys, ", runs.taken,
+      " elements of queues, ", runs.given_up, " keys given up, ", runs.waiters_in_order, " pairs of waiting clients, ",
+      runs.ring_changes.of_the_ring, " changes of the ring, ", runs.ring_changes.of_placement_rules,
+      " of placement rules, ", runs.ring_changes.of_duty, " after losses, ", runs.loads_compared,
+      " slots from logs compared, ", runs.writes_undone, " writes undone, ", runs.revocations, " revocations, ",
+      runs.limited_calls_done, " calls of limited users done and ", runs.limited_calls_refused, " refused, ",
+      runs.unjudged_keys, " keys unjudged; milliseconds of CPU: median ", std::llround(total.cpu[middle]), ", most ",
+      std::llround(total.cpu.back()), "; served again after: median ",
+      total.served_after[middle] / chainring::kMicrosPerMilli, " ms, most ",
+      total.served_after.back() / chainring::kMicrosPerMilli, " ms; longest wait of a client: median ",
+      total.longest_waits[middle] / chainring::kMicrosPerMilli, " ms, most ",
+      total.longest_waits.back() / chainring::kMicrosPerMilli, " ms; faults:");
   for (size_t kind = 0; kind < sim::kFaultKinds; ++kind) {
     append_text(text, kind == 0 ? " " : ", ", runs.faults.of(kind), " ", sim::kFaultNames[kind]);
   }
@@ -158,7 +165,7 @@ int main(int argc, char** argv) {
   if (!options) {
     std::fprintf(stderr,
                  "usage: cluster_sim --seeds N [--first S] | --seed S [--verbose] [--logs]\n"
-                 "  [--calm | --failure | --restart | --power [--episode NAME] [--nodes N]]\n");
+                 "  [--calm | --failure | --restart | --users | --power [--episode NAME] [--nodes N]]\n");
     return 2;
   }
   Total total;

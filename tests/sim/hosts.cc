@@ -128,6 +128,7 @@ Settings Hosts::settings(Role role, const std::string& name, uint16_t port) cons
   must(settings.set(Setting::name, name));
   must(settings.set(Setting::port, concat(port)));
   must(settings.set(Setting::coordinators, coordinator_list_));
+  if (shape_.has_peer_secret) must(settings.set(Setting::peer_secret, "the secret of the simulated peers"));
   if (shape_.lease != 0) {
     must(settings.set(Setting::lease_ms, concat(shape_.lease)));
     must(

@@ -51,6 +51,7 @@ struct Shape {
   bool saves = false;            // nodes have disks
   bool logs = false;             // nodes write append-only logs; REQUIRES: saves
   Millis lease = 0;              // 0: the default
+  bool has_peer_secret = false;  // without one, there can be no users
 };
 
 inline constexpr Micros kDiskJobTakes = 300;                     // usually, on average

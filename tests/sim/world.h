@@ -103,6 +103,7 @@ class World {
   [[nodiscard]] bool running(HostId host) const { return hosts_[host].process != nullptr; }
   [[nodiscard]] Process* process(HostId host) const { return hosts_[host].process.get(); }
   [[nodiscard]] const std::string& name(HostId host) const { return hosts_[host].name; }
+  [[nodiscard]] uint16_t port(HostId host) const { return hosts_[host].port; }
   [[nodiscard]] Now local_now(HostId host) const;
 
   // Runs the next action. Returns false when none is left. `after_turn` is called after each turn of a process.

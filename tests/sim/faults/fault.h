@@ -52,6 +52,10 @@ enum class Fault : uint8_t {
   node_disk_full,
   node_disk_sync_failed,
   node_disk_spoilt,  // it is empty, has a wrong bit, or is put back from a backup
+  router_cut_from_coordinators,
+  router_isolated,        // from all processes, but not from its clients
+  server_cut_from_peers,  // the same for a node or coordinator
+  leader_killed,
   count_,
 };
 inline constexpr size_t kFaultKinds = static_cast<size_t>(Fault::count_);
@@ -96,7 +100,11 @@ inline constexpr std::array<std::string_view, kFaultKinds> kFaultNames = {"strea
                                                                           "node disk stalled",
                                                                           "node disk full",
                                                                           "node disk sync failed",
-                                                                          "node disk spoilt"};
+                                                                          "node disk spoilt",
+                                                                          "router cut from coordinators",
+                                                                          "router isolated",
+                                                                          "server cut from peers",
+                                                                          "leader killed"};
 
 class FaultCounts {
  public:

@@ -64,6 +64,10 @@ const std::vector<FaultInjector::Kind>& FaultInjector::kinds() {
       {Fault::router_paused, 4, &FaultInjector::pause_router},
       {Fault::client_killed, 5, &FaultInjector::kill_client},
       {Fault::client_paused, 4, &FaultInjector::pause_client},
+      {Fault::router_cut_from_coordinators, 0, &FaultInjector::cut_router_from_coordinators},
+      {Fault::router_isolated, 0, &FaultInjector::isolate_router},
+      {Fault::server_cut_from_peers, 0, &FaultInjector::cut_server_from_peers},
+      {Fault::leader_killed, 0, &FaultInjector::kill_leader},
   };
   return kKinds;
 }
@@ -82,9 +86,16 @@ FaultInjector::FaultInjector(World& world, Hosts& hosts)
   };
 }
 
-void FaultInjector::begin() {
+void FaultInjector::begin(Mix mix) {
   on_ = true;
-  schedule();
+  if (mix != Mix::all) lost_a_chain_ = lost_coordinators_ = true;  // each happens at most once
+  if (mix != Mix::none) schedule();
+}
+
+void FaultInjector::cause(Fault fault) {
+  const auto kind = std::ranges::find(kinds(), fault, &Kind::fault);
+  ASSERT(kind != kinds().end(), "the injector knows the fault");
+  if (on_ && (this->*kind->inject)()) world_.counts().add(fault);
 }
 
 bool FaultInjector::fail_a_node() {
@@ -337,8 +348,21 @@ Micros FaultInjector::command_time(HostId host) {
 
 // ---- coordinators --------------------------------------------------------------------------------------------------
 
-bool FaultInjector::kill_coordinator() {
-  const HostId victim = any(hosts_.coordinators());
+std::optional<HostId> FaultInjector::leader_host() const {
+  for (const HostId host : hosts_.coordinators()) {
+    if (hosts_.coordinator(host) != nullptr && hosts_.coordinator(host) == hosts_.leader()) return host;
+  }
+  return std::nullopt;
+}
+
+bool FaultInjector::kill_coordinator() { return crash_coordinator(any(hosts_.coordinators())); }
+
+bool FaultInjector::kill_leader() {
+  const std::optional<HostId> leader = leader_host();
+  return leader && crash_coordinator(*leader);
+}
+
+bool FaultInjector::crash_coordinator(HostId victim) {
   if (!world_.running(victim)) return false;
   world_.kill(victim);
   hosts_.disk_of(victim).crash(world_.random());
@@ -446,11 +470,8 @@ bool FaultInjector::cut_neighbours() {
 }
 
 bool FaultInjector::cut_router_from_leader() {
-  const auto leads = [&](HostId host) {
-    return hosts_.coordinator(host) != nullptr && hosts_.coordinator(host) == hosts_.leader();
-  };
-  const auto leader = std::find_if(hosts_.coordinators().begin(), hosts_.coordinators().end(), leads);
-  if (leader == hosts_.coordinators().end()) return false;
+  const std::optional<HostId> leader = leader_host();
+  if (!leader) return false;
   cut_for(any(hosts_.routers()), *leader, world_.random().percent(70), up_to(2 * kFaultMost));
   return true;
 }
@@ -471,6 +492,33 @@ bool FaultInjector::cut_replies() {
   const Micros length = up_to(kFaultMost);
   cut_for(mute, any(hosts_.routers()), false, length);
   disturb(mute, length);
+  return true;
+}
+
+bool FaultInjector::cut_router_from_coordinators() {
+  const HostId router = any(hosts_.routers());
+  const Micros length = up_to(2 * kFaultMost);
+  for (const HostId coordinator : hosts_.coordinators()) cut_for(router, coordinator, true, length);
+  return true;
+}
+
+void FaultInjector::cut_from_peers(HostId host, Micros length) {
+  for (HostId other = 0; other <= hosts_.routers().back(); ++other) {
+    if (other != host) cut_for(host, other, true, length);
+  }
+}
+
+bool FaultInjector::isolate_router() {
+  cut_from_peers(any(hosts_.routers()), up_to(2 * kFaultMost));
+  return true;
+}
+
+bool FaultInjector::cut_server_from_peers() {
+  const HostId server = any(world_.random().percent(50) ? hosts_.coordinators() : hosts_.nodes());
+  if (!may_disturb_all({server})) return false;
+  const Micros length = up_to(2 * kFaultMost);
+  cut_from_peers(server, length);
+  disturb(server, length);
   return true;
 }
 

@@ -23,7 +23,11 @@ class FaultInjector {
  public:
   FaultInjector(World& world, Hosts& hosts);
 
-  void begin();
+  // Which faults come at random.
+  enum class Mix : uint8_t { all, no_disasters, none };
+  void begin(Mix mix = Mix::all);
+  // Injects this fault now, if it is possible and the faults have begun and not ended.
+  void cause(Fault fault);
   // For one single fault, instead of begin(): kills a node, pauses it for longer than its lease, or cuts it off.
   // Returns false when no node can be spared now.
   [[nodiscard]] bool fail_a_node();
@@ -47,7 +51,7 @@ class FaultInjector {
  private:
   struct Kind {
     Fault fault;
-    uint32_t weight;
+    uint32_t weight;                  // 0: only by cause()
     bool (FaultInjector::*inject)();  // returns false when the fault is not possible now
   };
   static const std::vector<Kind>& kinds();
@@ -69,6 +73,9 @@ class FaultInjector {
   [[nodiscard]] bool slow_node();
   [[nodiscard]] bool copy_name();
   [[nodiscard]] bool kill_coordinator();
+  [[nodiscard]] bool kill_leader();
+  [[nodiscard]] bool crash_coordinator(HostId victim);
+  [[nodiscard]] std::optional<HostId> leader_host() const;
   [[nodiscard]] bool pause(HostId host);
   [[nodiscard]] bool pause_coordinator();
   [[nodiscard]] bool lose_disk();
@@ -79,6 +86,10 @@ class FaultInjector {
   [[nodiscard]] bool cut_neighbours();
   [[nodiscard]] bool cut_router_from_leader();
   [[nodiscard]] bool cut_router_from_node();
+  [[nodiscard]] bool cut_router_from_coordinators();
+  [[nodiscard]] bool isolate_router();
+  [[nodiscard]] bool cut_server_from_peers();
+  void cut_from_peers(HostId host, Micros length);
   [[nodiscard]] bool isolate_host();
   [[nodiscard]] bool isolate(HostId host, Micros length);
   [[nodiscard]] bool part_network();
