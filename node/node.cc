@@ -269,6 +269,8 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
       break;
     case protocol::FrameType::reply:
       return direct_clients_.leader_requests().on_reply(frame.payload);
+    case protocol::FrameType::script_ran:
+      return direct_clients_.leader_requests().on_script_ran(frame.payload);
     case protocol::FrameType::lock_wait_reply:
       return direct_clients_.leader_requests().lock_waits().on_reply(frame.payload, view_.now.mono);
     case protocol::FrameType::step_results:

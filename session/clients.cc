@@ -4,6 +4,7 @@
 #include "protocol/command/backup.h"
 #include "protocol/command/differences.h"
 #include "protocol/command/sentinel.h"
+#include "protocol/users/script_refusals.h"
 #include "protocol/wire/frame.h"
 #include "session/client/limits.h"
 #include "session/commands/commands.h"
@@ -477,7 +478,12 @@ bool Clients::is_next(Ticket ticket) const {
 
 void Clients::script_ran(Ticket ticket, const protocol::ScriptRan& ran) {
   monitors_->show_script(ran);
-  tracking_->script_read(ticket, ran);
+  if (!ran.omits_reads) tracking_->script_read(ticket, ran);
+  const Client* const client = ran.refused.empty() ? nullptr : connections_->find(ticket.client);
+  for (const protocol::ScriptRan::Refusal& refusal : ran.refused) {
+    const std::optional<protocol::Denial> denied = protocol::ScriptRefusals::denial_of(refusal);
+    if (client != nullptr && denied) refusal_log_->note(*client, *denied);
+  }
 }
 
 std::string Clients::run(ClientId caller, std::span<const std::string_view> args, protocol::RespVersion resp) {

@@ -69,9 +69,6 @@ std::string refuse_anywhere(const LockCommand& command) {
 std::vector<std::string_view> LockCommand::keys() const {
   std::vector<std::string_view> keys;
   if (!protocol::takes_keys(*spec)) return keys;
-  if (has_lock_call(spec->id) && args.size() > static_cast<size_t>(-spec->arity)) {
-    if (Result<protocol::LockCall> call = protocol::parse_lock_call(*spec, args)) return std::move(call->names);
-  }
   std::vector<size_t> positions;
   protocol::key_positions(*spec, args, positions);
   keys.reserve(positions.size());

@@ -18,6 +18,7 @@
 #include "coordinator/locks/lock_space.h"
 #include "engine/script/catalogue.h"
 #include "protocol/lock_keys.h"
+#include "protocol/wire/channel_messages.h"
 #include "protocol/wire/frame.h"
 
 namespace chainring::coordinator {
@@ -34,6 +35,11 @@ class LockHost {
   // How many coordinators beside the leader have an entry when it is committed.
   [[nodiscard]] virtual size_t replicas() const = 0;
 
+  // Asked when a request that has waited is about to begin. Returns true if a right was revoked meanwhile, and the
+  // request has been bounced or refused for that [requests-state-revision]. Otherwise it may update the request's user.
+  [[nodiscard]] virtual bool stops_revoked(LockRequest& request) = 0;
+  // Tells the client's process of the calls that its scripts were refused, ahead of the reply.
+  virtual void script_ran(const Origin& origin, protocol::ScriptRan ran) = 0;
   virtual void answer(const Origin& origin, protocol::ReplyStatus status, std::string_view body) = 0;
   // From now on the requests are bounced that its sender has sent after this one, in the same attempt.
   virtual void hold_back(const Origin& origin) = 0;

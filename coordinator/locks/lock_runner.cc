@@ -65,6 +65,7 @@ LockResult LockRunner::run(const LockRequest& request, bool is_next) {
   const Activity activity(request);
   context_.looks.take(kLooksPerRequest);
   result_ = {};
+  trial_.run_as(request.user);
   try {
     std::string reply = request.is_transaction() ? run_transaction(request) : run_command(request, is_next);
     LockTrial::Kept kept = trial_.keep();

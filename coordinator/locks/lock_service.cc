@@ -272,6 +272,10 @@ bool LockService::run(Queue::iterator at, Pass& pass) {
     if (batcher_.last_status() == ReplyStatus::spans) bounce_later_on_link(at);
     return true;
   }
+  if (request.gives_back == 0 && context_.host.stops_revoked(request)) {
+    bounce_later_on_link(at);
+    return true;
+  }
   if (!request.is_transaction() && request.command().walks()) {
     PendingAnswer pending{request.origin};
     pending.walk = std::make_unique<LockRequest>(std::move(request));
@@ -280,6 +284,9 @@ bool LockService::run(Queue::iterator at, Pass& pass) {
   }
   LockResult result = pass.runner.run(request);
   const End end = result.end;
+  if (end == End::answered && !pass.trial.refusals().all().empty()) {
+    context_.host.script_ran(request.origin, {.refused = pass.trial.refusals().all(), .omits_reads = true});
+  }
   if (end == End::conflict) at->key_hashes.push_back(result.key_hash);
   if (end == End::answered && !request.is_transaction() && !request.origin.waits && !result.reply.starts_with('-')) {
     pollers_.note(request.command(), request.client, !result.effect.empty());

@@ -75,6 +75,11 @@ engine::ExecContext LockTrial::context_for(uint8_t db, size_t reply_bytes_max) {
   return context;
 }
 
+void LockTrial::run_as(protocol::UserRef user) {
+  user_ = std::move(user);
+  refusals_.clear();
+}
+
 bool LockTrial::leaves_for_all_slots() {
   if (may_span_) stop_ = Stop{Why::spans};
   return may_span_;

@@ -18,6 +18,7 @@
 #include "engine/keyspace/undo.h"
 #include "engine/script/host.h"
 #include "protocol/command/lock_call.h"
+#include "protocol/users/script_refusals.h"
 #include "protocol/wire/lock_messages.h"
 
 namespace chainring::coordinator {
@@ -56,6 +57,10 @@ class LockTrial final : private engine::ScriptHost, private engine::Pacer, priva
 
   [[nodiscard]] Millis now() const { return now_; }
 
+  // The scripts of this unit run as `user` [scripts-judged].
+  void run_as(protocol::UserRef user);
+  // The calls that were refused since run_as().
+  [[nodiscard]] const protocol::ScriptRefusals& refusals() const { return refusals_; }
   // Runs a command of the engine, and returns its reply. `may_span`: its sender can begin it again over several slots.
   [[nodiscard]] std::string execute(const LockCommand& command, size_t reply_bytes_max, bool may_span = false);
   // REQUIRES: refuse_lock_step() has not refused it.
@@ -94,6 +99,8 @@ class LockTrial final : private engine::ScriptHost, private engine::Pacer, priva
   // engine::ScriptHost, engine::Pacer, engine::Audience
   [[nodiscard]] bool leaves_for_all_slots() override;
   [[nodiscard]] const engine::Catalogue& catalogue() const override { return context_.host.scripts(); }
+  [[nodiscard]] protocol::UserRef user() const override { return user_; }
+  void refused(const protocol::Denial& denial) override { refusals_.note(denial); }
   [[nodiscard]] bool out_of_memory() const override { return space_.bytes() >= kLockBytesMax; }
   [[nodiscard]] size_t replicas() const override { return context_.host.replicas(); }
   [[nodiscard]] Status admit(std::string_view key, uint8_t db) override;
@@ -120,6 +127,8 @@ class LockTrial final : private engine::ScriptHost, private engine::Pacer, priva
   std::string scratch_;
   std::set<LockKey> found_by_steps_;
   // Of the unit.
+  protocol::UserRef user_;
+  protocol::ScriptRefusals refusals_;
   engine::Undo undo_;
   engine::Ops ops_;
   std::optional<LockGrant> grant_;

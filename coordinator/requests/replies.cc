@@ -1,6 +1,8 @@
 #include "coordinator/requests/replies.h"
 
 #include "base/text.h"
+#include "protocol/resp.h"
+#include "session/users/judge.h"
 
 namespace chainring::coordinator {
 
@@ -40,6 +42,31 @@ void Replies::answer(const Origin& origin, ReplyStatus status, std::string_view 
   const std::string leader = status == ReplyStatus::not_leader ? host_and_port(group_.leader_address()) : std::string();
   env_.send(origin.link, FrameType::reply, protocol::Reply{origin.request, own_term(), status},
             leader.empty() ? body : std::string_view(leader));
+}
+
+// A peer judges its request again, and sends it with a newer revision. A client that is gone may have been closed
+// because its user was deleted.
+bool Replies::stops_revoked(LockRequest& request) {
+  if (!clients_.users().is_outdated(request.users_revision)) return false;
+  const Origin& origin = request.origin;
+  const session::Judge& judge = clients_.judge();
+  if (origin.link != kNoConn || judge.is_orphan(origin.ticket)) {
+    answer(origin, ReplyStatus::bounced, {});
+    return true;
+  }
+  std::string bytes = request.is_transaction() ? request.payload() : std::string();
+  if (!request.is_transaction()) protocol::append_request(bytes, request.command().args);
+  const std::string refusal = judge.refusal_now(origin.ticket, {bytes, request.is_transaction()});
+  if (!refusal.empty()) error(origin, refusal);
+  request.user = judge.user_of_scripts(origin.ticket);
+  request.users_revision = clients_.users().list().revision;
+  return !refusal.empty();
+}
+
+void Replies::script_ran(const Origin& origin, protocol::ScriptRan ran) {
+  if (origin.link == kNoConn) return clients_.script_ran(origin.ticket, ran);
+  ran.request = origin.request;
+  env_.send(origin.link, FrameType::script_ran, ran);
 }
 
 void Replies::hold_back(const Origin& origin) {

@@ -31,6 +31,8 @@ class Replies final : public LockHost {
   [[nodiscard]] const engine::Catalogue& scripts() const override { return state_.scripts().catalogue(); }
   [[nodiscard]] uint64_t lock_count_max() const override { return ring_.settings().lock_count_max; }
   [[nodiscard]] size_t replicas() const override { return group_.replica().configuration().voters.size() / 2; }
+  [[nodiscard]] bool stops_revoked(LockRequest& request) override;
+  void script_ran(const Origin& origin, protocol::ScriptRan ran) override;
   void hold_back(const Origin& origin) override;
   [[nodiscard]] bool grant(const Origin& origin, std::string_view body, std::string_view give_back) override;
   [[nodiscard]] bool is_silent(ConnId link) const override;

@@ -12,6 +12,7 @@
 #include "engine/script/catalogue.h"
 #include "protocol/command/command.h"
 #include "protocol/resp.h"
+#include "protocol/users/users.h"
 
 namespace chainring::engine {
 
@@ -39,6 +40,11 @@ class ScriptHost {
 
   // What is loaded. The database itself also remembers the latest scripts that EVAL told it.
   [[nodiscard]] virtual const Catalogue& catalogue() const = 0;
+  // The user by whose rights each call of a script is judged [scripts-judged]; nullptr if that user is not limited. A
+  // script asks once, when it begins.
+  [[nodiscard]] virtual protocol::UserRef user() const = 0;
+  // The script has tried a call that its user may not make. It may catch the error and go on.
+  virtual void refused(const protocol::Denial& /*denial*/) {}
   // A command of the script is about to use this key, declared or not [used-keys]. An error ends the script: all that
   // it did is undone, and the error's message is the reply. The host may note which slot the key is in, and let the
   // script run there. A key that is admitted is in ExecContext::slot, if there is one.

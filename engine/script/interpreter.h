@@ -26,6 +26,7 @@
 #include "engine/paced_copy.h"
 #include "engine/script/catalogue.h"
 #include "engine/script/libraries/json.h"
+#include "protocol/users/users.h"
 
 namespace chainring::engine {
 
@@ -183,9 +184,10 @@ class Interpreter {
   std::unordered_map<uint64_t, int> scripts;  // references to compiled scripts, by Script::number
   struct Library {
     std::shared_ptr<const FunctionLibrary> library;
+    protocol::UserRef user;                          // for whom it was loaded; nullptr: for all who are not limited
     std::unordered_map<std::string, int> functions;  // references, by name
   };
-  std::unordered_map<std::string, Library> libraries;
+  std::unordered_map<std::string, Library> libraries;  // by their names, followed by the name of a limited user
 
  private:
   static void* allocate(void* self, void* block, size_t old_size, size_t new_size);

@@ -199,20 +199,22 @@ int register_function(lua_State* lua) {
 }
 
 void push_library_function(lua_State* lua, const std::shared_ptr<const FunctionLibrary>& library,
-                           std::string_view function) {
+                           std::string_view function, const protocol::UserRef& user) {
   std::unordered_map<std::string, Interpreter::Library>& libraries = Interpreter::of(lua).libraries;
-  if (libraries.size() >= kLibrariesMax && !libraries.contains(library->name)) {
+  const std::string key = user == nullptr ? library->name : concat(library->name, ' ', user->name());
+  if (libraries.size() >= kLibrariesMax && !libraries.contains(key)) {
     for (auto& [name, old] : libraries) drop_library(lua, old);
     libraries.clear();
   }
-  Interpreter::Library& loaded = libraries[library->name];
-  if (loaded.library != library) {
+  Interpreter::Library& loaded = libraries[key];
+  if (loaded.library != library || loaded.user != user) {
     drop_library(lua, loaded);
     const Result<FirstLine> line = read_library_line(library->code);
     ASSERT(line.ok(), "load_library() has read this text");
     if (!load_source(lua, line->code, kSourceName)) lua_error(lua);
     for (const auto& [name, each] : run_library(lua)) loaded.functions.emplace(name, each.reference);
     loaded.library = library;
+    loaded.user = user;
   }
   const auto at = loaded.functions.find(std::string(function));
   if (at == loaded.functions.end()) luaL_error(lua, "the library did not register this function when it was reloaded");

@@ -9,6 +9,7 @@
 
 #include "base/result.h"
 #include "engine/script/catalogue.h"
+#include "protocol/users/users.h"
 
 struct lua_State;
 
@@ -25,8 +26,9 @@ namespace chainring::engine {
 // Compiles the text and pushes the function; returns false, with the error on the stack, when that fails.
 [[nodiscard]] bool load_source(lua_State* lua, std::string_view code, const char* name);
 // Pushes a function of the library, which is loaded when the interpreter does not have it. May raise a Lua error.
+// A library is loaded once for each limited user, because its variables outlive a call [scripts-apart].
 void push_library_function(lua_State* lua, const std::shared_ptr<const FunctionLibrary>& library,
-                           std::string_view function);
+                           std::string_view function, const protocol::UserRef& user);
 // redis.register_function().
 int register_function(lua_State* lua);
 

@@ -9,7 +9,6 @@
 #include "engine/script/library.h"
 #include "engine/script/run.h"
 #include "engine/script/sha1.h"
-#include "protocol/command/command.h"
 #include "protocol/redis_version.h"
 
 namespace chainring::engine {
@@ -118,21 +117,7 @@ int reach_breakpoint(lua_State* lua) {
 
 int debug_text(lua_State*) { return 0; }
 
-// Every client may run every command.
-int check_command(lua_State* lua) {
-  const int count = lua_gettop(lua);
-  if (count == 0) return raise(lua, "Please specify at least one argument for this redis lib call");
-  std::vector<std::string_view> args;
-  for (int i = 1; i <= count; ++i) {
-    if (lua_isstring(lua, i) == 0) return raise(lua, "Lua redis lib command arguments must be strings or integers");
-    args.push_back(bytes_at(lua, i));
-  }
-  if (protocol::find_command(args) == nullptr) {
-    return raise(lua, "Invalid command passed to redis.acl_check_cmd()");
-  }
-  lua_pushboolean(lua, 1);
-  return 1;
-}
+int check_command(lua_State* lua) { return running(lua, "acl_check_cmd").check(lua); }
 
 constexpr luaL_Reg kForAll[] = {
     {"call", call_command},   {"pcall", call_command_protected}, {"log", log_text},

@@ -49,6 +49,11 @@ bool covers_all_slots(const protocol::CommandSpec& command) {
   return protocol::covers_keyspace(command) || command.id == protocol::CommandId::info;
 }
 
+// `command` is what find_command() has found. For an unknown subcommand, that is its container.
+bool is_unknown(const protocol::CommandSpec* command, std::span<const std::string_view> args) {
+  return command == nullptr || (command->has(protocol::kContainer) && args.size() > 1);
+}
+
 // Pushes the compiled script. Returns false, with the error on the stack, when it cannot be compiled.
 bool push_compiled(lua_State* lua, const Script& script) {
   std::unordered_map<uint64_t, int>& compiled = Interpreter::of(lua).scripts;
@@ -74,6 +79,7 @@ Run::Run(Call& call, Interpreter& interpreter, std::string_view name, uint8_t fl
     : call_(call),
       host_(call.context.scripts),
       executor_(host_ == nullptr ? nullptr : host_->executor()),
+      user_(host_ == nullptr ? nullptr : host_->user()),
       interpreter_(interpreter),
       name_(name),
       flags_(flags),
@@ -160,7 +166,14 @@ int Run::run_script(lua_State* lua) {
 
 int Run::run_function(lua_State* lua) {
   Run& run = *static_cast<Run*>(lua_touserdata(lua, 1));
-  push_library_function(lua, run.library_, run.name_);
+  // Code that a function compiles with loadstring() has the globals of scripts. They still hold the arguments of the
+  // last script, which may be another user's [scripts-apart].
+  for (const int name : {kNameKeys, kNameArgv}) {
+    lua_pushvalue(lua, lua_upvalueindex(name));
+    lua_pushnil(lua);
+    lua_rawset(lua, lua_upvalueindex(kGlobalsTable));
+  }
+  push_library_function(lua, run.library_, run.name_, run.user_);
   run.push_arguments(lua, 0, run.key_count_);
   run.push_arguments(lua, run.key_count_, run.arguments_.size());
   lua_call(lua, 2, 1);
@@ -212,6 +225,21 @@ int Run::call(lua_State* lua, bool raises) {
   return raises ? lua_error(lua) : 1;
 }
 
+int Run::check(lua_State* lua) {
+  const std::string_view error = read_arguments(lua);
+  const std::vector<std::string_view>& args = interpreter_.room.args;
+  const protocol::CommandSpec* const command = error.empty() ? protocol::find_command(args) : nullptr;
+  if (is_unknown(command, args)) {
+    push_error(lua, error.empty() ? "ERR Invalid command passed to redis.acl_check_cmd()" : error);
+    return lua_error(lua);
+  }
+  // Without its arguments, only the command can be judged.
+  const bool is_complete = protocol::arity_fits(*command, args.size());
+  const bool is_allowed = is_complete ? !judge(*command) : user_ == nullptr || user_->rights().allows(*command);
+  lua_pushboolean(lua, is_allowed ? 1 : 0);
+  return 1;
+}
+
 // Returns an error, or nothing.
 std::string_view Run::read_arguments(lua_State* lua) {
   std::vector<std::string_view>& args = interpreter_.room.args;
@@ -242,16 +270,21 @@ std::string_view Run::read_arguments(lua_State* lua) {
 // Why the script may not run the command; empty when it may. The text lives until the script's next call.
 std::string_view Run::refusal(const protocol::CommandSpec* command) const {
   const std::vector<std::string_view>& args = interpreter_.room.args;
-  const bool is_container = command != nullptr && command->has(protocol::kContainer);
-  if (command == nullptr || (is_container && args.size() > 1)) {
+  if (is_unknown(command, args)) {
     std::string& error = interpreter_.room.reply;
     error = protocol::explain_absent(std::string(kUnknownInScript), args);
     return error;
   }
-  if (is_container || !protocol::arity_fits(*command, args.size())) {
+  if (command->has(protocol::kContainer) || !protocol::arity_fits(*command, args.size())) {
     return "ERR Wrong number of args calling Redis command from script";
   }
   if (command->has(protocol::kNoScript)) return kNotAllowed;
+  if (const std::optional<protocol::Denial> denial = judge(*command)) {
+    host_->refused(*denial);
+    std::string& error = interpreter_.room.reply;
+    error = concat("ERR ACL failure in script: ", denial->text(user_->name()));
+    return error;
+  }
   // In Redis, PFCOUNT may write what it has counted, and replicas get messages.
   const bool writes = protocol::may_write(*command) || command->id == protocol::CommandId::pfcount;
   if ((flags_ & kNoWrites) != 0 && writes) {
@@ -260,6 +293,12 @@ std::string_view Run::refusal(const protocol::CommandSpec* command) const {
   if (!Database::runs(command->id) && !runs_in_session(command->id) && !covers_all_slots(*command)) return kNotAllowed;
   const bool is_full = executor_ == nullptr && host_ != nullptr && host_->out_of_memory();
   return is_full && needs_memory(*command) ? protocol::errors::kOutOfMemory : std::string_view();
+}
+
+// Judges the call whose arguments are in the room [scripts-judged].
+std::optional<protocol::Denial> Run::judge(const protocol::CommandSpec& command) const {
+  if (user_ == nullptr) return std::nullopt;
+  return user_->rights().judge(command, interpreter_.room.args);
 }
 
 // A script that has begun to write goes on.

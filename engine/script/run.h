@@ -41,6 +41,8 @@ class Run final : public Activity, private Pacer {
 
   // redis.call() and redis.pcall(): runs the command whose arguments are on the stack, and pushes its reply.
   int call(lua_State* lua, bool raises);
+  // redis.acl_check_cmd(): pushes whether the user may run the command whose arguments are on the stack.
+  int check(lua_State* lua);
   void set_version(protocol::RespVersion version) { version_ = version; }
   void log(int level, std::string_view text) {
     if (host_ != nullptr) host_->log(level, text);
@@ -63,6 +65,7 @@ class Run final : public Activity, private Pacer {
 
   [[nodiscard]] std::string_view read_arguments(lua_State* lua);
   [[nodiscard]] std::string_view refusal(const protocol::CommandSpec* command) const;
+  [[nodiscard]] std::optional<protocol::Denial> judge(const protocol::CommandSpec& command) const;
   [[nodiscard]] bool needs_memory(const protocol::CommandSpec& command) const;
   [[nodiscard]] bool may_touch_keys(const protocol::CommandSpec& command);
   [[nodiscard]] bool run_command(const protocol::CommandSpec& command);
@@ -74,6 +77,7 @@ class Run final : public Activity, private Pacer {
   Call& call_;
   ScriptHost* host_;
   ScriptExecutor* executor_;
+  const protocol::UserRef user_;  // nullptr: not limited
   Interpreter& interpreter_;
   std::string_view name_;
   uint8_t flags_;

@@ -1,5 +1,7 @@
 #include "node/execution/script_calls.h"
 
+#include <utility>
+
 #include "protocol/reply.h"
 #include "protocol/resp.h"
 
@@ -13,9 +15,11 @@ constexpr size_t kAroundWordBytes = 32;
 
 }  // namespace
 
-void ScriptCalls::note_calls(bool reads, bool all) {
-  notes_reads_ = reads;
-  notes_calls_ = all;
+void ScriptCalls::begin_calls(protocol::UserRef user, bool notes_reads, bool notes_calls) {
+  user_ = std::move(user);
+  refusals_.clear();
+  notes_reads_ = notes_reads;
+  notes_calls_ = notes_calls;
   read_all_ = false;
   read_.clear();
   read_bytes_ = 0;
@@ -47,7 +51,8 @@ bool ScriptCalls::ran(protocol::ScriptRan& ran) const {
   ran.read_all = read_all_;
   ran.read.assign(read_.begin(), read_.end());
   for (const Noted& called : called_) ran.calls.push_back({called.db, called.request});
-  return notes_reads_ || !called_.empty();
+  ran.refused = refusals_.all();
+  return notes_reads_ || !called_.empty() || !ran.refused.empty();
 }
 
 // In a transaction it stands alone.

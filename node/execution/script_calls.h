@@ -1,4 +1,5 @@
-// What the scripts of one request read and call, for clients that cache keys and for MONITOR [used-keys].
+// Whose the scripts of one request are [scripts-judged]. It notes what they read and call, for clients that cache keys
+// and for MONITOR [used-keys], and what they were refused, for ACL LOG.
 //
 // Thread-safety: none. Limits: of very many keys it says that all were read; of very many calls it leaves some out.
 #pragma once
@@ -12,17 +13,20 @@
 
 #include "engine/script/host.h"
 #include "protocol/command/command.h"
+#include "protocol/users/script_refusals.h"
 #include "protocol/wire/channel_messages.h"
 
 namespace chainring::node {
 
 class ScriptCalls : public engine::ScriptHost {
  public:
-  // What the script reads and calls is noted from now on, as far as somebody wants to know it.
-  void note_calls(bool reads, bool all);
+  // The scripts of another request begin, as `user`. What they read and call is noted as far as somebody wants to know.
+  void begin_calls(protocol::UserRef user, bool notes_reads, bool notes_calls);
   // Whether there is anything that was noted. Lifetime of `ran`: that of this object, until it begins again.
   [[nodiscard]] bool ran(protocol::ScriptRan& ran) const;
 
+  [[nodiscard]] protocol::UserRef user() const final { return user_; }
+  void refused(const protocol::Denial& denial) final { refusals_.note(denial); }
   void calls(const protocol::CommandSpec& command, std::span<const std::string_view> args, uint8_t db) override;
 
  private:
@@ -31,6 +35,8 @@ class ScriptCalls : public engine::ScriptHost {
     std::string request;
   };
 
+  protocol::UserRef user_;
+  protocol::ScriptRefusals refusals_;
   bool notes_reads_ = false;
   bool notes_calls_ = false;
   bool read_all_ = false;

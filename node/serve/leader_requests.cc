@@ -97,6 +97,12 @@ void LeaderRequests::on_reply(std::string_view payload) {
   dispatcher_.on_reply(*request, reply, body, view_.now.mono);
 }
 
+void LeaderRequests::on_script_ran(std::string_view payload) {
+  const auto ran = decode<protocol::ScriptRan>(payload);
+  const auto* const request = ran ? static_cast<session::Outstanding*>(lanes_.leader().find(ran->request)) : nullptr;
+  if (request != nullptr) clients_.script_ran(request->to.ticket, *ran);
+}
+
 // Publishes the messages before a reply of the leader, and removes them from it [lock-messages].
 void LeaderRequests::publish_messages(std::string_view& reply) {
   for (const protocol::LockMessage& message : protocol::take_messages(reply)) {

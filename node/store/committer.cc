@@ -173,7 +173,7 @@ void Committer::send_message(Slot slot, Sequence record, protocol::Published mes
   reply_when(slot, record, {.receiver = observer_, .is_message = true}, encoded);
 }
 
-// What the client has read has to be known there before the reply, so the head sends that as well.
+// What the client has read or was refused has to be known there before the reply, so the head sends that as well.
 void Committer::tell_calls(RequestContext& requested, const ScriptCalls& script, const protocol::Placement& placement) {
   protocol::ScriptRan ran;
   if (observer_ == nullptr || !script.ran(ran)) return;
@@ -184,7 +184,7 @@ void Committer::tell_calls(RequestContext& requested, const ScriptCalls& script,
     }
     observer_->keys_read(requested.slot, read, {requested.to.link, requested.client});
   }
-  if (requested.tracks) requested.tail_answers = false;
+  if (requested.tracks || !ran.refused.empty()) requested.tail_answers = false;
   observer_->script_ran(requested.to, std::move(ran));
 }
 

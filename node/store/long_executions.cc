@@ -106,7 +106,7 @@ void LongExecutions::begin_script(ResumableExecution& run, const RequestContext&
   const bool anywhere = run.script != nullptr && requested.anywhere && run.key_hashes.empty();
   run.script_keys.begin(around_, requested.slot, std::move(run.key_hashes), anywhere, requested.may_span,
                         !memory_.has_room(requested.slot, stored_bytes));
-  if (run.script != nullptr) run.script_keys.note_calls(requested.tracks, requested.monitored);
+  run.script_keys.begin_calls(requested.user, requested.tracks, requested.monitored);
 }
 
 size_t LongExecutions::budget_for_one() const { return std::max(budget_, kElementsLeast); }

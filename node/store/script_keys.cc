@@ -29,7 +29,6 @@ void ScriptKeys::begin(const Surroundings& surroundings, Slot slot, std::vector<
   whole_slot_ = hashes_.empty() && !anywhere;
   unsettled_ = false;
   out_of_memory_ = out_of_memory;
-  note_calls(false, false);
 }
 
 Status ScriptKeys::admit(std::string_view key, uint8_t /*db*/) {

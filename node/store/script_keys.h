@@ -28,7 +28,7 @@ class ScriptKeys final : public ScriptCalls {
   };
 
   // `declared`: the keys' hashes. `anywhere`: none was declared, so the script may run in the slot of the first key
-  // that it uses. `may_span`: see RequestContext.
+  // that it uses. `may_span`: see RequestContext. Call begin_calls() as well.
   void begin(const Surroundings& surroundings, Slot slot, std::vector<uint64_t> declared, bool anywhere, bool may_span,
              bool out_of_memory);
 

@@ -56,6 +56,7 @@ class PatternKeys final : public engine::ScriptHost {
       : loaded_(loaded), has_(std::move(has)) {}
 
   [[nodiscard]] const engine::Catalogue& catalogue() const override { return loaded_; }
+  [[nodiscard]] protocol::UserRef user() const override { return nullptr; }  // no step is a script [steps-trusted]
   [[nodiscard]] bool out_of_memory() const override { return false; }
   [[nodiscard]] Status admit(std::string_view key, uint8_t /*db*/) override {
     if (has_(key)) return {};

@@ -48,6 +48,7 @@ void TransactionLeader::begin(const RequestContext& requested, std::string_view 
   running.payload.assign(payload);
   running.single = single;
   running.obstacle = kTooMany;
+  running.users_revision = inputs_.sessions.users().list().revision;
   running.seed = inputs_.random.next();
   running.waits_from = running.told_at = requested.to.came_at;
   running.lines_up = store_.locks().any(requested.slot);  // most likely its first key is locked
@@ -91,6 +92,10 @@ void TransactionLeader::forget(Running& running) {
 
 // ---- an attempt -----------------------------------------------------------------------------------------------------
 
+bool TransactionLeader::is_outdated(const Running& running) const {
+  return inputs_.sessions.users().is_outdated(running.users_revision);
+}
+
 // The oldest transaction begins first.
 void TransactionLeader::start_due() {
   for (; !paused_.empty() && paused_.begin()->first <= view_.now.mono; paused_.erase(paused_.begin())) {
@@ -104,7 +109,8 @@ void TransactionLeader::start_due() {
 
 void TransactionLeader::start_attempt(Running& running) {
   const Slot home = running.requested.slot;
-  if (!view_.serving() || !store_.chains().heads(home, 0)) {  // its sender asks the next head
+  // Its sender asks the next head, or judges the request again.
+  if (!view_.serving() || !store_.chains().heads(home, 0) || is_outdated(running)) {
     const Destination to = running.requested.to;
     forget(running);
     return to.receiver->undone(home, to, std::nullopt);
@@ -171,6 +177,7 @@ void TransactionLeader::lock_keys(Running& running) {
     for (const size_t position : positions) attempt.locate(command.args[position]);
   }
   attempt.lock(in_order ? Attempt::Locking::in_order : Attempt::Locking::marked, running.transaction->marks);
+  if (is_outdated(running)) attempt.give_up({Verdict::moved});
 }
 
 DeferredReply TransactionLeader::start(Running& running, const protocol::QueuedCommand& command) {
@@ -182,7 +189,7 @@ DeferredReply TransactionLeader::start(Running& running, const protocol::QueuedC
   }
   if (running.scripts == nullptr) {
     running.scripts = std::make_unique<SpanningScript>(view_, store_, inputs_, *running.attempt, running.seed);
-    running.scripts->note_calls(requested.tracks, requested.monitored);
+    running.scripts->begin_calls(requested.user, requested.tracks, requested.monitored);
   }
   running.script = command.spec;
   running.scripts->run(command, requested.resp);

@@ -5,7 +5,7 @@
 // A transaction is attempted until it is decided or answered. When a key is locked, or expires before it is claimed,
 // the next attempt first claims all keys that are known by then, in order, and waits in line for them. The transaction
 // is also retried when a slot has moved or a link has closed. A script claims its named keys in that way from its first
-// attempt on.
+// attempt on. If a right was revoked while it waited, it goes back to its sender [requests-state-revision].
 //
 // Only the check for timeouts, every 50 ms, and a change of the cluster visit all transactions [wake-next].
 //
@@ -90,7 +90,8 @@ class TransactionLeader {
     SharedBytes payload;
     std::optional<protocol::Transaction> transaction;  // views of the same, once it is parsed
     bool single = false;
-    RequestDigest request;  // empty until the first attempt has computed it
+    RequestDigest request;        // empty until the first attempt has computed it
+    uint64_t users_revision = 0;  // of this node's list of users, when the request was admitted
     uint64_t seed = 0;
     KnownKeys known;
     bool lines_up = false;   // it has met a locked key, or one that expired
@@ -120,6 +121,7 @@ class TransactionLeader {
   }
 
   [[nodiscard]] bool has_room() const { return attempts_.size() < kAttemptsMax && !store_.executions.is_crowded(); }
+  [[nodiscard]] bool is_outdated(const Running& running) const;
   void start_due();
   void start_attempt(Running& running);
   // On the fiber.

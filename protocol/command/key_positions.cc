@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "protocol/command/command.h"
+#include "protocol/command/lock_call.h"
 
 namespace chainring::protocol {
 namespace {
@@ -16,9 +17,13 @@ bool find_counted(Args args, size_t at, int64_t least, size_t step, std::vector<
   return true;
 }
 
-bool find_streams(Args args, size_t from, std::vector<size_t>& out) {
-  size_t at = from;
-  while (at < args.size() && !equals_ignoring_case(args[at], "STREAMS")) ++at;
+// GROUP may stand anywhere among the options, and a group or consumer may be called STREAMS. The values of the other
+// options are numbers.
+bool find_streams(Args args, std::vector<size_t>& out) {
+  size_t at = 1;
+  while (at < args.size() && !equals_ignoring_case(args[at], "STREAMS")) {
+    at += equals_ignoring_case(args[at], "GROUP") ? 3 : 1;
+  }
   if (at >= args.size()) return false;
   const size_t rest = args.size() - at - 1;  // keys, and as many ids
   for (size_t i = 1; i <= rest / 2; ++i) out.push_back(at + i);
@@ -31,18 +36,26 @@ void find_stores(Args args, size_t from, std::vector<size_t>& out) {
   }
 }
 
-// Of several destinations of SORT the last one counts. The values of other options are skipped, as they may be words.
-void find_sort_destination(Args args, size_t from, std::vector<size_t>& out) {
-  size_t destination = 0;
-  for (size_t i = from; i < args.size(); ++i) {
-    if (equals_ignoring_case(args[i], "LIMIT")) {
+// Calls `visit` with the position of each BY, GET and STORE of SORT that has a value. It skips the values, because a
+// key or pattern may look like an option.
+template <class Visit>
+void for_each_sort_option(Args args, size_t from, const Visit& visit) {
+  for (size_t i = from; i + 1 < args.size(); ++i) {
+    const auto is = [&](std::string_view option) { return equals_ignoring_case(args[i], option); };
+    if (is("LIMIT")) {
       i += 2;
-    } else if (equals_ignoring_case(args[i], "BY") || equals_ignoring_case(args[i], "GET")) {
-      ++i;
-    } else if (equals_ignoring_case(args[i], "STORE") && i + 1 < args.size()) {
-      destination = ++i;
+    } else if (is("BY") || is("GET") || is("STORE")) {
+      visit(i++);
     }
   }
+}
+
+// Of several destinations of SORT the last one counts.
+void find_sort_destination(Args args, size_t from, std::vector<size_t>& out) {
+  size_t destination = 0;
+  for_each_sort_option(args, from, [&](size_t option) {
+    if (equals_ignoring_case(args[option], "STORE")) destination = option + 1;
+  });
   if (destination != 0) out.push_back(destination);
 }
 
@@ -57,13 +70,14 @@ bool key_positions(const CommandSpec& command, Args args, std::vector<size_t>& o
   }
   switch (command.search.kind) {
     case KeySearch::Kind::none:
+      if (command.has(kLockCommand)) find_further_locks(command, args, out);
       break;
     case KeySearch::Kind::count:
       return find_counted(args, command.search.from, command.has(kNoMandatoryKeys) ? 0 : 1, 1, out);
     case KeySearch::Kind::pairs:
       return find_counted(args, command.search.from, 1, 2, out);
     case KeySearch::Kind::streams:
-      return find_streams(args, command.search.from, out);
+      return find_streams(args, out);
     case KeySearch::Kind::store:
       find_stores(args, command.search.from, out);
       break;
@@ -85,10 +99,11 @@ bool may_compare_digest(const CommandSpec& command, Args args) {
 std::vector<std::string_view> key_patterns(const CommandSpec& command, Args args) {
   std::vector<std::string_view> patterns;
   if (command.search.kind != KeySearch::Kind::sort) return patterns;
-  for (size_t i = 2; i + 1 < args.size(); ++i) {
-    const bool has_pattern = equals_ignoring_case(args[i], "BY") || equals_ignoring_case(args[i], "GET");
-    if (has_pattern && args[++i].find('*') != std::string_view::npos) patterns.push_back(args[i]);
-  }
+  for_each_sort_option(args, command.search.from, [&](size_t option) {
+    const std::string_view value = args[option + 1];
+    const bool is_pattern = !equals_ignoring_case(args[option], "STORE") && value.find('*') != std::string_view::npos;
+    if (is_pattern) patterns.push_back(value);
+  });
   return patterns;
 }
 

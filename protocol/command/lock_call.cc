@@ -14,7 +14,9 @@ constexpr size_t kShownKeyBytesMax = 128;
 // Reads the words after the owner.
 class LockCallParser {
  public:
-  LockCallParser(CommandId id, std::span<const std::string_view> args) : id_(id), rest_(args.subspan(4)) {
+  // `further` is not owned, and may be null. It gets the positions of the names after WITH.
+  LockCallParser(CommandId id, std::span<const std::string_view> args, std::vector<size_t>* further = nullptr)
+      : id_(id), arg_count_(args.size()), further_(further), rest_(args.subspan(4)) {
     call_.names.push_back(args[2]);
     call_.owner = args[3];
   }
@@ -49,7 +51,10 @@ class LockCallParser {
   // The first word after WITH is a name in any case.
   void take_names() {
     do {
-      if (std::ranges::find(call_.names, rest_.front()) == call_.names.end()) call_.names.push_back(rest_.front());
+      if (std::ranges::find(call_.names, rest_.front()) == call_.names.end()) {
+        call_.names.push_back(rest_.front());
+        if (further_ != nullptr) further_->push_back(arg_count_ - rest_.size());
+      }
       rest_ = rest_.subspan(1);
       if (call_.names.size() > kLockKeysMax) return fail(too_many_lock_keys());
     } while (!rest_.empty() && !(id_ == CommandId::lock_acquire && (is_next("wait") || is_next("shared"))));
@@ -77,6 +82,8 @@ class LockCallParser {
   }
 
   const CommandId id_;
+  const size_t arg_count_;
+  std::vector<size_t>* const further_;
   std::span<const std::string_view> rest_;
   LockCall call_;
   std::string error_;
@@ -86,6 +93,14 @@ class LockCallParser {
 
 Result<LockCall> parse_lock_call(const CommandSpec& command, std::span<const std::string_view> args) {
   return LockCallParser(command.id, args).parse();
+}
+
+void find_further_locks(const CommandSpec& command, std::span<const std::string_view> args, std::vector<size_t>& out) {
+  const CommandId id = command.id;
+  const bool takes_with = id == CommandId::lock_acquire || id == CommandId::lock_renew || id == CommandId::lock_release;
+  if (!takes_with || args.size() <= static_cast<size_t>(-command.arity)) return;
+  const size_t known = out.size();
+  if (!LockCallParser(id, args, &out).parse().ok()) out.resize(known);
 }
 
 std::optional<ConnectionGuard> parse_guard_name(std::string_view connection_name) {

@@ -31,6 +31,10 @@ struct LockCall {
 // The message of an error is the client's reply. REQUIRES: one of the four commands, and arity_fits().
 [[nodiscard]] Result<LockCall> parse_lock_call(const CommandSpec& command, std::span<const std::string_view> args);
 
+// Appends the positions of the names after WITH, for key_positions(). It appends none for other commands, and none if
+// parse_lock_call() fails, because the request then touches no lock. REQUIRES: arity_fits().
+void find_further_locks(const CommandSpec& command, std::span<const std::string_view> args, std::vector<size_t>& out);
+
 // The grant that guards all writes of a connection [guarded-connection].
 struct ConnectionGuard {
   std::string_view owner;

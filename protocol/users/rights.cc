@@ -4,7 +4,6 @@
 
 #include "base/text.h"
 #include "protocol/command/key_specs.h"
-#include "protocol/command/lock_call.h"
 
 namespace chainring::protocol {
 namespace {
@@ -54,17 +53,6 @@ Verdict judge_named_keys(const Selector& selector, const CommandSpec& command, R
   }
   if (are_all_found) return std::nullopt;
   return need_all_keys(selector, access_to_key(command, args, positions.size()));
-}
-
-// The names after WITH [lock-rights]. A request that cannot be parsed takes no lock.
-Verdict judge_further_locks(const Selector& selector, const CommandSpec& command, Request args) {
-  const Result<LockCall> call = parse_lock_call(command, args);
-  if (!call) return std::nullopt;
-  const KeyAccess access = access_to_key(command, args, 0);
-  for (const std::string_view name : call->names) {
-    if (!selector.allows_key(name, access)) return Objection{Denial::Reason::key, args.size(), name};
-  }
-  return std::nullopt;
 }
 
 Verdict judge_pattern_at(const Selector& selector, Request args, size_t position) {
@@ -125,10 +113,6 @@ Verdict judge_other_keys(const Selector& selector, const CommandSpec& command, R
       return judge_match_option(selector, args);
     case CommandId::client_tracking:
       return judge_tracking(selector, args);
-    case CommandId::lock_acquire:
-    case CommandId::lock_renew:
-    case CommandId::lock_release:
-      return judge_further_locks(selector, command, args);
     default:
       return std::nullopt;
   }

@@ -73,19 +73,28 @@ struct Invalidated {
   void fields(auto& a) { a(all, keys); }
 };
 
-// What a script has done, for clients that cache keys or MONITOR. From the node that runs it, to the process whose
-// client has sent it. What it has read comes before the reply, and before the word of any later change.
+// What a script has done, for clients that cache keys, for MONITOR and for ACL LOG. From the process that runs it, to
+// the process whose client has sent it. What it has read and what was refused come before the reply. What it has read
+// also comes before the word of any later change.
 struct ScriptRan {
   struct Call {
     uint8_t db = 0;
     std::string_view request;  // as RESP
     void fields(auto& a) { a(db, request); }
   };
+  // A call that the script's user may not make (protocol/users/script_refusals.h).
+  struct Refusal {
+    uint8_t reason = 0;  // of Denial::Reason
+    std::string object;
+    void fields(auto& a) { a(reason, object); }
+  };
   uint64_t request = 0;   // its id on the link
   bool read_all = false;  // more keys than can be named
-  std::vector<std::string_view> read;
-  std::vector<Call> calls;
-  void fields(auto& a) { a(request, read_all, read, calls); }
+  std::vector<std::string_view> read = {};
+  std::vector<Call> calls = {};
+  std::vector<Refusal> refused = {};
+  bool omits_reads = false;  // `read` says nothing, because the coordinators do not note what scripts read
+  void fields(auto& a) { a(request, read_all, read, calls, refused, omits_reads); }
 };
 
 // A client caches keys, and has asked that another one, of another router, is told of their changes (CLIENT TRACKING

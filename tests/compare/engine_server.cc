@@ -39,6 +39,7 @@ constexpr std::array<protocol::SlotRange, 1> kAllSlots{{{0, kSlotCount - 1}}};
 class Scripts final : public engine::ScriptHost {
  public:
   [[nodiscard]] const engine::Catalogue& catalogue() const override { return catalogue_; }
+  protocol::UserRef user() const override { return nullptr; }
   [[nodiscard]] Status admit(std::string_view, uint8_t) override { return {}; }
   [[nodiscard]] bool out_of_memory() const override { return false; }
 

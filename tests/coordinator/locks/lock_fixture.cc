@@ -57,6 +57,8 @@ uint64_t LockFixture::take_in(LockRequest request, uint64_t number, uint64_t ans
   request.of_router = of_router;
   request.db = db;
   request.resp = resp;
+  request.user = user;
+  request.users_revision = users_revision;
   service.submit(std::move(request));
   return id;
 }
@@ -178,6 +180,17 @@ Result<uint64_t> LockFixture::propose(LockBatch batch) {
 void LockFixture::note_answer(const Origin& origin, std::string_view text) {
   if (origin.request == 0) FAIL("a request without a receiver is answered: " << text);
   if (!answers.emplace(origin.request, text).second) FAIL("request " << origin.request << " is answered twice");
+}
+
+bool LockFixture::stops_revoked(LockRequest& request) {
+  if (request.users_revision >= revoked_at) return false;
+  answer(request.origin, protocol::ReplyStatus::bounced, {});
+  return true;
+}
+
+void LockFixture::script_ran(const Origin& origin, protocol::ScriptRan ran) {
+  if (answers.contains(origin.request)) FAIL("the reply has overtaken the refusals");
+  for (const auto& call : ran.refused) refused_calls.push_back(concat(origin.request, ' ', call.object));
 }
 
 void LockFixture::answer(const Origin& origin, protocol::ReplyStatus status, std::string_view body) {

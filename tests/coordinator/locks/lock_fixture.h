@@ -94,6 +94,8 @@ struct LockFixture : LockHost {
   const engine::Catalogue& scripts() const override { return state.scripts().catalogue(); }
   uint64_t lock_count_max() const override { return state.ring().settings().lock_count_max; }
   size_t replicas() const override { return 1; }
+  bool stops_revoked(LockRequest& request) override;
+  void script_ran(const Origin& origin, protocol::ScriptRan ran) override;
   void answer(const Origin& origin, protocol::ReplyStatus status, std::string_view body) override;
   void hold_back(const Origin& origin) override { held_back.insert(origin.request); }
   void outcome_unknown(const Origin& origin) override { note_answer(origin, "unknown"); }
@@ -112,7 +114,10 @@ struct LockFixture : LockHost {
   bool of_router = false;
   uint8_t db = 0;
   protocol::RespVersion resp = protocol::RespVersion::resp2;
+  protocol::UserRef user;
+  uint64_t users_revision = 0;
   // Of the world around the service.
+  uint64_t revoked_at = 0;
   std::optional<ErrorCode> refusal;  // with which the log refuses entries
   std::set<ConnId> silent;
   bool client_is_gone = false;  // when a client that is connected here is granted a lock
@@ -129,6 +134,7 @@ struct LockFixture : LockHost {
   std::map<uint64_t, protocol::LockGiveBack> give_backs;
   std::set<uint64_t> held_back;
   std::vector<std::string> broken;
+  std::vector<std::string> refused_calls;  // of scripts: the request and the object
 
  private:
   uint64_t take_in(LockRequest request, uint64_t number, uint64_t answered_below);

@@ -187,6 +187,7 @@ TEST_CASE("CVE-2025-67733: a script cannot put a line break into a reply's line"
 class ForgetfulHost final : public ScriptHost, public Pacer {
  public:
   const Catalogue& catalogue() const override { return *loaded; }
+  protocol::UserRef user() const override { return nullptr; }
   Status admit(std::string_view, uint8_t) override { return {}; }
   bool out_of_memory() const override { return false; }
   void pace(size_t) override { loaded = std::make_unique<Catalogue>(); }

@@ -15,6 +15,7 @@ namespace {
 class LibraryHost final : public ScriptHost {
  public:
   const Catalogue& catalogue() const override { return loaded; }
+  protocol::UserRef user() const override { return nullptr; }
   Status admit(std::string_view, uint8_t) override { return {}; }
   bool out_of_memory() const override { return false; }
 

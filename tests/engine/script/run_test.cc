@@ -61,6 +61,7 @@ class ScriptSession final : public ScriptHost {
   std::string eval(std::string_view script) { return ask({"eval", script, "0"}); }
 
   const Catalogue& catalogue() const override { return loaded; }
+  protocol::UserRef user() const override { return nullptr; }
   Status admit(std::string_view key, uint8_t) override {
     touched.emplace_back(key);
     if (key != forbidden) return {};
