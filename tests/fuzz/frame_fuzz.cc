@@ -146,6 +146,12 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       return check_message<protocol::MapRefusal>(payload);
     case restart:
       return check_message<protocol::RestartOrder>(payload);
+    case users:
+      return check_message<protocol::UserList>(payload);
+    case users_query:
+      return check_message<protocol::UsersQuery>(payload);
+    case users_valid:
+      return check_message<protocol::UsersValid>(payload);
     case lock_leave:
       return check_message<protocol::LockLeave>(payload);
     case lock_give_back:

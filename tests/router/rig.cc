@@ -307,6 +307,11 @@ void Rig::know_listeners(MemberId member) {
   turn();
 }
 
+void Rig::tell(MemberId member, const protocol::UserList& users) {
+  send_frame(link(member), protocol::FrameType::users, users);
+  turn();
+}
+
 void Rig::invalidate(MemberId member, std::string_view key, uint64_t by) {
   protocol::Invalidated changed;
   changed.keys.push_back({key, by});

@@ -108,6 +108,7 @@ class Rig {
   void know_listeners(MemberId member);  // all that the router has told
   void tell(MemberId member, const protocol::ScriptRan& ran);
   void tell(MemberId member, const protocol::Published& published);
+  void tell(MemberId member, const protocol::UserList& users);
   void invalidate(MemberId member, std::string_view key, uint64_t by = 0);
   // There may be something for the client of this blocking command.
   void call(MemberId member, const Arrived& blocked);

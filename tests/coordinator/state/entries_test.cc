@@ -119,6 +119,8 @@ std::string sample(EntryType type) {
       return numbered_entry<LogStartEntry>();
     case EntryType::serve_older:
       return numbered_entry<ServeOlderEntry>();
+    case EntryType::users:
+      return numbered_entry<UsersEntry>();
   }
   return {};
 }

@@ -79,6 +79,9 @@ void for_each_message(Visit visit) {
   visit("CutNumber", FrameType::cut, CutNumber{});
   visit("MapRefusal", FrameType::map_refused, MapRefusal{});
   visit("RestartOrder", FrameType::restart, RestartOrder{});
+  visit("UserList", FrameType::users, UserList{});
+  visit("UsersQuery", FrameType::users_query, UsersQuery{});
+  visit("UsersValid", FrameType::users_valid, UsersValid{});
   visit("LockMessage", FrameType::reply, LockMessage{});
 }
 

@@ -1,0 +1,93 @@
+// What a new list of users does to the clients that are connected [clients-follow].
+#include "tests/session/users/users_rig.h"
+
+#include <catch2/catch.hpp>
+
+namespace chainring::session {
+
+TEST_CASE("Revocations: clients are closed who could not log in any more, and no others", "[clients-follow]") {
+  UsersRig rig;
+  const std::string other = "other on >pw ~* +@all";
+  rig.tell({"app on >pw >second ~* +@all", other});
+  const ConnId first = rig.log_in("app"), second = rig.log_in("app", "second"), bystander = rig.log_in("other");
+  const auto [users, keeps_second] =
+      GENERATE_COPY(table<std::vector<std::string>, bool>({{{"app on >second ~* +@all", other}, true},
+                                                           {{"app off >pw >second ~* +@all", other}, false},
+                                                           {{other}, false}}));
+  rig.tell(users);
+  CHECK_FALSE(rig.open(first));
+  CHECK(rig.open(second) == keeps_second);
+  CHECK(rig.ask(bystander, "GET a") == bulk("a"));
+}
+
+TEST_CASE("Revocations: when default gets a password, its clients are closed, but for the one that has asked",
+          "[clients-follow]") {
+  UsersRig rig;
+  rig.tell({});
+  const ConnId asking = rig.connect(), earlier = rig.connect(), silent = rig.connect();
+  rig.ask(earlier, "ACL SETUSER default on");  // it has its answer, so it is like any other client
+  rig.backend.at_once = false;
+  rig.ask(asking, "ACL SETUSER default >pw");
+  rig.tell({"default on >pw ~* &* +@all"});
+  CHECK_FALSE(rig.open(earlier));
+  CHECK(rig.open(asking));
+  CHECK_THAT(rig.ask(silent, "PING"), Catch::StartsWith("-NOAUTH"));
+}
+
+TEST_CASE("Revocations: a client that deletes its own user gets the answer, and nothing more") {
+  UsersRig rig;
+  rig.tell({"app on >pw ~* &* +@all"});
+  const ConnId conn = rig.log_in("app");
+  rig.backend.at_once = false;
+  rig.ask(conn, "ACL DELUSER app");
+  rig.tell({});
+  rig.clients.complete(rig.backend.seen.at(0).ticket, ":1\r\n");
+  rig.turn();
+  CHECK(rig.transport.take_output(conn) == ":1\r\n");
+  CHECK_FALSE(rig.open(conn));
+}
+
+TEST_CASE("Revocations: a listener is closed when it loses its channel, pattern or prefix", "[clients-follow]") {
+  UsersRig rig;
+  rig.tell({"app on >pw ~a:* ~b:* &a:* &b:* +@all", "low on >pw +@all"});
+  const std::string_view command =
+      GENERATE("SUBSCRIBE %:1", "PSUBSCRIBE %:*", "SSUBSCRIBE %:1", "CLIENT TRACKING ON BCAST PREFIX %:");
+  const auto listen = [&](char prefix) {
+    const ConnId conn = rig.log_in("app");
+    std::string words(command);
+    std::ranges::replace(words, '%', prefix);
+    rig.ask(conn, "HELLO 3");
+    std::string reply = rig.ask(conn, words);
+    rig.confirm_subscriptions();
+    reply += rig.transport.take_output(conn);
+    REQUIRE((reply.starts_with('>') || reply.starts_with('+')));
+    return conn;
+  };
+  const ConnId loses = listen('a'), keeps = listen('b');
+  rig.tell({"app on >pw ~b:* &b:* +@all", "low on >pw +@all"});
+  CHECK_FALSE(rig.open(loses));
+  CHECK(rig.open(keeps));
+  rig.ask(keeps, "AUTH low pw");
+  CHECK_FALSE(rig.open(keeps));
+}
+
+TEST_CASE("Revocations: queued commands, blocking commands and MONITOR are judged again", "[clients-follow]") {
+  UsersRig rig;
+  rig.tell({"app on >pw ~a ~b +@all"});
+  rig.backend.polls = false;
+  rig.backend.answer = [](const ClientRequest&) { return "*-1\r\n"; };
+  const ConnId queues = rig.log_in("app"), blocks = rig.log_in("app"), waits_on = rig.log_in("app");
+  const ConnId monitor = rig.log_in("app");
+  REQUIRE(rig.send(queues, "MULTI\r\nSET b 1\r\nSET a 1\r\n") == "+OK\r\n+QUEUED\r\n+QUEUED\r\n");
+  REQUIRE(rig.ask(blocks, "BLPOP b a 0").empty());
+  REQUIRE(rig.ask(waits_on, "BLPOP b 0").empty());
+  REQUIRE(rig.ask(monitor, "MONITOR") == "+OK\r\n");
+  rig.tell({"app on >pw ~b +@all -monitor"});
+  CHECK(rig.transport.take_output(blocks) == "-NOPERM No permissions to access a key\r\n");
+  CHECK(rig.transport.take_output(waits_on).empty());
+  CHECK_THAT(rig.ask(queues, "EXEC"), Catch::StartsWith("-EXECABORT"));
+  CHECK(rig.backend.transactions.empty());
+  CHECK(rig.transport.take_output(monitor).empty());
+}
+
+}  // namespace chainring::session
