@@ -120,7 +120,9 @@ Clients::Clients(Settings& settings, Transport& transport, Random& random, Log& 
       connections_(std::make_unique<Connections>(env_, *latency_events_, facts_.client_ids_from)),
       limits_(std::make_unique<Limits>(env_, *connections_)),
       logins_(std::make_unique<Logins>(env_, *connections_)),
-      refusal_log_(std::make_unique<RefusalLog>(env_, *connections_)),
+      refusal_log_(
+          std::make_unique<RefusalLog>(env_, *connections_, facts_.client_ids_from,
+                                       [this](const Client& client) { return describe_client(*this, client); })),
       judge_(std::make_unique<Judge>(env_, *connections_, *logins_, *refusal_log_)),
       monitors_(std::make_unique<Monitors>(env_, *connections_)),
       slow_log_(std::make_unique<SlowLog>(env_, *connections_, facts_.client_ids_from)),
@@ -345,6 +347,7 @@ Clients::Verdict Clients::execute(Client& client, const ParsedRequest& request) 
   std::string error = refusal(env_, client, command, args);
   if (error.empty() && !judge_->allows_all(client)) {
     if (judge_->hold_back(client, *command, args)) return Verdict::postponed;
+    client.last_command = command;  // ACL LOG shows it
     error = judge_->refusal(client, *command, args);
   }
   if (error.empty() && pauses_->holds(client, *command, args)) {

@@ -71,6 +71,8 @@ struct RoleFacts {
   std::function<void(std::string_view, Micros)> on_status = [](std::string_view, Micros) {};
   // Called before the role begins to stop because the leader has ordered a restart [restart-in-order].
   std::function<void()> on_restart = [] {};
+  // Returns random bits that are fit for passwords. It is nullptr in the simulator.
+  uint64_t (*read_entropy)() = nullptr;
   Micros started_at = 0;  // monotonic
   const ProcessFigures* figures = nullptr;
   Allocator* allocator = nullptr;  // not owned; nullptr in the simulator and under sanitizers

@@ -31,6 +31,9 @@ METRIC(clients_closed, "chainring_clients_closed_total", counter, kRoles, .label
     .doc = "Clients disconnected because of a limit, by reason: idle, output, query, memory, login.")
 METRIC(failed_logins, "chainring_failed_logins_total", counter, kRoles,
     .doc = "Failed authentication attempts. A high rate suggests that someone is guessing passwords.")
+METRIC(denials, "chainring_access_denied_total", counter, kRoles, .labels = "reason",
+    .doc = "Requests and calls of scripts that the client's user may not make, by reason: command, key, channel. ACL "
+           "LOG has the details.")
 METRIC(tls_connections, "chainring_tls_connections", gauge, kRoles, .labels = "by",
     .doc = "Open TLS connections, by what this process proved itself with: certificate, peer_key.")
 METRIC(tls_handshakes, "chainring_tls_handshakes_total", counter, kRoles,

@@ -154,6 +154,7 @@ session::RoleFacts facts_of_this_process(const std::string& config_file, const s
   if (::uname(&system) == 0) facts.os = concat(system.sysname, ' ', system.release, ' ', system.machine);
   facts.executable = own_executable();
   facts.config_file = config_file;
+  facts.read_entropy = io::read_entropy;
   facts.started_at = io::read_mono();
   facts.figures = &figures;
   return facts;

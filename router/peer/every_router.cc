@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "protocol/resp.h"
+#include "protocol/split_replies.h"
 #include "router/operation/merge.h"
 #include "router/operation/node_info.h"
 
@@ -18,28 +19,63 @@ bool kills_one_address(CommandId command, size_t arg_count) {
   return command == CommandId::client_kill && arg_count == 3;
 }
 
-std::string merge_slow_logs(std::span<const std::string> args, std::span<const std::string> replies) {
-  constexpr int64_t kDefaultCount = 10;
-  std::vector<std::pair<int64_t, std::string_view>> entries;  // by their time
-  for (std::string_view reply : replies) {
-    const int64_t count = protocol::take_number('*', reply).value_or(0);
-    for (int64_t i = 0; i < count; ++i) {
-      const std::optional<std::string_view> entry = protocol::take_reply(reply);
-      if (!entry) break;
-      std::string_view fields = *entry;
-      static_cast<void>(protocol::take_number('*', fields));
-      static_cast<void>(protocol::take_number(':', fields));  // its id
-      entries.emplace_back(protocol::take_number(':', fields).value_or(0), *entry);
+// The elements of a reply that is an array; none for another reply.
+std::vector<std::string_view> elements_in(std::string_view reply) {
+  std::vector<std::string_view> elements;
+  for (int64_t left = protocol::take_number('*', reply).value_or(0); left > 0; --left) {
+    const std::optional<std::string_view> element = protocol::take_reply(reply);
+    if (!element) break;
+    elements.push_back(*element);
+  }
+  return elements;
+}
+
+// The entries of all routers' logs, the newest first. Each is an array that has its time at the index `time_at`.
+std::vector<std::string_view> newest_entries(std::span<const std::string> replies, size_t time_at, size_t count_max) {
+  std::vector<std::pair<int64_t, std::string_view>> by_time;
+  for (const std::string& reply : replies) {
+    for (const std::string_view entry : elements_in(reply)) {
+      std::vector<std::string_view> fields = elements_in(entry);
+      if (fields.size() > time_at) by_time.emplace_back(protocol::take_number(':', fields[time_at]).value_or(0), entry);
     }
   }
-  std::stable_sort(entries.begin(), entries.end(), [](const auto& a, const auto& b) { return a.first > b.first; });
+  std::stable_sort(by_time.begin(), by_time.end(), [](const auto& a, const auto& b) { return a.first > b.first; });
+  std::vector<std::string_view> entries(std::min(by_time.size(), count_max));
+  for (size_t i = 0; i < entries.size(); ++i) entries[i] = by_time[i].second;
+  return entries;
+}
+
+// The count of SLOWLOG GET and ACL LOG. Each router has applied a negative one by itself.
+size_t entries_asked_for(std::span<const std::string> args) {
+  constexpr int64_t kDefaultCount = 10;
   const int64_t asked = args.size() > 2 ? parse_int(args[2]).value_or(kDefaultCount) : kDefaultCount;
-  if (asked >= 0) entries.resize(std::min(entries.size(), static_cast<size_t>(asked)));
-  std::string merged;
-  protocol::ReplyWriter writer(merged, protocol::RespVersion::resp2);  // the same in both versions
+  return asked < 0 ? SIZE_MAX : static_cast<size_t>(asked);
+}
+
+void merge_slow_logs(std::span<const std::string> replies, size_t count_max, protocol::ReplyWriter& writer) {
+  constexpr size_t kTimeAt = 1;
+  const std::vector<std::string_view> entries = newest_entries(replies, kTimeAt, count_max);
   writer.array(entries.size());
-  for (const auto& [time, entry] : entries) writer.raw(entry);
-  return merged;
+  for (const std::string_view entry : entries) writer.raw(entry);  // the same in both versions of RESP
+}
+
+// The routers answer in RESP2. In RESP3 an entry is a map, and its age is a number.
+void merge_refusal_logs(std::span<const std::string> replies, size_t count_max, protocol::ReplyWriter& writer) {
+  constexpr size_t kAgeAt = 11;
+  constexpr size_t kTimeAt = 19;
+  const std::vector<std::string_view> entries = newest_entries(replies, kTimeAt, count_max);
+  writer.array(entries.size());
+  for (const std::string_view entry : entries) {
+    std::vector<std::string_view> fields = elements_in(entry);
+    writer.map(fields.size() / 2);
+    for (size_t i = 0; i < fields.size() / 2 * 2; ++i) {
+      if (i == kAgeAt && writer.version() == protocol::RespVersion::resp3) {
+        writer.raw(concat(',', protocol::take_bulk(fields[i]).value_or("0"), "\r\n"));
+      } else {
+        writer.raw(fields[i]);
+      }
+    }
+  }
 }
 
 }  // namespace
@@ -53,18 +89,21 @@ std::string merge_routers(CommandId command, std::span<const std::string> args, 
     return found == replies.end() ? own : *found;
   }
   if (own.starts_with('-') || own.starts_with('+')) return own;
-  if (command == CommandId::slowlog_get) return merge_slow_logs(args, replies);
   std::string merged;
   protocol::ReplyWriter writer(merged, resp);
-  if (command == CommandId::client_list) {
+  if (command == CommandId::slowlog_get) {
+    merge_slow_logs(replies, entries_asked_for(args), writer);
+  } else if (command == CommandId::acl_log) {
+    merge_refusal_logs(replies, entries_asked_for(args), writer);
+  } else if (command == CommandId::client_list) {
     std::string lines;
     for (const std::string& reply : replies) lines.append(text_of_reply(reply).value_or(std::string()));
     writer.verbatim(lines);
-    return merged;
+  } else {
+    int64_t sum = 0;
+    for (std::string_view reply : replies) sum += protocol::take_number(':', reply).value_or(0);
+    writer.integer(sum);
   }
-  int64_t sum = 0;
-  for (std::string_view reply : replies) sum += protocol::take_number(':', reply).value_or(0);
-  writer.integer(sum);
   return merged;
 }
 

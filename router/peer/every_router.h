@@ -1,4 +1,4 @@
-// A command about the clients of the whole cluster: CLIENT LIST, KILL and UNBLOCK, and SLOWLOG. Every
+// A command about the clients of the whole cluster: CLIENT LIST, KILL and UNBLOCK, SLOWLOG and ACL LOG. Every
 // router executes it for its own clients. The answer of one that says nothing for kInfoWaitMax is left out: it may be
 // gone, and its clients with it.
 //

@@ -75,6 +75,7 @@ void Counters::write_metrics(MetricsWriter& out) const {
   out.value(Metric::clients_closed, evicted_clients, {"memory"});
   out.value(Metric::clients_closed, login_closed, {"login"});
   out.value(Metric::failed_logins, failed_logins);
+  for (size_t i = 0; i < denials.size(); ++i) out.value(Metric::denials, denials[i], {kDenialReasons[i]});
   out.value(Metric::client_input, net_input_bytes);
   out.value(Metric::client_output, net_output_bytes);
   by_command(Metric::commands, calls, out);

@@ -59,6 +59,8 @@ struct Counters {
   Micros longest_turn = 0;
   uint64_t login_closed = 0;  // unread output, a long request or too much time before the login
   uint64_t failed_logins = 0;
+  static constexpr std::array<std::string_view, 3> kDenialReasons = {"command", "key", "channel"};
+  std::array<uint64_t, kDenialReasons.size()> denials{};  // by protocol::Denial::Reason
   LatencyHistogram durations;
   std::array<uint64_t, protocol::kCommandCount> calls{};
   std::array<uint64_t, protocol::kCommandCount> rejected{};

@@ -28,6 +28,12 @@ ClientType type_of(const Client& client) { return client.listens ? ClientType::p
 
 std::string unknown_type(std::string_view text) { return concat("ERR Unknown client type '", text, "'"); }
 
+// The error for a name that no user has; otherwise empty.
+std::string unknown_user(Clients& clients, std::string_view name) {
+  if (name == protocol::kBuiltInUser || clients.logins().user_named(name) != nullptr) return {};
+  return concat("ERR No such user '", name, "'");
+}
+
 std::optional<bool> parse_switch(std::string_view text, std::string_view on, std::string_view off) {
   if (equals_ignoring_case(text, on)) return true;
   if (equals_ignoring_case(text, off)) return false;
@@ -88,8 +94,8 @@ void append_description(Clients& clients, const Client& client, std::string& out
               " qbuf=", input_bytes, " qbuf-free=0 argv-mem=0 multi-mem=", client.transaction.bytes(),
               " rbs=0 rbp=0 obl=", unsent_bytes, " oll=", client.replies.waiting_count(), " omem=", waiting_bytes,
               " tot-mem=", clients.connections().memory_of(client), " events=", client.state.stalled ? "" : "r",
-              unsent_bytes > 0 ? "w" : "", " cmd=", last_command_name(client),
-              " user=default redir=", redirect_of(clients, client), " resp=", static_cast<int>(client.options.resp),
+              unsent_bytes > 0 ? "w" : "", " cmd=", last_command_name(client), " user=", client.login.name(),
+              " redir=", redirect_of(clients, client), " resp=", static_cast<int>(client.options.resp),
               " lib-name=", client.library, " lib-ver=", client.library_version);
   // Only then, so never in CLIENT INFO: some libraries refuse a field there that they do not know.
   if (client.holds.any()) append_text(out, " held=", client.holds.names());
@@ -127,10 +133,10 @@ void client_info(CommandContext& call) {
   call.reply.verbatim(text);
 }
 
-void list_all(CommandContext& call, std::optional<ClientType> type = std::nullopt) {
+void list_if(CommandContext& call, const auto& is_wanted) {
   std::string text;
   for (const Client* client : call.clients.connections().oldest_first()) {
-    if (!type || *type == type_of(*client)) append_description(call.clients, *client, text);
+    if (is_wanted(*client)) append_description(call.clients, *client, text);
   }
   call.reply.verbatim(text);
 }
@@ -147,11 +153,16 @@ void list_by_id(CommandContext& call) {
 }
 
 void list(CommandContext& call) {
-  if (call.args.size() == 2) return list_all(call);
+  if (call.args.size() == 2) return list_if(call, [](const Client&) { return true; });
   if (call.args.size() == 4 && equals_ignoring_case(call.args[2], "type")) {
     const auto type = parse_type(call.args[3]);
     if (!type) return call.reply.error(unknown_type(call.args[3]));
-    return list_all(call, type);
+    return list_if(call, [&](const Client& client) { return type_of(client) == type; });
+  }
+  if (call.args.size() == 4 && equals_ignoring_case(call.args[2], "user")) {
+    if (const std::string error = unknown_user(call.clients, call.args[3]); !error.empty())
+      return call.reply.error(error);
+    return list_if(call, [&](const Client& client) { return client.login.name() == call.args[3]; });
   }
   if (call.args.size() > 3 && equals_ignoring_case(call.args[2], "id")) return list_by_id(call);
   call.reply.error(kSyntax);
@@ -161,13 +172,13 @@ void list(CommandContext& call) {
 struct KillFilter {
   std::optional<ClientId> id;
   std::optional<ClientType> type;
-  std::optional<std::string_view> address, local_address;
+  std::optional<std::string_view> address, local_address, user;
   int64_t age_min = 0;  // of MAXAGE, in seconds
   bool skip_me = true;
 };
 
 // Adds an option of CLIENT KILL to the filter. Returns the text of the error, or empty.
-std::string add_to_filter(KillFilter& filter, std::string_view option, std::string_view value) {
+std::string add_to_filter(Clients& clients, KillFilter& filter, std::string_view option, std::string_view value) {
   if (equals_ignoring_case(option, "id")) {
     const auto wanted = parse_int(value);
     if (!wanted || *wanted < 1) return "ERR client-id should be greater than 0";
@@ -185,7 +196,8 @@ std::string add_to_filter(KillFilter& filter, std::string_view option, std::stri
   } else if (equals_ignoring_case(option, "laddr")) {
     filter.local_address = value;
   } else if (equals_ignoring_case(option, "user")) {
-    if (value != kDefaultUser) return concat("ERR No such user '", value, "'");  // every client is the default user
+    filter.user = value;
+    return unknown_user(clients, value);
   } else if (equals_ignoring_case(option, "skipme")) {
     const auto skip = parse_switch(value, "yes", "no");
     if (!skip) return std::string(kSyntax);
@@ -202,6 +214,7 @@ bool fits(CommandContext& call, const KillFilter& filter, const Client& client) 
   if (filter.id && *filter.id != client.id) return false;
   if (age_seconds(call.clients, client) < filter.age_min) return false;
   if (filter.type && *filter.type != type_of(client)) return false;
+  if (filter.user && *filter.user != client.login.name()) return false;
   if (filter.address && *filter.address != call.clients.env().transport.peer_name(client.conn)) return false;
   return !filter.local_address || *filter.local_address == local_name(call.clients);
 }
@@ -230,7 +243,7 @@ void kill(CommandContext& call) {
   }
   for (size_t i = 2; i < call.args.size(); i += 2) {
     if (i + 1 == call.args.size()) return call.reply.error(kSyntax);
-    const std::string error = add_to_filter(filter, call.args[i], call.args[i + 1]);
+    const std::string error = add_to_filter(call.clients, filter, call.args[i], call.args[i + 1]);
     if (!error.empty()) return call.reply.error(error);
   }
   call.reply.integer(kill_fitting(call, filter));
@@ -284,6 +297,13 @@ void unblock(CommandContext& call) {
 }
 
 }  // namespace
+
+std::string describe_client(Clients& clients, const Client& client) {
+  std::string line;
+  append_description(clients, client, line);
+  line.pop_back();
+  return line;
+}
 
 std::string client_name_error(std::string_view what, std::string_view name) {
   if (name.size() > kClientNameBytesMax) return concat("ERR ", what, " cannot be longer than 1024 bytes.");

@@ -47,6 +47,8 @@ void client_tracking(Clients& clients, Client& client, std::span<const std::stri
 // The error to answer for a name, or empty when the name is allowed. Names stand between spaces in CLIENT LIST, so they
 // are printable ASCII without the space. An empty name means none. `what` begins the error: "Client names", "LIB-NAME".
 [[nodiscard]] std::string client_name_error(std::string_view what, std::string_view name);
+// The line of CLIENT LIST, without its line feed.
+[[nodiscard]] std::string describe_client(Clients& clients, const Client& client);
 // The text of INFO. An empty list of sections gives Redis' default sections.
 [[nodiscard]] std::string info_text(Clients& clients, std::span<const std::string_view> sections);
 // The reply to MEMORY STATS: the fields of Redis for which there are figures here.

@@ -17,7 +17,7 @@ constexpr std::string_view kWrongPassword = "WRONGPASS invalid username-password
 // Returns false, and answers, if the login fails.
 bool log_in(CommandContext& call, std::string_view user, std::string_view password) {
   if (call.clients.logins().log_in(call.client, user, password)) return true;
-  call.clients.refusal_log().note_failed_login(call.client, user);
+  call.clients.refusal_log().note_failed_login(call.client, user, password);
   call.reply.error(kWrongPassword);
   return false;
 }

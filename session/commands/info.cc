@@ -162,6 +162,10 @@ void stats(Clients& clients, InfoWriter& out) {
   count("client_output_buffer_limit_disconnections", counters.output_limit_closed);
   count("total_error_replies", counters.error_replies);
   count("acl_access_denied_auth", counters.failed_logins);
+  using Reason = protocol::Denial::Reason;
+  count("acl_access_denied_cmd", counters.denials[static_cast<size_t>(Reason::command)]);
+  count("acl_access_denied_key", counters.denials[static_cast<size_t>(Reason::key)]);
+  count("acl_access_denied_channel", counters.denials[static_cast<size_t>(Reason::channel)]);
   count("pubsub_channels", clients.subscriptions().names(protocol::ChannelKind::channel));
   count("pubsub_patterns", clients.subscriptions().names(protocol::ChannelKind::pattern));
   count("pubsubshard_channels", clients.subscriptions().names(protocol::ChannelKind::shard));
@@ -169,7 +173,6 @@ void stats(Clients& clients, InfoWriter& out) {
   count("tracking_total_items", clients.tracking().items());
   count("tracking_total_prefixes", clients.tracking().prefixes());
   out.field("expired_stale_perc", "0.00");  // keys that have expired are found by their deadlines
-  zeros(out, {"acl_access_denied_cmd", "acl_access_denied_key", "acl_access_denied_channel"});
   zeros(out, {"total_net_repl_input_bytes", "total_net_repl_output_bytes", "sync_full", "sync_partial_ok",
               "sync_partial_err", "latest_fork_usec", "total_forks", "migrate_cached_sockets",
               "slave_expires_tracked_keys"});

@@ -15,6 +15,7 @@ class SlowLog {
  public:
   static constexpr size_t kArgsMax = 32;
   static constexpr size_t kArgBytesMax = 128;
+  static constexpr std::string_view kRedacted = "(redacted)";  // stands for a secret
 
   struct Entry {
     uint64_t id = 0;
@@ -29,21 +30,21 @@ class SlowLog {
   SlowLog(const Environment& env, Connections& connections, uint64_t first_id)
       : env_(env), connections_(connections), next_id_(first_id) {}
 
-  // A request of the client has taken so long. `server`: who has answered it.
+  // A request of the client has taken so long. `server`: who has answered it. Passwords and their hashes are left out
+  // [no-secret-logged].
   void note(Ticket ticket, std::span<const std::string_view> args, Micros duration, std::string_view server);
   // No clock is read for what is answered within a turn. But whoever lets every command be noted, gets these, too.
   void note_answered_at_once(ClientId client, std::span<const std::string_view> args) {
-    if (env_.settings.number(Setting::slowlog_log_slower_than) == 0) note({client, 0}, without_secrets(args), 0, {});
+    if (env_.settings.number(Setting::slowlog_log_slower_than) == 0) note({client, 0}, args, 0, {});
   }
   void clear() { entries_.clear(); }
   [[nodiscard]] const std::deque<Entry>& entries() const { return entries_; }  // the newest first
 
   // What is kept of the arguments, as Redis cuts them.
   [[nodiscard]] static std::vector<std::string> shortened(std::span<const std::string_view> args);
+  [[nodiscard]] static std::string shortened(std::string_view arg);
 
  private:
-  [[nodiscard]] static std::vector<std::string_view> without_secrets(std::span<const std::string_view> args);
-
   const Environment env_;
   Connections& connections_;
   std::deque<Entry> entries_;

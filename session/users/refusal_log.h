@@ -1,7 +1,10 @@
-// The latest refusals and failed logins at this process, for ACL LOG.
+// The latest refusals and failed logins at this process, for ACL LOG. It also counts the refusals for INFO.
 //
-// Thread-safety: none; owned by the Clients. Limits: acllog-max-len entries.
+// Thread-safety: none; owned by the Clients. Limits: acllog-max-len entries. Long names are cut as in the slow log.
 #pragma once
+
+#include <deque>
+#include <functional>
 
 #include "session/client/backend.h"
 
@@ -9,14 +12,51 @@ namespace chainring::session {
 
 class RefusalLog {
  public:
-  RefusalLog(const Environment& env, Connections& connections) : env_(env), connections_(connections) {}
+  // An event is counted in an equal entry if that is among the latest kMergedEntriesMax, and has been counted in within
+  // kMergeInterval. These are the numbers of Redis.
+  static constexpr size_t kMergedEntriesMax = 10;
+  static constexpr Millis kMergeInterval = 60'000;
+
+  struct Event {
+    std::string_view reason;   // "command", "key", "channel" or "auth"
+    std::string_view context;  // "toplevel", "multi" or "lua"
+    std::string object;
+    std::string user;
+    bool operator==(const Event&) const = default;
+  };
+  struct Entry {
+    Event event;
+    uint64_t id = 0;
+    uint64_t count = 0;
+    Millis created_at = 0;  // by the wall clock
+    Millis updated_at = 0;
+    std::string client = {};  // the line of CLIENT LIST at the latest event; empty if the client was gone
+  };
+  using Describe = std::function<std::string(const Client&)>;
+
+  // Each process has other ids, so that those of several routers can stand in one log.
+  RefusalLog(const Environment& env, Connections& connections, uint64_t first_id, Describe describe)
+      : env_(env), connections_(connections), describe_(std::move(describe)), next_id_(first_id) {}
 
   void note(const Client& client, const protocol::Denial& denial);
-  void note_failed_login(const Client& client, std::string_view user);
+  // A script of the client has made a forbidden call. The client may be gone.
+  void note_in_script(ClientId client, const protocol::Denial& denial, std::string_view user);
+  // The password is never kept. Neither is the name if it seems to be the password [no-secret-logged].
+  void note_failed_login(const Client& client, std::string_view user, std::string_view password);
+
+  void clear() { entries_.clear(); }
+  [[nodiscard]] const std::deque<Entry>& entries() const { return entries_; }  // the newest first
 
  private:
+  void note_denial(const Client* client, const protocol::Denial& denial, std::string_view context,
+                   std::string_view user);
+  void add(const Client* client, Event event);
+
   const Environment env_;
   Connections& connections_;
+  const Describe describe_;
+  std::deque<Entry> entries_;
+  uint64_t next_id_;
 };
 
 }  // namespace chainring::session

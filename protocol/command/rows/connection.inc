@@ -26,7 +26,8 @@ COMMAND(client_kill, "client|kill",
   Routing::session, .group = Group::connection, .since = "2.4.0",
   .complexity = "O(N) where N is the number of connections",
   .summary = "Closes connections.", .categories = "connection")
-COMMAND(client_list, "client|list", "[TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id [client-id ...]]", -2,
+COMMAND(client_list, "client|list",
+  "[TYPE <NORMAL | MASTER | REPLICA | PUBSUB> | USER username | ID client-id [client-id ...]]", -2,
   kAdmin | kNoScript | kLoading | kStale | kAllRouters, Routing::session, .group = Group::connection, .since = "2.4.0",
   .complexity = "O(N) where N is the number of connections", .summary = "Describes the connections of this process.",
   .categories = "connection", .tips = "nondeterministic_output")
