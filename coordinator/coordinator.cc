@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include "base/text.h"
+#include "peer/statement_proof.h"
 #include "session/client/limits.h"
 #include "session/settings/setting_overrides.h"
 #include "session/users/judge.h"
@@ -448,7 +449,11 @@ void Coordinator::run(LockRequest request) {
     const std::string_view unknown = request.command().args[1].substr(0, 128);
     return replies_.error(request.origin, concat("ERR unknown subcommand '", unknown, "'. See COMMAND DOCS."));
   }
-  if (command.id == CommandId::ring_recover) return founder_.recover(request);
+  const auto is_built_in = [&] { return clients_.logins().is_built_in(request.origin.ticket.client); };
+  if (command.id == CommandId::ring_recover) return founder_.recover(request, is_built_in());
+  if (command.id == CommandId::ring_table && state_.users().is_in_use() && !is_built_in()) {
+    return replies_.error(request.origin, peer::kOnlyBuiltInRecovers);  // [users-recovered]
+  }
   if (command.id == CommandId::ring_coordinator) return group_changes_.run(request);
   if (command.has(protocol::kRingCommand)) return ring_requests_.run(request, locks_.time());
   locks_.submit(std::move(request));

@@ -21,7 +21,7 @@ class CoordinatorClient {
   CoordinatorClient(NodeView& view, Store& store, peer::CoordinatorLink& link, const MemberLinks& member_links,
                     AcceptedLinks& accepted_links, SlotFiles& files, AppendLog& append_log, OldLogs& old_logs,
                     const MapFile& map_file, const Drain& drain, MovedKeysCheck& moved_keys_check,
-                    const TransactionLeader& transactions, Log& log)
+                    const TransactionLeader& transactions, const Transport& transport, Log& log)
       : view_(view),
         store_(store),
         link_(link),
@@ -34,6 +34,7 @@ class CoordinatorClient {
         drain_(drain),
         moved_keys_check_(moved_keys_check),
         transactions_(transactions),
+        transport_(transport),
         log_(log) {}
 
   void start();
@@ -78,6 +79,7 @@ class CoordinatorClient {
   const Drain& drain_;
   MovedKeysCheck& moved_keys_check_;
   const TransactionLeader& transactions_;
+  const Transport& transport_;
   Log& log_;
   Micros heartbeat_at_ = 0;  // of the next regular one
   bool heartbeat_due_ = false;

@@ -287,6 +287,7 @@ void Node::apply_users(std::string_view payload) {
   auto list = decode<protocol::UserList>(payload);
   const uint64_t revoked_at = sessions_.users().list().revoked_at;
   if (!list || !sessions_.follow(*std::move(list))) return;
+  view_.users = protocol::UsersNote::of(sessions_.users().list());
   direct_clients_.leader_requests().follow_users();
   if (sessions_.users().list().revoked_at != revoked_at) accepted_links_.tell_users(sessions_.users().users());
 }

@@ -103,9 +103,8 @@ class Node final : public Process, private PeerFrameHandler {
   MovedKeysCheck moved_keys_check_;
   Drain drain_{view_, store_, log_, coordinator_link_, files_};
   CoordinatorClient coordinator_{
-      view_,       store_,    coordinator_link_, member_links_, accepted_links_,   files_,
-      append_log_, old_logs_, map_file_,         drain_,        moved_keys_check_, transactions_.leader(),
-      log_};
+      view_,     store_, coordinator_link_, member_links_,          accepted_links_, files_, append_log_, old_logs_,
+      map_file_, drain_, moved_keys_check_, transactions_.leader(), transport_,      log_};
   NodeMetrics metrics_{view_,         store_,        requests_,       direct_clients_, router_requests_,
                        transactions_, member_links_, accepted_links_, append_log_};
 

@@ -96,6 +96,9 @@ class Transport {
 
   [[nodiscard]] virtual ConnOrigin origin(ConnId /*conn*/) const { return {}; }
 
+  // When the certificate expires that this process shows to its clients, in Unix time. 0: it has none.
+  [[nodiscard]] virtual int64_t certificate_ends_ms() const { return 0; }
+
   // Whether an accepted connection has taken one of the last places, which this process needs for itself. It is to be
   // told so, and closed at once.
   [[nodiscard]] virtual bool is_surplus(ConnId /*conn*/) const { return false; }

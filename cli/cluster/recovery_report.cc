@@ -24,6 +24,16 @@ std::string to_text(const RecoveryReport& report) {
     for (const RecoveryReport::Range& range : report.uncovered) append_text(out, ' ', range.first, '-', range.last);
     out.append("\n");
   }
+  if (report.users_lost.value_or(false)) {
+    out.append(
+        "LOST: all users, because none of these nodes has their newest list. The user default will be off, so no "
+        "client can log in. If a node that was not asked has never restarted, ask it too. Otherwise create the users "
+        "again afterwards, with `chainring users load FILE` or `chainring ask ACL SETUSER`.\n");
+  } else if (report.users) {
+    append_text(out, quantity_text(*report.users, "user comes", "users come"), " back, including default.",
+                report.silent.empty() ? "" : " Changes of users that only the nodes that were not asked know are lost.",
+                '\n');
+  }
   append_text(out,
               "LOST: all locks, whoever holds them. New locks get greater fencing tokens than all earlier ones.\n");
   return out;

@@ -191,6 +191,7 @@ function drawLoad() {
       count(status.members.reduce((sum, one) => sum + (loadOf(one).keys ?? 0), status.stop.keys))],
     ['Locks', `${count(status.locks.count)} held`,
       small(`${plural(status.locks.waiters, 'client waits', 'clients wait')} for one`)],
+    status.users > 1 && ['Users', count(status.users)],
     ['Slowest node', slowestNode()],
     status.went_back &&
       ['Data last went back to', utc(status.went_back.moment_ms), small(plural(status.went_back.slots, 'slot'))],

@@ -83,6 +83,7 @@ void Peers::on_coordinator_frame(ConnId conn, Peer& peer, const protocol::Frame&
     peer.port = theirs->port;
     peer.disk_id = theirs->disk_id;
     peer.secrets = theirs->secrets;
+    peer.certificate_ends_ms = theirs->certificate_ends_ms;
     group_.on_probe(*theirs);
     env_.send(conn, FrameType::probe, group_.probe());
     // A leader that waits for RING RECOVER has no list of coordinators yet.

@@ -23,6 +23,7 @@ struct Peer {
   protocol::NodeLoad load;                 // of a node
   std::vector<protocol::NodeTimes> times;  // of a router: how long nodes take to answer it
   protocol::SecretMarks secrets;           // as it told last
+  Millis certificate_ends_ms = 0;          // the same; 0: it has no certificate
   uint64_t disk_id = 0;                    // of a coordinator; 0: not known yet
   TableFeed tables;                        // active once the peer has sent a heartbeat or subscribed on this link
   std::optional<uint32_t> bounced;         // the last attempt of which a request was bounced [client-order]

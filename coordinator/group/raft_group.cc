@@ -74,9 +74,18 @@ Status RaftGroup::open_replica(raft::StateMachine& machine) {
 protocol::Probe RaftGroup::probe() const {
   const bool founded = replica_ != nullptr && replica_->founded() && identity_.cluster_id != 0;
   const Address own = own_address();
-  return {self_.id, identity_.disk_id, founded,       founded ? identity_.cluster_id : 0,       own.host,
-          own.port, identity_.roster,  env_.now.wall, clock_.known() ? clock_.at(env_.now) : 0, secrets_,
-          ending_};
+  return {self_.id,
+          identity_.disk_id,
+          founded,
+          founded ? identity_.cluster_id : 0,
+          own.host,
+          own.port,
+          identity_.roster,
+          env_.now.wall,
+          clock_.known() ? clock_.at(env_.now) : 0,
+          secrets_,
+          ending_,
+          env_.transport.certificate_ends_ms()};
 }
 
 void RaftGroup::on_probe(const protocol::Probe& probe) {

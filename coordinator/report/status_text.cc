@@ -241,7 +241,7 @@ std::string to_text(const StatusReport& report) {
   if (!report.routers.empty()) append_text(out, routers_text(report), '\n');
   append_text(out, slots_text(report), problems_text(report), logs_text(report),
               "reshard: ", reshard_text(report.reshard), '\n', moves_text(report), locks_text(report),
-              settings_text(report));
+              report.users > 1 ? concat("users: ", report.users, '\n') : "", settings_text(report));
   if (report.wire_version >= 0) append_text(out, "wire version: ", report.wire_version, '\n');
   return out;
 }

@@ -53,7 +53,7 @@ bool ClusterFounder::waits_for_recovery() const {
   return group_.leading() && !ring_.founded() && env_.settings.text(Setting::founding) == "recover";
 }
 
-void ClusterFounder::recover(const LockRequest& request) {
+void ClusterFounder::recover(const LockRequest& request, bool is_built_in) {
   const auto refuse = [&](std::string_view why) { replies_.error(request.origin, concat("ERR ", why)); };
   if (!group_.leading()) return replies_.answer(request.origin, ReplyStatus::not_leader, {});
   if (!waits_for_recovery()) {
@@ -63,6 +63,9 @@ void ClusterFounder::recover(const LockRequest& request) {
   }
   if (recovery_) return refuse("a recovery is already in progress");
   const std::span<const std::string_view> args = request.command().args.subspan(2);  // behind RING RECOVER
+  if (const Status allowed = check_sender(args.subspan(1), is_built_in, env_.settings, env_.now.wall); !allowed.ok()) {
+    return replies_.error(request.origin, allowed.message());
+  }
   const Result<Recovery> recovery = evaluate_statements(args.subspan(1));
   if (!recovery.ok()) return refuse(recovery.status().message());
   const bool anyway = equals_ignoring_case(args[0], "found-anyway");
@@ -81,17 +84,22 @@ void ClusterFounder::recover(const LockRequest& request) {
   }
   const Micros wait =
       std::max(recovery->lease_us, env_.micros(Setting::lease_ms)) + env_.micros(Setting::drift_margin_ms);
-  recovery_ = PendingRecovery{request.origin, recover_entry(*recovery, founding_entry()), env_.now.mono + wait};
+  recovery_ = PendingRecovery{request.origin, recover_entry(*recovery, founding_entry()), recovery->users,
+                              env_.now.mono + wait};
   env_.log.warning(concat("an operator bootstraps generation ", recovery->generation,
-                          " of the cluster from cluster map ", recovery->table.version,
-                          "; all earlier locks are lost"));
+                          " of the cluster from cluster map ", recovery->table.version, "; all earlier locks are lost",
+                          recovery->has_lost_users ? ", and so are all users" : ""));
 }
 
 // By then every node that holds a lease of the lost coordinators has ceased to serve, including nodes that were not
 // asked for their table [next-generation].
 void ClusterFounder::check_recovery() {
   if (!recovery_ || env_.now.mono < recovery_->due) return;
-  if (const auto index = requests_.propose(recovery_->origin, recovery_->entry)) settings_index_ = *index;
+  const PendingRecovery& pending = *recovery_;
+  const auto index = pending.users
+                         ? requests_.propose(pending.origin, RecoverWithUsersEntry{pending.entry, *pending.users})
+                         : requests_.propose(pending.origin, pending.entry);
+  if (index) settings_index_ = *index;
   recovery_.reset();
 }
 

@@ -18,7 +18,7 @@ class ClusterFounder {
   void begin();  // of a leadership
   void tick();   // REQUIRES: this coordinator leads
   [[nodiscard]] Micros next_tick() const { return recovery_ ? recovery_->due : kNever; }
-  void recover(const LockRequest& request);
+  void recover(const LockRequest& request, bool is_built_in);
   void resign();
 
  private:
@@ -26,6 +26,7 @@ class ClusterFounder {
   struct PendingRecovery {
     Origin origin;
     RecoverEntry entry;
+    std::optional<std::vector<std::string>> users;  // see Recovery
     Micros due = 0;
   };
 

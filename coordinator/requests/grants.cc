@@ -39,6 +39,7 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, std::string_view payload) {
   peer.port = heartbeat->port;
   if (refuse_newer_map(conn, peer, *heartbeat)) return;
   map_check_.on_heard(heartbeat->name, ring_.version());
+  user_feed_.send(conn);  // a node that has a cluster map must know whether there are users [users-recovered]
   peers_.on_table_version(conn, peer, heartbeat->applied);
   // All coordinators were down, and the nodes went on.
   if (!group_.clock().known() && heartbeat->time_ms != 0) group_.clock().follow(heartbeat->time_ms, env_.now.mono);
@@ -52,6 +53,7 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, std::string_view payload) {
   leader_.on_log_report(member->listed.id, heartbeat->log);
   peer.load = heartbeat->load;
   peer.secrets = heartbeat->secrets;
+  peer.certificate_ends_ms = heartbeat->certificate_ends_ms;
   peer.shared_revision = known_revision(heartbeat->shared_revision);
   peer.functions = heartbeat->functions;
   pending_grants_.push_back({conn, *std::move(heartbeat)});
@@ -68,6 +70,7 @@ void Grants::on_subscribe(ConnId conn, Peer& peer, std::string_view payload) {
   peer.host = subscribe->host;
   peer.port = subscribe->port;
   peer.secrets = subscribe->secrets;
+  peer.certificate_ends_ms = subscribe->certificate_ends_ms;
   if (subscribe->tells_times) peer.times = subscribe->times;
   if (peers_.may_subscribe(conn, peer, subscribe->version)) {
     if (!peer.tables.wanted()) new_routers_.push_back(conn);

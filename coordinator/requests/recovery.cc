@@ -9,6 +9,8 @@
 #include "coordinator/report/json.h"
 #include "coordinator/state/ranges.h"
 #include "coordinator/state/refusal.h"
+#include "peer/statement_proof.h"
+#include "protocol/users/users.h"
 #include "protocol/wire/frame.h"
 #include "protocol/wire/runs.h"
 #include "ring/table.h"
@@ -63,7 +65,44 @@ Status check_newest(const TableMessage& newest, bool any_from_disk) {
   return {};
 }
 
+// An older list than the newest one that any node has known could bring back a right that was taken away.
+void choose_users(const std::vector<TableStatement>& statements, Recovery& recovery) {
+  protocol::UsersNote known;
+  const protocol::UserList* newest = &statements.front().users;
+  for (const TableStatement& statement : statements) {
+    known = known.merged_with(statement.newest_users).merged_with(protocol::UsersNote::of(statement.users));
+    if (statement.users.revision > newest->revision) newest = &statement.users;
+  }
+  if (!known.is_in_use) return;
+  recovery.has_lost_users = protocol::UsersNote::of(*newest) != known;
+  recovery.users =
+      recovery.has_lost_users ? std::vector{protocol::User(std::string(protocol::kDefaultUser)).line()} : newest->lines;
+}
+
 }  // namespace
+
+Status check_sender(std::span<const std::string_view> statements, bool is_built_in, const Settings& settings,
+                    Millis now) {
+  const bool has_secret = !settings.text(Setting::peer_secret).empty();
+  for (const std::string_view bytes : statements) {
+    const Result<TableStatement> statement = parse_statement(bytes);
+    if (!statement.ok()) return refused(concat("ERR ", statement.status().message()));
+    const bool has_users = statement->newest_users.is_in_use || statement->users.is_in_use();
+    if (has_users && !has_secret) {  // [secret-first]
+      return refused("ERR this cluster has users, so start the new coordinators with its peer-secret");
+    }
+    if (is_built_in || !has_secret) continue;
+    if (has_users) return refused(std::string(peer::kOnlyBuiltInRecovers));
+    // Nothing can be recovered from statements without a map alone.
+    if (statement->table.version != 0 && !peer::is_signed(*statement, peer::PeerSecrets(settings), now)) {
+      return refused(concat("NOPERM the reply of ", statement->name, " to RING TABLE was not signed in the last ",
+                            peer::kStatementAgeMsMax / (60 * kMillisPerSecond),
+                            " minutes by a node with the peer-secret of these coordinators; check that secret and the "
+                            "clocks, and ask the nodes again"));
+    }
+  }
+  return {};
+}
 
 Result<Recovery> evaluate_statements(std::span<const std::string_view> statements) {
   std::vector<TableStatement> parsed;
@@ -91,6 +130,7 @@ Result<Recovery> evaluate_statements(std::span<const std::string_view> statement
   if (last_generation >= kGenerationMax)
     return refused("the cluster has reached the last generation that fits into a fencing token");
   recovery.generation = last_generation + 1;
+  choose_users(parsed, recovery);
   std::set<MemberId> present;
   for (const protocol::TableMember& member : recovery.table.members) {
     if (asked.contains(member.incarnation) || restarted.contains(member.name)) present.insert(member.id);
@@ -138,6 +178,10 @@ std::string recovery_json(const Recovery& recovery) {
   report.lease_ms = recovery.lease_us / kMicrosPerMilli;
   report.stated = recovery.stated;
   report.silent = recovery.silent;
+  if (recovery.users) {
+    report.users = protocol::count_users(*recovery.users);
+    report.users_lost = recovery.has_lost_users;
+  }
   for (const protocol::SlotRange& range : recovery.uncovered) {
     report.uncovered.push_back({range.first, range.last});
     report.uncovered_slots += range.last - range.first + 1;

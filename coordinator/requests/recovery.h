@@ -5,12 +5,14 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/result.h"
+#include "base/settings/settings.h"
 #include "base/time.h"
 #include "coordinator/report/reports.h"
 #include "coordinator/state/entries.h"
@@ -22,17 +24,25 @@ inline constexpr uint64_t kGenerationMax = 8191;  // lock tokens stay below 2^53
 
 struct Recovery {
   using Node = RecoveryReport::Node;
-  protocol::TableMessage table;                // the first table
-  uint64_t generation = 0;                     // the next one
-  std::vector<Node> stated;                    // nodes whose statements were given
-  std::vector<Node> silent;                    // nodes that hold slots by the table and gave no statement
-  std::vector<protocol::SlotRange> uncovered;  // slots that none of the stated nodes holds
-  Micros lease_us = 0;                         // the longest lease that any of them was granted
+  protocol::TableMessage table;                   // the first table
+  uint64_t generation = 0;                        // the next one
+  std::vector<Node> stated;                       // nodes whose statements were given
+  std::vector<Node> silent;                       // nodes that hold slots by the table and gave no statement
+  std::vector<protocol::SlotRange> uncovered;     // slots that none of the stated nodes holds
+  Micros lease_us = 0;                            // the longest lease that any of them was granted
+  std::optional<std::vector<std::string>> users;  // the lines of the first list; nullopt: there never were users
+  bool has_lost_users = false;                    // no node has the newest list, so `users` only switches `default` off
 };
 
 // `statements` are the nodes' replies to RING TABLE. The error names a statement that cannot be used, and why. A lease
 // that is still valid, for example, shows that a coordinator lives.
 [[nodiscard]] Result<Recovery> evaluate_statements(std::span<const std::string_view> statements);
+
+// Checks that the sender may recover from these statements [users-recovered]. The built-in user always may. For others,
+// the nodes must have signed them shortly before `now`, and the cluster must never have had users. The error is the
+// text for the client.
+[[nodiscard]] Status check_sender(std::span<const std::string_view> statements, bool is_built_in,
+                                  const Settings& settings, Millis now);
 
 // The first entry of the next generation. `own` is the entry with which this coordinator would found a new cluster.
 [[nodiscard]] RecoverEntry recover_entry(const Recovery& recovery, FoundEntry own);

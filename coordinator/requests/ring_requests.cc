@@ -179,9 +179,13 @@ void RingRequests::run(const LockRequest& request, Millis lock_time) {
       if (!plan.ok()) writer.error(concat("ERR ", plan.status().message()));
       break;
     }
-    case CommandId::ring_table:  // the same statement as a node's
-      writer.bulk(encode(protocol::TableStatement{protocol::kWireVersion, group_.self().id, group_.self().incarnation,
-                                                  leader_.leases().lease_us(), 0, ring_.table()}));
+    case CommandId::ring_table:  // the same statement as a node's, but not signed
+      writer.bulk(encode(protocol::TableStatement{.wire_version = protocol::kWireVersion,
+                                                  .name = group_.self().id,
+                                                  .incarnation = group_.self().incarnation,
+                                                  .lease_us = leader_.leases().lease_us(),
+                                                  .table = ring_.table(),
+                                                  .users = state_.user_list()}));
       break;
     case CommandId::ring_lost:
       writer.bulk(lost_json(ring_, leader_.leases(), env_.now.mono, reporter_.waits_for_logs()));

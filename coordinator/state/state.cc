@@ -82,7 +82,7 @@ Result<Applied> State::apply(uint64_t index, std::string_view entry) {
                         CoordinatorsEntry, StopLapsedEntry, RulesEntry, RulesOutcomeEntry, StopEntry, SealEntry,
                         SavedEntry, LogsFoundEntry, CrashSealEntry, QuarantineEntry, FoundWithRulesEntry,
                         ExpiryHoldEntry, RaiseTokensEntry, LogStateEntry, LogLengthsEntry, LogStartEntry,
-                        ServeOlderEntry, UsersEntry>(
+                        ServeOlderEntry, UsersEntry, RecoverWithUsersEntry>(
                  type, reader, [&](const auto& decoded) { return run(index, decoded, applied); })) {
     return corrupt(index, "it is malformed, or of a type that this program does not know");
   }
@@ -207,6 +207,14 @@ bool State::run(uint64_t index, const SharedEntry& entry, Applied& applied) {
     if (entry.verb == SharedVerb::pause) last_member_at_pause_ = ring_.members().last_id();
     return shared_settings_.apply(entry);
   });
+  return true;
+}
+
+// The list is new to every process, and it revokes: a process may have a list that no node has stated.
+bool State::run(uint64_t index, const RecoverWithUsersEntry& entry, Applied& applied) {
+  const bool was_founded = ring_.founded();
+  run(index, entry.recover, applied);
+  if (!was_founded && ring_.founded()) users_.recover(entry.lines, ring_.generation());
   return true;
 }
 

@@ -47,6 +47,11 @@ void UserBook::apply(const UsersEntry& entry, uint64_t generation) {
   }
 }
 
+void UserBook::recover(const std::vector<std::string>& lines, uint64_t generation) {
+  apply({.lines = lines}, generation);
+  list_.revoked_at = list_.revision = (generation << kGenerationShift) + 1;
+}
+
 // ---- planning -------------------------------------------------------------------------------------------------------
 
 Result<UsersEntry> UserBook::plan(const LockCommand& command, protocol::NewChannels channels) const {

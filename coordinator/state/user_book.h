@@ -19,6 +19,8 @@ class UserBook {
   [[nodiscard]] Result<UsersEntry> plan(const LockCommand& command, protocol::NewChannels channels) const;
   // `generation` is that of the cluster.
   void apply(const UsersEntry& entry, uint64_t generation);
+  // Begins a recovered generation with these lines, of which there may be none [users-recovered].
+  void recover(const std::vector<std::string>& lines, uint64_t generation);
 
   [[nodiscard]] uint64_t changes() const { return changes_; }
   [[nodiscard]] bool is_in_use() const { return list_.is_in_use(); }

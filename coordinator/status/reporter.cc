@@ -59,6 +59,8 @@ void quarantine_metrics(const StatusFacts& facts, MetricsWriter& out) {
 // The number of grants so far: the part of the last fencing token below the cluster's generation [token-counter].
 uint64_t grants_of(uint64_t token) { return token & ((uint64_t{1} << kTokenGenerationShift) - 1); }
 
+size_t user_count(const UserBook& users) { return users.count() + (users.has(protocol::kDefaultUser) ? 0 : 1); }
+
 // The name of the node of which this peer is a worker, or an empty text.
 std::string_view node_of_worker(const Peer& peer) {
   const std::optional<WorkerName> name = parse_worker_name(peer.who.id);
@@ -111,6 +113,7 @@ void Reporter::metrics(Now now, Millis lock_time, MetricsWriter& out) const {
     quarantine_metrics(facts, out);
   }
   out.value(Metric::coordinator_lease_grants, leader_.lease_grants());
+  out.value(Metric::coordinator_users, user_count(state_.users()));
   out.value(Metric::coordinator_locks, state_.locks().count());
   out.value(Metric::coordinator_lock_grants, grants_of(state_.locks().last_token()));
   if (const auto ahead = group_.clock().own_ahead(now))
@@ -206,6 +209,22 @@ void Reporter::log_stop() {
   logs->state == "stuck" ? env_.log.error(line) : env_.log.warning(line);
 }
 
+void Reporter::add_credentials(StatusFacts& facts) const {
+  facts.users = user_count(state_.users());
+  const auto add_certificate = [&](const std::string& name, Millis ends) {
+    if (ends > 0) facts.certificate_left_ms[name] = ends - env_.now.wall;
+  };
+  add_certificate(group_.self().id, env_.transport.certificate_ends_ms());
+  const bool requirepass_counts = !state_.users().has(protocol::kDefaultUser);  // [default-taken-over]
+  for (const auto& [conn, peer] : peers_.all()) {
+    add_certificate(peer.who.id, peer.certificate_ends_ms);
+    if (peer.secrets == protocol::SecretMarks{}) continue;  // it has not told yet
+    if (peer.secrets.peer_secret != group_.secrets().peer_secret) facts.other_peer_secret.insert(peer.who.id);
+    if (requirepass_counts && peer.secrets.password != group_.secrets().password)
+      facts.other_password.insert(peer.who.id);
+  }
+}
+
 StatusFacts Reporter::status_facts(Millis lock_time) const {
   StatusFacts facts;
   facts.leader = group_.self().id;
@@ -223,10 +242,6 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
     const Member* const member = peer.who.role == PeerRole::node ? ring_.members().find(peer.who.incarnation) : nullptr;
     if (member != nullptr) facts.loads[member->listed.id] = peer.load;
     if (const auto node = node_of_worker(peer); !node.empty()) facts.workers.emplace(node, peer.load.workers);
-    if (peer.secrets != protocol::SecretMarks{}) {  // it has told
-      if (peer.secrets.peer_secret != group_.secrets().peer_secret) facts.other_peer_secret.insert(peer.who.id);
-      if (peer.secrets.password != group_.secrets().password) facts.other_password.insert(peer.who.id);
-    }
     if (peer.has_newer_map) facts.with_newer_map.insert(peer.who.id);
     if (peer.who.role != PeerRole::router || !peer.tables.wanted()) continue;
     for (const protocol::NodeTimes& times : peer.times) facts.times[times.member].add(times);
@@ -235,6 +250,7 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
   }
   std::ranges::sort(facts.routers, {}, &StatusReport::Router::name);
   mark_router_workers(facts.routers);
+  add_credentials(facts);
   facts.locks.count = state_.locks().count();
   facts.locks.without_ttl = state_.locks().count_without_ttl();
   facts.locks.waiters = locks_.waiters();

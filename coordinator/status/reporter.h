@@ -31,7 +31,8 @@ class Reporter {
   void tick(Millis lock_time);  // in each turn of the leader
 
  private:
-  void log_stop();  // how saving and loading get on
+  void log_stop();                                 // how saving and loading get on
+  void add_credentials(StatusFacts& facts) const;  // users, secrets and certificates
   [[nodiscard]] CoordinatorStatus status_of(const ListedCoordinator& listed) const;
 
   const Environment& env_;

@@ -145,6 +145,7 @@ StatusSummary status_summary(const RingState& ring, const StatusFacts& facts) {
   status.reshard = reshard_report(ring, facts);
   status.locks = facts.locks;
   status.locks.protected_keys = protected_keys(ring, facts);
+  status.users = facts.users;
   for (const auto& setting : facts.settings) status.settings.push_back({setting.name, setting.value});
   status.stop = facts.stop;
   if (const LastLoss& loss = ring.last_loss(); loss.version != 0) {

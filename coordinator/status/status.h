@@ -53,11 +53,13 @@ struct StatusFacts {
   std::map<std::string, uint32_t, std::less<>> workers;  // by the name of each node whose workers this leader hears
   // Names of processes whose secrets are not those of the leader.
   std::set<std::string> other_password, other_peer_secret;
-  std::set<std::string> with_newer_map;           // names of nodes that are refused [newer-map-refused]
-  StatusReport::Locks locks;                      // without protected_keys, which comes from `loads`
-  bool sees_redlock = false;                      // see RedlockHint
-  std::vector<protocol::SharedSetting> settings;  // that clients have set for all processes [shared-settings]
-  Millis pause_ms = 0;                            // what is left of CLIENT PAUSE
+  uint64_t users = 1;                                 // with `default`
+  std::map<std::string, Millis> certificate_left_ms;  // by the names of processes that have one; negative: expired
+  std::set<std::string> with_newer_map;               // names of nodes that are refused [newer-map-refused]
+  StatusReport::Locks locks;                          // without protected_keys, which comes from `loads`
+  bool sees_redlock = false;                          // see RedlockHint
+  std::vector<protocol::SharedSetting> settings;      // that clients have set for all processes [shared-settings]
+  Millis pause_ms = 0;                                // what is left of CLIENT PAUSE
   bool expiry_held = false;
   std::vector<protocol::CrashReport> quarantined;  // one for each request that is refused [crash-once]
   StopStatus stop;

@@ -17,6 +17,7 @@ namespace {
 
 // Long enough for an operator to see it.
 constexpr int64_t kLossToldForMs = int64_t{24} * 3600 * 1000;
+constexpr Millis kCertificateWarningMs = Millis{14} * 24 * 3600 * 1000;
 
 // The members whose return the slots wait for that nobody serves: they hold them, and no later process has their names.
 std::vector<std::string_view> find_awaited(const RingState& ring, const StatusFacts& facts) {
@@ -292,6 +293,25 @@ void find_other_secrets(const StatusFacts& facts, std::vector<StatusProblem>& pr
   }
 }
 
+void find_ending_certificates(const StatusFacts& facts, std::vector<StatusProblem>& problems) {
+  constexpr Millis kHour = 3600 * kMillisPerSecond, kDay = 24 * kHour;
+  std::string names;
+  Millis least = kCertificateWarningMs;
+  for (const auto& [name, left] : facts.certificate_left_ms) {
+    if (left >= kCertificateWarningMs) continue;
+    append_text(names, names.empty() ? "" : ", ", name);
+    least = std::min(least, left);
+  }
+  if (names.empty()) return;
+  const std::string time =
+      least < 2 * kDay ? quantity_text(least / kHour + 1, "hour") : quantity_text(least / kDay + 1, "day");
+  problems.push_back(
+      {"certificate_ending",
+       concat("the TLS certificates of these processes need renewal: ", names, ". The first one ",
+              least <= 0 ? "has expired" : concat("expires within ", time)),
+       "replace the files that tls-cert-file and tls-key-file name; they are read again within a minute"});
+}
+
 }  // namespace
 
 std::vector<StatusProblem> find_problems(const RingState& ring, const StatusFacts& facts) {
@@ -309,6 +329,7 @@ std::vector<StatusProblem> find_problems(const RingState& ring, const StatusFact
   find_missing_coordinators(facts, problems);
   find_odd_clocks(facts, problems);
   find_other_secrets(facts, problems);
+  find_ending_certificates(facts, problems);
   return problems;
 }
 

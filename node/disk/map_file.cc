@@ -38,14 +38,17 @@ void MapFile::plan() {
 
 bool MapFile::is_outdated(const StoredMap& stored) const {
   return stored.table.version != view_.table.version() || stored.token_generation < view_.token_generation ||
-         stored.serial != serial_;
+         stored.serial != serial_ || stored.users.merged_with(view_.users) != stored.users;
 }
 
+// The node may not have the users of its earlier process yet, and the file must not forget them meanwhile.
 StoredMap MapFile::newest_map() const {
+  const auto stored = stored_.find(view_.identity.cluster_id);
   return {.serial = serial_,
           .lease_us = view_.lease.length(),
           .token_generation = view_.token_generation,
-          .table = view_.table.message()};
+          .table = view_.table.message(),
+          .users = stored == stored_.end() ? view_.users : stored->second.users.merged_with(view_.users)};
 }
 
 void MapFile::warn_of_other_clusters() {
@@ -95,7 +98,8 @@ void MapFile::read_files() {
                                     .lease_us = last.lease_us,
                                     .table = last.table,
                                     .token_generation = last.token_generation,
-                                    .is_from_disk = true};
+                                    .is_from_disk = true,
+                                    .newest_users = last.users};
   log_.info(concat("found cluster map ", last.table.version, " of cluster ", hex(last.table.cluster_id), " in ",
                    view_.settings.text(Setting::dir)));
 }

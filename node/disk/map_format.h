@@ -16,7 +16,8 @@
 
 namespace chainring::node {
 
-inline constexpr uint32_t kMapFormat = 1;
+inline constexpr uint32_t kMapFormat = 2;
+inline constexpr uint32_t kMapFormatWithoutUsers = 1;
 
 struct StoredMap {
   uint32_t format = kMapFormat;  // a later format may have other fields after this one
@@ -25,9 +26,11 @@ struct StoredMap {
   uint64_t token_generation = 0;
   bool is_refused = false;            // coordinators of the map's generation have lacked it [newer-map-refused]
   protocol::TableMessage table = {};  // only its logged_fields()
+  protocol::UsersNote users = {};     // never a name or a hash [users-recovered]
   void fields(auto& a) {
     a(format, serial, lease_us, token_generation, is_refused);
     table.logged_fields(a);
+    if (format > kMapFormatWithoutUsers) a(users);
   }
 };
 

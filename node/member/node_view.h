@@ -1,9 +1,9 @@
 // What a node knows about itself and the cluster: its settings, the time, its lease and the cluster map.
 //
 // The components of a node get it as a const reference. It holds only values, so no component can reach another one
-// through it. Node sets the time and the cut number, and CoordinatorClient sets what the coordinators send. The three
-// other writers get a reference to one field: CONFIG SET changes `settings`, MapFile sets `map_on_disk`, and a
-// transaction may advance the clock of `lease`.
+// through it. Node sets the time, the cut number and `users`, and CoordinatorClient sets what the coordinators send.
+// The three other writers get a reference to one field: CONFIG SET changes `settings`, MapFile sets `map_on_disk`, and
+// a transaction may advance the clock of `lease`.
 //
 // Thread-safety: none; all calls come from one event loop. Node owns it, and it outlives the components.
 #pragma once
@@ -55,6 +55,7 @@ struct NodeView {
   uint64_t shared_revision = 0;    // of the cluster-wide settings [shared-settings]
   Micros paused_until = 0;         // when the routers' CLIENT PAUSE ends
   uint64_t token_generation = 0;   // a recovery has to begin above it [tokens-go-on]
+  protocol::UsersNote users;       // about the list that the node's clients are judged by [users-recovered]
   session::Quarantine quarantine;  // requests that have crashed a process [crash-once]
 };
 

@@ -7,7 +7,9 @@
 #include <vector>
 
 #include "base/text.h"
+#include "peer/statement_proof.h"
 #include "ring/explain.h"
+#include "session/client/logins.h"
 
 namespace chainring::node {
 namespace {
@@ -18,6 +20,22 @@ using protocol::CommandId;
 constexpr size_t kListedKeysMax = 100'000;
 
 bool is_slot(int64_t number) { return number >= 0 && number < int64_t{kSlotCount}; }
+
+// The map in the node's directory and the users in its memory may be of different clusters [users-recovered].
+protocol::TableStatement table_statement(const NodeView& view, const protocol::UserList& users) {
+  protocol::TableStatement statement{
+      protocol::kWireVersion,         view.identity.id,     view.identity.incarnation, view.lease.length(),
+      view.lease.left(view.now.mono), view.table.message(), view.token_generation};
+  const std::optional<protocol::TableStatement>& on_disk = view.map_on_disk;
+  if (on_disk && view.table.version() == 0) statement = *on_disk;
+  const uint64_t cluster_id = statement.table.cluster_id;
+  if (on_disk && on_disk->table.cluster_id == cluster_id) statement.newest_users = on_disk->newest_users;
+  if (statement.table.version != 0 && cluster_id == view.identity.cluster_id) {
+    statement.newest_users = statement.newest_users.merged_with(protocol::UsersNote::of(users));
+    statement.users = users;
+  }
+  return statement;
+}
 
 }  // namespace
 
@@ -31,14 +49,19 @@ void ClusterCommands::follow_table() {
   topology_.follow(view_.table, self, view_.now.mono);
 }
 
+// A node that has heard nothing yet does not know whether there are users. It has no map then, and gives nothing away.
 void ClusterCommands::answer_ring_table(const session::ClientRequest& request) {
-  const protocol::TableStatement statement{
-      protocol::kWireVersion,           view_.identity.id,     view_.identity.incarnation, view_.lease.length(),
-      view_.lease.left(view_.now.mono), view_.table.message(), view_.token_generation};
-  const bool has_no_map = view_.table.version() == 0;
+  protocol::TableStatement statement = table_statement(view_, clients_.users().list());
+  const bool has_users = statement.newest_users.is_in_use || clients_.users().is_in_use();
+  if (has_users && !clients_.logins().is_built_in(request.ticket.client)) {
+    return clients_.complete(request.ticket, protocol::error_reply(peer::kOnlyBuiltInRecovers));
+  }
+  // A proof allows guesses of the secret, so only a statement that needs one gets it.
+  if (!has_users && statement.table.version != 0 && !view_.settings.text(Setting::peer_secret).empty()) {
+    peer::sign_statement(statement, peer::PeerSecrets(view_.settings), view_.now.wall);
+  }
   std::string reply;
-  protocol::ReplyWriter(reply, request.resp)
-      .bulk(encode(has_no_map ? view_.map_on_disk.value_or(statement) : statement));
+  protocol::ReplyWriter(reply, request.resp).bulk(encode(statement));
   clients_.complete(request.ticket, reply);
 }
 

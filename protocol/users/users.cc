@@ -1,5 +1,6 @@
 #include "protocol/users/users.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace chainring::protocol {
@@ -7,6 +8,10 @@ namespace chainring::protocol {
 std::string_view name_in_line(std::string_view line) {
   const std::string_view rest = line.substr(line.find(' ') + 1);
   return rest.substr(0, rest.find(' '));
+}
+
+size_t count_users(std::span<const std::string> lines) {
+  return lines.size() + (std::ranges::count(lines, kDefaultUser, name_in_line) == 0 ? 1 : 0);
 }
 
 Users::Users(UserList list, const Users& previous) : list_(std::move(list)) {

@@ -19,6 +19,8 @@ inline constexpr std::string_view kNobody = " ";
 
 // The name in a line of a UserList.
 [[nodiscard]] std::string_view name_in_line(std::string_view line);
+// The number of users, with `default`, who exists even without a line.
+[[nodiscard]] size_t count_users(std::span<const std::string> lines);
 
 class Users {
  public:

@@ -247,12 +247,13 @@ struct TableStatement {
   TableMessage table;
   uint64_t token_generation = 0;         // see Shared
   bool is_from_disk = false;             // an earlier process has left the table in the node's directory [map-on-disk]
+  Millis signed_at = 0;                  // by the node's wall clock
   std::vector<std::string> proofs = {};  // peer/statement_proof.h
   UsersNote newest_users = {};           // the newest list that the node has known, by its memory or its map file
   UserList users = {};  // the list that it still has. It comes last, because SLOWLOG shows how an argument begins.
   void fields(auto& a) {
     a(wire_version, name, incarnation, lease_us, lease_left_us, table, token_generation, is_from_disk);
-    a(proofs, newest_users, users);
+    a(signed_at, proofs, newest_users, users);
   }
 };
 

@@ -55,6 +55,7 @@ void LeaderLink::subscribe(Micros now) {
   message.sent_at = now;
   message.version = table_.version();
   message.secrets = peer::secret_marks(settings_);
+  message.certificate_ends_ms = links_.transport().certificate_ends_ms();
   message.shared_revision = shared_revision_;
   for (const Lane* lane : links_.silent_node_lanes(now)) {
     if (dispatcher_.waits_for(*lane)) message.silent_members.push_back(lane->member());

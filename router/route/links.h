@@ -43,6 +43,8 @@ class Links final : public session::Lanes {
   // REQUIRES: the setting `coordinators` names one.
   Links(Transport& transport, Random& random, Log& log, const Settings& settings, Handler& handler);
 
+  [[nodiscard]] const Transport& transport() const { return transport_; }
+
   // Dials members that are new in the chains, and closes links to members that are in no chain. Members of intended
   // chains count too: they may become heads in a moment.
   // A member that is gone for good is disconnected as well, even when a chain that stands still names it. A later
