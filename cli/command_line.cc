@@ -15,8 +15,11 @@
 #include "cli/console/phrases.h"
 #include "cli/console/suggest.h"
 #include "cli/host/system.h"
-#include "cli/lock/lock_arguments.h"
-#include "cli/transfer/follow/server_url.h"
+#include "cli/parse/ask_parser.h"
+#include "cli/parse/common_options.h"
+#include "cli/parse/lock_parser.h"
+#include "cli/parse/reshard_parser.h"
+#include "cli/parse/transfer_parser.h"
 #include "cli/up/cluster_plan.h"
 #include "protocol/wire/frame.h"
 #include "session/version.h"
@@ -36,274 +39,6 @@ void add_setting_options(CLI::App& to, Role role, SettingOptions& given) {
     to.add_option_function<std::string>(option.name, set, option.doc)->type_name(option.value_name)->group("Settings");
   }
 }
-
-// The options of every command that asks a running cluster.
-void add_cluster_options(CLI::App& to, ClusterOptions& options) {
-  to.add_option("--host", options.host,
-                "The host of a router or a coordinator. [$CHAINRING_HOST, or the local cluster]")
-      ->envname("CHAINRING_HOST")
-      ->type_name("HOST");
-  to.add_option("--port", options.port, "The port of that process. [$CHAINRING_PORT, or the local cluster]")
-      ->envname("CHAINRING_PORT")
-      ->type_name("N")
-      ->check(CLI::Range(1, 65535));
-  to.add_option("--password", options.password, "The cluster's password. [$REDISCLI_AUTH, or the local configuration]")
-      ->envname("REDISCLI_AUTH")
-      ->type_name("TEXT");
-  // CLI11 calls this after it has set the options above. Variables of the environment must not redirect a command that
-  // names its cluster [dir-is-binding].
-  const auto set_directory = [&to, &options](const std::string& directory) {
-    const auto was_typed = [&](const char* name) {
-      return std::ranges::count(to.parse_order(), to.get_option(name)) > 0;
-    };
-    if (!was_typed("--host")) options.host.reset();
-    if (!was_typed("--port")) options.port.reset();
-    options.directory = directory;
-    options.directory_given = true;
-  };
-  to.add_option_function<std::string>("--dir", set_directory,
-                                      "The directory of a cluster that `chainring up` runs. [./chainring-data]")
-      ->type_name("DIR");
-}
-
-// What --help says about each verb of `chainring rules` or `chainring lock pattern`, and about their argument.
-struct RulesHelp {
-  const char *list, *add, *remove, *pattern;
-};
-
-void add_rules_verbs(CLI::App& to, RulesCommand& command, const RulesHelp& help) {
-  to.require_subcommand(1);
-  to.fallthrough();  // options may also follow the verb
-  const auto add_verb = [&](RulesCommand::Verb verb, const char* name, const char* doc) {
-    CLI::App* added = to.add_subcommand(name, doc)->fallthrough()->callback([&command, verb] { command.verb = verb; });
-    if (verb != RulesCommand::Verb::list) added->add_option("PATTERN", command.pattern, help.pattern)->required();
-  };
-  add_verb(RulesCommand::Verb::list, "list", help.list);
-  add_verb(RulesCommand::Verb::add, "add", help.add);
-  add_verb(RulesCommand::Verb::remove, "remove", help.remove);
-}
-
-// The options of `chainring lock`. LockArguments interprets their values.
-class LockParser {
- public:
-  LockParser(CLI::App& app, LockArguments& given) : app_(&app), given_(given) {
-    app_->require_subcommand(1);
-    add_cluster_options(*app_, given_.common);
-    app_->footer("These commands work on Raft locks, which the coordinators store. See docs/locks.md.");
-    add_inspection();
-    add_run();
-    add_pattern();
-  }
-
- private:
-  CLI::App* add_verb(const char* name, const char* doc) {
-    CLI::App* added = app_->add_subcommand(name, doc)->fallthrough();  // the cluster options may also follow the verb
-    added->add_option("--db", given_.common.db, "The number of the database. [0]")->type_name("N");
-    return added;
-  }
-
-  void add_inspection() {
-    const auto add = [this](LockCommand::Verb verb, const char* name, const char* doc) {
-      return add_verb(name, doc)->callback([this, verb] { given_.common.verb = verb; });
-    };
-    add(LockCommand::Verb::list, "list", "Show the locks that are held, oldest first.")
-        ->add_option("PATTERN", given_.common.name, "A glob pattern as for KEYS, quoted for the shell. [*]");
-    add(LockCommand::Verb::info, "info", "Show the holder of a lock. The exit status is 1 if the lock is free.")
-        ->add_option("NAME", given_.common.name, "The name of the lock.")
-        ->required();
-    add(LockCommand::Verb::break_lock, "break", "Release a lock, whoever holds it. This does not stop its holder.")
-        ->add_option("NAME", given_.common.name, "The name of the lock.")
-        ->required();
-  }
-
-  void add_run() {
-    CLI::App* run = add_verb("run", "Run a command while holding a lock.");
-    run->callback([this] { given_.runs = true; });
-    run->add_option("NAME", given_.common.name, "The name of the lock.")->required();
-    run->add_option("COMMAND", given_.stray, "The program and its arguments. Put -- before them.");
-    run->add_flag("--wait", given_.run.wait, "Wait for the lock if it is taken.");
-    run->add_option("--ttl", given_.ttl, "How long the lock lasts without a renewal. [10s]")->type_name("DURATION");
-    run->add_option("--at-least", given_.at_least, "Keep the lock for this long, even if the command exits earlier.")
-        ->type_name("DURATION");
-    run->footer(
-        "The lock is renewed after each third of its TTL. If that fails, the command's process group is killed before\n"
-        "another client can get the lock. When the command exits, the rest of its group is killed too. The command\n"
-        "finds CHAINRING_LOCK, CHAINRING_LOCK_OWNER and CHAINRING_LOCK_TOKEN in its environment.\n"
-        "Exit status: that of the command, or 75 (the lock is taken), 76 (it was lost), 69 (no cluster answers).");
-  }
-
-  void add_pattern() {
-    CLI::App* pattern =
-        app_->add_subcommand("pattern", "List, add and remove the patterns of key names that are Raft locks.");
-    pattern->callback([this] { given_.pattern.of_locks = true; });
-    add_rules_verbs(*pattern, given_.pattern,
-                    {.list = "Show the current patterns.",
-                     .add = "Treat matching keys as Raft locks.",
-                     .remove = "Treat matching keys as ordinary keys again.",
-                     .pattern = "A pattern such as job-lock:**, quoted for the shell."});
-    pattern->footer(
-        "In a pattern, * matches any text without a colon, and ** matches any text. A change waits until the matching\n"
-        "keys have expired. It is refused if one of them has no TTL, or more than a minute left.");
-  }
-
-  CLI::App* app_;
-  LockArguments& given_;
-};
-
-// The command line of `chainring reshard VERB`.
-class ReshardParser {
- public:
-  explicit ReshardParser(CLI::App& app) {
-    app.require_subcommand(1);
-    app.fallthrough();  // options may also follow the verb
-    add_cluster_options(app, command_);
-    app.add_flag("--no-wait", command_.no_wait, "Exit as soon as the change has begun, without showing progress.");
-    app.add_flag("--watch", command_.watch, "With status: keep showing the progress until the change is complete.");
-    app.add_flag("--json", command_.json, "With plan or status: print JSON (see docs/status.md).");
-    add_changes(app, ReshardCommand::Verb::change);
-    CLI::App* plan =
-        add_verb(app, "plan", ReshardCommand::Verb::plan, "Show which slots a change would move, without moving them.");
-    plan->require_subcommand(0, 1);
-    plan->footer("Without a subcommand, this shows the plan of the change that is in progress or would come next.");
-    add_changes(*plan, ReshardCommand::Verb::plan);
-    add_verb(app, "pause", ReshardCommand::Verb::pause,
-             "Pause resharding and repairs. A few slots that are already moving still finish.");
-    add_verb(app, "resume", ReshardCommand::Verb::resume, "Continue after a pause.");
-    add_verb(app, "cancel", ReshardCommand::Verb::cancel,
-             "Roll back the change in progress. Its slots return to their old nodes.");
-    add_verb(app, "status", ReshardCommand::Verb::status, "Show the progress of the current change.");
-    app.footer(
-        "The coordinators carry out the change. Ctrl-C only stops the display, and the change continues.\n"
-        "Exit status: 0 on success, 1 if the change failed or is not complete, 2 for a usage error.");
-  }
-  [[nodiscard]] Result<Invocation> invocation() const {
-    using Verb = ReshardCommand::Verb;
-    const Verb verb = command_.verb;
-    const auto misplaced = [](const char* option) {
-      return Status(ErrorCode::invalid_argument,
-                    concat(option, " cannot be used with this subcommand\ntry: chainring reshard --help"));
-    };
-    if (command_.json && verb != Verb::plan && verb != Verb::status) return misplaced("--json");
-    if (command_.watch && (verb != Verb::status || command_.json)) return misplaced("--watch");
-    if (command_.no_wait && verb != Verb::change && verb != Verb::cancel) return misplaced("--no-wait");
-    return Invocation(command_);
-  }
-
- private:
-  using Kind = RingChange::Kind;
-
-  CLI::App* add_verb(CLI::App& app, const char* name, ReshardCommand::Verb verb, const char* doc) {
-    return app.add_subcommand(name, doc)->fallthrough()->callback([this, verb] { command_.verb = verb; });
-  }
-
-  void add_changes(CLI::App& app, ReshardCommand::Verb verb) {
-    const auto add = [&](Kind kind, const char* name, const char* doc) {
-      return app.add_subcommand(name, doc)->fallthrough()->callback([this, kind, verb] {
-        command_.verb = verb;
-        command_.change = RingChange{kind, name_, number_};
-      });
-    };
-    CLI::App* added = add(Kind::add, "add", "Give slots to a node that has registered.");
-    CLI::Option* name =
-        added->add_option("NAME", name_, "The name of the node. [a new node, which `chainring up` starts]");
-    if (verb == ReshardCommand::Verb::plan) name->required();
-    add(Kind::remove, "remove", "Move all slots off a node. Under `chainring up`, the node is then stopped.")
-        ->add_option("NAME", name_, "The name of the node.")
-        ->required();
-    CLI::App* weight = add(Kind::weight, "weight", "Change a node's share of the slots.");
-    weight->add_option("NAME", name_, "The name of the node.")->required();
-    weight->add_option("N", number_, "The new weight. Nodes have the weight 100 by default.")
-        ->required()
-        ->check(CLI::Range(1u, kNodeWeightMax));
-    add(Kind::copies, "copies", "Change how many copies of each slot there are.")
-        ->add_option("N", number_, "The new number of copies.")
-        ->required()
-        ->check(CLI::Range(1u, kCopiesMax));
-  }
-
-  ReshardCommand command_;
-  std::string name_;
-  int64_t number_ = 0;
-};
-
-// The command lines of `chainring import` and `chainring export`.
-struct TransferParser {
-  explicit TransferParser(CLI::App& app)
-      : in(app.add_subcommand("import",
-                              "Load keys from files, from a running Redis, or from the directories of stopped nodes.")),
-        out(app.add_subcommand("export", "Write all keys, locks and functions to an RDB file.")) {
-    add_import_options();
-    out->add_option(
-           "FILE", export_command.file,
-           "The file to write, or - for standard output. An old file is replaced only when the new one is complete.")
-        ->type_name("FILE")
-        ->required();
-    add_cluster_options(*out, export_command);
-    out->add_flag("--still", export_command.still,
-                  "Pause all writes during the export, to get a point-in-time backup.");
-    out->footer(
-        "The cluster keeps serving during the export. Without --still, the file may contain only a part of a\n"
-        "transaction that spans several slots. `chainring import` and redis-server 7.0 or later can load the file.");
-  }
-
-  void add_import_options() {
-    CLI::Option* paths =
-        in->add_option(
-              "PATH", import_command.paths,
-              "RDB files, append-only files or directories, - for standard input, or the directories of nodes.")
-            ->type_name("FILE");
-    CLI::Option* from = in->add_option("--from", from_url,
-                                       concat("Follow the server at redis://[[user]:password@]host[:port] as a "
-                                              "replica, and cut over. [credentials: $",
-                                              kFromUserVariable, ", $", kFromPasswordVariable, ']'))
-                            ->type_name("URL")
-                            ->excludes(paths);
-    add_cluster_options(*in, import_command);
-    CLI::Option* flush =
-        in->add_flag("--flush", import_command.flush, "Delete all keys, locks and functions of the cluster first.");
-    in->add_flag("--replace", import_command.replace,
-                 "Import RDB files into a cluster that has keys, and overwrite keys and functions of the same names.")
-        ->excludes(flush)
-        ->excludes(from);
-    in->add_flag("--skip-unsupported", import_command.skip_unsupported,
-                 "Leave out and list the keys and commands that Chainring does not support, instead of failing.");
-    in->add_flag("--cut-over", import_command.cut_over,
-                 "With --from: close the old server for writes as soon as the import has caught up, without asking.")
-        ->needs(from);
-    in->footer(
-        "The command reads files of Redis up to 8.8, Valkey up to 9.1 and Chainring, also if they are compressed with\n"
-        "gzip. It checks them before it writes, and never overwrites a lock that is held. To resume an interrupted\n"
-        "import of RDB files, run the same command again. See docs/operations/migration.md.");
-  }
-
-  Result<Invocation> import_invocation() {
-    const auto misused = [](std::string_view why) {
-      return Status(ErrorCode::invalid_argument, concat(why, "\ntry: chainring import --help"));
-    };
-    // The message must not quote a URL, because it may hold a password.
-    const auto is_url = [](const std::string& path) { return path.find("://") != std::string::npos; };
-    if (std::ranges::any_of(import_command.paths, is_url)) return misused("a URL is no PATH; put --from before it");
-    if (std::ranges::count(import_command.paths, "-") > 1) return misused("standard input can be read only once");
-    if (!from_url) {
-      if (import_command.paths.empty()) return misused("PATH is required, unless --from names a server");
-      return Invocation(import_command);
-    }
-    Result<RedisEndpoint> server = parse_server_url(*from_url);
-    if (!server) return misused(server.status().message());
-    if (const char* user = std::getenv(kFromUserVariable); user != nullptr && server->user.empty()) server->user = user;
-    if (const char* password = std::getenv(kFromPasswordVariable); password != nullptr && server->password.empty()) {
-      server->password = password;
-    }
-    import_command.from = *std::move(server);
-    return Invocation(import_command);
-  }
-
-  CLI::App* in;
-  CLI::App* out;
-  std::optional<std::string> from_url;
-  ImportCommand import_command;
-  ExportCommand export_command;
-};
 
 struct Parser {
   Parser() {
@@ -416,9 +151,7 @@ struct Parser {
     recover->add_option("--coordinators", recover_coordinators, "The names and addresses of the new coordinators.")
         ->type_name("NAME=HOST:PORT,...")
         ->required();
-    recover->add_option("--password", recover_command.password, "The cluster's password. [$REDISCLI_AUTH]")
-        ->envname("REDISCLI_AUTH")
-        ->type_name("TEXT");
+    add_login_options(*recover, recover_command);
     recover->add_flag("--accept-loss", recover_command.accept_loss,
                       "Recover even if some slots are on none of these nodes.");
     recover->add_flag("--yes", recover_command.yes, "Do not ask for confirmation.");
@@ -437,6 +170,7 @@ struct Parser {
   CLI::App* rules = app.add_subcommand("rules", "List, add and remove the rules that keep related keys in one slot.");
   CLI::App* lock =
       app.add_subcommand("lock", "List and break locks, run a command under one, and manage lock patterns.");
+  CLI::App* ask = app.add_subcommand("ask", "Send one Redis command to the cluster, and print the reply.");
   TransferParser transfer{app};
   CLI::App* serve_empty =
       app.add_subcommand("serve-empty", "Accept the loss of slots that have no copy left, and serve them empty.");
@@ -461,6 +195,7 @@ struct Parser {
   RecoverCommand recover_command;
   std::string recover_nodes, recover_coordinators;
   ReshardParser reshard_parser{*reshard};
+  AskParser ask_parser{*ask};
   LockArguments lock_arguments;
   LockParser lock_parser{*lock, lock_arguments};
 };
@@ -553,6 +288,7 @@ Result<Invocation> invocation(Parser& parser) {
   if (parser.status->parsed()) return Invocation(parser.status_command);
   if (parser.rules->parsed()) return Invocation(parser.rules_command);
   if (parser.lock->parsed()) return parser.lock_arguments.invocation();
+  if (parser.ask->parsed()) return parser.ask_parser.invocation();
   if (parser.serve_empty->parsed()) return Invocation(parser.serve_empty_command);
   if (parser.serve_older->parsed()) return Invocation(parser.serve_older_command);
   if (parser.password->parsed()) return Invocation(parser.password_command);
@@ -592,7 +328,7 @@ CommandDoc describe(const CLI::App& app) {
 
 Result<Invocation> parse_command_line(const std::vector<std::string>& arguments) {
   Parser parser;
-  const std::vector<std::string> own = parser.lock_arguments.take_command(arguments);
+  const std::vector<std::string> own = parser.ask_parser.take_words(parser.lock_arguments.take_command(arguments));
   std::vector<std::string> reversed(own.rbegin(), own.rend());  // as CLI11 takes them
   try {
     parser.app.parse(std::move(reversed));

@@ -75,6 +75,12 @@ struct LockRunCommand : ClusterOptions {
   std::vector<std::string> command;  // the program and its arguments; not empty
 };
 
+struct AskCommand : ClusterOptions {
+  std::vector<std::string> words;  // a Redis command and its arguments; not empty
+  int db = 0;
+  int64_t timeout_seconds = 60;
+};
+
 // `chainring serve-empty` and `chainring serve-older`.
 struct ServeLostCommand : ClusterOptions {
   bool from_older_logs = false;   // the slots are loaded from logs that may not count, instead of restarting empty
@@ -94,12 +100,11 @@ struct RestartCommand : ClusterOptions {
   bool yes = false;              // do not ask for confirmation
 };
 
-struct RecoverCommand {
+struct RecoverCommand : LoginOptions {
   std::vector<Settings::NamedAddress> nodes;         // the living nodes, whose tables are read
   std::vector<Settings::NamedAddress> coordinators;  // new ones, with empty directories
-  std::string password;
-  bool accept_loss = false;  // go on although none of the nodes holds some of the slots
-  bool yes = false;          // do not ask for confirmation
+  bool accept_loss = false;                          // go on although none of the nodes holds some of the slots
+  bool yes = false;                                  // do not ask for confirmation
 };
 
 struct ImportCommand : ClusterOptions {
@@ -123,7 +128,7 @@ struct ShowText {  // --help, --version
 
 using Invocation = std::variant<ShowText, RoleCommand, UpCommand, StatusCommand, ReshardCommand, RulesCommand,
                                 ServeLostCommand, SecretCommand, RestartCommand, RecoverCommand, ImportCommand,
-                                ExportCommand, LockCommand, LockRunCommand>;
+                                ExportCommand, LockCommand, LockRunCommand, AskCommand>;
 
 // `arguments` does not include the program's name. An error says what is wrong and what would be right; the program
 // then exits with kUsedWrongly.

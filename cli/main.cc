@@ -1,6 +1,7 @@
 #include <cstdio>
 
 #include "cli/command_line.h"
+#include "cli/commands/ask.h"
 #include "cli/commands/recover.h"
 #include "cli/commands/reshard.h"
 #include "cli/commands/restart.h"
@@ -8,6 +9,7 @@
 #include "cli/commands/secret.h"
 #include "cli/commands/serve_lost.h"
 #include "cli/commands/status.h"
+#include "cli/config/secret_arguments.h"
 #include "cli/console/print.h"
 #include "cli/lock/inspect.h"
 #include "cli/lock/run.h"
@@ -27,7 +29,7 @@ struct Runner {
     return kDone;
   }
   int operator()(const RoleCommand& role) const {
-    return needs_workers(role.settings) ? run_workers(role, arguments)
+    return needs_workers(role.settings) ? run_workers(role, without_secrets(arguments))
                                         : run_role(role, factory_of(role.settings.role()));
   }
   int operator()(const UpCommand& up) const { return run_up(up); }
@@ -42,6 +44,7 @@ struct Runner {
   int operator()(const ExportCommand& command) const { return run_export(command); }
   int operator()(const LockCommand& command) const { return run_lock(command); }
   int operator()(const LockRunCommand& command) const { return run_under_lock(command); }
+  int operator()(const AskCommand& command) const { return run_ask(command); }
 
   const std::vector<std::string>& arguments;
 };
@@ -57,4 +60,10 @@ int run(const std::vector<std::string>& arguments) {
 }  // namespace
 }  // namespace chainring::cli
 
-int main(int argc, char** argv) { return chainring::cli::run({argv + 1, argv + argc}); }
+int main(int argc, char** argv) {
+  const std::vector<std::string> arguments(argv + 1, argv + argc);
+  // `ps` shows the memory that argv points to.
+  const std::vector<std::string> shown = chainring::cli::without_secrets(arguments);
+  for (size_t i = 0; i < shown.size(); ++i) shown[i].copy(argv[i + 1], shown[i].size());
+  return chainring::cli::run(arguments);
+}

@@ -32,13 +32,13 @@ std::string info_field(std::string_view info, std::string_view field) {
   return {};
 }
 
-std::vector<SurveyedCoordinator> parse_coordinators(std::string_view list, std::string_view password) {
+std::vector<SurveyedCoordinator> parse_coordinators(std::string_view list, const RedisEndpoint& login) {
   std::vector<SurveyedCoordinator> found;
   while (!list.empty()) {
     const std::string_view part = list.substr(0, list.find(','));
     list.remove_prefix(std::min(part.size() + 1, list.size()));
     const auto address = parse_address(part);
-    if (address) found.push_back({address->name, {address->host, address->port, std::string(password)}, {}, {}});
+    if (address) found.push_back({address->name, login.at(address->host, address->port), {}, {}});
   }
   return found;
 }
@@ -98,8 +98,7 @@ void ask_coordinators(std::vector<SurveyedCoordinator>& coordinators) {
 std::string survey_coordinators(const RedisEndpoint& asked) {
   const Result<std::string> info = info_of(asked, kFirstSurveyTimeout);
   if (!info) return {};
-  std::vector<SurveyedCoordinator> found =
-      parse_coordinators(info_field(*info, "chainring_coordinators"), asked.password);
+  std::vector<SurveyedCoordinator> found = parse_coordinators(info_field(*info, "chainring_coordinators"), asked);
   ask_coordinators(found);
   return survey_text(found);
 }

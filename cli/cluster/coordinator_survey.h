@@ -21,7 +21,7 @@ struct SurveyedCoordinator {
 // The value of a field of INFO; empty when it is missing.
 [[nodiscard]] std::string info_field(std::string_view info, std::string_view field);
 // Parses "c1=10.0.0.1:7301,c2=10.0.0.2:7301". Entries that are malformed are left out.
-[[nodiscard]] std::vector<SurveyedCoordinator> parse_coordinators(std::string_view list, std::string_view password);
+[[nodiscard]] std::vector<SurveyedCoordinator> parse_coordinators(std::string_view list, const RedisEndpoint& login);
 // The result as a table with the next step below it. Empty without coordinators.
 [[nodiscard]] std::string survey_text(const std::vector<SurveyedCoordinator>& coordinators);
 

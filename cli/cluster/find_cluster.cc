@@ -12,6 +12,8 @@
 #include "cli/config/config_file.h"
 #include "cli/config/toml_text.h"
 #include "cli/host/system.h"
+#include "peer/peer_secrets.h"
+#include "protocol/users/user.h"
 
 namespace chainring::cli {
 namespace {
@@ -43,6 +45,44 @@ std::string first_of(std::string_view first, std::string_view second) {
 
 bool is_wildcard(std::string_view host) { return host == "0.0.0.0" || host == "::" || host.empty(); }
 
+// Appends a secret to those that a login tries.
+void add_secret(std::vector<std::string>& secrets, std::string_view secret) {
+  if (!secret.empty() && !contains(secrets, secret)) secrets.emplace_back(secret);
+}
+
+// A process whose secrets `secret` returns by their setting.
+FoundCluster found_with(std::string_view host, int64_t port, const auto& secret, std::string origin) {
+  FoundCluster found{{std::string(host), static_cast<uint16_t>(port), std::string(secret(Setting::requirepass))},
+                     std::move(origin),
+                     std::nullopt,
+                     std::string(secret(Setting::peer_secret))};
+  add_secret(found.endpoint.peer_secrets, found.peer_secret);
+  add_secret(found.endpoint.peer_secrets, secret(Setting::peer_secret_previous));
+  return found;
+}
+
+// Options come before the environment, and that comes before the files, whose secrets `endpoint` has. Both peer secrets
+// are tried, because a variable may be left from before `chainring secret`.
+RedisEndpoint with_options(RedisEndpoint endpoint, const LoginOptions& options) {
+  endpoint.user = options.user;
+  endpoint.tls = options.tls;
+  const bool is_default = options.user.empty() || options.user == protocol::kDefaultUser;
+  endpoint.password =
+      first_of(options.password, is_default ? first_of(variable(Setting::requirepass), endpoint.password) : "");
+  std::vector<std::string> secrets;
+  add_secret(secrets, variable(Setting::peer_secret));
+  for (const std::string& secret : endpoint.peer_secrets) add_secret(secrets, secret);
+  add_secret(secrets, variable(Setting::peer_secret_previous));
+  endpoint.peer_secrets = std::move(secrets);
+  return endpoint;
+}
+
+// The peer secrets of this host's services, as far as their files can be read.
+std::vector<std::string> secrets_of(const std::vector<FoundCluster>& services) {
+  const auto first = std::ranges::find_if(services, [](const FoundCluster& one) { return !one.peer_secret.empty(); });
+  return first == services.end() ? std::vector<std::string>() : first->endpoint.peer_secrets;
+}
+
 // The cluster that `up` runs in the directory; not_found when no `up` runs there. Its router's file has the secrets.
 Result<FoundCluster> find_up(const std::string& directory) {
   Result<RedisClient> up = ControlSocket::connect(directory, kUpTimeout);
@@ -58,11 +98,11 @@ Result<FoundCluster> find_up(const std::string& directory) {
                                                  report ? "it names no router" : report.status().message()));
   }
   const Settings router = settings_in(concat(directory, "/r1/config.toml"), kRouterRole);
-  return FoundCluster{
-      {report->host, static_cast<uint16_t>(report->routers.front()), std::string(router.text(Setting::requirepass))},
-      concat("of `chainring up` in ", directory),
-      *std::move(report),
-      std::string(router.text(Setting::peer_secret))};
+  FoundCluster found = found_with(
+      report->host, report->routers.front(), [&](Setting id) { return router.text(id); },
+      concat("of `chainring up` in ", directory));
+  found.up = *std::move(report);
+  return found;
 }
 
 bool answers(const FoundCluster& found) {
@@ -89,7 +129,11 @@ Result<FoundCluster> find_by_place(const ClusterOptions& options) {
     for (FoundCluster& named : possible) {
       if (named.endpoint.host == host && named.endpoint.port == port) return std::move(named);
     }
-    return FoundCluster{{host, port, ""}, "", std::nullopt, ""};
+    // It may be a node. Unlike a password, a peer secret is never sent, so the wrong process learns only a proof.
+    FoundCluster unlisted{{host, port, ""}, "", std::nullopt, ""};
+    if (up) unlisted.endpoint.peer_secrets = up->endpoint.peer_secrets;
+    if (!up && !options.directory_given) unlisted.endpoint.peer_secrets = secrets_of(possible);
+    return unlisted;
   }
   if (up.status().code() != ErrorCode::not_found) return up;  // it runs, so it is the one that is meant
   std::error_code missing;
@@ -109,10 +153,23 @@ Result<FoundCluster> find_cluster(const ClusterOptions& options) {
   FoundCluster found = *std::move(placed);
   if (options.port) found.endpoint.port = *options.port;  // another process of the same `up`
   if (options.host || options.port) found.origin.clear();
-  found.endpoint.password =
-      first_of(options.password, first_of(variable(Setting::requirepass), found.endpoint.password));
+  found.endpoint = with_options(std::move(found.endpoint), options);
   found.peer_secret = first_of(variable(Setting::peer_secret), found.peer_secret);
   return found;
+}
+
+RedisEndpoint find_login(const LoginOptions& options) {
+  RedisEndpoint login;
+  login.peer_secrets = secrets_of(clusters_in(services_folder()));
+  return with_options(std::move(login), options);
+}
+
+RedisEndpoint parent_login(const Settings& settings) {
+  RedisEndpoint login;
+  login.password = settings.text(Setting::requirepass);
+  login.peer_secrets = peer::PeerSecrets(settings).accepted();
+  login.tls.enabled = settings.is_tls_only();
+  return login;
 }
 
 std::string services_folder() {
@@ -157,11 +214,9 @@ std::vector<FoundCluster> clusters_in(const std::string& folder) {
     if (!std::filesystem::exists(path, missing)) continue;
     const Settings settings = settings_in(path, role);
     const auto add = [&](std::vector<FoundCluster>& to, std::string_view host, int64_t port) {
-      to.push_back({{std::string(is_wildcard(host) ? kDefaultHost : host), static_cast<uint16_t>(port),
-                     secret(settings, Setting::requirepass)},
-                    concat("as ", path, " says"),
-                    std::nullopt,
-                    secret(settings, Setting::peer_secret)});
+      to.push_back(found_with(
+          is_wildcard(host) ? kDefaultHost : host, port, [&](Setting id) { return secret(settings, id); },
+          concat("as ", path, " says")));
     };
     if (role != kNodeRole) add(own, settings.announced_host(), settings.number(Setting::port));
     for (const Settings::NamedAddress& at : settings.addresses(Setting::coordinators)) add(others, at.host, at.port);

@@ -14,17 +14,23 @@
 
 namespace chainring::cli {
 
-// What the options and the environment say.
-struct ClusterOptions {
+// How a command logs in, as the options and the environment say.
+struct LoginOptions {
+  std::string user;  // empty: the built-in user if the peer secret can be read, and otherwise the default user
+  std::string password;
+  TlsOptions tls;
+};
+
+// Which cluster a command is about, as the options and the environment say.
+struct ClusterOptions : LoginOptions {
   std::optional<std::string> host;  // of a router or a coordinator
   std::optional<uint16_t> port;
-  std::string password;
   std::string directory = "./chainring-data";  // where `chainring up` may run
   bool directory_given = false;                // by --dir
 };
 
 struct FoundCluster {
-  RedisEndpoint endpoint;
+  RedisEndpoint endpoint;      // use endpoint.at() for the other processes of the cluster
   std::string origin;          // how it was found, for messages; empty: the options name it
   std::optional<UpReport> up;  // of the `chainring up` that runs it
   std::string peer_secret;     // empty: not found
@@ -35,6 +41,13 @@ struct FoundCluster {
 // first process that answers of those that the configuration files of this host name. 127.0.0.1:7379 is the last
 // resort, unless the default directory belongs to a cluster.
 [[nodiscard]] Result<FoundCluster> find_cluster(const ClusterOptions& options);
+
+// The login of a command whose options name all processes. The peer secret comes from the environment or from the files
+// of this host's services. The result has no address; see RedisEndpoint::at().
+[[nodiscard]] RedisEndpoint find_login(const LoginOptions& options);
+
+// The login of a parent at the processes that it has started with these settings. The result has no address.
+[[nodiscard]] RedisEndpoint parent_login(const Settings& settings);
 
 // The folder with the configuration of the services of this host, as the installation made it.
 [[nodiscard]] std::string services_folder();

@@ -5,12 +5,15 @@
 #include <poll.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <csignal>
 #include <cstring>
 
 #include "base/text.h"
 #include "base/utf8.h"
+#include "io/real_clock.h"
+#include "protocol/resp.h"
 
 namespace chainring::cli {
 namespace {
@@ -21,24 +24,27 @@ struct FreeReply {
 
 timeval to_timeval(Millis time) { return {time / 1000, (time % 1000) * 1000}; }
 
-Status connection_error(const redisContext& context) {
-  const bool late = context.err == REDIS_ERR_IO && (errno == EAGAIN || errno == EWOULDBLOCK);
-  return Status(ErrorCode::outcome_unknown, late ? "no answer in time" : context.errstr);
+constexpr std::string_view kSecretRefusedNote = " (the peer secret was tried first, and refused)";
+
+bool keeps_out(std::string_view error) {
+  constexpr std::string_view kCodes[] = {"NOAUTH", "WRONGPASS", "NOPERM", "DENIED"};
+  return std::ranges::any_of(kCodes, [&](std::string_view code) { return error.starts_with(code); });
 }
 
-Status error_reply(std::string_view text) {
+Status error_reply(std::string_view text, bool was_secret_refused) {
   ErrorCode code = ErrorCode::invalid_argument;
   for (const std::string_view passing : {"CLUSTERDOWN", "TRYAGAIN", "NOTLEADER", "LOADING"}) {
     if (text.starts_with(passing)) code = ErrorCode::unavailable;
   }
   if (text.starts_with("TIMEOUT")) code = ErrorCode::outcome_unknown;
-  return Status(code, printable(text));
+  return Status(code, concat(printable(text), was_secret_refused && keeps_out(text) ? kSecretRefusedNote : ""));
 }
 
 RedisReply to_reply(const redisReply& reply) {
   switch (reply.type) {
     case REDIS_REPLY_STRING:
     case REDIS_REPLY_STATUS:
+    case REDIS_REPLY_ERROR:  // within a list
       return {RedisReply::Kind::text, std::string(reply.str, reply.len), 0, {}};
     case REDIS_REPLY_INTEGER:
       return {RedisReply::Kind::integer, "", reply.integer, {}};
@@ -56,61 +62,86 @@ RedisReply to_reply(const redisReply& reply) {
 
 void RedisClient::Free::operator()(redisContext* context) const { redisFree(context); }
 
-Result<RedisClient> RedisClient::connect(const RedisEndpoint& endpoint, Millis timeout) {
-  const timeval limit = to_timeval(timeout);
-  std::unique_ptr<redisContext, Free> context(redisConnectWithTimeout(endpoint.host.c_str(), endpoint.port, limit));
-  const std::string where = concat("cannot connect to ", endpoint.host, ':', endpoint.port);
-  if (context == nullptr) return Status(ErrorCode::resource_exhausted, concat(where, ": out of memory"));
-  if (context->err != 0) return Status(ErrorCode::unavailable, concat(where, ": ", context->errstr));
-  redisSetTimeout(context.get(), limit);
+Result<RedisClient> RedisClient::open(const Address& address, const std::optional<io::TlsClientOptions>& tls,
+                                      Millis timeout) {
+  std::unique_ptr<redisContext, Free> context(
+      redisConnectWithTimeout(address.host.c_str(), address.port, to_timeval(timeout)));
+  const std::string where = concat(address.host, ':', address.port);
+  if (context == nullptr) {
+    return Status(ErrorCode::resource_exhausted, concat("cannot connect to ", where, ": out of memory"));
+  }
+  if (context->err != 0) {
+    return Status(ErrorCode::unavailable, concat("cannot connect to ", where, ": ", context->errstr));
+  }
   redisEnableKeepAlive(context.get());  // a long wait must notice that the server's machine is gone
   ::fcntl(context->fd, F_SETFD, FD_CLOEXEC);
-  RedisClient client(std::move(context));
-  if (!endpoint.password.empty() || !endpoint.user.empty()) {
-    const Result<RedisReply> answer = endpoint.user.empty()
-                                          ? client.command({"AUTH", endpoint.password})
-                                          : client.command({"AUTH", endpoint.user, endpoint.password});
-    // A server without a password takes commands all the same.
-    const bool needs_none = !answer && answer.status().message().find("without any password") != std::string::npos;
-    if (!answer && !needs_none) return answer.status();
-  }
-  if (endpoint.db != 0) {
-    if (const auto selected = client.command({"SELECT", concat(endpoint.db)}); !selected) return selected.status();
-  }
+  RedisClient client(std::move(context), timeout);
+  client.where_ = where;
+  if (!tls) return client;
+  Result<std::unique_ptr<io::TlsClient>> started = io::TlsClient::start(client.context_->fd, *tls, timeout);
+  if (!started) return client.tls_error(started.status());
+  client.tls_ = *std::move(started);
   return client;
 }
 
 Result<RedisClient> RedisClient::connect_local(const std::string& path, Millis timeout) {
-  const timeval limit = to_timeval(timeout);
-  std::unique_ptr<redisContext, Free> context(redisConnectUnixWithTimeout(path.c_str(), limit));
+  std::unique_ptr<redisContext, Free> context(redisConnectUnixWithTimeout(path.c_str(), to_timeval(timeout)));
   if (context == nullptr) return Status(ErrorCode::resource_exhausted, "out of memory");
   if (context->err != 0) return Status(ErrorCode::unavailable, context->errstr);
-  redisSetTimeout(context.get(), limit);
-  return RedisClient(std::move(context));
+  return RedisClient(std::move(context), timeout);
 }
 
-void RedisClient::set_timeout(Millis timeout) { redisSetTimeout(context_.get(), to_timeval(timeout)); }
+int RedisClient::socket() const { return context_->fd; }
+
+// A certificate that was refused would be refused again, like a wrong password.
+Status RedisClient::tls_error(const Status& error) const {
+  const ErrorCode code = error.code() == ErrorCode::permission_denied ? ErrorCode::invalid_argument : error.code();
+  return {code, concat(kTlsFailed, where_, ": ", error.message())};
+}
+
+// A server that accepts only TLS closes a plain connection at its first bytes, perhaps with an alert.
+Status RedisClient::lost_connection(const Status& error) const {
+  if (has_had_reply_ || tls_ != nullptr || where_.empty()) return error;
+  return {error.code(), concat(error.message(), "; ", kMayNeedTls, was_secret_refused_ ? kSecretRefusedNote : "")};
+}
 
 Result<RedisReply> RedisClient::command(const std::vector<std::string>& arguments) {
-  // hiredis writes to sockets without MSG_NOSIGNAL. A closed connection must cause an error, not end this process.
+  // The commands that connect also print, and treat a closed pipe as an error.
   std::signal(SIGPIPE, SIG_IGN);
-  std::vector<const char*> starts;
-  std::vector<size_t> sizes;
-  for (const std::string& argument : arguments) {
-    starts.push_back(argument.data());
-    sizes.push_back(argument.size());
+  std::string request, input;
+  protocol::append_request(request, std::vector<std::string_view>(arguments.begin(), arguments.end()));
+  std::string_view unsent = request;
+  void* parsed = nullptr;
+  // A server may answer before it has read the whole request, but it closes the connection then.
+  for (Micros moved_at = io::read_mono(); parsed == nullptr; input.clear()) {
+    const Millis waited = (io::read_mono() - moved_at) / kMicrosPerMilli;
+    const Result<bool> moved = exchange(unsent, input, std::max<Millis>(timeout_ - waited, 0));
+    if (!moved) return lost_connection(moved.status());
+    if (*moved) {
+      moved_at = io::read_mono();
+    } else if (io::read_mono() - moved_at >= timeout_ * kMicrosPerMilli) {
+      return Status(ErrorCode::outcome_unknown, std::string(kNoAnswerInTime));
+    }
+    redisReader* const reader = context_->reader;
+    if (redisReaderFeed(reader, input.data(), input.size()) != REDIS_OK ||
+        redisReaderGetReply(reader, &parsed) != REDIS_OK) {
+      return lost_connection({ErrorCode::outcome_unknown, reader->errstr});
+    }
   }
-  errno = 0;
-  const std::unique_ptr<redisReply, FreeReply> reply(static_cast<redisReply*>(
-      redisCommandArgv(context_.get(), static_cast<int>(starts.size()), starts.data(), sizes.data())));
-  if (reply == nullptr) return connection_error(*context_);
-  if (reply->type == REDIS_REPLY_ERROR) {
-    return error_reply({reply->str, reply->len});
-  }
+  has_had_reply_ = true;
+  const std::unique_ptr<redisReply, FreeReply> reply(static_cast<redisReply*>(parsed));
+  if (reply->type == REDIS_REPLY_ERROR) return error_reply({reply->str, reply->len}, was_secret_refused_);
   return to_reply(*reply);
 }
 
 Result<bool> RedisClient::exchange(std::string_view& out, std::string& in, Millis wait) {
+  if (tls_ == nullptr) return exchange_plain(out, in, wait);
+  Result<bool> moved = tls_->exchange(out, in, wait);
+  if (!moved && moved.status().code() == ErrorCode::permission_denied) return tls_error(moved.status());
+  return moved;
+}
+
+Result<bool> RedisClient::exchange_plain(std::string_view& out, std::string& in, Millis wait) {
   const auto failed = [](ssize_t result) { return result < 0 && errno != EAGAIN && errno != EINTR; };
   const auto lost = [] { return Status(ErrorCode::outcome_unknown, std::strerror(errno)); };
   pollfd socket{context_->fd, static_cast<short>(out.empty() ? POLLIN : POLLIN | POLLOUT), 0};

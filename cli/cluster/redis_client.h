@@ -4,24 +4,25 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/result.h"
 #include "base/time.h"
+#include "base/world/transport.h"
+#include "cli/cluster/redis_endpoint.h"
+#include "io/tls/client.h"
 
 struct redisContext;
 
 namespace chainring::cli {
 
-struct RedisEndpoint {
-  std::string host;
-  uint16_t port = 0;
-  std::string password;  // empty: no AUTH is sent
-  int db = 0;
-  std::string user{};  // empty: the default user
-};
+// Parts of error messages, by which a caller can tell which of its options may help.
+inline constexpr std::string_view kMayNeedTls = "the server may accept only TLS";
+inline constexpr std::string_view kTlsFailed = "cannot connect by TLS to ";  // begins the message
+inline constexpr std::string_view kNoAnswerInTime = "no answer in time";
 
 // The message of an error reply without the code ERR, which means nothing to people.
 [[nodiscard]] inline std::string_view without_error_code(std::string_view message) {
@@ -39,14 +40,19 @@ struct RedisReply {
 
 class RedisClient {
  public:
-  // Connects, authenticates when there is a password, and selects the database. `timeout` limits each of these steps,
-  // and each later command.
+  // Connects, logs in and selects the database. `timeout` limits each of these steps, and each later command.
+  //
+  // With peer secrets and no user, it logs in as the built-in user [built-in-user], and uses TLS with the peers' key
+  // where the process demands that. If the process has another secret or an earlier release, it uses the password. The
+  // code of an error is invalid_argument when a password or a certificate was refused.
   [[nodiscard]] static Result<RedisClient> connect(const RedisEndpoint& endpoint, Millis timeout);
   // Connects to a Unix socket. `path` has at most 107 bytes.
   [[nodiscard]] static Result<RedisClient> connect_local(const std::string& path, Millis timeout);
 
+  [[nodiscard]] bool is_built_in_user() const { return is_built_in_user_; }
+
   // Limits each later command. REQUIRES: timeout > 0.
-  void set_timeout(Millis timeout);
+  void set_timeout(Millis timeout) { timeout_ = timeout; }
 
   // An error reply becomes an error. Its code is unavailable when the command was not executed and may work later,
   // outcome_unknown when the server does not know the outcome, and otherwise invalid_argument. When the connection is
@@ -55,16 +61,32 @@ class RedisClient {
 
   // For pipelines and streams. Waits for at most `wait` until bytes can move. Then it removes from `out` what the
   // connection takes, and appends to `in` what has come. Returns whether any moved. REQUIRES: all replies are read
-  // before the next command().
+  // before the next command(), and `out` begins with what the last call has left in it.
   [[nodiscard]] Result<bool> exchange(std::string_view& out, std::string& in, Millis wait);
 
  private:
+  class Login;  // the steps of connect()
   struct Free {
     void operator()(redisContext* context) const;
   };
-  explicit RedisClient(std::unique_ptr<redisContext, Free> context) : context_(std::move(context)) {}
+  RedisClient(std::unique_ptr<redisContext, Free> context, Millis timeout)
+      : context_(std::move(context)), timeout_(timeout) {}
 
-  std::unique_ptr<redisContext, Free> context_;
+  // Connects without logging in.
+  [[nodiscard]] static Result<RedisClient> open(const Address& address, const std::optional<io::TlsClientOptions>& tls,
+                                                Millis timeout);
+  [[nodiscard]] int socket() const;
+  [[nodiscard]] Result<bool> exchange_plain(std::string_view& out, std::string& in, Millis wait);
+  [[nodiscard]] Status tls_error(const Status& error) const;
+  [[nodiscard]] Status lost_connection(const Status& error) const;
+
+  std::unique_ptr<redisContext, Free> context_;  // has the socket and the parser of replies
+  std::unique_ptr<io::TlsClient> tls_;           // null for a plain connection
+  Millis timeout_;
+  std::string where_;  // "host:port"; empty for a Unix socket
+  bool has_had_reply_ = false;
+  bool is_built_in_user_ = false;
+  bool was_secret_refused_ = false;  // errors that keep the client out say so
 };
 
 }  // namespace chainring::cli

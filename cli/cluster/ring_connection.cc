@@ -5,6 +5,11 @@
 #include "base/text.h"
 
 namespace chainring::cli {
+namespace {
+
+constexpr std::string_view kOrSecret = ", or put the peer secret into CHAINRING_PEER_SECRET";
+
+}  // namespace
 
 std::optional<RedisEndpoint> leader_in(std::string_view error, const RedisEndpoint& asked) {
   const size_t space = error.rfind(' ');
@@ -12,8 +17,7 @@ std::optional<RedisEndpoint> leader_in(std::string_view error, const RedisEndpoi
   if (!error.starts_with("NOTLEADER ") || colon == std::string_view::npos || colon < space) return std::nullopt;
   const std::optional<int64_t> port = parse_int(error.substr(colon + 1));
   if (!port || *port < 1 || *port > 65535 || colon == space + 1) return std::nullopt;
-  return RedisEndpoint{std::string(error.substr(space + 1, colon - space - 1)), static_cast<uint16_t>(*port),
-                       asked.password, asked.db};
+  return asked.at(std::string(error.substr(space + 1, colon - space - 1)), *port);
 }
 
 std::string explain_error(const Status& error) {
@@ -24,7 +28,16 @@ std::string explain_error(const Status& error) {
            "other. If their disks are lost for good, see `chainring recover --help`";
   }
   if (message.starts_with("NOAUTH")) return concat(message, " Give the password with --password or in REDISCLI_AUTH");
-  if (message.starts_with("WRONGPASS")) return concat(message, " Check --password and REDISCLI_AUTH");
+  if (message.starts_with("WRONGPASS")) return concat(message, " Check --user, and --password or REDISCLI_AUTH");
+  if (message.starts_with("NOPERM")) return concat(message, "\ngive a user who has this right with --user", kOrSecret);
+  if (message.starts_with("DENIED")) {
+    return concat(message, "\nconnect as the server demands (see --tls, --cert and --user)", kOrSecret);
+  }
+  if (message.starts_with(kTlsFailed)) {
+    return concat(message,
+                  "\ncheck --cacert, --cert, --key and --sni; leave out --tls if the server has no certificate");
+  }
+  if (message.find(kMayNeedTls) != std::string_view::npos) return concat(message, "\nif so, add --tls", kOrSecret);
   const bool refused = error.code() == ErrorCode::invalid_argument && !message.starts_with("unknown command");
   if (refused || message.starts_with("TRYAGAIN")) return std::string(message);
   return concat(message, "\ngive a router or a coordinator of a running cluster with --host and --port");
@@ -88,7 +101,8 @@ std::string RingConnection::where() const {
 
 std::string RingConnection::explain(const Status& error) const {
   const std::string_view message = error.message();
-  const bool kept_out = message.starts_with("NOAUTH") || message.starts_with("WRONGPASS");
+  const bool kept_out =
+      message.starts_with("NOAUTH") || message.starts_with("WRONGPASS") || message.starts_with("DENIED");
   const bool refused = error.code() == ErrorCode::invalid_argument && !kept_out;
   return concat(refused ? "" : concat(where(), ": "), explain_error(error));
 }

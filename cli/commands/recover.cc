@@ -30,9 +30,9 @@ std::vector<std::string> recover_words(std::string_view verb, const std::vector<
 
 class Recover {
  public:
-  explicit Recover(const RecoverCommand& command) : command_(command) {
+  explicit Recover(const RecoverCommand& command) : command_(command), login_(find_login(command)) {
     for (const Settings::NamedAddress& at : command.coordinators) {
-      rings_.emplace_back(RedisEndpoint{at.host, at.port, command.password});
+      rings_.emplace_back(login_.at(at.host, at.port));
     }
   }
 
@@ -59,7 +59,7 @@ class Recover {
   void ask_nodes() {
     for (const Settings::NamedAddress& at : command_.nodes) {
       const std::string where = concat(at.host, ':', at.port);
-      Result<RedisClient> client = RedisClient::connect({at.host, at.port, command_.password}, kRecoverReplyTimeout);
+      Result<RedisClient> client = RedisClient::connect(login_.at(at.host, at.port), kRecoverReplyTimeout);
       const Result<RedisReply> answer =
           client ? client->command({"RING", "TABLE"}) : Result<RedisReply>(client.status());
       if (answer) {
@@ -92,7 +92,7 @@ class Recover {
   std::string awaited_founders() const {
     std::vector<SurveyedCoordinator> coordinators;
     for (const Settings::NamedAddress& at : command_.coordinators) {
-      coordinators.push_back({at.name, {at.host, at.port, command_.password}, {}, {}});
+      coordinators.push_back({at.name, login_.at(at.host, at.port), {}, {}});
     }
     ask_coordinators(coordinators);
     return awaited_text(coordinators);
@@ -125,6 +125,7 @@ class Recover {
   }
 
   const RecoverCommand& command_;
+  const RedisEndpoint login_;
   Interrupts interrupts_;
   std::vector<RingConnection> rings_;
   std::vector<std::string> statements_;

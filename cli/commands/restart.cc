@@ -83,7 +83,7 @@ class Restart {
   void remember(const StatusReport& before) {
     services_ = running_services(before);
     for (const StatusReport::Coordinator& one : before.coordinators)
-      rings_.emplace_back(RedisEndpoint{one.host, static_cast<uint16_t>(one.port), found_.endpoint.password});
+      rings_.emplace_back(found_.endpoint.at(one.host, one.port));
     for (const RunningService& service : services_) {
       if (const Result<ProcessInfo> info = ask_process(service)) old_run_ids_[service.title] = info->run_id;
     }
@@ -91,7 +91,7 @@ class Restart {
 
   [[nodiscard]] Result<ProcessInfo> ask_process(const RunningService& service) const {
     Result<RedisClient> client =
-        RedisClient::connect({service.host, service.port, found_.endpoint.password}, kProcessInfoTimeout);
+        RedisClient::connect(found_.endpoint.at(service.host, service.port), kProcessInfoTimeout);
     if (!client) return client.status();
     const Result<RedisReply> info = client->command({"INFO", "server", "chainring"});
     if (!info) return info.status();

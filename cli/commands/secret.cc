@@ -126,24 +126,36 @@ class SecretChange {
     return {};
   }
 
+  // A process that is ahead of the others may know the new peer secret alone. A change of requirepass logs in by the
+  // present password, because only that proves that it is the one which the processes have to go on accepting.
+  [[nodiscard]] RedisEndpoint login() const {
+    RedisEndpoint endpoint = found_.endpoint;
+    std::vector<std::string>& secrets = endpoint.peer_secrets;
+    if (command_.of_peers && !secrets.empty()) secrets.insert(secrets.begin() + 1, new_);
+    if (!command_.of_peers && !secrets.empty() && endpoint.user.empty()) endpoint.user = "default";
+    return endpoint;
+  }
+
   // A process that is ahead of the others may know the new password alone.
   Result<RedisClient> connect(const std::string& host, uint16_t port) const {
     std::vector<std::string> passwords = {found_.endpoint.password};
     if (!command_.of_peers) passwords.insert(present_.empty() ? passwords.begin() : passwords.end(), new_);
     Result<RedisClient> client = Status(ErrorCode::unavailable, "nobody was asked");
     for (const std::string& password : passwords) {
-      client = RedisClient::connect({host, port, password}, kSecretReplyTimeout);
+      RedisEndpoint endpoint = login().at(host, port);
+      endpoint.password = password;
+      client = RedisClient::connect(endpoint, kSecretReplyTimeout);
       if (client || !client.status().message().starts_with("WRONGPASS")) break;
     }
     return client;
   }
 
   Result<StatusReport> ask_status() {
-    Result<StatusReport> report = RingConnection(found_.endpoint).status();
+    Result<StatusReport> report = RingConnection(login()).status();
     const bool kept_out = !report && (report.status().message().starts_with("WRONGPASS") ||
                                       report.status().message().starts_with("NOAUTH"));
     if (command_.of_peers || !kept_out) return report;
-    RedisEndpoint ahead = found_.endpoint;
+    RedisEndpoint ahead = login();
     ahead.password = new_;
     Result<StatusReport> second = RingConnection(ahead).status();
     if (second && present_.empty()) present_ = new_;

@@ -34,8 +34,7 @@ Result<RedisClient> connect_to_router(const ClusterOptions& options) {
   const Result<StatusReport> status = ring.status();
   if (!status) return explained(status.status());
   for (const StatusReport::Router& router : status->routers) {
-    client = RedisClient::connect({router.host, static_cast<uint16_t>(router.port), found.endpoint.password},
-                                  kRouterCommandTimeout);
+    client = RedisClient::connect(found.endpoint.at(router.host, router.port), kRouterCommandTimeout);
     if (client) return client;
   }
   return Status(ErrorCode::unavailable, concat("no router of the cluster at ", ring.where(), " answers; start one"));

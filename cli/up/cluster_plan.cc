@@ -110,20 +110,21 @@ bool add_process(ClusterPlan& plan, std::set<int>& taken, Role role, const std::
 bool is_planned(Setting id) {
   return id == Setting::name || id == Setting::port || id == Setting::dir || id == Setting::logfile ||
          id == Setting::coordinators || id == Setting::initial_nodes || id == Setting::copies || id == Setting::bind ||
-         id == Setting::workers || id == Setting::sentinel_port;
+         id == Setting::workers || id == Setting::sentinel_port || id == Setting::tls_port;
 }
 
 // Gives the routers the ports from `first` on, and adds these to `taken`.
-Status add_sentinel_ports(ClusterPlan& plan, std::set<int>& taken, int first) {
-  int port = first;
+Status add_router_ports(ClusterPlan& plan, std::set<int>& taken, std::string_view setting, int64_t first,
+                        uint16_t PlannedProcess::* field) {
+  auto port = static_cast<int>(first);
   for (PlannedProcess& process : plan.processes) {
     if (first == 0 || process.role != kRouterRole) continue;
     if (port > UINT16_MAX || !taken.insert(port).second) {
       return {ErrorCode::invalid_argument,
-              concat("sentinel-port: router ", process.name, " would need port ", port,
+              concat(setting, ": router ", process.name, " would need port ", port,
                      ", which is out of range or belongs to another process; choose another port")};
     }
-    process.sentinel_port = static_cast<uint16_t>(port++);
+    process.*field = static_cast<uint16_t>(port++);
   }
   return {};
 }
@@ -254,8 +255,12 @@ Result<ClusterPlan> plan_cluster(const ClusterShape& shape, const Settings& up, 
                          kNodePortOffset + 1, ", coordinators up from port - ", -kCoordinatorPortOffset,
                          ", routers down from port); choose another port or fewer processes"));
   }
-  const auto sentinel_port = static_cast<int>(up.number(Setting::sentinel_port));
-  if (Status added = add_sentinel_ports(plan, taken, sentinel_port); !added.ok()) return added;
+  Status added =
+      add_router_ports(plan, taken, "sentinel-port", up.number(Setting::sentinel_port), &PlannedProcess::sentinel_port);
+  if (added.ok() && !up.is_tls_only()) {
+    added = add_router_ports(plan, taken, "tls-port", up.number(Setting::tls_port), &PlannedProcess::tls_port);
+  }
+  if (!added.ok()) return added;
   const auto offset = static_cast<int>(up.number(Setting::replica_port_offset));
   for (const PlannedProcess& process : plan.processes) {
     for (int i = 0; offset != 0 && process.role == kNodeRole && i < process.workers; ++i) {
@@ -310,6 +315,8 @@ ChildSettings child_settings(const ClusterPlan& plan, const PlannedProcess& proc
   add(Setting::bind, plan.bind);
   add(Setting::port, std::to_string(process.port));
   if (process.sentinel_port != 0) add(Setting::sentinel_port, std::to_string(process.sentinel_port));
+  const uint16_t tls_port = up.settings.is_tls_only() ? process.port : process.tls_port;
+  if (tls_port != 0) add(Setting::tls_port, std::to_string(tls_port));
   if (process.workers > 1) add(Setting::workers, std::to_string(process.workers));
   add(Setting::coordinators, coordinator_list(plan));
   add(Setting::dir, data_directory(process));

@@ -2,8 +2,8 @@
 //
 // Ports (P is the first router's): routers P, P-1, P-2 ...; node nK P+21+K; coordinators from P-78. Each process
 // answers HTTP at its port + 1000. With N workers, each node and router takes N times as many ports. The routers'
-// Sentinel ports count up from sentinel-port.
-// Thread-safety: pure functions.
+// Sentinel ports count up from sentinel-port, and their TLS ports from tls-port. If tls-port is P, every process
+// accepts only TLS at its own port instead. Thread-safety: pure functions.
 #pragma once
 
 #include <optional>
@@ -46,6 +46,7 @@ struct PlannedProcess {
   std::string directory;  // belongs to this process alone
   int workers = 1;
   uint16_t sentinel_port = 0;  // of a router; 0: it has none
+  uint16_t tls_port = 0;       // of a router, beside `port`; 0: it has none
 };
 [[nodiscard]] std::vector<int> ports_of(const PlannedProcess& process);  // with those for HTTP; they may exceed 65535
 // The name of the process of `up` that runs this member of the ring: "n1" for n1, and for its worker n1-2.

@@ -66,12 +66,15 @@ LocalCluster::~LocalCluster() {
 Status LocalCluster::check_ports(const PlannedProcess& process) const {
   std::vector<int> ports = ports_of(process);
   if (process.sentinel_port != 0) ports.push_back(process.sentinel_port);
+  if (process.tls_port != 0) ports.push_back(process.tls_port);
   for (const int port : ports) {
     const auto listener = io::open_listener({plan_.bind, static_cast<uint16_t>(port)});
     if (listener) continue;
-    return Status(listener.status().code(),
-                  concat(role_name(process.role), ' ', process.name, ": ", listener.status().message(),
-                         port == process.sentinel_port ? " with --sentinel-port" : " with --port"));
+    const char* const option = port == process.sentinel_port ? "--sentinel-port"
+                               : port == process.tls_port    ? "--tls-port"
+                                                             : "--port";
+    return Status(listener.status().code(), concat(role_name(process.role), ' ', process.name, ": ",
+                                                   listener.status().message(), " with ", option));
   }
   return {};
 }

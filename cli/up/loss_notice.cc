@@ -84,8 +84,7 @@ void LossNotice::check_running(Micros now) {
     ask_at_ = std::min(ask_at_, now + kLossCheckInterval);
   }
   if (now < ask_at_) return;
-  const Result<StatusReport> report =
-      ring_status(cluster_.plan(), std::string(settings_.text(Setting::requirepass)), kCoordinatorRole);
+  const Result<StatusReport> report = ring_status(cluster_.plan(), parent_login(settings_), kCoordinatorRole);
   const bool is_over = report && report->slots.served == kSlotCount && now >= lapsed_by_;
   ask_at_ = io::read_mono() + (is_over ? kWorkerLossCheckInterval : kLossCheckInterval);
   if (is_over && cluster_.plan().workers == 1) ask_at_ = kNever;

@@ -167,8 +167,7 @@ void NodeManager::check_leaving_nodes(Micros now) {
   });
   if (leaving_.empty() || now < ask_at_) return;
   ask_at_ = now + kRemovalCheckInterval;
-  const Result<StatusReport> report =
-      ring_status(cluster_.plan(), std::string(up_.settings.text(Setting::requirepass)));
+  const Result<StatusReport> report = ring_status(cluster_.plan(), parent_login(up_.settings));
   if (!report) return;
   for (const std::string& name : std::set<std::string>(leaving_)) {
     const RemovalStep step = removal_step(*report, name);
@@ -184,8 +183,7 @@ void NodeManager::check_leaving_nodes(Micros now) {
 }
 
 void NodeManager::save_for_next_start() {
-  const Result<StatusReport> report =
-      ring_status(cluster_.plan(), std::string(up_.settings.text(Setting::requirepass)));
+  const Result<StatusReport> report = ring_status(cluster_.plan(), parent_login(up_.settings));
   std::set<std::string> emptied = leaving_;  // the others may have the only file of a slot
   StopFacts stop{.save_on_stop = up_.settings.flag(Setting::save_on_stop),
                  .appendonly = up_.settings.flag(Setting::appendonly)};

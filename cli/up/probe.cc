@@ -15,8 +15,8 @@ constexpr Millis kProbeTimeout = 500;
 constexpr Millis kShutdownTimeout = 2000;
 constexpr char kProbeLifeMs[] = "60000";  // in case the probe does not reach its DEL
 
-RedisEndpoint endpoint(const ClusterPlan& plan, const PlannedProcess& process, const std::string& password) {
-  return {plan.host, process.port, password};
+RedisEndpoint endpoint(const ClusterPlan& plan, const PlannedProcess& process, const RedisEndpoint& login) {
+  return login.at(plan.host, process.port);
 }
 
 // Sends one command over a connection of its own.
@@ -24,6 +24,13 @@ Result<RedisReply> ask_once(const RedisEndpoint& process, const std::vector<std:
   Result<RedisClient> client = RedisClient::connect(process, kProbeTimeout);
   if (!client) return client.status();
   return client->command(words);
+}
+
+Result<RedisReply> ask_first_router(const ClusterPlan& plan, const RedisEndpoint& login,
+                                    const std::vector<std::string>& words) {
+  const auto router = std::ranges::find(plan.processes, kRouterRole, &PlannedProcess::role);
+  if (router == plan.processes.end()) return Status(ErrorCode::not_found, "there is no router");
+  return ask_once(endpoint(plan, *router, login), words);
 }
 
 std::string first_line(std::string_view text) { return std::string(text.substr(0, text.find('\n'))); }
@@ -41,8 +48,8 @@ Status try_key(RedisClient& client) {
   return client.command({"DEL", key}).status();
 }
 
-bool any_slot_lacks_log(const ClusterPlan& plan, const std::string& password) {
-  return std::ranges::any_of(node_statements(plan, password), [](const protocol::TableStatement& statement) {
+bool any_slot_lacks_log(const ClusterPlan& plan, const RedisEndpoint& login) {
+  return std::ranges::any_of(node_statements(plan, login), [](const protocol::TableStatement& statement) {
     const Result<ring::Table> table = ring::Table::from_message(statement.table);
     return table && table->any_slot_lacks_log();
   });
@@ -63,7 +70,7 @@ Result<Probe> ask_router(const ClusterPlan& plan, const RedisEndpoint& router, M
   WaitReason reason = startup_wait_reason(*report, nodes);
   if (!reason.what.empty()) return Probe{std::move(reason), *std::move(report)};
   Status tried = try_key(*client);
-  if (!tried.ok() && any_slot_lacks_log(plan, router.password)) {  // the write is held back for longer [log-brakes]
+  if (!tried.ok() && any_slot_lacks_log(plan, router)) {  // the write is held back for longer [log-brakes]
     client = RedisClient::connect(router, request_timeout);
     if (!client) return client.status();
     tried = try_key(*client);
@@ -78,11 +85,11 @@ Result<Probe> ask_router(const ClusterPlan& plan, const RedisEndpoint& router, M
 
 }  // namespace
 
-Probe probe_cluster(const ClusterPlan& plan, const std::string& password, Millis request_timeout) {
+Probe probe_cluster(const ClusterPlan& plan, const RedisEndpoint& login, Millis request_timeout) {
   Probe probe;
   for (const PlannedProcess& process : plan.processes) {
     if (process.role != kRouterRole) continue;
-    Result<Probe> asked = ask_router(plan, endpoint(plan, process, password), request_timeout);
+    Result<Probe> asked = ask_router(plan, endpoint(plan, process, login), request_timeout);
     if (!asked) {
       probe.reason = {concat("router ", process.name, " does not serve yet: ", first_line(asked.status().message()))};
       break;
@@ -93,20 +100,30 @@ Probe probe_cluster(const ClusterPlan& plan, const std::string& password, Millis
   return probe;
 }
 
-Result<std::string> lock_prefixes_in_force(const ClusterPlan& plan, const std::string& password) {
-  const auto router = std::ranges::find(plan.processes, kRouterRole, &PlannedProcess::role);
-  if (router == plan.processes.end()) return Status(ErrorCode::not_found, "there is no router");
-  const auto answer = ask_once(endpoint(plan, *router, password), {"CONFIG", "GET", "lock-prefixes"});
+Result<std::string> lock_prefixes_in_force(const ClusterPlan& plan, const RedisEndpoint& login) {
+  const auto answer = ask_first_router(plan, login, {"CONFIG", "GET", "lock-prefixes"});
   if (!answer) return answer.status();
   if (answer->elements.size() != 2) return Status(ErrorCode::corrupt, "the router does not report its lock-prefixes");
   return answer->elements[1].text;
 }
 
-Result<StatusReport> ring_status(const ClusterPlan& plan, const std::string& password, Role asked) {
+Result<ClientLogin> client_login(const ClusterPlan& plan, const RedisEndpoint& login) {
+  const auto user = ask_first_router(plan, login, {"ACL", "GETUSER", "default"});
+  if (!user) return user.status();
+  if (user->elements.size() < 2) return Status(ErrorCode::corrupt, "the router does not report the default user");
+  const auto has_flag = [&](std::string_view flag) {
+    return std::ranges::count(user->elements[1].elements, flag, &RedisReply::text) > 0;
+  };
+  const auto verdict = ask_first_router(plan, login, {"ACL", "DRYRUN", "default", "SET", "hello", "world"});
+  if (has_flag("off") || (verdict && verdict->text != "OK")) return ClientLogin::user;
+  return has_flag("nopass") ? ClientLogin::nothing : ClientLogin::password;
+}
+
+Result<StatusReport> ring_status(const ClusterPlan& plan, const RedisEndpoint& login, Role asked) {
   Status last(ErrorCode::unavailable, "there is no process to ask");
   for (const PlannedProcess& process : plan.processes) {
     if (process.role != asked) continue;
-    Result<RedisClient> client = RedisClient::connect(endpoint(plan, process, password), kProbeTimeout);
+    Result<RedisClient> client = RedisClient::connect(endpoint(plan, process, login), kProbeTimeout);
     Result<StatusReport> report = client ? ask_status(*client) : Result<StatusReport>(client.status());
     if (report) return report;
     last = report.status();
@@ -116,19 +133,19 @@ Result<StatusReport> ring_status(const ClusterPlan& plan, const std::string& pas
 
 void share_memory(const ClusterPlan& plan, const Settings& settings) {
   const std::string share = std::to_string(memory_share(plan, kNodeRole, settings));
-  const std::string password(settings.text(Setting::requirepass));
+  const RedisEndpoint login = parent_login(settings);
   for (const PlannedProcess& process : plan.processes) {
     if (process.role != kNodeRole) continue;
     // A node that does not answer reads its share from its file when it starts.
-    static_cast<void>(ask_once(endpoint(plan, process, password), {"CONFIG", "SET", "memory-share", share}));
+    static_cast<void>(ask_once(endpoint(plan, process, login), {"CONFIG", "SET", "memory-share", share}));
   }
 }
 
-std::vector<protocol::TableStatement> node_statements(const ClusterPlan& plan, const std::string& password) {
+std::vector<protocol::TableStatement> node_statements(const ClusterPlan& plan, const RedisEndpoint& login) {
   std::vector<protocol::TableStatement> statements;
   for (const PlannedProcess& process : plan.processes) {
     if (process.role != kNodeRole) continue;
-    RedisEndpoint worker = endpoint(plan, process, password);
+    RedisEndpoint worker = endpoint(plan, process, login);
     for (int i = 0; i < process.workers; ++i, ++worker.port) {
       const Result<RedisReply> answer = ask_once(worker, {"RING", "TABLE"});
       if (!answer) continue;
@@ -139,19 +156,19 @@ std::vector<protocol::TableStatement> node_statements(const ClusterPlan& plan, c
   return statements;
 }
 
-Shutdown announce_shutdown(const ClusterPlan& plan, const std::string& password) {
+Shutdown announce_shutdown(const ClusterPlan& plan, const RedisEndpoint& login) {
   using enum Shutdown::State;
   Status last(ErrorCode::unavailable, "there is no coordinator to notify");
   for (const PlannedProcess& process : plan.processes) {
     if (process.role != kCoordinatorRole) continue;
-    Result<RedisClient> client = RedisClient::connect(endpoint(plan, process, password), kShutdownTimeout);
+    Result<RedisClient> client = RedisClient::connect(endpoint(plan, process, login), kShutdownTimeout);
     last = client ? client->command({"RING", "SHUTDOWN"}).status() : client.status();
     if (last.ok()) return {};
     if (client && last.message().starts_with("ERR ")) {  // a follower answers NOTLEADER
       const size_t reasons = std::min(last.message().find(": "), last.message().size());
       return {refused, concat("some slots are NOT saved", last.message().substr(reasons))};
     }
-    const Result<StatusReport> report = ring_status(plan, password, kCoordinatorRole);
+    const Result<StatusReport> report = ring_status(plan, login, kCoordinatorRole);
     if (report && report->leader == process.name && report->stop.state.starts_with("sav"))
       return {saving, report->stop.text};
   }

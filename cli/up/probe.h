@@ -1,4 +1,5 @@
 // Checks from outside, as a client, whether a cluster serves. All functions block for a bounded time.
+// `login` is the parent_login() of the settings of `up`.
 #pragma once
 
 #include <optional>
@@ -19,13 +20,17 @@ struct Probe {
   std::string refusal = {};  // the MISCONF error for that key, which does not keep the cluster from being ready
 };
 // It waits up to `request_timeout` for the write only while the logs of some slot are all behind.
-[[nodiscard]] Probe probe_cluster(const ClusterPlan& plan, const std::string& password, Millis request_timeout);
+[[nodiscard]] Probe probe_cluster(const ClusterPlan& plan, const RedisEndpoint& login, Millis request_timeout);
 
 // The lock-prefixes that are in force, as the first router reports them.
-[[nodiscard]] Result<std::string> lock_prefixes_in_force(const ClusterPlan& plan, const std::string& password);
+[[nodiscard]] Result<std::string> lock_prefixes_in_force(const ClusterPlan& plan, const RedisEndpoint& login);
+
+// What a client needs in order to write a key, as the first router reports it.
+enum class ClientLogin { nothing, password, user };
+[[nodiscard]] Result<ClientLogin> client_login(const ClusterPlan& plan, const RedisEndpoint& login);
 
 // The status from the first process of this role that answers.
-[[nodiscard]] Result<StatusReport> ring_status(const ClusterPlan& plan, const std::string& password,
+[[nodiscard]] Result<StatusReport> ring_status(const ClusterPlan& plan, const RedisEndpoint& login,
                                                Role asked = kRouterRole);
 
 // Sets memory-share at all nodes that answer, to their part in this plan.
@@ -33,7 +38,7 @@ void share_memory(const ClusterPlan& plan, const Settings& settings);
 
 // The answers to RING TABLE of all nodes that answer.
 [[nodiscard]] std::vector<protocol::TableStatement> node_statements(const ClusterPlan& plan,
-                                                                    const std::string& password);
+                                                                    const RedisEndpoint& login);
 
 // Tells the leading coordinator that all processes stop now [orderly-stop]. Repeat it while the nodes are `saving`.
 struct Shutdown {
@@ -46,6 +51,6 @@ struct Shutdown {
   State state = State::confirmed;
   std::string text;  // for the operator; may be empty
 };
-[[nodiscard]] Shutdown announce_shutdown(const ClusterPlan& plan, const std::string& password);
+[[nodiscard]] Shutdown announce_shutdown(const ClusterPlan& plan, const RedisEndpoint& login);
 
 }  // namespace chainring::cli

@@ -55,11 +55,11 @@ Result<std::optional<ClusterShape>> load_shape(const std::string& path) {
   return std::optional(*shape);
 }
 
-// Gives the cluster a peer secret of its own when the operator has set neither a secret nor a password. It stays in
-// the cluster's directory, for later starts and for processes that are started by hand beside these.
+// Gives the cluster a peer secret of its own when the operator has set none, because it could not have users otherwise
+// [secret-first]. It stays in the cluster's directory, for later starts and for processes that are started by hand
+// beside these.
 Status choose_peer_secret(UpCommand& up, const std::string& directory) {
-  const auto is_set = [&up](Setting id) { return !up.settings.text(id).empty(); };
-  if (is_set(Setting::peer_secret) || is_set(Setting::requirepass)) return {};
+  if (!up.settings.text(Setting::peer_secret).empty()) return {};
   const std::string path = peer_secret_path(directory);
   const Result<std::string> stored = read_file(path);
   if (!stored && stored.status().code() != ErrorCode::not_found) return stored.status();
@@ -72,20 +72,46 @@ Status choose_peer_secret(UpCommand& up, const std::string& directory) {
   return up.settings.set(Setting::peer_secret, secret);
 }
 
-std::string try_it_line(const ClusterPlan& plan, bool has_password) {
-  return concat("redis-cli", plan.host == "127.0.0.1" ? "" : concat(" -h ", plan.host), " -p ", plan.shape.port,
-                has_password ? " --askpass" : "", " set hello world");
+// The processes' files name the certificates, and other programs read these files in other directories.
+Status make_tls_paths_absolute(Settings& settings) {
+  for (const Setting id :
+       {Setting::tls_cert_file, Setting::tls_key_file, Setting::tls_ca_cert_file, Setting::tls_ca_cert_dir}) {
+    if (settings.text(id).empty()) continue;
+    if (Status set = settings.set(id, std::filesystem::absolute(settings.text(id)).string()); !set.ok()) return set;
+  }
+  return {};
 }
 
-void print_endpoints(const ClusterPlan& plan, bool has_password) {
+// Whether plain TCP is shut out depends on the port, which cluster.toml may have remembered.
+Status apply_port(const ClusterShape& shape, Settings& settings) {
+  if (settings.number(Setting::tls_port) == 0) return {};
+  const Status set = settings.set(Setting::port, std::to_string(shape.port));
+  return set.ok() ? settings.validate() : set;
+}
+
+// Words in capitals stand for what `up` cannot know.
+std::string try_it_line(const ClusterPlan& plan, const Settings& settings) {
+  std::string line =
+      concat("redis-cli", plan.host == "127.0.0.1" ? "" : concat(" -h ", plan.host), " -p ", plan.shape.port);
+  if (settings.is_tls_only()) line += " --tls --cacert CA_FILE";
+  if (settings.is_tls_only() && settings.demands_client_certificates()) line += " --cert CERT_FILE --key KEY_FILE";
+  const Result<ClientLogin> needs = client_login(plan, parent_login(settings));
+  if (needs && *needs == ClientLogin::user) line += " --user USER";
+  if (needs ? *needs != ClientLogin::nothing : !settings.text(Setting::requirepass).empty()) line += " --askpass";
+  return concat(line, " set hello world");
+}
+
+void print_endpoints(const ClusterPlan& plan, const Settings& settings) {
+  const std::string try_it = try_it_line(plan, settings);
   for (const Role role : {kRouterRole, kNodeRole, kCoordinatorRole}) {
     for (const PlannedProcess& process : plan.processes) {
       if (process.role == role) print_line(endpoint_line(plan, process));
     }
   }
   const std::string host = plan.host.find(':') == std::string::npos ? plan.host : concat('[', plan.host, ']');
-  print_progress(concat("dashboard: http://", host, ':', plan.shape.port + kHttpPortOffset, '/'));
-  print_line(try_it_line(plan, has_password));
+  print_progress(concat("dashboard: ", settings.is_tls_only() ? "https://" : "http://", host, ':',
+                        plan.shape.port + kHttpPortOffset, '/'));
+  print_line(try_it);
   print_line("ready");
 }
 
@@ -142,7 +168,7 @@ class ClusterRun {
     while (!signals_.stop_asked()) {
       if (Status checked = cluster_.check_children(io::read_mono()); !checked.ok()) return checked;
       const auto [reason, report, refusal] =
-          probe_cluster(cluster_.plan(), password(), settings_.number(Setting::request_timeout_ms));
+          probe_cluster(cluster_.plan(), login(), settings_.number(Setting::request_timeout_ms));
       may_hold_data_ = may_hold_data_ || (report && report->slots.served > 0);
       if (reason.needs_operator && settings_.text(Setting::on_loss) == "wait") {
         losses_.name_backups(false);
@@ -154,7 +180,7 @@ class ClusterRun {
         losses_.check_start(*report);
         warn_of_ignored_prefixes();
         if (!refusal.empty()) print_progress(concat("writes are refused: ", refusal));
-        print_endpoints(cluster_.plan(), !password().empty());
+        print_endpoints(cluster_.plan(), settings_);
         service_knows_ = tell_service_manager(service_socket_, kServesNotice);
         return {};
       }
@@ -171,7 +197,7 @@ class ClusterRun {
   }
 
   void warn_of_ignored_prefixes() const {
-    const Result<std::string> in_force = lock_prefixes_in_force(cluster_.plan(), password());
+    const Result<std::string> in_force = lock_prefixes_in_force(cluster_.plan(), login());
     if (!in_force || *in_force == settings_.text(Setting::lock_prefixes)) return;
     print_progress(concat("the cluster was bootstrapped with the lock-prefixes '", printable(*in_force),
                           "', which stay in force"));
@@ -204,7 +230,7 @@ class ClusterRun {
     if (was_ready) nodes_.save_for_next_start();
     end(kRouterRole, kStopTimeout);  // first, so that the requests in flight are answered
     while (was_ready && !signals_.forced()) {
-      const Shutdown shutdown = announce_shutdown(cluster_.plan(), password());
+      const Shutdown shutdown = announce_shutdown(cluster_.plan(), login());
       if (!shutdown.text.empty()) tell(shutdown.text, false);
       stop.confirmed = shutdown.state == Shutdown::State::confirmed;
       if (shutdown.state == Shutdown::State::refused) stop.refusal = shutdown.text;
@@ -224,7 +250,7 @@ class ClusterRun {
   // Stops all processes. Returns an error when data is lost.
   Status finish_stop(StopFacts stop) {
     cluster_.signal_all(SIGCONT);  // a suspended process may have the only copy, or be needed for a majority
-    if (!stop.before) stop.statements = node_statements(cluster_.plan(), password());
+    if (!stop.before) stop.statements = node_statements(cluster_.plan(), login());
     // A node that may still have to save is never killed for being slow. It has time limits of its own.
     end(kNodeRole, stop.confirmed || !is_meant_to_keep(stop) ? kStopTimeout : kNever);
     stop.forced = signals_.forced();
@@ -283,11 +309,11 @@ class ClusterRun {
   }
 
   [[nodiscard]] std::optional<StatusReport> leader_status() const {
-    Result<StatusReport> report = ring_status(cluster_.plan(), password(), kCoordinatorRole);
+    Result<StatusReport> report = ring_status(cluster_.plan(), login(), kCoordinatorRole);
     return report ? std::optional(*std::move(report)) : std::nullopt;
   }
 
-  [[nodiscard]] std::string password() const { return std::string(settings_.text(Setting::requirepass)); }
+  [[nodiscard]] RedisEndpoint login() const { return parent_login(settings_); }
 
   LocalCluster& cluster_;
   NodeManager& nodes_;
@@ -318,6 +344,8 @@ int run_up(UpCommand command) {
   if (!remembered) return fail(remembered.status());
   const auto shape = resolve_shape(command, *remembered);
   if (!shape) return usage(shape.status());
+  if (Status applied = apply_port(*shape, command.settings); !applied.ok()) return usage(applied);
+  if (Status made = make_tls_paths_absolute(command.settings); !made.ok()) return usage(made);
   auto plan = plan_cluster(*shape, command.settings, directory);
   if (!plan) return usage(plan.status());
 

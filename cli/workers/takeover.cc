@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "cli/cluster/find_cluster.h"
 #include "cli/host/system.h"
 #include "io/real_clock.h"
 
@@ -84,7 +85,7 @@ void Takeover::advance(Micros now) {
 
 // The thread inherits the parent's blocked signals.
 Status Takeover::ask(const Address& worker) {
-  RedisEndpoint endpoint{worker.host, worker.port, std::string(pool_.settings().text(Setting::requirepass))};
+  RedisEndpoint endpoint = parent_login(pool_.settings()).at(worker.host, worker.port);
   try {
     answer_ = std::async(std::launch::async, change_and_report, std::move(endpoint), changes_);
   } catch (const std::system_error& error) {

@@ -81,6 +81,9 @@ Status WorkerPool::start(Worker& worker, Micros now) {
   if (!ends) return ends.status();
   SettingValues settings = worker.plan.settings;
   settings.insert(changed_.begin(), changed_.end());
+  for (const SettingSpec& spec : setting_table()) {  // the arguments have only asterisks in their place
+    if (spec.type == SettingType::secret) settings.emplace(spec.name, settings_.text(spec.id));
+  }
   if (!ends->first.send(MessageToWorker{false, to_list(settings)})) {
     return {ErrorCode::resource_exhausted, "cannot send its settings to it"};
   }

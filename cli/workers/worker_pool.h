@@ -25,7 +25,8 @@ class WorkerPool {
   static constexpr RestartPolicy kRestarts{100 * kMicrosPerMilli, 5 * kMicrosPerSecond, 10 * kMicrosPerSecond};
   static constexpr int kRestartsInARowMax = 8;
 
-  // `arguments` is the parent's command line without the program's name. `log` outlives the pool.
+  // `arguments` is the parent's command line without the program's name and without secrets
+  // (cli/config/secret_arguments.h). `log` outlives the pool.
   WorkerPool(Settings settings, std::vector<std::string> arguments, Log& log)
       : settings_(std::move(settings)), arguments_(std::move(arguments)), log_(log) {}
 

@@ -22,15 +22,37 @@ std::string_view info_field(std::string_view info, std::string_view name) {
 
 Status not_followed(std::string message) { return {ErrorCode::invalid_argument, std::move(message)}; }
 
+Status with_tls_advice(const Status& error) {
+  std::string_view advice;
+  if (error.message().starts_with(kTlsFailed)) {
+    advice = "\ncheck --from-cacert, --from-cert, --from-key and --from-sni; use redis:// for a server without TLS";
+  }
+  if (error.message().find(kMayNeedTls) != std::string_view::npos) advice = "\nif so, use rediss://";
+  return {error.code(), concat(error.message(), advice)};
+}
+
+// " --name 'value'" for a shell, or nothing for an empty value.
+std::string shell_option(std::string_view name, std::string_view value) {
+  std::string text = printable(value);
+  for (size_t at = text.find('\''); at != std::string::npos; at = text.find('\'', at + 4)) text.replace(at, 1, "'\\''");
+  return value.empty() ? "" : concat(' ', name, " '", text, '\'');
+}
+
 }  // namespace
 
 Result<RedisClient> connect_to_old_server(const RedisEndpoint& server) {
   Result<RedisClient> client = RedisClient::connect(server, kOldServerTimeout);
   if (client || client.status().code() != ErrorCode::invalid_argument) return client;
   const std::string_view reply = client.status().message();
-  if (reply.starts_with("DENIED") || reply.starts_with("ERR max number of clients")) return client;
+  if (reply.starts_with("DENIED") || reply.starts_with("ERR max number of clients") || reply.starts_with(kTlsFailed)) {
+    return client;
+  }
   // Other replies are not shown, because a server that does not know AUTH quotes its arguments.
-  return Status(ErrorCode::permission_denied, "it refused the user or the password");
+  return Status(ErrorCode::permission_denied,
+                concat("it refused the user or the password",
+                       server.user.empty() ? concat("; a word before the @ is a user only if the password is in ",
+                                                    kFromPasswordVariable)
+                                           : ""));
 }
 
 Result<RedisReply> OldServer::ask(const std::vector<std::string>& words) {
@@ -51,7 +73,7 @@ Status OldServer::check() {
   if (!info && info.status().message().starts_with("NOAUTH")) {
     return {ErrorCode::permission_denied, concat("it needs a password; put it into ", kFromPasswordVariable)};
   }
-  if (!info) return info.status();
+  if (!info) return with_tls_advice(info.status());
   if (!info_field(info->text, "chainring_role").empty()) {
     return not_followed("it is a Chainring process, which has no replication stream; use chainring export");
   }
@@ -124,11 +146,11 @@ Status OldServer::check_closed() {
 
 std::string OldServer::reopen_command() const {
   const bool needs_password = !endpoint_.password.empty();
-  std::string user = printable(endpoint_.user);
-  for (size_t at = user.find('\''); at != std::string::npos; at = user.find('\'', at + 4)) user.replace(at, 1, "'\\''");
-  return concat("redis-cli -h ", endpoint_.host, " -p ", endpoint_.port,
-                user.empty() ? "" : concat(" --user '", user, '\''), needs_password ? " --askpass " : " ",
-                join_with(" ", config_set(replicas_, lag_)));
+  const TlsOptions& tls = endpoint_.tls;
+  return concat("redis-cli -h ", endpoint_.host, " -p ", endpoint_.port, tls.is_used() ? " --tls" : "",
+                shell_option("--cacert", tls.cacert), shell_option("--cert", tls.cert), shell_option("--key", tls.key),
+                shell_option("--sni", tls.sni), shell_option("--user", endpoint_.user),
+                needs_password ? " --askpass " : " ", join_with(" ", config_set(replicas_, lag_)));
 }
 
 }  // namespace chainring::cli

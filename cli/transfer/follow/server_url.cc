@@ -28,13 +28,17 @@ std::optional<std::string> percent_decoded(std::string_view text) {
   return decoded;
 }
 
+// `server` has the user and the password of the environment.
 Status parse_credentials(std::string_view text, RedisEndpoint& server) {
   const size_t colon = text.find(':');
-  const auto user = percent_decoded(colon == std::string_view::npos ? "" : text.substr(0, colon));
-  const auto password = percent_decoded(colon == std::string_view::npos ? text : text.substr(colon + 1));
-  if (!user || !password) return invalid_url("a % in the user or the password must be written as %25");
-  server.user = *user;
-  server.password = *password;
+  const bool is_one_word = colon == std::string_view::npos;
+  const auto user = percent_decoded(is_one_word ? "" : text.substr(0, colon));
+  const auto last = percent_decoded(is_one_word ? text : text.substr(colon + 1));
+  if (!user || !last) return invalid_url("a % in the user or the password must be written as %25");
+  if (!user->empty()) server.user = *user;
+  if (last->empty() || *last == server.password) return {};
+  const bool is_user = is_one_word && server.user.empty() && !server.password.empty();
+  (is_user ? server.user : server.password) = *last;
   return {};
 }
 
@@ -57,15 +61,13 @@ Status parse_host_and_port(std::string_view text, RedisEndpoint& server) {
 
 }  // namespace
 
-Result<RedisEndpoint> parse_server_url(std::string_view url) {
-  if (url.starts_with("rediss://") || url.starts_with("valkeys://")) {
-    return invalid_url("TLS is not supported; connect through a tunnel such as stunnel or ssh");
-  }
-  if (!url.starts_with("redis://") && !url.starts_with("valkey://")) {
-    return invalid_url("the URL must have the form redis://[[user]:password@]host[:port]");
+Result<RedisEndpoint> parse_server_url(std::string_view url, const std::string& user, const std::string& password) {
+  RedisEndpoint server{"", 0, password, 0, user};
+  server.tls.enabled = url.starts_with("rediss://") || url.starts_with("valkeys://");
+  if (!server.tls.enabled && !url.starts_with("redis://") && !url.starts_with("valkey://")) {
+    return invalid_url("the URL must have the form redis://[[user]:password@]host[:port], or rediss://... for TLS");
   }
   url.remove_prefix(url.find("://") + 3);
-  RedisEndpoint server;
   if (const size_t at = url.rfind('@'); at != std::string_view::npos) {
     if (Status parsed = parse_credentials(url.substr(0, at), server); !parsed.ok()) return parsed;
     url.remove_prefix(at + 1);

@@ -11,9 +11,12 @@ namespace chainring::cli {
 inline constexpr char kFromUserVariable[] = "CHAINRING_FROM_USER";
 inline constexpr char kFromPasswordVariable[] = "CHAINRING_FROM_PASSWORD";
 
-// Parses "redis://[[user]:password@]host[:port]". The user and the password may be percent-encoded. As for redis-cli,
-// a single word before the @ is the password. No error quotes the URL, because it may hold a password.
-[[nodiscard]] Result<RedisEndpoint> parse_server_url(std::string_view url);
+// Parses "redis://[[user]:password@]host[:port]", or the same with rediss:// for TLS. The user and the password may be
+// percent-encoded. `user` and `password` come from the environment, and count where the URL has none. A single word
+// before the @ is the user if the environment has only a password. Otherwise it is the password, as for redis-cli.
+// No error quotes the URL, because it may hold a password.
+[[nodiscard]] Result<RedisEndpoint> parse_server_url(std::string_view url, const std::string& user,
+                                                     const std::string& password);
 
 // "host:port", for messages.
 [[nodiscard]] std::string address_text(const RedisEndpoint& server);

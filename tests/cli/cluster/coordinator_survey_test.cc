@@ -12,7 +12,8 @@ TEST_CASE("info_field: the value of a field, and nothing else that begins alike"
 }
 
 TEST_CASE("survey_text: names who runs, and what to start while there is no majority") {
-  std::vector<SurveyedCoordinator> found = parse_coordinators("c1=10.0.0.1:7301,junk,c2=[::1]:7302,c3=h:7303", "pw");
+  std::vector<SurveyedCoordinator> found =
+      parse_coordinators("c1=10.0.0.1:7301,junk,c2=[::1]:7302,c3=h:7303", {"asked", 1, "pw"});
   REQUIRE(found.size() == 3);
   CHECK(found[1].endpoint.host == "::1");
   CHECK(found[2].endpoint.port == 7303);

@@ -1,0 +1,160 @@
+// How RedisClient::connect() chooses the kind of connection and the user.
+
+#include <sys/socket.h>
+
+#include <optional>
+#include <utility>
+
+#include "base/text.h"
+#include "cli/cluster/redis_client.h"
+#include "io/entropy.h"
+#include "io/net/socket.h"
+#include "peer/handshake.h"
+#include "peer/operator_handshake.h"
+#include "protocol/users/user.h"
+
+namespace chainring::cli {
+namespace {
+
+struct SocketEnds {
+  Address dialled;        // with a numeric host
+  bool is_local = false;  // both ends are on this machine
+};
+
+SocketEnds ends_of(int socket) {
+  io::SocketAddress own{}, other{};
+  socklen_t own_size = sizeof own, other_size = sizeof other;
+  if (::getsockname(socket, &own.any, &own_size) != 0 || ::getpeername(socket, &other.any, &other_size) != 0) return {};
+  const std::string text = io::to_text(other);
+  SocketEnds ends{peer::parse_address(text),
+                  io::is_loopback(other) || io::to_text(io::with_port(own, io::port_of(other))) == text};
+  std::erase_if(ends.dialled.host, [](char c) { return c == '[' || c == ']'; });
+  return ends;
+}
+
+// Whether the error shows that the server speaks plain RESP at this port and has no built-in user.
+bool lacks_built_in_user(std::string_view error) {
+  return error.starts_with("ERR peer refused") || error.starts_with("ERR unknown command") ||
+         error.starts_with("NOAUTH");
+}
+
+}  // namespace
+
+class RedisClient::Login {
+ public:
+  Login(const RedisEndpoint& endpoint, Millis timeout) : endpoint_(endpoint), timeout_(timeout) {}
+
+  Result<RedisClient> run() {
+    const bool demands_built_in = endpoint_.user == protocol::kBuiltInUser;
+    if (demands_built_in || (endpoint_.user.empty() && !endpoint_.peer_secrets.empty())) {
+      if (std::optional<Result<RedisClient>> client = as_built_in_user()) return *std::move(client);
+    }
+    if (!demands_built_in) return endpoint_.user.empty() ? by_password() : as_named_user();
+    return Status(ErrorCode::invalid_argument,
+                  concat("the user ", protocol::kBuiltInUser, " logs in by the peer secret, which ",
+                         endpoint_.peer_secrets.empty() ? "cannot be read here" : "the server has not accepted",
+                         "; put it into CHAINRING_PEER_SECRET"));
+  }
+
+ private:
+  [[nodiscard]] Result<RedisClient> open(const std::optional<io::TlsClientOptions>& tls) const {
+    return RedisClient::open({endpoint_.host, endpoint_.port}, tls, timeout_);
+  }
+
+  // Returns nullopt when the password may still work. A plain connection comes first, because a process of an earlier
+  // release does not answer TLS.
+  std::optional<Result<RedisClient>> as_built_in_user() {
+    if (endpoint_.peer_secrets.empty()) return std::nullopt;
+    if (!endpoint_.tls.is_used()) {
+      Result<RedisClient> client = open(std::nullopt);
+      if (!client) return client;
+      const Status status = shake_hands(*client);
+      if (status.ok()) return client;
+      if (status.message() == kNoAnswerInTime || status.message().starts_with("ERR max number")) return status;
+      is_secret_refused_ = status.message() == peer::kOperatorHasWrongSecret;
+      if (is_secret_refused_ || lacks_built_in_user(status.message())) return std::nullopt;
+    }
+    for (const std::string& secret : endpoint_.peer_secrets) {
+      Result<RedisClient> client = open(io::TlsClientOptions{.peer_secret = secret});
+      const Status status = client ? shake_hands(*client) : client.status();
+      if (status.ok()) return client;
+      if (client && (status.message() == kNoAnswerInTime || status.message().starts_with("ERR max number"))) {
+        return status;
+      }
+      if (status.code() != ErrorCode::invalid_argument) break;
+      is_secret_refused_ = true;
+    }
+    return std::nullopt;
+  }
+
+  // Where the process demands TLS and the options have none, the peers' key opens the connection for the user.
+  Result<RedisClient> as_named_user() {
+    Result<RedisClient> client = by_password();
+    const std::string_view error = client.status().message();
+    const bool needs_tls = error.find(kMayNeedTls) != std::string_view::npos || error.starts_with("DENIED");
+    if (!needs_tls || endpoint_.tls.is_used()) return client;
+    std::optional<Result<RedisClient>> opened = as_built_in_user();
+    if (!opened || !opened->ok()) return client;
+    return send_password(**std::move(opened));
+  }
+
+  Status shake_hands(RedisClient& client) const {
+    const SocketEnds ends = ends_of(client.socket());
+    peer::OperatorHandshake handshake(endpoint_.peer_secrets, ends.dialled,
+                                      concat(hex(io::read_entropy()), hex(io::read_entropy())));
+    const Result<RedisReply> challenge = client.command(handshake.first_request());
+    if (!challenge) return challenge.status();
+    // A real process would not have asked. Whoever has, could pass the proof on within that other machine.
+    if (!ends.is_local && client.tls_ == nullptr) {
+      return {ErrorCode::permission_denied, std::string(peer::kOperatorNeedsKey)};
+    }
+    const Result<std::vector<std::string>> proofs = handshake.on_challenge(challenge->text);
+    if (!proofs) return proofs.status();
+    const Result<RedisReply> answer = client.command(*proofs);
+    if (!answer) return answer.status();
+    if (!handshake.is_proved_by(answer->text)) {
+      return {ErrorCode::permission_denied, std::string(peer::kOperatorHasWrongSecret)};
+    }
+    client.is_built_in_user_ = true;
+    return {};
+  }
+
+  [[nodiscard]] Result<RedisClient> by_password() const {
+    std::optional<io::TlsClientOptions> tls;
+    if (const TlsOptions& given = endpoint_.tls; given.is_used()) {
+      tls = io::TlsClientOptions{.host = given.sni.empty() ? endpoint_.host : given.sni,
+                                 .ca_file = given.cacert,
+                                 .cert_file = given.cert,
+                                 .key_file = given.key};
+    }
+    Result<RedisClient> client = open(tls);
+    if (!client) return client;
+    client->was_secret_refused_ = is_secret_refused_;
+    if (endpoint_.password.empty() && endpoint_.user.empty()) return client;
+    return send_password(*std::move(client));
+  }
+
+  [[nodiscard]] Result<RedisClient> send_password(RedisClient client) const {
+    client.is_built_in_user_ = false;
+    const Result<RedisReply> answer = endpoint_.user.empty()
+                                          ? client.command({"AUTH", endpoint_.password})
+                                          : client.command({"AUTH", endpoint_.user, endpoint_.password});
+    // A server without a password takes commands all the same.
+    const bool needs_none = !answer && answer.status().message().find("without any password") != std::string::npos;
+    if (!answer && !needs_none) return answer.status();
+    return client;
+  }
+
+  const RedisEndpoint& endpoint_;
+  const Millis timeout_;
+  bool is_secret_refused_ = false;
+};
+
+Result<RedisClient> RedisClient::connect(const RedisEndpoint& endpoint, Millis timeout) {
+  Result<RedisClient> client = Login(endpoint, timeout).run();
+  if (!client || endpoint.db == 0) return client;
+  if (const auto selected = client->command({"SELECT", concat(endpoint.db)}); !selected) return selected.status();
+  return client;
+}
+
+}  // namespace chainring::cli
