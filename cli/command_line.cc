@@ -20,6 +20,7 @@
 #include "cli/parse/lock_parser.h"
 #include "cli/parse/reshard_parser.h"
 #include "cli/parse/transfer_parser.h"
+#include "cli/parse/users_parser.h"
 #include "cli/up/cluster_plan.h"
 #include "protocol/wire/frame.h"
 #include "session/version.h"
@@ -59,6 +60,7 @@ struct Parser {
     add_serve_empty();
     add_serve_older();
     add_secret(*password, password_command);
+    password->add_option("USER", password_command.whose, "The user whose password changes. [default]");
     add_secret(*secret, secret_command);
     secret_command.of_peers = true;
     add_restart();
@@ -159,6 +161,7 @@ struct Parser {
         "Use this when a majority of the coordinators has lost its disks. Do not restart the nodes: a node that has\n"
         "restarted has data only with appendonly yes. Stop all old coordinators, start new ones at the old addresses\n"
         "with empty directories and --founding recover, and then run this command. All Raft locks are lost.\n"
+        "A cluster that has users needs the peer secret, from the local configuration or $CHAINRING_PEER_SECRET.\n"
         "See docs/operations/recovery.md.");
   }
 
@@ -176,7 +179,9 @@ struct Parser {
       app.add_subcommand("serve-empty", "Accept the loss of slots that have no copy left, and serve them empty.");
   CLI::App* serve_older =
       app.add_subcommand("serve-older", "Load slots from older append-only logs, when the latest ones are lost.");
-  CLI::App* password = app.add_subcommand("password", "Change the clients' password without a restart.");
+  CLI::App* users = app.add_subcommand("users", "Save the users to a file, or load them from one.");
+  CLI::App* password =
+      app.add_subcommand("password", "Change the clients' password, or that of one user, without a restart.");
   CLI::App* secret = app.add_subcommand("secret", "Change the peer secret without a restart.");
   CLI::App* restart = app.add_subcommand("restart", "Save all data and restart all processes, such as for an upgrade.");
   CLI::App* recover =
@@ -196,6 +201,7 @@ struct Parser {
   std::string recover_nodes, recover_coordinators;
   ReshardParser reshard_parser{*reshard};
   AskParser ask_parser{*ask};
+  UsersParser users_parser{*users};
   LockArguments lock_arguments;
   LockParser lock_parser{*lock, lock_arguments};
 };
@@ -291,6 +297,7 @@ Result<Invocation> invocation(Parser& parser) {
   if (parser.ask->parsed()) return parser.ask_parser.invocation();
   if (parser.serve_empty->parsed()) return Invocation(parser.serve_empty_command);
   if (parser.serve_older->parsed()) return Invocation(parser.serve_older_command);
+  if (parser.users->parsed()) return parser.users_parser.invocation();
   if (parser.password->parsed()) return Invocation(parser.password_command);
   if (parser.secret->parsed()) return Invocation(parser.secret_command);
   if (parser.transfer.in->parsed()) return parser.transfer.import_invocation();

@@ -90,9 +90,17 @@ struct ServeLostCommand : ClusterOptions {
 
 // `chainring password` and `chainring secret`.
 struct SecretCommand : ClusterOptions {
-  bool of_peers = false;  // the peers' secret, not the clients' password
-  bool generate = false;  // draw the new value; otherwise it is read from standard input
-  bool yes = false;       // do not ask for confirmation
+  bool of_peers = false;          // the peers' secret, not the clients' password
+  std::string whose = "default";  // the user whose password changes
+  bool generate = false;          // draw the new value; otherwise it is read from standard input
+  bool yes = false;               // do not ask for confirmation
+};
+
+// `chainring users save` and `chainring users load`.
+struct UsersCommand : ClusterOptions {
+  bool loads = false;
+  std::string file;
+  bool yes = false;  // do not ask for confirmation
 };
 
 struct RestartCommand : ClusterOptions {
@@ -128,7 +136,7 @@ struct ShowText {  // --help, --version
 
 using Invocation = std::variant<ShowText, RoleCommand, UpCommand, StatusCommand, ReshardCommand, RulesCommand,
                                 ServeLostCommand, SecretCommand, RestartCommand, RecoverCommand, ImportCommand,
-                                ExportCommand, LockCommand, LockRunCommand, AskCommand>;
+                                ExportCommand, LockCommand, LockRunCommand, AskCommand, UsersCommand>;
 
 // `arguments` does not include the program's name. An error says what is wrong and what would be right; the program
 // then exits with kUsedWrongly.

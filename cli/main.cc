@@ -9,6 +9,7 @@
 #include "cli/commands/secret.h"
 #include "cli/commands/serve_lost.h"
 #include "cli/commands/status.h"
+#include "cli/commands/users.h"
 #include "cli/config/secret_arguments.h"
 #include "cli/console/print.h"
 #include "cli/lock/inspect.h"
@@ -37,6 +38,7 @@ struct Runner {
   int operator()(const RulesCommand& rules) const { return run_rules(rules); }
   int operator()(const ServeLostCommand& command) const { return run_serve_lost(command); }
   int operator()(const SecretCommand& secret) const { return run_secret(secret); }
+  int operator()(const UsersCommand& users) const { return run_users(users); }
   int operator()(const RestartCommand& restart) const { return run_restart(restart); }
   int operator()(const RecoverCommand& recover) const { return run_recover(recover); }
   int operator()(const ReshardCommand& reshard) const { return run_reshard(reshard); }

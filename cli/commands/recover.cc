@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/bytes.h"
 #include "base/text.h"
 #include "cli/cluster/coordinator_survey.h"
 #include "cli/cluster/recovery_report.h"
@@ -11,6 +12,8 @@
 #include "cli/console/interrupt.h"
 #include "cli/console/print.h"
 #include "io/real_clock.h"
+#include "protocol/wire/frame.h"
+#include "protocol/wire/messages.h"
 
 namespace chainring::cli {
 namespace {
@@ -37,7 +40,7 @@ class Recover {
   }
 
   int run() {
-    ask_nodes();
+    if (const Status asked = ask_nodes(); !asked.ok()) return recover_failed(asked.message());
     if (statements_.empty()) return recover_failed("none of these nodes answers: there is nothing to recover from");
     const Result<std::string> json = ask_leader(recover_words("PLAN", statements_));
     if (!json) return recover_failed(json.status().message());
@@ -56,18 +59,35 @@ class Recover {
   }
 
  private:
-  void ask_nodes() {
+  // A node that refuses must not count as absent, because it may be the one that knows of users [users-recovered].
+  Status ask_nodes() {
     for (const Settings::NamedAddress& at : command_.nodes) {
       const std::string where = concat(at.host, ':', at.port);
       Result<RedisClient> client = RedisClient::connect(login_.at(at.host, at.port), kRecoverReplyTimeout);
       const Result<RedisReply> answer =
           client ? client->command({"RING", "TABLE"}) : Result<RedisReply>(client.status());
       if (answer) {
-        statements_.push_back(answer->text);
+        statements_.push_back(without_repeated_users(answer->text));
+      } else if (answer.status().message().starts_with("NOPERM")) {
+        return {ErrorCode::permission_denied, concat("node at ", where, ": ", answer.status().message())};
       } else {
         print_now(concat("node at ", where, " does not answer: ", without_error_code(answer.status().message()), '\n'));
       }
     }
+    return {};
+  }
+
+  // Each statement may have a megabyte of users, and only the newest list counts.
+  std::string without_repeated_users(const std::string& bytes) {
+    std::optional<protocol::TableStatement> statement = decode<protocol::TableStatement>(bytes);
+    if (!statement || statement->wire_version != protocol::kWireVersion || !statement->users.is_in_use()) return bytes;
+    if (statement->users.revision > users_revision_) {
+      users_revision_ = statement->users.revision;
+      return bytes;
+    }
+    statement->newest_users = statement->newest_users.merged_with(protocol::UsersNote::of(statement->users));
+    statement->users = {};
+    return encode(*statement);
   }
 
   // Asks all coordinators, again and again, because they may still be electing a leader.
@@ -129,6 +149,7 @@ class Recover {
   Interrupts interrupts_;
   std::vector<RingConnection> rings_;
   std::vector<std::string> statements_;
+  uint64_t users_revision_ = 0;  // of the newest list among the statements
 };
 
 }  // namespace

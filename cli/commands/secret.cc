@@ -11,12 +11,14 @@
 #include "cli/cluster/coordinator_survey.h"
 #include "cli/cluster/ring_connection.h"
 #include "cli/command_error.h"
+#include "cli/commands/user_password.h"
 #include "cli/console/confirm.h"
 #include "cli/console/phrases.h"
 #include "cli/console/print.h"
 #include "cli/console/secret_input.h"
 #include "cli/host/system.h"
 #include "cli/up/node_manager.h"
+#include "protocol/users/user.h"
 
 namespace chainring::cli {
 namespace {
@@ -54,17 +56,34 @@ int secret_failed(const SecretCommand& command, std::string_view why) {
   return fail_command(command.of_peers ? "secret" : "password", why);
 }
 
+std::string_view title_of(const SecretCommand& command) { return command.of_peers ? "peer secret" : "password"; }
+
+Result<std::string> read_new_value(const SecretCommand& command) {
+  if (command.generate) {
+    std::string drawn = draw_secret();
+    // Before anything else, so that it is known whatever happens.
+    print_now(concat("new ", title_of(command), ": ", drawn, '\n'));
+    return drawn;
+  }
+  Result<std::string> typed = read_secret(concat("New ", title_of(command)));
+  if (!typed || !is_at_terminal()) return typed;
+  const Result<std::string> again = read_secret("Type it again");
+  if (!again || *again != *typed) return Status(ErrorCode::invalid_argument, "the two values do not match");
+  return typed;
+}
+
+// Changes a setting at each process. `present` is empty if there is no value, or it is not known.
 class SecretChange {
  public:
-  SecretChange(const SecretCommand& command, FoundCluster found)
+  SecretChange(const SecretCommand& command, FoundCluster found, std::string present, std::string value)
       : command_(command),
         found_(std::move(found)),
         setting_(command.of_peers ? "peer-secret" : "requirepass"),
-        title_(command.of_peers ? "peer secret" : "password"),
-        present_(command.of_peers ? found_.peer_secret : found_.endpoint.password) {}
+        title_(title_of(command)),
+        present_(std::move(present)),
+        new_(std::move(value)) {}
 
   int run() {
-    if (Status read = read_new(); !read.ok()) return fail(read.message());
     const Result<StatusReport> report = ask_status();
     if (!report) return fail(RingConnection(found_.endpoint, found_.origin).explain(report.status()));
     processes_ = processes_of(*report);
@@ -108,23 +127,6 @@ class SecretChange {
  private:
   [[nodiscard]] int fail(std::string_view why) const { return secret_failed(command_, why); }
   [[nodiscard]] std::string previous() const { return concat(setting_, "-previous"); }
-
-  Status read_new() {
-    if (command_.generate) {
-      new_ = draw_secret();
-      // Before anything else, so that it is known whatever happens.
-      print_now(concat("new ", title_, ": ", new_, '\n'));
-      return {};
-    }
-    const Result<std::string> typed = read_secret(concat("New ", title_));
-    if (!typed) return typed.status();
-    if (is_at_terminal()) {
-      const Result<std::string> again = read_secret("Type it again");
-      if (!again || *again != *typed) return Status(ErrorCode::invalid_argument, "the two values do not match");
-    }
-    new_ = *typed;
-    return {};
-  }
 
   // A process that is ahead of the others may know the new peer secret alone. A change of requirepass logs in by the
   // present password, because only that proves that it is the one which the processes have to go on accepting.
@@ -265,11 +267,38 @@ class SecretChange {
   std::map<std::string, std::vector<std::string>> places_;  // where the new one has to be written, and for whom
 };
 
+// The value of requirepass or requirepass-previous that is to be replaced by `value`, in a reply to CONFIG GET.
+std::string older_password(const RedisReply& settings, const std::string& value) {
+  std::string older;
+  for (size_t i = 1; i < settings.elements.size(); i += 2) {
+    const std::string& one = settings.elements[i].text;
+    if (!one.empty() && (older.empty() || older == value)) older = one;
+  }
+  return older;
+}
+
+// CONFIG GET hides requirepass once the coordinators keep the passwords of `default` [default-taken-over].
+int change_password(const SecretCommand& command, const FoundCluster& found, const std::string& value) {
+  if (command.whose != protocol::kDefaultUser) return change_user_password(command, found, value);
+  const Result<RedisReply> settings = ask_with_either_password(
+      command, found, value, {"CONFIG", "GET", "requirepass", "requirepass-previous"}, kSecretReplyTimeout);
+  if (!settings) return secret_failed(command, RingConnection(found.endpoint, found.origin).explain(settings.status()));
+  if (settings->elements.empty()) return change_user_password(command, found, value);
+  // Another user's own password must not become one of `default`.
+  const bool is_default = found.endpoint.user.empty() || found.endpoint.user == protocol::kDefaultUser;
+  return SecretChange(command, found, is_default ? found.endpoint.password : older_password(*settings, value), value)
+      .run();
+}
+
 }  // namespace
 
 int run_secret(const SecretCommand& command) {
-  Result<FoundCluster> found = find_cluster(command);
-  return found ? SecretChange(command, *std::move(found)).run() : secret_failed(command, found.status().message());
+  const Result<FoundCluster> found = find_cluster(command);
+  if (!found) return secret_failed(command, found.status().message());
+  const Result<std::string> value = read_new_value(command);
+  if (!value) return secret_failed(command, value.status().message());
+  if (!command.of_peers) return change_password(command, *found, *value);
+  return SecretChange(command, *found, found->peer_secret, *value).run();
 }
 
 }  // namespace chainring::cli

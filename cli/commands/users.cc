@@ -1,0 +1,111 @@
+#include "cli/commands/users.h"
+
+#include <algorithm>
+#include <filesystem>
+
+#include "base/quantity.h"
+#include "base/text.h"
+#include "cli/command_error.h"
+#include "cli/console/confirm.h"
+#include "cli/console/print.h"
+#include "cli/host/system.h"
+#include "cli/users/cluster_users.h"
+#include "cli/users/load_plan.h"
+#include "cli/users/users_file.h"
+#include "protocol/users/users.h"
+
+namespace chainring::cli {
+namespace {
+
+int users_failed(std::string_view why) { return fail_command("users", why); }
+
+// A symbolic link stays, and a device is never replaced.
+Status write_users_file(const std::string& path, std::string_view text) {
+  std::error_code error;
+  if (!std::filesystem::exists(path, error)) return write_file(path, text);
+  const std::filesystem::path real = std::filesystem::canonical(path, error);
+  if (error || !std::filesystem::is_regular_file(real, error)) {
+    return {ErrorCode::invalid_argument, concat(path, " is not a regular file")};
+  }
+  return write_file(real.string(), text);
+}
+
+Result<std::string> read_users_file(const std::string& path) {
+  const Result<FilePieces> next = read_pieces(path);
+  if (!next) return next.status();
+  for (std::string bytes; bytes.size() <= kUsersFileBytesMax;) {
+    const Result<std::string> piece = (*next)();
+    if (!piece) return piece.status();
+    if (piece->empty()) return bytes;
+    bytes += *piece;
+  }
+  return Status(ErrorCode::invalid_argument, concat(path, " is longer than ", kUsersFileBytesMax >> 20, " MiB"));
+}
+
+int save_users(const UsersCommand& command, const std::vector<std::string>& lines) {
+  const std::string text = users_file_text(lines);
+  if (command.file == "-") {
+    print_now(text);
+    return kDone;
+  }
+  if (const Status written = write_users_file(command.file, text); !written.ok())
+    return users_failed(written.message());
+  print_now(concat("saved ", quantity_text(lines.size(), "user"), " to ", command.file, '\n'));
+  if (protocol::count_users(lines) > lines.size())
+    print_now("The file has no line for default, because the setting requirepass still defines that user.\n");
+  return kDone;
+}
+
+Result<UsersFile> wanted_users(const UsersCommand& command, RingConnection& ring) {
+  Result<std::string> bytes = read_users_file(command.file);
+  if (!bytes) return bytes.status();
+  const Result<RedisReply> setting = ring.command({"CONFIG", "GET", "acl-pubsub-default"});
+  if (!setting) return Status(setting.status().code(), ring.explain(setting.status()));
+  const bool has_all = !setting->elements.empty() && setting->elements.back().text == "allchannels";
+  return parse_users_file(*std::move(bytes), command.file,
+                          has_all ? protocol::NewChannels::all : protocol::NewChannels::none);
+}
+
+int load_users(const UsersCommand& command, const std::vector<std::string>& lines, RingConnection& ring) {
+  const Result<UsersFile> file = wanted_users(command, ring);
+  if (!file) return users_failed(concat(file.status().message(), "\nnothing was changed"));
+  std::vector<protocol::User> present;
+  for (const std::string& line : lines) {
+    Result<protocol::User> user = protocol::User::parse(line);
+    present.push_back(user ? *std::move(user) : protocol::User(std::string(protocol::name_in_line(line))));
+  }
+  for (const std::string& note : file->notes) print_now(concat(note, '\n'));
+  const LoadPlan plan = plan_load(present, file->users);
+  if (plan.changes.empty()) {
+    print_now("nothing to do: the cluster has the users of this file\n");
+    return kDone;
+  }
+  if (file->users.empty()) {
+    return users_failed(concat(command.file, " has no `user` line, so nothing was changed; ACL DELUSER deletes users"));
+  }
+  print_now(to_text(plan));
+  if (!command.yes && !confirm("Make these changes?")) return users_failed("nothing was changed");
+  std::vector<std::string> words = {"ACL", "REPLACE"};
+  for (const protocol::User& user : file->users) words.push_back(user.line());
+  if (const Status done = ring.command(words, kUserChangeTimeout).status(); !done.ok()) {
+    const bool is_open = done.code() == ErrorCode::outcome_unknown;
+    return users_failed(concat(ring.explain(done), is_open ? "\neither all changes were made or none; `chainring "
+                                                             "users load` shows what is left to do"
+                                                           : "\nnothing was changed"));
+  }
+  print_now(concat("loaded ", quantity_text(file->users.size(), "user"), '\n'));
+  return kDone;
+}
+
+}  // namespace
+
+int run_users(const UsersCommand& command) {
+  const Result<FoundCluster> found = find_cluster(command);
+  if (!found) return users_failed(found.status().message());
+  RingConnection ring(found->endpoint, found->origin);
+  const Result<std::vector<std::string>> lines = ask_user_lines(ring);
+  if (!lines) return users_failed(ring.explain(lines.status()));
+  return command.loads ? load_users(command, *lines, ring) : save_users(command, *lines);
+}
+
+}  // namespace chainring::cli
