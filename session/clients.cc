@@ -1,6 +1,5 @@
 #include "session/clients.h"
 
-#include "peer/handshake.h"
 #include "protocol/command/backup.h"
 #include "protocol/command/differences.h"
 #include "protocol/command/sentinel.h"
@@ -190,24 +189,6 @@ Clients::Outcome Clients::on_event(const NetEvent& event, Now now) {
   }
   while (Client* const dead = connections_->close_next_dead()) forget(*dead);
   return outcome;
-}
-
-// Answers the first request of a peer by a nonce. The peer's second request has to prove that it knows the secret.
-// Until then it is a client beyond maxclients, which has a second to finish.
-Clients::Verdict Clients::shake_hands(Client& client, std::span<const std::string_view> args) {
-  const bool is_second = client.peer_words != nullptr;
-  peer_args_ = is_second ? std::move(*client.peer_words) : std::vector<std::string>();
-  if (is_second || !peer::parse_peer_request(args).ok()) {
-    peer_args_.insert(peer_args_.end(), args.begin() + (is_second ? 1 : 0), args.end());
-    --connections_->counters().connections;
-    return Verdict::peer;
-  }
-  const std::string nonce = peer::draw_nonce(peer::PeerSecrets(env_.settings), random_);
-  client.peer_words = std::make_unique<std::vector<std::string>>(args.begin(), args.end());
-  client.peer_words->push_back(nonce);
-  limits_->withdraw(client);
-  connections_->answer(client, peer::peer_challenge(nonce));
-  return Verdict::executed;
 }
 
 void Clients::forget(Client& client) {

@@ -130,8 +130,11 @@ Result<RedisReply> RedisClient::command(const std::vector<std::string>& argument
   }
   has_had_reply_ = true;
   const std::unique_ptr<redisReply, FreeReply> reply(static_cast<redisReply*>(parsed));
-  if (reply->type == REDIS_REPLY_ERROR) return error_reply({reply->str, reply->len}, was_secret_refused_);
-  return to_reply(*reply);
+  if (reply->type != REDIS_REPLY_ERROR) return to_reply(*reply);
+  std::string error(reply->str, reply->len);
+  // The reply names a forbidden command, but not the command that had a forbidden key or channel.
+  if (error.starts_with("NOPERM") && !error.ends_with("command")) append_text(error, " (in ", arguments.front(), ')');
+  return error_reply(error, was_secret_refused_);
 }
 
 Result<bool> RedisClient::exchange(std::string_view& out, std::string& in, Millis wait) {

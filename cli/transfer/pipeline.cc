@@ -1,5 +1,7 @@
 #include "cli/transfer/pipeline.h"
 
+#include "base/text.h"
+#include "base/utf8.h"
 #include "cli/transfer/router_client.h"
 
 namespace chainring::cli {
@@ -8,7 +10,8 @@ void Pipeline::add(std::span<const std::string_view> request) {
   if (!status_.ok()) return;
   const size_t before = out_.size();
   protocol::append_request(out_, request);
-  unanswered_bytes_ += unanswered_.emplace_back(out_.size() - before);
+  unanswered_.push_back({out_.size() - before, std::string(request.front())});
+  unanswered_bytes_ += unanswered_.back().bytes;
   if (++gathered_ == kBatchRequests || out_.size() >= kBatchBytes) {
     exchange_until(kRequestsMax - kBatchRequests, kBytesMax - kBatchBytes);
   }
@@ -31,8 +34,13 @@ Status Pipeline::take_replies() {
   for (auto reply = scanner_.scan(rest); reply.state != State::need_more; reply = scanner_.scan(rest)) {
     if (reply.state == State::error || unanswered_.empty())
       return {ErrorCode::corrupt, "the router sent an invalid reply"};
-    if (Status taken = on_reply_(rest.substr(0, reply.size)); !taken.ok()) return taken;
-    unanswered_bytes_ -= unanswered_.front();
+    if (Status taken = on_reply_(rest.substr(0, reply.size)); !taken.ok()) {
+      if (!rest.starts_with("-NOPERM")) return taken;
+      return {taken.code(),
+              concat(taken.message(), "\nthe user may not send this ", printable(to_upper(unanswered_.front().command)),
+                     "; give it that right, or use another --user")};
+    }
+    unanswered_bytes_ -= unanswered_.front().bytes;
     unanswered_.pop_front();
     rest.remove_prefix(reply.size);
     scanner_.reset();

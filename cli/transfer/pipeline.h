@@ -23,7 +23,8 @@ class Pipeline {
 
   void add(std::span<const std::string_view> request);
   void drain() { exchange_until(0, 0); }
-  // The first error of the connection or of `on_reply`. From then on nothing is sent.
+  // The first error of the connection or of `on_reply`. From then on nothing is sent. For NOPERM it names the
+  // command, which the reply does not if a key was forbidden [import-rights].
   [[nodiscard]] const Status& status() const { return status_; }
 
  private:
@@ -32,6 +33,11 @@ class Pipeline {
   static constexpr size_t kBatchRequests = 1024;  // are gathered for one write
   static constexpr size_t kBatchBytes = size_t{256} << 10;
 
+  struct Unanswered {
+    size_t bytes;
+    std::string command;  // its name
+  };
+
   // Sends all, and waits until no more than this is unanswered.
   void exchange_until(size_t requests, size_t bytes);
   [[nodiscard]] Status take_replies();
@@ -39,8 +45,8 @@ class Pipeline {
   RedisClient& client_;
   const OnReply on_reply_;
   std::string out_, in_;
-  size_t gathered_ = 0;            // requests in `out_`
-  std::deque<size_t> unanswered_;  // their sizes
+  size_t gathered_ = 0;  // requests in `out_`
+  std::deque<Unanswered> unanswered_;
   size_t unanswered_bytes_ = 0;
   protocol::ReplyScanner scanner_;
   Status status_;

@@ -1,6 +1,8 @@
 #include "router/export/export.h"
 
 #include "base/quantity.h"
+#include "session/client/connections.h"
+#include "session/users/refusal_log.h"
 
 namespace chainring::router {
 namespace {
@@ -33,7 +35,26 @@ Export::Export(Services& services, const session::ClientRequest& request, Micros
       state_(state),
       walk_(options, services.random.next()) {}
 
+// A still export stops everybody's writes, as CLIENT PAUSE does [export-rights].
+std::optional<protocol::Denial> Export::missing_right(const session::Client& client) const {
+  if (!client.login.is_limited) return std::nullopt;
+  const protocol::Rights& rights = client.login.user->rights();
+  constexpr std::string_view kSync[] = {"SYNC"}, kPause[] = {"CLIENT", "PAUSE", "1", "WRITE"};
+  std::optional<protocol::Denial> denial = rights.judge(protocol::command(protocol::CommandId::sync), kSync);
+  if (!denial && still_) denial = rights.judge(protocol::command(protocol::CommandId::client_pause), kPause);
+  return denial;
+}
+
+const session::Client* Export::receiver() const {
+  return command_ == protocol::CommandId::sync ? services_.clients.connections().find(ticket_.client) : nullptr;
+}
+
 std::string Export::refusal() const {
+  const session::Client* const client = receiver();
+  if (const auto denial = client != nullptr ? missing_right(*client) : std::nullopt) {
+    services_.clients.refusal_log().note(*client, *denial);
+    return denial->error(client->login.name());
+  }
   if (command_ != protocol::CommandId::sync) {
     if (state_.history.running_since) return "ERR Background save already in progress";
     if (services_.clients.facts().disk == nullptr) return "ERR this router cannot write to its dir; its log says why";
@@ -96,6 +117,10 @@ void Export::time_passed(Micros now) {
 }
 
 void Export::step(Micros now) {
+  const session::Client* const client = receiver();
+  if (const auto denial = client != nullptr ? missing_right(*client) : std::nullopt) {
+    return fail(concat("the export has lost a right that it needs: ", denial->text(client->login.name())));
+  }
   if (round_.missing > 0) return fail("timed out waiting for the cluster; see RING STATUS");
   const Result<bool> ready = sink_->ready();
   if (!ready.ok()) return end(ready.status());

@@ -41,6 +41,8 @@ class Export final : public Operation {
   void time_passed(Micros now) override;
   [[nodiscard]] Micros next_attempt() const override;
 
+  [[nodiscard]] const session::Client* receiver() const;  // of a SYNC; nullptr if it is gone, and for a file
+  [[nodiscard]] std::optional<protocol::Denial> missing_right(const session::Client& client) const;  // for the SYNC
   [[nodiscard]] std::string refusal() const;
   void step(Micros now);
   void begin_round(Micros now);
