@@ -6,6 +6,7 @@
 
 #include "coordinator/ring/seal_planner.h"
 #include "coordinator/state/state.h"
+#include "peer/statement_proof.h"
 #include "protocol/wire/frame.h"
 #include "ring/table.h"
 #include "tests/coordinator/ring/ring_fixture.h"
@@ -246,6 +247,106 @@ TEST_CASE("State.apply: tokens of a recovered generation are greater than all be
   REQUIRE(before.apply(1, encode_entry(found_entry())).ok());
   REQUIRE(after.apply(1, encode_entry(recover_entry(*weigh({lost.of(1)}), found_entry()))).ok());
   REQUIRE(after.locks().last_token() >= before.locks().last_token() + (uint64_t{1} << kTokenGenerationShift));
+}
+
+TableStatement with_users(TableStatement statement, protocol::UserList list) {
+  statement.newest_users = protocol::UsersNote::of(list);
+  statement.users = std::move(list);
+  return statement;
+}
+
+// The error, or an empty text.
+std::string sender_refusal(const TableStatement& statement, bool is_built_in, Millis now = 0,
+                           std::string_view secret = "secret") {
+  Settings settings(kCoordinatorRole);
+  REQUIRE(settings.set(Setting::peer_secret, secret).ok());
+  const std::string bytes = encode(statement);
+  return std::string(check_sender(std::vector<std::string_view>{bytes}, is_built_in, settings, now).message());
+}
+
+TEST_CASE("evaluate_statements: the newest list of users counts, whoever states it", "[users-recovered]") {
+  Lost lost;
+  CHECK_FALSE(weigh({with_users(lost.of(1), {7, 0, {}}), lost.of(2)})->users);
+  const TableStatement missed = with_users(lost.of(1), {7, 0, {"user a on", "user b on"}});
+  const TableStatement newest = with_users(lost.of(2), {8, 8, {"user a on"}});
+  TableStatement restarted = lost.of(3);
+  restarted.newest_users = {8, true};
+  for (const auto& order : {std::vector{missed, newest, restarted}, std::vector{restarted, newest, missed}}) {
+    const Result<Recovery> recovery = weigh(order);
+    CHECK(recovery->users == newest.users.lines);
+    CHECK(says(recovery_json(*recovery), R"("users":2,"users_lost":false)"));
+  }
+  // All users were deleted. The cluster has had some all the same.
+  CHECK(weigh({missed, with_users(lost.of(2), {8, 8, {}})})->users == std::vector<std::string>());
+}
+
+TEST_CASE("evaluate_statements: the users are lost if a node has known a newer list than any node has",
+          "[users-recovered]") {
+  Lost lost;
+  TableStatement restarted = lost.of(2);
+  restarted.newest_users = {8, true};
+  const TableStatement other = GENERATE(true, false) ? with_users(lost.of(1), {7, 0, {"user a on"}}) : lost.of(1);
+  const Result<Recovery> recovery = weigh({other, restarted});
+  CHECK(says(recovery_json(*recovery), R"("users":1,"users_lost":true)"));
+  const std::vector<std::string> lines = recovery->users.value_or(std::vector<std::string>());
+  REQUIRE(lines.size() == 1);
+  CHECK(lines[0].starts_with("user default off "));
+  CHECK(lines[0].ends_with(" -@all"));
+}
+
+TEST_CASE("check_sender: a client needs recent statements that nodes have signed", "[users-recovered]") {
+  Lost lost;
+  TableStatement statement = lost.of(1);
+  CHECK(sender_refusal(statement, true).empty());
+  CHECK(sender_refusal(statement, false, 0, "").empty());  // such a cluster cannot have had users
+  CHECK(says(sender_refusal(statement, false), "NOPERM the reply of n1 to RING TABLE was not signed"));
+
+  Settings rotating(kNodeRole);
+  REQUIRE(rotating.set(Setting::peer_secret, "next").ok());
+  REQUIRE(rotating.set(Setting::peer_secret_previous, "secret").ok());
+  peer::sign_statement(statement, peer::PeerSecrets(rotating), 0);
+  CHECK(sender_refusal(statement, false, peer::kStatementAgeMsMax).empty());
+  CHECK(sender_refusal(statement, false, -peer::kStatementAgeMsMax, "next").empty());
+  CHECK(says(sender_refusal(statement, false, peer::kStatementAgeMsMax + 1), "not signed"));
+  CHECK(says(sender_refusal(statement, false, -peer::kStatementAgeMsMax - 1), "not signed"));
+  CHECK(says(sender_refusal(statement, false, 0, "other"), "not signed"));
+  ++statement.signed_at;
+  CHECK(says(sender_refusal(statement, false), "not signed"));
+
+  statement.table = {};  // a node that has just started signs nothing
+  CHECK(sender_refusal(statement, false).empty());
+}
+
+TEST_CASE("check_sender: only the built-in user recovers a cluster that has had users", "[users-recovered]") {
+  Lost lost;
+  TableStatement statement = lost.of(1);
+  if (GENERATE(true, false)) {
+    statement.newest_users = {8, true};
+  } else {
+    statement.users = {8, 0, {"user a on"}};
+    statement.table = {};
+  }
+  peer::sign_statement(statement, peer::PeerSecrets("secret"), 0);
+  CHECK(sender_refusal(statement, true).empty());
+  CHECK(sender_refusal(statement, false) == peer::kOnlyBuiltInRecovers);
+  CHECK(says(sender_refusal(statement, true, 0, ""), "start the new coordinators with its peer-secret"));
+}
+
+TEST_CASE("State.apply: a recovered generation begins with its users, in a list that revokes all earlier ones",
+          "[users-recovered]") {
+  Lost lost;
+  const auto lines = GENERATE(std::vector<std::string>{"user a on", "user b off"}, std::vector<std::string>{});
+  const RecoverEntry recover = recover_entry(*weigh({lost.of(1)}), found_entry());
+  State state;
+  REQUIRE(state.apply(1, encode_entry(RecoverWithUsersEntry{recover, lines})).ok());
+  REQUIRE(state.apply(2, encode_entry(RecoverWithUsersEntry{recover, {"user late on"}})).ok());
+  State restored;
+  REQUIRE(restored.restore(state.snapshot()).ok());
+  const protocol::UserList list = restored.user_list();
+  CHECK(list.lines == lines);
+  CHECK(list.revision >> kGenerationShift == 2);
+  CHECK(list.revoked_at == list.revision);
+  CHECK(restored.locks().token_generation() == 2);
 }
 
 }  // namespace

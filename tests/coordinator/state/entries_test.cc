@@ -121,6 +121,8 @@ std::string sample(EntryType type) {
       return numbered_entry<ServeOlderEntry>();
     case EntryType::users:
       return numbered_entry<UsersEntry>();
+    case EntryType::recover_with_users:
+      return numbered_entry<RecoverWithUsersEntry>();
   }
   return {};
 }

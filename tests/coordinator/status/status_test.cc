@@ -147,6 +147,20 @@ TEST_CASE("find_problems: processes with other secrets than the leader") {
   CHECK(mentions(problems[0].what, "n3 and the leader c1"));
 }
 
+TEST_CASE("find_problems: certificates that expire within 14 days") {
+  constexpr Millis kDay = Millis{24} * 3600 * kMillisPerSecond;
+  StatusFixture f;
+  const size_t others = find_problems(f.ring, f.facts).size();
+  f.facts.certificate_left_ms = {{"n1", 14 * kDay}};
+  CHECK(find_problems(f.ring, f.facts).size() == others);
+  f.facts.certificate_left_ms.insert({{"n2", 14 * kDay - 1}, {"r1", 3 * kDay - 1}});
+  const StatusProblem problem = find_problems(f.ring, f.facts).at(others);
+  CHECK(problem.kind == "certificate_ending");
+  CHECK(mentions(problem.what, ": n2, r1. The first one expires within 3 days"));
+  f.facts.certificate_left_ms["c1"] = -1;
+  CHECK(mentions(find_problems(f.ring, f.facts).at(others).what, ": c1, n2, r1. The first one has expired"));
+}
+
 TEST_CASE("find_problems: lost slots and those without a lease") {
   StatusFixture f;
   f.facts.coordinators.pop_back();

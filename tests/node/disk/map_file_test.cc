@@ -63,6 +63,18 @@ TEST_CASE("MapFile: the next process finds the newest cluster map after a power 
   CHECK(found.lease_us == f.first.rig.view.lease.length());
 }
 
+TEST_CASE("MapFile: the file says which list of users was the newest, and never forgets it", "[users-recovered]") {
+  WrittenMap f;
+  const protocol::UsersNote note{7, true};
+  f.first.rig.view.users = note;
+  f.first.pass();
+  f.second.rig.apply_map();  // the next process has no list
+  f.second.pass();
+  CHECK(f.second.found.value_or(protocol::TableStatement{}).newest_users == note);
+  CHECK(parse_map_file(f.disk.contents(f.name))->serial == 2);
+  CHECK(parse_map_file(f.disk.contents(f.name))->users == note);
+}
+
 TEST_CASE("MapFile: a failed write keeps the earlier map, and is repeated") {
   WrittenMap f;
   f.disk.set_full(true);
@@ -119,7 +131,8 @@ TEST_CASE("MapFile: with appendonly off, the file stays as long as a log does", 
 }
 
 TEST_CASE("map_format: a released file stays readable", "[map-on-disk]") {
-  StoredMap map{.serial = 2, .lease_us = 3, .token_generation = 4, .is_refused = true};
+  StoredMap map{
+      .format = kMapFormatWithoutUsers, .serial = 2, .lease_us = 3, .token_generation = 4, .is_refused = true};
   map.table = {5, 6, 7, 8, 9, false, {"lock:"}, {"a:(*)"}, 0, {}, {{"c1", "h", 10}}, {}, {}};
   map.table.members = {{1, "n1", 11, "h", 12, "f", "z", 100, protocol::MemberState::up}};
   map.table.ranges = {{0, kSlotCount - 1, 13, {1}, 14, {1}, {}}};
@@ -129,6 +142,12 @@ TEST_CASE("map_format: a released file stays readable", "[map-on-disk]") {
         "0000000102633101680a000101000000026e310b0000000000000001680c000166017a6400000001010000ff3f0d000000000000000101"
         "0000000e00000000000000010100000000");
   CHECK(encode(*parse_map_file(map_file_bytes(map))) == encode(map));
+
+  const std::string without_users = encode(map).substr(sizeof map.format);
+  map.format = 2;
+  map.users = {15, true};
+  CHECK(hex_of_bytes(encode(map)) == "02000000" + hex_of_bytes(without_users) + "0f0000000000000001");
+  CHECK(parse_map_file(map_file_bytes(map))->users == map.users);
 
   map.format = kMapFormat + 1;
   CHECK(parse_map_file(map_file_bytes(map)).status().message() == "a later release has written it");

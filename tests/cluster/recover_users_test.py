@@ -1,0 +1,179 @@
+"""A cluster with users loses its coordinator. Nobody gains a right, and its operator gets in again.
+
+[users-recovered]"""
+
+import contextlib
+import os
+import shutil
+import signal
+import subprocess
+import unittest
+
+from harness import BINARY, Client, RedisError, wait_for
+from supervisor import NODES, Supervisor
+
+PASSWORD = "the-password-of-default"
+os.environ.update(CHAINRING_REQUIREPASS=PASSWORD, CHAINRING_PEER_SECRET="the-secret-of-the-peers")
+ONLY_PASSWORD = {**{name: value for name, value in os.environ.items() if not name.startswith("CHAINRING_")},
+                 "REDISCLI_AUTH": PASSWORD}
+LOGINS = {"app": "app-password", "dismissed": "dismissed-password", "default": PASSWORD}
+
+
+class ClusterWithUsers(Supervisor):
+    def __init__(self, *node_options):
+        super().__init__(coordinators=1, node_options=node_options)
+
+    def client(self, user, at="r1"):
+        return Client(self.ports[at], 60, user=user, password=LOGINS[user])
+
+    def ask(self, commands):
+        try:
+            with self.client("default") as client:
+                return client.pipeline(commands)
+        except RedisError as error:
+            return [error]
+
+    def operate(self, *words):
+        """Sends a command to the coordinator as the built-in user."""
+        run = subprocess.run([BINARY, "ask", "--host", "127.0.0.1", "--port", str(self.ports["c1"]), *words],
+                             capture_output=True, text=True, timeout=120, check=False)
+        assert run.returncode == 0, run.stdout + run.stderr
+        return run.stdout
+
+    def add_users(self):
+        self.settle()
+        for name in ("app", "dismissed"):
+            self.operate("ACL", "SETUSER", name, "on", f">{LOGINS[name]}", "~*", "+@all")
+        self.operate("ACL", "SETUSER", "default", "-@read", "-@write", "-config")
+        with self.client("app") as client:
+            assert client.call("SET", "key", "the-value") == "OK"
+
+    def dismiss_while_n3_hears_nothing(self):
+        """The coordinator restarts, so that no link to n3 is left on which the change could wait."""
+        os.kill(self.running["n3"].pid, signal.SIGSTOP)
+        self.kill("c1")
+        self.start("c1")
+        wait_for("the coordinator", self.status, 60, 0.1)
+        self.operate("ACL", "DELUSER", "dismissed")
+
+    def replace_coordinator(self):
+        if "c1" in self.running:
+            self.kill("c1")
+        shutil.rmtree(self.directory / "c1")
+        self.options["c"] = ["--founding", "recover"]
+        self.start("c1")
+
+    def recover(self, environment=None):
+        words = [BINARY, "recover", "--yes", "--nodes", ",".join(map(self.address, reversed(NODES))), "--coordinators",
+                 self.coordinator_list()]
+
+        def attempt():
+            run = subprocess.run(words, capture_output=True, text=True, timeout=120, check=False, env=environment)
+            return None if "holds a lease" in run.stderr else run
+        return wait_for("the leases to end", attempt, 60, 0.1)
+
+    def statements(self):
+        """What the nodes tell a client who has only the password."""
+        replies = []
+        for name in NODES:
+            with self.client("default", name) as client:
+                replies += client.pipeline([("RING", "TABLE")])
+        return replies
+
+    def send_recover(self, verb, statements):
+        def attempt():
+            with contextlib.suppress(OSError), self.client("default", "c1") as client:
+                reply = client.pipeline([("RING", "RECOVER", verb, *statements)])[0]
+                return None if str(reply).startswith("NOTLEADER") else reply
+            return None
+        return wait_for("the coordinator to lead", attempt, 60, 0.1)
+
+    def read_key(self, user):
+        """The value, or the error."""
+        try:
+            with self.client(user) as client:
+                return client.call("GET", "key")
+        except (RedisError, OSError) as error:
+            return str(error)
+
+    def await_value(self, user):
+        wait_for(f"{user} to read the key", lambda: self.read_key(user) == b"the-value", 120, 0.1)
+
+
+class RecoverUsers(unittest.TestCase):
+    def assert_done(self, run, text):
+        self.assertEqual(run.returncode, 0, run.stdout + run.stderr)
+        self.assertIn(text, run.stdout)
+
+    def assert_statements_refused(self, cluster):
+        self.assertEqual([str(reply)[:6] for reply in cluster.statements()], ["NOPERM"] * len(NODES))
+
+    def test_the_newest_users_come_back_although_a_node_has_missed_a_revocation(self):
+        with ClusterWithUsers() as cluster:
+            cluster.add_users()
+            cluster.dismiss_while_n3_hears_nothing()
+            cluster.replace_coordinator()
+            os.kill(cluster.running["n3"].pid, signal.SIGCONT)
+
+            self.assert_statements_refused(cluster)
+            refused = cluster.recover(ONLY_PASSWORD)
+            self.assertEqual(refused.returncode, 1)
+            self.assertIn("CHAINRING_PEER_SECRET", refused.stdout + refused.stderr)
+
+            # The new coordinator cannot know that `default` has lost rights, so it runs no @admin command yet.
+            self.assertIn("truncated", str(cluster.send_recover("PLAN", ["nothing"])))
+            with cluster.client("default", "c1") as early:
+                early.send(early.encode(("CONFIG", "SET", "slowlog-max-len", 77)))
+                self.assert_done(cluster.recover(), "2 users come back")
+                self.assertRegex(str(early.read()), "^(NOPERM|CLUSTERDOWN)")
+            cluster.await_value("app")
+            self.assertRegex(cluster.read_key("default"), "^NOPERM")
+            self.assertRegex(cluster.read_key("dismissed"), "^WRONGPASS")
+
+            # The users are in the log of the new coordinator, and a revocation reaches the processes as before.
+            cluster.kill("c1")
+            cluster.start("c1")
+            self.assertEqual(wait_for("the coordinator", cluster.status, 60, 0.1)["users"], 2)
+            cluster.operate("ACL", "SETUSER", "app", "-get")
+            wait_for("the router to refuse app", lambda: str(cluster.read_key("app")).startswith("NOPERM"), 60, 0.1)
+
+    def test_an_older_list_is_not_used_when_the_nodes_with_the_newest_one_have_restarted(self):
+        with ClusterWithUsers("--appendonly", "yes") as cluster:
+            cluster.add_users()
+            cluster.dismiss_while_n3_hears_nothing()
+            saved = cluster.directory / "users.acl"
+            self.assert_done(cluster.run("users", "save", saved), "saved 2 users")
+
+            # A map file ends with the revision of the users, and with whether there are any. There were four changes.
+            def has_note(name):
+                return any(path.read_bytes().endswith(b"\4\0\0\0\0\1\0\0\1")
+                           for path in (cluster.directory / name).glob("*.map"))
+            wait_for("the map files", lambda: has_note("n1") and has_note("n2"), 60)
+            cluster.kill("c1", "n1", "n2")
+            cluster.start("n1", "n2")
+            os.kill(cluster.running["n3"].pid, signal.SIGCONT)
+            wait_for("the maps", lambda: all("found cluster map" in cluster.log(name) for name in ("n1", "n2")), 60)
+            cluster.replace_coordinator()
+
+            self.assert_statements_refused(cluster)
+            self.assert_done(cluster.recover(), "LOST: all users")
+            for user in LOGINS:
+                wait_for(f"{user} to be refused", lambda user=user: "WRONGPASS" in str(cluster.read_key(user)), 60, 0.1)
+            self.assertRegex(cluster.operate("ACL", "LIST"), r"\A[^\n]*user default off [^#\n]*-@all\W*\Z")
+            self.assert_done(cluster.run("users", "load", saved, "--yes"), "loaded 2 users")
+            with cluster.client("app") as client:
+                self.assertEqual(client.call("ACL", "USERS"), [b"app", b"default"])
+
+    def test_the_password_recovers_a_cluster_without_users_from_signed_statements(self):
+        with ClusterWithUsers() as cluster:
+            cluster.settle()
+            self.assertEqual(cluster.ask([("SET", "key", "the-value")]), ["OK"])
+            cluster.replace_coordinator()
+            changed = [statement.replace(b"n1", b"n7") for statement in cluster.statements()]
+            self.assertRegex(str(cluster.send_recover("FOUND", changed)), "^NOPERM .* was not signed")
+            self.assert_done(cluster.recover(ONLY_PASSWORD), "generation 2 is bootstrapped")
+            cluster.await_value("default")
+
+
+if __name__ == "__main__":
+    unittest.main()

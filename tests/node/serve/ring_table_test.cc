@@ -1,0 +1,27 @@
+// What a node tells for a recovery, and to whom [users-recovered].
+#include "peer/statement_proof.h"
+#include "tests/node/scene.h"
+
+#include <catch2/catch.hpp>
+
+namespace chainring::node::test {
+namespace {
+
+TEST_CASE("Node: RING TABLE is signed while there are no users, and then refused to clients", "[users-recovered]") {
+  Scene scene;
+  scene.serve({kSelf});
+  const ConnId client = scene.client();
+  REQUIRE(scene.say(client, "CONFIG SET peer-secret secret") == "+OK\r\n");
+  const std::string reply = scene.say(client, "RING TABLE");
+  const size_t begin = reply.find("\r\n") + 2;
+  const auto statement = decode<protocol::TableStatement>(reply.substr(begin, reply.size() - begin - 2))
+                             .value_or(protocol::TableStatement{});
+  CHECK(peer::is_signed(statement, peer::PeerSecrets("secret"), statement.signed_at));
+
+  scene.send(scene.coordinator, protocol::FrameType::users, protocol::UserList{5, 0, {"user app off"}});
+  scene.settle();
+  CHECK(scene.say(client, "RING TABLE") == protocol::error_reply(peer::kOnlyBuiltInRecovers));
+}
+
+}  // namespace
+}  // namespace chainring::node::test
