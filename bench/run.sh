@@ -14,6 +14,7 @@
 # ./dev bench large [KIND...]: what others wait for a value of ten million elements, or for one element of 100 MB.
 # ./dev bench disk [--keys N]: import, backup under load, orderly stop and start, beside redis-server.
 # ./dev bench persistence [PART...]: writes, rewrites and the start after a crash with appendonly yes, beside Valkey.
+# ./dev bench security [PART...] [--before PROGRAM]: what users and TLS cost, beside what they cost in Valkey.
 # ./dev bench page: what open pages cost a router, and a cluster of 200 members the browser.
 # ./dev bench ring [ARGS]: how good the placement of slots is; a wrong argument prints the right ones.
 # ./dev bench failover [--rounds N] [--quick]: what clients see when something fails and while slots move; see --help.
@@ -45,6 +46,9 @@ if [[ ${1:-} == sentinel ]]; then
 fi
 if [[ ${1:-} == page ]]; then
   PYTHONPATH=bench:tests/cluster:tests/page exec /usr/bin/python3 bench/page/cost.py
+fi
+if [[ ${1:-} == security ]]; then
+  exec /usr/bin/python3 bench/security.py "${@:2}"  # this Python sees Debian's python3-cryptography
 fi
 if [[ ${1:-} == hops ]]; then
   cmake --build build/release --target relay write_hops >&2

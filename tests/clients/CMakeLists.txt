@@ -10,14 +10,19 @@ add_test(NAME "clients: libraries" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install_l
 set_tests_properties("clients: libraries" PROPERTIES TIMEOUT 300 FIXTURES_SETUP client_libraries)
 chainring_test_needs("clients: libraries" PACKAGES nodejs npm)
 
-foreach(name router nodes tutorial locks sentinel)
-  add_test(NAME "clients: ${name}" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
+foreach(name router nodes tutorial locks sentinel logins)
+  set(python ${Python3_EXECUTABLE})
+  if(name STREQUAL logins)
+    set(python /usr/bin/python3)  # it is the one that sees Debian's python3-cryptography
+  endif()
+  add_test(NAME "clients: ${name}" COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   set_tests_properties("clients: ${name}" PROPERTIES TIMEOUT 600 COST 30 FIXTURES_REQUIRED client_libraries
     ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;HIREDIS_BINARY=$<TARGET_FILE:router_hiredis>;\
 NODE_PATH=${PROJECT_SOURCE_DIR}/build/clients/node_modules;\
 PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster;PYTHONDONTWRITEBYTECODE=1")
   chainring_test_needs("clients: ${name}" PACKAGES python3-redis)
 endforeach()
+chainring_test_needs("clients: logins" PACKAGES python3-cryptography)
 chainring_test_needs("clients: nodes" PACKAGES php-cli php-redis ruby-redis)
 chainring_test_needs("clients: sentinel" PACKAGES php-cli php-redis ruby-redis)
 cmake_host_system_information(RESULT debian_version QUERY DISTRIB_VERSION_ID)

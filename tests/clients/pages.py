@@ -13,3 +13,9 @@ def text_of(page):
 def blocks(page, language):
     """Returns all code blocks of this language, as one text."""
     return "".join(re.findall(rf"(?ms)^```{language}\n(.*?)^```$", text_of(page)))
+
+
+def recommended_users():
+    """Returns {name: rules} from the `user` lines of the page on security."""
+    lines = re.findall(r"(?m)^user (\S+) on (.+)$", blocks("operations/security.md", "acl"))
+    return {name: rules.split() for name, rules in lines}
