@@ -14,14 +14,15 @@ FOLDER = pathlib.Path(__file__).resolve().parent.parent / "build" / "peers"
 VERSIONS = {"redis": "8.8", "valkey": "9.1"}
 
 
-def current(product: str) -> str | None:
+def current(product: str, version: str | None = None) -> str | None:
     """The path of "redis" or "valkey", or None if it is not installed and micromamba is missing."""
-    prefix = FOLDER / f"{product}-{VERSIONS[product]}"
+    version = version or VERSIONS[product]
+    prefix = FOLDER / f"{product}-{version}"
     program = prefix / "bin" / f"{product}-server"
     if not os.access(program, os.X_OK):
         if not shutil.which("micromamba"):
             return None
-        package = f"{product}-server={VERSIONS[product]}"
+        package = f"{product}-server={version}"
         print(f"bench: installing {package} from conda-forge in {prefix}", file=sys.stderr)
         install = ["micromamba", "create", "-y", "-q", "-p", str(prefix), "--override-channels", "-c", "conda-forge"]
         if subprocess.run([*install, package], stdout=sys.stderr, check=False).returncode != 0:

@@ -466,7 +466,7 @@ void Clients::script_ran(Ticket ticket, const protocol::ScriptRan& ran) {
   const Client* const client = ran.refused.empty() ? nullptr : connections_->find(ticket.client);
   for (const protocol::ScriptRan::Refusal& refusal : ran.refused) {
     const std::optional<protocol::Denial> denied = protocol::ScriptRefusals::denial_of(refusal);
-    if (client != nullptr && denied) refusal_log_->note(*client, *denied);
+    if (client != nullptr && denied) refusal_log_->note_in_script(*client, *denied);
   }
 }
 

@@ -13,11 +13,11 @@ std::string_view context_of(const Client& client) { return client.transaction.op
 }  // namespace
 
 void RefusalLog::note(const Client& client, const protocol::Denial& denial) {
-  note_denial(&client, denial, context_of(client), client.login.name());
+  note_denial(client, denial, context_of(client));
 }
 
-void RefusalLog::note_in_script(ClientId client, const protocol::Denial& denial, std::string_view user) {
-  note_denial(connections_.find(client), denial, "lua", user);
+void RefusalLog::note_in_script(const Client& client, const protocol::Denial& denial) {
+  note_denial(client, denial, "lua");
 }
 
 void RefusalLog::note_failed_login(const Client& client, std::string_view user, std::string_view password) {
@@ -25,17 +25,17 @@ void RefusalLog::note_failed_login(const Client& client, std::string_view user, 
     return name == protocol::kDefaultUser || env_.users.users()->find(name) != nullptr;
   };
   const bool are_swapped = !is_user(user) && is_user(password);
-  add(&client, {"auth", context_of(client), "AUTH", SlowLog::shortened(are_swapped ? SlowLog::kRedacted : user)});
+  add(client, {"auth", context_of(client), "AUTH", SlowLog::shortened(are_swapped ? SlowLog::kRedacted : user)});
 }
 
-void RefusalLog::note_denial(const Client* client, const protocol::Denial& denial, std::string_view context,
-                             std::string_view user) {
+void RefusalLog::note_denial(const Client& client, const protocol::Denial& denial, std::string_view context) {
   const auto reason = static_cast<size_t>(denial.reason);
   ++connections_.counters().denials.at(reason);
-  add(client, {Counters::kDenialReasons.at(reason), context, SlowLog::shortened(denial.object), std::string(user)});
+  add(client, {Counters::kDenialReasons.at(reason), context, SlowLog::shortened(denial.object),
+               std::string(client.login.name())});
 }
 
-void RefusalLog::add(const Client* client, Event event) {
+void RefusalLog::add(const Client& client, Event event) {
   const Millis now = env_.now.wall;
   const auto end = entries_.begin() + static_cast<ptrdiff_t>(std::min(entries_.size(), kMergedEntriesMax));
   const auto equal = std::find_if(entries_.begin(), end, [&](const Entry& entry) {
@@ -49,7 +49,7 @@ void RefusalLog::add(const Client* client, Event event) {
   Entry& entry = entries_.front();
   ++entry.count;
   entry.updated_at = now;
-  entry.client = client == nullptr ? std::string() : describe_(*client);
+  entry.client = describe_(client);
   while (std::ssize(entries_) > env_.settings.number(Setting::acllog_max_len)) entries_.pop_back();
 }
 

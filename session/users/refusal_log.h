@@ -30,7 +30,7 @@ class RefusalLog {
     uint64_t count = 0;
     Millis created_at = 0;  // by the wall clock
     Millis updated_at = 0;
-    std::string client = {};  // the line of CLIENT LIST at the latest event; empty if the client was gone
+    std::string client = {};  // the line of CLIENT LIST at the latest event
   };
   using Describe = std::function<std::string(const Client&)>;
 
@@ -39,8 +39,8 @@ class RefusalLog {
       : env_(env), connections_(connections), describe_(std::move(describe)), next_id_(first_id) {}
 
   void note(const Client& client, const protocol::Denial& denial);
-  // A script of the client has made a forbidden call. The client may be gone.
-  void note_in_script(ClientId client, const protocol::Denial& denial, std::string_view user);
+  // A script of the client has made a forbidden call.
+  void note_in_script(const Client& client, const protocol::Denial& denial);
   // The password is never kept. Neither is the name if it seems to be the password [no-secret-logged].
   void note_failed_login(const Client& client, std::string_view user, std::string_view password);
 
@@ -48,9 +48,8 @@ class RefusalLog {
   [[nodiscard]] const std::deque<Entry>& entries() const { return entries_; }  // the newest first
 
  private:
-  void note_denial(const Client* client, const protocol::Denial& denial, std::string_view context,
-                   std::string_view user);
-  void add(const Client* client, Event event);
+  void note_denial(const Client& client, const protocol::Denial& denial, std::string_view context);
+  void add(const Client& client, Event event);
 
   const Environment env_;
   Connections& connections_;

@@ -11,6 +11,7 @@ add_test(NAME "compare: several slots"
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/compare.py --slots several --keyspace --count 100)
 add_test(NAME "compare: conversations"
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/conversations_test.py)
-set_tests_properties("compare: sequences" "compare: several slots" "compare: conversations"
+add_test(NAME "compare: users" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/users.py --recorded)
+set_tests_properties("compare: sequences" "compare: several slots" "compare: conversations" "compare: users"
   PROPERTIES TIMEOUT 600 COST 30 ENVIRONMENT "${environment}")
-chainring_test_needs("compare: sequences" "compare: several slots" "compare: conversations")
+chainring_test_needs("compare: sequences" "compare: several slots" "compare: conversations" "compare: users")

@@ -8,6 +8,7 @@
     ./dev compare list --engine          at the engine alone, which is built in seconds
     ./dev compare --slots several        the same sequences with each key in a slot of its own, through the router
     ./dev compare --oracle valkey        against the current Valkey or Redis instead of Debian's redis-server
+    ./dev compare users                  ACL rules and requests, against Redis 7.2 (users.py)
 
 It starts its own redis-server and its own cluster. Sequences are played at a node and through a router, in RESP2 and in
 RESP3, taking turns by their seeds. A sequence that differs is shortened until nothing more can be left out.

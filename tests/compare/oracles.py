@@ -27,7 +27,7 @@ NOT_PLAYED = {
 }
 
 
-def choose(name):
+def choose(name, version=None):
     """Makes RedisServer start this oracle. The current Redis and Valkey are installed on first use."""
     global current
     current = name
@@ -35,7 +35,7 @@ def choose(name):
         return
     sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "bench"))
     import peers
-    program = peers.current(name)
+    program = peers.current(name, version)
     if program is None:
         sys.exit(f"--oracle {name} needs micromamba, which installs the server from conda-forge")
     RedisServer.PROGRAM = program

@@ -1,4 +1,4 @@
-add_library(fuzz_targets STATIC engine_fuzz.cc frame_fuzz.cc reply_fuzz.cc resp_fuzz.cc script_fuzz.cc)
+add_library(fuzz_targets STATIC engine_fuzz.cc frame_fuzz.cc reply_fuzz.cc resp_fuzz.cc rules_fuzz.cc script_fuzz.cc)
 target_link_libraries(fuzz_targets PUBLIC engine_session chainring_protocol)
 
 chainring_test(fuzz_test LINK fuzz_targets SOURCES fuzz_test.cc SLOW "fuzz_commands:*" "fuzz_restore:*" "fuzz_resp:*")
@@ -7,7 +7,7 @@ set_source_files_properties(fuzz_test.cc PROPERTIES COMPILE_DEFINITIONS
 
 option(CHAINRING_FUZZ "build the fuzz targets for libFuzzer; needs clang and its sanitizers (tests/fuzz/README.md)" OFF)
 if(CHAINRING_FUZZ)
-  foreach(target resp reply frame commands restore rdb_file script)
+  foreach(target resp reply frame rules commands restore rdb_file script)
     add_executable(${target}_fuzz fuzz_main.cc)
     target_compile_definitions(${target}_fuzz PRIVATE CHAINRING_FUZZ_TARGET=fuzz_${target})
     target_link_libraries(${target}_fuzz PRIVATE fuzz_targets)

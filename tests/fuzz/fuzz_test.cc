@@ -85,6 +85,9 @@ size_t run_all(const std::string& name, const std::function<void(std::string_vie
 TEST_CASE("fuzz_resp: holds for the corpus and its mutations") { CHECK(run_all("resp", fuzz_resp) > kMutations); }
 TEST_CASE("fuzz_reply: holds for the corpus and its mutations") { CHECK(run_all("reply", fuzz_reply) > kMutations); }
 TEST_CASE("fuzz_frame: holds for the corpus and its mutations") { CHECK(run_all("frame", fuzz_frame) > kMutations); }
+TEST_CASE("fuzz_rules: holds for the corpus and its mutations") {
+  CHECK(run_all("rules", fuzz_rules, kCommandMutations) > kCommandMutations);
+}
 TEST_CASE("fuzz_commands: holds for the corpus and its mutations") {
   CHECK(run_all("commands", fuzz_commands, kCommandMutations) > kCommandMutations);
 }

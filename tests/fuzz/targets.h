@@ -10,6 +10,7 @@ namespace chainring::fuzz {
 void fuzz_resp(std::string_view input);   // requests: parser, command lookup, keys
 void fuzz_reply(std::string_view input);  // replies: scanner and tree
 void fuzz_frame(std::string_view input);  // frames and the messages in them
+void fuzz_rules(std::string_view input);  // the rules of users, and the judgement of requests
 
 void fuzz_commands(std::string_view input);  // requests to the engine
 void fuzz_restore(std::string_view input);   // payloads of DUMP

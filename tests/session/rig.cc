@@ -16,6 +16,7 @@ RoleFacts facts_of(const RoleTraits& role, const ProcessFigures& figures,
   facts.role = role;
   facts.run_id = std::string(40, 'a');
   facts.pid = 4711;
+  facts.read_entropy = [] { return uint64_t{0xfedcba9876543210}; };
   facts.os = "Linux 6.1 x86_64";
   facts.executable = "/usr/bin/chainring";
   facts.figures = &figures;

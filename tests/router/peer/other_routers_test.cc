@@ -46,6 +46,19 @@ struct Routers : Rig {
 
 }  // namespace
 
+TEST_CASE("Routers: ACL LOG has the newest entries of all of them, as maps in RESP3") {
+  const auto entry = [](std::string_view head, std::string_view age, int time) {
+    std::string text(head);
+    for (int field = 0; field < 9; ++field) append_text(text, "$1\r\nf\r\n", field == 5 ? age : ":0\r\n");
+    return concat(text, "$1\r\nt\r\n:", time, "\r\n");
+  };
+  const auto resp2 = [&](int time) { return entry("*20\r\n", "$3\r\n1.5\r\n", time); };
+  const Replies logs = {concat("*2\r\n", resp2(30), resp2(10)), "-ERR other\r\n", concat("*1\r\n", resp2(20))};
+  CHECK(merged(CommandId::acl_log, {"ACL", "LOG", "2"}, logs) == concat("*2\r\n", resp2(30), resp2(20)));
+  CHECK(merge_routers(CommandId::acl_log, Replies{"ACL", "LOG", "1"}, logs, protocol::RespVersion::resp3) ==
+        concat("*1\r\n", entry("%10\r\n", ",1.5\r\n", 30)));
+}
+
 TEST_CASE("Routers: the replies of all of them are one") {
   CHECK(merged(CommandId::client_list, {"CLIENT", "LIST"}, {"$4\r\na=1\n\r\n", "$0\r\n\r\n", "$4\r\nb=2\n\r\n"}) ==
         "$8\r\na=1\nb=2\n\r\n");

@@ -65,18 +65,18 @@ TEST_CASE("LATENCY HISTOGRAM: how many calls took less than each power of two") 
             .ends_with("$5\r\ncalls\r\n:3\r\n$14\r\nhistogram_usec\r\n*4\r\n:4\r\n:1\r\n:128\r\n:3\r\n"));
 }
 
-TEST_CASE("ACL: there is one user, whose password is told as Redis tells it") {
+TEST_CASE("ACL: without a list of users, default has the password requirepass") {
   Rig rig;
   const ConnId client = rig.connect();
   CHECK(rig.ask(client, "ACL WHOAMI") == bulk("default"));
-  CHECK(rig.ask(client, "ACL LIST") == "*1\r\n" + bulk("user default on nopass ~* &* +@all"));
+  CHECK(rig.ask(client, "ACL LIST") == "*1\r\n" + bulk("user default on nopass sanitize-payload ~* &* +@all"));
   CHECK(rig.ask(client, "ACL GETUSER nobody") == "$-1\r\n");
   CHECK(rig.ask(client, "ACL CAT nothing") == "-ERR Unknown category 'nothing'\r\n");
   CHECK(rig.ask(client, "ACL CAT hash").find(bulk("hget")) != std::string::npos);
   rig.set(Setting::requirepass, "secret");
   rig.ask(client, "AUTH secret");
   const std::string hash = "2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b";
-  CHECK(rig.ask(client, "ACL LIST") == "*1\r\n" + bulk(concat("user default on #", hash, " ~* &* +@all")));
+  CHECK(rig.ask(client, "ACL LIST") == "*1\r\n" + bulk(concat("user default on sanitize-payload #", hash, " ~* &* +@all")));
 }
 
 TEST_CASE("DEBUG: replies of all types, and a sleep that stops its own client alone") {
