@@ -1,7 +1,8 @@
 pkg_check_modules(URING REQUIRED IMPORTED_TARGET liburing)
 pkg_check_modules(LIBEVENT REQUIRED IMPORTED_TARGET GLOBAL libevent_core)
 find_package(spdlog REQUIRED)
+find_package(OpenSSL 3.0 REQUIRED COMPONENTS SSL Crypto)
 
 chainring_library(io
   LINK chainring_base PkgConfig::LIBEVENT
-  PRIVATE PkgConfig::URING spdlog::spdlog)
+  PRIVATE PkgConfig::URING spdlog::spdlog OpenSSL::SSL OpenSSL::Crypto)

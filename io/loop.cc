@@ -27,7 +27,9 @@ Loop::Loop(Log& log, const NetworkOptions& options)
       http_options_{.input_bytes_max = kHttpInputBytesMax,
                     .ring = false,
                     .local_sockets = options.local_sockets,
-                    .accepts_below = options.accepts_below + kOpenForHttp},
+                    .accepts_below = options.accepts_below + kOpenForHttp,
+                    .tls = options.tls,
+                    .checks_clients = false},
       network_(std::make_unique<Network>(poller_, log, options)) {}
 
 Loop::~Loop() = default;

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "cli/role/role_tls.h"
 #include "io/blocked_signals.h"
 #include "io/entropy.h"
 #include "io/loop.h"
@@ -29,8 +30,9 @@ Incarnation draw_incarnation() {
   return drawn;
 }
 
-io::NetworkOptions notice_network(const Settings& settings) {
+io::NetworkOptions notice_network(const Settings& settings, io::TlsCredentials& tls) {
   io::NetworkOptions options;
+  options.tls = &tls;
   options.ring = false;
   options.local_sockets = settings.flag(Setting::local_sockets);
   options.lookup = io::look_up_beside(std::string(settings.text(Setting::bind)));
@@ -59,7 +61,7 @@ Incarnation own_incarnation() {
 class ExitNotices::Sender {
  public:
   explicit Sender(const Settings& settings)
-      : loop_(log_, notice_network(settings)),
+      : loop_(log_, notice_network(settings, tls_)),
         wake_(loop_.waker()),
         notifier_(settings, loop_.transport(), random_),
         settings_(settings) {
@@ -103,12 +105,14 @@ class ExitNotices::Sender {
     const std::lock_guard lock(mutex_);
     if (exited_.empty()) return;
     notifier_.set_settings(settings_);
+    follow_peer_settings(tls_, settings_);
     for (const Incarnation exited : std::exchange(exited_, {})) notifier_.tell(exited, io::read_mono());
   }
 
-  // While the thread runs, other threads use only wake_ of these five.
+  // While the thread runs, other threads use only wake_ of these six.
   DiscardedLog log_;
   SeededRandom random_{io::read_entropy()};
+  io::TlsCredentials tls_{log_};
   io::Loop loop_;
   const std::function<void()> wake_;
   peer::ExitNotifier notifier_;

@@ -19,6 +19,7 @@
 #include "cli/host/system.h"
 #include "cli/host/system_memory.h"
 #include "cli/page/pages.h"
+#include "cli/role/role_tls.h"
 #include "cli/up/cluster_plan.h"
 #include "cli/workers/parent_link.h"
 #include "io/crash_handler.h"
@@ -75,14 +76,16 @@ void count_files(session::ProcessFigures& figures) {
 class MeasuredProcess final : public Process {
  public:
   using OnStarted = std::function<Status()>;
+  using OwnMetrics = std::function<void(Now, MetricsWriter&)>;
   MeasuredProcess(Process& process, session::ProcessFigures& figures, Pages& pages, Log& log, ParentLink* parent,
-                  OnStarted on_started)
+                  OnStarted on_started, OwnMetrics own_metrics)
       : process_(process),
         figures_(figures),
         pages_(pages),
         log_(log),
         parent_(parent),
         on_started_(std::move(on_started)),
+        own_metrics_(std::move(own_metrics)),
         service_socket_(take_service_socket()),
         service_(io::read_mono()) {}
 
@@ -122,6 +125,7 @@ class MeasuredProcess final : public Process {
   void metrics(Now now, MetricsWriter& out) const override {
     count_files(figures_);
     process_.metrics(now, out);
+    own_metrics_(now, out);
   }
   Status health(Now now) const override { return process_.health(now); }
 
@@ -132,6 +136,7 @@ class MeasuredProcess final : public Process {
   Log& log_;
   ParentLink* const parent_;  // nullptr: this process is not a worker
   const OnStarted on_started_;
+  const OwnMetrics own_metrics_;
   const std::string service_socket_;  // empty: no service manager waits for this process
   ServiceReport service_;
   Micros refresh_at_ = 0;
@@ -205,6 +210,26 @@ Status serve_http(io::Loop& loop, const Settings& settings, const Process& proce
   return {};
 }
 
+// Opens tls-port, unless the role listens there already.
+Status serve_tls_port(io::Network& network, const Settings& settings, Log& log) {
+  const auto wanted = static_cast<uint16_t>(settings.number(Setting::tls_port));
+  if (wanted == 0 || settings.is_tls_only()) return {};
+  const Result<uint16_t> port = network.listen_for_tls({std::string(settings.text(Setting::bind)), wanted});
+  if (!port) return Status(port.status().code(), concat(port.status().message(), " with --tls-port"));
+  log.info(concat("TLS only at port ", *port));
+  return {};
+}
+
+// For CONFIG SET. Only another worker's CONFIG SET changes the certificates' settings without having loaded them here.
+void follow_tls_settings(io::TlsCredentials& tls, io::Network& network, const Settings& settings, Log& log) {
+  if (settings.flag(Setting::tls_cluster) && !tls.encrypts_links()) network.close_plain_links();
+  follow_peer_settings(tls, settings);
+  const io::CertificateOptions options = io::CertificateOptions::of(settings);
+  if (options == tls.options()) return;
+  const Status loaded = tls.load(options);
+  if (!loaded.ok()) log.error(concat("the previous certificates stay in use: ", loaded.message()));
+}
+
 // The first line of a log file: what runs here.
 std::string introduction(const Settings& settings) {
   const int64_t port = settings.number(Setting::port);
@@ -269,6 +294,9 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   const std::string bind(settings.text(Setting::bind));
   network.lookup = io::look_up_beside(bind);
   if (parent) network.open_listener = [&](const Address& address) { return parent->take_listener(address); };
+  io::TlsCredentials tls(log);
+  follow_peer_settings(tls, settings);
+  network.tls = &tls;
   io::Loop loop(log, network);
   session::CrashFrame crash_frame(io::read_entropy(), concat(role_name(settings.role()), ' ', name));
   const Incarnation incarnation = settings.role() == kNodeRole ? own_incarnation() : 0;
@@ -281,6 +309,8 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   if (io::is_private_name(bind)) log.warning(concat("bind: '", bind, kPrivateName));
   if (Status fits = fit_clients(settings, files, log); !fits.ok()) return fail(fits, log_beside_stderr);
   log_sockets(loop.transport(), settings, log);
+  if (Status loaded = tls.load(io::CertificateOptions::of(settings)); !loaded.ok())
+    return fail(loaded, log_beside_stderr);
 
   SeededRandom random(io::read_entropy());
   session::ProcessFigures figures;
@@ -299,7 +329,9 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   facts.settings_changed = [&](const Settings& now) {
     log.set_min_level(io::log_level(now.text(Setting::loglevel)));
     loop.transport().set_keepalive(static_cast<int>(now.number(Setting::tcp_keepalive)));
+    follow_tls_settings(tls, loop.transport(), now, log);
   };
+  facts.load_files = [&](const Settings& next, auto pairs) { return load_named_certificates(tls, next, pairs); };
   if (parent) share_settings(*parent, loop, facts);
   if (parent) facts.on_restart = [&] { parent->report_restart(); };
   Pages pages(std::string(role_name(settings.role())), name);
@@ -307,8 +339,17 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   const auto role =
       make(RoleParts{settings, loop.transport(), random, log, std::move(facts), [&] { return loop.waker(); }});
   if (!role) return fail(role.status(), log_beside_stderr);
-  MeasuredProcess process(**role, figures, pages, log, parent.get(),
-                          [&] { return serve_http(loop, settings, process, pages, log); });
+  const auto tls_metrics = [&](Now now, MetricsWriter& out) {
+    loop.transport().tls_metrics(out);
+    tls.metrics(now.wall, out);
+  };
+  MeasuredProcess process(
+      **role, figures, pages, log, parent.get(),
+      [&] {
+        const Status listens = serve_tls_port(loop.transport(), settings, log);
+        return listens.ok() ? serve_http(loop, settings, process, pages, log) : listens;
+      },
+      tls_metrics);
   const Status outcome = loop.run(process);
   log.write_counts();
   if (!outcome.ok()) return fail(outcome, log_beside_stderr);

@@ -34,6 +34,9 @@ Status check_worker_ports(const Settings& parent, int count) {
   if (const int64_t sentinel = parent.number(Setting::sentinel_port); sentinel != 0) {
     runs.push_back({"sentinel-port", sentinel, 1});
   }
+  if (const int64_t tls = parent.number(Setting::tls_port); tls != 0 && !parent.is_tls_only()) {
+    runs.push_back({"tls-port", tls, parent.role() == kNodeRole ? count : 1});
+  }
   for (const PortRun& run : runs) {
     const std::string needs =
         concat(run.setting, ": ", count, " workers need the ports ", run.first, " to ", run.first + run.count - 1);
@@ -65,6 +68,9 @@ Result<std::vector<PlannedWorker>> plan_workers(const Settings& parent, int coun
     PlannedWorker& worker = workers[static_cast<size_t>(i)];
     worker.name = count == 1 ? name : worker_name(name, i + 1);
     worker.port = static_cast<uint16_t>(port != 0 && parent.role() == kNodeRole ? port + i : port);
+    if (const int64_t tls = parent.number(Setting::tls_port); tls != 0 && !parent.is_tls_only()) {
+      worker.tls_port = static_cast<uint16_t>(parent.role() == kNodeRole ? tls + i : tls);
+    }
     worker.settings = {{"name", worker.name},
                        {"workers", concat(count)},
                        {"http-port", http ? concat(*http == 0 ? 0 : *http + i) : "none"},

@@ -14,7 +14,8 @@ using SettingValues = std::map<std::string, std::string>;  // by the names of th
 struct PlannedWorker {
   std::string name;
   uint16_t port = 0;       // 0: the system chooses one
-  SettingValues settings;  // in which it differs from its parent, apart from the port
+  SettingValues settings;  // in which it differs from its parent, apart from the ports
+  uint16_t tls_port = 0;   // a further port for TLS alone; 0: it has none
 };
 
 // The `count` workers of the node or router that has these settings. A single worker has the name of its parent. Fails

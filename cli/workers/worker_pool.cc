@@ -9,13 +9,18 @@
 
 namespace chainring::cli {
 
-Result<std::vector<io::Listener>> WorkerPool::open_node_listeners(uint16_t port) const {
+Result<std::vector<io::Listener>> WorkerPool::open_node_listeners(const PlannedWorker& plan) const {
   const std::string host(settings_.text(Setting::bind));
   std::vector<io::Listener> listeners;
-  Result<io::Listener> own = io::open_listener({host, port});
+  Result<io::Listener> own = io::open_listener({host, plan.port});
   if (!own) return own.status();
-  port = own->port;
+  const uint16_t port = own->port;
   listeners.push_back(*std::move(own));
+  if (plan.tls_port != 0) {
+    Result<io::Listener> tls = io::open_listener({host, plan.tls_port});
+    if (!tls) return tls.status();
+    listeners.push_back(*std::move(tls));
+  }
   const int64_t offset = settings_.number(Setting::replica_port_offset);
   if (offset == 0) return listeners;
   if (port + offset > UINT16_MAX) {
@@ -29,9 +34,10 @@ Result<std::vector<io::Listener>> WorkerPool::open_node_listeners(uint16_t port)
 
 // With a socket for each worker of a router, the system spreads the connections. On a common socket, the worker that
 // wakes first would take all that are waiting.
-Result<std::vector<io::Listener>> WorkerPool::open_router_listeners(uint16_t port) const {
+Result<std::vector<io::Listener>> WorkerPool::open_router_listeners(const PlannedWorker& plan) const {
   const std::string host(settings_.text(Setting::bind));
-  std::vector<uint16_t> ports = {workers_.empty() ? port : workers_.front().plan.port};
+  std::vector<uint16_t> ports = {workers_.empty() ? plan.port : workers_.front().plan.port};
+  if (plan.tls_port != 0) ports.push_back(plan.tls_port);
   if (const int64_t sentinel_port = settings_.number(Setting::sentinel_port); sentinel_port != 0) {
     ports.push_back(static_cast<uint16_t>(sentinel_port));
   }
@@ -52,10 +58,11 @@ Result<std::vector<io::Listener>> WorkerPool::open_router_listeners(uint16_t por
 
 Status WorkerPool::add(PlannedWorker plan) {
   Result<std::vector<io::Listener>> listeners =
-      settings_.role() == kRouterRole ? open_router_listeners(plan.port) : open_node_listeners(plan.port);
+      settings_.role() == kRouterRole ? open_router_listeners(plan) : open_node_listeners(plan);
   if (!listeners) return listeners.status();
   plan.port = listeners->front().port;
   plan.settings["port"] = concat(plan.port);
+  plan.settings["tls-port"] = concat(settings_.is_tls_only() ? plan.port : plan.tls_port);
   // The worker reads the configuration file again, which may have been edited since these sockets were opened.
   plan.settings["bind"] = settings_.text(Setting::bind);
   plan.settings["dir"] = settings_.text(Setting::dir);

@@ -77,8 +77,8 @@ class WorkerPool {
     bool is_stopping = false;
   };
 
-  [[nodiscard]] Result<std::vector<io::Listener>> open_node_listeners(uint16_t port) const;
-  [[nodiscard]] Result<std::vector<io::Listener>> open_router_listeners(uint16_t port) const;
+  [[nodiscard]] Result<std::vector<io::Listener>> open_node_listeners(const PlannedWorker& plan) const;
+  [[nodiscard]] Result<std::vector<io::Listener>> open_router_listeners(const PlannedWorker& plan) const;
   [[nodiscard]] Status start(Worker& worker, Micros now);
   [[nodiscard]] Status check_process(Worker& worker, Micros now);
   [[nodiscard]] Status restart_later(Worker& worker, const std::string& why, Micros now);

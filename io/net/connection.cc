@@ -12,9 +12,10 @@ namespace {
 constexpr size_t kReadBytesMin = kBlockBytesMin;
 constexpr size_t kReadBytesMax = kBlockBytesMax;   // per connection and turn, so that every connection gets its turn
 constexpr size_t kSendBytesMax = size_t{2} << 20;  // the same; the system takes more as long as the other end reads
+constexpr size_t kEncryptedBytesMax = size_t{512} << 10;  // the same with TLS, where each byte takes more time
 
 // recv() with its outcome as an enum; `count` is valid for Received::bytes.
-Connection::Received receive_into(int fd, char* at, size_t size, size_t& count) {
+Connection::Received receive_from(int fd, char* at, size_t size, size_t& count) {
   ssize_t got = 0;
   do {
     got = ::recv(fd, at, size, 0);
@@ -34,7 +35,7 @@ Connection::Received Connection::receive(BlockPool& pool) {
   const ReadBuffer::Space space = input.make_space(wanted_space(), pool);
   const size_t asked = std::min(space.size, kReadBytesMax);
   size_t count = 0;
-  const Received received = receive_into(fd.number(), space.at, asked, count);
+  const Received received = receive_from(fd.number(), space.at, asked, count);
   if (received != Received::bytes) return received;
   input.received(count);
   if (count == asked) {
@@ -53,13 +54,17 @@ void Connection::take(Block block, size_t count, BlockPool& pool) {
   pool.give(std::move(block));
 }
 
+Connection::Received Connection::receive_into(Block& block, size_t& count) const {
+  return receive_from(fd.number(), block.memory.get(), block.size, count);
+}
+
 Connection::Received Connection::discard() {
   char unwanted[64 * 1024];
   size_t count = 0;
-  return receive_into(fd.number(), unwanted, sizeof unwanted, count);
+  return receive_from(fd.number(), unwanted, sizeof unwanted, count);
 }
 
-std::string_view Connection::next_output() const {
+std::string_view Connection::next_text() const {
   return (sealed_.empty() ? std::string_view(output) : sealed_[0].view()).substr(sent, kSendBytesMax);
 }
 
@@ -75,14 +80,30 @@ void Connection::append_shared(std::string_view bytes) {
   sealed_.push_back(SharedBytes(bytes));
 }
 
-Connection::Sent Connection::send(bool more) {
+// REQUIRES: bytes <= next_text().size().
+void Connection::drop_text(size_t bytes) {
+  sent += bytes;
+  if (!sealed_.empty() && sent == sealed_.front().size()) {
+    sealed_bytes_ -= std::exchange(sent, 0);
+    sealed_.pop_front();
+  }
+  if (sealed_.empty() && sent >= output.size() / 2) {  // so this moves at most as many bytes as were sent
+    output.erase(0, sent);
+    sent = 0;
+  }
+}
+
+// Returns the argument for note_sent().
+ssize_t Connection::send_next(bool more) const {
   const std::string_view bytes = next_output();
   ssize_t taken = 0;
   do {
     taken = ::send(fd.number(), bytes.data(), bytes.size(), MSG_NOSIGNAL | (more ? MSG_MORE : 0));
   } while (taken < 0 && errno == EINTR);
-  return note_sent(taken < 0 ? -errno : taken);
+  return taken < 0 ? -errno : taken;
 }
+
+Connection::Sent Connection::send(bool more) { return tls == nullptr ? note_sent(send_next(more)) : send_records(); }
 
 Connection::Sent Connection::note_sent(ssize_t result) {
   if (result < 0) {
@@ -90,20 +111,66 @@ Connection::Sent Connection::note_sent(ssize_t result) {
     has_backlog_ = true;
     return Sent::part;
   }
-  sent += static_cast<size_t>(result);
-  if (!sealed_.empty() && sent == sealed_.front().size()) {
-    sealed_bytes_ -= std::exchange(sent, 0);
-    sealed_.pop_front();
-  }
   if (has_backlog_) backlog_sent_ += static_cast<uint64_t>(result);
+  if (tls != nullptr) return note_records_sent(static_cast<size_t>(result));
+  drop_text(static_cast<size_t>(result));
   has_backlog_ = unsent() > 0;
   peer_socket.note_sent(!has_backlog_);
-  if (!has_backlog_) return Sent::all;
-  if (sealed_.empty() && sent >= output.size() / 2) {  // so this moves at most as many bytes as were sent
-    output.erase(0, sent);
-    sent = 0;
+  return has_backlog_ ? Sent::part : Sent::all;
+}
+
+void Connection::mark_peer_link() {
+  if (tls == nullptr) return peer_socket.mark(fd.number(), unsent() == 0);
+  // The crash handler can encrypt only for a link with the peers' key. Any other link with TLS gets no last words.
+  if (tls->stage != TlsLayer::Stage::established) return;
+  const std::optional<RecordKey>& key = tls->session->record_key();
+  if (key) peer_socket.mark(fd.number(), !has_output(), &*key);
+}
+
+// ---- output with TLS
+
+bool Connection::has_own_records() const {
+  return !tls->leaving.empty() || (state == State::flushing && !tls->is_closed);
+}
+
+// Only a little is encrypted ahead, so that large bytes stay shared among the connections that have not sent them yet.
+bool Connection::encrypt_output() {
+  if (!tls->leaving.empty()) return true;
+  while (encrypted_bytes_ < std::min(unsent(), kOutputLowWater)) {
+    const std::string_view text = next_text().substr(0, kOutputLowWater - encrypted_bytes_);
+    if (text.size() > kRecordTextBytesMax) tls->leaving.reserve(text.size() + text.size() / 64);
+    if (!tls->session->encrypt(text, tls->leaving)) return false;
+    encrypted_bytes_ += text.size();
+    drop_text(text.size());
+  }
+  if (state == State::flushing && unsent() == encrypted_bytes_ && !std::exchange(tls->is_closed, true)) {
+    tls->session->close(tls->leaving);
+  }
+  return true;
+}
+
+Connection::Sent Connection::send_records() {
+  for (size_t total = 0; total < kEncryptedBytesMax; total += kOutputLowWater) {
+    if (!encrypt_output()) return Sent::failed;
+    const Sent outcome = note_sent(send_next(false));
+    if (outcome != Sent::part || !tls->leaving.empty()) return outcome;
   }
   return Sent::part;
+}
+
+Connection::Sent Connection::note_records_sent(size_t bytes) {
+  tls->note_sent(bytes);
+  encrypted_bytes_ = std::min(encrypted_bytes_, tls->unsent_records().size());
+  const bool is_all = !has_output();
+  has_backlog_ = !tls->leaving.empty() || (has_backlog_ && !is_all);
+  if (const std::optional<RecordKey>& key = tls->session->record_key()) peer_socket.note_sent(is_all, *key);
+  return is_all ? Sent::all : Sent::part;
+}
+
+void Connection::send_closing_alert() {
+  if (tls == nullptr || tls->stage != TlsLayer::Stage::established || has_output()) return;
+  tls->session->close(tls->leaving);
+  static_cast<void>(send_next(true));  // it leaves in one packet with the end of the stream
 }
 
 }  // namespace chainring::io

@@ -17,6 +17,7 @@
 #include "io/fd.h"
 #include "io/net/peer_sockets.h"
 #include "io/net/read_buffer.h"
+#include "io/net/tls.h"
 #include "io/poller.h"
 
 namespace chainring::io {
@@ -38,9 +39,17 @@ class Connection {
 
   // Whether its process may still use the id.
   [[nodiscard]] bool alive() const { return state == State::open || state == State::connecting; }
-  [[nodiscard]] size_t unsent() const { return sealed_bytes_ + output.size() - sent; }
-  // The waiting bytes that the next send takes.
-  [[nodiscard]] std::string_view next_output() const;
+  [[nodiscard]] bool is_dialled() const { return accepted_at == 0; }
+  [[nodiscard]] bool is_in_handshake() const { return tls != nullptr && tls->is_in_handshake(); }
+  // Counts the bytes of the process, and not what TLS adds to them.
+  [[nodiscard]] size_t unsent() const { return sealed_bytes_ + output.size() - sent + encrypted_bytes_; }
+  // Whether anything is left to send, even if it is only a record of TLS itself.
+  [[nodiscard]] bool has_output() const { return unsent() > 0 || (tls != nullptr && has_own_records()); }
+  // Encrypts the next kOutputLowWater bytes of output, unless records are still waiting. Returns false if that fails.
+  // REQUIRES: TLS is established.
+  [[nodiscard]] bool encrypt_output();
+  // The waiting bytes that the next send takes. REQUIRES: with TLS, encrypt_output() was called.
+  [[nodiscard]] std::string_view next_output() const { return tls == nullptr ? next_text() : tls->unsent_records(); }
   // Puts the bytes behind all waiting output, without a copy where they can be shared.
   void append_shared(std::string_view bytes);
   // How much memory the next receive() may add to the input buffer.
@@ -54,14 +63,21 @@ class Connection {
   Received receive(BlockPool& pool);
   // Adds bytes that were received already, `count` of them, in a block that is this connection's from now on.
   void take(Block block, size_t count, BlockPool& pool);
+  // One recv() into a block of the caller. `count` is valid for Received::bytes.
+  Received receive_into(Block& block, size_t& count) const;
   // One recv() whose bytes are dropped.
   Received discard();
   // Begins a new `output`, so that the present one need not be copied to grow.
   void seal_output();
   // One send() of next_output(). With `more`, the system holds back a packet that is not full (MSG_MORE).
+  // With TLS, it encrypts and sends until the system has no room, or the connection has had its share of the turn.
   Sent send(bool more);
   // The system took so many bytes of the waiting output, or there was an error: an errno, negative.
   Sent note_sent(ssize_t result);
+  // Tells the other end of a TLS connection that it was closed on purpose, if that can be sent at once.
+  void send_closing_alert();
+  // See Transport::mark_peer_link().
+  void mark_peer_link();
   // See Transport::backlog_sent().
   [[nodiscard]] uint64_t backlog_sent() const { return backlog_sent_; }
 
@@ -70,8 +86,9 @@ class Connection {
   PeerSocket peer_socket;  // see Transport::mark_peer_link()
   const std::string peer_name;
   State state;
-  uint16_t accepted_at = 0;      // see Transport::accepted_at()
-  std::unique_ptr<Watch> watch;  // nullptr until something is to be watched for
+  uint16_t accepted_at = 0;       // see Transport::accepted_at()
+  std::unique_ptr<Watch> watch;   // nullptr until something is to be watched for
+  std::unique_ptr<TlsLayer> tls;  // nullptr: the connection is plain
   ReadBuffer input;
   Block held;  // what the ring received after set_reading(false); no part of the input yet
   size_t held_bytes = 0;
@@ -79,6 +96,8 @@ class Connection {
   size_t sent = 0;           // of the first sealed part, or else of `output`
   Micros deadline = kNever;  // for connecting, flushing and lingering
   Micros delayed_until = 0;  // see Transport::delay_output()
+  bool is_tcp = true;        // or else it is a Unix socket
+  bool is_local = false;     // see ConnOrigin
   bool reading = true;
   bool wants_input = false;  // reading, or waiting for the end of what is to be discarded
   bool receiving = false;    // a receive by the ring is asked for, or under way
@@ -92,9 +111,16 @@ class Connection {
 
  private:
   [[nodiscard]] size_t wanted_space() const { return input.size() == 0 ? read_bytes_ : read_bytes_ / 4; }
+  [[nodiscard]] std::string_view next_text() const;
+  void drop_text(size_t bytes);
+  [[nodiscard]] ssize_t send_next(bool more) const;
+  [[nodiscard]] bool has_own_records() const;
+  Sent send_records();
+  Sent note_records_sent(size_t bytes);
 
   Fifo<SharedBytes> sealed_;  // output that is never moved again
   size_t sealed_bytes_ = 0;
+  size_t encrypted_bytes_ = 0;  // how much output the unsent records stand for
   size_t read_bytes_ = kBlockBytesMin;
   uint64_t backlog_sent_ = 0;
   bool has_backlog_ = false;  // as of the last send()

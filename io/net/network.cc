@@ -21,6 +21,10 @@ constexpr size_t kSpareOutputsMax = 64;
 constexpr size_t kSpareOutputBytesMax = 64 * 1024;
 const size_t kInlineCapacity = std::string().capacity();
 
+// Where cores are scarce, an event loop gets three times the CPU time of a thread with this nice value. With a higher
+// one, a busy machine would starve new clients, and a loop might wait long for a lock that the thread holds.
+constexpr int kClientHandshakeNiceness = 5;
+
 constexpr unsigned kIndexBits = 24;
 constexpr uint64_t kIndexMask = (uint64_t{1} << kIndexBits) - 1;
 
@@ -38,7 +42,10 @@ Network::Network(Poller& poller, Log& log, const NetworkOptions& options)
       now_(read_mono()),
       acceptor_(poller, log, options_.keepalive_seconds, [this](Accepted one) { return on_accepted(std::move(one)); }),
       resolver_(options.lookup),
-      resolved_watch_(poller, resolver_.fd(), [this](int) { take_resolved(); }) {
+      resolved_watch_(poller, resolver_.fd(), [this](int) { take_resolved(); }),
+      peer_lane_(poller, options.handshakes_max, 0, [this](HandshakeStep step) { on_handshake_step(std::move(step)); }),
+      client_lane_(poller, options.handshakes_max, kClientHandshakeNiceness,
+                   [this](HandshakeStep step) { on_handshake_step(std::move(step)); }) {
   resolved_watch_.set(EV_READ);
   open_ring();
 }
@@ -57,14 +64,21 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
     const Deadline due = deadlines_.top();
     deadlines_.pop();
     Connection* connection = find_any(due.conn);
-    if (connection != nullptr && connection->deadline == due.at) close_with_event(*connection);
+    if (connection == nullptr || connection->deadline != due.at) continue;
+    if (connection->is_in_handshake()) {
+      fail_handshake(*connection, {TlsFailure::Reason::timeout, "it did not finish in time"});
+    } else {
+      close_with_event(*connection);
+    }
   }
+  if (options_.tls != nullptr) options_.tls->refresh();
   turn_events_.clear();
   turn_events_.swap(pending_events_);
   return turn_events_;
 }
 
 void Network::finish_turn() {
+  if (!closed_.empty()) begin_waiting_handshakes();  // a closed connection may have had a place
   size_t delayed = 0;
   first_delay_ends_ = kNever;
   for (Connection* connection : to_flush_) {
@@ -77,11 +91,12 @@ void Network::finish_turn() {
     connection->delayed_until = 0;
     connection->in_flush_list = false;
     if (connection->output.size() > kCopiedBytesMax) connection->seal_output();
+    if (connection->tls != nullptr && !prepare_tls_output(*connection)) continue;
     // What is to follow a send, beyond the next turn, is not left to the ring: wait() would not return because of it.
     const bool by_ring = ring_ != nullptr && connection->state == Connection::State::open &&
                          !connection->waits_for_writable && !connection->awaits_drained && connection->unsent() > 0 &&
                          connection->unsent() <= kOutputLowWater;
-    if (by_ring) {
+    if (by_ring && (connection->tls == nullptr || connection->encrypt_output())) {
       leaving_.push_back({connection, 0});
     } else if (connection->state != Connection::State::closed) {
       flush(*connection);
@@ -112,6 +127,9 @@ Result<uint16_t> Network::listen(const Address& address) {
 bool Network::on_accepted(Accepted accepted) {
   Connection& connection = add(std::move(accepted.fd), std::move(accepted.peer), Connection::State::open);
   connection.accepted_at = accepted.listener_port;
+  connection.is_tcp = accepted.is_tcp;
+  connection.is_local = accepted.is_local;
+  if (options_.tls != nullptr) expect_tls(connection);
   watch_readable(connection, true);
   queue_event(NetEvent::Kind::accepted, connection.id);
   return is_surplus(connection);
@@ -166,6 +184,7 @@ void Network::take_resolved() {
 
 void Network::dial(Connection& connection, const SocketAddress& address) {
   Fd local = options_.local_sockets ? connect_locally(address) : Fd();
+  connection.is_tcp = !local.is_open();
   Result<Fd> fd = local.is_open() ? Result<Fd>(std::move(local)) : begin_connect(address);
   if (!fd) {
     log_.debug(fd.status().message());
@@ -178,8 +197,12 @@ void Network::dial(Connection& connection, const SocketAddress& address) {
 void Network::finish_connect(Connection& connection) {
   if (!is_connected(connection.fd.number())) return close_with_event(connection);
   connection.state = Connection::State::open;
-  connection.deadline = kNever;
   connection.waits_for_writable = false;
+  if (connection.is_tcp && options_.tls != nullptr && options_.tls->encrypts_links()) {
+    return begin_dialled_handshake(connection);
+  }
+  connection.tls.reset();  // of an attempt with another key
+  connection.deadline = kNever;
   watch_readable(connection, connection.reading);
   queue_event(NetEvent::Kind::connected, connection.id);
   if (connection.unsent() > 0) flush(connection);
@@ -199,6 +222,7 @@ void Network::on_ready(Connection& connection, int events) {
 
 void Network::receive(Connection& connection) {
   if (connection.state != Connection::State::open) return on_discarded(connection, connection.discard());
+  if (connection.tls != nullptr) return receive_records(connection);
   if (!has_room_for_input(connection, connection.growth())) return;
   const size_t capacity_before = connection.input.capacity();
   const Connection::Received received = connection.receive(pool_);
@@ -216,6 +240,10 @@ bool Network::has_room_for_input(Connection& connection, size_t more_bytes) {
 }
 
 void Network::on_received(Connection& connection, Connection::Received received) {
+  if (connection.is_in_handshake() && received != Connection::Received::nothing) {
+    if (connection.tls->stage == TlsLayer::Stage::on_thread) return;  // the next receive finds the end again
+    return fail_handshake(connection, {TlsFailure::Reason::closed, "it has closed the connection"});
+  }
   switch (received) {
     case Connection::Received::bytes:
       queue_input_event(connection);
@@ -341,7 +369,11 @@ bool Network::is_surplus(ConnId conn) const {
 
 void Network::flush(Connection& connection) {
   if (connection.state == Connection::State::connecting || connection.waits_for_writable) return;
-  if (connection.unsent() == 0) return on_output_sent(connection);
+  if (connection.is_in_handshake()) {
+    if (!send_handshake(connection)) close_with_event(connection);
+    return;
+  }
+  if (!connection.has_output()) return on_output_sent(connection);
   const size_t unsent = connection.unsent();
   if (unsent > kOutputLowWater) connection.awaits_drained = true;
   // The end of the stream leaves in one packet with the last reply. A client then cannot see the reply, take the
@@ -388,19 +420,24 @@ void Network::recycle_output(Connection& connection) {
 
 void Network::mark_peer_link(ConnId conn) {
   Connection* const connection = find(conn);
-  if (connection != nullptr) connection->peer_socket.mark(connection->fd.number(), connection->unsent() == 0);
+  if (connection != nullptr) connection->mark_peer_link();
 }
 
 // ---- closing
 
 void Network::close(ConnId conn) {
-  if (Connection* connection = find(conn); connection != nullptr) close_silently(*connection);
+  Connection* const connection = find(conn);
+  if (connection == nullptr) return;
+  connection->send_closing_alert();
+  close_silently(*connection);
 }
 
 void Network::close_after_flush(ConnId conn) {
   Connection* connection = find(conn);
   if (connection == nullptr) return;
-  if (connection->state == Connection::State::connecting) return close_silently(*connection);
+  if (connection->state == Connection::State::connecting || connection->is_in_handshake()) {
+    return close_silently(*connection);
+  }
   connection->state = Connection::State::flushing;
   watch_readable(*connection, true);
   set_deadline(*connection, kFlushTimeout);
@@ -428,6 +465,7 @@ void Network::close_silently(Connection& connection) {
   connection.state = Connection::State::closed;
   if (connection.receiving) to_cancel_.push_back(connection.id);
   if (connection.watch != nullptr) connection.watch->set(0);
+  if (connection.tls != nullptr) retire_tls(connection);
   connection.peer_socket.forget();
   connection.fd.reset();
   input_capacity_ -= connection.input.capacity();
@@ -501,7 +539,10 @@ void Network::watch_writable(Connection& connection, bool wanted) {
 // notice a failure.
 void Network::update_watch(Connection& connection) {
   const bool connecting = connection.state == Connection::State::connecting;
-  const bool receives = connection.wants_input && !connection.peer_ended && !connecting;
+  // A handshake goes on even if the process does not read.
+  const bool wants_input =
+      connection.is_in_handshake() ? connection.tls->stage != TlsLayer::Stage::on_thread : connection.wants_input;
+  const bool receives = wants_input && !connection.peer_ended && !connecting;
   if (receives && ring_ != nullptr && !connection.receiving) {
     connection.receiving = true;
     to_receive_.push_back(connection.id);

@@ -5,8 +5,10 @@
 //
 // Open connections go by a SocketRing where the system has one: all that is to be sent leaves with the next wait(), by
 // the same system call. Everything else, and all where there is no ring, goes by the Poller. The ring waits for the
-// Poller, not the Poller for the ring: that would take two more system calls in each turn. Thread-safety: none; belongs
-// to one Loop.
+// Poller, not the Poller for the ring: that would take two more system calls in each turn.
+//
+// With credentials in its options, it accepts TLS at every port, and may dial with TLS (docs/design/tls.md). The
+// process sees only the decrypted bytes. Thread-safety: none; belongs to one Loop.
 #pragma once
 
 #include <queue>
@@ -25,6 +27,8 @@
 #include "io/net/socket.h"
 #include "io/net/socket_ring.h"
 #include "io/poller.h"
+#include "io/tls/credentials.h"
+#include "io/tls/handshake_lane.h"
 
 namespace chainring::io {
 
@@ -45,6 +49,13 @@ struct NetworkOptions {
   HostLookup lookup = look_up_host;
   // Provides the socket for Network::listen(). A worker gets it from its parent.
   std::function<Result<Listener>(const Address&)> open_listener = io::open_listener;
+  // nullptr: all connections are plain. It is not owned, and outlives the Network.
+  TlsCredentials* tls = nullptr;
+  // Whether tls-auth-clients holds here. With false, no client is asked for a certificate.
+  bool checks_clients = true;
+  // So many handshakes of clients may be unfinished, and as many of peers, each for so long [handshakes-beside].
+  size_t handshakes_max = 1024;
+  Micros handshake_timeout = 10 * kMicrosPerSecond;
 };
 
 class Network final : public Transport {
@@ -56,6 +67,12 @@ class Network final : public Transport {
 
   // See NetworkOptions; for connections that are accepted from now on.
   void set_keepalive(int seconds) { options_.keepalive_seconds = seconds; }
+
+  // Opens a further port, which accepts only TLS. REQUIRES: the options have credentials; called at most once.
+  [[nodiscard]] Result<uint16_t> listen_for_tls(const Address& address);
+  // Closes the dialled TCP connections without TLS at the start of the next turn, so that the process dials them again.
+  void close_plain_links();
+  void tls_metrics(MetricsWriter& out) const;
 
   // For the loop. A turn is wait(), begin_turn(), the process' turn, and finish_turn().
   // Waits for anything that the Poller watches, and for these connections.
@@ -83,6 +100,8 @@ class Network final : public Transport {
   [[nodiscard]] size_t unsent(ConnId conn) const override;
   [[nodiscard]] uint64_t backlog_sent(ConnId conn) const override;
   [[nodiscard]] uint16_t accepted_at(ConnId conn) const override;
+  [[nodiscard]] ConnOrigin origin(ConnId conn) const override;
+  [[nodiscard]] int64_t certificate_ends_ms() const override;
   [[nodiscard]] bool is_surplus(ConnId conn) const override;
   void set_reading(ConnId conn, bool reading) override;
   void probe_after(ConnId conn, int seconds) override;
@@ -119,6 +138,29 @@ class Network final : public Transport {
   void take_from_ring();
   void on_ring_received(SocketRing::Received& received);
   void take_block(Connection& connection, Block block, size_t count);
+  void take_block_of_records(Connection& connection, Block block, size_t count);
+
+  void expect_tls(Connection& connection);
+  void receive_records(Connection& connection);
+  void take_records(Connection& connection, std::string_view bytes);
+  void take_first_plain_bytes(Connection& connection, std::string_view bytes);
+  void read_first_record(Connection& connection);
+  [[nodiscard]] const PeerKey* find_named_key(const TlsLayer& tls) const;
+  [[nodiscard]] bool has_credentials_for(Connection& connection);
+  [[nodiscard]] HandshakeLane& lane_of(const TlsLayer& tls) { return tls.is_peer ? peer_lane_ : client_lane_; }
+  void begin_waiting_handshakes();
+  void begin_dialled_handshake(Connection& connection);
+  void set_handshake_deadline(Connection& connection);
+  void run_handshake_step(Connection& connection);
+  void on_handshake_step(HandshakeStep step);  // a HandshakeLane::Taker
+  [[nodiscard]] bool send_handshake(Connection& connection);
+  void establish(Connection& connection);
+  void on_handshake_refused(Connection& connection);
+  void fail_handshake(Connection& connection, const TlsFailure& failure);
+  [[nodiscard]] std::span<char> make_input_space(Connection& connection, size_t bytes);
+  void decrypt(Connection& connection, std::string_view records);
+  [[nodiscard]] bool prepare_tls_output(Connection& connection);
+  void retire_tls(Connection& connection);
 
   bool on_accepted(Accepted accepted);  // an Acceptor::Taker
   void on_ready(Connection& connection, int events);
@@ -185,6 +227,10 @@ class Network final : public Transport {
   std::vector<ConnId> to_cancel_;
   std::vector<std::string> spare_outputs_;
   size_t input_capacity_ = 0;
+
+  HandshakeLane peer_lane_;
+  HandshakeLane client_lane_;
+  uint16_t tls_port_ = 0;  // see listen_for_tls()
 };
 
 }  // namespace chainring::io

@@ -90,11 +90,11 @@ void Network::on_ring_received(SocketRing::Received& received) {
   if (connection == nullptr) return pool_.give(std::move(received.block));
   connection->receiving = false;
   if (received.result == -ENOBUFS) {  // many connections had something at once
-    if (connection->wants_input) receive(*connection);
+    if (connection->wants_input || connection->is_in_handshake()) receive(*connection);
   } else if (connection->state != Connection::State::open) {
     pool_.give(std::move(received.block));
     on_discarded(*connection, outcome_of(received.result));
-  } else if (!connection->reading) {
+  } else if (!connection->reading && !connection->is_in_handshake()) {
     // set_reading(false) came too late. An end or an error is found again by the next receive.
     connection->held = std::move(received.block);
     connection->held_bytes = static_cast<size_t>(std::max(received.result, 0));
@@ -107,6 +107,7 @@ void Network::on_ring_received(SocketRing::Received& received) {
 }
 
 void Network::take_block(Connection& connection, Block block, size_t count) {
+  if (connection.tls != nullptr) return take_block_of_records(connection, std::move(block), count);
   if (!has_room_for_input(connection, connection.growth_by(block, count))) return;
   const size_t capacity_before = connection.input.capacity();
   const bool is_full = count == block.size;
@@ -115,6 +116,19 @@ void Network::take_block(Connection& connection, Block block, size_t count) {
   if (is_full) static_cast<void>(connection.receive(pool_));
   input_capacity_ += connection.input.capacity() - capacity_before;
   queue_input_event(connection);
+}
+
+void Network::take_block_of_records(Connection& connection, Block block, size_t count) {
+  const bool is_full = count == block.size;
+  take_records(connection, {block.memory.get(), count});
+  pool_.give(std::move(block));
+  if (!is_full || connection.state != Connection::State::open || connection.tls == nullptr) return;
+  if (connection.is_in_handshake() || connection.tls->has_ended) return;
+  // More is likely to wait. The end must not be found here, because the process has not seen the last input yet.
+  Block more = pool_.take(kBlockBytesMax);
+  if (connection.receive_into(more, count) == Connection::Received::bytes)
+    decrypt(connection, {more.memory.get(), count});
+  pool_.give(std::move(more));
 }
 
 }  // namespace chainring::io

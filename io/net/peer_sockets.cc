@@ -16,7 +16,13 @@ constexpr uint16_t kNoPeerLink = 0;
 constexpr uint16_t kWithinFrame = 1;
 constexpr uint16_t kBetweenFrames = 2;
 
-std::array<uint16_t, size_t{1} << 20> peer_socket_states;  // only the pages that are used take memory
+struct PeerSocketRecord {
+  uint16_t state;
+  bool has_tls;
+  RecordKey next_record;
+};
+
+std::array<PeerSocketRecord, size_t{1} << 20> peer_socket_records;  // only the pages that are used take memory
 std::atomic<int> highest_peer_socket = -1;
 
 // Closing a socket with unread input resets the connection, and the peer might then miss the words. So only the sending
@@ -35,24 +41,31 @@ void continue_last_words(int fd, uint16_t& state, std::string_view words) {
 
 }  // namespace
 
-void PeerSocket::mark(int fd, bool all_sent) {
-  if (fd < 0 || static_cast<size_t>(fd) >= peer_socket_states.size()) return;
+void PeerSocket::mark(int fd, bool all_sent, const RecordKey* next_record) {
+  if (fd < 0 || static_cast<size_t>(fd) >= peer_socket_records.size()) return;
   fd_ = fd;
   all_sent_ = all_sent;
-  peer_socket_states[static_cast<size_t>(fd)] = all_sent ? kBetweenFrames : kWithinFrame;
+  PeerSocketRecord& record = peer_socket_records[static_cast<size_t>(fd)];
+  record.state = all_sent ? kBetweenFrames : kWithinFrame;
+  record.has_tls = next_record != nullptr;
+  if (record.has_tls) record.next_record = *next_record;
   if (fd > highest_peer_socket) highest_peer_socket = fd;
 }
 
 void PeerSocket::forget() {
-  if (fd_ >= 0) peer_socket_states[static_cast<size_t>(std::exchange(fd_, -1))] = kNoPeerLink;
+  if (fd_ >= 0) peer_socket_records[static_cast<size_t>(std::exchange(fd_, -1))] = {};
 }
 
 bool send_last_words(std::string_view words) {
   bool done = true;
+  RecordBuffer buffer;
   for (int fd = 0; fd <= highest_peer_socket; ++fd) {
-    uint16_t& state = peer_socket_states[static_cast<size_t>(fd)];
-    if (state != kNoPeerLink) continue_last_words(fd, state, words);
-    done = done && state == kNoPeerLink;
+    PeerSocketRecord& record = peer_socket_records[static_cast<size_t>(fd)];
+    if (record.state == kNoPeerLink) continue;
+    // Each call encrypts the same words to the same record, so it can go on where the last one stopped.
+    const std::string_view bytes = record.has_tls ? encrypt_last_record(record.next_record, words, buffer) : words;
+    continue_last_words(fd, record.state, bytes);
+    done = done && record.state == kNoPeerLink;
   }
   return done;
 }

@@ -2,12 +2,14 @@
 //
 // A bug may overwrite much of the heap before the process crashes. The record is therefore a static array, indexed by
 // file descriptor, and the handler reads nothing else of the network. In particular it never sends buffered output,
-// which may be damaged.
+// which may be damaged. For a link with TLS, the array also has the key of the next record.
 //
 // Thread-safety: each PeerSocket belongs to one thread. Limits: a descriptor above a million is not recorded.
 #pragma once
 
 #include <string_view>
+
+#include "io/tls/last_record.h"
 
 namespace chainring::io {
 
@@ -20,10 +22,16 @@ class PeerSocket {
   PeerSocket& operator=(const PeerSocket&) = delete;
 
   // `all_sent`: no output waits, so the bytes that the system has taken end with a whole frame.
-  void mark(int fd, bool all_sent);
+  // `next_record`: nullptr for a plain link.
+  void mark(int fd, bool all_sent, const RecordKey* next_record = nullptr);
+  [[nodiscard]] bool is_marked() const { return fd_ >= 0; }
   // Call it after each send.
   void note_sent(bool all_sent) {
     if (fd_ >= 0 && all_sent != all_sent_) mark(fd_, all_sent);
+  }
+  // Call it instead on a link with TLS.
+  void note_sent(bool all_sent, const RecordKey& next_record) {
+    if (fd_ >= 0) mark(fd_, all_sent, &next_record);
   }
   // Call it before the socket is closed.
   void forget();
@@ -38,7 +46,7 @@ class PeerSocket {
 // read them and closed its link. It keeps returning false while a link that is in the middle of a frame stays open.
 //
 // It is async-signal-safe. REQUIRES: a turn of the loop was interrupted, and the loop does not run again; `words` is
-// shorter than 60,000 bytes.
+// shorter than 60,000 bytes, and has at most kRecordTextBytesMax if a link has TLS.
 [[nodiscard]] bool send_last_words(std::string_view words);
 
 }  // namespace chainring::io

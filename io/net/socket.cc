@@ -138,7 +138,10 @@ Result<SocketAddress> look_up_host(const std::string& host) {
 }
 
 bool is_loopback(const SocketAddress& address) {
-  if (address.any.sa_family == AF_INET6) return IN6_IS_ADDR_LOOPBACK(&address.v6.sin6_addr);
+  if (address.any.sa_family == AF_INET6) {
+    const in6_addr& host = address.v6.sin6_addr;  // a listener on :: sees IPv4 clients as ::ffff:a.b.c.d
+    return IN6_IS_ADDR_LOOPBACK(&host) || (IN6_IS_ADDR_V4MAPPED(&host) && host.s6_addr[12] == IN_LOOPBACKNET);
+  }
   return ntohl(address.v4.sin_addr.s_addr) >> 24 == IN_LOOPBACKNET;
 }
 
@@ -191,6 +194,8 @@ std::optional<Accepted> accept_one(int listener, int keepalive_seconds) {
   if (!accepted.fd.is_open()) return std::nullopt;
   const bool is_local = peer.address.any.sa_family == AF_UNIX;
   accepted.peer = is_local ? local_peer(peer.name, size) : to_text(peer.address);
+  accepted.is_tcp = !is_local;
+  accepted.is_local = is_local || is_loopback(peer.address);
   if (!is_local) tune(accepted.fd.number(), keepalive_seconds);
   return accepted;
 }

@@ -57,6 +57,8 @@ struct Accepted {
   Fd fd;
   std::string peer;            // "host:port"
   uint16_t listener_port = 0;  // set by the Acceptor
+  bool is_tcp = true;          // or else it is a Unix socket
+  bool is_local = true;        // see ConnOrigin
 };
 // nullopt with errno set when no connection is waiting, when the new one has failed already, or when the system has no
 // room for it.

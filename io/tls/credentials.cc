@@ -1,0 +1,104 @@
+#include "io/tls/credentials.h"
+
+#include <algorithm>
+#include <ctime>
+#include <system_error>
+#include <utility>
+
+#include "base/text.h"
+#include "base/utf8.h"
+#include "io/real_clock.h"
+#include "io/tls/certificate_watch.h"
+
+namespace chainring::io {
+namespace {
+
+constexpr std::string_view kFailureLabels[] = {"certificate", "peer_key", "timeout", "closed", "protocol"};
+static_assert(std::size(kFailureLabels) == static_cast<size_t>(TlsFailure::Reason::count_));
+
+std::string utc_text(Millis wall) {
+  const std::time_t seconds = wall / 1000;
+  std::tm parts{};
+  ::gmtime_r(&seconds, &parts);
+  std::array<char, 64> text{};
+  return {text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M:%S UTC", &parts)};
+}
+
+std::string describe_validity(const Certificates& certificates, std::string_view file, Millis wall) {
+  const std::string subject = concat("tls-cert-file: the certificate in '", printable(file), "' ");
+  if (wall < certificates.valid_from) return concat(subject, "is not valid before ", utc_text(certificates.valid_from));
+  return concat(subject, wall < certificates.valid_until ? "is valid until " : "expired at ",
+                utc_text(certificates.valid_until));
+}
+
+}  // namespace
+
+TlsCredentials::TlsCredentials(Log& log, Micros watch_interval) : log_(log), watch_interval_(watch_interval) {}
+
+TlsCredentials::~TlsCredentials() = default;
+
+Status TlsCredentials::load(const CertificateOptions& options) {
+  std::string stamp = stamp_files(options);
+  if (options.cert_file.empty()) {
+    certificates_.reset();
+  } else {
+    try {
+      if (watch_ == nullptr) watch_ = std::make_unique<CertificateWatch>(watch_interval_);
+    } catch (const std::system_error& error) {
+      return {ErrorCode::resource_exhausted, concat("tls-cert-file: no thread can watch the file: ", error.what())};
+    }
+    if (Status adopted = adopt(load_certificates(options), options.cert_file); !adopted.ok()) return adopted;
+  }
+  options_ = options;
+  if (watch_ != nullptr) watch_->watch(options, std::move(stamp));
+  return {};
+}
+
+Status TlsCredentials::adopt(Result<Certificates> loaded, const std::string& cert_file) {
+  if (!loaded) return loaded.status();
+  const Millis wall = read_clocks().wall;
+  const std::string validity = describe_validity(*loaded, cert_file, wall);
+  if (loaded->is_valid_at(wall)) {
+    log_.info(validity);
+  } else if (certificates_ && certificates_->is_valid_at(wall)) {
+    return {ErrorCode::invalid_argument, validity};
+  } else {
+    log_.error(concat(validity, ", so clients will refuse it; replace the file, which needs no restart"));
+  }
+  certificates_ = *std::move(loaded);
+  logged_refusal_.clear();
+  return {};
+}
+
+void TlsCredentials::refresh() {
+  if (watch_ == nullptr) return;
+  std::optional<Result<Certificates>> loaded = watch_->take();
+  if (!loaded) return;
+  const Status adopted = adopt(*std::move(loaded), options_.cert_file);
+  if (adopted.ok() || adopted.message() == logged_refusal_) return;
+  logged_refusal_ = adopted.message();
+  log_.error(concat("the TLS files have changed, but the previous certificates stay in use: ", logged_refusal_));
+}
+
+void TlsCredentials::set_peer_secrets(std::vector<std::string> secrets) {
+  if (secrets == peer_secrets_) return;
+  peer_secrets_ = std::move(secrets);
+  peer_keys_.clear();
+  for (const std::string& secret : peer_secrets_) peer_keys_.push_back(derive_peer_key(secret));
+}
+
+void TlsCredentials::metrics(Millis wall, MetricsWriter& out) const {
+  out.value(Metric::tls_handshakes, handshakes_);
+  for (size_t i = 0; i < failures_.size(); ++i) {
+    out.value(Metric::tls_handshakes_failed, failures_[i], {kFailureLabels[i]});
+  }
+  out.declare(Metric::tls_certificate_left);
+  if (!certificates_) return;
+  const auto write_left = [&](Millis until, std::string_view setting) {
+    out.seconds(Metric::tls_certificate_left, std::max<Millis>(until - wall, 0) * kMicrosPerMilli, {setting});
+  };
+  write_left(certificates_->valid_until, "tls-cert-file");
+  if (certificates_->authorities_until) write_left(*certificates_->authorities_until, "tls-ca-cert-file");
+}
+
+}  // namespace chainring::io
