@@ -53,9 +53,8 @@ TEST_CASE("parse_command_line: import --from takes a URL, and no error shows its
   CHECK(concat(full.user, ' ', full.password, ' ', full.host, ' ', full.port) == "ann p@:s/s ::1 7000");
   CHECK(from("valkey://old.example").port == 6379);
   CHECK(from("redis://secret@old").password == "secret");
-  for (const char* url :
-       {"rediss://:secret@old", "redis://:secret@old/3", "redis://:secret@old:0", "redis://ann:secret",
-        "redis://:secret%@old", "redis://:secret@", ":secret@old", "redis://:secret@a;b"}) {
+  for (const char* url : {"http://:secret@old", "redis://:secret@old/3", "redis://:secret@old:0", "redis://ann:secret",
+                          "redis://:secret%@old", "redis://:secret@", ":secret@old", "redis://:secret@a;b"}) {
     CHECK(contains(refused({"import", "--from", url}), "--from: "));
     CHECK_FALSE(contains(refused({"import", "--from", url}), "secret"));
   }
@@ -63,6 +62,28 @@ TEST_CASE("parse_command_line: import --from takes a URL, and no error shows its
   CHECK_FALSE(contains(refused({"import", "--form=redis://:secret@old"}), "secret"));
   CHECK(contains(refused({"import", "a.rdb", "--from", "redis://old"}), "excludes"));
   CHECK(contains(refused({"import", "a.rdb", "--cut-over"}), "--from"));
+}
+
+TEST_CASE("parse_command_line: import --from takes a user before the @, and TLS options of its own") {
+  const EnvironmentVariable password("CHAINRING_FROM_PASSWORD", "secret");
+  const auto in =
+      parsed<ImportCommand>({"import", "--from", "rediss://ann@old", "--from-cacert", "old.crt", "--user", "bob"});
+  const RedisEndpoint from = in.from.value_or(RedisEndpoint());
+  CHECK(concat(from.user, ' ', from.password, ' ', from.tls.cacert, ' ', in.user) == "ann secret old.crt bob");
+  CHECK((from.tls.enabled && !in.tls.is_used()));
+  CHECK(parsed<ImportCommand>({"import", "--from", "redis://secret@old"}).from.value_or(from).user.empty());
+  CHECK(contains(refused({"import", "--from", "redis://old", "--from-cacert", "old.crt"}), "rediss://"));
+}
+
+TEST_CASE("parse_command_line: ask takes options, and then any words") {
+  const auto ask =
+      parsed<AskCommand>({"ask", "--tls", "--user", "ann", "--db=2", "ACL", "-@all", "[a,b]", "--port", ""});
+  CHECK((ask.tls.enabled && ask.user == "ann" && ask.db == 2 && !ask.port));
+  CHECK(ask.words == std::vector<std::string>{"ACL", "-@all", "[a,b]", "--port", ""});
+  CHECK(parsed<AskCommand>({"ask", "--", "-a"}).words == std::vector<std::string>{"-a"});
+  CHECK(contains(refused({"ask", "--tls"}), "a command is required"));
+  CHECK(contains(refused({"ask", "--port"}), "--port"));
+  CHECK_FALSE(contains(refused({"ask", "--prot", "AUTH", "secret"}), "secret"));
 }
 
 TEST_CASE("parse_command_line: lock list, info and break take a name, a database and the cluster options") {

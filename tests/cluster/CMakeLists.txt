@@ -18,6 +18,13 @@ chainring_test_needs("cluster: scripts" PACKAGES python3-redis)
 set_tests_properties("cluster: scripts" PROPERTIES TIMEOUT 900 COST 15
   ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
 
+foreach(name connecting transfer_rights)
+  add_test(NAME "cluster: ${name}" COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
+  chainring_test_needs("cluster: ${name}" PACKAGES python3-cryptography python3-redis)
+  set_tests_properties("cluster: ${name}" PROPERTIES TIMEOUT 900 COST 15
+    ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
+endforeach()
+
 # The program with commands that crash on purpose. The linker puts crashing_commands.cc between the product's own
 # objects, so the product has no such code.
 add_executable(chainring_crashing crashing_commands.cc

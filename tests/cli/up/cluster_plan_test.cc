@@ -163,6 +163,27 @@ TEST_CASE("plan_cluster: the routers' Sentinel ports count up, and must not be t
   CHECK_FALSE(plan_cluster(shape, up_command({"--sentinel-port", "65535"}).settings, "/d").ok());
 }
 
+TEST_CASE("plan_cluster: tls-port is for the routers, or makes every process accept only TLS") {
+  const ClusterShape shape{.nodes = {1}, .coordinators = 1, .routers = 2};
+  const auto tls_ports = [&](const char* tls_port) {
+    const UpCommand up = up_command({"--tls-port", tls_port, "--tls-cert-file", "a.crt", "--tls-key-file", "a.key",
+                                     "--tls-auth-clients", "no", "--tls-cluster", "yes"});
+    const Result<ClusterPlan> plan = plan_cluster(shape, up.settings, "/d");
+    if (!plan) return std::string(plan.status().message());
+    std::string ports;
+    for (const PlannedProcess& process : plan->processes) {
+      const std::string config = child_settings(*plan, process, up).config;
+      const size_t at = config.find("tls-port = ");
+      ports += at == std::string::npos ? "none " : config.substr(at + 11, 4) + " ";
+      CHECK(contains(config, "a.crt"));
+    }
+    return ports;
+  };
+  CHECK(tls_ports("6380") == "none none 6380 6381 ");
+  CHECK(tls_ports("7379") == "7301 7401 7379 7378 ");
+  CHECK(contains(tls_ports("7400"), "tls-port: router r2 would need port 7401"));
+}
+
 TEST_CASE("plan_cluster: a replica port must not be the port of another process") {
   const ClusterShape shape{.nodes = {1, 2}, .coordinators = 1, .routers = 1};
   const auto fits = [&](const char* offset) {

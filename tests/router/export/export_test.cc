@@ -4,6 +4,7 @@
 #include "engine/generic/cursor.h"
 #include "engine/rdb/rdb_libraries.h"
 #include "tests/router/rig.h"
+#include "tests/session/user_list.h"
 #include "tests/support/sim_disk.h"
 
 #include <catch2/catch.hpp>
@@ -24,8 +25,17 @@ std::string piece(std::string_view cursor, std::string_view records) {
 struct Exporting {
   Exporting() { rig.publish(rig.table({1})); }
 
-  ConnId sync(std::string_view options = "") {
+  ConnId sync(std::string_view options = "") { return sync(rig.connect(), options); }
+  // As the user `backup`, who has these rules beside those for SYNC.
+  ConnId sync_as_user(std::string_view rules, std::string_view options) {
+    rig.tell(kNoMember, session::user_list(1, {concat("backup on >pw +replconf +sync %R~* ", rules)}));
+    rig.share({.revision = revision = 2});
     const ConnId conn = rig.connect();
+    rig.send(conn, "AUTH backup pw\r\n");
+    REQUIRE(rig.read(conn) == "+OK\r\n");
+    return sync(conn, options);
+  }
+  ConnId sync(ConnId conn, std::string_view options) {
     rig.send(conn, concat("REPLCONF capa eof rdb-only 1 ", options, "\r\n"));
     REQUIRE(rig.read(conn) == "+OK\r\n");
     rig.send(conn, "SYNC\r\n");
@@ -107,6 +117,30 @@ TEST_CASE_METHOD(Exporting, "Export: a slot goes on from its cursor at the next 
                        Contains("chainring-hashes-with-deadlines\0012"));
   CHECK(seen.size() == kSlotCount + 4);
   CHECK(rig.transport.state(client) == test::FakeTransport::State::closed);
+}
+
+TEST_CASE_METHOD(Exporting, "Export: a still one needs the right to CLIENT PAUSE", "[export-rights]") {
+  const ConnId client = sync_as_user("+ping", "still 1");
+  serve();
+  CHECK(rig.read(client) == "-NOPERM User backup has no permissions to run the 'client|pause' command\r\n");
+  CHECK(seen.empty());
+}
+
+TEST_CASE_METHOD(Exporting, "Export: a SYNC ends when its user loses a right that it needs", "[export-rights]") {
+  const auto [rules, goes_on] = GENERATE(table<const char*, bool>({{"+sync +client|pause %R~*", true},
+                                                                   {"+client|pause %R~*", false},
+                                                                   {"+sync %R~*", false},
+                                                                   {"+sync +client|pause %R~a*", false}}));
+  replies = {{"RING EXPORT 7 0", "-BUSY a script\r\n"}};
+  const ConnId client = sync_as_user("+client|pause", "still 1");
+  serve();
+  REQUIRE(seen.contains("RING EXPORT 7 0"));
+  rig.tell(1, session::user_list(9, {concat("backup on >pw ", rules)}));
+  replies.clear();
+  serve();
+  const std::string sent = rig.read(client);
+  CHECK(is_whole(sent) == goes_on);
+  CHECK((sent.find("has lost a right") == std::string::npos) == goes_on);
 }
 
 TEST_CASE_METHOD(Exporting, "Export: the bound of the fencing tokens stands before the keys", "[tokens-go-on]") {
