@@ -240,6 +240,7 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
     case protocol::FrameType::users:
       return apply_users(frame.payload);
     case protocol::FrameType::table:
+      sessions_.users().note_leader();  // the users come before the first table
       if (const auto message = ring::decode_table(frame.payload, view_.table.message())) apply_table(*message);
       break;
     case protocol::FrameType::shared:

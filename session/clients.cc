@@ -1,10 +1,10 @@
 #include "session/clients.h"
 
 #include "protocol/command/backup.h"
-#include "protocol/command/differences.h"
 #include "protocol/command/sentinel.h"
 #include "protocol/users/script_refusals.h"
 #include "protocol/wire/frame.h"
+#include "session/client/admission.h"
 #include "session/client/limits.h"
 #include "session/commands/commands.h"
 #include "session/commands/debug_commands.h"
@@ -34,12 +34,6 @@ bool acts_at_once(CommandId id) {
          id == CommandId::quit || id == CommandId::reset;
 }
 
-// In RESP2 a client that listens cannot tell replies from messages, so it may send little else.
-bool may_run_while_listening(CommandId id) {
-  return changes_subscriptions(protocol::command(id)) || id == CommandId::ping || id == CommandId::quit ||
-         id == CommandId::reset;
-}
-
 // Whether a router involves other processes in a command that the session would otherwise answer by itself.
 bool concerns_whole_cluster(const CommandSpec& command) {
   return command.has(protocol::kAllNodes | protocol::kAllRouters | protocol::kSetsForAll) ||
@@ -50,44 +44,6 @@ bool concerns_whole_cluster(const CommandSpec& command) {
 bool goes_to_backend(const RoleTraits& role, const CommandSpec& command) {
   if (!role.is_sentinel) return role.fronts_cluster && concerns_whole_cluster(command);
   return command.id == CommandId::info || command.id == CommandId::role || protocol::is_sentinel_query(command.id);
-}
-
-// The error that the request gets instead of being executed; empty for none.
-std::string refusal(const Environment& env, const Client& client, const CommandSpec* command,
-                    std::span<const std::string_view> args) {
-  if (command == nullptr) return protocol::unknown_command(args);
-  const bool cluster_disabled = !env.role.speaks_cluster && command->has(protocol::kClusterOnly) && args.size() > 1;
-  const bool is_container = command->has(protocol::kContainer);
-  if (is_container && args.size() > 1 && !cluster_disabled) return protocol::unknown_command(args);
-  if (!cluster_disabled && !protocol::arity_fits(*command, args.size())) {
-    return protocol::errors::wrong_arity(command->name);
-  }
-  const bool needs_auth = !command->has(protocol::kNoAuth);
-  if (needs_auth && !client.login.authenticated && env.password_needed()) return std::string(protocol::errors::kNoAuth);
-  if (env.role.is_sentinel && !protocol::runs_on_sentinel_port(command->id)) {
-    return concat("ERR unknown command '", command->name,
-                  "' on a Sentinel port; send it to the address that SENTINEL GET-MASTER-ADDR-BY-NAME returns");
-  }
-  if (!env.role.speaks_cluster && command->has(protocol::kClusterOnly)) {
-    return "ERR This instance has cluster support disabled";
-  }
-  if (client.listens && client.options.resp == protocol::RespVersion::resp2 && !may_run_while_listening(command->id)) {
-    return concat("ERR Can't execute '", command->name,
-                  "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
-  }
-  if (command->id == CommandId::peer) return "ERR PEER must be the first request of a connection";
-  return {};
-}
-
-// The error for a client that may not come in this way [safe-defaults, one-port]; empty for none.
-std::string_view denial(const Environment& env, const ConnOrigin& origin) {
-  if (origin.is_local) return {};
-  if (!origin.is_tls && env.settings.demands_client_certificates()) {
-    return "DENIED this server requires TLS with a client certificate (tls-auth-clients yes)";
-  }
-  if (env.default_is_closed() || env.is_open_to_all() || !env.settings.flag(Setting::protected_mode)) return {};
-  return "DENIED the user default needs no password, so only clients on the server's machine are served. Give it one "
-         "with ACL SETUSER default, or set protected-mode to no";
 }
 
 HandlerTable make_table() {
@@ -396,8 +352,8 @@ void Clients::change_users(Client& client, const ParsedRequest& request) {
     return connections_->answer_error(client,
                                       Transactions::fail(client, &command, std::string(prepared.status().message())));
   }
-  if (may_change_user(command, request.args, client.login.name())) client.login.changes_own_user = true;
   const std::vector<std::string_view> args(prepared->begin(), prepared->end());
+  if (shuts_out_sender(*logins_, client, command, args)) client.login.changes_own_user = true;
   if (client.transaction.open()) return transactions_->queue(client, command, args);
   ask_backend(client, {{}, args, &command});
 }

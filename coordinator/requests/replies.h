@@ -22,6 +22,7 @@ class Replies final : public LockHost {
   void done(const Origin& origin, std::string_view resp) { answer(origin, ReplyStatus::done, resp); }
   void error(const Origin& origin, std::string_view text) { done(origin, protocol::error_reply(text)); }
   void outcome_unknown(const Origin& origin) override { error(origin, protocol::errors::kOutcomeUnknown); }
+  [[nodiscard]] bool stops_revoked(LockRequest& request) override;
 
  private:
   // The rest of LockHost.
@@ -31,7 +32,6 @@ class Replies final : public LockHost {
   [[nodiscard]] const engine::Catalogue& scripts() const override { return state_.scripts().catalogue(); }
   [[nodiscard]] uint64_t lock_count_max() const override { return ring_.settings().lock_count_max; }
   [[nodiscard]] size_t replicas() const override { return group_.replica().configuration().voters.size() / 2; }
-  [[nodiscard]] bool stops_revoked(LockRequest& request) override;
   void script_ran(const Origin& origin, protocol::ScriptRan ran) override;
   void hold_back(const Origin& origin) override;
   [[nodiscard]] bool grant(const Origin& origin, std::string_view body, std::string_view give_back) override;

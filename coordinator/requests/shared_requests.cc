@@ -124,10 +124,7 @@ void SharedRequests::change_users() {
   while (has_user_change_due()) {
     LockRequest request = std::move(user_changes_.front());
     user_changes_.pop_front();
-    if (request.users_revision < state_.users().revoked_at()) {
-      replies_.answer(request.origin, ReplyStatus::bounced, {});
-      continue;
-    }
+    if (replies_.stops_revoked(request)) continue;
     Result<UsersEntry> entry = plan_users(request);
     users_index_ = propose(std::move(request), std::move(entry));
   }

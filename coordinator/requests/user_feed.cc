@@ -11,6 +11,12 @@ namespace chainring::coordinator {
 void UserFeed::follow() {
   session::KnownUsers& users = clients_.users();
   if (users.list().revision < state_.users_revision()) clients_.follow(state_.user_list());
+  if (state_.users().count() > 0 && env_.settings.text(Setting::peer_secret).empty() && !group_.ended()) {
+    return group_.end(
+        Status(ErrorCode::invalid_argument,  // [secret-first]
+               "peer-secret: is missing, and this cluster has users. Without it, whoever knows requirepass "
+               "could do everything. Start every process with the same peer-secret"));
+  }
   if (!group_.ready()) return ask_leader();
   users.note_leader();
   users.rely_until(confirmed_at_ + leases_.lease_us());
@@ -84,6 +90,11 @@ std::string UserFeed::refuse_first_change() const {
   for (const ListedCoordinator& listed : state_.ring().coordinators().coordinators) {
     if (listed.disk_id != group_.identity().disk_id && !group_.is_heard(listed))
       return refusal("coordinator", listed.name);
+  }
+  for (const auto& [conn, peer] : peers_.all()) {
+    if (peer.secrets == protocol::SecretMarks{} || peer.secrets.peer_secret == group_.secrets().peer_secret) continue;
+    return concat("TRYAGAIN the first user can only be made while all processes have the same peer secret, and ",
+                  peer.who.id, " has another one; finish `chainring secret`");
   }
   return {};
 }

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "session/client/latency_events.h"
 #include "session/clients.h"
+#include "session/users/judge.h"
 
 namespace chainring::node {
 namespace {
@@ -20,6 +21,11 @@ constexpr size_t kEarlyBytesMax = size_t{16} << 20;
 bool is_replica_read(const protocol::Request& request) {
   constexpr uint16_t kHeadsOwn = protocol::kRequestWrite | protocol::kRequestTransaction;
   return (request.flags & protocol::kRequestAnyMember) != 0 && (request.flags & kHeadsOwn) == 0 && request.number == 0;
+}
+
+// An older list than the sender's does not have the user's rights. The request is then bounced.
+protocol::UserRef user_of_scripts(const session::KnownUsers& users, const protocol::Judgement& judged) {
+  return judged.revision > users.list().revision ? session::nobody() : users.users()->for_scripts(judged.user);
 }
 
 // Whether the slots ascend, as routers send them.
@@ -97,7 +103,7 @@ void RouterRequests::submit(const Sender& sender, const Parsed& parsed) {
   request.client = head.client;
   const protocol::Judgement judged = head.judgement();
   request.users_revision = judged.revision;
-  if (!judged.user.empty()) request.user = sessions_.users().users()->for_scripts(judged.user);
+  if (!judged.user.empty()) request.user = user_of_scripts(sessions_.users(), judged);
   request.to = {this, sender.link, head.id, {}, view_.now.mono, head.attempt, false, is_replica_read(head)};
   if (request.has(protocol::kRequestTransaction)) return requests_.submit(request);
   if (!parse(request, parsed.batched) ||
@@ -243,8 +249,9 @@ void RouterRequests::on_slots_request(ConnId link, std::string_view payload) {
   request.resp = protocol::resp_of(head.flags);
   request.to = {this, link, head.id, {}, view_.now.mono};
   request.users_revision = head.users_revision;
-  if (has_other_users(request)) return send_back(request, ReplyStatus::bounced);
   const bool whole = parse(request);
+  const bool is_info = whole && request.command->id == CommandId::info;  // its router does not ask again
+  if (!is_info && has_other_users(request)) return send_back(request, ReplyStatus::bounced);
   if (const auto reply = about_node(request, served)) return release_all(request.to, served, *reply);
   if (const std::string_view busy = requests_.busy_error(protocol::kNoSlot, view_.now.mono); !busy.empty()) {
     return release_all(request.to, served, protocol::error_reply(busy));

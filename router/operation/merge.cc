@@ -48,8 +48,8 @@ void SplitMerge::keep(uint32_t leg, std::string_view values) {
 void SplitMerge::add(uint32_t leg, Ending ending, std::string_view reply) {
   ASSERT(missing_ > 0, "each leg ends once");
   --missing_;
-  // MISCONF says that nothing was executed, like the error for a leg that was given up [log-brakes].
-  given_up_ = given_up_ || ending == Ending::not_run || reply.starts_with("-MISCONF ");
+  // MISCONF [log-brakes] and NOPERM say that nothing was executed, like the error for a leg that was given up.
+  given_up_ = given_up_ || ending == Ending::not_run || reply.starts_with("-MISCONF ") || reply.starts_with("-NOPERM ");
   unknown_ = unknown_ || ending == Ending::unknown;
   if (ending != Ending::replied || is_error(reply)) return fail(reply);
   executed_ = true;

@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "peer/secret.h"
+#include "session/client/admission.h"
 #include "session/client/connections.h"
 
 namespace chainring::session {
@@ -41,7 +42,8 @@ bool Logins::log_in(Client& client, std::string_view name, std::string_view pass
   std::string hash = protocol::hash_password(password);
   const bool is_default = name == kDefaultUser;
   const bool fits = user != nullptr ? user->is_on() && user->accepts(hash) : is_default && is_requirepass(password);
-  if (!fits && (!is_default || env_.password_needed())) {
+  const bool is_kept_out = is_default && !denial(env_, env_.transport.origin(client.conn)).empty();
+  if (is_kept_out || (!fits && (!is_default || env_.password_needed()))) {
     note_failure(client);
     return false;
   }
@@ -59,7 +61,10 @@ void Logins::log_in_built_in(Client& client) const {
   set_authenticated(client, true);
 }
 
+// `default` may have lost its password since the client came in, and protected-mode then keeps strangers from it.
 void Logins::log_out(Client& client) const {
+  const bool is_served = client.state.asked && client.peer_words == nullptr;
+  if (is_served && !denial(env_, env_.transport.origin(client.conn)).empty()) connections_.kill(client);
   client.login.is_built_in = false;
   client.login.password_hash.clear();
   set_user(client, env_.users.default_user());

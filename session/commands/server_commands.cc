@@ -107,6 +107,11 @@ std::string refuse_change(const Environment& env, std::span<const std::string_vi
     if (!is_superseded(find_setting(args[i])->id, env)) continue;
     return config_failure(args[i], "the coordinators keep the passwords of the user default; use ACL SETUSER default");
   }
+  const bool removes_secret =
+      changed.text(Setting::peer_secret).empty() && !settings.text(Setting::peer_secret).empty();
+  if (removes_secret && !env.users.list().lines.empty()) {
+    return config_failure("peer-secret", "a cluster with users needs a peer secret");  // [secret-first]
+  }
   const Status rules = changed.validate();
   const bool breaks_rules = !rules.ok() && settings.validate().ok();
   return breaks_rules ? concat("ERR CONFIG SET failed - ", rules.message()) : std::string();

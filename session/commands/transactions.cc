@@ -21,6 +21,13 @@ bool asks_cluster(const RoleTraits& role, const CommandSpec& command) {
          (command.has(protocol::kSetsForAll) || command.id == CommandId::info || protocol::is_backup(command.id));
 }
 
+// These commands of an EXEC run one by one, and their user may lose a right meanwhile. Returns the error reply then.
+std::string revoked_reply(const Client& client, const CommandSpec& command, std::span<const std::string_view> args) {
+  if (!client.login.is_limited) return {};
+  const std::optional<protocol::Denial> denial = client.login.user->rights().judge(command, args);
+  return denial ? protocol::error_reply(denial->error(client.login.name())) : std::string();
+}
+
 void multi(CommandContext& call) {
   if (call.client.transaction.open()) return call.reply.error("ERR MULTI calls can not be nested");
   call.client.transaction.open_queue();
@@ -139,6 +146,8 @@ void Transactions::ask_wide(Client& client, uint64_t position) {
   ASSERT(parser.parse(bytes) == protocol::RequestParser::State::ready, "only whole requests are queued");
   connections_.wait_for_reply(client, {position, Awaited::For::wide});
   const CommandSpec& command = *protocol::find_command(parser.args());
+  if (const std::string error = revoked_reply(client, command, parser.args()); !error.empty())
+    return on_reply(client, error);
   connections_.ask(client, connections_.request_of(client, position, command, parser.args(), bytes));
 }
 
@@ -185,7 +194,9 @@ void Transactions::finish_exec(Client& client, uint64_t position, std::string_vi
   size_t wide = 0;
   const std::string merged = client.transaction.merge(reply, [&](const CommandSpec& command, auto args) {
     const bool own = !asks_cluster(env_.role, command) && find_handler(command.id) != nullptr;
-    return own ? run_own_(client, args) : client.transaction.wide_replies()[wide++];
+    if (!own) return client.transaction.wide_replies()[wide++];
+    std::string error = revoked_reply(client, command, args);
+    return error.empty() ? run_own_(client, args) : error;
   });
   client.transaction = {};
   if (client.awaited) connections_.take_awaited(client);

@@ -63,6 +63,7 @@ void Dispatcher::discard(SlotQueue& queue, Outstanding& request) {
   queue.remove(request);
   pool_.remove(request);
   misplaced_ -= request.misplaced ? 1 : 0;
+  forbidden_ -= request.is_forbidden ? 1 : 0;
 }
 
 void Dispatcher::look_ahead(std::span<const Place> places) {
@@ -401,7 +402,7 @@ void Dispatcher::advance_parked(SlotQueue& queue, Micros now) {
   if (!queue.parked() || queue.out() > 0) return;  // this is called again when those come back
   if (misplaced_ > 0) return_misplaced(queue);
   if (receiver_.has_scripts_again()) postpone_behind_scripts(queue);
-  if (!quarantine_.empty() || revoked_at_ != 0) give_up_refused(queue);
+  if (!quarantine_.empty() || forbidden_ > 0) give_up_refused(queue);
   Outstanding* const first = queue.first_waiting();
   if (first == nullptr) return queues_.unpark(queue);
   Lane* const lane = lanes_.lane(queues_.place_of(queue));

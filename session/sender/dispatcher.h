@@ -212,6 +212,7 @@ class Dispatcher {
   size_t parked_bytes_ = 0;
   size_t held_bytes_ = 0;
   size_t misplaced_ = 0;
+  size_t forbidden_ = 0;
   uint64_t retries_ = 0;
   uint64_t timeouts_ = 0;
   ReadCounts reads_;

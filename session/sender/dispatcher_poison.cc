@@ -52,9 +52,10 @@ void Dispatcher::follow_users(const Judge& judge, Micros now) {
   if (std::exchange(revoked_at_, list.revoked_at) == list.revoked_at) return;
   for (Outstanding& request : pool_) {
     const Ticket ticket = request.to.ticket;
-    request.is_forbidden =
-        request.is_forbidden || judge.is_orphan(ticket) || !judge.refusal_now(ticket, request.raw()).empty();
     request.user = judge.user_of_scripts(ticket);
+    if (request.is_forbidden) continue;
+    request.is_forbidden = judge.is_orphan(ticket) || !judge.refusal_now(ticket, request.raw()).empty();
+    forbidden_ += request.is_forbidden ? 1 : 0;
   }
   on_open(now);
 }

@@ -35,10 +35,15 @@ bool is_local_administration(const CommandSpec& command) {
          !protocol::is_sentinel_query(command.id);
 }
 
-// The role itself decides who may send the commands of a recovery, which come while there is no leader.
-bool never_waits(const CommandSpec& command) {
-  return command.id == CommandId::ping || command.id == CommandId::info || command.id == CommandId::ring_table ||
-         command.id == CommandId::ring_recover || protocol::is_sentinel_query(command.id);
+// Clients need these to connect, and to find a process that serves. They tell no more than the public page does. The
+// role itself decides who may send the commands of a recovery, which come while there is no leader.
+bool never_waits(CommandId id) {
+  using enum CommandId;
+  constexpr std::array kCommands = {ping,           echo,          info,         role,
+                                    select,         readonly,      client_id,    client_setinfo,
+                                    client_setname, cluster_info,  cluster_myid, cluster_nodes,
+                                    cluster_shards, cluster_slots, ring_table,   ring_recover};
+  return std::ranges::count(kCommands, id) > 0 || protocol::is_sentinel_query(id);
 }
 
 // A guarded write tells its client who holds the lock [lock-rights].
@@ -109,7 +114,7 @@ bool Judge::needs_newer_list(const Client& client, const CommandSpec& command,
   if (env_.users.is_current(env_.now.mono) || client.login.is_built_in) return false;
   if (!env_.users.is_in_use() && env_.settings.text(Setting::peer_secret).empty()) return false;  // [secret-first]
   if (command.has(protocol::kNoAuth)) return needs_list_to_log_in(command, args);
-  if (never_waits(command) || env_.role.is_sentinel) return false;
+  if (never_waits(command.id) || env_.role.is_sentinel) return false;
   if (env_.role.speaks_cluster || (env_.role.fronts_cluster && !env_.users.is_known())) return true;
   if (command.id != CommandId::exec || !client.transaction.open()) return is_local_administration(command);
   return client.transaction.any_command([](const auto& queued, auto) { return is_local_administration(queued); });
@@ -174,6 +179,8 @@ protocol::UserRef Judge::user_of_scripts(Ticket ticket) const {
   return may_run_scripts ? client->login.user : nullptr;
 }
 
-bool Judge::is_orphan(Ticket ticket) const { return ticket.client != 0 && connections_.find(ticket.client) == nullptr; }
+bool Judge::is_orphan(Ticket ticket) const {
+  return ticket.client != 0 && connections_.find_alive(ticket.client) == nullptr;
+}
 
 }  // namespace chainring::session

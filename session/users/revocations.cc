@@ -1,5 +1,6 @@
 #include "session/users/revocations.h"
 
+#include "session/client/admission.h"
 #include "session/client/connections.h"
 #include "session/users/judge.h"
 
@@ -27,7 +28,9 @@ void Revocations::follow(Client& client, bool was_logged_in) {
   const protocol::UserRef user = env_.users.users()->find(client.login.name());
   if (user == older) return;
   const bool has_begun_nothing = !was_logged_in || !client.state.asked || client.peer_words != nullptr;
-  if (has_begun_nothing || env_.is_open_to_all()) return logins_.log_out(client);
+  // A client that came in before the list was known has not passed protected-mode yet.
+  const bool is_unchecked = !env_.users.is_known() && !denial(env_, env_.transport.origin(client.conn)).empty();
+  if (has_begun_nothing || is_unchecked || env_.is_open_to_all()) return logins_.log_out(client);
   const bool has_asked = client.login.changes_own_user && client.replies.pending() > 0;
   const bool stays = user != nullptr && (has_asked || (user->is_on() && user->accepts(client.login.password_hash)));
   if (!stays && env_.users.is_known()) return shut_out(client, has_asked);
@@ -88,7 +91,9 @@ bool Revocations::may_listen(const Client& client) const {
   return true;
 }
 
+// While CLIENT TRACKING looks for the client that is to be told, its prefixes are not at hand.
 bool Revocations::may_track(const Client& client) const {
+  if (client.awaited && client.awaited->what == Awaited::For::redirect) return false;
   const Tracking::Mode* const mode = tracking_.mode(client.id);
   if (mode == nullptr) return true;
   std::vector<std::string_view> args = {"CLIENT", "TRACKING", "ON"};

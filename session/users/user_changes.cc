@@ -56,10 +56,24 @@ Result<std::vector<std::string>> prepare_user_change(const Environment& env, con
   return request;
 }
 
-bool may_change_user(const protocol::CommandSpec& command, std::span<const std::string_view> args,
-                     std::string_view name) {
-  if (command.id == protocol::CommandId::acl_setuser) return args[2] == name;
-  return command.id == protocol::CommandId::acl_replace || std::ranges::count(args.subspan(2), name) > 0;
+bool shuts_out_sender(const Logins& logins, const Client& client, const protocol::CommandSpec& command,
+                      std::span<const std::string_view> prepared) {
+  const std::string_view name = client.login.name();
+  const std::span<const std::string_view> args = prepared.subspan(2);
+  const auto shuts_out = [&](const protocol::User& user) {
+    return !user.is_on() || !user.accepts(client.login.password_hash);
+  };
+  if (command.id == protocol::CommandId::acl_deluser) return std::ranges::count(args, name) > 0;
+  if (command.id == protocol::CommandId::acl_replace) {
+    const auto line = std::ranges::find(args, name, protocol::name_in_line);
+    if (line == args.end()) return name != kDefaultUser;
+    const Result<protocol::User> replaced = protocol::User::parse(*line);
+    return replaced.ok() && shuts_out(*replaced);
+  }
+  const protocol::UserRef known = args[0] == name ? logins.user_named(name) : nullptr;
+  if (known == nullptr) return false;
+  protocol::User changed = *known;
+  return changed.apply(args.subspan(2)).ok() && shuts_out(changed);
 }
 
 }  // namespace chainring::session

@@ -22,8 +22,9 @@ namespace chainring::session {
                                                                    const protocol::CommandSpec& command,
                                                                    std::span<const std::string_view> args);
 
-// Whether the command may change the user of this name. REQUIRES: as above.
-[[nodiscard]] bool may_change_user(const protocol::CommandSpec& command, std::span<const std::string_view> args,
-                                   std::string_view name);
+// Whether this request alone would keep its sender from logging in again. Such a client gets its answer
+// [clients-follow]. REQUIRES: `prepared` is the result of prepare_user_change().
+[[nodiscard]] bool shuts_out_sender(const Logins& logins, const Client& client, const protocol::CommandSpec& command,
+                                    std::span<const std::string_view> prepared);
 
 }  // namespace chainring::session

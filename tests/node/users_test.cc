@@ -77,6 +77,13 @@ TEST_CASE("Node: a request that has waited does not begin after a revocation", "
   CHECK(scene.say(scene.client(), "GET a") == "$-1\r\n");
 }
 
+TEST_CASE("Node: a script is bounced while its sender knows more about its user", "[scripts-judged]") {
+  SceneWithUsers scene;
+  const ConnId router = scene.router();
+  scene.ask_as(router, 1, {"EVAL", "return 1", "0"}, {2, "app"});
+  CHECK(scene.heard(router) == Said{"bounced"});
+}
+
 TEST_CASE("Node: a direct client's request that waits for its slot is judged again", "[requests-state-revision]") {
   SceneWithUsers scene;
   const ConnId client = scene.client();

@@ -65,6 +65,7 @@ class FakeTransport final : public Transport {
   // ---- the process's side
 
   [[nodiscard]] Result<uint16_t> listen(const Address& address) override;
+  [[nodiscard]] ConnOrigin origin(ConnId /*conn*/) const override { return origin_of_all; }
   void stop_listening() override { listeners_.clear(); }
   ConnId connect(const Address& address) override;
   [[nodiscard]] std::string_view input(ConnId conn) const override;
@@ -82,6 +83,8 @@ class FakeTransport final : public Transport {
   void close(ConnId conn) override;
   void close_after_flush(ConnId conn) override;
   [[nodiscard]] std::string peer_name(ConnId conn) const override;
+
+  ConnOrigin origin_of_all;
 
  private:
   struct Connection {

@@ -30,6 +30,20 @@ TEST_CASE("Group: there are no users without a peer secret", "[secret-first]") {
   CHECK_THAT(admin.ask(group.world, "ACL SETUSER app on"), StartsWith("-ERR users need a peer secret"));
 }
 
+TEST_CASE("Group: a cluster with users cannot lose its peer secret", "[secret-first]") {
+  GroupWithUsers group;
+  DirectClient& admin = group.client_of(group.leader_index());
+  REQUIRE(admin.ask(group.world, "ACL SETUSER app on") == "+OK\r\n");
+  const std::string_view remove_secret[] = {"CONFIG", "SET", "peer-secret", "", "peer-secret-previous", "secret"};
+  CHECK_THAT(admin.ask(group.world, remove_secret), Catch::Contains("a cluster with users needs a peer secret"));
+  for (size_t i = 0; i < 3; ++i) group.kill(i);
+  group.configure(Setting::peer_secret, "");
+  group.start_coordinators();
+  group.pass(5 * kMicrosPerSecond);
+  CHECK(group.leader() == nullptr);
+  CHECK_THAT(group.errors().at(0), Catch::Contains("peer-secret: is missing"));
+}
+
 TEST_CASE("Group: the first user is refused while a node or coordinator is unreachable", "[admin-needs-contact]") {
   GroupWithUsers group;
   DirectClient& admin = group.client_of(group.leader_index());

@@ -25,11 +25,14 @@ TEST_CASE("Revocations: when default gets a password, its clients are closed, bu
   UsersRig rig;
   rig.tell({});
   const ConnId asking = rig.connect(), earlier = rig.connect(), silent = rig.connect();
-  rig.ask(earlier, "ACL SETUSER default on");  // it has its answer, so it is like any other client
+  const ConnId changes_other = rig.connect();
+  rig.ask(earlier, "ACL SETUSER default off");  // it has its answer, so it is like any other client
   rig.backend.at_once = false;
+  rig.ask(changes_other, "ACL SETUSER default -keys");
   rig.ask(asking, "ACL SETUSER default >pw");
   rig.tell({"default on >pw ~* &* +@all"});
   CHECK_FALSE(rig.open(earlier));
+  CHECK_FALSE(rig.open(changes_other));
   CHECK(rig.open(asking));
   CHECK_THAT(rig.ask(silent, "PING"), Catch::StartsWith("-NOAUTH"));
 }
@@ -88,6 +91,36 @@ TEST_CASE("Revocations: queued commands, blocking commands and MONITOR are judge
   CHECK_THAT(rig.ask(queues, "EXEC"), Catch::StartsWith("-EXECABORT"));
   CHECK(rig.backend.transactions.empty());
   CHECK(rig.transport.take_output(monitor).empty());
+}
+
+TEST_CASE("Revocations: the session's own commands of an EXEC are judged when they run", "[clients-follow]") {
+  UsersRig rig;
+  rig.tell({"app on >pw ~* +@all"});
+  const ConnId conn = rig.log_in("app");
+  rig.backend.at_once = false;
+  rig.send(conn, "MULTI\r\nSET a 1\r\nACL USERS\r\nEXEC\r\n");
+  rig.tell({"app on >pw ~* +@all -@admin"});
+  rig.clients.complete(rig.backend.transactions.at(0).ticket, "*1\r\n+OK\r\n");
+  rig.turn();
+  CHECK_THAT(rig.transport.take_output(conn), Catch::StartsWith("*2\r\n+OK\r\n-NOPERM"));
+}
+
+TEST_CASE("Revocations: no client of another machine becomes a default that needs no password", "[safe-defaults]") {
+  UsersRig rig;
+  rig.transport.origin_of_all.is_local = false;
+  rig.set(Setting::requirepass, "old");
+  const ConnId anonymous = rig.connect(), by_old = rig.log_in("default", "old");
+  REQUIRE_THAT(rig.ask(anonymous, "PING"), Catch::StartsWith("-NOAUTH"));
+  rig.tell({"app on >pw ~* +@all", "default on nopass ~* +@all"});
+  CHECK_FALSE(rig.open(anonymous));
+  CHECK_FALSE(rig.open(by_old));
+  CHECK_THAT(rig.ask(rig.connect(), "PING"), Catch::StartsWith("-DENIED"));
+  rig.tell({"app on >pw ~* +@all", "default off"});
+  const ConnId app = rig.log_in("app");
+  rig.tell({"app on >pw ~* +@all", "default on nopass ~* +@all"});
+  CHECK_THAT(rig.ask(app, "AUTH default anything"), Catch::StartsWith("-WRONGPASS"));
+  rig.ask(app, "RESET");
+  CHECK_FALSE(rig.open(app));
 }
 
 }  // namespace chainring::session
