@@ -225,6 +225,20 @@ groups:
           summary: "{{ $labels.instance }} receives {{ $value | humanize }} wrong passwords per second"
           description: Either clients have an old password, or somebody is guessing it over many connections.
 
+      - alert: ChainringCertificateExpiring
+        expr: chainring_tls_certificate_left_seconds < 14 * 86400 >= 2 * 86400
+        labels: { severity: warning }
+        annotations:
+          summary: "The {{ $labels.setting }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: Replace the file. The process reads it again by itself, and its log says if it cannot use it.
+
+      - alert: ChainringCertificateAboutToExpire
+        expr: chainring_tls_certificate_left_seconds < 2 * 86400
+        labels: { severity: critical }
+        annotations:
+          summary: "The {{ $labels.setting }} of {{ $labels.instance }} has expired or expires within two days"
+          description: Once it has expired, clients cannot connect by TLS. Replace the file, which needs no restart.
+
       - alert: ChainringNotWatched
         expr: >-
           absent(up{job="chainring-coordinator"}) or absent(up{job="chainring-node"})

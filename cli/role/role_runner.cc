@@ -221,13 +221,10 @@ Status serve_tls_port(io::Network& network, const Settings& settings, Log& log) 
 }
 
 // For CONFIG SET. Only another worker's CONFIG SET changes the certificates' settings without having loaded them here.
-void follow_tls_settings(io::TlsCredentials& tls, io::Network& network, const Settings& settings, Log& log) {
+void follow_tls_settings(io::TlsCredentials& tls, io::Network& network, const Settings& settings) {
   if (settings.flag(Setting::tls_cluster) && !tls.encrypts_links()) network.close_plain_links();
   follow_peer_settings(tls, settings);
-  const io::CertificateOptions options = io::CertificateOptions::of(settings);
-  if (options == tls.options()) return;
-  const Status loaded = tls.load(options);
-  if (!loaded.ok()) log.error(concat("the previous certificates stay in use: ", loaded.message()));
+  tls.follow(io::CertificateOptions::of(settings));
 }
 
 // The first line of a log file: what runs here.
@@ -329,7 +326,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   facts.settings_changed = [&](const Settings& now) {
     log.set_min_level(io::log_level(now.text(Setting::loglevel)));
     loop.transport().set_keepalive(static_cast<int>(now.number(Setting::tcp_keepalive)));
-    follow_tls_settings(tls, loop.transport(), now, log);
+    follow_tls_settings(tls, loop.transport(), now);
   };
   facts.load_files = [&](const Settings& next, auto pairs) { return load_named_certificates(tls, next, pairs); };
   if (parent) share_settings(*parent, loop, facts);

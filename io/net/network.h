@@ -134,6 +134,7 @@ class Network final : public Transport {
 
   void open_ring();
   void leave_ring();
+  void take_held_blocks();
   void ask_ring();
   void take_from_ring();
   void on_ring_received(SocketRing::Received& received);

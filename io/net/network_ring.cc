@@ -36,7 +36,17 @@ void Network::wait(Micros at_most) {
   if (ring_->has_other_events()) poller_.wait(0);
 }
 
+// Only now, since views of the input were valid until the end of the turn.
+void Network::take_held_blocks() {
+  for (const ConnId conn : to_receive_) {
+    Connection* const connection = find_any(conn);
+    if (connection == nullptr || connection->held_bytes == 0 || connection->state != Connection::State::open) continue;
+    take_block(*connection, std::move(connection->held), std::exchange(connection->held_bytes, 0));
+  }
+}
+
 void Network::ask_ring() {
+  take_held_blocks();  // it may close connections, so it comes before their sends
   std::erase_if(leaving_, [](const Leaving& one) { return one.connection->state == Connection::State::closed; });
   for (size_t i = 0; i < leaving_.size(); ++i) {
     const Connection& connection = *leaving_[i].connection;
@@ -46,13 +56,7 @@ void Network::ask_ring() {
   for (const ConnId conn : to_cancel_) ring_->cancel_receive(conn);
   to_cancel_.clear();
   for (const ConnId conn : to_receive_) {
-    Connection* const connection = find_any(conn);
-    if (connection == nullptr) continue;
-    // Only now, since views of the input were valid until the end of the turn.
-    if (connection->held_bytes > 0 && connection->state == Connection::State::open) {
-      take_block(*connection, std::move(connection->held), std::exchange(connection->held_bytes, 0));
-    }
-    if (connection->state != Connection::State::closed) ring_->receive(conn, connection->fd.number());
+    if (const Connection* const connection = find_any(conn)) ring_->receive(conn, connection->fd.number());
   }
   to_receive_.clear();
 }

@@ -136,8 +136,10 @@ void Network::begin_waiting_handshakes() {
       Connection& connection = *find_any(conn);
       if (!has_credentials_for(connection)) continue;  // they may have changed while it waited
       TlsLayer& tls = *connection.tls;
+      const auto client_certificate =
+          options_.checks_clients ? options_.tls->client_certificate() : TlsSession::ClientCertificate::ignored;
       tls.session = tls.is_peer ? std::make_unique<TlsSession>(TlsSession::Side::accepts, *find_named_key(tls))
-                                : std::make_unique<TlsSession>(options_.tls->context(), options_.checks_clients);
+                                : std::make_unique<TlsSession>(options_.tls->context(), client_certificate);
       set_handshake_deadline(connection);
       run_handshake_step(connection);
     }

@@ -117,10 +117,6 @@ Status load_authorities(SSL_CTX* context, const CertificateOptions& options) {
       return unusable("tls-ca-cert-dir", options.ca_cert_dir, take_openssl_error());
     }
   }
-  int mode = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
-  if (options.auth_clients == "optional") mode = SSL_VERIFY_PEER;
-  if (options.auth_clients == "no") mode = SSL_VERIFY_NONE;
-  SSL_CTX_set_verify(context, mode, nullptr);
   return {};
 }
 

@@ -54,6 +54,22 @@ Status TlsCredentials::load(const CertificateOptions& options) {
   return {};
 }
 
+void TlsCredentials::follow(const CertificateOptions& options) {
+  if (options == options_) return;
+  const Status loaded = load(options);
+  if (loaded.ok()) return;
+  logged_refusal_ = loaded.message();
+  log_.error(concat("the TLS settings have changed, but the previous certificates stay in use: ", logged_refusal_));
+  options_ = options;
+  if (watch_ != nullptr) watch_->watch(options, {});
+}
+
+TlsSession::ClientCertificate TlsCredentials::client_certificate() const {
+  if (options_.auth_clients == "no") return TlsSession::ClientCertificate::ignored;
+  return options_.auth_clients == "optional" ? TlsSession::ClientCertificate::optional
+                                             : TlsSession::ClientCertificate::required;
+}
+
 Status TlsCredentials::adopt(Result<Certificates> loaded, const std::string& cert_file) {
   if (!loaded) return loaded.status();
   const Millis wall = read_clocks().wall;

@@ -31,11 +31,15 @@ class TlsCredentials {
   // Reads the files now, and again whenever they change [certificates-reload]. After an error nothing has changed. A
   // certificate that is not valid now is an error only if the present one is valid.
   [[nodiscard]] Status load(const CertificateOptions& options);
+  // For settings that have changed already. If the files cannot be used, it logs that, keeps the present certificates,
+  // and tries again later. tls-auth-clients takes effect in any case.
+  void follow(const CertificateOptions& options);
   // Takes what was loaded because the files have changed. Call it in each turn.
   void refresh();
   [[nodiscard]] const CertificateOptions& options() const { return options_; }
   // nullptr: clients cannot use TLS.
   [[nodiscard]] TlsContext context() const { return certificates_ ? certificates_->context : nullptr; }
+  [[nodiscard]] TlsSession::ClientCertificate client_certificate() const;
   // When the certificate expires, by the wall clock; 0 without a certificate.
   [[nodiscard]] Millis valid_until() const { return certificates_ ? certificates_->valid_until : 0; }
 

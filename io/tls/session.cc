@@ -42,6 +42,7 @@ struct TlsSession::Callbacks {
   static int read(BIO* bio, char* to, size_t size, size_t* count) {
     std::string_view& arrived = owner(bio).arrived_;
     BIO_clear_retry_flags(bio);
+    if (owner(bio).key_updates_ > kKeyUpdatesMax) return 0;
     *count = arrived.copy(to, size);
     arrived.remove_prefix(*count);
     if (*count == 0) BIO_set_retry_read(bio);
@@ -69,6 +70,12 @@ struct TlsSession::Callbacks {
       return made;
     }();
     return method;
+  }
+
+  // After the handshake, an acceptor's state machine runs only for key updates.
+  static void note_state(const SSL* ssl, int where, int result) {
+    TlsSession& session = owner(ssl);
+    if (where == SSL_CB_ACCEPT_EXIT && result == 1 && session.leaving_ == nullptr) ++session.key_updates_;
   }
 
   static int offer_key(SSL* ssl, const EVP_MD*, const unsigned char** name, size_t* size, SSL_SESSION** session) {
@@ -116,8 +123,11 @@ struct TlsSession::Callbacks {
 
 TlsSession::TlsSession(Side side, PeerKey key) : side_(side), peer_key_(std::move(key)), ssl_(nullptr, SSL_free) {}
 
-TlsSession::TlsSession(TlsContext context, bool checks_client)
-    : side_(Side::accepts), context_(std::move(context)), checks_client_(checks_client), ssl_(nullptr, SSL_free) {}
+TlsSession::TlsSession(TlsContext context, ClientCertificate client_certificate)
+    : side_(Side::accepts),
+      context_(std::move(context)),
+      client_certificate_(client_certificate),
+      ssl_(nullptr, SSL_free) {}
 
 TlsSession::TlsSession(TlsContext context, std::string host)
     : side_(Side::dials), context_(std::move(context)), host_(std::move(host)), ssl_(nullptr, SSL_free) {}
@@ -135,7 +145,10 @@ bool TlsSession::set_up() {
   SSL_set_bio(ssl_.get(), bio, bio);
   if (SSL_set_app_data(ssl_.get(), this) != 1) return false;
   if (side_ == Side::accepts) {
-    if (!checks_client_) SSL_set_verify(ssl_.get(), SSL_VERIFY_NONE, nullptr);
+    const int if_missing = client_certificate_ == ClientCertificate::required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0;
+    if (client_certificate_ != ClientCertificate::ignored)
+      SSL_set_verify(ssl_.get(), SSL_VERIFY_PEER | if_missing, nullptr);
+    SSL_set_info_callback(ssl_.get(), Callbacks::note_state);
     SSL_set_accept_state(ssl_.get());
     return true;
   }
@@ -183,7 +196,9 @@ void TlsSession::note_failure() {
   const int alert = reason - SSL_AD_REASON_OFFSET;  // if the other end has sent one
   const std::string text = take_openssl_error();
   const auto verdict = SSL_get_verify_result(ssl_.get());
-  if (reason == SSL_R_WRONG_VERSION_NUMBER) {
+  if (key_updates_ > kKeyUpdatesMax) {
+    failure_ = {protocol, "it has sent too many key updates"};
+  } else if (reason == SSL_R_WRONG_VERSION_NUMBER) {
     failure_ = {protocol, "it does not speak TLS"};
   } else if (peer_key_ && (alert == SSL_AD_UNKNOWN_PSK_IDENTITY || reason == SSL_R_BINDER_DOES_NOT_VERIFY)) {
     failure_ = {peer_key, "it has another peer-secret"};
@@ -207,6 +222,7 @@ TlsSession::Decrypted TlsSession::decrypt(std::string_view& arrived, std::span<c
   arrived_ = arrived;
   const int result = SSL_read_ex(ssl_.get(), space.data(), space.size(), &decrypted.bytes);
   arrived = std::exchange(arrived_, {});
+  if (arrived.empty() && key_updates_ <= kKeyUpdatesMax) key_updates_ = 0;
   if (result == 1) return decrypted;
   const int error = SSL_get_error(ssl_.get(), result);
   if (error == SSL_ERROR_WANT_READ) return {};

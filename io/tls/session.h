@@ -32,8 +32,13 @@ struct TlsFailure {
 
 class TlsSession {
  public:
+  // An accepted session fails if the records of one receive have more key updates than this. Each takes as long as ten
+  // small records, and no limit on requests would see them.
+  static constexpr int kKeyUpdatesMax = 4;
+
   enum class Side { dials, accepts };
   enum class Progress { needs_input, done, failed };
+  enum class ClientCertificate { ignored, optional, required };
   struct Decrypted {
     enum class End { none, closed, failed };  // closed: the other end has said that it sends no more
     size_t bytes = 0;
@@ -42,8 +47,8 @@ class TlsSession {
 
   // Both ends prove that they have the key, and neither has a certificate [peers-by-key].
   TlsSession(Side side, PeerKey key);
-  // Accepts with the certificate of the context. With `checks_client` false, it asks for no client certificate.
-  TlsSession(TlsContext context, bool checks_client);
+  // Accepts with the certificate of the context.
+  TlsSession(TlsContext context, ClientCertificate client_certificate);
   // Dials a server whose certificate must have this name or IP address, if the context verifies certificates.
   TlsSession(TlsContext context, std::string host);
   ~TlsSession();
@@ -82,11 +87,12 @@ class TlsSession {
   TlsContext context_;
   const std::optional<PeerKey> peer_key_;
   const std::string host_;
-  const bool checks_client_ = true;
+  const ClientCertificate client_certificate_ = ClientCertificate::ignored;
   std::unique_ptr<ssl_st, void (*)(ssl_st*)> ssl_;
   std::string_view arrived_;        // these two are set only during a call
   std::string* leaving_ = nullptr;  // nullptr: OpenSSL may not write now
   std::optional<RecordKey> record_key_;
+  int key_updates_ = 0;  // since decrypt() last used up its records
   TlsFailure failure_;
 };
 

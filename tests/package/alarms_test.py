@@ -12,6 +12,7 @@ METRICS = os.path.join(ROOT, "docs/metrics.md")
 
 MINUTES = 15  # each case lasts so long; what fires is asked at its end
 ALWAYS = f"x{4 * MINUTES}"  # a sample each 15 s
+DAY = 24 * 3600
 
 COORDINATORS, NODES, ROUTERS = ("c1", "c2", "c3"), ("n1", "n2", "n3"), ("r1", "r2")
 JOBS = {"chainring-coordinator": COORDINATORS, "chainring-node": NODES, "chainring-router": ROUTERS}
@@ -34,6 +35,8 @@ def healthy():
         tell(instance, "chainring_clients_closed_total", f"5+1{ALWAYS}", reason="idle")
         tell(instance, "chainring_clients_closed_total", f"5+1{ALWAYS}", reason="login")
         tell(instance, "chainring_failed_logins_total", f"5+1{ALWAYS}")
+        for setting in ("tls-cert-file", "tls-ca-cert-file"):
+            tell(instance, "chainring_tls_certificate_left_seconds", str(15 * DAY), setting=setting)
         tell(instance, "chainring_open_files", "200")
         tell(instance, "chainring_open_files_max", "10064")
         for reason in ("output", "query", "memory"):
@@ -157,6 +160,11 @@ CASES = [
     ("clients are many", changed("9001", "chainring_clients{", '"r1"'), ["ChainringClientsNearlyFull"]),
     ("clients are closed", changed(f"0+1{ALWAYS}", "clients_closed", '"query"', '"n1"'), ["ChainringClientsClosed"]),
     ("a password is guessed", changed(f"0+20{ALWAYS}", "failed_logins", '"r1"'), ["ChainringWrongPasswords"]),
+    ("a certificate has 13 days left", changed(str(13 * DAY), '"tls-cert-file"', '"r1"'),
+     ["ChainringCertificateExpiring"]),
+    ("the authorities have one day left", changed(str(DAY), '"tls-ca-cert-file"'),
+     ["ChainringCertificateAboutToExpire"]),
+    ("a certificate has expired", changed("0", '"tls-cert-file"', '"n1"'), ["ChainringCertificateAboutToExpire"]),
     ("the routers are no targets", without_job("chainring-router"), ["ChainringNotWatched"]),
     ("there are no routers", without_job("chainring-router", of=changed("0", "coordinator_routers")), []),
 ]
