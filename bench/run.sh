@@ -15,6 +15,7 @@
 # ./dev bench disk [--keys N]: import, backup under load, orderly stop and start, beside redis-server.
 # ./dev bench persistence [PART...]: writes, rewrites and the start after a crash with appendonly yes, beside Valkey.
 # ./dev bench security [PART...] [--before PROGRAM]: what users and TLS cost, beside what they cost in Valkey.
+# ./dev bench reconnects [--clients N]: whether a node keeps its lease while 10,000 TLS clients connect at once.
 # ./dev bench page: what open pages cost a router, and a cluster of 200 members the browser.
 # ./dev bench ring [ARGS]: how good the placement of slots is; a wrong argument prints the right ones.
 # ./dev bench failover [--rounds N] [--quick]: what clients see when something fails and while slots move; see --help.
@@ -47,8 +48,8 @@ fi
 if [[ ${1:-} == page ]]; then
   PYTHONPATH=bench:tests/cluster:tests/page exec /usr/bin/python3 bench/page/cost.py
 fi
-if [[ ${1:-} == security ]]; then
-  exec /usr/bin/python3 bench/security.py "${@:2}"  # this Python sees Debian's python3-cryptography
+if [[ ${1:-} == security || ${1:-} == reconnects ]]; then
+  exec /usr/bin/python3 "bench/$1.py" "${@:2}"  # this Python sees Debian's python3-cryptography
 fi
 if [[ ${1:-} == hops ]]; then
   cmake --build build/release --target relay write_hops >&2

@@ -24,6 +24,10 @@ foreach(name connecting transfer_rights)
   set_tests_properties("cluster: ${name}" PROPERTIES TIMEOUT 900 COST 15
     ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
 endforeach()
+add_test(NAME "cluster: tls" COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/tls_test.py)
+chainring_test_needs("cluster: tls" PACKAGES python3-cryptography openssl)
+set_tests_properties("cluster: tls" PROPERTIES TIMEOUT 900 COST 20
+  ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
 
 # The program with commands that crash on purpose. The linker puts crashing_commands.cc between the product's own
 # objects, so the product has no such code.

@@ -189,9 +189,9 @@ class Nodes(CrashCase):
 class LastWords(CrashCase):
     """`up` is suspended, so only the node itself can tell of its exit. Its lease is far longer than the tests wait."""
 
-    def start_without_parent(self, **more):
+    def start_without_parent(self, *options, **more):
         times = ("--lease-ms", 290_000, "--request-timeout-ms", 300_000, "--repair-after-ms", 600_000)
-        self.cluster = self.enterContext(Cluster("--copies", 2, "--no-restart", *times, **more))
+        self.cluster = self.enterContext(Cluster("--copies", 2, "--no-restart", *times, *options, **more))
         os.kill(self.cluster.process.pid, signal.SIGSTOP)
         self.addCleanup(os.kill, self.cluster.process.pid, signal.SIGCONT)
 
@@ -200,6 +200,19 @@ class LastWords(CrashCase):
         head, _ = self.chain("a")
         self.assertEqual(self.ask("SET", "{a}1", "crash-replica"), "OK")
         self.assertEqual(self.chain("a"), [head])
+
+    def test_they_are_encrypted_on_links_with_tls_even_if_the_heap_is_overwritten(self):
+        self.start_without_parent("--tls-cluster", "yes", "--local-sockets", "no")
+        _, tail = self.chain("a")
+        metrics = get(self.cluster.port + HTTP_OFFSET, "/metrics")[2]
+        self.assertEqual(value(metrics, "chainring_plain_peer_links"), 0)
+        self.assertGreater(value(metrics, "chainring_tls_connections", by="peer_key"), 0)
+        request = ("EVAL", "return redis.call('GET', KEYS[1])", 1, "{a}crash-heap")
+        told = re.search(UNKNOWN.format(role="node", command="eval"), str(self.ask(*request)))
+        self.assertTrue(told)
+        self.assert_refused(self.ask(*request), told.group(1))
+        self.assertEqual(self.ask("SET", "{a}1", 1), "OK")
+        self.assertEqual(self.chain("a"), [tail])
 
     def test_a_node_that_ignores_the_signal_exits_all_the_same(self):
         self.start_without_parent(run_by=("sh", "-c", 'trap "" FPE; exec "$@"', "sh"))
