@@ -11,6 +11,7 @@ const LOGINS = {
   default: { password: setting('DEFAULT_PASSWORD') },
   app: { username: 'app', password: setting('APP_PASSWORD') },
 };
+const DISCOVERY = { username: 'discovery', password: setting('DISCOVERY_PASSWORD') };
 const WAYS = {
   plain: undefined,
   TLS: { ca: readFileSync(setting('CA')), cert: readFileSync(setting('CERT')), key: readFileSync(setting('KEY')) },
@@ -25,7 +26,8 @@ function ioredis() {
       nodes: (login, tls) => new Redis.Cluster([node], { redisOptions: { ...login, tls } }),
       sentinel: (login, tls) => new Redis({
         name: 'mymaster', sentinels: [router], ...login, tls, enableTLSForSentinelMode: tls !== undefined,
-        sentinelUsername: login.username, sentinelPassword: login.password, sentinelTLS: tls,
+        sentinelUsername: DISCOVERY.username, sentinelPassword: DISCOVERY.password, sentinelTLS: tls,
+        failoverDetector: true,
       }),
     },
     whoami: (client) => client.acl('WHOAMI'),
@@ -43,7 +45,7 @@ function nodeRedis(RESP) {
         .connect(),
       sentinel: (login, tls) => createSentinel({
         RESP, name: 'mymaster', sentinelRootNodes: [router], nodeClientOptions: options(login, tls),
-        sentinelClientOptions: options(login, tls),
+        sentinelClientOptions: options(DISCOVERY, tls),
       }).connect(),
     },
     whoami: (client) => client.aclWhoAmI(),

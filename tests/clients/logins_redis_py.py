@@ -1,5 +1,6 @@
 """redis-py logs in in every way that logins_test.py names."""
 
+import logging
 import os
 
 import redis
@@ -12,6 +13,7 @@ HOST = "127.0.0.1"
 ROUTER_PORT, NODE_PORT = int(os.environ["ROUTER_PORT"]), int(os.environ["NODE_PORT"])
 LOGINS = {"default": {"password": os.environ["DEFAULT_PASSWORD"]},
           "app": {"username": "app", "password": os.environ["APP_PASSWORD"]}}
+DISCOVERY = {"username": "discovery", "password": os.environ["DISCOVERY_PASSWORD"]}
 WAYS = {"plain": {},
         "TLS": {"ssl": True, "ssl_ca_certs": os.environ["CA"], "ssl_certfile": os.environ["CERT"],
                 "ssl_keyfile": os.environ["KEY"], "ssl_check_hostname": True}}
@@ -27,7 +29,8 @@ def at_nodes(options):
 
 
 def by_sentinel(options):
-    return redis.sentinel.Sentinel([(HOST, ROUTER_PORT)], sentinel_kwargs=options).master_for("mymaster", **options)
+    sentinels = redis.sentinel.Sentinel([(HOST, ROUTER_PORT)], sentinel_kwargs=options | DISCOVERY)
+    return sentinels.master_for("mymaster", **options)
 
 
 def work(checks, connect, user, options):
@@ -41,6 +44,7 @@ def work(checks, connect, user, options):
 
 
 def main(checks):
+    logging.disable()  # the cluster client logs each error reply with a traceback
     for connect in (at_router, at_nodes, by_sentinel):
         for user, login in LOGINS.items():
             for way, options in WAYS.items():

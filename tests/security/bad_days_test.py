@@ -32,8 +32,11 @@ class BadDays(WithUsers):
         self.assertEqual(self.operator.call("ACL", "SETUSER", "eve", "off"), "OK")
         self.operator.pipeline([("PUBLISH", "news", "she is gone"), ("RPUSH", "jobs", "job")])
         self.assertEqual([client.call("PING") for client in others], ["PONG"] * len(others))
-        for client in (*idle, listener, monitor, queued, worker):
+        for client in (*idle, listener, queued, worker):
             self.assert_closed(client)
+        with self.assertRaises(ConnectionError):
+            while True:  # it may have been shown the checks of `chainring up`
+                monitor.read()
         self.assertEqual(self.who_accepts("eve"), [])
         self.assertEqual(self.operator.pipeline([("LLEN", "jobs"), ("EXISTS", "left")]), [1, 0])
 

@@ -40,11 +40,13 @@ class Hosts(Checks):
                               timeout=120, check=False)
 
     def make_users(self, *users):
-        """Returns the operator's client, once r2 serves all of them."""
+        """Returns the operator's client, once r2 knows the users. ACL LIST waits until r2 has contact again."""
         operator = self.connect("r1", **login("operator"))
         for user in users:
             operator.call(*set_user(user, *EVERYTHING))
-        self.connect("r2", **login("operator")).call("FLUSHALL")
+        at_r2 = self.connect("r2", **login("operator"))
+        self.assertEqual(at_r2.call("ACL", "LIST"), operator.call("ACL", "LIST"))
+        at_r2.call("FLUSHALL")
         return operator
 
     @contextlib.contextmanager
@@ -86,7 +88,7 @@ class Hosts(Checks):
         self.assertEqual(bob.read(), "OK")
         self.assertEqual(operator.call("MGET", "parked", "other"), [None, b"by bob"])
 
-    def test_without_a_password_only_the_own_machine_and_the_built_in_user_are_served(self):
+    def test_without_a_password_only_the_built_in_user_is_served_from_another_machine(self):
         operator = self.make_users()
         self.addCleanup(operator.call, "ACL", "SETUSER", "default", f">{PASSWORD}")
         operator.call("ACL", "SETUSER", "default", "nopass")
@@ -94,7 +96,7 @@ class Hosts(Checks):
             member = self.cluster.members[process]
             self.assert_refused(self.connect(process), "PING", error="^DENIED")
             on_its_host = member.host.inside("redis-cli", "-h", member.host.address, "-p", str(member.port), "PING")
-            self.assertEqual(run(*on_its_host), "PONG\n")
+            self.assertRegex(run(*on_its_host), "^DENIED", "as in Redis, only loopback addresses count as local")
             self.assertEqual(self.ask_by_the_secret(process, SECRET, "ACL", "WHOAMI").stdout, "chainring\n")
         self.addCleanup(operator.call, "CONFIG", "SET", "protected-mode", "yes")
         operator.call("CONFIG", "SET", "protected-mode", "no")

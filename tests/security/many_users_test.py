@@ -10,8 +10,8 @@ import unittest
 from harness import Client
 from support import WithUsers, password_of
 
-USERS_MAX = 1000
-TEAMS = [f"team{number}" for number in range(USERS_MAX - 2)]  # beside `default` and `operator`
+USERS_MAX = 1000  # besides `default`
+TEAMS = [f"team{number}" for number in range(USERS_MAX - 1)]  # and `operator`
 
 
 class ManyUsers(WithUsers):
@@ -25,7 +25,7 @@ class ManyUsers(WithUsers):
         most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
         resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
         self.load(TEAMS)
-        self.assertEqual(len(self.operator.call("ACL", "USERS")), USERS_MAX)
+        self.assertEqual(len(self.operator.call("ACL", "USERS")), USERS_MAX + 1)
         self.assert_refused(self.operator, "ACL", "SETUSER", "one-more", error="^ERR .*1,?000")
 
         clients = {team: self.connect(team, f"r{number % 2 + 1}") for number, team in enumerate(TEAMS)}

@@ -20,19 +20,20 @@ WORK = {
     "monitoring": ["RING STATUS", "RING RESHARD"],
     "backup": ["LASTSAVE"],
     "operator": [
-        "SET other x", "SET lock:other x PX 1000", "PUBLISH news x", "EVAL return(1) 1 other", "LOCK BREAK lock:app:1",
+        "SET other x", "SET lock:other x PX 1000", "PUBLISH +switch-master x", "EVAL return(1) 1 other", "LOCK BREAK lock:app:1",
         "SORT app:taken BY other:*", "KEYS *", "FLUSHDB", "FLUSHALL", "SWAPDB 1 2", "LOCK FLUSH", "SCRIPT FLUSH",
-        "FUNCTION FLUSH", "CONFIG GET maxclients", "CONFIG SET timeout 0", "CLIENT LIST", "CLIENT KILL ID 1",
-        "CLIENT PAUSE 0", "SLOWLOG GET", "ACL LIST", "ACL LOG", "ACL SETUSER another", "RING RESUME"],
+        "FUNCTION FLUSH", "CONFIG GET maxclients", "CONFIG SET timeout 0", "CLIENT LIST", "CLIENT KILL TYPE pubsub",
+        "CLIENT PAUSE 0", "SLOWLOG GET", "ACL LIST", "ACL LOG", "ACL SETUSER another", "RING RULES LIST"],
+    "discovery": ["SENTINEL MASTERS"],
 }
 SHARED_WORK = {
-    "PING": {"app", "reader", "monitoring", "backup"},
-    "INFO": {"app", "monitoring", "backup"},
+    "PING": {"app", "reader", "monitoring", "backup", "discovery"},
+    "INFO": {"app", "monitoring", "backup", "discovery"},
     "GET app:1": {"app", "reader"},
     "SCAN 0 MATCH app:*": {"app", "reader"},
 }
 # These would end the test if they ran.
-DRASTIC = ["RING REMOVE n1", "RING SERVE-EMPTY", "RING SHUTDOWN", "SHUTDOWN", "MONITOR", "SUBSCRIBE news"]
+DRASTIC = ["RING REMOVE n1", "RING SERVE-EMPTY 0-16383", "RING SHUTDOWN", "MONITOR", "SUBSCRIBE news"]
 
 
 class Recommended(WithUsers):
