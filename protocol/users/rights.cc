@@ -130,6 +130,12 @@ Verdict judge_channels(const Selector& selector, const CommandSpec& command, Req
   return std::nullopt;
 }
 
+// ACL REPLACE does the work of ACL SETUSER and ACL DELUSER. Rules that were written for Redis forbid only those two.
+bool lacks_implied_commands(const CommandRules& commands, CommandId id) {
+  return id == CommandId::acl_replace &&
+         !(commands.allows(command(CommandId::acl_setuser)) && commands.allows(command(CommandId::acl_deluser)));
+}
+
 Verdict judge_arguments(const Selector& selector, const CommandSpec& command, Request args) {
   if (command.has(kPubSub)) return judge_channels(selector, command, args);
   if (selector.allows_all_keys(KeyAccess::both)) return std::nullopt;
@@ -169,6 +175,7 @@ std::optional<Denial> Rights::judge_part(const CommandSpec& sent, const CommandS
     const CommandRules& commands = selector.commands();
     const bool has_first_argument = sent.id == part.id && args.size() > 1;
     if (!commands.allows(sent) && !(has_first_argument && commands.allows_first(sent.id, args[1]))) continue;
+    if (lacks_implied_commands(commands, sent.id)) continue;
     const Verdict verdict = judge_arguments(selector, part, args);
     if (!verdict) return std::nullopt;
     if (verdict->reason > furthest.reason || verdict->position > furthest.position) furthest = *verdict;
@@ -178,6 +185,7 @@ std::optional<Denial> Rights::judge_part(const CommandSpec& sent, const CommandS
 
 bool Rights::allows(const CommandSpec& command) const {
   return command.has(kNoAuth) || std::ranges::any_of(selectors_, [&](const Selector& selector) {
+           if (lacks_implied_commands(selector.commands(), command.id)) return false;
            return selector.commands().allows(command) || selector.commands().allows_first(command.id, std::nullopt);
          });
 }

@@ -151,6 +151,14 @@ TEST_CASE("Rights.allows: no category of data has a command that administers the
   CHECK(of_data.allows(command(CommandId::lock_acquire)));
 }
 
+TEST_CASE("Rights.judge: ACL REPLACE also needs ACL SETUSER and ACL DELUSER") {
+  CHECK(refused("+acl", "ACL REPLACE") == "OK");
+  for (const std::string_view rules : {"+@all -acl|setuser", "+acl -acl|deluser", "+acl|replace (+acl -acl|replace)"}) {
+    CHECK(refused(rules, "ACL REPLACE") == "acl|replace");
+    CHECK_FALSE(rights_with(rules).allows(command(CommandId::acl_replace)));
+  }
+}
+
 TEST_CASE("Rights.judge_part: the sent command and the keys of the part must be in one selector") {
   const Rights rights = rights_with("+evalsha ~a (+eval ~b)");
   const auto is_allowed = [&](std::string_view part) {
