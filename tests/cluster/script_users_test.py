@@ -1,8 +1,10 @@
-"""The scripts of a limited user, wherever they run: in one slot, in several, on locks, and at any member.
+"""The scripts of a limited user, wherever they run: in one slot, in several, and on locks.
 
-[scripts-judged][steps-trusted]"""
+[scripts-judged][steps-trusted][requests-state-revision]"""
 
+import contextlib
 import os
+import re
 import signal
 import unittest
 
@@ -121,15 +123,15 @@ class Hosts(SharedCluster):
             ann.call("CLIENT", "SETNAME", "guard/me/lock:ann:guard")
             self.assertIn(REFUSED, str(ann.pipeline([("EVAL", SET_ALL, 1, "ann:{a}", "bob:{a}")])))
 
-    def test_scripts_that_only_read_at_every_member(self):
+    def test_scripts_that_only_read_run_at_the_head_and_are_judged(self):
         with self.cluster.client() as admin:
             admin.call("SET", "bob:{r}", "private")
+        head = wait_for("a head", lambda: head_of(self.cluster, "{r}"))
         for process in (None, *names(self.cluster, "node")):
             with self.cluster.client(process, **LOGIN) as ann:
-                ann.call("READONLY")
                 for form in (("EVAL_RO", READ_LAST), ("FCALL_RO", "read_last")):
                     for reply in ann.pipeline([(*form, 1, "ann:{r}", "bob:{r}")] * 20):
-                        self.assertRegex(str(reply), REFUSED if process is None else f"{REFUSED}|^MOVED")
+                        self.assertIn(REFUSED if process in (None, head) else "MOVED", str(reply))
 
     def test_commands_and_channels_in_every_host(self):
         forbidden = [("INCR", "ann:n"), ("PUBLISH", "other", "text"), ("KEYS", "*"), ("FLUSHALL",), ("RANDOMKEY",),
@@ -156,6 +158,37 @@ class Hosts(SharedCluster):
                 admin.call("ACL", "SETUSER", "eve", "resetkeys", "~eve:*", "~lock:eve:*")
                 for reply in eve.pipeline(requests):
                     self.assertIn(REFUSED, str(reply))
+
+    def test_requests_that_wait_for_a_lock_are_judged_again(self):
+        leader = wait_for("a leader", lambda: leader_of(self.cluster))
+        processes = (None, "n1", leader)
+        with contextlib.ExitStack() as stack:
+            def connect(process=None, **login):
+                return stack.enter_context(self.cluster.client(process, timeout=60, **login))
+
+            def misses():
+                return int(re.search(rb"keyspace_misses:(\d+)", head.call("INFO", "stats")).group(1))
+
+            admin, holder = connect(), connect()
+            head = connect(wait_for("a head", lambda: head_of(self.cluster, "{w}")))
+            admin.call("ACL", "SETUSER", "joe", "on", ">secret", "+@all", "~*", "&*")
+            joes = [connect(process, user="joe", password="secret") for process in processes]
+            anns = [connect(process, **LOGIN) for process in processes]
+            # A script over several slots keeps its locks to itself until it is killed.
+            before = misses()
+            holder.send(holder.encode(("EVAL", "while true do redis.call('GET', KEYS[1]) end", 2, "{w}", "lock:ann:w")))
+            wait_for("the script to run", lambda: misses() > before + 10)
+            for clients, name in ((joes, "joe"), (anns, "ann")):
+                for client in clients:
+                    client.send(client.encode(("APPEND", "lock:ann:w", name)))
+            at_leader = connect(leader)
+            wait_for("the requests to arrive", lambda: at_leader.call("CLIENT", "LIST").count(b"cmd=append") == 2)
+            admin.call("ACL", "SETUSER", "joe", "resetkeys")
+            wait_for("the script to be killed", lambda: admin.pipeline([("SCRIPT", "KILL")]) == ["OK"])
+            for joe in joes:
+                self.assertIn("NOPERM", str(joe.read()))
+            self.assertEqual(sorted(ann.read() for ann in anns), [3, 6, 9])
+            self.assertEqual(admin.call("GET", "lock:ann:w"), b"annannann")
 
 
 class Failover(unittest.TestCase):

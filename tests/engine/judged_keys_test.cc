@@ -164,12 +164,12 @@ class KeyWatcher final : private ScriptHost {
   uint64_t watched_ = 0;
 };
 
-// Where Redis asks for less than what the test observes. docs/scripts.md does not depend on these; they are the same
-// for every client.
-bool is_excused_as_in_redis(const protocol::CommandSpec& command, Touch touch) {
-  static_cast<void>(command);
-  static_cast<void>(touch);
-  return false;
+// For these, Redis asks for the other one of the two rights, and so do we. Their look-ups are still checked.
+bool is_excused_as_in_redis(const protocol::CommandSpec& command, const testing::Request& request, Touch touch) {
+  using protocol::CommandId;
+  if (touch == Touch::change) return command.id == CommandId::xreadgroup;  // it changes the consumer group
+  const bool increments = command.id == CommandId::zadd && std::ranges::count(request, "INCR") > 0;
+  return touch == Touch::read && (increments || command.id == CommandId::xclaim || command.id == CommandId::xautoclaim);
 }
 
 // Returns what the request was seen to do.
@@ -181,7 +181,7 @@ std::set<Touch> check_judged(KeyWatcher& watcher, const testing::Request& reques
   if (!protocol::arity_fits(command, request.size())) return seen;
   for (const auto& [key, touch] : watcher.watch(command, request)) {
     seen.insert(touch);
-    if (is_excused_as_in_redis(command, touch) || testing::is_judged(request, key, touch)) continue;
+    if (is_excused_as_in_redis(command, request, touch) || testing::is_judged(request, key, touch)) continue;
     FAIL(testing::request_text(request) << kVerbs[static_cast<size_t>(touch)] << " the key " << key << " unjudged");
   }
   return seen;
