@@ -55,7 +55,7 @@ class Transfers(Commands):
         self.client.call("FLUSHALL")
         self.fails(self.as_user(["+@all", "-config", "~*"], "import", self.file), "NOPERM", "'config|get'")
         self.fails(self.as_user(["+@all", "%R~*", "~[^b]*", "~{*"], "import", self.file),
-                   "'b:", "NOPERM", "the user may not send this ", "run the same command again")
+                   "NOPERM", "the user may not send this MSET", "run the same command again")
         self.assertIn("resuming after", self.output(self.as_user(["+@all", "~*"], "import", self.file)))
         self.assertEqual(self.client.call("DBSIZE"), KEYS + 1)
         self.assertEqual(self.client.call("GET", "a:large"), large)
