@@ -32,6 +32,7 @@ NO_USERS, BEFORE, WITH_USERS, LIMITED, BY_TLS = ("default, no users", "default, 
 # The keys of the requests match the last pattern.
 LIMITED_USER = ("ACL", "SETUSER", "app", "on", ">app", "+@all", "~session:*", "~cart:*", "~key:*")
 LOADS = [(name, pipeline) for pipeline in (1, 16) for name in ("GET, 64 bytes", "SET, 64 bytes")]
+SHORT_RUN = 3200  # requests; each connection sends some
 IDLE_CONNECTIONS = 2000
 
 
@@ -41,6 +42,14 @@ class Way:
 
     server: Server
     options: Sequence[str] = ()  # of redis-benchmark
+
+    def measure(self, words: Sequence[str], count: int, pipeline: int) -> Figures:
+        """A short run is subtracted from the long one, so that the handshakes of the connections do not count."""
+        def totals(sent: int) -> tuple[float, float]:
+            figures = send_command([*self.options, *words], sent, pipeline, self.server)
+            return figures["cpu"] * sent, sent / figures["rate"]
+        (short_cpu, short_seconds), (cpu, seconds) = totals(SHORT_RUN), totals(SHORT_RUN + count)
+        return {"cpu": (cpu - short_cpu) / count, "rate": count / max(seconds - short_seconds, 0.001)}
 
 
 class Setup:
@@ -105,8 +114,8 @@ def requests(title: str, nodes: int, setup: Setup) -> str:
             print(f"{title}: round {done + 1} of {setup.effort.rounds}", file=sys.stderr, flush=True)
             for key in reversed(samples) if done % 2 else samples:
                 request, pipeline, side, client = key
-                way, count = ways[side, client], setup.effort.of(100_000 if pipeline == 1 else 600_000)
-                samples[key].append(send_command([*way.options, *STRINGS[request]], count, pipeline, way.server))
+                count = setup.effort.of(100_000 if pipeline == 1 else 600_000)
+                samples[key].append(ways[side, client].measure(STRINGS[request], count, pipeline))
     return table(title, samples, ours.name, setup.peer.name)
 
 
@@ -121,13 +130,13 @@ def router(setup: Setup) -> str:
 def kilobytes_of_each(server: Server, connections: int, authority: Authority | None) -> float:
     """The first connections are not counted, because they also pay for what all of them share."""
     context = authority and authority.context()
+    resident = []
     with contextlib.ExitStack() as stack:
-        def grow(count: int) -> int:
+        for count in (connections // 4, connections):
             for _ in range(count):
                 stack.enter_context(Client(server.port, tls=context)).call("PING")
-            return machine.resident_bytes(server.processes[0].pid)
-        before = grow(connections // 4)
-        return (grow(connections) - before) / connections / 1000
+            resident.append(machine.resident_bytes(server.processes[0].pid))
+    return (resident[1] - resident[0]) / connections / 1000
 
 
 def idle(setup: Setup) -> str:
