@@ -21,7 +21,7 @@ namespace chainring::cli {
 
 // Parts of error messages, by which a caller can tell which of its options may help.
 inline constexpr std::string_view kMayNeedTls = "the server may accept only TLS";
-inline constexpr std::string_view kTlsFailed = "cannot connect by TLS to ";  // begins the message
+inline constexpr std::string_view kTlsFailed = "cannot connect securely to ";  // begins the message
 inline constexpr std::string_view kNoAnswerInTime = "no answer in time";
 
 // The message of an error reply without the code ERR, which means nothing to people.

@@ -16,20 +16,18 @@
 namespace chainring::cli {
 namespace {
 
-struct SocketEnds {
-  Address dialled;        // with a numeric host
-  bool is_local = false;  // both ends are on this machine
+struct OtherEnd {
+  Address dialled;  // with a numeric host
+  bool is_loopback = false;
 };
 
-SocketEnds ends_of(int socket) {
-  io::SocketAddress own{}, other{};
-  socklen_t own_size = sizeof own, other_size = sizeof other;
-  if (::getsockname(socket, &own.any, &own_size) != 0 || ::getpeername(socket, &other.any, &other_size) != 0) return {};
-  const std::string text = io::to_text(other);
-  SocketEnds ends{peer::parse_address(text),
-                  io::is_loopback(other) || io::to_text(io::with_port(own, io::port_of(other))) == text};
-  std::erase_if(ends.dialled.host, [](char c) { return c == '[' || c == ']'; });
-  return ends;
+OtherEnd other_end_of(int socket) {
+  io::SocketAddress other{};
+  socklen_t size = sizeof other;
+  if (::getpeername(socket, &other.any, &size) != 0) return {};
+  OtherEnd end{peer::parse_address(io::to_text(other)), io::is_loopback(other)};
+  std::erase_if(end.dialled.host, [](char c) { return c == '[' || c == ']'; });
+  return end;
 }
 
 // Whether the error shows that the server speaks plain RESP at this port and has no built-in user.
@@ -99,13 +97,13 @@ class RedisClient::Login {
   }
 
   Status shake_hands(RedisClient& client) const {
-    const SocketEnds ends = ends_of(client.socket());
-    peer::OperatorHandshake handshake(endpoint_.peer_secrets, ends.dialled,
+    const OtherEnd end = other_end_of(client.socket());
+    peer::OperatorHandshake handshake(endpoint_.peer_secrets, end.dialled,
                                       concat(hex(io::read_entropy()), hex(io::read_entropy())));
     const Result<RedisReply> challenge = client.command(handshake.first_request());
     if (!challenge) return challenge.status();
     // A real process would not have asked. Whoever has, could pass the proof on within that other machine.
-    if (!ends.is_local && client.tls_ == nullptr) {
+    if (!end.is_loopback && client.tls_ == nullptr) {
       return {ErrorCode::permission_denied, std::string(peer::kOperatorNeedsKey)};
     }
     const Result<std::vector<std::string>> proofs = handshake.on_challenge(challenge->text);

@@ -104,7 +104,7 @@ std::string RingConnection::explain(const Status& error) const {
   const bool kept_out =
       message.starts_with("NOAUTH") || message.starts_with("WRONGPASS") || message.starts_with("DENIED");
   const bool refused = error.code() == ErrorCode::invalid_argument && !kept_out;
-  return concat(refused ? "" : concat(where(), ": "), explain_error(error));
+  return concat(refused || message.starts_with(kTlsFailed) ? "" : concat(where(), ": "), explain_error(error));
 }
 
 }  // namespace chainring::cli

@@ -73,7 +73,8 @@ class Plain(Commands):
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(Cluster(*SMALL, environment={"CHAINRING_REQUIREPASS": "the-password"}))
         cls.port = cls.cluster.port
-        cls.cluster.command("ask", "ACL", "SETUSER", "reader", "on", ">pw", "~a:*", "+get", "+acl|whoami")
+        cls.cluster.command("ask", "ACL", "SETUSER", "reader", "on", ">pw", "~a:*", "+get",
+                            "+acl|whoami").check_returncode()
 
     def ask(self, *words, **environment):
         """Without the cluster's directory."""
@@ -135,7 +136,7 @@ class Plain(Commands):
         self.assertNotIn(b"a-secret", seen)
 
     def test_tls_to_a_server_without_a_certificate_is_explained(self):
-        self.fails(self.ask("--tls", "PING"), "cannot connect by TLS", "leave out --tls")
+        self.fails(self.ask("--tls", "PING"), "cannot connect securely", "leave out --tls")
 
     def test_the_files_of_the_package_have_the_secret(self):
         with tempfile.TemporaryDirectory(prefix="chainring-test-") as prefix:
@@ -225,7 +226,7 @@ class OnlyTls(Commands):
         cls.cluster.options += ["--tls-port", str(cls.port), "--sentinel-port", str(cls.sentinel_port)]
         cls.enterClassContext(cls.cluster)
         cls.cluster.command("ask", "ACL", "SETUSER", "app", "on", ">pw", "~*", "+@all", "-@dangerous", "+sentinel",
-                            "+role", "&+switch-master")
+                            "+role", "&+switch-master").check_returncode()
         cls.login = ("--cacert", cls.authority.cert, "--cert", cls.client.cert, "--key", cls.client.key)
 
     def ask(self, *words):
@@ -254,7 +255,7 @@ class OnlyTls(Commands):
 
     def test_each_mistake_is_explained(self):
         self.fails(self.ask("PING"), "add --tls")
-        self.fails(self.ask(*self.login[:2], "PING"), "cannot connect by TLS", "certificate", "--cert")
+        self.fails(self.ask(*self.login[:2], "PING"), "cannot connect securely", "certificate", "--cert")
         self.fails(self.ask("--cacert", self.other.cert, *self.login[2:], "PING"), "certificate", "--cacert")
         self.fails(self.ask(*self.login, "--sni", "other.example", "PING"), "certificate", "--sni")
         self.fails(self.ask("--cacert", "/nowhere.crt", "PING"), "/nowhere.crt")
