@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "base/settings/loopback.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/cluster/control_socket.h"
@@ -93,8 +94,10 @@ Status apply_port(const ClusterShape& shape, Settings& settings) {
 std::string try_it_line(const ClusterPlan& plan, const Settings& settings) {
   std::string line =
       concat("redis-cli", plan.host == "127.0.0.1" ? "" : concat(" -h ", plan.host), " -p ", plan.shape.port);
-  if (settings.is_tls_only()) line += " --tls --cacert CA_FILE";
-  if (settings.is_tls_only() && settings.demands_client_certificates()) line += " --cert CERT_FILE --key KEY_FILE";
+  const bool needs_certificate = settings.demands_client_certificates();
+  if (settings.is_tls_only() || (needs_certificate && !is_loopback(plan.host))) {
+    append_text(line, " --tls --cacert CA_FILE", needs_certificate ? " --cert CERT_FILE --key KEY_FILE" : "");
+  }
   const Result<ClientLogin> needs = client_login(plan, parent_login(settings));
   if (needs && *needs == ClientLogin::user) line += " --user USER";
   if (needs ? *needs != ClientLogin::nothing : !settings.text(Setting::requirepass).empty()) line += " --askpass";
