@@ -31,7 +31,9 @@ std::string to_text(const RecoveryReport& report) {
         "again afterwards, with `chainring users load FILE` or `chainring ask ACL SETUSER`.\n");
   } else if (report.users) {
     append_text(out, quantity_text(*report.users, "user comes", "users come"), " back, including default.",
-                report.silent.empty() ? "" : " Changes of users that only the nodes that were not asked know are lost.",
+                report.silent.empty()
+                    ? ""
+                    : " The nodes that were not asked may know later changes, so check ACL LIST afterwards.",
                 '\n');
   }
   append_text(out,

@@ -77,7 +77,8 @@ int load_users(const UsersCommand& command, const std::vector<std::string>& line
   for (const std::string& note : file->notes) print_now(concat(note, '\n'));
   const LoadPlan plan = plan_load(present, file->users);
   if (plan.changes.empty()) {
-    print_now("nothing to do: the cluster has the users of this file\n");
+    print_now(file->users.empty() ? "nothing to do: the file has no users\n"
+                                  : "nothing to do: the cluster has the users of this file\n");
     return kDone;
   }
   if (file->users.empty()) {

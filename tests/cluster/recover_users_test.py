@@ -6,10 +6,12 @@ import contextlib
 import os
 import shutil
 import signal
+import struct
 import subprocess
 import unittest
 
 from harness import BINARY, Client, RedisError, wait_for
+from recover_from_logs_test import kept_version
 from supervisor import NODES, Supervisor
 
 PASSWORD = "the-password-of-default"
@@ -35,8 +37,11 @@ class ClusterWithUsers(Supervisor):
 
     def operate(self, *words):
         """Sends a command to the coordinator as the built-in user."""
-        run = subprocess.run([BINARY, "ask", "--host", "127.0.0.1", "--port", str(self.ports["c1"]), *words],
-                             capture_output=True, text=True, timeout=120, check=False)
+        def attempt():
+            run = subprocess.run([BINARY, "ask", "--host", "127.0.0.1", "--port", str(self.ports["c1"]), *words],
+                                 capture_output=True, text=True, timeout=120, check=False)
+            return None if "TRYAGAIN the first user" in run.stderr else run
+        run = wait_for("all processes to be reachable", attempt, 60, 0.1)
         assert run.returncode == 0, run.stdout + run.stderr
         return run.stdout
 
@@ -49,12 +54,17 @@ class ClusterWithUsers(Supervisor):
             assert client.call("SET", "key", "the-value") == "OK"
 
     def dismiss_while_n3_hears_nothing(self):
-        """The coordinator restarts, so that no link to n3 is left on which the change could wait."""
+        """The coordinator restarts, so that the change cannot wait on a link to n3. Returns the status."""
         os.kill(self.running["n3"].pid, signal.SIGSTOP)
         self.kill("c1")
         self.start("c1")
         wait_for("the coordinator", self.status, 60, 0.1)
         self.operate("ACL", "DELUSER", "dismissed")
+
+        def failover():
+            status = self.status()
+            return status and status["slots"]["served"] == status["slots"]["short"] == 16384 and status
+        return wait_for("the chains to go on without n3", failover, 60, 0.1)
 
     def replace_coordinator(self):
         if "c1" in self.running:
@@ -140,15 +150,21 @@ class RecoverUsers(unittest.TestCase):
     def test_an_older_list_is_not_used_when_the_nodes_with_the_newest_one_have_restarted(self):
         with ClusterWithUsers("--appendonly", "yes") as cluster:
             cluster.add_users()
-            cluster.dismiss_while_n3_hears_nothing()
+            status = cluster.dismiss_while_n3_hears_nothing()
             saved = cluster.directory / "users.acl"
             self.assert_done(cluster.run("users", "save", saved), "saved 2 users")
 
             # A map file ends with the revision of the users, and with whether there are any. There were four changes.
             def has_note(name):
-                return any(path.read_bytes().endswith(b"\4\0\0\0\0\1\0\0\1")
-                           for path in (cluster.directory / name).glob("*.map"))
-            wait_for("the map files", lambda: has_note("n1") and has_note("n2"), 60)
+                path = cluster.directory / name / f"{name}-{status['cluster_id']}.map"
+                has_map = kept_version(cluster, name, status["cluster_id"]) >= status["version"]
+                return has_map and path.read_bytes().endswith(struct.pack("<Q?", (1 << 40) + 4, True))
+
+            def has_key(name):
+                with contextlib.suppress(FileNotFoundError):  # an old log has just been removed
+                    return any(b"the-value" in path.read_bytes() for path in (cluster.directory / name).glob("*.aof"))
+                return False
+            wait_for("the nodes' files", lambda: all(has_note(name) and has_key(name) for name in ("n1", "n2")), 60)
             cluster.kill("c1", "n1", "n2")
             cluster.start("n1", "n2")
             os.kill(cluster.running["n3"].pid, signal.SIGCONT)
@@ -161,8 +177,13 @@ class RecoverUsers(unittest.TestCase):
                 wait_for(f"{user} to be refused", lambda user=user: "WRONGPASS" in str(cluster.read_key(user)), 60, 0.1)
             self.assertRegex(cluster.operate("ACL", "LIST"), r"\A[^\n]*user default off [^#\n]*-@all\W*\Z")
             self.assert_done(cluster.run("users", "load", saved, "--yes"), "loaded 2 users")
-            with cluster.client("app") as client:
-                self.assertEqual(client.call("ACL", "USERS"), [b"app", b"default"])
+
+            def waits_for_operator():
+                return any(one["kind"] == "no_log_counts" for one in (cluster.status() or {}).get("problems", []))
+            wait_for("the slots to wait for an operator", waits_for_operator, 120, 0.1)
+            self.assertEqual(cluster.run("serve-older", "--yes").returncode, 0)
+            cluster.await_value("app")
+            self.assertRegex(cluster.read_key("dismissed"), "^WRONGPASS")
 
     def test_the_password_recovers_a_cluster_without_users_from_signed_statements(self):
         with ClusterWithUsers() as cluster:

@@ -26,7 +26,10 @@ class Operator(unittest.TestCase):
     cluster = None
 
     def done(self, *words, stdin=""):
-        run = self.cluster.command(*words, stdin=stdin)
+        def attempt():
+            run = self.cluster.command(*words, stdin=stdin)
+            return None if "TRYAGAIN the first user" in run.stderr else run
+        run = wait_for("all processes to be reachable", attempt, 60, 0.1)
         self.assertEqual(run.returncode, 0, run.stdout + run.stderr)
         return run.stdout
 
@@ -64,7 +67,7 @@ class WithRequirepass(SharedCluster, Operator):
         self.done("ask", "ACL", "REPLACE")
 
     def test_save_and_load(self):
-        self.done("ask", "ACL", "SETUSER", "app", "on", ">one", "~app:*", "+@read", "(~it\\'s +set)")
+        self.done("ask", "ACL", "SETUSER", "app", "on", ">one", "~app:*", "+@read", "(\"~it's\" +set)")
         self.done("ask", "ACL", "SETUSER", "old", "on", ">two", "~\"old\"")
         before = self.done("ask", "ACL", "LIST")
         saved = self.file(b"")
