@@ -43,16 +43,18 @@ STARTS = [[], ["+@all"], ["+@all", "%R~a*", "%W~*:1", "&a:*"], ["+@read", "+@wri
 # K stands for a name, and P for a pattern.
 SENT = ["GET K", "SET K v", "SET K v GET", "DEL K K", "MGET K K K", "MSET K v K v", "STRLEN K", "APPEND K v", "TYPE K",
         "GETDEL K", "RENAME K K", "COPY K K", "PUBLISH K m", "SPUBLISH K m", "SELECT 0", "SELECT 1", "CLIENT ID",
-        "CONFIG GET port", "OBJECT ENCODING K", "ACL WHOAMI", "EVAL redis.call('get','a:1') 1 K"]
+        "CONFIG GET port", "OBJECT ENCODING K", "ACL WHOAMI"]
+CALLED = ["GET K", "SET K v", "PUBLISH K m"]
 TRIED = [*SENT, "SUBSCRIBE K K", "PSUBSCRIBE P", "PSUBSCRIBE P P", "SSUBSCRIBE K", "UNSUBSCRIBE K", "SUNSUBSCRIBE K",
          "BITFIELD K GET u8 0", "BITFIELD K SET u8 0 1", "BITOP AND K K K", "SORT K", "SORT K STORE K", "SORT_RO K",
          "SORT K BY nosort", "GEORADIUS K 0 0 1 km", "GEORADIUS K 0 0 1 km STORE K", "XREAD STREAMS K K 0 0",
          "GEORADIUSBYMEMBER K m 1 km STOREDIST K", "XREADGROUP GROUP g c STREAMS K >", "ZUNIONSTORE K 2 K K",
          "ZINTER 2 K K", "LMPOP 2 K K LEFT", "BZMPOP 0 1 K MIN", "SINTERCARD 2 K K", "EVAL_RO s 2 K K", "FCALL f 1 K",
-         "EVALSHA s 0", "AUTH p", "HELLO", "RESET", "GET", "NOTHING", "CONFIG NOTHING", "CONFIG"]
-# These commands need more rights than in Redis [unnamed-keys], or are in the categories of Redis 8.
+         "PFMERGE K K", "EVALSHA s 0", "AUTH p", "HELLO", "RESET", "GET", "NOTHING", "CONFIG NOTHING", "CONFIG"]
+# These commands need more rights than in Redis [unnamed-keys], or are in the categories of Redis 8. Redis 7.2
+# does not judge the key of a PFMERGE that has no source.
 DIFFERENT = {"flushall", "flushdb", "swapdb", "randomkey", "cluster|getkeysinslot", "sync", "save", "bgsave", "keys",
-             "scan", "wait"}
+             "scan", "wait", "pfmerge"}
 FIXED = ["ACL CAT", "ACL CAT nothing", "ACL CAT a b", "ACL GENPASS 0", "ACL GENPASS 4097", "ACL GENPASS x", "ACL USERS",
          "ACL GENPASS 1 2", "ACL LOG x", "ACL LOG -1", "ACL LOG 1 2", "ACL GETUSER nobody", "ACL GETUSER default",
          "ACL DRYRUN nobody GET a", "ACL DELUSER nobody", "ACL DELUSER default", "ACL WHOAMI", "ACL NOTHING",
@@ -112,6 +114,7 @@ def sequence(seed, templates):
     admin += [["ACL", "DRYRUN", "u", *filled(draw.choice(choice), draw)] for choice in [TRIED, templates] * 10]
     user = [["AUTH", draw.choice(["u", "nobody"]), "wrong"], ["AUTH", "u", "pw"]]
     user += [filled(draw.choice(SENT), draw) for _ in range(4)]
+    user += [["EVAL", "redis.call(unpack(ARGV))", "0", *filled(draw.choice(CALLED), draw)]]
     user += [["MULTI"], filled(draw.choice(SENT), draw)]
     return [*(("admin", one) for one in admin), *(("user", one) for one in user), ("admin", ["ACL", "LOG", "100"])]
 

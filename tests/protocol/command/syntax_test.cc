@@ -60,11 +60,12 @@ TEST_CASE("parse_syntax: tokens with several values, and with a choice") {
   CHECK(hello[0].arguments[1].type == Type::block);
   CHECK(hello[0].arguments[1].token == "AUTH");
   CHECK(hello[0].arguments[1].arguments.size() == 2);
-  const std::vector<Argument> list = arguments_of(CommandId::client_list);
+  const std::vector<Argument> list = arguments_of(CommandId::client_list).at(0).arguments;
+  REQUIRE(list.size() == 3);
   CHECK(list[0].type == Type::one_of);
   CHECK(list[0].token == "TYPE");
-  CHECK(list[1].token == "ID");
-  CHECK(list[1].multiple);
+  CHECK(list[2].token == "ID");
+  CHECK(list[2].multiple);
 }
 
 TEST_CASE("parse_syntax: keys know their key specification") {
