@@ -114,7 +114,7 @@ Result<UsersEntry> SharedRequests::plan_users(const LockRequest& request) const 
   if (env_.settings.text(Setting::peer_secret).empty()) {
     return Status(ErrorCode::invalid_argument, std::string(kUsersNeedSecret));  // [secret-first]
   }
-  std::string refusal = state_.users().is_in_use() ? std::string() : user_feed_.refuse_first_change();
+  std::string refusal = user_feed_.refuse_change();
   if (refusal.empty()) return entry;
   return Status(ErrorCode::unavailable, std::move(refusal));
 }

@@ -25,8 +25,7 @@ void UserFeed::follow() {
 // Raft's heartbeats give a follower a turn often enough, so this needs no timer.
 void UserFeed::ask_leader() {
   const session::KnownUsers& users = clients_.users();
-  const bool may_have_users = !users.is_known() && !env_.settings.text(Setting::peer_secret).empty();
-  if (!users.is_in_use() && !may_have_users) return;
+  if (users.is_known() && !users.is_in_use()) return;
   if (env_.now.mono < ask_at_ && asked_with_ == users.list().revision) return;
   const auto* const leader = group_.replica().founded() ? group_.links().find(group_.replica().leader()) : nullptr;
   if (leader == nullptr || !leader->link->up()) return;
@@ -75,6 +74,17 @@ Micros UserFeed::all_know_at(uint64_t revision, Micros latest) const {
     if (peer.relies_on_queries() && peer.users_revision < revision) heard_at = std::max(heard_at, peer.heard_at);
   }
   return std::min(latest, std::max(leases_.inherited_until(), heard_at + leases_.length()));
+}
+
+// Processes ignore a list that is not newer than theirs, so a change would be acknowledged without any effect.
+std::string UserFeed::refuse_change() const {
+  for (const auto& [conn, peer] : peers_.all()) {
+    if (peer.users_revision <= state_.users_revision()) continue;
+    return concat("ERR ", peer.who.id,
+                  " knows newer users than the coordinators. Their directories have been put back to an "
+                  "earlier state: replace them with `chainring recover`");
+  }
+  return state_.users().is_in_use() ? std::string() : refuse_first_change();
 }
 
 std::string UserFeed::refuse_first_change() const {

@@ -32,10 +32,11 @@ class UserFeed {
   // When no router or coordinator relies on a list before this revision any more, unless some confirm it earlier.
   // `latest`: by then all answers that were given before the change have expired.
   [[nodiscard]] Micros all_know_at(uint64_t revision, Micros latest) const;
-  // The error for the first change of users while some process would not hear of it; otherwise empty.
-  [[nodiscard]] std::string refuse_first_change() const;
+  // The error for a change of users that some process would not follow; otherwise empty.
+  [[nodiscard]] std::string refuse_change() const;
 
  private:
+  [[nodiscard]] std::string refuse_first_change() const;
   void send(ConnId conn, Peer& peer);
   void ask_leader();
 

@@ -112,7 +112,6 @@ bool Judge::needs_list_to_log_in(const CommandSpec& command, std::span<const std
 bool Judge::needs_newer_list(const Client& client, const CommandSpec& command,
                              std::span<const std::string_view> args) const {
   if (env_.users.is_current(env_.now.mono) || client.login.is_built_in) return false;
-  if (!env_.users.is_in_use() && env_.settings.text(Setting::peer_secret).empty()) return false;  // [secret-first]
   if (command.has(protocol::kNoAuth)) return needs_list_to_log_in(command, args);
   if (never_waits(command.id) || env_.role.is_sentinel) return false;
   if (env_.role.speaks_cluster || (env_.role.fronts_cluster && !env_.users.is_known())) return true;

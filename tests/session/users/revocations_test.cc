@@ -81,7 +81,7 @@ TEST_CASE("Revocations: queued commands, blocking commands and MONITOR are judge
   rig.backend.answer = [](const ClientRequest&) { return "*-1\r\n"; };
   const ConnId queues = rig.log_in("app"), blocks = rig.log_in("app"), waits_on = rig.log_in("app");
   const ConnId monitor = rig.log_in("app");
-  REQUIRE(rig.send(queues, "MULTI\r\nSET b 1\r\nSET a 1\r\n") == "+OK\r\n+QUEUED\r\n+QUEUED\r\n");
+  REQUIRE(rig.send(queues, "MULTI\r\nPING\r\nSET a 1\r\n") == "+OK\r\n+QUEUED\r\n+QUEUED\r\n");
   REQUIRE(rig.ask(blocks, "BLPOP b a 0").empty());
   REQUIRE(rig.ask(waits_on, "BLPOP b 0").empty());
   REQUIRE(rig.ask(monitor, "MONITOR") == "+OK\r\n");

@@ -10,7 +10,9 @@
 namespace chainring::session {
 
 struct UsersRig : Rig {
-  explicit UsersRig(const RoleTraits& role = kLoneRouter) : Rig(role) { set(Setting::peer_secret, "secret"); }
+  explicit UsersRig(const RoleTraits& role = kLoneRouter) : Rig(role) {
+    clients.users() = KnownUsers();  // as in a process that has started with a peer secret
+  }
 
   // Gives the session these users, and lets it rely on them for a minute.
   void tell(const std::vector<std::string>& users) {
