@@ -1,5 +1,7 @@
 #include "cli/transfer/follow/old_server.h"
 
+#include <cstdlib>
+
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/console/phrases.h"
@@ -48,11 +50,11 @@ Result<RedisClient> connect_to_old_server(const RedisEndpoint& server) {
     return client;
   }
   // Other replies are not shown, because a server that does not know AUTH quotes its arguments.
-  return Status(ErrorCode::permission_denied,
-                concat("it refused the user or the password",
-                       server.user.empty() ? concat("; a word before the @ is a user only if the password is in ",
-                                                    kFromPasswordVariable)
-                                           : ""));
+  std::string message = "it refused the user or the password";
+  if (server.user.empty() && std::getenv(kFromPasswordVariable) == nullptr) {
+    append_text(message, "; a word before the @ is a user only if the password is in ", kFromPasswordVariable);
+  }
+  return Status(ErrorCode::permission_denied, std::move(message));
 }
 
 Result<RedisReply> OldServer::ask(const std::vector<std::string>& words) {
