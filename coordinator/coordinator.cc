@@ -211,6 +211,18 @@ void Coordinator::drop_peer(ConnId conn) {
   peers_.drop(conn);
 }
 
+// Until a coordinator has a cluster, it accepts the nodes and routers of any. Those of another cluster must get no
+// lease, settings or users from this one [cluster-identity].
+void Coordinator::drop_other_clusters() {
+  const uint64_t own = state_.ring().cluster_id();
+  std::vector<ConnId> strangers;
+  for (const auto& [conn, peer] : peers_.all()) {
+    const uint64_t theirs = peer.who.cluster_id;
+    if (peer.who.role != PeerRole::coordinator && own != 0 && theirs != 0 && theirs != own) strangers.push_back(conn);
+  }
+  for (const ConnId conn : strangers) drop_peer(conn);
+}
+
 void Coordinator::on_peer_event(const NetEvent& event, Peer& peer) {
   if (event.kind == NetEvent::Kind::closed) return drop_peer(event.conn);
   if (event.kind != NetEvent::Kind::input) return;
@@ -466,7 +478,10 @@ void Coordinator::apply(const raft::Entry& entry) {
   if (!applied.ok()) return group_.end(applied.status());
   if (group_.leading() && !founded_before) leader_.on_founded();
   if (applied->table_changed) table_changed();
-  if (!founded_before && state_.ring().founded()) follow_rules();
+  if (!founded_before && state_.ring().founded()) {
+    follow_rules();
+    drop_other_clusters();
+  }
   if (group_.leading() && applied->locks) locks_.applied(entry.index, *applied->locks);
   ring_requests_.applied(entry.index, applied->ring_request);
   if (applied->shared) shared_.applied(entry.index, *applied->shared);
@@ -512,8 +527,10 @@ void Coordinator::begin_snapshot() {
 
 Status Coordinator::restore(std::string_view snapshot) {
   Status restored = state_.restore(snapshot);
-  if (restored.ok()) table_changed();
-  return restored;
+  if (!restored.ok()) return restored;
+  table_changed();
+  drop_other_clusters();
+  return {};
 }
 
 void Coordinator::leadership(bool leading, raft::Term term, raft::ServerId leader) {

@@ -47,6 +47,7 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   void on_status_wanted(ConnId conn, std::string_view payload);
   void on_exit_notice(const Peer& peer, std::string_view payload);
   void drop_peer(ConnId conn);
+  void drop_other_clusters();
   void on_request(ConnId conn, Peer& peer, std::string_view payload);
   void on_lock_wait(ConnId conn, Peer& peer, std::string_view payload);
   // The command in a peer's frame. If it is none, the peer is answered and the result is nullptr.

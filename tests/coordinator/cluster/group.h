@@ -59,6 +59,8 @@ class FakeNode final : public Process {
   [[nodiscard]] Millis time(Micros now) const { return time_base_ == 0 ? 0 : time_base_ + now / kMicrosPerMilli; }
   // Whether it serves the slot as head.
   [[nodiscard]] bool serves(Slot slot, Micros now) const;
+  // From now on its handshakes name the cluster of its table, as those of a real node do.
+  void keep_cluster() { identity_.cluster_id = table_.message().cluster_id; }
   void hold(Slot slot, Sequence applied) { applied_[slot] = applied; }
   [[nodiscard]] Sequence applied(Slot slot) const { return applied_[slot]; }
   [[nodiscard]] const std::vector<protocol::LevelItem>& levels() const { return levels_; }

@@ -121,6 +121,18 @@ TEST_CASE("Recovery: is refused while a lease runs, where slots are not covered,
   REQUIRE(group.recover("FOUND", group.statements()).find("these coordinators have a cluster") != std::string::npos);
 }
 
+TEST_CASE("Recovery: empty coordinators that bootstrap a new cluster drop the nodes of the old one",
+          "[cluster-identity][users-recovered]") {
+  Recovering group(GENERATE(range<uint64_t>(1, 6)));
+  for (const char* name : {"n1", "n2", "n3"}) group.running(name).keep_cluster();
+  group.configure(Setting::founding, std::string(Settings(kCoordinatorRole).text(Setting::founding)));
+  group.start_coordinators();
+  group.pass(5 * kMicrosPerSecond);
+  REQUIRE(group.has_leader());
+  CHECK(group.leader()->state().ring().cluster_id() != group.cluster);
+  CHECK(group.leader()->state().ring().members().size() == 0);
+}
+
 TEST_CASE("Recovery: an old group whose disks come back is refused, and ends", "[cluster-identity]") {
   Recovering group;
   group.start_empty();
