@@ -7,6 +7,7 @@ Meanwhile a plain client writes through the router. The status is 1 if a node lo
 
 import argparse
 import contextlib
+import itertools
 import pathlib
 import resource
 import selectors
@@ -25,7 +26,7 @@ from tables import markdown, number
 from certificates import Authority, Certificate  # servers.py has put both on the path
 from harness import Cluster, RedisError, wait_for
 
-PATIENCE_SECONDS = 120
+PATIENCE_SECONDS = 300
 HTTP_OFFSET = 1000
 
 
@@ -99,13 +100,24 @@ class Witness(threading.Thread):
         self.longest_write, self.least_lease, self.most_waiting, self.errors = 0.0, float("inf"), 0.0, 0
 
     def run(self) -> None:
-        with self.cluster.client() as client:
-            while not self.stopping.wait(0.02):
+        with self.cluster.client() as client, self.cluster.client("n1") as node:
+            for count in itertools.count():
                 began = time.monotonic()
                 self.errors += isinstance(client.pipeline([("SET", "witness", began)])[0], RedisError)
                 self.longest_write = max(self.longest_write, time.monotonic() - began)
-                self.least_lease = min(self.least_lease, metric(self.port, "chainring_node_lease_left_seconds"))
-                self.most_waiting = max(self.most_waiting, metric(self.port, "chainring_tls_handshakes_waiting"))
+                left = node.call("INFO", "chainring").partition(b"chainring_lease_left_ms:")[2].split()[0]
+                self.least_lease = min(self.least_lease, int(left) / 1000)
+                if count % 50 == 0:  # rarely, because this page counts all open files
+                    self.most_waiting = max(self.most_waiting, metric(self.port, "chainring_tls_handshakes_waiting"))
+                if self.stopping.wait(0.02):
+                    return
+
+
+def cpu_seconds(pid: int) -> tuple[float, float]:
+    """Returns the CPU time of the event loop, and that of the other threads."""
+    times = {int(task.name): int((task / "schedstat").read_text(encoding="ascii").split()[0]) / 1e9
+             for task in pathlib.Path(f"/proc/{pid}/task").iterdir()}
+    return times.pop(pid), sum(times.values())
 
 
 def map_version(cluster: Cluster) -> float:
@@ -118,28 +130,31 @@ def play(cluster: Cluster, clients: int, rounds: int, authority: Authority) -> b
     rows, is_well = [], True
     with Pool(1) as pool, cluster.client("n1") as node:  # the clients have their own process, and so their own lock
         for done in range(rounds):
-            version = map_version(cluster)
+            version, cpu_before = map_version(cluster), cpu_seconds(cluster.pid("n1"))
             node.call("CONFIG", "RESETSTAT")
             witness = Witness(cluster, port)
             witness.start()
             served, seconds = pool.apply(storm, (port, clients, authority.cert, certificate))
-            wait_for("the clients to be gone", lambda: metric(port, "chainring_clients") < 10)
+            wait_for("the clients to be gone", lambda: metric(port, "chainring_clients") < 10, every=0.5)
             witness.stopping.set()
             witness.join()
             kept = map_version(cluster) == version and witness.least_lease > 0 and not has_logged_outage(cluster)
             is_well = is_well and kept and served == clients and witness.errors == 0
-            rows.append([str(done + 1), f"{served:,}", number(seconds), f"{witness.most_waiting:,.0f}",
+            cpu = [number(1e6 * (after - before) / clients)
+                   for before, after in zip(cpu_before, cpu_seconds(cluster.pid("n1")))]
+            rows.append([str(done + 1), f"{served:,}", number(seconds), f"{witness.most_waiting:,.0f}", *cpu,
                          number(1000 * metric(port, "chainring_longest_turn_seconds")),
                          number(1000 * witness.longest_write), number(1000 * witness.least_lease),
                          "kept" if kept else "LOST"])
-    print(markdown(["round", "clients served", "seconds", "most that waited", "longest turn, ms", "longest write, ms",
-                    "least lease left, ms", "leases"], rows))
+    print(markdown(["round", "clients served", "seconds", "most that waited", "CPU time of the loop per client, us",
+                    "of other threads, us", "longest turn, ms", "longest write, ms", "least lease left, ms",
+                    "leases"], rows))
     return is_well
 
 
 def has_logged_outage(cluster: Cluster) -> bool:
     logs = [pathlib.Path(cluster.directory, name, "log").read_text(encoding="utf-8") for name in cluster.endpoints()]
-    return any("no coordinator has granted a lease" in log.partition("serving\n")[2] for log in logs)
+    return any("lost its lease" in log for log in logs)
 
 
 def main() -> None:

@@ -130,7 +130,8 @@ void Connection::mark_peer_link() {
 // ---- output with TLS
 
 bool Connection::has_own_records() const {
-  return !tls->leaving.empty() || (state == State::flushing && !tls->is_closed);
+  const bool expects_alert = !peer_ended || tls->has_ended;  // who has left without one does not wait for ours
+  return !tls->leaving.empty() || (state == State::flushing && !tls->is_closed && expects_alert);
 }
 
 // Only a little is encrypted ahead, so that large bytes stay shared among the connections that have not sent them yet.

@@ -107,6 +107,7 @@ class Connection {
   bool waits_for_writable = false;
   bool half_close_allowed = false;
   bool peer_ended = false;        // the peer closed its sending side, and may still read our output
+  bool end_is_put_off = false;    // see NetworkOptions::ends_per_turn_max
   uint64_t input_event_turn = 0;  // the turn for which an `input` event is already queued
 
  private:

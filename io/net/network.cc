@@ -53,6 +53,7 @@ Network::Network(Poller& poller, Log& log, const NetworkOptions& options)
 // ---- turns of the loop
 
 Micros Network::next_deadline() const {
+  if (!put_off_ends_.empty()) return now_;
   return std::min({deadlines_.empty() ? kNever : deadlines_.top().at, acceptor_.paused_until(), first_delay_ends_});
 }
 
@@ -71,6 +72,7 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
       close_with_event(*connection);
     }
   }
+  resume_ends();
   if (options_.tls != nullptr) options_.tls->refresh();
   turn_events_.clear();
   turn_events_.swap(pending_events_);
@@ -240,7 +242,9 @@ bool Network::has_room_for_input(Connection& connection, size_t more_bytes) {
 }
 
 void Network::on_received(Connection& connection, Connection::Received received) {
-  if (connection.is_in_handshake() && received != Connection::Received::nothing) {
+  const bool is_over = received == Connection::Received::end || received == Connection::Received::failed;
+  if (is_over && put_off_end(connection)) return;
+  if (is_over && connection.is_in_handshake()) {
     if (connection.tls->stage == TlsLayer::Stage::on_thread) return;  // the next receive finds the end again
     return fail_handshake(connection, {TlsFailure::Reason::closed, "it has closed the connection"});
   }
@@ -257,6 +261,28 @@ void Network::on_received(Connection& connection, Connection::Received received)
     case Connection::Received::failed:
       close_with_event(connection);
       break;
+  }
+}
+
+// The end of a link is never put off, because a failover may be waiting for it.
+bool Network::put_off_end(Connection& connection) {
+  if (connection.is_dialled() || connection.peer_socket.is_marked()) return false;
+  if (++ends_in_turn_ <= options_.ends_per_turn_max) return false;
+  connection.end_is_put_off = true;
+  put_off_ends_.push_back(connection.id);
+  update_watch(connection);
+  return true;
+}
+
+// The next receive finds their ends again.
+void Network::resume_ends() {
+  ends_in_turn_ = 0;
+  for (size_t i = 0; i < options_.ends_per_turn_max && !put_off_ends_.empty(); ++i) {
+    if (Connection* const connection = find_any(put_off_ends_.front())) {
+      connection->end_is_put_off = false;
+      update_watch(*connection);
+    }
+    put_off_ends_.pop_front();
   }
 }
 
@@ -542,7 +568,7 @@ void Network::update_watch(Connection& connection) {
   // A handshake goes on even if the process does not read.
   const bool wants_input =
       connection.is_in_handshake() ? connection.tls->stage != TlsLayer::Stage::on_thread : connection.wants_input;
-  const bool receives = wants_input && !connection.peer_ended && !connecting;
+  const bool receives = wants_input && !connection.peer_ended && !connection.end_is_put_off && !connecting;
   if (receives && ring_ != nullptr && !connection.receiving) {
     connection.receiving = true;
     to_receive_.push_back(connection.id);

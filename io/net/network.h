@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "base/fifo.h"
 #include "base/time.h"
 #include "base/world/process.h"
 #include "base/world/transport.h"
@@ -36,6 +37,9 @@ struct NetworkOptions {
   // Memory for the input of all connections. A connection that would exceed it is closed. This most likely hits the
   // connection with the longest unfinished request. Processes have lower limits for each client.
   size_t input_bytes_max = size_t{4} << 30;
+  // The ends of so many accepted connections are noticed in one turn, and further ones in the next turns. Closing takes
+  // 20 to 40 us, so 10,000 clients that leave at once would cost a node its lease.
+  size_t ends_per_turn_max = 128;
   // After how many silent seconds a connection is probed (TCP keep-alive); 0: never.
   int keepalive_seconds = 300;
   // Whether to use io_uring where the system has it.
@@ -168,6 +172,8 @@ class Network final : public Transport {
   void receive(Connection& connection);
   [[nodiscard]] bool has_room_for_input(Connection& connection, size_t more_bytes);
   void on_received(Connection& connection, Connection::Received received);
+  [[nodiscard]] bool put_off_end(Connection& connection);
+  void resume_ends();
   void on_input_end(Connection& connection);
   void on_discarded(Connection& connection, Connection::Received received);
   [[nodiscard]] std::optional<SocketAddress> find_address(const Address& address);
@@ -216,6 +222,8 @@ class Network final : public Transport {
   std::vector<NetEvent> turn_events_;
   std::vector<Connection*> to_flush_;  // between turns, it has the connections whose output is delayed
   Micros first_delay_ends_ = kNever;
+  size_t ends_in_turn_ = 0;
+  Fifo<ConnId> put_off_ends_;
   std::vector<Connection*> emptied_;
   std::vector<std::unique_ptr<Connection>> closed_;
   std::priority_queue<Deadline, std::vector<Deadline>, std::greater<>> deadlines_;

@@ -69,6 +69,7 @@ void HandshakeLane::discard(std::unique_ptr<TlsSession> session) {
   {
     const std::lock_guard lock(mutex_);
     discarded_.push_back(std::move(session));
+    if (discarded_.size() > 1) return;  // the thread was told with the first
   }
   has_work_.notify_one();
 }

@@ -133,4 +133,17 @@ TEST_CASE("Network: when many clients vanish while all are answered, the others 
   CHECK(world.until([&] { return world.process.counts[NetEvent::Kind::closed] == kClients / 2; }));
 }
 
+TEST_CASE("Network: clients that leave at once are noticed a few in each turn", "[handshakes-beside]") {
+  World world({.ends_per_turn_max = 4});
+  const uint16_t port = world.listen();
+  std::vector<Client> clients;
+  clients.reserve(40);
+  for (int i = 0; i < 40; ++i) clients.push_back(world.accept(port).first);
+  std::map<int, int> ends_by_turn;
+  world.process.on_event = [&](const NetEvent&) { ++ends_by_turn[world.process.turns]; };
+  for (Client& client : clients) client.shut_down_sending();
+  REQUIRE(world.until([&] { return world.process.counts[NetEvent::Kind::closed] == 40; }));
+  for (const auto& [turn, ends] : ends_by_turn) CHECK(ends <= 4);
+}
+
 }  // namespace chainring::io
