@@ -156,6 +156,7 @@ Connection::Sent Connection::send_records() {
     const Sent outcome = note_sent(send_next(false));
     if (outcome != Sent::part || !tls->leaving.empty()) return outcome;
   }
+  has_backlog_ = true;  // the rest waits until the socket is writable, so it leaves only if the other end reads
   return Sent::part;
 }
 
