@@ -15,6 +15,7 @@ namespace {
 // With a suite of another hash function, an acceptor would ignore the key. io/tls/last_record.h relies on it, too.
 constexpr char kPeerSuite[] = "TLS_AES_128_GCM_SHA256";
 constexpr std::array<unsigned char, 2> kPeerSuiteCode = {0x13, 0x01};
+constexpr size_t kAnswerBytesMax = 4096;
 
 bool is_certificate_alert(int alert) {
   return (alert >= SSL_AD_BAD_CERTIFICATE && alert <= SSL_AD_CERTIFICATE_UNKNOWN) || alert == SSL_AD_UNKNOWN_CA ||
@@ -49,12 +50,18 @@ struct TlsSession::Callbacks {
     return *count == 0 ? 0 : 1;
   }
 
-  // While it decrypts, OpenSSL writes only alerts about faults of the other end. The session then fails without them.
+  // While it decrypts, OpenSSL may answer a key update. That record leaves ahead of the next output. With TLS 1.2 it
+  // would only write an alert about a fault of the other end, and the session fails without that.
   static int write(BIO* bio, const char* from, size_t size, size_t* count) {
-    std::string* const leaving = owner(bio).leaving_;
+    TlsSession& session = owner(bio);
     BIO_clear_retry_flags(bio);
-    if (leaving == nullptr) return 0;
-    leaving->append(from, size);
+    if (session.leaving_ != nullptr) {
+      session.leaving_->append(std::exchange(session.unsent_answers_, {})).append(from, size);
+    } else if (SSL_version(session.ssl_.get()) == TLS1_3_VERSION && session.unsent_answers_.size() < kAnswerBytesMax) {
+      session.unsent_answers_.append(from, size);
+    } else {
+      return 0;
+    }
     *count = size;
     return 1;
   }
@@ -72,10 +79,9 @@ struct TlsSession::Callbacks {
     return method;
   }
 
-  // After the handshake, an acceptor's state machine runs only for key updates.
-  static void note_state(const SSL* ssl, int where, int result) {
-    TlsSession& session = owner(ssl);
-    if (where == SSL_CB_ACCEPT_EXIT && result == 1 && session.leaving_ == nullptr) ++session.key_updates_;
+  static void note_message(int is_sent, int, int type, const void* message, size_t size, SSL* ssl, void*) {
+    if (is_sent != 0 || type != SSL3_RT_HANDSHAKE || size == 0) return;
+    if (*static_cast<const unsigned char*>(message) == SSL3_MT_KEY_UPDATE) ++owner(ssl).key_updates_;
   }
 
   static int offer_key(SSL* ssl, const EVP_MD*, const unsigned char** name, size_t* size, SSL_SESSION** session) {
@@ -148,7 +154,7 @@ bool TlsSession::set_up() {
     const int if_missing = client_certificate_ == ClientCertificate::required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0;
     if (client_certificate_ != ClientCertificate::ignored)
       SSL_set_verify(ssl_.get(), SSL_VERIFY_PEER | if_missing, nullptr);
-    SSL_set_info_callback(ssl_.get(), Callbacks::note_state);
+    SSL_set_msg_callback(ssl_.get(), Callbacks::note_message);
     SSL_set_accept_state(ssl_.get());
     return true;
   }

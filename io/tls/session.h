@@ -90,7 +90,8 @@ class TlsSession {
   const ClientCertificate client_certificate_ = ClientCertificate::ignored;
   std::unique_ptr<ssl_st, void (*)(ssl_st*)> ssl_;
   std::string_view arrived_;        // these two are set only during a call
-  std::string* leaving_ = nullptr;  // nullptr: OpenSSL may not write now
+  std::string* leaving_ = nullptr;  // nullptr while it decrypts
+  std::string unsent_answers_;
   std::optional<RecordKey> record_key_;
   int key_updates_ = 0;  // since decrypt() last used up its records
   TlsFailure failure_;
