@@ -20,10 +20,11 @@ WORK = {
     "monitoring": ["RING STATUS", "RING RESHARD"],
     "backup": ["LASTSAVE"],
     "operator": [
-        "SET other x", "SET lock:other x PX 1000", "PUBLISH +switch-master x", "EVAL return(1) 1 other", "LOCK BREAK lock:app:1",
+        "SET other x", "SET lock:other x PX 1000", "PUBLISH +switch-master x", "EVAL return(1) 1 other",
         "SORT app:taken BY other:*", "KEYS *", "FLUSHDB", "FLUSHALL", "SWAPDB 1 2", "LOCK FLUSH", "SCRIPT FLUSH",
         "FUNCTION FLUSH", "CONFIG GET maxclients", "CONFIG SET timeout 0", "CLIENT LIST", "CLIENT KILL TYPE pubsub",
-        "CLIENT PAUSE 0", "SLOWLOG GET", "ACL LIST", "ACL LOG", "ACL SETUSER another", "RING RULES LIST"],
+        "CLIENT PAUSE 0", "SLOWLOG GET", "ACL LIST", "ACL LOG", "LOCK BREAK lock:app:1",
+        "ACL SETUSER another", "RING RULES LIST"],
     "discovery": ["SENTINEL MASTERS"],
 }
 SHARED_WORK = {

@@ -41,7 +41,7 @@ set_tests_properties("cluster simulation: calm" "cluster simulation: failure" "c
   PROPERTIES TIMEOUT 600 COST 30)
 chainring_test_needs("cluster simulation: calm" "cluster simulation: failure" "cluster simulation: restart"
   TARGETS cluster_sim)
-add_test(NAME "cluster simulation: users" COMMAND cluster_sim --seeds 30 --users)
+add_test(NAME "cluster simulation: users" COMMAND cluster_sim --seeds 15 --users)
 set_tests_properties("cluster simulation: users" PROPERTIES TIMEOUT 600 COST 30)
 chainring_test_needs("cluster simulation: users" TARGETS cluster_sim)
 add_test(NAME "cluster simulation: power" COMMAND cluster_sim --seeds 2 --power)

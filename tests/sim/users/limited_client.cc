@@ -52,6 +52,8 @@ void LimitedClient::act() {
   }
   if (!is_logged_in_) return;
   if (plan_.habit == Habit::waits && unanswered() == 0) wait_for_something();
+  if (plan_.habit == Habit::administers && unanswered() == 0)
+    call({random_.percent(50) ? Command{"CONFIG", "GET", "timeout"} : Command{"ACL", "LIST"}}, {Right::admin});
   if (plan_.habit != Habit::calls || unanswered() >= kUnansweredMost) return;
   if (account_.kind == Account::Kind::stranger) return call_as_stranger();
   do {
@@ -97,7 +99,7 @@ void LimitedClient::take_unasked(const Reply& reply) {
 void LimitedClient::call_anything() {
   const RightSet on_keys = {Right::keys, Right::commands};
   const std::string mark = number() + ",";
-  switch (random_.below(12)) {
+  switch (random_.below(11)) {
     case 0:
       return call({{"STRLEN", key("log")}}, on_keys);
     case 1:
@@ -116,8 +118,6 @@ void LimitedClient::call_anything() {
       return call({{"RPUSH", key("queue"), number()}}, on_keys);
     case 9:
       return call({{"LOCK", "ACQUIRE", concat("lock:a:", random_.below(4)), number(), "TTL", "20"}}, on_keys);
-    case 10:
-      return call({random_.percent(50) ? Command{"CONFIG", "GET", "timeout"} : Command{"ACL", "LIST"}}, {Right::admin});
     default:
       for (size_t left = random_.percent(5) ? kMessagesInARow : 1; left > 0; --left)
         call({{"PUBLISH", kLimitedChannel, number()}}, {Right::channels, Right::commands});

@@ -14,9 +14,10 @@ namespace chainring::sim {
 class LimitedClient final : public PipeliningClient {
  public:
   enum class Habit : uint8_t {
-    calls,    // commands of all kinds that do not block
-    waits,    // for elements of lists, and for a lock
-    listens,  // to a channel
+    calls,        // commands on keys, locks and channels that do not block
+    waits,        // for elements of lists, and for a lock
+    listens,      // to a channel
+    administers,  // by commands that never leave their process
   };
   struct Plan {
     uint16_t port = 0;

@@ -111,7 +111,7 @@ void Revocations::add_account(Account::Kind kind, std::string prefix) {
   for (const auto* const servers : {&hosts_.coordinators(), &hosts_.nodes(), &hosts_.routers()}) {
     for (const HostId server : *servers) {
       plan.ports.push_back(world_.port(server));
-      if (kind == Account::Kind::stranger) add_client(account, server, Habit::calls);
+      add_client(account, server, kind == Account::Kind::stranger ? Habit::calls : Habit::administers);
     }
   }
   start(concat("operator of ", account.prefix), [this, plan, &account](Transport& transport, Random& random, Log&) {
