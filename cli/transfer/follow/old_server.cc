@@ -1,7 +1,5 @@
 #include "cli/transfer/follow/old_server.h"
 
-#include <cstdlib>
-
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/console/phrases.h"
@@ -50,11 +48,7 @@ Result<RedisClient> connect_to_old_server(const RedisEndpoint& server) {
     return client;
   }
   // Other replies are not shown, because a server that does not know AUTH quotes its arguments.
-  std::string message = "it refused the user or the password";
-  if (server.user.empty() && std::getenv(kFromPasswordVariable) == nullptr) {
-    append_text(message, "; a word before the @ is a user only if the password is in ", kFromPasswordVariable);
-  }
-  return Status(ErrorCode::permission_denied, std::move(message));
+  return Status(ErrorCode::permission_denied, "it refused the user or the password");
 }
 
 Result<RedisReply> OldServer::ask(const std::vector<std::string>& words) {
