@@ -60,7 +60,7 @@ TEST_CASE("status_report: the documented object, word for word") {
       R"("keys_copied":0,)"
       R"("bytes_copied":0,"running_ms":0,"left_ms":0,"trouble":""},)"
       R"("locks":{"count":2,"token":77,"waiters":0,"without_ttl":1,"protected_keys":0},)"
-      R"("settings":[],"stop":{"state":"none","sealed":0,"saved":0,)"
+      R"("users":1,"settings":[],"stop":{"state":"none","sealed":0,"saved":0,)"
       R"("on_one_disk":0,"missing":0,"keys":0,"bytes":0,"text":""},)"
       R"("pause_ms":0,"expiry_held":false,"quarantine":[],"problems":[{"kind":"coordinator_missing",)"
       R"("what":"coordinator c2 at 127.0.0.1:7302 does not answer: 1 of 2 are available, and 2 are needed",)"
