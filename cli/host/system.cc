@@ -34,7 +34,8 @@ bool write_all(int fd, std::string_view bytes) {
 Status write_atomically(const std::string& path, std::string_view contents, const struct stat* old) {
   const std::string unfinished = path + ".new";
   {
-    ::unlink(unfinished.c_str());  // a file that is there already may be readable by others
+    // A file that is there already may be readable by others.
+    if (::unlink(unfinished.c_str()) != 0 && errno != ENOENT) return file_error("write", unfinished);
     const io::Fd fd(::open(unfinished.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
     if (!fd.is_open()) return file_error("write", unfinished);
     if (old != nullptr) {

@@ -265,7 +265,7 @@ TEST_CASE("Store.watch: a change of a watched key makes EXEC null, and it does n
     head.exec({"SET {t}x 1", "APPEND {t}b text"});
   } else if (change == "flush") {
     const std::string_view args[] = {"FLUSHALL"};
-    const RequestContext requested{.to = {.receiver = &head}, .user = nullptr};
+    const RequestContext requested{.user = nullptr, .to = {.receiver = &head}};
     head.store.execute_over({{0, kSlotCount - 1}},
                             Execution{requested, &protocol::command(protocol::CommandId::flushall), args});
   } else {
