@@ -78,8 +78,9 @@ Micros UserFeed::all_know_at(uint64_t revision, Micros latest) const {
 
 // Processes ignore a list that is not newer than theirs, so a change would be acknowledged without any effect.
 std::string UserFeed::refuse_change() const {
+  const bool is_confirmed = env_.now.mono < confirmed_at_ + leases_.lease_us();  // otherwise another may lead by now
   for (const auto& [conn, peer] : peers_.all()) {
-    if (peer.users_revision <= state_.users_revision()) continue;
+    if (!is_confirmed || peer.users_revision <= state_.users_revision()) continue;
     return concat("ERR ", peer.who.id,
                   " knows newer users than the coordinators. Their directories have been put back to an "
                   "earlier state: replace them with `chainring recover`");

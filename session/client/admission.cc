@@ -51,7 +51,7 @@ std::string_view denial(const Environment& env, const ConnOrigin& origin) {
     return "DENIED this server requires TLS with a client certificate (tls-auth-clients yes)";
   }
   if (env.default_is_closed() || env.is_open_to_all() || !env.settings.flag(Setting::protected_mode)) return {};
-  return "DENIED the user default needs no password, so only clients on the server's machine are served. Give it one "
+  return "DENIED the user default needs no password, so only clients that connect by loopback are served. Give it one "
          "with ACL SETUSER default, or set protected-mode to no";
 }
 

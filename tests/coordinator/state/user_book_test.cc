@@ -37,9 +37,9 @@ TEST_CASE("UserBook: only changes that may take something away are revocations",
   REQUIRE(book.change({"SETUSER", "app", "", "~b", "+set", "(~c +del)"}) == "+OK\r\n");
   CHECK(book.state.users().revoked_at() == 0);
   CHECK(book.state.shared_revision() == shared + 2);
-  const std::string hash = concat('#', protocol::hash_password("pw"));
-  const std::string_view rule =
-      GENERATE_REF(as<std::string_view>(), "off", "-get", "resetkeys", "clearselectors", hash);
+
+  const std::string rule = GENERATE(as<std::string>(), "off", "-get", "resetkeys", "clearselectors",
+                                    concat('#', protocol::hash_password("pw")));
   REQUIRE(book.change({"SETUSER", "app", "", rule}) == "+OK\r\n");
   CHECK(book.has_just_revoked());
 }
