@@ -29,6 +29,10 @@ struct Exporting {
   // As the user `backup`, who has these rules beside those for SYNC.
   ConnId sync_as_user(std::string_view rules, std::string_view options) {
     rig.tell(kNoMember, session::user_list(1, {concat("backup on >pw +replconf +sync %R~* ", rules)}));
+    std::string valid;
+    protocol::append_frame(valid, protocol::FrameType::users_valid,
+                           protocol::UsersValid{rig.now(), 60 * kMicrosPerSecond}, {});
+    rig.transport.receive(rig.link(kNoMember), valid);
     rig.share({.revision = revision = 2});
     const ConnId conn = rig.connect();
     rig.send(conn, "AUTH backup pw\r\n");

@@ -12,7 +12,10 @@ using Catch::StartsWith;
 constexpr uint16_t kOperatorsPort = 7379;
 
 struct OperatorRig : UsersRig {
-  explicit OperatorRig(const RoleTraits& role = kLoneRouter) : UsersRig(role) { clients.set_port(kOperatorsPort); }
+  explicit OperatorRig(const RoleTraits& role = kLoneRouter) : UsersRig(role) {
+    set(Setting::peer_secret, "secret");
+    clients.set_port(kOperatorsPort);
+  }
 
   // Returns the reply without its first byte and its line end.
   std::string say(ConnId conn, const std::vector<std::string>& words) {
@@ -103,6 +106,7 @@ TEST_CASE("Operator: the words of the handshake never change") {
 
 TEST_CASE_METHOD(OperatorRig, "Operator: a limited number get in beyond maxclients, and stay", "[built-in-user]") {
   set(Setting::maxclients, "1");
+  tell({});
   REQUIRE(ask(connect(), "PING") == "+PONG\r\n");
   REQUIRE_THAT(ask(connect(), "PING"), StartsWith("-ERR max number of clients"));
   ConnId last = kNoConn;
