@@ -10,6 +10,7 @@
 #include <cerrno>
 #include <cstring>
 #include <new>
+#include <span>
 
 #include "base/check.h"
 #include "base/text.h"
@@ -24,6 +25,7 @@ constexpr size_t kBlocks = 64;           // received into in one turn; others fi
 // executed in one turn.
 constexpr size_t kReceivedBytesMax = 2 * kBlockBytesMin;
 constexpr int kBlockGroup = 0;
+constexpr std::ptrdiff_t kManyEnds = 4;  // in one call; fewer are the usual coming and going of clients
 
 // The upper bits of what a completion is known by. A ConnId never has them.
 enum class Kind : uint64_t { receive, send, other, cancel };
@@ -49,6 +51,10 @@ std::string_view hint_for(int error) {
     default:
       return "";
   }
+}
+
+std::ptrdiff_t count_ends(std::span<const SocketRing::Received> received) {
+  return std::ranges::count_if(received, [](const auto& one) { return one.result <= 0 && one.result != -ENOBUFS; });
 }
 
 }  // namespace
@@ -156,6 +162,13 @@ void SocketRing::wait(Micros at_most) {
   }
   while (io_uring_sq_ready(ring_.get()) > 0) io_uring_submit(ring_.get());  // a signal or a lack of memory came between
   take_completions();
+  // Since Linux 6.13, one call may finish only 20 receives, the oldest first. When thousands of clients leave at once,
+  // a lease grant would wait until all of them were closed. So their ends are fetched now, and the owner puts them off.
+  for (size_t seen = 0; count_ends(std::span(received_).subspan(seen)) >= kManyEnds;) {
+    seen = received_.size();
+    io_uring_get_events(ring_.get());
+    take_completions();
+  }
   // Until all are here, a send that failed could be taken for one that was done.
   while (io_uring_cq_has_overflow(ring_.get())) {
     io_uring_get_events(ring_.get());

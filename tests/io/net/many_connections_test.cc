@@ -133,16 +133,25 @@ TEST_CASE("Network: when many clients vanish while all are answered, the others 
   CHECK(world.until([&] { return world.process.counts[NetEvent::Kind::closed] == kClients / 2; }));
 }
 
-TEST_CASE("Network: clients that leave at once are noticed a few in each turn", "[handshakes-beside]") {
+TEST_CASE("Network: clients that leave at once are noticed a few in each turn, and hold nobody up",
+          "[handshakes-beside]") {
   World world({.ends_per_turn_max = 4});
   const uint16_t port = world.listen();
   std::vector<Client> clients;
-  clients.reserve(40);
-  for (int i = 0; i < 40; ++i) clients.push_back(world.accept(port).first);
+  clients.reserve(200);
+  for (int i = 0; i < 200; ++i) clients.push_back(world.accept(port).first);
+  Client staying = world.accept(port).first;
+  world.loop.turn(world.process, 0);
   std::map<int, int> ends_by_turn;
-  world.process.on_event = [&](const NetEvent&) { ++ends_by_turn[world.process.turns]; };
+  int closed_before_input = -1;
+  world.process.on_event = [&](const NetEvent& event) {
+    if (event.kind == NetEvent::Kind::closed) ++ends_by_turn[world.process.turns];
+    if (event.kind == NetEvent::Kind::input) closed_before_input = world.process.counts[NetEvent::Kind::closed];
+  };
   for (Client& client : clients) client.shut_down_sending();
-  REQUIRE(world.until([&] { return world.process.counts[NetEvent::Kind::closed] == 40; }));
+  staying.send("request");
+  REQUIRE(world.until([&] { return world.process.counts[NetEvent::Kind::closed] == 200 && closed_before_input >= 0; }));
+  CHECK(closed_before_input < 30);
   for (const auto& [turn, ends] : ends_by_turn) CHECK(ends <= 4);
 }
 
