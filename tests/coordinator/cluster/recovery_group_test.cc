@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "peer/statement_proof.h"
 #include "protocol/wire/frame.h"
 #include "tests/coordinator/cluster/direct_client.h"
 #include "tests/coordinator/cluster/group.h"
@@ -42,8 +43,11 @@ struct Recovering : Group {
   std::string statement_of(const std::string& name, Micros lease_left = 0) {
     const FakeNode& node = running(name);
     const protocol::TableMember* listed = node.table().member(node.self());
-    return encode(protocol::TableStatement{protocol::kWireVersion, name, listed->incarnation, 450'000, lease_left,
-                                           node.table().message()});
+    return with_proof({protocol::kWireVersion, name, listed->incarnation, 450'000, lease_left, node.table().message()});
+  }
+  std::string with_proof(protocol::TableStatement statement) {
+    peer::sign_statement(statement, peer::PeerSecrets("secret"), world.local_now(host(0)).wall);
+    return encode(statement);
   }
   std::string recover(std::string_view verb, const std::vector<std::string>& statements) {
     std::vector<std::string_view> words{"RING", "RECOVER", verb};
@@ -113,7 +117,8 @@ TEST_CASE("Recovery: is refused while a lease runs, where slots are not covered,
   REQUIRE(group.recover("FOUND", {group.statement_of("n1", 1000)}).find("holds a lease") != std::string::npos);
   protocol::TableStatement alone = *decode<protocol::TableStatement>(group.statement_of("n1"));
   alone.incarnation = 4711;
-  REQUIRE(group.recover("FOUND", {encode(alone)}).find("none of these nodes holds 16384 of the slots") !=
+  REQUIRE(group.recover("FOUND", {encode(alone)}).starts_with("-NOPERM"));
+  REQUIRE(group.recover("FOUND", {group.with_proof(alone)}).find("none of these nodes holds 16384 of the slots") !=
           std::string::npos);
   REQUIRE(group.recover("FUND", group.statements()).starts_with("-ERR syntax"));
   REQUIRE(group.recover("FOUND", group.statements()) == "+OK\r\n");
