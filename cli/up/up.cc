@@ -56,14 +56,15 @@ Result<std::optional<ClusterShape>> load_shape(const std::string& path) {
   return std::optional(*shape);
 }
 
-// Gives the cluster a peer secret of its own when the operator has set none, because it could not have users otherwise
-// [secret-first]. It stays in the cluster's directory, for later starts and for processes that are started by hand
-// beside these.
+// Gives the cluster a peer secret of its own when the operator has set neither a secret nor a password. It stays in
+// the cluster's directory, for later starts and for processes that are started by hand beside these. It also counts at
+// a later start with a password, because the cluster may have users by then [secret-first].
 Status choose_peer_secret(UpCommand& up, const std::string& directory) {
   if (!up.settings.text(Setting::peer_secret).empty()) return {};
   const std::string path = peer_secret_path(directory);
   const Result<std::string> stored = read_file(path);
   if (!stored && stored.status().code() != ErrorCode::not_found) return stored.status();
+  if (!stored && !up.settings.text(Setting::requirepass).empty()) return {};
   std::string secret = stored ? stored->substr(0, stored->find('\n')) : std::string();
   if (secret.empty()) {
     secret = draw_secret();

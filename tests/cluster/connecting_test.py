@@ -71,7 +71,8 @@ class Plain(Commands):
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(*SMALL, environment={"CHAINRING_REQUIREPASS": "the-password"}))
+        cls.cluster = cls.enterClassContext(Cluster(*SMALL, environment={"CHAINRING_REQUIREPASS": "the-password"},
+                                                    stored_secret="of-the-peers"))
         cls.port = cls.cluster.port
         cls.cluster.command("ask", "ACL", "SETUSER", "reader", "on", ">pw", "~a:*", "+get",
                             "+acl|whoami").check_returncode()

@@ -146,11 +146,15 @@ class Client:
 class Cluster:
     """`chainring up` and what it prints. Use as a context manager."""
 
-    def __init__(self, *options, directory=None, port=None, environment=None, run_by=()):
+    def __init__(self, *options, directory=None, port=None, environment=None, run_by=(), stored_secret=None):
+        """`stored_secret` is the peer secret that an earlier `up` has left in the directory."""
         self.environment = {**os.environ, **(environment or {})}
         self.port = port or free_base_port()
         self.own_directory = directory is None
         self.directory = directory or tempfile.mkdtemp(prefix="chainring-test-")
+        if stored_secret:
+            with open(os.path.join(self.directory, "peer-secret"), "w", encoding="ascii") as file:
+                file.write(stored_secret + "\n")
         self.options = [str(option) for option in options]
         self.program = BINARY
         self.run_by = run_by  # a command that runs the one behind it
@@ -266,14 +270,15 @@ class SharedCluster(unittest.TestCase):
 
     OPTIONS = ("--lease-ms", 2000)  # patient on a busy machine: no test here is about failures
     ENVIRONMENT = None
+    STORED_SECRET = None
     kept = None  # clusters by their settings, while several modules run together
 
     @classmethod
     def setUpClass(cls):
-        settings = repr((cls.OPTIONS, cls.ENVIRONMENT))
+        settings = repr((cls.OPTIONS, cls.ENVIRONMENT, cls.STORED_SECRET))
         cls.cluster = (cls.kept or {}).get(settings)
         if cls.cluster is None:
-            cls.cluster = Cluster(*cls.OPTIONS, environment=cls.ENVIRONMENT).start()
+            cls.cluster = Cluster(*cls.OPTIONS, environment=cls.ENVIRONMENT, stored_secret=cls.STORED_SECRET).start()
         if cls.kept is not None:
             cls.kept[settings] = cls.cluster
         cls.port = cls.cluster.port

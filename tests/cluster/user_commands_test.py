@@ -62,6 +62,7 @@ class WithRequirepass(SharedCluster, Operator):
     """No test here changes the user `default`."""
     OPTIONS = OPTIONS
     ENVIRONMENT = {"CHAINRING_REQUIREPASS": PASSWORD}
+    STORED_SECRET = "of-the-peers"
 
     def setUp(self):
         self.done("ask", "ACL", "REPLACE")
@@ -171,7 +172,7 @@ class WithRequirepass(SharedCluster, Operator):
 
 class TakingDefaultOver(Operator):
     def test_password_and_secret_work_before_and_after_and_with_default_off(self):
-        self.cluster = Cluster(*OPTIONS, environment={"CHAINRING_REQUIREPASS": "first"})
+        self.cluster = Cluster(*OPTIONS, environment={"CHAINRING_REQUIREPASS": "first"}, stored_secret="of-the-peers")
         with self.cluster:
             self.done("ask", "ACL", "SETUSER", "app", "on", ">app", "+@all", "~*")
             as_app = ("--user", "app", "--password", "app")

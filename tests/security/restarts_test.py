@@ -80,7 +80,7 @@ class Restarts(Checks):
         wait_for("ready", lambda: "ready" in cluster.lines, 60)
 
     def test_neither_one_process_nor_all_of_them(self):
-        with Cluster(*PATIENT, environment={"CHAINRING_REQUIREPASS": REQUIREPASS}) as cluster:
+        with Cluster(*PATIENT, environment={"CHAINRING_REQUIREPASS": REQUIREPASS}, stored_secret="peers") as cluster:
             with cluster.client(timeout=60, password=REQUIREPASS) as first:
                 first.call("SET", "secret", "kept")
                 first.call(*set_user("operator", *EVERYTHING))

@@ -40,6 +40,7 @@ class WithUsers(SharedCluster, Checks):
 
     OPTIONS = (*PATIENT, "--routers", 2)
     ENVIRONMENT = {"CHAINRING_REQUIREPASS": REQUIREPASS}
+    STORED_SECRET = "of-the-peers"
 
     def setUp(self):
         rights = " ".join(EVERYTHING)
