@@ -76,7 +76,8 @@ TEST_CASE("ACL: without a list of users, default has the password requirepass") 
   rig.set(Setting::requirepass, "secret");
   rig.ask(client, "AUTH secret");
   const std::string hash = "2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b";
-  CHECK(rig.ask(client, "ACL LIST") == "*1\r\n" + bulk(concat("user default on sanitize-payload #", hash, " ~* &* +@all")));
+  CHECK(rig.ask(client, "ACL LIST") ==
+        "*1\r\n" + bulk(concat("user default on sanitize-payload #", hash, " ~* &* +@all")));
 }
 
 TEST_CASE("DEBUG: replies of all types, and a sleep that stops its own client alone") {
