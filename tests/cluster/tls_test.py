@@ -48,6 +48,10 @@ def served_certificate(port, context):
         return client.socket.getpeercert(True)
 
 
+def process_id(client):
+    return int(client.call("INFO", "server").split(b"process_id:")[1].split()[0])
+
+
 class TlsCase(unittest.TestCase):
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="chainring-test-")))
@@ -101,6 +105,24 @@ class LoneRouter(TlsCase):
         page = metrics(self.port, self.anonymous)  # HTTP asks for no certificate
         self.assertEqual(value(page, "chainring_tls_handshakes_failed_total", reason="certificate"), 3)
         self.assertEqual(value(page, "chainring_tls_handshakes_failed_total", reason="protocol"), 1)
+
+    def test_workers_share_tls_port_and_a_new_certificate(self):
+        tls_port = self.port - 1
+        process = subprocess.Popen(self.command(*self.server.options(), "--workers", 2, "--tls-port", tls_port))
+        self.addCleanup(process.wait)
+        self.addCleanup(process.terminate)
+        wait_for("the router to listen", lambda: is_served(tls_port, self.anonymous))
+        self.assertFalse(is_served(tls_port))
+        new = self.authority.issue("new")
+        self.assertEqual(self.configure("tls-cert-file", new.cert, "tls-key-file", new.key), "OK")
+        renewed = set()
+
+        def count_renewed_workers():
+            with Client(tls_port, tls=self.anonymous) as client:
+                if client.socket.getpeercert(True) == new.der:
+                    renewed.add(process_id(client))
+            return len(renewed)
+        wait_for("both workers to have the new certificate", lambda: count_renewed_workers() == 2)
 
     def test_port_0_beside_tls_port_leaves_no_plain_port(self):
         self.start(*self.server.options(), "--tls-port", self.port, "--tls-cluster", "yes", port=0)
@@ -306,7 +328,7 @@ class Clusters(TlsCase):
         self.assertEqual([name for name, port in self.ports.items() if is_served(port)], [])
         self.assert_serves(self.certified)
         with Client(port + 22, tls=self.certified) as client:
-            pid = int(client.call("INFO", "server").split(b"process_id:")[1].split()[0])
+            pid = process_id(client)
         os.kill(pid, signal.SIGKILL)
         wait_for("the worker to exit", lambda: not alive(pid))
         self.assert_serves(self.certified)
