@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "cli/role/role_tls.h"
+#include "cli/cluster/tls_settings.h"
 #include "io/blocked_signals.h"
 #include "io/entropy.h"
 #include "io/loop.h"

@@ -87,7 +87,8 @@ Status load_own_certificate(SSL_CTX* context, const CertificateOptions& options)
   if (Status found = check_path("tls-cert-file", options.cert_file, S_IFREG); !found.ok()) return found;
   if (Status found = check_path("tls-key-file", options.key_file, S_IFREG); !found.ok()) return found;
   SSL_CTX_set_default_passwd_cb(context, give_passphrase);
-  if (SSL_CTX_use_certificate_chain_file(context, options.cert_file.c_str()) != 1) {
+  const bool has_certificate = SSL_CTX_use_certificate_chain_file(context, options.cert_file.c_str()) == 1;
+  if (!has_certificate) {
     return unusable("tls-cert-file", options.cert_file,
                     concat("expected a certificate in PEM format (", take_openssl_error(), ')'));
   }

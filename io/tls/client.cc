@@ -37,7 +37,8 @@ Result<TlsContext> make_client_context(const TlsClientOptions& options) {
   }
   if (options.verifies && options.ca_file.empty() && options.ca_dir.empty()) SSL_CTX_set_default_verify_paths(context);
   if (options.cert_file.empty()) return made;
-  if (SSL_CTX_use_certificate_chain_file(context, options.cert_file.c_str()) != 1) {
+  const bool has_certificate = SSL_CTX_use_certificate_chain_file(context, options.cert_file.c_str()) == 1;
+  if (!has_certificate) {
     return unusable_client_file("the certificate", options.cert_file);
   }
   const std::string& key_file = options.key_file.empty() ? options.cert_file : options.key_file;

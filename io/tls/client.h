@@ -37,7 +37,7 @@ class TlsClient {
   // Runs the handshake on a connected socket, which may be blocking or not. After an error the socket is of no use.
   // The code of an error is
   // - invalid_argument if a file of the options cannot be used,
-  // - permission_denied if one end has refused the other's key or certificate (try the previous secret on a new socket),
+  // - permission_denied if one end has refused the other's key or certificate (another secret needs a new socket),
   // - unavailable if the server closes the connection, does not speak TLS or does not answer within `timeout`.
   // With TLS 1.3 a server refuses the client's certificate only after this call, so exchange() reports that.
   [[nodiscard]] static Result<std::unique_ptr<TlsClient>> start(int socket, const TlsClientOptions& options,
@@ -47,8 +47,8 @@ class TlsClient {
   TlsClient& operator=(const TlsClient&) = delete;
 
   // Waits for at most `wait` (negative: without a limit) until bytes can move. Then it removes from `out` what the
-  // socket has taken, and appends to `in` what has come. Returns whether any bytes moved, which may be parts of a record
-  // that show in neither. The code of an error is permission_denied if the server has refused the client's certificate,
+  // socket has taken, and appends to `in` what has come. Returns whether any bytes moved, even a part of a record
+  // that shows in neither. The code of an error is permission_denied if the server refused the client's certificate,
   // and otherwise outcome_unknown. Bytes that came before an error are returned first.
   // REQUIRES: `out` begins with the bytes that the last call has left in it, because some are encrypted already.
   [[nodiscard]] Result<bool> exchange(std::string_view& out, std::string& in, Millis wait);

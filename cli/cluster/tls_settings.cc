@@ -1,4 +1,4 @@
-#include "cli/role/role_tls.h"
+#include "cli/cluster/tls_settings.h"
 
 #include "peer/peer_secrets.h"
 
@@ -11,7 +11,7 @@ void follow_peer_settings(io::TlsCredentials& credentials, const Settings& setti
 }
 
 Status load_named_certificates(io::TlsCredentials& credentials, const Settings& settings,
-                               session::RoleFacts::SettingPairs pairs) {
+                               std::span<const std::string_view> pairs) {
   for (size_t i = 0; i < pairs.size(); i += 2) {
     const SettingSpec* const spec = find_setting(pairs[i]);
     if (spec != nullptr && spec->name.starts_with("tls-") && !spec->idle && spec->id != Setting::tls_cluster) {
