@@ -22,6 +22,9 @@ using protocol::CommandSpec;
 using protocol::RequestParser;
 
 constexpr size_t kKeptScratchBytesMax = 1024 * 1024;
+// One revocation may close thousands of clients at every node. Closing them in one turn would cost the nodes their
+// leases.
+constexpr size_t kClosesPerTurnMax = 128;
 
 // Whether this is a request that a web page can make a browser send to a port that does not speak HTTP.
 bool is_http(std::string_view name) {
@@ -145,7 +148,7 @@ Clients::Outcome Clients::on_event(const NetEvent& event, Now now) {
     case NetEvent::Kind::connected:
       break;
   }
-  while (Client* const dead = connections_->close_next_dead()) forget(*dead);
+  if (Client* const dead = connections_->close_next_dead()) forget(*dead);
   return outcome;
 }
 
@@ -498,7 +501,11 @@ void Clients::flush(Now now) {
   revocations_->review_logins();
   limits_->check_timeouts();
   limits_->evict_clients();
-  while (Client* const dead = connections_->close_next_dead()) forget(*dead);
+  for (size_t closed = 0; closed < kClosesPerTurnMax; ++closed) {
+    Client* const dead = connections_->close_next_dead();
+    if (dead == nullptr) break;
+    forget(*dead);
+  }
 }
 
 Micros Clients::next_tick() const {

@@ -20,6 +20,20 @@ TEST_CASE("Revocations: clients are closed who could not log in any more, and no
   CHECK(rig.ask(bystander, "GET a") == bulk("a"));
 }
 
+TEST_CASE("Revocations: many clients are closed over several turns, and are not served meanwhile", "[short-turns]") {
+  UsersRig rig;
+  rig.tell({"app on >pw ~* +@all"});
+  std::vector<ConnId> clients(1000);
+  for (ConnId& conn : clients) conn = rig.log_in("app");
+  rig.clients.follow(user_list(2, {}));
+  rig.transport.receive(clients.front(), "GET a\r\n");
+  rig.one_turn();
+  CHECK(rig.clients.count() > clients.size() / 2);
+  rig.turn();
+  CHECK(rig.clients.count() == 0);
+  CHECK(rig.backend.seen.empty());
+}
+
 TEST_CASE("Revocations: when default gets a password, its clients are closed, but for the one that has asked",
           "[clients-follow]") {
   UsersRig rig;
