@@ -16,6 +16,7 @@
 #include "cli/console/suggest.h"
 #include "cli/host/system.h"
 #include "cli/parse/ask_parser.h"
+#include "cli/parse/builders.h"
 #include "cli/parse/common_options.h"
 #include "cli/parse/lock_parser.h"
 #include "cli/parse/reshard_parser.h"
@@ -53,7 +54,7 @@ struct Parser {
     add_setting_options(*router, kRouterRole, router_options);
     add_setting_options(*coordinator, kCoordinatorRole, coordinator_options);
     add_up();
-    add_cluster_options(*status, status_command);
+    add_cluster_options(CommandBuilder(*status), status_command);
     status->add_flag("--json", status_command.json, "Print JSON instead of tables (see docs/status.md).");
     status->add_flag("--watch", status_command.watch, "Refresh every second, until Ctrl-C.");
     add_rules();
@@ -82,13 +83,13 @@ struct Parser {
   }
 
   void add_rules() {
-    add_cluster_options(*rules, rules_command);
+    add_cluster_options(CommandBuilder(*rules), rules_command);
     rules->footer(
         "For a key without a {hash tag}, the part that a rule matches in parentheses chooses the slot.\n"
         "For example, bull:(*):** keeps all keys of one BullMQ queue in one slot.\n"
         "* matches any text without a colon, and ** matches any text. The first rule that matches is used.\n"
         "A change is refused if it would put existing keys into other slots.");
-    add_rules_verbs(*rules, rules_command,
+    add_rules_verbs(CommandBuilder(*rules), rules_command,
                     {.list = "Show the current rules, in order.",
                      .add = "Add a rule after the existing ones.",
                      .remove = "Remove a rule.",
@@ -96,7 +97,7 @@ struct Parser {
   }
 
   static void add_loss_options(CLI::App& to, ServeLostCommand& command) {
-    add_cluster_options(to, command);
+    add_cluster_options(CommandBuilder(to), command);
     to.add_option("--gone", command.gone, "Declare that this absent node will never run again. Can be repeated.")
         ->type_name("NAME");
     to.add_flag("--yes", command.yes, "Do not ask for confirmation.");
@@ -122,7 +123,7 @@ struct Parser {
   }
 
   static void add_secret(CLI::App& to, SecretCommand& command) {
-    add_cluster_options(to, command);
+    add_cluster_options(CommandBuilder(to), command);
     to.add_flag("--generate", command.generate, "Generate a random value and print it.");
     to.add_flag("--yes", command.yes, "Do not ask for confirmation, and stop accepting the old value at once.");
     to.footer(
@@ -133,7 +134,7 @@ struct Parser {
 
   void add_restart() {
     constexpr int kTimeoutSecondsMax = 86400;
-    add_cluster_options(*restart, restart_command);
+    add_cluster_options(CommandBuilder(*restart), restart_command);
     restart
         ->add_option("--timeout", restart_command.timeout_seconds,
                      "How long to wait for the processes to come back, apart from saving and loading. [60]")
@@ -153,7 +154,7 @@ struct Parser {
     recover->add_option("--coordinators", recover_coordinators, "The names and addresses of the new coordinators.")
         ->type_name("NAME=HOST:PORT,...")
         ->required();
-    add_login_options(*recover, recover_command);
+    add_login_options(CommandBuilder(*recover), recover_command);
     recover->add_flag("--accept-loss", recover_command.accept_loss,
                       "Recover even if some slots are on none of these nodes.");
     recover->add_flag("--yes", recover_command.yes, "Do not ask for confirmation.");
@@ -174,7 +175,7 @@ struct Parser {
   CLI::App* lock =
       app.add_subcommand("lock", "List and break locks, run a command under one, and manage lock patterns.");
   CLI::App* ask = app.add_subcommand("ask", "Send one Redis command to the cluster, and print the reply.");
-  TransferParser transfer{app};
+  TransferParser transfer{CommandBuilder(app)};
   CLI::App* serve_empty =
       app.add_subcommand("serve-empty", "Accept the loss of slots that have no copy left, and serve them empty.");
   CLI::App* serve_older =
@@ -199,11 +200,11 @@ struct Parser {
   RestartCommand restart_command;
   RecoverCommand recover_command;
   std::string recover_nodes, recover_coordinators;
-  ReshardParser reshard_parser{*reshard};
-  AskParser ask_parser{*ask};
-  UsersParser users_parser{*users};
+  ReshardParser reshard_parser{CommandBuilder(*reshard)};
+  AskParser ask_parser{CommandBuilder(*ask)};
+  UsersParser users_parser{CommandBuilder(*users)};
   LockArguments lock_arguments;
-  LockParser lock_parser{*lock, lock_arguments};
+  LockParser lock_parser{CommandBuilder(*lock), lock_arguments};
 };
 
 // The innermost subcommand that was given. Error messages name its --help.
@@ -300,8 +301,8 @@ Result<Invocation> invocation(Parser& parser) {
   if (parser.users->parsed()) return parser.users_parser.invocation();
   if (parser.password->parsed()) return Invocation(parser.password_command);
   if (parser.secret->parsed()) return Invocation(parser.secret_command);
-  if (parser.transfer.in->parsed()) return parser.transfer.import_invocation();
-  if (parser.transfer.out->parsed()) return Invocation(parser.transfer.export_command);
+  if (parser.transfer.in.parsed()) return parser.transfer.import_invocation();
+  if (parser.transfer.out.parsed()) return Invocation(parser.transfer.export_command);
   if (parser.restart->parsed()) return Invocation(parser.restart_command);
   if (parser.recover->parsed()) return recover_invocation(parser);
   if (parser.reshard->parsed()) return parser.reshard_parser.invocation();
@@ -332,6 +333,86 @@ CommandDoc describe(const CLI::App& app) {
 }
 
 }  // namespace
+
+OptionBuilder OptionBuilder::type_name(const char* name) { return OptionBuilder(*option_->type_name(name)); }
+
+OptionBuilder OptionBuilder::envname(const char* variable) { return OptionBuilder(*option_->envname(variable)); }
+
+OptionBuilder OptionBuilder::group(const char* heading) { return OptionBuilder(*option_->group(heading)); }
+
+OptionBuilder OptionBuilder::required() { return OptionBuilder(*option_->required()); }
+
+OptionBuilder OptionBuilder::range(int least, int greatest) {
+  return OptionBuilder(*option_->check(CLI::Range(least, greatest)));
+}
+
+OptionBuilder OptionBuilder::range(unsigned least, unsigned greatest) {
+  return OptionBuilder(*option_->check(CLI::Range(least, greatest)));
+}
+
+OptionBuilder OptionBuilder::needs(OptionBuilder other) { return OptionBuilder(*option_->needs(other.option_)); }
+
+OptionBuilder OptionBuilder::excludes(OptionBuilder other) { return OptionBuilder(*option_->excludes(other.option_)); }
+
+OptionBuilder CommandBuilder::add_option(const char* name, std::string& value, const std::string& doc) {
+  return OptionBuilder(*app_->add_option(name, value, doc));
+}
+
+OptionBuilder CommandBuilder::add_option(const char* name, std::optional<std::string>& value, const std::string& doc) {
+  return OptionBuilder(*app_->add_option(name, value, doc));
+}
+
+OptionBuilder CommandBuilder::add_option(const char* name, std::vector<std::string>& value, const std::string& doc) {
+  return OptionBuilder(*app_->add_option(name, value, doc));
+}
+
+OptionBuilder CommandBuilder::add_option(const char* name, int& value, const std::string& doc) {
+  return OptionBuilder(*app_->add_option(name, value, doc));
+}
+
+OptionBuilder CommandBuilder::add_option(const char* name, int64_t& value, const std::string& doc) {
+  return OptionBuilder(*app_->add_option(name, value, doc));
+}
+
+OptionBuilder CommandBuilder::add_option(const char* name, std::optional<uint16_t>& value, const std::string& doc) {
+  return OptionBuilder(*app_->add_option(name, value, doc));
+}
+
+OptionBuilder CommandBuilder::add_option_function(const char* name, const std::function<void(const std::string&)>& set,
+                                                  const char* doc) {
+  return OptionBuilder(*app_->add_option_function<std::string>(name, set, doc));
+}
+
+OptionBuilder CommandBuilder::add_flag(const char* name, bool& value, const char* doc) {
+  return OptionBuilder(*app_->add_flag(name, value, doc));
+}
+
+CommandBuilder CommandBuilder::add_subcommand(const char* name, const char* doc) {
+  return CommandBuilder(*app_->add_subcommand(name, doc));
+}
+
+CommandBuilder CommandBuilder::fallthrough() { return CommandBuilder(*app_->fallthrough()); }
+
+CommandBuilder CommandBuilder::callback(std::function<void()> run) {
+  return CommandBuilder(*app_->callback(std::move(run)));
+}
+
+void CommandBuilder::require_subcommand(size_t least, size_t greatest) { app_->require_subcommand(least, greatest); }
+
+void CommandBuilder::footer(const char* text) { app_->footer(std::string(text)); }
+
+const std::string& CommandBuilder::name() const { return app_->get_name(); }
+
+bool CommandBuilder::parsed() const { return app_->parsed(); }
+
+bool CommandBuilder::takes_value(const std::string& option) const {
+  const CLI::Option* const found = app_->get_option_no_throw(option);
+  return found != nullptr && found->get_items_expected_max() > 0;
+}
+
+bool CommandBuilder::was_typed(const char* option) const {
+  return std::ranges::count(app_->parse_order(), app_->get_option(option)) > 0;
+}
 
 Result<Invocation> parse_command_line(const std::vector<std::string>& arguments) {
   Parser parser;

@@ -1,79 +1,23 @@
 // The options that several commands have.
-// Thread-safety: none; one owner. Only cli/command_line.cc includes this, because CLI11 is slow to compile.
+// Thread-safety: none; one owner.
 #pragma once
 
-#include <CLI/App.hpp>
-#include <algorithm>
-#include <string>
-
 #include "cli/command_line.h"
+#include "cli/parse/builders.h"
 
 namespace chainring::cli {
 
 // The options of every command that connects. They have the names that redis-cli has for them.
-inline void add_login_options(CLI::App& to, LoginOptions& options) {
-  const auto add = [&to](const char* name, std::string& value, const char* type, const char* variable,
-                         const char* doc) {
-    to.add_option(name, value, doc)->envname(variable)->type_name(type)->group("Login");
-  };
-  add("--user", options.user, "NAME", "CHAINRING_USER",
-      "The user to log in as. [$CHAINRING_USER, or the built-in user if the peer secret can be read, or default]");
-  add("--password", options.password, "TEXT", "REDISCLI_AUTH",
-      "The user's password. [$REDISCLI_AUTH, or the local configuration]");
-  to.add_flag("--tls", options.tls.enabled,
-              "Connect by TLS. Each of the next four options implies it. [$CHAINRING_TLS]")
-      ->envname("CHAINRING_TLS")
-      ->group("Login");
-  add("--cacert", options.tls.cacert, "FILE", "CHAINRING_CACERT",
-      "The authorities that may have signed the server's certificate. [$CHAINRING_CACERT, or the system's]");
-  add("--cert", options.tls.cert, "FILE", "CHAINRING_CERT", "The client's certificate. [$CHAINRING_CERT]");
-  add("--key", options.tls.key, "FILE", "CHAINRING_KEY", "The private key of --cert. [$CHAINRING_KEY]");
-  add("--sni", options.tls.sni, "NAME", "CHAINRING_SNI",
-      "The name that the server's certificate must have. [$CHAINRING_SNI, or the host]");
-}
+void add_login_options(CommandBuilder to, LoginOptions& options);
 
 // The options of every command that asks a running cluster.
-inline void add_cluster_options(CLI::App& to, ClusterOptions& options) {
-  to.add_option("--host", options.host,
-                "The host of a router or a coordinator. [$CHAINRING_HOST, or the local cluster]")
-      ->envname("CHAINRING_HOST")
-      ->type_name("HOST");
-  to.add_option("--port", options.port, "The port of that process. [$CHAINRING_PORT, or the local cluster]")
-      ->envname("CHAINRING_PORT")
-      ->type_name("N")
-      ->check(CLI::Range(1, 65535));
-  add_login_options(to, options);
-  // CLI11 calls this after it has set the options above. Variables of the environment must not redirect a command that
-  // names its cluster [dir-is-binding].
-  const auto set_directory = [&to, &options](const std::string& directory) {
-    const auto was_typed = [&](const char* name) {
-      return std::ranges::count(to.parse_order(), to.get_option(name)) > 0;
-    };
-    if (!was_typed("--host")) options.host.reset();
-    if (!was_typed("--port")) options.port.reset();
-    options.directory = directory;
-    options.directory_given = true;
-  };
-  to.add_option_function<std::string>("--dir", set_directory,
-                                      "The directory of a cluster that `chainring up` runs. [./chainring-data]")
-      ->type_name("DIR");
-}
+void add_cluster_options(CommandBuilder to, ClusterOptions& options);
 
 // What --help says about each verb of `chainring rules` or `chainring lock pattern`, and about their argument.
 struct RulesHelp {
   const char *list, *add, *remove, *pattern;
 };
 
-inline void add_rules_verbs(CLI::App& to, RulesCommand& command, const RulesHelp& help) {
-  to.require_subcommand(1);
-  to.fallthrough();  // options may also follow the verb
-  const auto add_verb = [&](RulesCommand::Verb verb, const char* name, const char* doc) {
-    CLI::App* added = to.add_subcommand(name, doc)->fallthrough()->callback([&command, verb] { command.verb = verb; });
-    if (verb != RulesCommand::Verb::list) added->add_option("PATTERN", command.pattern, help.pattern)->required();
-  };
-  add_verb(RulesCommand::Verb::list, "list", help.list);
-  add_verb(RulesCommand::Verb::add, "add", help.add);
-  add_verb(RulesCommand::Verb::remove, "remove", help.remove);
-}
+void add_rules_verbs(CommandBuilder to, RulesCommand& command, const RulesHelp& help);
 
 }  // namespace chainring::cli
