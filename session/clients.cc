@@ -95,8 +95,8 @@ Clients::Clients(Settings& settings, Transport& transport, Random& random, Log& 
       transactions_(std::make_unique<Transactions>(
           env_, *connections_, *tracking_,
           [this](const Client& client, auto args) { return run(client.id, args, client.options.resp); })) {
-  if (settings.text(Setting::peer_secret).empty())
-    users_.note_leader();  // there are no users to wait for [secret-first]
+  // Without a peer secret there are no users to wait for [secret-first].
+  if (settings.text(Setting::peer_secret).empty()) users_.note_leader();
   if (facts_.take_config_setter) facts_.take_config_setter([this](auto pairs) { set_own_settings(pairs); });
 }
 

@@ -41,6 +41,9 @@ void Revocations::follow(Client& client, bool was_logged_in) {
   } else {
     logins_.log_out(client);  // its commands have waited for this list, and one of them may be AUTH
   }
+  // While CLIENT TRACKING looks for the client that is to be told, its prefixes cannot be judged.
+  const bool begins_tracking = client.awaited && client.awaited->what == Awaited::For::redirect;
+  if (begins_tracking && client.login.is_limited) return shut_out(client, false);
   review(client);
 }
 
@@ -91,9 +94,7 @@ bool Revocations::may_listen(const Client& client) const {
   return true;
 }
 
-// While CLIENT TRACKING looks for the client that is to be told, its prefixes are not at hand.
 bool Revocations::may_track(const Client& client) const {
-  if (client.awaited && client.awaited->what == Awaited::For::redirect) return false;
   const Tracking::Mode* const mode = tracking_.mode(client.id);
   if (mode == nullptr) return true;
   std::vector<std::string_view> args = {"CLIENT", "TRACKING", "ON"};
