@@ -520,6 +520,8 @@ TEST_CASE("Group: that every copy of slots is lost is an error in the log, once 
   CHECK(standing.back().starts_with("no node is available for 16384 slots"));
   group.pass(2 * kMicrosPerSecond);
   REQUIRE(group.all_served());
+  // The nodes may also come back in different turns.
+  for (const std::string& error : group.errors()) CHECK(error.starts_with("no node is available for "));
 
   group.kill_node("n1");
   group.node("n1");
