@@ -126,6 +126,11 @@ class RedisClient::Login {
                                  .key_file = given.key};
     }
     Result<RedisClient> client = open(tls);
+    // Without --key, the key is looked for in the certificate's file.
+    if (endpoint_.tls.key.empty() &&
+        client.status().message().find("cannot load the private key") != std::string_view::npos) {
+      return Status(client.status().code(), concat(client.status().message(), "; --key is missing"));
+    }
     if (!client) return client;
     client->was_secret_refused_ = is_secret_refused_;
     if (endpoint_.password.empty() && endpoint_.user.empty()) return client;
@@ -139,8 +144,9 @@ class RedisClient::Login {
                                           : client.command({"AUTH", endpoint_.user, endpoint_.password});
     // A server without a password takes commands all the same.
     const bool needs_none = !answer && answer.status().message().find("without any password") != std::string::npos;
-    if (!answer && !needs_none) return answer.status();
-    return client;
+    if (answer || needs_none) return client;
+    if (!endpoint_.password.empty() || !answer.status().message().starts_with("WRONGPASS")) return answer.status();
+    return Status(answer.status().code(), concat(answer.status().message(), " No password was given."));
   }
 
   const RedisEndpoint& endpoint_;

@@ -27,7 +27,12 @@ std::string explain_error(const Status& error) {
     return "no leading coordinator is reachable; a majority of the coordinators must be running and able to reach each "
            "other. If their disks are lost for good, see `chainring recover --help`";
   }
-  if (message.starts_with("NOAUTH")) return concat(message, " Give the password with --password or in REDISCLI_AUTH");
+  if (message.starts_with("NOAUTH")) {
+    return concat(message,
+                  " Give the password with --password or in REDISCLI_AUTH, and a user's name with --user"
+                  "\nto log in as the built-in user, give the directory of `chainring up` with --dir",
+                  kOrSecret);
+  }
   if (message.starts_with("WRONGPASS")) return concat(message, " Check --user, and --password or REDISCLI_AUTH");
   if (message.starts_with("NOPERM")) return concat(message, "\ngive a user who has this right with --user", kOrSecret);
   if (message.starts_with("DENIED")) {
@@ -101,6 +106,9 @@ std::string RingConnection::where() const {
 
 std::string RingConnection::explain(const Status& error) const {
   const std::string_view message = error.message();
+  if (message.starts_with("NOPERM") && !endpoint_.user.empty()) {
+    return concat(message, "\ngive this user the right, or leave out --user and CHAINRING_USER");
+  }
   const bool kept_out =
       message.starts_with("NOAUTH") || message.starts_with("WRONGPASS") || message.starts_with("DENIED");
   const bool refused = error.code() == ErrorCode::invalid_argument && !kept_out;

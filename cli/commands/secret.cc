@@ -19,6 +19,7 @@
 #include "cli/host/system.h"
 #include "cli/up/node_manager.h"
 #include "protocol/users/user.h"
+#include "protocol/users/users.h"
 
 namespace chainring::cli {
 namespace {
@@ -290,11 +291,26 @@ int change_password(const SecretCommand& command, const FoundCluster& found, con
       .run();
 }
 
+// Finds a mistyped name before a password is generated or typed.
+Status check_user_exists(const SecretCommand& command, const FoundCluster& found) {
+  if (command.of_peers || command.whose == protocol::kDefaultUser) return {};
+  RingConnection ring(found.endpoint, found.origin);
+  const Result<RedisReply> list = ring.command({"ACL", "LIST"});
+  // A user who repeats the change of its own password may get in only with the one that it has yet to type.
+  if (!list) return command.generate ? Status(list.status().code(), ring.explain(list.status())) : Status();
+  const auto is_named = [&](const RedisReply& line) { return protocol::name_in_line(line.text) == command.whose; };
+  if (std::ranges::any_of(list->elements, is_named)) return {};
+  return {ErrorCode::not_found, concat("there is no user ", printable(command.whose), "; ACL USERS lists them")};
+}
+
 }  // namespace
 
 int run_secret(const SecretCommand& command) {
   const Result<FoundCluster> found = find_cluster(command);
   if (!found) return secret_failed(command, found.status().message());
+  if (const Status known = check_user_exists(command, *found); !known.ok()) {
+    return secret_failed(command, known.message());
+  }
   const Result<std::string> value = read_new_value(command);
   if (!value) return secret_failed(command, value.status().message());
   if (!command.of_peers) return change_password(command, *found, *value);

@@ -92,21 +92,20 @@ Status apply_port(const ClusterShape& shape, Settings& settings) {
 }
 
 // Words in capitals stand for what `up` cannot know.
-std::string try_it_line(const ClusterPlan& plan, const Settings& settings) {
+std::string try_it_line(const ClusterPlan& plan, const Settings& settings, const Result<ClientLogin>& needs) {
   std::string line =
       concat("redis-cli", plan.host == "127.0.0.1" ? "" : concat(" -h ", plan.host), " -p ", plan.shape.port);
   const bool needs_certificate = settings.demands_client_certificates();
   if (settings.is_tls_only() || (needs_certificate && !is_loopback(plan.host))) {
     append_text(line, " --tls --cacert CA_FILE", needs_certificate ? " --cert CERT_FILE --key KEY_FILE" : "");
   }
-  const Result<ClientLogin> needs = client_login(plan, parent_login(settings));
   if (needs && *needs == ClientLogin::user) line += " --user USER";
   if (needs ? *needs != ClientLogin::nothing : !settings.text(Setting::requirepass).empty()) line += " --askpass";
   return concat(line, " set hello world");
 }
 
 void print_endpoints(const ClusterPlan& plan, const Settings& settings) {
-  const std::string try_it = try_it_line(plan, settings);
+  const Result<ClientLogin> needs = client_login(plan, parent_login(settings));
   for (const Role role : {kRouterRole, kNodeRole, kCoordinatorRole}) {
     for (const PlannedProcess& process : plan.processes) {
       if (process.role == role) print_line(endpoint_line(plan, process));
@@ -115,7 +114,12 @@ void print_endpoints(const ClusterPlan& plan, const Settings& settings) {
   const std::string host = plan.host.find(':') == std::string::npos ? plan.host : concat('[', plan.host, ']');
   print_progress(concat("dashboard: ", settings.is_tls_only() ? "https://" : "http://", host, ':',
                         plan.shape.port + kHttpPortOffset, '/'));
-  print_line(try_it);
+  if (needs && *needs == ClientLogin::nothing && !settings.text(Setting::requirepass).empty()) {
+    print_progress(
+        "WARNING: requirepass has no effect, because the user default was changed and has `nopass`. "
+        "Clients need no password. `chainring password` gives default one.");
+  }
+  print_line(try_it_line(plan, settings, needs));
   print_line("ready");
 }
 

@@ -55,6 +55,15 @@ std::vector<std::string> load_warnings(std::span<const User> present, std::span<
   for (const User& user : wanted) {
     if (user.is_on() && !user.needs_password())
       warnings.push_back(concat("anybody can log in as ", printable(user.name()), ", with any password"));
+    if (!user.is_on() || !RuleParts(user).passwords.empty()) continue;
+    const auto before = std::ranges::find(present, user.name(), &User::name);
+    // Until a command has taken `default` over, requirepass lets it log in.
+    const bool could_log_in =
+        before == present.end() ? user.name() == protocol::kDefaultUser : !RuleParts(*before).passwords.empty();
+    if (could_log_in) {
+      warnings.push_back(concat("nobody could log in as ", printable(user.name()),
+                                " afterwards, because its line in the file has no password"));
+    }
   }
   const auto kept = std::ranges::find(present, protocol::kDefaultUser, &User::name);
   const bool default_stays = std::ranges::count(wanted, protocol::kDefaultUser, &User::name) == 0;

@@ -89,9 +89,12 @@ class Plain(Commands):
     def test_a_given_user_counts_although_the_secret_is_there(self):
         as_reader = ("ask", "--user", "reader", "--password", "pw")
         self.assertEqual(self.output(self.cluster.command(*as_reader, "ACL", "WHOAMI")), "reader")
-        self.fails(self.cluster.command(*as_reader, "GET", "b"), "NOPERM", "(in GET)", "--user")
-        self.fails(self.cluster.command("status", *as_reader[1:]), "NOPERM", "'ring|status'")
-        self.fails(self.cluster.command("ask", "--user", "reader", "PING"), "WRONGPASS", "Check --user")
+        for words, part in (((*as_reader, "GET", "b"), "(in GET)"), (("status", *as_reader[1:]), "'ring|status'")):
+            refused = self.cluster.command(*words)
+            self.fails(refused, "NOPERM", part, "leave out --user")
+            self.assertNotIn("peer secret", refused.stderr)
+        self.fails(self.cluster.command("ask", "--user", "reader", "PING"), "WRONGPASS", "No password was given",
+                   "Check --user")
         self.assertEqual(self.output(self.ask("ACL", "WHOAMI", CHAINRING_USER="reader", REDISCLI_AUTH="pw")), "reader")
 
     def test_the_password_works_beside_a_stale_secret(self):
@@ -169,7 +172,7 @@ class LockedOut(Commands):
         with Cluster(*SMALL) as cluster:
             self.assertEqual(self.output(cluster.command("ask", "SET", "kept", "[a]")), "OK")
             self.assertEqual(self.output(cluster.command("ask", "ACL", "SETUSER", "default", "off", "-@all")), "OK")
-            self.fails(run("status", "--port", cluster.port), "NOAUTH")
+            self.fails(run("status", "--port", cluster.port), "NOAUTH", "--user", "--dir")
             for words in (("status",), ("lock", "list"), ("rules", "list"), ("secret", "--generate")):
                 self.output(cluster.command(*words))
             self.assertEqual(cluster.stop(), 0, cluster.lines)
@@ -178,6 +181,13 @@ class LockedOut(Commands):
             self.assertEqual(self.output(cluster.command("ask", "ACL", "SETUSER", "default", "on", "+@all")), "OK")
             with cluster.client() as client:
                 self.assertEqual(client.call("GET", "kept"), b"[a]")
+            self.assertNotIn("requirepass has no effect", "\n".join(cluster.lines))
+            self.assertEqual(cluster.stop(), 0, cluster.lines)
+            cluster.options += ["--requirepass", "too-late"]
+            cluster.start()
+            self.assertIn("WARNING: requirepass has no effect", "\n".join(cluster.lines))
+            self.assertEqual(cluster.command("password", "--yes", stdin="in-force\n").returncode, 0)
+            self.fails(run("ask", "--port", cluster.port, "GET", "kept"), "NOAUTH")
 
 
 class Workers(Commands):
@@ -259,6 +269,7 @@ class OnlyTls(Commands):
         self.fails(self.ask(*self.login[:2], "PING"), "cannot connect securely", "certificate", "--cert")
         self.fails(self.ask("--cacert", self.other.cert, *self.login[2:], "PING"), "certificate", "--cacert")
         self.fails(self.ask(*self.login, "--sni", "other.example", "PING"), "certificate", "--sni")
+        self.fails(self.ask(*self.login[:4], "PING"), "--key is missing")
         self.fails(self.ask("--cacert", "/nowhere.crt", "PING"), "/nowhere.crt")
 
     def test_a_sentinel_client_is_sent_to_a_port_that_it_can_use(self):

@@ -104,6 +104,7 @@ class WithRequirepass(SharedCluster, Operator):
     def test_the_password_of_a_user_changes_in_two_steps_that_can_be_repeated(self):
         self.done("ask", "ACL", "SETUSER", "app", "on", ">old", "+@all")
         self.assertIn("there is no user ap;", self.failed("password", "ap", stdin="new\n"))
+        self.assertRegex(self.failed("password", "ap", "--generate", "--yes"), r"\A[^\n]*there is no user ap;")
         for _ in range(2):
             self.assertIn("The old password is still accepted", self.done("password", "app", stdin="new\n"))
         with self.cluster.client(user="app", password="old") as old, \

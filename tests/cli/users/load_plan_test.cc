@@ -38,6 +38,14 @@ TEST_CASE("plan_load: a line for default replaces requirepass", "[default-taken-
   CHECK_THAT(text, Catch::Contains("WARNING: anybody can log in as default"));
 }
 
+TEST_CASE("plan_load: warns of each user who would lose the last password") {
+  const LoadPlan plan = plan_for({"default on >d +@all", "a on >1", "b on >1", "c on >1", "d on"},
+                                 {"a on", "b off", "c on >2", "d on", "e on"});
+  CHECK(plan.warnings ==
+        std::vector<std::string>{"nobody could log in as a afterwards, because its line in the file has no password"});
+  CHECK_THAT(to_text(plan_for({}, {"default on +@all"})), Catch::Contains("nobody could log in as default"));
+}
+
 TEST_CASE("plan_load: warns if no user could change the users afterwards") {
   const auto warns = [](const std::vector<std::string_view>& present, const std::vector<std::string_view>& wanted) {
     return to_text(plan_for(present, wanted)).find("no user could change the users") != std::string::npos;
