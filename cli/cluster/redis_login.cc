@@ -66,7 +66,7 @@ class RedisClient::Login {
     if (!endpoint_.tls.is_used()) {
       Result<RedisClient> client = open(std::nullopt);
       if (!client) return client;
-      const Status status = shake_hands(*client);
+      Status status = shake_hands(*client);
       if (status.ok()) return client;
       if (status.message() == kNoAnswerInTime || status.message().starts_with("ERR max number")) return status;
       is_secret_refused_ = status.message() == peer::kOperatorHasWrongSecret;
@@ -74,7 +74,7 @@ class RedisClient::Login {
     }
     for (const std::string& secret : endpoint_.peer_secrets) {
       Result<RedisClient> client = open(io::TlsClientOptions{.peer_secret = secret});
-      const Status status = client ? shake_hands(*client) : client.status();
+      Status status = client ? shake_hands(*client) : client.status();
       if (status.ok()) return client;
       if (client && (status.message() == kNoAnswerInTime || status.message().starts_with("ERR max number"))) {
         return status;
