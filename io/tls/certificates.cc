@@ -130,7 +130,7 @@ Certificates with_times(const TlsContext& context) {
   const X509* const own = SSL_CTX_get0_certificate(context.get());
   Certificates loaded{context, wall_time_of(X509_get0_notBefore(own)), wall_time_of(X509_get0_notAfter(own)), {}};
   STACK_OF(X509)* chain = nullptr;
-  SSL_CTX_get0_chain_certs(context.get(), &chain);
+  SSL_CTX_get0_chain_certs(context.get(), static_cast<void*>(&chain));
   for (int i = 0; i < sk_X509_num(chain); ++i) {
     loaded.valid_from = std::max(loaded.valid_from, wall_time_of(X509_get0_notBefore(sk_X509_value(chain, i))));
     loaded.valid_until = std::min(loaded.valid_until, wall_time_of(X509_get0_notAfter(sk_X509_value(chain, i))));
