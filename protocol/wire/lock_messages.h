@@ -23,7 +23,7 @@ struct LockWait {
   std::string_view address;  // of the client
   uint8_t db = 0;
   RespVersion resp = RespVersion::resp2;
-  Micros waited = 0;  // so far; it counts for the place in the line, and against the time-out
+  Micros waited = 0;            // so far; it counts for the place in the line, and against the time-out
   uint64_t users_revision = 0;  // see Judgement
   void fields(auto& a) { a(id, term, client, address, db, resp, waited, users_revision); }
 };
