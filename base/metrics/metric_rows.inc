@@ -6,6 +6,8 @@ METRIC(wire_version, "chainring_wire_version", gauge, kRoles,
     .doc = "The version of the peer protocol. Processes with the same one work together, whatever their release.")
 METRIC(uptime, "chainring_uptime_seconds", gauge, kRoles,
     .doc = "Time since the process started.")
+METRIC(ready, "chainring_ready", gauge, kRoles,
+    .doc = "1 if the process answers /readyz with status 200, otherwise 0.")
 METRIC(longest_turn, "chainring_longest_turn_seconds", gauge, kRoles,
     .doc = "The longest event-loop iteration since the start or CONFIG RESETSTAT. All clients of the process wait "
            "during an iteration.")

@@ -8,7 +8,10 @@ SETTING(port, "port", integer, .initial = "0", .greatest = 65535,
     .doc = "The port for clients and peers. With 0, it is tls-port if that is set, and otherwise the system "
            "chooses one.")
 SETTING(http_port, "http-port", derived_port, .roles = kRoles, .initial = "auto", .greatest = 65535,
-    .doc = "The HTTP port for the dashboard, /metrics and /healthz. auto is port + 1000, and none disables HTTP.")
+    .doc = "The HTTP port for the dashboard, /metrics and the probes. auto is port + 1000, and none disables HTTP.")
+SETTING(container, "container", boolean, .roles = kUpCommand, .initial = "no",
+    .doc = "Whether up runs as the main process of a container. Only routers and their dashboards then listen on all "
+           "addresses, and all processes log to standard output. It requires requirepass.")
 SETTING(workers, "workers", count_or_auto, .roles = kDataPath, .initial = "1", .least = 1, .greatest = kWorkersMax,
     .doc = "The number of processes of a node or router, each of which uses one core. auto is one for each core. The "
            "workers of a router share its port, and those of a node take the ports from port on.")
@@ -26,6 +29,8 @@ SETTING(sentinel_master_names, "sentinel-master-names", text, .roles = kRouter |
     .doc = "The comma-separated names that SENTINEL MASTERS lists. Commands that take a master's name accept any name.")
 SETTING(announce_host, "announce-host", text,
     .doc = "The address at which peers and clients reach this process. Empty means the bind address.")
+SETTING(announce_port, "announce-port", integer, .initial = "0", .greatest = 65535,
+    .doc = "The port at which peers and clients reach this process, if a port mapping changes it. 0 means port.")
 SETTING(coordinators, "coordinators", address_list, .roles = kRoles,
     .doc = "The coordinators that bootstrap the cluster, and through which other processes find it: a comma-separated "
            "list of name=host:port.")
@@ -85,6 +90,14 @@ SETTING(failure_zone, "failure-zone", text, .roles = kNode,
     .doc = "The zone of this node. Copies of a slot go to different zones if there are enough zones.")
 SETTING(weight, "weight", integer, .roles = kNode, .initial = "100", .least = 1, .greatest = kNodeWeightMax,
     .doc = "The node's share of the slots, relative to the weights of the other nodes. Each worker has this weight.")
+SETTING(join, "join", boolean, .roles = kNode, .initial = "no",
+    .doc = "Whether the node enters the ring by itself. A node that an operator has removed stays outside.")
+SETTING(node_count_file, "node-count-file", text, .roles = kCoordinator,
+    .doc = "A file with the wanted number of nodes, which is read again when it changes. A node with join yes is "
+           "removed if the number at the end of its name, counted from 0, is not below it.")
+SETTING(readmit_coordinator, "readmit-coordinator", boolean, .roles = kCoordinator, .initial = "no",
+    .doc = "Whether one coordinator that returns with an empty directory is added again without an operator, while all "
+           "the others are running and form a majority.")
 SETTING(copies, "copies", integer, .roles = kCoordinator | kUpCommand, .initial = "3", .least = 1,
     .greatest = kCopiesMax, .doc = "The number of nodes that hold each slot, if the cluster has that many.")
 SETTING(initial_nodes, "initial-nodes", integer, .roles = kCoordinator, .initial = "0", .greatest = 1000,
@@ -132,6 +145,9 @@ SETTING(drain_timeout_ms, "drain-timeout-ms", milliseconds, .roles = kDataPath, 
     .live = true, .shared = true,
     .doc = "The time limit for draining in a graceful shutdown, in milliseconds. A node serves until others have taken "
            "over its slots, and a router until the requests in flight are answered.")
+SETTING(stop_within, "stop-within", integer, .initial = "0", .greatest = 86400,
+    .doc = "The seconds between SIGTERM and the moment at which the process would be killed; 0 means never. A node "
+           "stops handing its slots over early enough to save them, and it never abandons a save.")
 SETTING(save_on_stop, "save-on-stop", boolean, .roles = kDataPath, .initial = "yes", .live = true, .shared = true,
     .doc = "Whether nodes save their slots in dir during a graceful shutdown of the cluster, for the next start.")
 SETTING(appendonly, "appendonly", boolean, .initial = "no", .live = true, .shared = true, .doc =
@@ -251,6 +267,8 @@ SETTING(loglevel, "loglevel", choice, .initial = "info", .choices = "debug|info|
     .doc = "The lowest level that is logged. verbose and notice are Redis' names for info.")
 SETTING(logfile, "logfile", text, .roles = kRoles,
     .doc = "The log file, which is rotated automatically. Empty means standard error.")
+SETTING(log_format, "log-format", choice, .initial = "text", .choices = "text|json",
+    .doc = "The format of the log. With json, each line is one JSON object.")
 SETTING(save, "save", text, .roles = kRoles, .fixed = true,
     .doc = "Periodic snapshots are not supported. See save-on-stop and BGSAVE.")
 SETTING(notify_keyspace_events, "notify-keyspace-events", text, .roles = kRoles, .live = true, .shared = true,

@@ -16,6 +16,7 @@
 #include "coordinator/ring/orderly_stop.h"
 #include "coordinator/ring/planner.h"
 #include "coordinator/ring/rules_check.h"
+#include "coordinator/ring/scaler.h"
 #include "coordinator/ring/seal_planner.h"
 #include "coordinator/ring/suspect_tracker.h"
 
@@ -72,7 +73,9 @@ class RingLeader {
   [[nodiscard]] const SealPlanner& seal_planner() const { return seal_planner_; }
   [[nodiscard]] const LogBook& log_book() const { return log_book_; }
   [[nodiscard]] const LogPlanner& log_planner() const { return log_planner_; }
-  [[nodiscard]] const Mover& mover() const { return mover_; }
+    [[nodiscard]] const Mover& mover() const { return mover_; }
+  [[nodiscard]] const Scaler& scaler() const { return scaler_; }
+
   [[nodiscard]] const ChangeMeter& change_meter() const { return change_meter_; }
   // When this coordinator last let slots begin again without an operator; kNever: it has not.
   struct BeganEmpty {
@@ -126,7 +129,9 @@ class RingLeader {
   SealPlanner seal_planner_{ring_, leases_};
   LogBook log_book_{ring_};
   LogPlanner log_planner_{ring_, leases_, seal_planner_, env_.settings.text(Setting::on_loss) == "empty"};
-  Mover mover_;
+    Mover mover_;
+  Scaler scaler_;
+
   ChangeMeter change_meter_;
   SuspectTracker suspects_{leases_.lease_us()};
   OrderlyStop orderly_stop_;

@@ -20,6 +20,7 @@
 #include "protocol/wire/crash_messages.h"
 #include "protocol/wire/eviction_messages.h"
 #include "protocol/wire/load_messages.h"
+#include "protocol/wire/readiness_messages.h"
 #include "protocol/wire/status_messages.h"
 #include "protocol/wire/stop_messages.h"
 #include "protocol/wire/user_messages.h"
@@ -162,10 +163,13 @@ struct Heartbeat {
   DiskReport disk = {};
   LogReport log = {};
   Millis certificate_ends_ms = 0;  // Unix time; 0: the process has no certificate
+  bool is_ready = false;           // the last grant has said so [ready-stays]
+  bool joins = false;              // the setting `join`
+  uint64_t machine = 0;            // equal for all processes under one running kernel; 0: not known
   void fields(auto& a) {
     a(name, incarnation, host, port, failure_host, failure_zone, weight, sent_at, applied, leaving, room,
       silent_members, load, shared_revision, wanted_scripts, functions, time_ms, secrets, disk, log,
-      certificate_ends_ms);
+      certificate_ends_ms, is_ready, joins, machine);
   }
 };
 
@@ -219,7 +223,8 @@ struct Grant {
   Millis wall_ms = 0;       // the time of keys [head-expires]
   uint64_t generation = 0;  // generation of the cluster whose coordinators granted it [cluster-identity]
   bool wants_logs = false;  // the node is to survey the logs of earlier processes, and to report them
-  void fields(auto& a) { a(member, sent_at, lease_us, wall_ms, generation, wants_logs); }
+  Readiness readiness = {};
+  void fields(auto& a) { a(member, sent_at, lease_us, wall_ms, generation, wants_logs, readiness); }
 };
 
 // What is left of a UserList where its hashes must not be kept [users-recovered].
@@ -288,9 +293,11 @@ struct Subscribe {
   bool serves = false;             // clients should be sent to it: it reaches a node, and it does not drain
   Micros sent_at = 0;              // the Grant that answers it has the same value
   Millis certificate_ends_ms = 0;  // as in Heartbeat
+  std::vector<MemberId> unlinked_members = {};  // of the chains of that table, ascending [ready-router]
+
   void fields(auto& a) {
     a(name, incarnation, host, port, version, shared_revision, silent_members, tells_times, times, secrets);
-    a(sentinel_port, serves, sent_at, certificate_ends_ms);
+    a(sentinel_port, serves, sent_at, certificate_ends_ms, unlinked_members);
   }
 };
 
