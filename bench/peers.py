@@ -14,20 +14,24 @@ FOLDER = pathlib.Path(__file__).resolve().parent.parent / "build" / "peers"
 VERSIONS = {"redis": "8.8", "valkey": "9.1"}
 
 
-def current(product: str, version: str | None = None) -> str | None:
-    """The path of "redis" or "valkey", or None if it is not installed and micromamba is missing."""
-    version = version or VERSIONS[product]
-    prefix = FOLDER / f"{product}-{version}"
-    program = prefix / "bin" / f"{product}-server"
-    if not os.access(program, os.X_OK):
+def installed(package: str, version: str, program: str, name: str | None = None) -> str | None:
+    """The path of a program of a conda-forge package, or None if it is not installed and micromamba is missing."""
+    prefix = FOLDER / f"{name or package}-{version}"
+    path = prefix / "bin" / program
+    if not os.access(path, os.X_OK):
         if not shutil.which("micromamba"):
             return None
-        package = f"{product}-server={version}"
-        print(f"bench: installing {package} from conda-forge in {prefix}", file=sys.stderr)
+        wanted = f"{package}={version}"
+        print(f"installing {wanted} from conda-forge in {prefix}", file=sys.stderr)
         install = ["micromamba", "create", "-y", "-q", "-p", str(prefix), "--override-channels", "-c", "conda-forge"]
-        if subprocess.run([*install, package], stdout=sys.stderr, check=False).returncode != 0:
-            sys.exit(f"bench: micromamba could not install {package}; name a server with --peer instead")
-    return str(program)
+        if subprocess.run([*install, wanted], stdout=sys.stderr, check=False).returncode != 0:
+            sys.exit(f"micromamba could not install {wanted}")
+    return str(path)
+
+
+def current(product: str, version: str | None = None) -> str | None:
+    """The path of "redis" or "valkey", or None if it is not installed and micromamba is missing."""
+    return installed(f"{product}-server", version or VERSIONS[product], f"{product}-server", product)
 
 
 def all_current() -> list[str]:
