@@ -19,6 +19,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 SUBNET = "10.77.0."
 GATEWAY = SUBNET + "254"
 BRIDGE = "chainring0"
+BRIDGE_MAC = "02:00:00:00:00:fe"  # otherwise the bridge borrows one from a host, and changes it when hosts come and go
 DELAY_QUEUE = 1
 CONNECTION = re.compile(r"(\S+):(\d+)\s+\S+:\d+\s+users:.*\bpid=(\d+)")  # of `ss`, as seen by who dialled
 
@@ -36,7 +37,7 @@ def make_private():
         raise RuntimeError("this is not the first process of its own namespaces: start it by in_namespaces.sh")
     run("mount", "-t", "tmpfs", "tmpfs", "/run")  # where `ip netns` keeps its names
     run("ip", "link", "set", "lo", "up")
-    run("ip", "link", "add", BRIDGE, "type", "bridge")
+    run("ip", "link", "add", BRIDGE, "address", BRIDGE_MAC, "type", "bridge")
     run("ip", "address", "add", GATEWAY + "/24", "dev", BRIDGE)
     run("ip", "link", "set", BRIDGE, "up")
 
@@ -45,10 +46,10 @@ class Host:
     def __init__(self, number):
         self.name = f"h{number}"
         self.address = SUBNET + str(number)
-        outside = f"{BRIDGE}.{number}"
+        self.bridge_port = f"{BRIDGE}.{number}"
         run("ip", "netns", "add", self.name)
-        run("ip", "link", "add", outside, "type", "veth", "peer", "name", "eth0", "netns", self.name)
-        run("ip", "link", "set", outside, "master", BRIDGE, "up")
+        run("ip", "link", "add", self.bridge_port, "type", "veth", "peer", "name", "eth0", "netns", self.name)
+        run("ip", "link", "set", self.bridge_port, "master", BRIDGE, "up")
         run(*self.inside("ip", "link", "set", "lo", "up"))
         run(*self.inside("ip", "address", "add", self.address + "/24", "dev", "eth0"))
         run(*self.inside("ip", "link", "set", "eth0", "up"))
@@ -56,6 +57,11 @@ class Host:
     def inside(self, *words):
         """The command that runs `words` on this host; it is one process, not a child of another."""
         return ["ip", "netns", "exec", self.name, *words]
+
+    def remove(self):
+        """Nothing answers at its address any more, not even with a reset."""
+        run("ip", "link", "delete", self.bridge_port)
+        run("ip", "netns", "delete", self.name)
 
 
 @dataclasses.dataclass(frozen=True)
