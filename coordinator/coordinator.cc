@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "base/settings/stop_deadline.h"
 #include "base/text.h"
 #include "peer/statement_proof.h"
 #include "session/client/limits.h"
@@ -105,7 +106,7 @@ void Coordinator::run_as_leader() {
 Micros Coordinator::next_wake() const {
   if (finished()) return kNever;
   if (state_.locks().has_garbage() || (group_.leading() && group_.wants_turn())) return env_.now.mono;
-  const Micros end = asked_to_end_at_ == kNever || stopping() ? stop_at_ : stays_until_;
+  const Micros end = asked_to_end_at_ == kNever || stopping() ? stop_at_ : std::min(stays_until_, exit_by_);
   const Micros next = std::min({group_.next_tick(), clients_.next_tick(), peers_.next_tick(), end});
   if (!group_.leading()) return next;
   return std::min({next, founder_.next_tick(), leader_.next_tick(), locks_.next_tick(), group_changes_.next_tick(),
@@ -116,6 +117,7 @@ void Coordinator::request_stop(Now now) {
   env_.now = now;
   if (asked_to_end_at_ != kNever) return;
   asked_to_end_at_ = now.mono;
+  exit_by_ = stop_deadline(env_.settings, now.mono);
   stays_until_ = now.mono + 2 * env_.micros(Setting::heartbeat_ms);  // others may be asked at the same time
   group_.announce_end();
   end_unless_needed();
@@ -148,11 +150,11 @@ void Coordinator::end_unless_needed() {
     if (group_.majority_ends() && (saves || !ring.stopped()) && now.mono < asked_to_end_at_ + kWaitForNodes) {
       stays_until_ = now.mono + 2 * env_.micros(Setting::heartbeat_ms);  // and then the nodes get the last table
     }
-    if (now.mono < stays_until_) return;
+    if (now.mono < std::min(stays_until_, exit_by_)) return;
   }
   env_.log.info("shutting down: closing client connections");
   clients_.close_all();
-  stop_at_ = now.mono + env_.micros(Setting::election_ms);
+  stop_at_ = std::min(now.mono + env_.micros(Setting::election_ms), exit_by_);
   if (group_.leading() && !group_.hand_over()) stop_at_ = now.mono;
 }
 

@@ -104,7 +104,7 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   Grants grants_{env_, state_, group_, peers_, leader_, shared_, locks_, user_feed_};
   RingRequests ring_requests_{env_, state_, group_, peers_, leader_, reporter_, replies_};
   ClusterFounder founder_{env_, state_.ring(), group_, ring_requests_, replies_};
-  GroupChangeService group_changes_{env_, group_, replies_};
+  GroupChangeService group_changes_{env_, group_, peers_, replies_};
 
   protocol::RequestParser parser_;
   // What the lock service was last told: the rules in force, and the beginning of their change.
@@ -112,6 +112,7 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   uint64_t followed_shared_revision_ = 1;  // by this process itself
   uint64_t proposed_digest_ = 0;           // the index of the last mark that was proposed
   Micros asked_to_end_at_ = kNever;
+  Micros exit_by_ = kNever;  // the deadline that stop-within sets [stop-in-time]
   Micros stays_until_ = 0;   // at least, after that
   Micros stop_at_ = kNever;  // when an orderly stop does not wait any longer
 };

@@ -129,7 +129,8 @@ void Node::request_stop(Now now) {
 }
 
 void Node::check_drain() {
-  if (!drain_.has_begun() || stopping_) return;
+  if (!drain_.has_begun()) return drain_.warn_of_long_save();
+  if (stopping_) return;
   const Drain::Step step = drain_.update();
   if (step == Drain::Step::final_save) begin_final_save();
   if (step != Drain::Step::exit) return;

@@ -1,5 +1,6 @@
 #include "router/router.h"
 
+#include "base/settings/stop_deadline.h"
 #include "base/text.h"
 #include "peer/name_taken.h"
 #include "ring/table_change.h"
@@ -98,8 +99,9 @@ Micros Router::next_wake() const {
 void Router::request_stop(Now now) {
   now_ = now;
   if (stopping()) return;
-  const Micros limit = settings_.number(Setting::drain_timeout_ms) * kMicrosPerMilli;
-  stop_by_ = now.mono + limit;
+  const Micros timeout = settings_.number(Setting::drain_timeout_ms) * kMicrosPerMilli;
+  stop_by_ = std::min(now.mono + timeout, stop_deadline(settings_, now.mono));  // [stop-in-time]
+  const Micros limit = stop_by_ - now.mono;
   requests_.exports().request_stop(now.mono);
   leader_.begin_draining(now.mono);
   sentinel_.tick(now.mono);

@@ -184,6 +184,28 @@ Result<Roster> add_to(const GroupView& view, const ListedCoordinator& wanted) {
   return roster;
 }
 
+Status check_readmission(const GroupView& view, const Returner& returner) {
+  const auto refusal = [](const auto&... why) { return Status(ErrorCode::unavailable, concat(why...)); };
+  const ListedCoordinator* const holder = find_name(view.roster, returner.name);
+  if (holder == nullptr || holder->standing == Standing::leaving)
+    return refusal("the group does not list its name, or an operator has removed it");
+  if (!returner.is_blank) return refusal("its directory is not empty, but holds the log of an earlier member");
+  if (!view.settled || !check_no_other_change(view.roster, returner.name).ok())
+    return refusal("another change of the group is in progress");
+  size_t others = 0;
+  for (const ListedCoordinator& listed : view.roster.coordinators) {
+    if (listed.name == returner.name) continue;
+    if (!ready(view, listed.disk_id)) return refusal("coordinator ", listed.name, " does not answer or lags behind");
+    ++others;
+  }
+  if (others < raft::majority_of(others + 1)) return refusal("the other coordinators are no majority of the group");
+  if (returner.holder_silent_for < kReadmitAfter) {
+    return refusal("the earlier coordinator of that name has not been silent for ", kReadmitAfter / kMicrosPerSecond,
+                   " s yet");
+  }
+  return {};
+}
+
 Result<Roster> remove_from(const GroupView& view, std::string_view name) {
   if (find_name(view.roster, name) == nullptr) {
     return refused_change(concat("there is no coordinator '", name.substr(0, 64), "'; RING STATUS names them"));

@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "base/result.h"
+#include "base/time.h"
 #include "coordinator/state/roster.h"
 #include "raft/types.h"
 
@@ -52,6 +53,19 @@ struct GroupStep {
 // since it is lost. Returns the same roster when the coordinator is in it already. The error tells the operator why it
 // cannot be added.
 [[nodiscard]] Result<Roster> add_to(const GroupView& view, const ListedCoordinator& wanted);
+
+// A process that has a coordinator's name, but a disk that the roster does not have.
+struct Returner {
+  std::string_view name;
+  bool is_blank = false;         // its directory has never held a log
+  Micros holder_silent_for = 0;  // how long this leader has not heard the listed coordinator of that name
+};
+// A coordinator that merely restarts, or whose link is dialled anew, is heard again within this time.
+inline constexpr Micros kReadmitAfter = 5 * kMicrosPerSecond;
+
+// Whether the leader may add it without an operator [readmit-one]. The error says why not, as a clause. Its text does
+// not change with time alone.
+[[nodiscard]] Status check_readmission(const GroupView& view, const Returner& returner);
 
 // The roster with the coordinators of that name marked as leaving. Refused when the others would not have a live
 // majority.

@@ -25,12 +25,14 @@ struct Peer {
   protocol::SecretMarks secrets;           // as it told last
   Millis certificate_ends_ms = 0;          // the same; 0: it has no certificate
   uint64_t disk_id = 0;                    // of a coordinator; 0: not known yet
-  TableFeed tables;                        // active once the peer has sent a heartbeat or subscribed on this link
-  std::optional<uint32_t> bounced;         // the last attempt of which a request was bounced [client-order]
-  std::optional<uint32_t> ring_bounced;    // the same for RING commands
-  uint64_t shared_revision = 0;            // that a node or router knows [shared-scripts, shared-settings]
-  uint64_t users_revision = 0;             // that a router or coordinator has confirmed [shared-users]
-  uint64_t users_sent = 0;                 // the revision of the last list on this link
+  bool is_blank = false;                   // of a coordinator: as in protocol::Probe
+  std::string readmission;               // of a coordinator outside the group: why it is not readmitted, or that it is
+  TableFeed tables;                      // active once the peer has sent a heartbeat or subscribed on this link
+  std::optional<uint32_t> bounced;       // the last attempt of which a request was bounced [client-order]
+  std::optional<uint32_t> ring_bounced;  // the same for RING commands
+  uint64_t shared_revision = 0;          // that a node or router knows [shared-scripts, shared-settings]
+  uint64_t users_revision = 0;           // that a router or coordinator has confirmed [shared-users]
+  uint64_t users_sent = 0;               // the revision of the last list on this link
   std::vector<protocol::RunningFunction> functions;  // of a node, as its last heartbeat said
   bool has_waits = false;                            // it has sent a protocol::LockWait on this link,
   bool is_superseded = false;      // or on a later one: then those on this link are late copies [leader-times-out]

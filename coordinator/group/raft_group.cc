@@ -72,7 +72,8 @@ Status RaftGroup::open_replica(raft::StateMachine& machine) {
 }
 
 protocol::Probe RaftGroup::probe() const {
-  const bool founded = replica_ != nullptr && replica_->founded() && identity_.cluster_id != 0;
+  const bool has_log = replica_ != nullptr && replica_->founded();
+  const bool founded = has_log && identity_.cluster_id != 0;
   const Address own = own_address();
   return {self_.id,
           identity_.disk_id,
@@ -85,7 +86,8 @@ protocol::Probe RaftGroup::probe() const {
           clock_.known() ? clock_.at(env_.now) : 0,
           secrets_,
           ending_,
-          env_.transport.certificate_ends_ms()};
+          env_.transport.certificate_ends_ms(),
+          identity_.founders.empty() && (!has_log || replica_->core()->log().last_index() == 0)};
 }
 
 void RaftGroup::on_probe(const protocol::Probe& probe) {
@@ -355,9 +357,10 @@ void RaftGroup::log_group_role() {
   if (logged_role_ == now) return;
   const std::optional<GroupRole> before = std::exchange(logged_role_, now);
   if (now == GroupRole::waiting) {
-    env_.log.warning(
-        concat("this directory is empty and the group was bootstrapped without it: it waits for RING COORDINATOR ADD ",
-               self_.id, " ", own_address().host, ":", own_address().port));
+    const bool readmits = env_.settings.flag(Setting::readmit_coordinator);
+    env_.log.warning(concat("this directory is empty and the group was bootstrapped without it: it waits ",
+                            readmits ? "until the leader readmits it, or " : "", "for RING COORDINATOR ADD ", self_.id,
+                            " ", own_address().host, ":", own_address().port));
   } else if (now == GroupRole::removed) {
     env_.log.warning("this coordinator was removed from the group: stop it");
   } else if (now == GroupRole::learner) {

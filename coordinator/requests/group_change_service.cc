@@ -59,6 +59,7 @@ void GroupChangeService::answer_all(std::string_view name, std::string_view erro
 void GroupChangeService::add(const Origin& origin, const Settings::NamedAddress& whom, const GroupView& view,
                              Micros now) {
   Waiting waiting{.origin = origin, .name = whom.name, .adds = true, .give_up_at = now + kReplyTimeout};
+  if (readmitted_ != kNoConn) stop_lookup();  // an operator's command comes first
   const GroupLinks::Other* candidate = group_.links().candidate();
   if (candidate != nullptr && candidate->name != whom.name) {
     return answer(waiting, concat("ERR coordinator ", candidate->name, " is being added; wait until that is done"));
@@ -68,10 +69,7 @@ void GroupChangeService::add(const Origin& origin, const Settings::NamedAddress&
   if (Status possible = check_add(view, whom.name); !known && !possible.ok()) {
     return answer(waiting, possible.message());
   }
-  if (candidate == nullptr || candidate->places.front() != Address{whom.host, whom.port}) {
-    group_.links().start_lookup(whom, now);
-    lookup_until_ = now + kLookupTimeout;
-  }
+  if (candidate == nullptr || candidate->places.front() != Address{whom.host, whom.port}) begin_lookup(whom, now);
   wait(std::move(waiting));
 }
 
@@ -87,13 +85,75 @@ void GroupChangeService::remove(const Origin& origin, std::string_view name, con
   wait(std::move(waiting));
 }
 
+void GroupChangeService::begin_lookup(const Settings::NamedAddress& whom, Micros now) {
+  group_.links().start_lookup(whom, now);
+  lookup_until_ = now + kLookupTimeout;
+}
+
 void GroupChangeService::stop_lookup() {
   group_.links().stop_lookup();
   lookup_until_ = kNever;
+  readmitted_ = kNoConn;
 }
+
+// Operators get `error`. The status shows `trouble` until a readmission is tried again.
+void GroupChangeService::fail_lookup(const std::string& name, std::string_view error, std::string_view trouble,
+                                     Micros now) {
+  answer_all(name, error);
+  if (Peer* const peer = peers_.find(readmitted_)) {
+    tell_of_readmission(*peer, concat("it could not be readmitted: ", trouble));
+    returners_due_at_ = now + kLookupTimeout;
+  }
+  stop_lookup();
+}
+
+// ---- readmission
+
+Status GroupChangeService::may_readmit(const Peer& peer, const GroupView& view, Micros now) const {
+  if (!waiting_.empty()) return {ErrorCode::unavailable, "an operator is changing the group"};
+  Micros heard_at = leads_since_;
+  if (const ListedCoordinator* const holder = find_name(view.roster, peer.who.id)) {
+    const GroupLinks::Other* const link = group_.links().find(holder->disk_id);
+    heard_at = holder->disk_id == view.leader ? now : std::max(heard_at, link == nullptr ? heard_at : link->heard_at);
+  }
+  return check_readmission(view, {peer.who.id, peer.is_blank, now - heard_at});
+}
+
+// The group may have changed during the lookup, and another process may have answered at that address.
+bool GroupChangeService::may_record_readmission(raft::ServerId found, const GroupView& view, Micros now) const {
+  const Peer* const peer = peers_.find(readmitted_);
+  return peer != nullptr && peer->disk_id == found && may_readmit(*peer, view, now).ok();
+}
+
+void GroupChangeService::tell_of_readmission(Peer& peer, std::string text) {
+  if (peer.readmission == text) return;
+  peer.readmission = std::move(text);
+  env_.log.info(concat("coordinator ", peer.who.id, " at ", peer.host, ":", peer.port, " is not a member, and ",
+                       peer.readmission));
+}
+
+// It begins the lookup that RING COORDINATOR ADD begins, so add_to_roster() goes on in the same way for both.
+void GroupChangeService::look_for_returners(const GroupView& view, Micros now) {
+  if (now < returners_due_at_ || group_.links().candidate() != nullptr) return;
+  returners_due_at_ = now + kTellInterval;
+  for (const auto& [conn, peer] : peers_.all()) {
+    if (!peer.holds_name || peer.disk_id == 0 || find_disk(view.roster, peer.disk_id) != nullptr) continue;
+    const Status allowed = may_readmit(peer, view, now);
+    tell_of_readmission(*peers_.find(conn),
+                        allowed.ok() ? std::string("the leader is readmitting it, as readmit-coordinator says")
+                                     : concat("it is not readmitted, because ", allowed.message()));
+    if (!allowed.ok()) continue;
+    begin_lookup({peer.who.id, peer.host, peer.port}, now);
+    readmitted_ = conn;
+    return;
+  }
+}
+
+// ---- steps
 
 void GroupChangeService::resign() {
   roster_index_ = 0;
+  leads_since_ = kNever;
   stop_lookup();
   for (const Waiting& waiting : std::exchange(waiting_, {})) {
     replies_.answer(waiting.origin, ReplyStatus::unsettled, {});  // the next leader may go on with it
@@ -110,25 +170,35 @@ Micros GroupChangeService::next_tick() const {
 GroupStep GroupChangeService::add_to_roster(const GroupView& view, Micros now) {
   const GroupLinks::Other* candidate = group_.links().candidate();
   if (candidate == nullptr) {
-    lookup_until_ = kNever;  // it is on the roster now
+    stop_lookup();  // it is on the roster now
     return {};
   }
   const std::string name = candidate->name;
   if (!candidate->founded || candidate->server == raft::kNobody) {
     if (now < lookup_until_) return {};
     const Address& place = candidate->places.front();
-    answer_all(name, concat("ERR no coordinator ", name, " to add at ", place.host, ":", place.port, ": ",
-                            hint_of(*candidate), "; start it there with an empty directory, then try again"));
+    const std::string hint = hint_of(*candidate);
+    fail_lookup(name,
+                concat("ERR no coordinator ", name, " to add at ", place.host, ":", place.port, ": ", hint,
+                       "; start it there with an empty directory, then try again"),
+                concat("the leader does not reach it at that address (", hint, ")"), now);
+    return {};
+  }
+  if (readmitted_ != kNoConn && !may_record_readmission(candidate->server, view, now)) {
     stop_lookup();
     return {};
   }
   const ListedCoordinator wanted = listed_of(*candidate);
   Result<Roster> roster = add_to(view, wanted);
-  if (!roster.ok()) answer_all(name, roster.status().message());
+  if (!roster.ok()) {
+    const std::string_view error = roster.status().message();
+    fail_lookup(name, error, error.substr(error.find(' ') + 1), now);  // without the error code
+    return {};
+  }
   for (Waiting& waiting : waiting_) {
     if (waiting.adds && waiting.name == name) waiting.disk_id = wanted.disk_id;
   }
-  if (roster.ok() && *roster != view.roster) return {GroupStep::Kind::record, wanted.disk_id, {}, *std::move(roster)};
+  if (*roster != view.roster) return {GroupStep::Kind::record, wanted.disk_id, {}, *std::move(roster)};
   stop_lookup();
   return {};
 }
@@ -214,6 +284,8 @@ void GroupChangeService::tick() {
   send_keepalives(env_.now.mono);
   if (group_.is_pending(roster_index_)) return;  // checked again when it has been applied
   const GroupView view = group_.view();
+  leads_since_ = std::min(leads_since_, env_.now.mono);
+  if (env_.settings.flag(Setting::readmit_coordinator)) look_for_returners(view, env_.now.mono);
   take_step(advance(view, env_.now.mono));
   if (!at_rest(view)) check_at_ = env_.now.mono + env_.micros(Setting::raft_heartbeat_ms);
 }

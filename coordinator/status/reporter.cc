@@ -163,6 +163,7 @@ CoordinatorStatus Reporter::status_of(const ListedCoordinator& listed) const {
     const bool has_its_name = peer.who.role == PeerRole::coordinator && peer.who.id == listed.name;
     if (has_its_name && peer.holds_name && peer.disk_id != 0 && peer.disk_id != listed.disk_id) {
       status.empty_at = {peer.host, peer.port};
+      status.readmission = peer.readmission;
     }
   }
   return status;

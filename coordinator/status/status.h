@@ -27,6 +27,7 @@ namespace chainring::coordinator {
 struct CoordinatorStatus : StatusReport::Coordinator {
   // The address of a process that has this name but another disk, and so is no member. No host: there is none.
   Address empty_at = {};
+  std::string readmission = {};  // what readmit-coordinator does about that process; empty: the setting is off
 };
 
 // Indexed by protocol::MemberState.

@@ -246,7 +246,8 @@ void find_missing_coordinators(const StatusFacts& facts, std::vector<StatusProbl
       problems.push_back({"coordinator_empty",
                           concat("coordinator ", one.name, " runs at ", where,
                                  " with an empty directory, so it is not a member: ", left),
-                          concat("RING COORDINATOR ADD ", one.name, " ", where, " makes it a member again")});
+                          concat(one.readmission, one.readmission.empty() ? "" : "; ", "RING COORDINATOR ADD ",
+                                 one.name, " ", where, " makes it a member again")});
     }
   }
 }

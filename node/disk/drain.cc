@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/quantity.h"
+#include "base/text.h"
+
 namespace chainring::node {
 namespace {
 
@@ -18,31 +21,58 @@ constexpr Micros kWaitForSeal = 10 * kMicrosPerSecond;
 // How long a stopping node waits for a lease, unless a lease is longer. That outlasts an election, and leaves most of a
 // service manager's grace period for the final save.
 constexpr Micros kWaitForLeader = 2 * kMicrosPerSecond;
+constexpr Micros kLongSaveWarningEvery = 3600 * kMicrosPerSecond;
 
 }  // namespace
 
+void Drain::warn_of_long_save() {
+  const int64_t grace = view_.settings.number(Setting::stop_within);
+  if (grace == 0 || view_.now.mono < warn_at_ || !files_.saves()) return;
+  const Micros takes = time_to_save(view_.settings, files_.bytes_to_save());
+  if (fits_stop_within(view_.settings, takes)) return;
+  warn_at_ = view_.now.mono + kLongSaveWarningEvery;
+  log_.warning(concat("saving the data of this node may take ", duration_text(takes), ", which is too long for ",
+                      "stop-within (", grace, " s). If all nodes are stopped together, they may be killed before they ",
+                      "have saved their keys. Raise the grace period and stop-within, or add nodes"));
+}
+
+// Returns 0 if the node has nothing left to save. Even empty slots have to be saved.
+Micros Drain::save_takes() const {
+  if (!files_.saves() || files_.has_saved_all()) return 0;
+  return std::max<Micros>(1, time_to_save(view_.settings, files_.bytes_to_save()));
+}
+
+// Slots that are handed over leave more time for the others, and writes leave less.
+void Drain::update_schedule() { schedule_ = schedule_stop(view_.settings, asked_at_, save_takes()); }
+
 void Drain::begin() {
   const Micros now = view_.now.mono;
+  asked_at_ = now;
+  update_schedule();
   const Millis timeout = view_.settings.number(Setting::drain_timeout_ms);
   drained_by_ = now + timeout * kMicrosPerMilli;
   leaves_at_ = now + (files_.saves() ? std::min(kWholeClusterWithin, timeout * kMicrosPerMilli / 4) : 0);
+  leaves_at_ = std::min(leaves_at_, schedule_.leave_by);
   drain_sent_ = store_.chains().copies().bytes_sent();
   if (timeout != 0 && store_.chains().copies().any()) copying_until_ = now + kDrainGoesOn;
   if (is_in_a_chain() && !view_.table.message().stopped)
     log_.info("stopping: handing the slots over to other nodes first");
 }
 
-Micros Drain::handover_ends_at() const { return std::min(std::max(drained_by_, copying_until_), alone_until_); }
+Micros Drain::handover_ends_at() const {
+  return std::min({std::max(drained_by_, copying_until_), alone_until_, schedule_.seal_by});
+}
 
 // The files wake the node while they are being written.
 Micros Drain::next_tick() const {
   if (files_.is_saving() || files_.is_final()) return kNever;
-  return std::min(saving_until_ != 0 ? saving_until_ : handover_ends_at(), leader_due_by_);
+  return std::min({saving_until_ != 0 ? saving_until_ : handover_ends_at(), leader_due_by_, schedule_.save_by});
 }
 
 Drain::Step Drain::update() {
   if (files_.is_final()) return files_.is_saving() ? Step::go_on : Step::exit;
   if (!is_in_a_chain()) return Step::exit;
+  update_schedule();
   if (files_.saves() && has_no_leader() && !files_.is_saving()) return Step::final_save;
   if (saving_until_ == 0 && !view_.table.message().saves) {
     if (is_handing_over()) return Step::go_on;
@@ -63,7 +93,8 @@ bool Drain::is_handing_over() {
 bool Drain::awaits_seal() {
   const bool gets_on = std::exchange(table_seen_, view_.table.version()) != view_.table.version();
   if (gets_on || files_.is_saving()) saving_until_ = view_.now.mono + kWaitForSeal;
-  return view_.now.mono < saving_until_;
+  // A save that has begun is never abandoned.
+  return files_.is_saving() || view_.now.mono < std::min(saving_until_, schedule_.save_by);
 }
 
 bool Drain::has_no_leader() {

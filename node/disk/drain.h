@@ -1,11 +1,13 @@
 // Decides how a node that was asked to stop gets to its exit (docs/design/stop-and-start.md). It hands over its slots
 // first, and serves them until then. It has the leader seal the slots that nobody takes, and saves them. When no leader
-// helps with either, it makes its final save [final-save].
+// helps with either, it makes its final save [final-save]. With stop-within, each of these waits ends in time for the
+// save [stop-in-time].
 //
 // Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once
 
 #include "node/disk/slot_files.h"
+#include "node/disk/stop_schedule.h"
 #include "peer/coordinator_link.h"
 
 namespace chainring::node {
@@ -22,9 +24,13 @@ class Drain {
         const SlotFiles& files)
       : view_(view), store_(store), log_(log), coordinator_(coordinator), files_(files) {}
 
+  // Call it in each turn before begin(). It logs a warning, once an hour, while a save would outlast stop-within.
+  void warn_of_long_save();
+
   void begin();
   [[nodiscard]] bool has_begun() const { return drained_by_ != kNever; }
-  [[nodiscard]] Micros deadline() const { return drained_by_; }
+  // Until when clients may finish their requests.
+  [[nodiscard]] Micros deadline() const { return std::min(drained_by_, schedule_.exit_by); }
   // When update() may decide something else by time alone.
   [[nodiscard]] Micros next_tick() const;
   // For heartbeats.
@@ -39,6 +45,8 @@ class Drain {
   [[nodiscard]] Step update();
 
  private:
+  [[nodiscard]] Micros save_takes() const;
+  void update_schedule();
   [[nodiscard]] Micros handover_ends_at() const;
   [[nodiscard]] bool is_handing_over();
   [[nodiscard]] bool awaits_seal();
@@ -54,6 +62,9 @@ class Drain {
   Log& log_;
   const peer::CoordinatorLink& coordinator_;
   const SlotFiles& files_;
+  Micros warn_at_ = 0;
+  Micros asked_at_ = kNever;
+  StopSchedule schedule_;      // for the data that the node had at the last update()
   Micros leaves_at_ = kNever;  // when it asks others to do without it
   Micros saving_until_ = 0;    // 0: it does not wait for a seal
   TableVersion table_seen_ = 0;

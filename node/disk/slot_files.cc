@@ -139,14 +139,18 @@ void SlotFiles::begin(Task task, Files files, void (SlotFiles::*run)()) {
 
 // ---- saving
 
+uint64_t SlotFiles::bytes_to_save() const {
+  constexpr uint64_t kUsualCompression = 4;  // files have the strings as they are
+  const bool compresses = store_.database() != nullptr && store_.database()->strings_compressed() > 0;
+  return store_.memory.used_bytes() * (compresses ? kUsualCompression : 1);
+}
+
 void SlotFiles::measure_room(uint64_t log_bytes) {
   if (measuring_ && measuring_->done) lacks_room_ = !std::exchange(measuring_, nullptr)->status.ok();
   if (measuring_ || !saves() || !owned_.empty() || view_.now.mono < measure_at_) return;
   measure_at_ = view_.now.mono + kMeasureEvery;
-  constexpr uint64_t kUsualCompression = 4;  // files have the strings as they are
-  const bool compresses = store_.database() != nullptr && store_.database()->strings_compressed() > 0;
   constexpr uint64_t kRoomForLog = 4;  // a log doubles, and is then written again [log-passes]
-  const uint64_t data = store_.memory.used_bytes() * (compresses ? kUsualCompression : 1);
+  const uint64_t data = bytes_to_save();
   const uint64_t for_log = view_.settings.flag(Setting::appendonly) ? kRoomForLog * data : 0;
   measuring_ = disk_->submit([needed = std::max(data, for_log - std::min(for_log, log_bytes))](Disk& disk) {
     return disk.free_bytes() >= needed ? Status() : Status(ErrorCode::resource_exhausted, "not enough disk space");
@@ -171,6 +175,12 @@ bool SlotFiles::has_saved(const protocol::TableRange& range) const {
   if (seal == nullptr || (range.next_epoch != seal->held && ring::contains(range.next_chain, view_.self))) return false;
   const auto saved = std::ranges::find(saved_, seal->epoch, &protocol::Saved::epoch);
   return saved != saved_.end() && saved->trouble.empty();
+}
+
+bool SlotFiles::has_saved_all() const {
+  return std::ranges::all_of(view_.table.message().ranges, [this](const protocol::TableRange& range) {
+    return !ring::names(range, view_.self) || has_saved(range);
+  });
 }
 
 // An intended chain may be in force without this node knowing it, if the node has stated a number for the slot. It has

@@ -53,6 +53,10 @@ class SlotFiles {
   }
 
   [[nodiscard]] bool saves() const { return disk_ != nullptr && is_to_save(); }
+  // An estimate of the size of the files for all slots that this node has now.
+  [[nodiscard]] uint64_t bytes_to_save() const;
+  // Whether the files of seals have every slot for which a chain names this process.
+  [[nodiscard]] bool has_saved_all() const;
   // Whether slots have restarted empty since this process began.
   [[nodiscard]] bool has_seen_loss() const { return last_loss_at_start_ != view_.table.message().last_loss; }
   [[nodiscard]] bool is_at_work() const { return !files_.empty(); }  // it saves or loads

@@ -557,8 +557,10 @@ struct Probe {
   SecretMarks secrets = {};
   bool ending = false;             // it was asked to end
   Millis certificate_ends_ms = 0;  // as in Heartbeat
+  bool is_blank = false;           // its directory has never held an entry of a Raft log [readmit-one]
   void fields(auto& a) {
     a(name, disk_id, founded, cluster_id, host, port, list, wall_ms, time_ms, secrets, ending, certificate_ends_ms);
+    a(is_blank);
   }
 };
 
