@@ -1,0 +1,80 @@
+"""What the probes say when a link, a node or a volume fails.
+
+[ready-router] [ready-stays] [ready-coordinator]
+"""
+
+import dataclasses
+import shutil
+import unittest
+
+import release
+from scene import KEYS, SLOTS, VALUE_BYTES, Scene
+
+
+class Probes(Scene):
+    def describe(self, values):
+        """Pods as somebody writes them by hand. They rely on defaults, and get CHAINRING_PORT=tcp://..."""
+        def plain(workload):
+            left_out = set(map(release.variable, ("name", "announce-host", "port", "http-port")))
+            environment = {name: value for name, value in workload.template.environment.items() if name not in left_out}
+            return dataclasses.replace(workload, template=dataclasses.replace(workload.template,
+                                                                              environment=environment))
+        return super().describe(values).with_workloads(plain)
+
+    def assert_were_always_ready(self, pods):
+        self.assertEqual({pod.name: pod.unready_answers for pod in pods if pod.unready_answers}, {})
+
+    def test_a_router_is_ready_as_long_as_it_reaches_the_nodes_in_some_way(self):
+        self.install()
+        cut, other = self.routers
+        with cut.cut_off_from(self.node(0)), self.client(cut) as client:
+            writes = [("SET", *item) for item in self.filled.items()][:100]
+            self.assertEqual(set(client.pipeline(writes)), {"OK"}, "another node relays the link")
+            self.cluster.wait("the router to be ready", lambda: cut.ask("/readyz")[0] == 200)
+            with cut.cut_off_from(self.node(1), self.node(2)):
+                self.cluster.wait("the router to be unready", lambda: not cut.ready)
+                self.assertEqual(cut.ask("/readyz")[0], 503)
+                self.assertEqual(cut.ask("/livez"), (200, "ok"))
+        self.cluster.wait("the router to be ready again", lambda: cut.ready)
+        self.assert_were_always_ready([other])
+
+    def test_lost_nodes_make_no_other_pod_unready(self):
+        self.install(nodes=4, repair_after_ms=100)
+        with self.client() as client:
+            client.call("CONFIG", "SET", "copy-rate", KEYS * VALUE_BYTES // 100)
+
+        self.cluster.lose([self.node(3)])
+        survivors = [self.node(ordinal) for ordinal in range(3)]
+        self.cluster.wait("the others to copy its slots", lambda: self.status()["reshard"].get("running_ms", 0) > 1000)
+        self.assertGreater(self.status()["slots"]["short"], 0)
+        self.assert_were_always_ready(survivors)
+
+        self.cluster.lose(survivors[1:])  # the last node has not copied all slots yet
+        self.cluster.wait("slots to be unserved for longer than a router waits", self.have_slots_long_been_unserved)
+        self.assertLess(self.status()["slots"].get("served", 0), SLOTS)
+        self.assertEqual({router.ask("/healthz")[0] for router in self.routers}, {503})
+        self.assert_were_always_ready([*self.routers, survivors[0]])
+
+    def have_slots_long_been_unserved(self):
+        members = self.ask_leader("RING", "LOST").get("members")
+        return members and all(member.get("lapsed_ms", 0) > 2 * self.values.lease_ms for member in members)
+
+    def test_a_coordinator_with_an_empty_volume_is_ready_when_it_votes_again(self):
+        self.install(readmit=True)
+        lost = self.coordinator(2)
+        self.cluster.lose([lost])
+        self.cluster.wait("the coordinator to end", lambda: lost.gone)
+        shutil.rmtree(self.cluster.claim(lost.name))
+        self.cluster.pending.clear()
+        self.cluster.wait_for_rollout()
+
+        other = self.coordinator(1)
+        self.cluster.lose([other])  # the majority now needs the new one
+        self.cluster.wait("the coordinator to end", lambda: other.gone)
+        with self.client() as client:
+            self.assertGreater(client.call("LOCK", "ACQUIRE", "lock:new", "scene", "TTL", 1000)[0], self.token)
+        self.assert_nothing_is_lost()
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)

@@ -1,0 +1,157 @@
+"""The life of a release under writing clients: restarts, scaling, a new installation and an upgrade.
+
+containers/chart_pods_test.py plays the same scenes with the chart's own manifests.
+
+[writes-stay] [ready-with-copies] [ready-coordinator] [join-together] [count-removes] [orderly-stop]
+"""
+
+import unittest
+
+import release
+from scene import KEYS, VALUE_BYTES, Scene
+
+SHORT_GRACE_SECONDS = 3
+# A node copies from at most two others. At this rate, that takes longer than the short grace period.
+SLOW_COPY_RATE = KEYS * VALUE_BYTES // 2 // (SHORT_GRACE_SECONDS + 1)
+# When the whole cluster stops, routers hold their clients' requests for as long as they may drain.
+WITH_OUTAGE = release.Values(routers_drain_ms=500)
+
+
+class Restart(Scene):
+    def restart_everything(self):
+        """Returns the pods that were replaced."""
+        old = self.cluster.pods()
+        self.start_writers()
+        self.cluster.restart()
+        self.cluster.wait_for_rollout()
+        self.assert_nothing_is_lost()
+        self.assert_no_client_saw_an_error()
+        self.assert_no_pod_crashed()
+        self.assertTrue(all(pod.gone for pod in old))
+        return old
+
+    def test_all_roles_roll_at_the_same_time(self):
+        self.install()
+        old = self.restart_everything()
+        self.assert_ended_in_time(old)
+        self.assertTrue(all(len(writer.routers) > 1 for writer in self.writers))
+
+    def test_copying_takes_longer_than_the_grace_period(self):
+        self.install(grace_seconds=SHORT_GRACE_SECONDS, copy_rate=SLOW_COPY_RATE)
+        self.restart_everything()
+        for node in self.nodes:
+            self.assertGreater(node.ready_at - node.started_at, node.template.grace_seconds)
+
+
+class Scaling(Scene):
+    def scale_up(self):
+        self.upgrade(nodes=5, wanted_nodes=None)
+        self.wait_for_ring_of(5)
+
+    def wait_for_ring_of(self, count):
+        self.command("wait", "--nodes", count, "--timeout", 150)
+        holders = {member["name"] for member in self.status()["members"] if member.get("slots")}
+        self.assertEqual(holders, {self.node(ordinal).name for ordinal in range(count)})
+        self.cluster.wait_for_rollout()
+
+    def test_from_three_to_five_and_back_and_up_again(self):
+        self.install()
+        first = self.cluster.pods()
+        self.start_writers()
+
+        self.scale_up()
+        change = self.status()["reshard"]["last"]["change"]
+        self.assertIn(self.node(3).name, change, "both nodes join in one resharding")
+        self.assertIn(self.node(4).name, change, "both nodes join in one resharding")
+
+        self.upgrade(wanted_nodes=3)
+        self.wait_for_ring_of(3)
+        removed = [self.node(3), self.node(4)]
+        self.upgrade(nodes=3, wanted_nodes=None)
+        self.cluster.wait_for_rollout()
+        self.assert_ended_in_time(removed)
+        self.assertEqual(self.status()["slots"].get("short", 0), 0)
+
+        self.scale_up()
+        self.assert_nothing_is_lost()
+        self.assert_no_client_saw_an_error()
+        self.assert_no_pod_crashed()
+        self.assertEqual([pod.name for pod in first if pod.terminating], [], "scaling restarts no pod")
+
+
+class Reinstall(Scene):
+    values = WITH_OUTAGE
+    # The node has to end its copying by itself. A busy machine may then need longer than planned for the save.
+    last_grace_seconds, kill_delay_seconds = 3, 30
+
+    def reinstall(self, **changes):
+        """Returns the pods that were deleted."""
+        old = self.cluster.pods()
+        self.cluster.uninstall()
+        self.cluster.wait_for_rollout()
+        self.upgrade(**changes)
+        self.cluster.wait_for_rollout()
+        self.assert_nothing_is_lost()
+        self.assert_no_pod_crashed()
+        return old
+
+    def test_the_volumes_bring_everything_back(self):
+        self.install()
+        self.start_writers()
+        self.assert_ended_in_time(self.reinstall())
+
+    def test_the_node_with_the_last_copy_saves_before_it_is_killed(self):
+        self.cluster.kill_delay_seconds = self.kill_delay_seconds
+        self.install(grace_seconds=self.last_grace_seconds, copy_rate=KEYS * VALUE_BYTES // 600)
+        self.start_writers()
+        last, others = self.node(0), [self.node(1), self.node(2)]
+        self.cluster.delete(others)
+        self.cluster.wait("two empty nodes", lambda: all(pod.gone for pod in others) and self.are_copying(1, 2))
+
+        self.cluster.delete([last])
+        self.cluster.wait("the last copy to end", lambda: last.gone)
+        self.reinstall(copy_rate=0)
+        self.assert_ended_in_time([last])
+        self.assertRegex(last.log(), r"(?s)handing the slots over.*saved \d+ slots")
+
+    def are_copying(self, *ordinals):
+        nodes = [self.node(ordinal) for ordinal in ordinals]
+        return (all(node and node.address and node.ask("/healthz")[0] == 200 for node in nodes)
+                and self.status()["reshard"].get("copying"))
+
+
+class Upgrade(Scene):
+    values = WITH_OUTAGE
+
+    def test_to_another_wire_version(self):
+        """The steps are those of docs/operations/kubernetes.md."""
+        self.add_incompatible_image("next")
+        self.install()
+        self.start_writers()
+        old = self.cluster.pods()
+
+        self.upgrade(image="next", on_delete=True)
+        self.cluster.wait("the old coordinators to refuse a new router", self.is_a_new_router_refused)
+        self.wait_for_writes()
+        self.assert_no_client_saw_an_error()
+        self.assertEqual([pod.name for pod in old if pod.terminating], [])
+
+        self.assertEqual(self.command("ask", "RING", "SHUTDOWN"), "OK\n")
+        self.cluster.delete(self.cluster.pods())
+        self.cluster.wait_for_rollout()
+        self.command("wait", "--timeout", 150)
+
+        new = self.cluster.pods()
+        self.upgrade(on_delete=False)
+        self.assertTrue(self.cluster.is_rolled_out(), "the last step restarts no pod")
+        self.assert_nothing_is_lost()
+        self.assert_no_pod_crashed()
+        self.assert_ended_in_time(old)
+        self.assertEqual({pod.template.image for pod in new}, {"next"})
+
+    def is_a_new_router_refused(self):
+        return any("peer refused" in pod.log() for pod in self.routers if pod.template.image == "next")
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
