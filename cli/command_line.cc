@@ -18,6 +18,7 @@
 #include "cli/parse/ask_parser.h"
 #include "cli/parse/builders.h"
 #include "cli/parse/common_options.h"
+#include "cli/parse/health_parser.h"
 #include "cli/parse/lock_parser.h"
 #include "cli/parse/reshard_parser.h"
 #include "cli/parse/transfer_parser.h"
@@ -170,6 +171,7 @@ struct Parser {
                "chainring"};
   CLI::App* up = app.add_subcommand("up", "Start a whole cluster on this machine; Ctrl-C stops it.");
   CLI::App* status = app.add_subcommand("status", "Show the state of the processes and slots, and any problems.");
+  CLI::App* health = app.add_subcommand("health", "Ask a process whether it is alive, ready or serving.");
   CLI::App* reshard = app.add_subcommand("reshard", "Add or remove nodes, or change weights or the number of copies.");
   CLI::App* rules = app.add_subcommand("rules", "List, add and remove the rules that keep related keys in one slot.");
   CLI::App* lock =
@@ -202,6 +204,7 @@ struct Parser {
   std::string recover_nodes, recover_coordinators;
   ReshardParser reshard_parser{CommandBuilder(*reshard)};
   AskParser ask_parser{CommandBuilder(*ask)};
+  HealthParser health_parser{CommandBuilder(*health)};
   UsersParser users_parser{CommandBuilder(*users)};
   LockArguments lock_arguments;
   LockParser lock_parser{CommandBuilder(*lock), lock_arguments};
@@ -295,6 +298,7 @@ Result<Invocation> invocation(Parser& parser) {
   if (parser.status->parsed()) return Invocation(parser.status_command);
   if (parser.rules->parsed()) return Invocation(parser.rules_command);
   if (parser.lock->parsed()) return parser.lock_arguments.invocation();
+  if (parser.health->parsed()) return parser.health_parser.invocation();
   if (parser.ask->parsed()) return parser.ask_parser.invocation();
   if (parser.serve_empty->parsed()) return Invocation(parser.serve_empty_command);
   if (parser.serve_older->parsed()) return Invocation(parser.serve_older_command);

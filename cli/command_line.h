@@ -75,6 +75,12 @@ struct LockRunCommand : ClusterOptions {
   std::vector<std::string> command;  // the program and its arguments; not empty
 };
 
+struct HealthCommand {
+  std::string host = "127.0.0.1";
+  std::optional<uint16_t> http_port;  // none: the default ports of all roles
+  std::string path;                   // of the probe
+};
+
 struct AskCommand : ClusterOptions {
   std::vector<std::string> words;  // a Redis command and its arguments; not empty
   int db = 0;
@@ -136,7 +142,7 @@ struct ShowText {  // --help, --version
 
 using Invocation = std::variant<ShowText, RoleCommand, UpCommand, StatusCommand, ReshardCommand, RulesCommand,
                                 ServeLostCommand, SecretCommand, RestartCommand, RecoverCommand, ImportCommand,
-                                ExportCommand, LockCommand, LockRunCommand, AskCommand, UsersCommand>;
+                                ExportCommand, LockCommand, LockRunCommand, AskCommand, HealthCommand, UsersCommand>;
 
 // `arguments` does not include the program's name. An error says what is wrong and what would be right; the program
 // then exits with kUsedWrongly.

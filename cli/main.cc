@@ -2,6 +2,7 @@
 
 #include "cli/command_line.h"
 #include "cli/commands/ask.h"
+#include "cli/commands/health.h"
 #include "cli/commands/recover.h"
 #include "cli/commands/reshard.h"
 #include "cli/commands/restart.h"
@@ -47,6 +48,7 @@ struct Runner {
   int operator()(const LockCommand& command) const { return run_lock(command); }
   int operator()(const LockRunCommand& command) const { return run_under_lock(command); }
   int operator()(const AskCommand& command) const { return run_ask(command); }
+  int operator()(const HealthCommand& command) const { return run_health(command); }
 
   const std::vector<std::string>& arguments;
 };

@@ -6,6 +6,7 @@
 #include "base/settings/stop_deadline.h"
 #include "base/text.h"
 #include "peer/statement_proof.h"
+#include "raft/raft.h"
 #include "session/client/limits.h"
 #include "session/settings/setting_overrides.h"
 #include "session/users/judge.h"
@@ -168,6 +169,17 @@ Status Coordinator::health(Now now) const {
   if (!group_.replica().founded()) return Status(ErrorCode::unavailable, "the group is not bootstrapped yet");
   if (group_.leading() || !group_.leader_address().host.empty()) return clients_.limits().health(now);
   return Status(ErrorCode::unavailable, "this coordinator knows no leader");
+}
+
+// [ready-coordinator]
+Status Coordinator::readiness(Now now) const {
+  const auto unready = [](const char* why) { return Status(ErrorCode::unavailable, why); };
+  if (stopping() || !group_.replica().founded()) return health(now);
+  if (group_.role() != GroupRole::voter)
+    return unready("this coordinator does not vote; its log and chainring status say how to add it to the group");
+  if (group_.replica().leader() == raft::kNobody) return unready("this coordinator knows no leader");
+  return group_.replica().core()->is_up_to_date() ? Status()
+                                                  : unready("this coordinator is catching up with the leader");
 }
 
 void Coordinator::ask_status(StatusKind kind) {

@@ -29,6 +29,8 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   [[nodiscard]] Status outcome() const override { return group_.ended().value_or(Status()); }
   void metrics(Now now, MetricsWriter& out) const override;
   [[nodiscard]] Status health(Now now) const override;
+  [[nodiscard]] Status readiness(Now now) const override;
+
   void ask_status(StatusKind kind) override;
 
   // For checkers in tests. REQUIRES: start() has succeeded.

@@ -41,6 +41,7 @@ void CoordinatorClient::on_grant(std::string_view payload) {
   const auto grant = decode<protocol::Grant>(payload);
   if (!grant || grant->member != view_.self) return;
   view_.lease.grant(*grant, view_.now);
+  view_.readiness.on_verdict(grant->readiness);
   old_logs_.set_wanted(grant->wants_logs);
 }
 
@@ -153,6 +154,7 @@ void CoordinatorClient::send_heartbeat() {
   heartbeat.sent_at = view_.now.mono;
   heartbeat.applied = store_.chains().membership().table_version();
   heartbeat.leaving = drain_.leaves();
+  heartbeat.joins = view_.settings.flag(Setting::join);
   heartbeat.disk = files_.report();
   heartbeat.disk.ending = drain_.ending();
   old_logs_.add_to(heartbeat.disk.old_logs);

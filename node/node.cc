@@ -157,6 +157,17 @@ void Node::begin_final_save() {
 }
 
 Status Node::health(Now now) const {
+  const Status serves = why_not_serving(now);
+  return serves.ok() ? sessions_.limits().health(now) : serves;
+}
+
+Status Node::readiness(Now now) const {
+  if (drain_.has_begun()) return Status(ErrorCode::unavailable, "this node is stopping");
+  const Status serves = why_not_serving(now);
+  return serves.ok() ? view_.readiness.status() : serves;
+}
+
+Status Node::why_not_serving(Now now) const {
   if (stopping_ || files_.is_final()) return Status(ErrorCode::unavailable, "this node is stopping");
   if (map_file_.is_refused())
     return Status(ErrorCode::unavailable, "this node has a newer cluster map on its disk than the coordinators");
@@ -165,7 +176,7 @@ Status Node::health(Now now) const {
   if (files_.is_loading() || old_logs_.is_loading())
     return Status(ErrorCode::unavailable, "this node is loading its slots");
   if (!view_.lease.valid(now.mono)) return Status(ErrorCode::unavailable, "this node has no lease");
-  return sessions_.limits().health(now);
+  return {};
 }
 
 void Node::end(Status why) {

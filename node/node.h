@@ -33,6 +33,8 @@ class Node final : public Process, private PeerFrameHandler {
   [[nodiscard]] Status outcome() const override { return outcome_; }
   void metrics(Now now, MetricsWriter& out) const override { metrics_.write(now, out); }
   [[nodiscard]] Status health(Now now) const override;
+  [[nodiscard]] Status readiness(Now now) const override;
+
   void ask_status(StatusKind kind) override {
     coordinator_link_.link().send(protocol::FrameType::status_wanted, protocol::StatusHead{kind});
   }
@@ -52,6 +54,8 @@ class Node final : public Process, private PeerFrameHandler {
   [[nodiscard]] const ring::Table& table() const { return view_.table; }
 
  private:
+  [[nodiscard]] Status why_not_serving(Now now) const;
+
   // ---- life
   void on_event(const NetEvent& event);
   void on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId via, const protocol::Frame& frame) override;

@@ -353,12 +353,15 @@ void Core::follow(const Message& m) {
 void Core::on_append(const Message& m) {
   follow(m);
   if (!fault_.ok()) return;
+  if (m.commit <= committed_) up_to_date_in_ = term();
   // Entries that are committed here are in every later leader's log (3.6.3), so they match without a comparison.
   if (m.index < committed_) return acknowledge(m, committed_);
   if (!log_.matches(m.index, m.log_term)) return refuse_append(m);
   if (!store_entries(m)) return;
   const Index last = m.index + m.entries.size();
   commit_to(std::min(m.commit, last));
+  if (m.commit <= last) up_to_date_in_ = term();
+
   acknowledge(m, last);
 }
 

@@ -80,6 +80,10 @@ class Core {
   [[nodiscard]] ServerId leader() const { return leader_; }
   // Whether this server leads, and has committed and applied an entry of its own term.
   [[nodiscard]] bool leading() const { return lead_ && applied_ >= lead_->first_index(); }
+  // Whether this server leads, or follows a leader and has once held all entries that this leader had committed.
+  [[nodiscard]] bool is_up_to_date() const {
+    return leading() || (role_ == Role::follower && leader_ != kNobody && up_to_date_in_ == term());
+  }
   [[nodiscard]] Index committed() const { return committed_; }
   [[nodiscard]] Index applied() const { return applied_; }
   [[nodiscard]] Index stable() const { return stable_; }
@@ -153,6 +157,7 @@ class Core {
   Role role_ = Role::follower;
   ServerId leader_ = kNobody;
   Micros last_contact_ = 0;  // when the last message from that leader arrived
+  Term up_to_date_in_ = 0;   // the last term in which the commit index reached the leader's
   Micros election_deadline_ = 0;
   std::vector<ServerId> granted_;
   std::vector<ServerId> refused_;

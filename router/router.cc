@@ -128,6 +128,10 @@ Status Router::health(Now now) const {
   return stopping() ? Status(ErrorCode::unavailable, "this router is stopping") : diagnostics_.health(now);
 }
 
+Status Router::readiness(Now now) const {
+  return stopping() ? health(now) : readiness_.status(table_, links_.reaches_a_node(), now.mono);
+}
+
 // ---- links
 
 void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
@@ -281,6 +285,7 @@ void Router::on_leader_frame(const protocol::Frame& frame) {
     const auto grant = decode<protocol::Grant>(frame.payload);
     if (!grant) return;
     links_.on_grant(grant->lease_us, now_.mono);
+    readiness_.on_grant(*grant, now_.mono);
     sentinel_.on_grant(grant->sent_at);
   } else if (frame.type == protocol::FrameType::users_valid) {
     if (const auto valid = decode<protocol::UsersValid>(frame.payload))

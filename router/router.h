@@ -11,6 +11,8 @@
 #include "router/free_pages.h"
 #include "router/requests.h"
 #include "router/route/leader_link.h"
+#include "router/route/router_readiness.h"
+
 #include "router/sentinel/hand_over.h"
 #include "router/sentinel/sentinel_port.h"
 
@@ -30,6 +32,8 @@ class Router final : public Process, private Links::Handler {
   [[nodiscard]] Status outcome() const override { return outcome_; }
   void metrics(Now now, MetricsWriter& out) const override;
   [[nodiscard]] Status health(Now now) const override;
+  [[nodiscard]] Status readiness(Now now) const override;
+
   void ask_status(StatusKind kind) override {
     links_.tell_leader(protocol::FrameType::status_wanted, protocol::StatusHead{kind});
   }
@@ -82,6 +86,7 @@ class Router final : public Process, private Links::Handler {
   Links links_;
   Dispatcher dispatcher_;
   LeaderLink leader_{links_, dispatcher_, quarantine_, table_, settings_, log_};
+  RouterReadiness readiness_;
   Backpressure backpressure_{clients_, links_, dispatcher_, settings_};
   EvalTexts eval_texts_{links_};
   WaitingKeys waiting_keys_{links_, table_, clients_};

@@ -38,6 +38,8 @@ read-only and contain no secrets:
 | `/status.json`, `/history.json` | the [data of the dashboard](status.md#by-http) |
 | `/metrics` | the metrics below, in the Prometheus text format |
 | `/healthz` | 200 if the process is healthy, otherwise 503 with the reason in one line |
+| `/livez`, `/readyz` | the [probes](operations/monitoring.md#health-checks) for orchestrators and load balancers |
+
 
 A node is healthy while it has a lease and a cluster map. A router is healthy while it is connected to the leading
 coordinator and to the head of every slot. A coordinator is healthy while it is the leader or knows the leader.

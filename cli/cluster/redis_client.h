@@ -46,6 +46,9 @@ class RedisClient {
   // where the process demands that. If the process has another secret or an earlier release, it uses the password. The
   // code of an error is invalid_argument when a password or a certificate was refused.
   [[nodiscard]] static Result<RedisClient> connect(const RedisEndpoint& endpoint, Millis timeout);
+  // Connects without sending anything, so that exchange() can carry any protocol.
+  [[nodiscard]] static Result<RedisClient> open(const Address& address, const std::optional<io::TlsClientOptions>& tls,
+                                                Millis timeout);
   // Connects to a Unix socket. `path` has at most 107 bytes.
   [[nodiscard]] static Result<RedisClient> connect_local(const std::string& path, Millis timeout);
 
@@ -72,9 +75,6 @@ class RedisClient {
   RedisClient(std::unique_ptr<redisContext, Free> context, Millis timeout)
       : context_(std::move(context)), timeout_(timeout) {}
 
-  // Connects without logging in.
-  [[nodiscard]] static Result<RedisClient> open(const Address& address, const std::optional<io::TlsClientOptions>& tls,
-                                                Millis timeout);
   [[nodiscard]] int socket() const;
   [[nodiscard]] Result<bool> exchange_plain(std::string_view& out, std::string& in, Millis wait);
   [[nodiscard]] Status tls_error(const Status& error) const;

@@ -24,12 +24,15 @@ std::optional<io::HttpResponse> Pages::get(std::string_view target, const Proces
     process.metrics(now, writer);
     return io::HttpResponse{200, "text/plain; version=0.0.4; charset=utf-8", writer.text()};
   }
-  if (path == "/healthz") {
-    const Status health = process.health(now);
-    return health.ok() ? io::HttpResponse{200, kText, "ok\n"}
-                       : io::HttpResponse{503, kText, concat(health.message(), '\n')};
-  }
-  return io::HttpResponse{404, kText, "not found; try /metrics, /healthz, /status.json, or the dashboard at /\n"};
+  const auto probe = [&](const Status& answer) {
+    return answer.ok() ? io::HttpResponse{200, kText, "ok\n"}
+                       : io::HttpResponse{503, kText, concat(answer.message(), '\n')};
+  };
+  if (path == "/livez") return probe(Status());
+  if (path == "/readyz") return probe(process.readiness(now));
+  if (path == "/healthz") return probe(process.health(now));
+  return io::HttpResponse{404, kText,
+                          "not found; try /metrics, /healthz, /readyz, /livez, /status.json, or the dashboard at /\n"};
 }
 
 std::optional<io::HttpResponse> Pages::status(StatusKind kind, const Process& process, Now now) {

@@ -103,7 +103,7 @@ class MeasuredProcess final : public Process {
     if (!serves_) figures_.startup_bytes = figures_.rss_bytes;
     if (serves_ && service_socket_.empty() && parent_ == nullptr) return;
     const Status health = process_.health(now);
-    if (parent_ != nullptr) parent_->report(health, stop_progress());
+    if (parent_ != nullptr) parent_->report(health, process_.readiness(now), stop_progress());
     if (!service_socket_.empty()) {
       const auto send = [&](std::string_view text) { return tell_service_manager(service_socket_, text); };
       service_.update(health, now.mono, send);
@@ -125,9 +125,14 @@ class MeasuredProcess final : public Process {
   void metrics(Now now, MetricsWriter& out) const override {
     count_files(figures_);
     process_.metrics(now, out);
+    out.value(Metric::ready, readiness(now).ok() ? 1 : 0);
     own_metrics_(now, out);
   }
   Status health(Now now) const override { return process_.health(now); }
+  Status readiness(Now now) const override {
+    const Status own = process_.readiness(now);
+    return own.ok() && parent_ != nullptr ? parent_->readiness_of_all() : own;
+  }
 
  private:
   Process& process_;

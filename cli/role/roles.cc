@@ -47,6 +47,7 @@ class DurableCoordinator final : public Process {
     out.value(Metric::coordinator_disk_free, disk_->free_bytes());
   }
   Status health(Now now) const override { return coordinator_.health(now); }
+  Status readiness(Now now) const override { return coordinator_.readiness(now); }
   void ask_status(StatusKind kind) override { coordinator_.ask_status(kind); }
 
  private:

@@ -26,7 +26,8 @@ using SettingList = std::vector<std::string>;
 struct MessageToWorker {
   bool acknowledges = false;  // the parent has taken the worker's last settings, before those of this message
   SettingList settings;
-  void fields(auto& a) { a(acknowledges, settings); }
+  std::string not_ready = {};  // why some worker is not ready; empty: all are
+  void fields(auto& a) { a(acknowledges, settings, not_ready); }
 };
 
 struct MessageToParent {
@@ -34,7 +35,8 @@ struct MessageToParent {
   uint64_t stop_progress = 0;  // Process::stop_progress()
   SettingList settings;        // that clients have set at this worker; no more follow until they are acknowledged
   bool restarts = false;       // the leader has ordered a restart, so the parent has to exit too [restart-in-order]
-  void fields(auto& a) { a(trouble, stop_progress, settings, restarts); }
+  std::string not_ready = {};  // why the worker is not ready; empty: it is
+  void fields(auto& a) { a(trouble, stop_progress, settings, restarts, not_ready); }
 };
 
 class WorkerChannel {

@@ -48,9 +48,12 @@ Result<io::Listener> ParentLink::take_listener(const Address& address) {
   return listener;
 }
 
-void ParentLink::report(const Status& health, uint64_t stop_progress) {
-  is_due_ = is_due_ || health.message() != trouble_ || stop_progress != stop_progress_;
+void ParentLink::report(const Status& health, const Status& readiness, uint64_t stop_progress) {
+  is_due_ =
+      is_due_ || health.message() != trouble_ || readiness.message() != not_ready_ || stop_progress != stop_progress_;
   trouble_ = health.message();
+  not_ready_ = readiness.message();
+
   stop_progress_ = stop_progress;
   flush();
 }
@@ -72,6 +75,7 @@ void ParentLink::on_config_set(const Settings& settings, std::span<const std::st
 
 bool ParentLink::receive(const Setter& set) {
   while (const std::optional<MessageToWorker> message = channel_.receive<MessageToWorker>()) {
+    any_not_ready_ = message->not_ready;
     if (message->acknowledges) unacknowledged_.clear();
     std::vector<std::string_view> pairs;
     for (size_t i = 0; i + 1 < message->settings.size(); i += 2) {
@@ -89,8 +93,8 @@ bool ParentLink::receive(const Setter& set) {
 void ParentLink::flush() {
   const bool has_settings = !unsent_.empty() && unacknowledged_.empty();
   if (!is_due_ && !has_settings) return;
-  is_due_ = !channel_.send(
-      MessageToParent{trouble_, stop_progress_, has_settings ? to_list(unsent_) : SettingList(), restarts_});
+  is_due_ = !channel_.send(MessageToParent{trouble_, stop_progress_, has_settings ? to_list(unsent_) : SettingList(),
+                                           restarts_, not_ready_});
   if (!is_due_ && has_settings) unacknowledged_.swap(unsent_);
 }
 

@@ -33,8 +33,13 @@ class ParentLink {
   [[nodiscard]] Result<io::Listener> take_listener(const Address& address);
 
   // Sends what has changed since the last call, and what could not be sent before.
-  void report(const Status& health, uint64_t stop_progress);
+  void report(const Status& health, const Status& readiness, uint64_t stop_progress);
   [[nodiscard]] bool has_reported(uint64_t stop_progress) const { return !is_due_ && stop_progress == stop_progress_; }
+
+  // An error unless the parent has said that all its workers are ready.
+  [[nodiscard]] Status readiness_of_all() const {
+    return any_not_ready_.empty() ? Status() : Status(ErrorCode::unavailable, any_not_ready_);
+  }
 
   // The leader has ordered a restart of the whole cluster.
   void report_restart();
@@ -50,6 +55,8 @@ class ParentLink {
   WorkerChannel channel_;
   std::vector<io::Listener> listeners_;
   std::string trouble_ = "it is starting";
+  std::string not_ready_ = "it is starting";
+  std::string any_not_ready_ = "the workers are starting";
   uint64_t stop_progress_ = 0;
   bool restarts_ = false;
   bool is_due_ = false;  // a message has to be sent

@@ -110,7 +110,9 @@ Status WorkerPool::start(Worker& worker, Micros now) {
   worker.channel = std::move(ends->first);
   worker.unsent.clear();
   worker.owes_acknowledgement = false;
-  worker.trouble = "it is starting";
+  worker.is_told_readiness = false;
+  worker.trouble = worker.not_ready = "it is starting";
+
   log_.info(concat("started worker ", worker.plan.name, " on port ", worker.plan.port, ", pid ", worker.child.pid()));
   return {};
 }
@@ -121,9 +123,12 @@ Status WorkerPool::check(Micros now) {
   for (Worker& worker : workers_) {
     if (Status checked = check_process(worker, now); status.ok()) status = std::move(checked);
   }
+  update_readiness();
   for (Worker& worker : workers_) {
-    if (worker.unsent.empty() && !worker.owes_acknowledgement) continue;
-    if (!worker.channel.send(MessageToWorker{worker.owes_acknowledgement, to_list(worker.unsent)})) continue;
+    if (!worker.has_message_due()) continue;
+    if (!worker.channel.send(MessageToWorker{worker.owes_acknowledgement, to_list(worker.unsent), not_ready_}))
+      continue;
+    worker.is_told_readiness = true;
     worker.unsent.clear();
     worker.owes_acknowledgement = false;
   }
@@ -132,9 +137,20 @@ Status WorkerPool::check(Micros now) {
   return status;
 }
 
+// A worker that the parent retires has no slots left, so it does not count.
+void WorkerPool::update_readiness() {
+  const auto first = std::ranges::find_if(workers_, [this](const Worker& worker) {
+    return !worker.not_ready.empty() && (!worker.is_stopping || is_stopping_);
+  });
+  const std::string why = first == workers_.end() ? "" : concat("worker ", first->plan.name, ": ", first->not_ready);
+  if (std::exchange(not_ready_, why) == why) return;
+  for (Worker& worker : workers_) worker.is_told_readiness = false;
+}
+
 void WorkerPool::receive(Worker& worker) {
   while (std::optional<MessageToParent> message = worker.channel.receive<MessageToParent>()) {
     worker.trouble = std::move(message->trouble);
+    worker.not_ready = std::move(message->not_ready);
     worker.has_served = worker.has_served || worker.trouble.empty();
     worker.stop_progress = message->stop_progress;
     if (message->restarts && !is_stopping_) stop();
@@ -157,7 +173,7 @@ Status WorkerPool::check_process(Worker& worker, Micros now) {
   if (const std::optional<ChildExit> exit = worker.child.poll()) {
     receive(worker);
     if (worker.incarnation != 0) exit_notices_.tell(worker.incarnation, settings_);  // [early-failover]
-    worker.trouble = concat("it ", exit->text());
+    worker.trouble = worker.not_ready = concat("it ", exit->text());
     const std::string event = concat("worker ", name, " (pid ", pid, ") ", exit->text());
     if (worker.is_stopping) {
       log_.info(event);
@@ -187,8 +203,8 @@ std::vector<pollfd> WorkerPool::poll_fds() const {
   std::vector<pollfd> fds;
   for (const Worker& worker : workers_) {
     if (!worker.channel.is_open()) continue;
-    const bool has_output = !worker.unsent.empty() || worker.owes_acknowledgement;
-    fds.push_back({worker.channel.fd(), static_cast<short>(has_output ? POLLIN | POLLOUT : POLLIN), 0});
+
+    fds.push_back({worker.channel.fd(), static_cast<short>(worker.has_message_due() ? POLLIN | POLLOUT : POLLIN), 0});
   }
   return fds;
 }

@@ -70,11 +70,16 @@ class WorkerPool {
     WorkerChannel channel = {};
     SettingValues unsent = {};  // what was set at other workers
     bool owes_acknowledgement = false;
-    std::string trouble = "it is starting";  // empty: it serves
+    std::string trouble = "it is starting";    // empty: it serves
+    std::string not_ready = "it is starting";  // empty: it is ready
+    bool is_told_readiness = false;            // it has the pool's not_ready_
     uint64_t stop_progress = 0;
+
     bool is_new = true;  // no start was attempted yet
     bool has_served = false;
     bool is_stopping = false;
+
+    [[nodiscard]] bool has_message_due() const { return !unsent.empty() || owes_acknowledgement || !is_told_readiness; }
   };
 
   [[nodiscard]] Result<std::vector<io::Listener>> open_node_listeners(const PlannedWorker& plan) const;
@@ -83,6 +88,7 @@ class WorkerPool {
   [[nodiscard]] Status check_process(Worker& worker, Micros now);
   [[nodiscard]] Status restart_later(Worker& worker, const std::string& why, Micros now);
   void receive(Worker& worker);
+  void update_readiness();
   static void stop(Worker& worker);
 
   Settings settings_;
@@ -91,6 +97,7 @@ class WorkerPool {
   std::list<Worker> workers_;
   ExitNotices exit_notices_;
   SettingValues changed_;  // by CONFIG SET at any worker; workers that start later get these
+  std::string not_ready_;  // why some worker is not ready; empty: all are
   bool is_stopping_ = false;
 };
 

@@ -72,7 +72,10 @@ void Grants::on_subscribe(ConnId conn, Peer& peer, std::string_view payload) {
   peer.secrets = subscribe->secrets;
   peer.certificate_ends_ms = subscribe->certificate_ends_ms;
   if (subscribe->tells_times) peer.times = subscribe->times;
+  protocol::Readiness readiness{protocol::Readiness::State::undecided};
   if (peers_.may_subscribe(conn, peer, subscribe->version)) {
+    readiness = readiness_.judge_router(conn, *subscribe, env_.now.mono);
+
     if (!peer.tables.wanted()) new_routers_.push_back(conn);
     peers_.on_table_version(conn, peer, subscribe->version);
     routers_.on_report(conn, {peer.host, peer.port, subscribe->sentinel_port}, subscribe->serves, env_.now.mono);
@@ -82,7 +85,7 @@ void Grants::on_subscribe(ConnId conn, Peer& peer, std::string_view payload) {
   user_feed_.send(conn);
   if (peer.shared_revision != state_.shared_revision()) shared_.send(conn);
   // A router has no lease. This grant only tells it that a leader is there and responds.
-  send_grant(conn, kNoMember, subscribe->sent_at);
+  send_grant(conn, kNoMember, subscribe->sent_at, readiness);
 }
 
 void Grants::push_router_list() {
@@ -162,14 +165,16 @@ void Grants::grant(ConnId conn, const protocol::Heartbeat& heartbeat) {
   if (!heartbeat.wanted_scripts.empty() || heartbeat.shared_revision != state_.shared_revision()) {
     shared_.send(conn, heartbeat.sent_at, heartbeat.wanted_scripts);
   }
-  send_grant(conn, member->listed.id, heartbeat.sent_at);
+  const ReadinessJudge::NodeFacts facts{heartbeat.joins && !member->placed && leader_.scaler().will_add(ring_, *member),
+                                        leader_.mover().progress().without_room.contains(member->listed.id)};
+  send_grant(conn, member->listed.id, heartbeat.sent_at, readiness_.judge_node(*member, facts, env_.now.mono));
 }
 
-void Grants::send_grant(ConnId conn, MemberId member, Micros sent_at) {
+void Grants::send_grant(ConnId conn, MemberId member, Micros sent_at, const protocol::Readiness& readiness) {
   const Millis time = group_.clock().at(env_.now);
   env_.send(conn, FrameType::grant,
             protocol::Grant{member, sent_at, leases_.lease_us(), time, ring_.generation(),
-                            leader_.log_planner().wants_logs()});
+                            leader_.log_planner().wants_logs(), readiness});
 }
 
 void Grants::register_member(ConnId conn, const protocol::Heartbeat& heartbeat) {
@@ -239,6 +244,8 @@ void Grants::resign() {
   rounds_.clear();  // the LockService returns the requests that waited for them
   pending_grants_.clear();
   routers_.clear();
+  readiness_.resign();
+
   new_routers_.clear();
   registering_.clear();
   draining_requests_.clear();

@@ -8,6 +8,7 @@
 
 #include "coordinator/group/map_check.h"
 #include "coordinator/group/router_book.h"
+#include "coordinator/requests/readiness_judge.h"
 #include "coordinator/requests/shared_requests.h"
 #include "coordinator/ring/ring_leader.h"
 
@@ -29,7 +30,10 @@ class Grants {
   void begin() { map_check_.begin(ring_.version()); }  // of a leadership
   void on_heartbeat(ConnId conn, Peer& peer, std::string_view payload);
   void on_subscribe(ConnId conn, Peer& peer, std::string_view payload);
-  void link_closed(ConnId conn) { routers_.on_closed(conn); }
+  void link_closed(ConnId conn) {
+    routers_.on_closed(conn);
+    readiness_.on_closed(conn);
+  }
   void push_router_list();  // if it has changed; call it in each turn
   void begin_round();       // if one is due; call it in each turn
   [[nodiscard]] Micros next_tick() const { return std::min(next_round(), routers_.next_tick()); }
@@ -56,7 +60,7 @@ class Grants {
 
   [[nodiscard]] Micros next_round() const;
   void grant(ConnId conn, const protocol::Heartbeat& heartbeat);
-  void send_grant(ConnId conn, MemberId member, Micros sent_at);
+  void send_grant(ConnId conn, MemberId member, Micros sent_at, const protocol::Readiness& readiness);
   void check_generation(std::string_view peer, TableVersion applied);
   [[nodiscard]] bool refuse_newer_map(ConnId conn, Peer& peer, const protocol::Heartbeat& heartbeat);
   void register_member(ConnId conn, const protocol::Heartbeat& heartbeat);
@@ -78,6 +82,7 @@ class Grants {
   const RingState& ring_ = state_.ring();
   const LeaseBook& leases_ = leader_.leases();
   RouterBook routers_{env_.micros(Setting::lease_ms), env_.micros(Setting::heartbeat_ms)};
+  ReadinessJudge readiness_{ring_, leases_};
   MapCheck map_check_;
   std::vector<ConnId> new_routers_;           // links that have not been sent the list of routers yet
   std::vector<PendingGrant> pending_grants_;  // for the next round

@@ -11,6 +11,7 @@
 #include "base/settings/settings.h"
 #include "node/member/cut_clock.h"
 #include "node/member/lease.h"
+#include "node/member/node_readiness.h"
 #include "peer/peer.h"
 #include "ring/table.h"
 #include "session/quarantine/quarantine.h"
@@ -50,6 +51,8 @@ struct NodeView {
 
   // From the coordinators.
   NodeLease lease;
+  NodeReadiness readiness;
+
   ring::Table table;
   MemberId self = kNoMember;
   uint64_t shared_revision = 0;    // of the cluster-wide settings [shared-settings]

@@ -163,13 +163,13 @@ struct Heartbeat {
   DiskReport disk = {};
   LogReport log = {};
   Millis certificate_ends_ms = 0;  // Unix time; 0: the process has no certificate
-  bool is_ready = false;           // the last grant has said so [ready-stays]
-  bool joins = false;              // the setting `join`
-  uint64_t machine = 0;            // equal for all processes under one running kernel; 0: not known
+
+  bool joins = false;    // the setting `join`
+  uint64_t machine = 0;  // equal for all processes under one running kernel; 0: not known
   void fields(auto& a) {
     a(name, incarnation, host, port, failure_host, failure_zone, weight, sent_at, applied, leaving, room,
       silent_members, load, shared_revision, wanted_scripts, functions, time_ms, secrets, disk, log,
-      certificate_ends_ms, is_ready, joins, machine);
+      certificate_ends_ms, joins, machine);
   }
 };
 
@@ -293,7 +293,7 @@ struct Subscribe {
   bool serves = false;             // clients should be sent to it: it reaches a node, and it does not drain
   Micros sent_at = 0;              // the Grant that answers it has the same value
   Millis certificate_ends_ms = 0;  // as in Heartbeat
-  std::vector<MemberId> unlinked_members = {};  // of the chains of that table, ascending [ready-router]
+  std::vector<MemberId> unlinked_members = {};  // of the chains in that table [ready-router]
 
   void fields(auto& a) {
     a(name, incarnation, host, port, version, shared_revision, silent_members, tells_times, times, secrets);

@@ -12,8 +12,9 @@ namespace chainring::protocol {
 struct Readiness {
   enum class State : uint8_t {
     ready,
+    undecided,       // the leader has not placed the node's slots yet, or the router has had no cluster map
+    outside,         // the node is not in the ring, and is not about to join
     awaits_place,    // the node has `join yes`, and is not in the ring yet
-    awaits_target,   // the leader has not yet decided which slots the node gets
     copies,          // the node lacks `missing` of its slots
     copies_paused,   // the same, and an operator has paused all moves
     lacks_room,      // the same, and the node has no memory for them
@@ -27,7 +28,6 @@ struct Readiness {
   uint16_t slots = 0;  // that the target gives to the node
   MemberId member = kNoMember;
 
-  [[nodiscard]] bool is_ready() const { return state == State::ready; }
   void fields(auto& a) { a(state, missing, slots, member); }
   friend bool operator==(const Readiness&, const Readiness&) = default;
 };

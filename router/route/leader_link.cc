@@ -60,6 +60,9 @@ void LeaderLink::subscribe(Micros now) {
   for (const Lane* lane : links_.silent_node_lanes(now)) {
     if (dispatcher_.waits_for(*lane)) message.silent_members.push_back(lane->member());
   }
+  links_.for_each_node([&](const Lane& lane) {
+    if (!lane.open()) message.unlinked_members.push_back(lane.member());
+  });
   if (now >= report_times_at_) report_times(message, now);
   links_.tell_leader(protocol::FrameType::subscribe, message);
 }

@@ -27,6 +27,26 @@ TEST_CASE("Core.take_messages: the proposals of a turn share one append") {
   CHECK(messages[0].entries.size() == 10);
 }
 
+TEST_CASE("Core.is_up_to_date: a restarted follower first needs what the leader has committed", "[ready-coordinator]") {
+  CoreGroup group(3);
+  group.elect(1);
+  CHECK(group[1].is_up_to_date());
+  REQUIRE(group[1].propose("x").ok());
+  group.flush(1);
+  group.settle([](const Message& m) { return m.to != 3; });
+  group.restart(3);
+  CHECK_FALSE(group[3].is_up_to_date());
+  group.elapse(1, kHeartbeatUs);
+  group.flush(1);
+  group.deliver(3);
+  CHECK(group[3].leader() == 1);
+  CHECK_FALSE(group[3].is_up_to_date());
+  group.settle();
+  CHECK(group[3].is_up_to_date());
+  group.time_out(3);
+  CHECK_FALSE(group[3].is_up_to_date());
+}
+
 TEST_CASE("Core.take_messages: followers learn of a commit with the next entry, or a moment later") {
   constexpr Micros kNotice = 1000;
   CoreGroup group(3, {}, kNotice);

@@ -1,0 +1,95 @@
+#include "cli/commands/health.h"
+
+#include <csignal>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/text.h"
+#include "base/utf8.h"
+#include "cli/cluster/redis_client.h"
+#include "cli/console/print.h"
+#include "cli/up/cluster_plan.h"
+#include "io/real_clock.h"
+
+namespace chainring::cli {
+namespace {
+
+constexpr Millis kProbeTimeout = 5 * kMillisPerSecond;
+constexpr size_t kProbeResponseBytesMax = 4096;
+
+struct ProbeAnswer {
+  bool is_ok = false;
+  std::string text;
+};
+
+// The error is `unavailable` if no connection could be made, and otherwise `outcome_unknown`.
+Result<std::string> fetch_probe(const Address& address, std::string_view path,
+                                const std::optional<io::TlsClientOptions>& tls) {
+  Result<RedisClient> connection = RedisClient::open(address, tls, kProbeTimeout);
+  if (!connection) return connection.status();
+  const std::string request = concat("GET ", path, " HTTP/1.0\r\n\r\n");
+  std::string_view unsent = request;
+  std::string response;
+  const Micros deadline = io::read_mono() + kProbeTimeout * kMicrosPerMilli;
+  while (response.size() < kProbeResponseBytesMax) {
+    const Millis left = (deadline - io::read_mono()) / kMicrosPerMilli;
+    if (left <= 0) return Status(ErrorCode::outcome_unknown, std::string(kNoAnswerInTime));
+    if (!connection->exchange(unsent, response, left)) break;  // the server closes the connection after its response
+  }
+  return response;
+}
+
+Result<ProbeAnswer> ask_probe(const Address& address, std::string_view path) {
+  const auto is_http = [](const Result<std::string>& response) { return response && response->starts_with("HTTP/1."); };
+  Result<std::string> response = fetch_probe(address, path, std::nullopt);
+  if (!response) return response.status();
+  // The port may accept only TLS. The request has no secret, so the certificate need not be checked.
+  if (!is_http(response)) response = fetch_probe(address, path, io::TlsClientOptions{.verifies = false});
+  if (!is_http(response))
+    return Status(ErrorCode::outcome_unknown, "it is not an HTTP port; see the setting http-port");
+  constexpr std::string_view kEndOfHeaders = "\r\n\r\n";
+  const size_t headers = response->find(kEndOfHeaders);
+  const std::string body = headers == std::string::npos ? "" : response->substr(headers + kEndOfHeaders.size());
+  const std::string_view status_line = std::string_view(*response).substr(0, response->find('\r'));
+  return ProbeAnswer{status_line.find(" 200 ") != std::string_view::npos, printable(body.substr(0, body.find('\n')))};
+}
+
+int ask_one_port(const Address& address, std::string_view path) {
+  const Result<ProbeAnswer> answer = ask_probe(address, path);
+  if (answer) {
+    print_now(concat(answer->text, '\n'));
+  } else if (answer.status().code() == ErrorCode::unavailable) {
+    print_now(concat(answer.status().message(), '\n'));
+  } else {
+    print_now(concat(address.host, ':', address.port, ": ", answer.status().message(), '\n'));
+  }
+  return answer && answer->is_ok ? kDone : kFailed;
+}
+
+// A container runs one role, and `up` or a host may run all three.
+int ask_default_ports(const std::string& host, std::string_view path) {
+  int answered = 0;
+  bool all_ok = true;
+  for (const Role role : {kRouterRole, kNodeRole, kCoordinatorRole}) {
+    const Result<ProbeAnswer> answer = ask_probe({host, Settings(role).http_port().value_or(0)}, path);
+    if (!answer && answer.status().code() == ErrorCode::unavailable) continue;
+    ++answered;
+    all_ok = all_ok && answer && answer->is_ok;
+    print_now(concat(role_name(role), ": ", answer ? answer->text : answer.status().message(), '\n'));
+  }
+  if (answered == 0) {
+    print_now(concat("no process listens on a default HTTP port of ", host, "; give --host or --http-port\n"));
+  }
+  return answered > 0 && all_ok ? kDone : kFailed;
+}
+
+}  // namespace
+
+int run_health(const HealthCommand& command) {
+  std::signal(SIGPIPE, SIG_IGN);
+  if (command.http_port) return ask_one_port({command.host, *command.http_port}, command.path);
+  return ask_default_ports(command.host, command.path);
+}
+
+}  // namespace chainring::cli

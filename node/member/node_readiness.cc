@@ -1,0 +1,60 @@
+#include "node/member/node_readiness.h"
+
+#include <string>
+
+#include "base/text.h"
+
+namespace chainring::node {
+namespace {
+
+using Verdict = protocol::Readiness::State;
+
+std::string reason_of(const protocol::Readiness& verdict) {
+  const auto lacks = [&] { return concat("this node lacks ", verdict.missing, " of its ", verdict.slots, " slots"); };
+  switch (verdict.state) {
+    case Verdict::awaits_place:
+      return "this node is waiting to join the ring";
+    case Verdict::copies:
+      return concat(lacks(), "; chainring status shows the progress of the copying");
+    case Verdict::copies_paused:
+      return concat(lacks(), ", and copying is paused; run chainring reshard resume");
+    case Verdict::lacks_room:
+      return concat(lacks(), ", and has no memory for them; raise its maxmemory, or add nodes");
+    case Verdict::was_absent:
+      return "this node has been absent, and may have lost its slots";
+    case Verdict::excluded:
+      return "this node is excluded from its chains, because another process cannot reach it";
+    case Verdict::no_router_link:
+      return "no router reaches this node; check the address that it announces";
+    default:
+      return "the leading coordinator has not placed the slots of this node yet";
+  }
+}
+
+}  // namespace
+
+void NodeReadiness::on_verdict(const protocol::Readiness& verdict) {
+  verdict_ = verdict;
+  switch (verdict.state) {
+    case Verdict::ready:
+      has_had_copies_ = true;
+      break;
+    case Verdict::undecided:
+    case Verdict::no_router_link:
+      break;
+    case Verdict::copies:
+    case Verdict::copies_paused:
+    case Verdict::lacks_room:
+      has_had_copies_ = has_had_copies_ && verdict.missing < verdict.slots;
+      break;
+    default:
+      has_had_copies_ = false;
+  }
+}
+
+Status NodeReadiness::status() const {
+  if (has_had_copies_ || verdict_.state == Verdict::outside) return {};
+  return {ErrorCode::unavailable, reason_of(verdict_)};
+}
+
+}  // namespace chainring::node
