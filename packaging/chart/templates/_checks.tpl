@@ -1,0 +1,71 @@
+{{/* Refuses combinations of values that cannot work. values.schema.json checks each value by itself. */}}
+{{- define "chainring.checkValues" -}}
+{{- $name := include "chainring.name" . -}}
+{{- $replicas := int .Values.nodes.replicas -}}
+{{- $wanted := int (include "chainring.wantedNodes" .) -}}
+{{- $timing := .Values.timing -}}
+
+{{- if not .Values.auth.existingSecret -}}
+  {{- fail (printf `auth.existingSecret is missing. Create a Secret, and give its name with --set auth.existingSecret=%s:
+  kubectl create secret generic %s --namespace %s --from-literal=%s="$(openssl rand -hex 24)" --from-literal=%s="$(openssl rand -hex 24)"`
+    $name $name .Release.Namespace .Values.auth.passwordKey .Values.auth.peerSecretKey) -}}
+{{- end -}}
+{{- if eq .Values.auth.passwordKey .Values.auth.peerSecretKey -}}
+  {{- fail "auth.passwordKey and auth.peerSecretKey must differ, because the peer secret makes its holder an administrator." -}}
+{{- end -}}
+
+{{- /* A router's worker has the longest name: NAME-router-HASH-SUFFIX-NUMBER, within 64 characters. */ -}}
+{{- if not (regexMatch "^[a-z]([a-z0-9-]{0,34}[a-z0-9])?$" $name) -}}
+  {{- fail (printf "The name %s must begin with a letter, and have at most 36 letters, digits and hyphens. Set fullnameOverride." $name) -}}
+{{- end -}}
+
+{{- if gt $wanted $replicas -}}
+  {{- fail (printf "nodes.wanted (%d) must not be more than nodes.replicas (%d)." $wanted $replicas) -}}
+{{- end -}}
+{{- if lt $wanted (int .Values.copies) -}}
+  {{- fail (printf "%d nodes cannot hold %d copies. Raise nodes.replicas or nodes.wanted." $wanted (int .Values.copies)) -}}
+{{- end -}}
+
+{{- if lt (sub .Values.routers.terminationGracePeriodSeconds .Values.routers.preStopSeconds) 5 -}}
+  {{- fail "routers.terminationGracePeriodSeconds must be at least 5 more than routers.preStopSeconds, so that a router can drain." -}}
+{{- end -}}
+
+{{- /* The program checks the same when it starts (base/settings/settings_rules.cc). */ -}}
+{{- $election := add $timing.heartbeatMs (mul 2 $timing.electionMs) 20 -}}
+{{- if le (int64 $timing.leaseMs) $election -}}
+  {{- fail (printf "timing.leaseMs must be more than %d, or nodes lose their leases when the leader fails." $election) -}}
+{{- end -}}
+{{- $failover := add (mul 2 $timing.electionMs) $timing.leaseMs 20 -}}
+{{- if le (int64 $timing.requestTimeoutMs) $failover -}}
+  {{- fail (printf "timing.requestTimeoutMs must be more than %d, or requests time out during a failover." $failover) -}}
+{{- end -}}
+
+{{- if and (ne .Values.tls.authClients "no") (not .Values.tls.existingSecret) -}}
+  {{- fail "tls.authClients needs tls.existingSecret." -}}
+{{- end -}}
+{{- end -}}
+
+{{/*
+Refuses upgrades that would hang or lose data. `lookup` finds nothing under `helm template`, so these checks protect
+only those who run `helm upgrade`.
+*/}}
+{{- define "chainring.checkUpgrade" -}}
+{{- with lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-size" (include "chainring.name" .)) -}}
+  {{- $installed := .metadata.annotations -}}
+  {{- $replicas := int $.Values.nodes.replicas -}}
+  {{- if lt $replicas (int .data.nodes) -}}
+    {{- fail (printf "%s nodes hold data, so nodes.replicas cannot be %d yet. First upgrade with nodes.wanted=%d and the present replicas, and run `chainring wait --nodes %d`."
+      .data.nodes $replicas $replicas $replicas) -}}
+  {{- end -}}
+  {{- $wire := get $installed "chainring/wire-version" -}}
+  {{- if and (ne $wire (index $.Chart.Annotations "chainring/wire-version")) (ne $.Values.updateStrategy "OnDelete") -}}
+    {{- fail (printf "The cluster has wire version %s, and this release has another, so a rolling update would hang. Follow docs/operations/kubernetes.md, which uses updateStrategy=OnDelete." $wire) -}}
+  {{- end -}}
+  {{- if ne (int (get $installed "chainring/coordinators")) (int $.Values.coordinators.replicas) -}}
+    {{- fail (printf "coordinators.replicas cannot be changed after the installation. It is %s." (get $installed "chainring/coordinators")) -}}
+  {{- end -}}
+  {{- if ne (int (get $installed "chainring/copies")) (int $.Values.copies) -}}
+    {{- fail (printf "copies cannot be changed after the installation. It is %s." (get $installed "chainring/copies")) -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
