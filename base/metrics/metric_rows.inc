@@ -190,12 +190,13 @@ METRIC(coordinator_members, "chainring_coordinator_members", gauge, kCoordinator
 METRIC(coordinator_voter_up, "chainring_coordinator_voter_up", gauge, kCoordinator, .labels = "coordinator",
     .doc = "1 while the leader is in contact with the coordinator, for each coordinator that votes. Leader only.")
 METRIC(coordinator_node_missing, "chainring_coordinator_node_missing", gauge, kCoordinator, .labels = "node",
-    .doc = "1 for each node or worker that is in the ring but has no lease, however long ago it stopped. Leader only.")
+    .doc = "1 for each node or worker that is in the ring but has no lease. One that is gone stays listed while the "
+           "ring has fewer nodes than copies, or than are wanted. Leader only.")
 METRIC(coordinator_nodes, "chainring_coordinator_nodes", gauge, kCoordinator,
-    .doc = "Nodes that are in the ring, whether they run or not. The workers of a node count as one. Leader only.")
+    .doc = "Nodes that are in the ring and are not gone. The workers of a node count as one. Leader only.")
 METRIC(coordinator_nodes_wanted, "chainring_coordinator_nodes_wanted", gauge, kCoordinator,
-    .doc = "The number in node-count-file, without the nodes below it that an operator has removed. It is absent if "
-           "there is no such number. Leader only.")
+    .doc = "The number in node-count-file, without the nodes below it that an operator has removed. It has no "
+           "sample if there is no such number. Leader only.")
 METRIC(coordinator_slots, "chainring_coordinator_slots", gauge, kCoordinator, .labels = "state",
     .doc = "Slots by state: served, changing, short (too few copies), lost, standing (unavailable, because no replica "
            "has a lease), unassigned. Leader only.")
