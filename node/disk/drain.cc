@@ -36,10 +36,10 @@ void Drain::warn_of_long_save() {
                       "have saved their keys. Raise the grace period and stop-within, or add nodes"));
 }
 
-// Returns 0 if the node has nothing left to save. Even empty slots have to be saved.
+// Returns 0 if the node has nothing left to save.
 Micros Drain::save_takes() const {
   if (!files_.saves() || files_.has_saved_all()) return 0;
-  return std::max<Micros>(1, time_to_save(view_.settings, files_.bytes_to_save()));
+  return time_to_save(view_.settings, files_.bytes_to_save());
 }
 
 // Slots that are handed over leave more time for the others, and writes leave less.

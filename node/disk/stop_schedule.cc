@@ -9,12 +9,15 @@ namespace {
 
 // A seal takes a heartbeat, a barrier and two Raft entries. This time also allows for an election.
 constexpr Micros kSealTakesMax = 2 * kMicrosPerSecond;
+// Even without keys, a save syncs up to 64 files.
+constexpr Micros kEmptySaveTakes = kMicrosPerSecond;
 
 }  // namespace
 
 Micros time_to_save(const Settings& settings, uint64_t bytes) {
   constexpr uint64_t kBytesPerMicro = kSavedBytesPerSecond / kMicrosPerSecond;
-  return static_cast<Micros>(bytes / kBytesPerMicro) * std::max<int64_t>(1, settings.number(Setting::workers));
+  return kEmptySaveTakes +
+         static_cast<Micros>(bytes / kBytesPerMicro) * std::max<int64_t>(1, settings.number(Setting::workers));
 }
 
 bool fits_stop_within(const Settings& settings, Micros save_takes) {

@@ -1,8 +1,9 @@
 """The coordinators change while clients lock and write: locks stay held, tokens grow, the cluster serves on.
 
-[majority-stays]"""
+[majority-stays] [readmit-one]"""
 
 import os
+import pathlib
 import shutil
 import signal
 import subprocess
@@ -11,6 +12,7 @@ import threading
 import unittest
 
 from harness import BINARY, Client, Cluster, RedisError, wait_for
+from upgrade_test import Processes
 
 HELD = [f"lock:held:{i}" for i in range(20)]
 TTL_MS = 600_000
@@ -85,6 +87,12 @@ class OneMore:
         shutil.rmtree(self.directory, ignore_errors=True)
 
 
+class Readmitting(Processes):
+    def start(self, program, name):
+        self.options = ("--readmit-coordinator", "yes") if name.startswith("c") else ()
+        super().start(program, name)
+
+
 def change_group(cluster, *words):
     """Until it is done: what takes longer than a client's patience goes on, and is asked for again."""
     def done():
@@ -119,6 +127,24 @@ class ChangeTheGroup(unittest.TestCase):
         with cluster.client() as client:
             self.assertEqual([client.call("LOCK", "TOKEN", lock, "me") for lock in HELD], tokens)
             self.assertIsNone(client.call("LOCK", "ACQUIRE", HELD[0], "you", "TTL", 1000))
+
+    def test_a_lost_directory_is_readmitted_without_an_operator(self):
+        with Readmitting() as cluster:
+            wait_for("the cluster to serve", cluster.is_whole, 60)
+            with Client(cluster.ports["r1"]) as client:
+                token = client.call("LOCK", "ACQUIRE", HELD[0], "me", "TTL", TTL_MS)[0]
+            cluster.stop("c2")
+            shutil.rmtree(os.path.join(cluster.directory, "c2"))
+            os.mkdir(os.path.join(cluster.directory, "c2"))
+            cluster.start(BINARY, "c2")
+            log = pathlib.Path(cluster.log("c2"))
+            wait_for("its vote", lambda: "has a vote in the group" in log.read_text(encoding="utf-8"), 60)
+            self.assertIn("it waits until the leader readmits it", log.read_text(encoding="utf-8"))
+            wait_for("three voters", lambda: voters(cluster) == ["c1", "c2", "c3"], 60)
+            cluster.stop("c1")
+            wait_for("a leader", lambda: (cluster.status() or {}).get("leader") in ("c2", "c3"), 60)
+            with Client(cluster.ports["r1"]) as client:
+                self.assertEqual(client.call("LOCK", "TOKEN", HELD[0], "me"), token)
 
     def test_add_remove_the_leader_replace_a_lost_directory_restart(self):
         with Cluster() as cluster, OneMore(cluster, "c4", cluster.port - 75) as fourth:

@@ -258,6 +258,17 @@ TEST_CASE("Router.request_stop: closes its clients and is finished") {
   CHECK(rig.transport.state(late) == test::FakeTransport::State::closed);
 }
 
+TEST_CASE("Router.request_stop: gives up the requests in flight before stop-within has passed", "[stop-in-time]") {
+  Rig rig({.settings = {{Setting::stop_within, "1"}}});
+  rig.publish(rig.table({1}));
+  rig.send(rig.connect(), "GET a\r\n");
+  rig.router->request_stop({rig.now(), 0});
+  rig.advance(850);
+  CHECK_FALSE(rig.router->finished());
+  rig.advance(100);
+  CHECK(rig.router->finished());
+}
+
 TEST_CASE("Router.request_stop: what is under way is answered first, and /healthz says that it ends") {
   Rig rig;
   rig.publish(rig.table({1}));

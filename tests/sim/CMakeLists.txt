@@ -10,6 +10,7 @@ add_library(cluster_world STATIC
   clients/expiry_client.cc clients/router_client.cc clients/spanning_client.cc clients/waiting_client.cc)
 chainring_compile_together(cluster_world SOURCES cluster.cc hosts.cc invariants.cc lock_invariants.cc world.cc
   faults/fault_injector.cc faults/last_words.cc faults/parent.cc faults/recovery_duties.cc faults/restarts.cc
+  faults/rollouts.cc
   power/ledger.cc power/ledger_client.cc power/load_checker.cc power/power_cuts.cc
   users/limited_client.cc users/pipelining_client.cc users/revocations.cc users/rights_history.cc
   users/users_operator.cc)
@@ -44,6 +45,9 @@ chainring_test_needs("cluster simulation: calm" "cluster simulation: failure" "c
 add_test(NAME "cluster simulation: users" COMMAND cluster_sim --seeds 15 --users)
 set_tests_properties("cluster simulation: users" PROPERTIES TIMEOUT 600 COST 30)
 chainring_test_needs("cluster simulation: users" TARGETS cluster_sim)
+add_test(NAME "cluster simulation: rolling" COMMAND cluster_sim --seeds 6 --rolling)
+set_tests_properties("cluster simulation: rolling" PROPERTIES TIMEOUT 600 COST 10)
+chainring_test_needs("cluster simulation: rolling" TARGETS cluster_sim)
 add_test(NAME "cluster simulation: power" COMMAND cluster_sim --seeds 2 --power)
 set_tests_properties("cluster simulation: power" PROPERTIES TIMEOUT 600 COST 30)
 chainring_test_needs("cluster simulation: power" TARGETS cluster_sim)
@@ -65,5 +69,5 @@ chainring_test(sim_tests LINK cluster_world
   SOURCES commands_test.cc deaths_test.cc eviction_test.cc expiry_hold_test.cc history/history_test.cc
   history/history_file_test.cc leases_test.cc history/list_history_test.cc memory_test.cc steps_test.cc
   history/lock_history_test.cc history/queue_history_test.cc final_save_test.cc stop_test.cc world_test.cc
-  users/rights_history_test.cc)
+  deadline_test.cc users/rights_history_test.cc)
 chainring_test(extremes_test LINK cluster_world SLOW "Every role survives*" SOURCES extremes_test.cc)

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "tests/sim/clients/expiry_client.h"
 #include "tests/sim/clients/waiting_client.h"
+#include "tests/sim/faults/rollouts.h"
 #include "tests/sim/power/power_cuts.h"
 #include "tests/sim/users/revocations.h"
 
@@ -70,6 +71,7 @@ Shape draw_shape(Random& random, const ClusterPlan& plan) {
   if (plan.logs) shape.saves = shape.logs = true;
   if (plan.scenario == Scenario::power) PowerCuts::adapt(shape, plan.nodes, random);
   if (plan.scenario == Scenario::users) Revocations::adapt(shape);
+  if (plan.scenario == Scenario::rolling) Rollouts::adapt(shape);
   return shape;
 }
 
@@ -108,6 +110,7 @@ Cluster::Cluster(const ClusterPlan& plan)
     if ((plan_.scenario == Scenario::restart || plan_.scenario == Scenario::power) &&
         (outcome.ok() || outcome.message().starts_with("the slots could not be saved")))
       return;
+    if (plan_.scenario == Scenario::rolling && outcome.ok()) return;
     const auto failed_with = [&](ErrorCode code) { return !outcome.ok() && outcome.code() == code; };
     // It is refused, or had taken the name and has lost it again.
     const bool lacks_a_name = failed_with(ErrorCode::already_exists) || failed_with(ErrorCode::unavailable);
@@ -188,6 +191,8 @@ RunReport Cluster::run() {
   RunReport report;
   if (plan_.scenario == Scenario::users) {
     Revocations(*this).run(report);
+  } else if (plan_.scenario == Scenario::rolling) {
+    Rollouts(*this).run();
   } else {
     go_through(plan_.scenario);
   }
@@ -215,8 +220,9 @@ RunReport Cluster::run() {
   if (violation_.empty()) violation_ = invariants_.violation();
   duties_.update_losses();
   // Transactions and queues are not judged after a loss.
-  if ((plan_.scenario == Scenario::calm || plan_.scenario == Scenario::restart) && !notebook_.lost_slots.empty())
-    violate("nothing failed, and slots count as lost");
+  const bool keeps_all =
+      plan_.scenario == Scenario::calm || plan_.scenario == Scenario::restart || plan_.scenario == Scenario::rolling;
+  if (keeps_all && !notebook_.lost_slots.empty()) violate("nothing failed, and slots count as lost");
   if (violation_.empty() && !notebook_.complaints.empty()) violate(notebook_.complaints.front());
   if (violation_.empty()) judge_waits(report);
   if (violation_.empty()) judge_histories(report);

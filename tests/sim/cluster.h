@@ -30,6 +30,7 @@ enum class Scenario {
   restart,     // the same as calm, and the whole cluster is stopped and started twice
   power,       // nodes have append-only logs, and meet power cuts and bad disks (power/power_cuts.h)
   users,       // operators take rights away, while faults are aimed at these moments (users/revocations.h)
+  rolling,     // the nodes are restarted one by one, within a grace period, while copying is slow (faults/rollouts.h)
 };
 
 struct ClusterPlan {
@@ -76,6 +77,7 @@ class Cluster {
  private:
   friend class PowerCuts;    // it directs the run in Scenario::power
   friend class Revocations;  // it directs the faults in Scenario::users
+  friend class Rollouts;     // it directs the restarts in Scenario::rolling
 
   // Runs until `done()`. It is a violation when that takes longer than `most`.
   void wait(Micros most, std::string_view violation, const std::function<bool()>& done);

@@ -5,6 +5,7 @@
 // With --restart the whole cluster is stopped in order and started again. With --power the nodes have append-only
 // logs, and meet power cuts and bad disks; --episode NAME and --nodes N fix what the seed decides otherwise.
 // With --users operators take rights away from users, and give them back.
+// With --rolling the nodes are restarted one by one, and are killed when their grace period ends.
 // In the other courses, the nodes have logs in every hundredth seed, or in all seeds with --logs.
 // Exit status: 0 all held, 1 a violation (its seed is printed), 2 used wrongly.
 //
@@ -17,6 +18,7 @@
 // [crash-kept] [log-passes] [logged-before-joining] [log-of-the-chain] [log-behind] [log-lengths] [one-cut]
 // [memory-before-disk] [logs-together]
 // [ok-means-everywhere] [clients-follow] [requests-state-revision] [admin-needs-contact] [users-before-service]
+// [ready-with-copies] [stop-in-time]
 
 #include <algorithm>
 #include <cmath>
@@ -55,6 +57,7 @@ std::optional<sim::Scenario> scenario_named(std::string_view option) {
   if (option == "--restart") return sim::Scenario::restart;
   if (option == "--power") return sim::Scenario::power;
   if (option == "--users") return sim::Scenario::users;
+  if (option == "--rolling") return sim::Scenario::rolling;
   return std::nullopt;
 }
 
@@ -165,7 +168,7 @@ int main(int argc, char** argv) {
   if (!options) {
     std::fprintf(stderr,
                  "usage: cluster_sim --seeds N [--first S] | --seed S [--verbose] [--logs]\n"
-                 "  [--calm | --failure | --restart | --users | --power [--episode NAME] [--nodes N]]\n");
+                 "  [--calm | --failure | --restart | --rolling | --users | --power [--episode NAME] [--nodes N]]\n");
     return 2;
   }
   Total total;

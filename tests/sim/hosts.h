@@ -52,6 +52,8 @@ struct Shape {
   bool logs = false;             // nodes write append-only logs; REQUIRES: saves
   Millis lease = 0;              // 0: the default
   bool has_peer_secret = false;  // without one, there can be no users
+  int64_t stop_within = 0;       // seconds
+  uint64_t copy_rate = 0;        // bytes per second; 0: no limit
 };
 
 inline constexpr Micros kDiskJobTakes = 300;                     // usually, on average

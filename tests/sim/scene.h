@@ -137,6 +137,8 @@ class Scene {
            });
   }
 
+  void stall_disk(HostId host, Micros length) { hosts_.stall_disk(host, length); }
+
   [[nodiscard]] World& world() { return world_; }
   [[nodiscard]] const Hosts& hosts() const { return hosts_; }
 

@@ -13,7 +13,8 @@ class StopScene : public Scene {
   static constexpr int kKeys = 60;
 
   explicit StopScene(int copies = 3, size_t nodes = 3)
-      : Scene({.nodes = nodes, .founders = nodes, .routers = 1, .saves = true}) {
+      : StopScene(copies, {.nodes = nodes, .founders = nodes, .routers = 1, .saves = true}) {}
+  StopScene(int copies, const Shape& shape) : Scene(shape) {
     wait([&] { return is_whole("a"); });
     REQUIRE(say({"RING", "COPIES", concat(copies)}) == "OK");
     settle();

@@ -205,5 +205,46 @@ TEST_CASE("RingState: a roster that does not follow the present one, or cannot b
   REQUIRE(f.ring.version() == before + 1);
 }
 
+TEST_CASE("check_readmission: each of its conditions is needed", "[readmit-one]") {
+  Change group(5);
+  group.live.erase(22);
+  Returner returner{"c2", true, kReadmitAfter};
+  REQUIRE(check_readmission(group.view(), returner).ok());
+  std::string why;
+  SECTION("a name that is not listed") {
+    returner.name = "c9";
+    why = "does not list its name";
+  }
+  SECTION("an operator is removing it") {
+    REQUIRE(group.remove("c2").ok());
+    why = "an operator has removed it";
+  }
+  SECTION("a directory with a log") {
+    returner.is_blank = false;
+    why = "its directory is not empty";
+  }
+  SECTION("the earlier coordinator was heard lately") {
+    --returner.holder_silent_for;
+    why = "has not been silent";
+  }
+  SECTION("another coordinator is being removed") {
+    REQUIRE(group.remove("c3").ok());
+    why = "another change";
+  }
+  SECTION("Raft's configuration is not committed") {
+    group.settled = false;
+    why = "another change";
+  }
+  SECTION("another voter is silent, although the rest has a majority") {
+    group.live.erase(55);
+    why = "coordinator c5 does not answer";
+  }
+  SECTION("the only other coordinator is no majority") {
+    group = Change(2);
+    why = "no majority";
+  }
+  CHECK_THAT(std::string(check_readmission(group.view(), returner).message()), Catch::Contains(why));
+}
+
 }  // namespace
 }  // namespace chainring::coordinator
