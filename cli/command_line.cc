@@ -14,6 +14,7 @@
 #include "cli/config/setting_options.h"
 #include "cli/console/phrases.h"
 #include "cli/console/suggest.h"
+#include "cli/host/own_address.h"
 #include "cli/host/system.h"
 #include "cli/parse/ask_parser.h"
 #include "cli/parse/builders.h"
@@ -24,6 +25,7 @@
 #include "cli/parse/transfer_parser.h"
 #include "cli/parse/users_parser.h"
 #include "cli/up/cluster_plan.h"
+#include "cli/workers/parent_link.h"
 #include "protocol/wire/frame.h"
 #include "session/version.h"
 
@@ -35,7 +37,8 @@ constexpr int kCoordinatorsMax = 7, kRoutersMax = 32;  // for `up`, on one machi
 void add_setting_options(CLI::App& to, Role role, SettingOptions& given) {
   to.add_option_function<std::string>(
         "--config", [&given](const std::string& path) { given.set_config_file(path); },
-        "Read settings from this TOML file. Options override the file.")
+        "Read settings from this TOML file. Variables such as CHAINRING_LEASE_MS override the file, and options "
+        "override both.")
       ->type_name("FILE");
   for (const SettingOptions::Option& option : SettingOptions::of(role)) {
     const auto set = [&given, id = option.id](const std::string& value) { given.set(id, value); };
@@ -265,10 +268,23 @@ Status usage_error(const CLI::App& app, const CLI::ParseError& error, const std:
 Result<Invocation> role_invocation(Role role, SettingOptions& options) {
   RoleCommand command{Settings(role), options.config_file(), {}, {}};
   std::set<Setting> given;
+  if (is_worker_process()) options.set_worker();
   if (Status resolved = options.resolve(command.settings, given); !resolved.ok()) return resolved;
   command.from_environment = options.from_environment();
+  command.from_secret_files = options.from_secret_files();
+  command.is_port_given = given.contains(Setting::port);
   command.warnings = options.warnings();
   return Invocation(std::move(command));
+}
+
+// All processes of `up` announce the same host, so `up` chooses it for them. In a container, only the routers
+// are reached from outside, and they choose it themselves.
+Status choose_host_of_up(UpCommand& up) {
+  if (!lacks_announced_host(up.settings) || up.settings.flag(Setting::container)) return {};
+  const Result<OwnAddress> own = choose_own_address(up.settings, read_machine_network());
+  if (!own) return own.status();
+  up.given.insert(Setting::announce_host);
+  return up.settings.set(Setting::announce_host, own->host);
 }
 
 // Parses addresses in the notation of the setting `coordinators`.
@@ -312,6 +328,7 @@ Result<Invocation> invocation(Parser& parser) {
   if (parser.reshard->parsed()) return parser.reshard_parser.invocation();
   UpCommand& up = parser.up_command;
   if (Status resolved = parser.up_options.resolve(up.settings, up.given); !resolved.ok()) return resolved;
+  if (Status found = choose_host_of_up(up); !found.ok()) return found;
   up.warnings = parser.up_options.warnings();
   return Invocation(std::move(up));
 }

@@ -1,6 +1,6 @@
 // Parses the command line. The options of the roles come from the table of settings (base/settings/settings.h).
 //
-// Thread-safety: a pure function of its arguments and of the configuration files that they name.
+// Thread-safety: safe. It reads the environment, and the configuration files that the arguments name.
 #pragma once
 
 #include <optional>
@@ -22,7 +22,9 @@ struct RoleCommand {
   Settings settings;  // file, environment, then options; validated
   std::string config_file;
   std::set<Setting> from_environment;
-  std::vector<std::string> warnings;  // for the log
+  std::vector<std::string> warnings;         // for the log
+  std::set<Setting> from_secret_files = {};  // a part of from_environment
+  bool is_port_given = false;
 };
 
 struct UpCommand {

@@ -1,5 +1,3 @@
-#include <cstdio>
-
 #include "cli/command_line.h"
 #include "cli/commands/ask.h"
 #include "cli/commands/health.h"
@@ -11,6 +9,7 @@
 #include "cli/commands/serve_lost.h"
 #include "cli/commands/status.h"
 #include "cli/commands/users.h"
+#include "cli/config/error_format.h"
 #include "cli/config/secret_arguments.h"
 #include "cli/console/print.h"
 #include "cli/lock/inspect.h"
@@ -21,6 +20,7 @@
 #include "cli/transfer/import.h"
 #include "cli/up/up.h"
 #include "cli/workers/parent.h"
+#include "io/fatal_log.h"
 
 namespace chainring::cli {
 namespace {
@@ -56,8 +56,9 @@ struct Runner {
 int run(const std::vector<std::string>& arguments) {
   const Result<Invocation> invocation = parse_command_line(arguments);
   if (invocation) return std::visit(Runner{arguments}, *invocation);
-  const std::string message(invocation.status().message());
-  std::fprintf(stderr, "chainring: %s\n", message.c_str());
+  const Settings settings = settings_for_errors(arguments);
+  io::print_fatal_error(settings.text(Setting::name), io::log_format(settings.text(Setting::log_format)),
+                        invocation.status().message());
   return kUsedWrongly;
 }
 

@@ -6,8 +6,6 @@
 
 #include <algorithm>
 #include <atomic>
-#include <charconv>
-#include <chrono>
 #include <csetjmp>
 #include <ctime>
 #include <optional>
@@ -73,40 +71,6 @@ std::string_view fatal_signal_name(int signal) {
   }
 }
 
-// A log line in a fixed buffer. Text that does not fit is cut off.
-class CrashLine {
- public:
-  // Begins the line as io/logger.cc does, but in UTC: looking up the time zone takes a lock.
-  explicit CrashLine(std::string_view name) {
-    const std::chrono::sys_time<std::chrono::milliseconds> now{std::chrono::milliseconds(clock_ms(CLOCK_REALTIME))};
-    const auto midnight = std::chrono::floor<std::chrono::days>(now);
-    const std::chrono::year_month_day date(midnight);
-    const std::chrono::hh_mm_ss time(now - midnight);
-    number(static_cast<int>(date.year()), 4).text("-").number(static_cast<unsigned>(date.month()), 2).text("-");
-    number(static_cast<unsigned>(date.day()), 2).text("T").number(time.hours().count(), 2).text(":");
-    number(time.minutes().count(), 2).text(":").number(time.seconds().count(), 2).text(".");
-    number(time.subseconds().count(), 3).text("+00:00 error ").text(name).text(": ");
-  }
-
-  CrashLine& text(std::string_view more) {
-    size_ += more.copy(bytes_.data() + size_, bytes_.size() - size_);
-    return *this;
-  }
-  // Pads the number with zeros to `width` digits.
-  template <class Number>
-  CrashLine& number(Number value, size_t width = 0, int base = 10) {
-    std::array<char, 24> digits{};
-    const std::string_view written(digits.data(), std::to_chars(digits.begin(), digits.end(), value, base).ptr);
-    for (size_t i = written.size(); i < width; ++i) text("0");
-    return text(written);
-  }
-  [[nodiscard]] std::string_view view() const { return {bytes_.data(), size_}; }
-
- private:
-  std::array<char, 512> bytes_{};
-  size_t size_ = 0;
-};
-
 }  // namespace
 
 CrashHandler::Turn::Turn() { is_in_turn = 1; }
@@ -117,9 +81,12 @@ CrashHandler::Turn::~Turn() {
   if (last_words_signal != 0) ::_exit(kSignalStatusBase + last_words_signal);
 }
 
-CrashHandler::CrashHandler(std::string_view name, std::string_view log_file, std::string_view exit_notice,
-                           Report report)
-    : exit_notice_size_(exit_notice.size()), report_(std::move(report)) {
+CrashHandler::CrashHandler(std::string_view name, std::string_view log_file, LogFormat format,
+                           std::string_view exit_notice, Report report)
+    : format_(format),
+      is_journal_(is_journal_at_stderr()),
+      exit_notice_size_(exit_notice.size()),
+      report_(std::move(report)) {
   ASSERT(exit_notice.size() <= kExitNoticeBytesMax, "an exit notice is one short frame");
   exit_notice.copy(exit_notice_.data(), exit_notice_.size());
   name.copy(name_.data(), name_.size() - 1);
@@ -164,10 +131,10 @@ void CrashHandler::on_signal(int signal, siginfo_t* info, void* /*context*/) {
 }
 
 void CrashHandler::report(int signal, const siginfo_t& info) {
-  CrashLine line(name_.data());
+  FatalLine line(name_.data(), format_);
   if (info.si_code <= 0 && info.si_pid != ::getpid()) {
     line.text("killed with ").text(fatal_signal_name(signal)).text(" by process ").number(info.si_pid);
-    return write_log(line.text("; no request is blamed\n").view());
+    return write_log(line.text("; no request is blamed"));
   }
   line.text("crashed with ").text(fatal_signal_name(signal));
   const std::optional<RequestDigest> readable = read_request();
@@ -175,10 +142,10 @@ void CrashHandler::report(int signal, const siginfo_t& info) {
   if (request.command.empty()) {
     if (!readable) line.text(" while executing a request that cannot be read any more");
     if (!Activity::applying().empty()) line.text(" while applying ").text(Activity::applying());
-    line.text("; no request is blamed\n");
+    line.text("; no request is blamed");
   } else {
     line.text(" while executing a request (command ").text(request.command).text(", digest ");
-    line.number(request.hash, 16, 16).text(")\n");
+    line.number(request.hash, 16, 16).text(")");
   }
   // During a turn, the network is not in the middle of a send. Requests run only then.
   std::array<char, kReportBytesMax + kExitNoticeBytesMax> bytes{};
@@ -186,26 +153,26 @@ void CrashHandler::report(int signal, const siginfo_t& info) {
   if (is_in_turn != 0) {
     size += std::string_view(exit_notice_.data(), exit_notice_size_).copy(bytes.data() + size, kExitNoticeBytesMax);
   }
-  if (size == 0) return write_log(line.view());
+  if (size == 0) return write_log(line);
   last_words_signal = signal;
   const std::string_view words(bytes.data(), size);
   const Millis deadline = clock_ms(CLOCK_MONOTONIC) + kReportWithinMs;
   // A log that blocks must not delay the report of a request. Without a report, the line is written before the
   // failover.
   bool done = !request.command.empty() && send_last_words(words);
-  write_log(line.view());
+  write_log(line);
   while (!done && clock_ms(CLOCK_MONOTONIC) < deadline) {
     ::poll(nullptr, 0, 1);
     done = send_last_words(words);
   }
 }
 
-void CrashHandler::write_log(std::string_view line) const {
+void CrashHandler::write_log(FatalLine& line) const {
   if (log_file_.front() != '\0') {
     const Fd file(::open(log_file_.data(), O_WRONLY | O_APPEND | O_CLOEXEC | O_NONBLOCK));
-    if (file.is_open()) static_cast<void>(!::write(file.number(), line.data(), line.size()));
+    if (file.is_open()) line.write_to(file.number(), false);
   }
-  static_cast<void>(!::write(STDERR_FILENO, line.data(), line.size()));
+  line.write_to(STDERR_FILENO, is_journal_);
 }
 
 }  // namespace chainring::io

@@ -22,6 +22,7 @@
 #include <string_view>
 
 #include "base/activity.h"
+#include "io/fatal_log.h"
 
 namespace chainring::io {
 
@@ -45,7 +46,8 @@ class CrashHandler {
   // Installs the handler. `name` is that of the process in its log. `log_file` gets the line in addition to standard
   // error. `exit_notice` is sent to the peers after the report. These two may be empty. REQUIRES: this object is a
   // local variable, no other CrashHandler exists, and `exit_notice` has at most kExitNoticeBytesMax bytes.
-  CrashHandler(std::string_view name, std::string_view log_file, std::string_view exit_notice, Report report);
+  CrashHandler(std::string_view name, std::string_view log_file, LogFormat format, std::string_view exit_notice,
+               Report report);
   ~CrashHandler();  // restores the previous handlers
   CrashHandler(const CrashHandler&) = delete;
   CrashHandler& operator=(const CrashHandler&) = delete;
@@ -55,11 +57,13 @@ class CrashHandler {
 
   static void on_signal(int signal, siginfo_t* info, void* context);
   void report(int signal, const siginfo_t& info);
-  void write_log(std::string_view line) const;
+  void write_log(FatalLine& line) const;
   void restore_handlers();
 
   std::array<char, 256> name_{};  // these two end with a zero byte
   std::array<char, PATH_MAX> log_file_{};
+  const LogFormat format_;
+  const bool is_journal_;  // at standard error
   std::array<char, kExitNoticeBytesMax> exit_notice_{};
   size_t exit_notice_size_ = 0;
   const Report report_;

@@ -1,4 +1,4 @@
-// The log of a process. Each entry is one line: "time level name: text".
+// The log of a process. Each entry is one line (io/log_format.h). In the journal, it begins with its priority.
 //
 // Thread-safety: none; one event loop.
 #pragma once
@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/world/process.h"
+#include "io/log_format.h"
 
 namespace chainring::io {
 
@@ -14,6 +15,7 @@ struct LoggerOptions {
   std::string name;  // of the process; part of every line
   std::string file;  // empty: standard error output
   LogLevel min_level = LogLevel::info;
+  LogFormat format = LogFormat::text;
 };
 
 class Logger : public Log {
@@ -27,6 +29,9 @@ class Logger : public Log {
 // Log files are rotated; five of 16 MiB are kept. Each line is written at once, because the last lines before a crash
 // matter most. This is cheap enough, because the handling of requests does not log.
 [[nodiscard]] Result<std::unique_ptr<Logger>> open_logger(const LoggerOptions& options);
+
+// The line that a Logger would write now, with its line break and without a priority.
+[[nodiscard]] std::string log_line(LogFormat format, LogLevel level, std::string_view name, std::string_view text);
 
 // Of a value of the setting `loglevel`.
 [[nodiscard]] LogLevel log_level(std::string_view name);

@@ -146,7 +146,8 @@ void CoordinatorClient::send_heartbeat() {
   heartbeat.name = view_.identity.id;
   heartbeat.incarnation = view_.identity.incarnation;
   heartbeat.host = view_.settings.announced_host();
-  heartbeat.port = view_.port;
+  heartbeat.port = view_.settings.announced_port(view_.port);
+  heartbeat.machine = view_.machine;
   heartbeat.failure_host = view_.settings.text(Setting::failure_host);
   if (heartbeat.failure_host.empty()) heartbeat.failure_host = heartbeat.host;
   heartbeat.failure_zone = std::string(view_.settings.text(Setting::failure_zone));

@@ -40,9 +40,9 @@ Status Router::start(Now now) {
   port_ = *port;
   clients_.set_port(port_);
   if (Status listens = sentinel_port_.listen(); !listens.ok()) return listens;
-  sentinel_.start(port_, sentinel_port_.clients());
+  sentinel_.start(settings_.announced_port(port_), sentinel_port_.clients());
   requests_.exports().start(now);
-  leader_.start(identity_.incarnation, port_, now.mono);
+  leader_.start(identity_.incarnation, settings_.announced_port(port_), now.mono);
   links_.tick(now.mono, identity_);
   return {};
 }

@@ -54,6 +54,7 @@ struct RoleFacts {
   std::string executable;
   std::string config_file;
   std::string from_environment;  // names of settings: "requirepass,peer-secret"
+  uint64_t machine = 0;          // see protocol::Heartbeat
   // CONFIG REWRITE: writes the settings that have changed into config_file. Empty without such a file.
   std::function<Status(const Settings&)> rewrite_config;
   // CONFIG SET: for what concerns the process beside its role, such as its log. May be empty.

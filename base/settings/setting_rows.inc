@@ -1,7 +1,8 @@
 // All settings, in the order of docs/settings.md. A row is SETTING(id, name, type, fields...). It names the fields of
 // SettingSpec (base/settings/settings.h) that differ from their defaults.
 SETTING(name, "name", text, .roles = kRoles,
-    .doc = "The name of this process, unique within its role: up to 64 characters of [A-Za-z0-9_.-].")
+    .doc = "The name of this process, unique within its role: up to 64 characters of [A-Za-z0-9_.-]. Empty means "
+           "the host name up to its first dot.")
 SETTING(bind, "bind", text, .initial = "127.0.0.1",
     .doc = "The address to listen on, also for HTTP. A non-loopback address requires requirepass and peer-secret.")
 SETTING(port, "port", integer, .initial = "0", .greatest = 65535,
@@ -28,12 +29,14 @@ SETTING(sentinel_auth, "sentinel-auth", boolean, .roles = kRouter | kUpCommand, 
 SETTING(sentinel_master_names, "sentinel-master-names", text, .roles = kRouter | kUpCommand, .initial = "mymaster",
     .doc = "The comma-separated names that SENTINEL MASTERS lists. Commands that take a master's name accept any name.")
 SETTING(announce_host, "announce-host", text,
-    .doc = "The address at which peers and clients reach this process. Empty means the bind address.")
+    .doc = "The address at which peers and clients reach this process. Empty means the bind address, or an address of "
+           "this machine if bind is 0.0.0.0 or ::.")
 SETTING(announce_port, "announce-port", integer, .initial = "0", .greatest = 65535,
-    .doc = "The port at which peers and clients reach this process, if a port mapping changes it. 0 means port.")
+    .doc = "The port at which peers and clients reach this process, if a port mapping changes it. 0 means port. The "
+           "workers of a node announce the ports from this one on.")
 SETTING(coordinators, "coordinators", address_list, .roles = kRoles,
     .doc = "The coordinators that bootstrap the cluster, and through which other processes find it: a comma-separated "
-           "list of name=host:port.")
+           "list of name=host:port. Without name=, the name is that of the host up to its first dot.")
 SETTING(dir, "dir", text, .initial = ".",
     .doc = "The directory for a coordinator's log, a node's saved slots or a router's backup. Each process needs its "
            "own.")

@@ -4,6 +4,7 @@
 
 #include "base/ids.h"
 #include "base/settings/keyspace_events.h"
+#include "base/settings/loopback.h"
 #include "base/settings/output_limits.h"
 #include "base/settings/process_name.h"
 #include "base/settings/size.h"
@@ -362,9 +363,22 @@ std::string_view Settings::announced_host() const {
   return announced.empty() ? text(Setting::bind) : announced;
 }
 
+uint16_t Settings::announced_port(uint16_t listening) const {
+  return number(S::announce_port) == 0 ? listening : static_cast<uint16_t>(number(S::announce_port));
+}
+
 std::vector<Settings::NamedAddress> Settings::addresses(Setting id) const {
   ASSERT(spec_of(id).type == SettingType::address_list, "only address lists hold addresses");
-  return *parse_addresses(text(id));
+  std::vector<NamedAddress> addresses = *parse_addresses(text(id));
+  std::vector<std::string> names;
+  for (const NamedAddress& one : addresses) {
+    const bool is_derived = one.name.empty() && !is_ip_address(one.host) && !is_loopback(one.host);
+    names.push_back(is_derived ? name_of_host(one.host) : one.name);
+  }
+  for (size_t i = 0; i < names.size(); ++i) {
+    if (std::ranges::count(names, names[i]) == 1) addresses[i].name = names[i];
+  }
+  return addresses;
 }
 
 std::optional<Settings::NamedAddress> parse_address(std::string_view part) {

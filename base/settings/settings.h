@@ -40,7 +40,7 @@ enum class SettingType : uint8_t {
   count_or_auto,     // a number, or "auto", which is stored as 0
   bytes_or_percent,  // a percentage is stored as a negative number, and maxmemory takes "auto" too
   output_limits,     // client-output-buffer-limit
-  secret,            // a text that is never shown; the environment may give it, too
+  secret,            // a text that is never shown
 };
 
 struct SettingSpec {
@@ -80,8 +80,7 @@ struct SettingAlias {
 [[nodiscard]] std::string allowed_values(const SettingSpec& spec);                 // "yes, no"
 [[nodiscard]] std::string settings_markdown();                                     // docs/settings.md
 
-// The environment variable for a secret: CHAINRING_REQUIREPASS, CHAINRING_PEER_SECRET. A secret in the command line
-// would be visible in `ps`.
+// The environment variable for a setting, such as CHAINRING_PEER_SECRET for peer-secret.
 [[nodiscard]] std::string environment_name(const SettingSpec& spec);
 
 inline constexpr int kWorkersMax = 256;       // of one node or router
@@ -117,9 +116,13 @@ class Settings {
     std::string host;
     uint16_t port;
   };
+  // An address without a name gets name_of_host(), unless its host is an IP address or localhost, or another address
+  // has that name, too.
   [[nodiscard]] std::vector<NamedAddress> addresses(Setting id) const;
   // The host at which clients and other processes reach this process: announce-host, or else bind.
   [[nodiscard]] std::string_view announced_host() const;
+  // The port at which they reach a process that listens on `listening`: announce-port, or else that port.
+  [[nodiscard]] uint16_t announced_port(uint16_t listening) const;
 
   // The port for HTTP; 0: the system chooses one; nullopt: HTTP is off.
   [[nodiscard]] std::optional<uint16_t> http_port() const;

@@ -10,13 +10,61 @@ namespace {
 
 constexpr std::string_view kIntroduction = R"(# Settings
 
-You can give a setting as a command-line option (`--lease-ms 450`), or in a TOML file (`lease-ms = 450`) that you pass
-with `--config FILE`. Options override the file. `CONFIG GET` shows the current value. `chainring up` passes its
-settings on to the processes that it starts. Sizes accept the units b, k, kb, m, mb, g and gb, as in Redis.
+You can give a setting in three ways. An option overrides the environment, and the environment overrides the file.
 
-Do not put `requirepass` or `peer-secret` on the command line, where every user of the host can see them with `ps`. Use
-a file that only the process can read, or the environment variables `CHAINRING_REQUIREPASS` and `CHAINRING_PEER_SECRET`.
-The environment overrides the file.
+| where | example |
+| --- | --- |
+| a command-line option | `--lease-ms 450` |
+| an environment variable | `CHAINRING_LEASE_MS=450` |
+| a TOML file that you pass with `--config FILE` | `lease-ms = 450` |
+
+`CONFIG GET` shows the current value. `chainring up` passes its settings on to the processes that it starts. Sizes
+accept the units b, k, kb, m, mb, g and gb, as in Redis, and Ki, Mi and Gi, as in Kubernetes.
+
+## The environment
+
+The name of a variable is `CHAINRING_` and the name of the setting in upper case, with `_` in place of `-`.
+
+- A process ignores the variables for settings of other roles, so all roles can share one environment.
+- `port` has no variable. `CHAINRING_PORT` is the port that commands such as `chainring status`
+  [connect to](operations/connecting.md).
+- An empty variable makes a setting of the type text empty. For any other setting it counts as not set.
+- Kubernetes sets variables such as `CHAINRING_HTTP_PORT=tcp://10.0.0.1:80` for the Services of a namespace. Chainring
+  ignores them.
+- `CONFIG REWRITE` does not write a setting that came from the environment, because the variable would override the file
+  at the next start. `INFO server` lists these settings as `chainring_from_environment`.
+
+## Secrets
+
+The secrets are `requirepass`, `requirepass-previous`, `peer-secret`, `peer-secret-previous` and `tls-key-file-pass`. Do
+not put them on the command line, where every user of the host can see them with `ps`. Use a variable, or a
+configuration file that only the process can read.
+
+A secret can also be in a file of its own, as Docker and Kubernetes provide it. Add `_FILE` to the name of its variable:
+`CHAINRING_REQUIREPASS_FILE=/run/secrets/password`. The file is read when the process starts. A line break at its end is
+not part of the secret. It is an error to set both variables of one secret.
+
+## The announced address
+
+A process tells its peers and clients where they can reach it. By default that is `bind` and `port`. If `bind` is
+`0.0.0.0` or `::`, the process takes the first of these that exists, and logs its choice:
+
+1. For a coordinator, the IP address that `coordinators` lists for it.
+2. The only address of the machine. Loopback and link-local addresses do not count, and with `0.0.0.0` neither do IPv6
+   addresses.
+3. The address from which the machine reaches a coordinator.
+4. The address of the machine that its host name stands for.
+5. The loopback address, if the machine has no other and all coordinators run on it.
+
+If none exists, the process exits and asks for `announce-host`. It first tries for a minute if a coordinator's name does
+not resolve yet, or if there is no route to it.
+
+Behind a port mapping such as `docker run -p 17401:7401`, set `announce-host` and `announce-port` to the outer address.
+All processes of the cluster and all clients must be able to reach that address. Map the ports of a node's further
+workers, and those of `replica-port-offset`, at the same distance from the first port. `sentinel-port` is announced as it
+is, so map it to the same number. List the coordinators in `coordinators` with their outer addresses.
+
+## All settings
 
 The column `CONFIG SET` says whether you can change a setting at run time:
 

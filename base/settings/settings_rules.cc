@@ -18,8 +18,6 @@ constexpr int64_t kTwoFsyncsMs = 20;  // how long a coordinator's disk may take 
 constexpr int64_t kGreatestPort = 65535;
 constexpr std::string_view kDerived = "auto";  // of http-port
 
-bool is_wildcard(std::string_view host) { return host == "0.0.0.0" || host == "::" || host == "*"; }
-
 // Collects the violations of validate(), one per line.
 class Violations {
  public:
@@ -51,7 +49,9 @@ void check_identity(const Settings& settings, Violations& violations) {
     all_named = all_named && !coordinator.name.empty();
   }
   if (settings.role() != kCoordinatorRole || coordinators.empty()) return;
-  violations.require(all_named, "coordinators: every one needs its name, as in c1=127.0.0.1:7301");
+  violations.require(all_named,
+                     "coordinators: every one needs its name, as in c1=127.0.0.1:7301, unless the first label of its "
+                     "host name is that name");
 }
 
 void check_secrets(const Settings& settings, Violations& violations) {
@@ -68,12 +68,18 @@ void check_exposure(const Settings& settings, Violations& violations) {
   if (is_loopback(bind)) return;
   violations.require(!settings.text(S::requirepass).empty(), "bind: refusing to listen on ", bind,
                      ", which others can reach, without a password: set requirepass, or bind to 127.0.0.1");
+  if (settings.flag(S::container)) return;  // `up` then generates the peer secret
   violations.require(!settings.text(S::peer_secret).empty(), "bind: refusing to listen on ", bind,
                      ", which others can reach, without a peer secret: set peer-secret to the same text at "
                      "every process of the cluster, or bind to 127.0.0.1");
-  violations.require(!is_wildcard(bind) || !settings.text(S::announce_host).empty(),
-                     "announce-host: is missing; with bind ", bind,
-                     " the others must be told an address at which to reach this process");
+}
+
+void check_announced_port(const Settings& settings, Violations& violations) {
+  const int64_t announced = settings.number(S::announce_port);
+  if (announced == 0) return;
+  violations.require(settings.number(S::port) != 0, "announce-port: requires a port other than 0");
+  violations.require(announced + settings.number(S::replica_port_offset) <= kGreatestPort, "announce-port: ", announced,
+                     " plus replica-port-offset exceeds ", kGreatestPort);
 }
 
 void check_sentinel(const Settings& settings, Violations& violations) {
@@ -143,6 +149,7 @@ Status Settings::validate() const {
   Violations violations;
   check_secrets(*this, violations);
   check_exposure(*this, violations);
+  check_announced_port(*this, violations);
   if (role_ != kUpCommand) check_identity(*this, violations);
   if (role_ == kRouterRole || role_ == kUpCommand) check_sentinel(*this, violations);
   check_tls(*this, violations);

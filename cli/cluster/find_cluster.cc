@@ -1,15 +1,16 @@
 #include "cli/cluster/find_cluster.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <filesystem>
 #include <set>
 #include <system_error>
 
+#include "base/settings/loopback.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/cluster/control_socket.h"
 #include "cli/config/config_file.h"
+#include "cli/config/environment.h"
 #include "cli/config/toml_text.h"
 #include "cli/host/system.h"
 #include "peer/peer_secrets.h"
@@ -34,16 +35,39 @@ Settings settings_in(const std::string& file, Role role) {
   return settings;
 }
 
-std::string variable(Setting id) {
-  const char* value = std::getenv(environment_name(setting_table()[static_cast<size_t>(id)]).c_str());
-  return value == nullptr ? std::string() : std::string(value);
+struct EnvironmentSecrets {
+  std::string password, peer_secret, previous_peer_secret;
+};
+
+Result<EnvironmentSecrets> read_environment_secrets() {
+  EnvironmentSecrets secrets;
+  for (const auto& [id, secret] : {std::pair{Setting::requirepass, &secrets.password},
+                                   {Setting::peer_secret, &secrets.peer_secret},
+                                   {Setting::peer_secret_previous, &secrets.previous_peer_secret}}) {
+    Result<std::string> value = setting_in_environment(id);
+    if (!value) return value.status();
+    *secret = *std::move(value);
+  }
+  return secrets;
+}
+
+// The coordinators that the environment gives to the processes of this machine or container.
+Result<std::vector<FoundCluster>> coordinators_in_environment() {
+  const std::string name = environment_name(setting_table()[static_cast<size_t>(Setting::coordinators)]);
+  Settings settings(kNodeRole);
+  if (const Status set = settings.set(Setting::coordinators, read_variable(name).value_or("")); !set.ok()) {
+    return Status(set.code(), concat(name, ": ", set.message()));
+  }
+  std::vector<FoundCluster> found;
+  for (const Settings::NamedAddress& at : settings.addresses(Setting::coordinators)) {
+    found.push_back({{at.host, at.port, ""}, concat("as ", name, " says"), std::nullopt, ""});
+  }
+  return found;
 }
 
 std::string first_of(std::string_view first, std::string_view second) {
   return std::string(first.empty() ? second : first);
 }
-
-bool is_wildcard(std::string_view host) { return host == "0.0.0.0" || host == "::" || host.empty(); }
 
 // Appends a secret to those that a login tries.
 void add_secret(std::vector<std::string>& secrets, std::string_view secret) {
@@ -63,16 +87,15 @@ FoundCluster found_with(std::string_view host, int64_t port, const auto& secret,
 
 // Options come before the environment, and that comes before the files, whose secrets `endpoint` has. Both peer secrets
 // are tried, because a variable may be left from before `chainring secret`.
-RedisEndpoint with_options(RedisEndpoint endpoint, const LoginOptions& options) {
+RedisEndpoint with_options(RedisEndpoint endpoint, const LoginOptions& options, const EnvironmentSecrets& environment) {
   endpoint.user = options.user;
   endpoint.tls = options.tls;
   const bool is_default = options.user.empty() || options.user == protocol::kDefaultUser;
-  endpoint.password =
-      first_of(options.password, is_default ? first_of(variable(Setting::requirepass), endpoint.password) : "");
+  endpoint.password = first_of(options.password, is_default ? first_of(environment.password, endpoint.password) : "");
   std::vector<std::string> secrets;
-  add_secret(secrets, variable(Setting::peer_secret));
+  add_secret(secrets, environment.peer_secret);
   for (const std::string& secret : endpoint.peer_secrets) add_secret(secrets, secret);
-  add_secret(secrets, variable(Setting::peer_secret_previous));
+  add_secret(secrets, environment.previous_peer_secret);
   endpoint.peer_secrets = std::move(secrets);
   return endpoint;
 }
@@ -136,32 +159,41 @@ Result<FoundCluster> find_by_place(const ClusterOptions& options) {
     return unlisted;
   }
   if (up.status().code() != ErrorCode::not_found) return up;  // it runs, so it is the one that is meant
+  const Result<std::vector<FoundCluster>> coordinators = coordinators_in_environment();
+  const bool has_files = !possible.empty();
   std::error_code missing;
   if (!std::filesystem::exists(shape_path(options.directory), missing)) {
     possible.push_back({{kDefaultHost, kDefaultPort, ""}, "the default", std::nullopt, ""});
   }
-  if (possible.empty()) return up;
-  const auto first = std::find_if(possible.begin(), possible.end(), answers);
-  return first == possible.end() ? possible.front() : *first;
+  if (const auto first = std::ranges::find_if(possible, answers); first != possible.end()) return *first;
+  if (!coordinators) return coordinators.status();
+  if (const auto first = std::ranges::find_if(*coordinators, answers); first != coordinators->end()) return *first;
+  // Nothing answers. The command fails or waits at the address that is most likely meant.
+  if (!has_files && !coordinators->empty()) return coordinators->front();
+  return possible.empty() ? up : possible.front();
 }
 
 }  // namespace
 
 Result<FoundCluster> find_cluster(const ClusterOptions& options) {
+  const Result<EnvironmentSecrets> environment = read_environment_secrets();
+  if (!environment) return environment.status();
   Result<FoundCluster> placed = find_by_place(options);
   if (!placed) return placed;
   FoundCluster found = *std::move(placed);
   if (options.port) found.endpoint.port = *options.port;  // another process of the same `up`
   if (options.host || options.port) found.origin.clear();
-  found.endpoint = with_options(std::move(found.endpoint), options);
-  found.peer_secret = first_of(variable(Setting::peer_secret), found.peer_secret);
+  found.endpoint = with_options(std::move(found.endpoint), options, *environment);
+  found.peer_secret = first_of(environment->peer_secret, found.peer_secret);
   return found;
 }
 
-RedisEndpoint find_login(const LoginOptions& options) {
+Result<RedisEndpoint> find_login(const LoginOptions& options) {
+  const Result<EnvironmentSecrets> environment = read_environment_secrets();
+  if (!environment) return environment.status();
   RedisEndpoint login;
   login.peer_secrets = secrets_of(clusters_in(services_folder()));
-  return with_options(std::move(login), options);
+  return with_options(std::move(login), options, *environment);
 }
 
 RedisEndpoint parent_login(const Settings& settings) {
@@ -215,10 +247,12 @@ std::vector<FoundCluster> clusters_in(const std::string& folder) {
     const Settings settings = settings_in(path, role);
     const auto add = [&](std::vector<FoundCluster>& to, std::string_view host, int64_t port) {
       to.push_back(found_with(
-          is_wildcard(host) ? kDefaultHost : host, port, [&](Setting id) { return secret(settings, id); },
-          concat("as ", path, " says")));
+          is_wildcard_host(host) || host.empty() ? kDefaultHost : host, port,
+          [&](Setting id) { return secret(settings, id); }, concat("as ", path, " says")));
     };
-    if (role != kNodeRole) add(own, settings.announced_host(), settings.number(Setting::port));
+    const auto port = static_cast<uint16_t>(settings.number(Setting::port));
+    const bool is_announced = !settings.text(Setting::announce_host).empty();
+    if (role != kNodeRole) add(own, settings.announced_host(), is_announced ? settings.announced_port(port) : port);
     for (const Settings::NamedAddress& at : settings.addresses(Setting::coordinators)) add(others, at.host, at.port);
   }
   own.insert(own.end(), others.begin(), others.end());

@@ -25,7 +25,7 @@ struct LoginOptions {
 struct ClusterOptions : LoginOptions {
   std::optional<std::string> host;  // of a router or a coordinator
   std::optional<uint16_t> port;
-  std::string directory = "./chainring-data";  // where `chainring up` may run
+  std::string directory = "./chainring-data";  // where `chainring up` may run; CHAINRING_DIR replaces it
   bool directory_given = false;                // by --dir
 };
 
@@ -38,13 +38,13 @@ struct FoundCluster {
 
 // A given port names the process to ask. Otherwise a given directory names the cluster, and it is an error if no `up`
 // answers there [dir-is-binding]. Without either it is the cluster that `up` runs in the default directory, or the
-// first process that answers of those that the configuration files of this host name. 127.0.0.1:7379 is the last
-// resort, unless the default directory belongs to a cluster.
+// first process that answers of those that the configuration files of this host name. Then comes 127.0.0.1:7379,
+// unless the default directory belongs to a cluster. The coordinators in CHAINRING_COORDINATORS are the last resort.
 [[nodiscard]] Result<FoundCluster> find_cluster(const ClusterOptions& options);
 
 // The login of a command whose options name all processes. The peer secret comes from the environment or from the files
 // of this host's services. The result has no address; see RedisEndpoint::at().
-[[nodiscard]] RedisEndpoint find_login(const LoginOptions& options);
+[[nodiscard]] Result<RedisEndpoint> find_login(const LoginOptions& options);
 
 // The login of a parent at the processes that it has started with these settings. The result has no address.
 [[nodiscard]] RedisEndpoint parent_login(const Settings& settings);

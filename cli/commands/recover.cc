@@ -33,7 +33,7 @@ std::vector<std::string> recover_words(std::string_view verb, const std::vector<
 
 class Recover {
  public:
-  explicit Recover(const RecoverCommand& command) : command_(command), login_(find_login(command)) {
+  Recover(const RecoverCommand& command, RedisEndpoint login) : command_(command), login_(std::move(login)) {
     for (const Settings::NamedAddress& at : command.coordinators) {
       rings_.emplace_back(login_.at(at.host, at.port));
     }
@@ -154,6 +154,10 @@ class Recover {
 
 }  // namespace
 
-int run_recover(const RecoverCommand& command) { return Recover(command).run(); }
+int run_recover(const RecoverCommand& command) {
+  Result<RedisEndpoint> login = find_login(command);
+  if (!login) return recover_failed(login.status().message());
+  return Recover(command, *std::move(login)).run();
+}
 
 }  // namespace chainring::cli

@@ -12,6 +12,7 @@
 #include "cli/cluster/ring_connection.h"
 #include "cli/command_error.h"
 #include "cli/commands/user_password.h"
+#include "cli/config/environment.h"
 #include "cli/console/confirm.h"
 #include "cli/console/phrases.h"
 #include "cli/console/print.h"
@@ -230,6 +231,10 @@ class SecretChange {
     const std::string text = info ? info->text : "";
     const std::string environment = concat(',', info_field(text, "chainring_from_environment"), ',');
     const std::string file = info_field(text, "config_file");
+    if (environment.find(concat(',', setting_, "-file,")) != std::string::npos) {
+      places_[concat("the file that ", secret_file_variable(*find_setting(setting_)), " names")].push_back(at.where());
+      return;
+    }
     if (environment.find(concat(',', setting_, ',')) != std::string::npos || file.empty()) {
       places_[concat(services_folder(), "/secrets.env, as ", environment_name(*find_setting(setting_)))].push_back(
           at.where());

@@ -1,10 +1,10 @@
 #include "cli/config/setting_options.h"
 
-#include <cstdlib>
-
 #include "base/text.h"
 #include "cli/config/config_file.h"
+#include "cli/config/environment.h"
 #include "cli/console/phrases.h"
+#include "cli/host/machine.h"
 #include "cli/host/system.h"
 #include "protocol/placement_rules.h"
 
@@ -70,6 +70,9 @@ Status SettingOptions::resolve(Settings& settings, std::set<Setting>& given) {
     }
     given.insert(id);
   }
+  if (settings.role() != kUpCommand && settings.text(Setting::name).empty()) {
+    if (Status named = settings.set(Setting::name, default_process_name()); !named.ok()) return named;
+  }
   const auto rules = protocol::parse_placement_rules(settings.text(Setting::placement_rules));
   return rules ? settings.validate() : rules.status();
 }
@@ -82,22 +85,36 @@ std::vector<std::string> SettingOptions::warnings() const {
 
 Status SettingOptions::apply_environment(Settings& settings, std::set<Setting>& given) {
   for (const SettingSpec& spec : setting_table()) {
-    if (spec.type != SettingType::secret || (spec.roles & settings.role()) == 0) continue;
-    const std::string name = environment_name(spec);
-    const char* value = std::getenv(name.c_str());
-    if (value == nullptr) continue;
-    if (*value == '\0' && !settings.text(spec.id).empty()) {
-      return Status(ErrorCode::invalid_argument,
-                    concat(name, ": is empty, and would remove the ", spec.name, " that is set in ", config_file_,
-                           "; unset the variable, or remove the line from the file"));
-    }
-    if (Status set = settings.set(spec.id, value); !set.ok()) {
-      return Status(ErrorCode::invalid_argument, concat(name, ": ", set.message()));
-    }
+    if ((spec.roles & settings.role()) == 0) continue;
+    const auto found = find_setting_variable(spec);
+    if (!found) return found.status();
+    const std::optional<SettingVariable>& variable = *found;
+    if (!variable) continue;
+    if (Status set = apply_variable(spec, *variable, settings); !set.ok()) return set;
     given.insert(spec.id);
     from_environment_.insert(spec.id);
+    if (variable->names_file) from_secret_files_.insert(spec.id);
   }
   return {};
+}
+
+Status SettingOptions::apply_variable(const SettingSpec& spec, const SettingVariable& variable,
+                                      Settings& settings) const {
+  if (variable.names_file && is_worker_) {
+    // These two only have to exist for validate().
+    const bool is_required = spec.id == Setting::requirepass || spec.id == Setting::peer_secret;
+    return is_required ? settings.set(spec.id, "*") : Status();
+  }
+  const Result<std::string> value = setting_value(variable);
+  if (!value) return value.status();
+  if (spec.type == SettingType::secret && value->empty() && !settings.text(spec.id).empty()) {
+    return Status(
+        ErrorCode::invalid_argument,
+        concat(variable.name, variable.names_file ? ": names an empty file" : ": is empty", ", and would remove the ",
+               spec.name, " that is set in ", config_file_, "; unset the variable, or remove the line from the file"));
+  }
+  const Status set = settings.set(spec.id, *value);
+  return set.ok() ? set : Status(ErrorCode::invalid_argument, concat(variable.name, ": ", set.message()));
 }
 
 }  // namespace chainring::cli

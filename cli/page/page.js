@@ -47,7 +47,7 @@ function drawHealth(level, verdict, problems) {
   problems.length > ROWS_MAX && el('li', {}, `chainring status lists ${problems.length - ROWS_MAX} more.`));
 }
 
-// The leader's PROBLEM lines, then what the cluster lives with, and last the suggestions.
+// The leader's PROBLEM lines, then what the cluster lives with, and last the warnings and suggestions.
 function findProblems(down) {
   const {copies, stop, pause_ms, process, reshard, routers} = status;
   const living = [...nodes.values()].filter(isAlive);
@@ -81,6 +81,7 @@ function findProblems(down) {
     status.expiry_held &&
       {what: 'No key expires, because an import holds expiry', next: 'keys expire again when its process ends'},
     process.trouble && {what: [`At ${process.role} `, named(process.name), ': ', process.trouble]},
+    ...status.warnings.map(({what, next}) => ({what: `Warning: ${what}`, next})),
     ...status.suggestions.map(({what, next}) => ({what: `Suggestion: ${what}`, next})),
   ].filter(Boolean);
 }

@@ -1,6 +1,8 @@
 #include "cli/parse/common_options.h"
 
+#include <cstdlib>
 #include <string>
+#include "cli/config/environment.h"
 
 namespace chainring::cli {
 
@@ -30,10 +32,17 @@ void add_cluster_options(CommandBuilder to, ClusterOptions& options) {
                 "The host of a router or a coordinator. [$CHAINRING_HOST, or the local cluster]")
       .envname("CHAINRING_HOST")
       .type_name("HOST");
-  to.add_option("--port", options.port, "The port of that process. [$CHAINRING_PORT, or the local cluster]")
-      .envname("CHAINRING_PORT")
-      .type_name("N")
-      .range(1, 65535);
+  OptionBuilder port =
+      to.add_option("--port", options.port, "The port of that process. [$CHAINRING_PORT, or the local cluster]")
+          .type_name("N")
+          .range(1, 65535);
+  // CLI11 checks the variables of all commands, whichever one runs. So it must not see a value from Kubernetes.
+  if (std::getenv(kCommandPortVariable) == nullptr || read_variable(kCommandPortVariable)) {
+    port.envname(kCommandPortVariable);
+  }
+  if (const auto directory = setting_in_environment(Setting::dir); directory && !directory->empty()) {
+    options.directory = *directory;
+  }
   add_login_options(to, options);
   // CLI11 calls this after it has set the options above. Variables of the environment must not redirect a command that
   // names its cluster [dir-is-binding].
@@ -44,7 +53,7 @@ void add_cluster_options(CommandBuilder to, ClusterOptions& options) {
     options.directory_given = true;
   };
   to.add_option_function("--dir", set_directory,
-                         "The directory of a cluster that `chainring up` runs. [./chainring-data]")
+                         "The directory of a cluster that `chainring up` runs. [$CHAINRING_DIR, or ./chainring-data]")
       .type_name("DIR");
 }
 

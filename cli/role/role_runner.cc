@@ -12,10 +12,13 @@
 #include <utility>
 
 #include "base/text.h"
-#include "base/utf8.h"
 #include "cli/cluster/exit_notices.h"
 #include "cli/cluster/tls_settings.h"
 #include "cli/config/config_rewrite.h"
+#include "cli/config/environment.h"
+#include "cli/host/machine.h"
+#include "cli/host/own_address.h"
+#include "cli/host/process_log.h"
 #include "cli/host/service_manager.h"
 #include "cli/host/system.h"
 #include "cli/host/system_memory.h"
@@ -164,6 +167,7 @@ session::RoleFacts facts_of_this_process(const std::string& config_file, const s
   if (::uname(&system) == 0) facts.os = concat(system.sysname, ' ', system.release, ' ', system.machine);
   facts.executable = own_executable();
   facts.config_file = config_file;
+  facts.machine = own_machine_id();
   facts.read_entropy = io::read_entropy;
   facts.started_at = io::read_mono();
   facts.figures = &figures;
@@ -234,7 +238,7 @@ void follow_tls_settings(io::TlsCredentials& tls, io::Network& network, const Se
 
 // The first line of a log file: what runs here.
 std::string introduction(const Settings& settings) {
-  const int64_t port = settings.number(Setting::port);
+  const uint16_t port = settings.announced_port(static_cast<uint16_t>(settings.number(Setting::port)));
   return concat("chainring ", session::kChainringVersion, ": ", role_name(settings.role()), ' ',
                 settings.text(Setting::name), " at ", settings.announced_host(),
                 port == 0 ? ", at a port that the system chooses" : concat(':', port));
@@ -262,9 +266,26 @@ void share_settings(ParentLink& parent, io::Loop& loop, session::RoleFacts& fact
   };
 }
 
-int fail(const Status& status, Log* log) {
-  if (log != nullptr) log->error(status.message());
-  std::fputs(concat("chainring: ", printable(status.message()), '\n').c_str(), stderr);
+// For INFO. A secret in a file of its own is listed twice: "requirepass,requirepass-file".
+std::string names_from_environment(const RoleCommand& command) {
+  std::string names;
+  for (const Setting id : command.from_environment) {
+    const std::string_view name = setting_table()[static_cast<size_t>(id)].name;
+    append_text(names, names.empty() ? "" : ",", name);
+    if (command.from_secret_files.contains(id)) append_text(names, ',', name, "-file");
+  }
+  return names;
+}
+
+// Whoever sets CHAINRING_PORT for a role may expect it to listen there.
+void explain_port_variable(const RoleCommand& command, Log& log) {
+  const std::string value = read_variable(kCommandPortVariable).value_or("");
+  if (value.empty() || command.is_port_given || value == command.settings.text(Setting::port)) return;
+  log.info(concat(kCommandPortVariable, " is the port that commands connect to; to listen on it, use --port ", value));
+}
+
+int fail(const Settings& settings, const Status& status, Log* log) {
+  log_fatal_error(settings, status, log);
   return kFailed;
 }
 
@@ -275,16 +296,16 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   std::unique_ptr<ParentLink> parent;
   if (is_worker_process()) {
     Result<std::unique_ptr<ParentLink>> inherited = ParentLink::inherit(settings);
-    if (!inherited) return fail(inherited.status(), nullptr);
+    if (!inherited) return fail(settings, inherited.status(), nullptr);
     parent = *std::move(inherited);
   }
   settings.set_system_memory(own_system_memory(std::string(settings.text(Setting::cgroup_dir))));
   const std::string log_file(settings.text(Setting::logfile));
   const std::string name(settings.text(Setting::name));
-  const auto logger = io::open_logger({name, log_file, io::log_level(settings.text(Setting::loglevel))});
-  if (!logger) return fail(logger.status(), nullptr);
+  const auto logger = open_process_log(settings);
+  if (!logger) return fail(settings, logger.status(), nullptr);
   io::Logger& log = **logger;
-  Log* const log_beside_stderr = log_file.empty() ? nullptr : &log;
+  if (Status found = complete_announced_host(settings, log); !found.ok()) return fail(settings, found, &log);
 
   const rlim_t files = raise_limit(RLIMIT_NOFILE);
   raise_limit(RLIMIT_MEMLOCK);  // for io_uring
@@ -302,17 +323,18 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   io::Loop loop(log, network);
   session::CrashFrame crash_frame(io::read_entropy(), concat(role_name(settings.role()), ' ', name));
   const Incarnation incarnation = settings.role() == kNodeRole ? own_incarnation() : 0;
-  const io::CrashHandler crash_handler(name, log_file, exit_frame(incarnation),
+  const io::CrashHandler crash_handler(name, log_file, io::log_format(settings.text(Setting::log_format)),
+                                       exit_frame(incarnation),
                                        [&](const RequestDigest& request) { return crash_frame.build(request); });
   loop.watch_signals();
   loop.watch_hangup([&] { reopen_log(log, settings); });
   log.info(introduction(settings));
   for (const std::string& warning : command.warnings) log.warning(warning);
+  explain_port_variable(command, log);
   if (io::is_private_name(bind)) log.warning(concat("bind: '", bind, kPrivateName));
-  if (Status fits = fit_clients(settings, files, log); !fits.ok()) return fail(fits, log_beside_stderr);
+  if (Status fits = fit_clients(settings, files, log); !fits.ok()) return fail(settings, fits, &log);
   log_sockets(loop.transport(), settings, log);
-  if (Status loaded = tls.load(io::CertificateOptions::of(settings)); !loaded.ok())
-    return fail(loaded, log_beside_stderr);
+  if (Status loaded = tls.load(io::CertificateOptions::of(settings)); !loaded.ok()) return fail(settings, loaded, &log);
 
   SeededRandom random(io::read_entropy());
   session::ProcessFigures figures;
@@ -320,10 +342,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   ConfigRewriter rewriter(command.config_file, parent ? command.settings : settings, command.from_environment);
   session::RoleFacts facts = facts_of_this_process(command.config_file, figures);
   facts.incarnation = incarnation;
-  for (const Setting id : command.from_environment) {
-    append_text(facts.from_environment, facts.from_environment.empty() ? "" : ",",
-                setting_table()[static_cast<size_t>(id)].name);
-  }
+  facts.from_environment = names_from_environment(command);
   if (loop.transport().has_ring()) facts.multiplexing_api = "io_uring";
   if (!command.config_file.empty()) {
     facts.rewrite_config = [&](const Settings& now) { return rewriter.rewrite(now); };
@@ -340,7 +359,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   facts.on_status = [&](std::string_view payload, Micros now) { pages.on_status(payload, now); };
   const auto role =
       make(RoleParts{settings, loop.transport(), random, log, std::move(facts), [&] { return loop.waker(); }});
-  if (!role) return fail(role.status(), log_beside_stderr);
+  if (!role) return fail(settings, role.status(), &log);
   const auto tls_metrics = [&](Now now, MetricsWriter& out) {
     loop.transport().tls_metrics(out);
     tls.metrics(now.wall, out);
@@ -354,7 +373,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
       tls_metrics);
   const Status outcome = loop.run(process);
   log.write_counts();
-  if (!outcome.ok()) return fail(outcome, log_beside_stderr);
+  if (!outcome.ok()) return fail(settings, outcome, &log);
   log.info("graceful shutdown complete");
   return kDone;
 }

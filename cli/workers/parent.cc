@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <csignal>
-#include <cstdio>
 
 #include "base/quantity.h"
 #include "base/text.h"
-#include "base/utf8.h"
 #include "cli/host/core_count.h"
+#include "cli/host/own_address.h"
+#include "cli/host/process_log.h"
 #include "cli/host/service_manager.h"
 #include "cli/host/signals.h"
 #include "cli/up/cluster_plan.h"
@@ -122,8 +122,8 @@ class WorkerParent {
   std::optional<Takeover> takeover_;  // of a node
 };
 
-int parent_failed(const Status& status, int exit_status) {
-  std::fputs(concat("chainring: ", printable(status.message()), '\n').c_str(), stderr);
+int parent_failed(const Settings& settings, const Status& status, Log* log, int exit_status = kFailed) {
+  log_fatal_error(settings, status, log);
   return exit_status;
 }
 
@@ -135,23 +135,22 @@ bool needs_workers(const Settings& settings) {
 }
 
 int run_workers(const RoleCommand& command, const std::vector<std::string>& arguments) {
-  const Settings& settings = command.settings;
+  Settings settings = command.settings;
   Result<std::vector<PlannedWorker>> plan = plan_workers(settings, worker_count(settings));
-  if (!plan) return parent_failed(plan.status(), kUsedWrongly);
+  if (!plan) return parent_failed(settings, plan.status(), nullptr, kUsedWrongly);
   const std::string name(settings.text(Setting::name));
-  const std::string log_file(settings.text(Setting::logfile));
-  const auto logger = io::open_logger({name, log_file, io::log_level(settings.text(Setting::loglevel))});
-  if (!logger) return parent_failed(logger.status(), kFailed);
+  const auto logger = open_process_log(settings);
+  if (!logger) return parent_failed(settings, logger.status(), nullptr);
   io::Logger& log = **logger;
   log.info(concat("chainring ", session::kChainringVersion, ": ", role_name(settings.role()), ' ', name, " with ",
                   quantity_text(plan->size(), "worker")));
+  if (Status found = complete_announced_host(settings, log); !found.ok()) return parent_failed(settings, found, &log);
   const Status outcome = WorkerParent(settings, arguments, log).run(*std::move(plan));
   if (outcome.ok()) {
     log.info("graceful shutdown complete");
     return kDone;
   }
-  if (!log_file.empty()) log.error(outcome.message());
-  return parent_failed(outcome, kFailed);
+  return parent_failed(settings, outcome, &log);
 }
 
 }  // namespace chainring::cli

@@ -27,6 +27,9 @@ struct PortRun {
 Status check_worker_ports(const Settings& parent, int count) {
   const int64_t port = parent.number(Setting::port);
   const int64_t offset = parent.number(Setting::replica_port_offset);
+  const auto last = static_cast<uint16_t>(parent.role() == kNodeRole ? port + count - 1 : port);
+  const bool lacks_announced_ports =
+      parent.number(Setting::announce_port) != 0 && worker_announce_port(parent, last) == 0;
   std::vector<PortRun> runs;
   if (port != 0) runs.push_back({"port", port, parent.role() == kNodeRole ? count : 1});
   if (port != 0 && offset != 0) runs.push_back({"replica-port-offset", port + offset, count});
@@ -48,7 +51,8 @@ Status check_worker_ports(const Settings& parent, int count) {
       return {ErrorCode::invalid_argument, concat(needs, ", which overlap with those for ", other->setting)};
     }
   }
-  return {};
+  if (!lacks_announced_ports) return {};
+  return {ErrorCode::invalid_argument, concat("announce-port: ", count, " workers would announce ports above 65535")};
 }
 
 }  // namespace
@@ -86,6 +90,13 @@ PlannedWorker plan_former_worker(const Settings& parent, const std::string& name
   return {name,
           static_cast<uint16_t>(has_port ? first + position : 0),
           {{"name", name}, {"workers", "1"}, {"http-port", "none"}, {"logfile", worker_log_file(parent, name)}}};
+}
+
+uint16_t worker_announce_port(const Settings& parent, uint16_t port) {
+  const int64_t first = parent.number(Setting::announce_port);
+  const int64_t announced = first + port - parent.number(Setting::port);
+  const bool is_valid = announced + parent.number(Setting::replica_port_offset) <= UINT16_MAX;
+  return static_cast<uint16_t>(first != 0 && port != 0 && is_valid ? announced : 0);
 }
 
 }  // namespace chainring::cli

@@ -26,4 +26,8 @@ struct PlannedWorker {
 // port of the worker at `position`, counted from 0, if there is such a port. It serves no HTTP.
 [[nodiscard]] PlannedWorker plan_former_worker(const Settings& parent, const std::string& name, int position);
 
+// The value of announce-port for the worker that is planned at `port`. A port mapping keeps the distances between the
+// workers' ports. The result is 0 if the parent has no announce-port, or if no mapping can exist for that port.
+[[nodiscard]] uint16_t worker_announce_port(const Settings& parent, uint16_t port);
+
 }  // namespace chainring::cli

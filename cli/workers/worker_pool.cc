@@ -60,11 +60,13 @@ Status WorkerPool::add(PlannedWorker plan) {
   Result<std::vector<io::Listener>> listeners =
       settings_.role() == kRouterRole ? open_router_listeners(plan) : open_node_listeners(plan);
   if (!listeners) return listeners.status();
+  plan.settings["announce-port"] = concat(worker_announce_port(settings_, plan.port));
   plan.port = listeners->front().port;
   plan.settings["port"] = concat(plan.port);
   plan.settings["tls-port"] = concat(settings_.is_tls_only() ? plan.port : plan.tls_port);
   // The worker reads the configuration file again, which may have been edited since these sockets were opened.
   plan.settings["bind"] = settings_.text(Setting::bind);
+  plan.settings["announce-host"] = settings_.text(Setting::announce_host);
   plan.settings["dir"] = settings_.text(Setting::dir);
   plan.settings["replica-port-offset"] = settings_.text(Setting::replica_port_offset);
   plan.settings["sentinel-port"] = settings_.text(Setting::sentinel_port);

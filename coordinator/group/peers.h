@@ -20,6 +20,7 @@ struct Peer {
   Micros heard_at = 0;
   std::string host;  // the address that it announces
   uint16_t port = 0;
+  uint64_t machine = 0;                    // of a node; see protocol::Heartbeat
   protocol::NodeLoad load;                 // of a node
   std::vector<protocol::NodeTimes> times;  // of a router: how long nodes take to answer it
   protocol::SecretMarks secrets;           // as it told last

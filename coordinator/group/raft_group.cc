@@ -240,15 +240,15 @@ std::optional<Millis> RaftGroup::clock_ahead(raft::ServerId server) const {
   return server == identity_.disk_id ? clock_.own_ahead(env_.now) : clock_.ahead(server, env_.now.mono);
 }
 
-// Other processes reach this coordinator at the configured address of its name, unless it announces another host.
+// Other processes reach this coordinator at the configured address of its name, unless it announces another one.
 Address RaftGroup::own_address() const {
   const std::string_view announced = env_.settings.text(Setting::announce_host);
   for (const Settings::NamedAddress& address : configured_) {
     if (address.name == self_.id && (announced.empty() || announced == address.host)) {
-      return {address.host, address.port};
+      return {address.host, env_.settings.announced_port(address.port)};
     }
   }
-  return {std::string(env_.settings.announced_host()), port_};
+  return {std::string(env_.settings.announced_host()), env_.settings.announced_port(port_)};
 }
 
 std::string RaftGroup::name_of(raft::ServerId server) const {

@@ -200,6 +200,7 @@ struct StatusSummary {
   bool expiry_held = false;           // by an import
   std::vector<Quarantined> quarantine;
   std::vector<Problem> problems;
+  std::vector<Problem> warnings;  // risks that the operator may have accepted
   std::vector<Suggestion> suggestions;
   bool shut_down = false;  // not in the JSON, so only the text of RING STATUS shows it
 };
@@ -225,7 +226,7 @@ BOOST_DESCRIBE_STRUCT(StatusSummary::Suggestion, (), (kind, what, next, rules))
 BOOST_DESCRIBE_STRUCT(StatusSummary, (),
                       (cluster_id, generation, version, leader, term, copies, wire_version, coordinators, members,
                        routers, slots, load, hot_slots, reshard, locks, users, settings, stop, last_loss, log_wait,
-                       went_back, pause_ms, expiry_held, quarantine, problems, suggestions))
+                       went_back, pause_ms, expiry_held, quarantine, problems, warnings, suggestions))
 
 // The reply to RING STATUS.
 struct StatusReport : StatusSummary {

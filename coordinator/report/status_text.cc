@@ -176,6 +176,9 @@ std::string problems_text(const StatusReport& report) {
     if (problem.kind == "slots_lost") continue;
     append_text(out, "PROBLEM: ", problem.what, ". Next: ", problem.next, ".\n");
   }
+  for (const auto& warning : report.warnings) {
+    append_text(out, "WARNING: ", warning.what, ". Next: ", warning.next, ".\n");
+  }
   for (const auto& suggestion : report.suggestions) {
     append_text(out, "SUGGESTION: ", suggestion.what, ". Next: ", suggestion.next, ".\n");
   }

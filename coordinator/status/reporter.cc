@@ -242,6 +242,7 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
   for (const auto& [conn, peer] : peers_.all()) {
     const Member* const member = peer.who.role == PeerRole::node ? ring_.members().find(peer.who.incarnation) : nullptr;
     if (member != nullptr) facts.loads[member->listed.id] = peer.load;
+    if (member != nullptr && peer.machine != 0) facts.machines[member->listed.id] = peer.machine;
     if (const auto node = node_of_worker(peer); !node.empty()) facts.workers.emplace(node, peer.load.workers);
     if (peer.has_newer_map) facts.with_newer_map.insert(peer.who.id);
     if (peer.who.role != PeerRole::router || !peer.tables.wanted()) continue;

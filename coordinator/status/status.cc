@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "coordinator/status/load.h"
 #include "coordinator/status/rule_suggestions.h"
+#include "coordinator/status/shared_machines.h"
 #include "coordinator/status/status_problems.h"
 #include "protocol/wire/frame.h"
 #include "protocol/wire/log_state_names.h"
@@ -159,6 +160,7 @@ StatusSummary status_summary(const RingState& ring, const StatusFacts& facts) {
     status.quarantine.push_back({crash.command, session::digest_text(crash.digest), crash.process, crash.left_ms});
   }
   status.problems = find_problems(ring, facts);
+  status.warnings = warn_of_shared_machines(ring, facts);
   status.suggestions = suggest_rules(ring.rules(), facts);
   status.shut_down = ring.stopped();
   return status;

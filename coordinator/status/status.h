@@ -49,6 +49,7 @@ struct StatusFacts {
   std::vector<int64_t> lease_ms;  // lease left of each of ring.members(); 0: lapsed
   std::vector<bool> renewed;      // of the same: this leader has granted it a lease, which is only assumed before
   std::map<MemberId, protocol::NodeLoad> loads;  // of members that this leader has heard
+  std::map<MemberId, uint64_t> machines;         // of those of them that know their machine
   std::map<MemberId, NodeAnswers> times;         // of members that routers have asked of late
   std::vector<StatusReport::Router> routers;
   std::map<std::string, uint32_t, std::less<>> workers;  // by the name of each node whose workers this leader hears

@@ -43,8 +43,9 @@ struct NodeView {
 
   Settings settings;
   peer::PeerIdentity identity;
-  uint16_t port = 0;  // the port that was bound
-  Now now;            // read once for each turn of the event loop
+  uint16_t port = 0;     // the port that was bound
+  uint64_t machine = 0;  // see protocol::Heartbeat
+  Now now;               // read once for each turn of the event loop
   uint64_t turn = 0;
   CutClock cut;
   std::optional<protocol::TableStatement> map_on_disk;  // as an earlier process has left it [map-on-disk]

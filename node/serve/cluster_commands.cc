@@ -45,7 +45,7 @@ void ClusterCommands::follow_table() {
   self.name = view_.identity.id;
   self.incarnation = view_.identity.incarnation;
   self.host = view_.settings.announced_host();
-  self.port = view_.port;
+  self.port = view_.settings.announced_port(view_.port);
   topology_.follow(view_.table, self, view_.now.mono);
 }
 

@@ -207,7 +207,7 @@ TEST_CASE("parse_command_line: what is wrong is named, with what is right") {
   CHECK(contains(refused({"up", "--nodes", "0"}), "--nodes"));
   CHECK(contains(refused({"up", "--nodes", "many"}), "--nodes"));
   CHECK(contains(refused({"status", "--port", "0"}), "--port"));
-  CHECK(contains(refused({"node"}), "name: is missing"));
+  CHECK(contains(refused({"node"}), "coordinators: is missing"));
   CHECK(contains(refused(with(kNode, {"--config", "/nowhere.toml"})), "/nowhere.toml"));
   CHECK_FALSE(refused(with(kNode, {"extra"})).empty());
 }

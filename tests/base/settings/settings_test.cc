@@ -297,9 +297,7 @@ TEST_CASE("Settings.validate: listening where others can reach needs a password 
   REQUIRE(settings.set(Setting::bind, "10.0.0.1").ok());
   CHECK(settings.validate().ok());
   REQUIRE(settings.set(Setting::bind, "0.0.0.0").ok());
-  CHECK(mentions(settings.validate(), "announce-host: is missing"));
-  REQUIRE(settings.set(Setting::announce_host, "10.0.0.1").ok());
-  CHECK(settings.validate().ok());
+  CHECK(settings.validate().ok());  // the program chooses the announced address
 }
 
 TEST_CASE("Settings.validate: a process has a name, and a coordinator knows those of the others") {
