@@ -100,7 +100,7 @@ class Writer:
             try:
                 return self._client.call(*words)
             except ConnectionError:
-                if not self._router.terminating or self._router.outlasted_grace:
+                if not self._router.terminating or self._router.was_killed:
                     raise
                 self.crossed += 1
                 self._disconnect()

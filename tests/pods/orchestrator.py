@@ -91,7 +91,7 @@ class Orchestrator:
         self.delete(self.history)
         while any(thread.is_alive() for thread in self._threads):
             for pod in self.pods():
-                pod.signal(signal.SIGKILL)
+                pod.kill()
             time.sleep(RECONCILE_EVERY_SECONDS)
         shutil.rmtree(self.folder)
 
@@ -120,7 +120,7 @@ class Orchestrator:
         with self._lock:
             for pod in pods:
                 self.pending.add(pod.name)
-                pod.signal(signal.SIGKILL)
+                pod.kill()
                 pod.delete()
 
     def restart(self):

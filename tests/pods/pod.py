@@ -22,7 +22,6 @@ CONTAINER = pathlib.Path(__file__).with_name("container.sh")
 PROBE_EVERY_SECONDS = 0.2
 PROBE_TIMEOUT_SECONDS = 10
 PROBE_FAILURES_MAX = 3  # in a row
-RESTART_AFTER_SECONDS = 1
 # What the Containerfile sets.
 IMAGE_ENVIRONMENT = {"PATH": "/image:/usr/sbin:/usr/bin", "CHAINRING_CONTAINER": "yes", "CHAINRING_DIR": "/data",
                      "CHAINRING_MAXMEMORY": "auto"}
@@ -86,9 +85,8 @@ class Pod:
         self.unready_answers = set()  # to that probe, after the pod had been ready and before it was deleted
         self.gone = False
         self.started_at = self.ready_at = self.deleted_at = self.ended_at = None
-        self.crashes = []  # the exit statuses of containers that ended before the pod was deleted
         self.exit_status = None
-        self.outlasted_grace = False
+        self.was_killed = False
         self._number = next(_host_numbers)
         self._folder = cluster.folder / f"{name}.{self._number}"
         self._root = self._folder / "root"
@@ -115,11 +113,9 @@ class Pod:
             self.deleted_at = time.monotonic()
             self._deleted.set()
 
-    def signal(self, number):
-        """Sends a signal to the container's first process, if that runs."""
-        with contextlib.suppress(OSError, IndexError):
-            if self._process and self._process.poll() is None:
-                os.kill(self._pid(), number)
+    def kill(self):
+        self.was_killed = True
+        self._signal(signal.SIGKILL)
 
     def log(self):
         return (self._folder / "log").read_text(errors="replace")
@@ -163,6 +159,12 @@ class Pod:
         outside = self._process.pid
         return int(pathlib.Path(f"/proc/{outside}/task/{outside}/children").read_text().split()[0])
 
+    def _signal(self, number):
+        """Sends a signal to the container's first process, if that runs."""
+        with contextlib.suppress(OSError, IndexError):
+            if self._process and self._process.poll() is None:
+                os.kill(self._pid(), number)
+
     # ---- the pod's thread
 
     def _live(self):
@@ -170,15 +172,11 @@ class Pod:
         try:
             run(*self._host.inside("ip", "route", "add", "default", "via", GATEWAY))  # which forwards nothing
             self.address = self._host.address
-            mounts = self._make_root()
-            while not self.terminating:
-                self._start_container(mounts)
-                self._watch_container()
-                if self.terminating:
-                    self._stop_container()
-                else:
-                    self.crashes.append(self._process.returncode)
-                    self._deleted.wait(RESTART_AFTER_SECONDS)
+            self._start_container(self._make_root())
+            self._watch_container()
+            if not self.terminating and not self.was_killed:  # a kubelet would start it again, and hide the fault
+                raise AssertionError(f"{self.name} has ended by itself, with the status {self._process.returncode}")
+            self._stop_container()
         finally:
             self.ended_at = time.monotonic()
             self._host.remove()
@@ -283,11 +281,10 @@ class Pod:
         """The grace period includes the preStop hook."""
         began = time.monotonic()
         self._run_until(began + self.template.pre_stop_seconds)
-        self.signal(signal.SIGTERM)
+        self._signal(signal.SIGTERM)
         self._run_until(began + self.template.grace_seconds + self.cluster.kill_delay_seconds)
-        self.outlasted_grace = self._process.poll() is None
         while self._process.poll() is None:
-            self.signal(signal.SIGKILL)
+            self.kill()
             self._run_until(time.monotonic() + PROBE_EVERY_SECONDS)
         self.exit_status = self._process.returncode
 

@@ -146,7 +146,7 @@ class Scene(unittest.TestCase):
         self.assertEqual([error for writer in self.writers for error in writer.errors], [])
 
     def assert_no_pod_crashed(self):
-        self.assertEqual({pod.name: pod.crashes for pod in self.cluster.history if pod.crashes}, {})
+        self.assert_ended_in_time(pod for pod in self.cluster.history if pod.gone and not pod.was_killed)
 
     def assert_ended_in_time(self, pods):
         self.assertEqual([(pod.name, pod.exit_status) for pod in pods if pod.exit_status != 0], [])

@@ -1,0 +1,125 @@
+"""Plays the scenes of tests/pods with the chart's rendered manifests, and compares the suite's release with them.
+
+It starts itself again in namespaces of its own, after it has found Helm.
+"""
+
+import dataclasses
+import json
+import os
+import pathlib
+import subprocess
+import sys
+import unittest
+
+import yaml
+
+import tools
+
+sys.path += [str(tools.ROOT / "tests" / folder) for folder in ("pods", "cluster", "torture")]
+
+import manifests  # noqa: E402
+import release  # noqa: E402
+import rollouts_test  # noqa: E402
+from certificates import Authority  # noqa: E402
+from description import NAMESPACE  # noqa: E402
+from network import SUBNET  # noqa: E402
+
+CHART = tools.ROOT / "packaging" / "chart"
+
+
+def chart_values(values):
+    def role(name, **own):
+        return {"settings": values.settings(name), **own}
+
+    return {"image": {"tag": values.image},
+            "auth": {"existingSecret": "auth"},
+            "updateStrategy": "OnDelete" if values.on_delete else "RollingUpdate",
+            "timing": {"leaseMs": values.lease_ms, "requestTimeoutMs": values.request_timeout_ms},
+            "coordinators": role("coordinator", readmit=values.readmit),
+            "nodes": role("node", replicas=values.nodes, wanted=values.wanted_nodes,
+                          terminationGracePeriodSeconds=values.grace_seconds),
+            "routers": role("router", preStopSeconds=values.pre_stop_seconds)}
+
+
+def render(values, secrets):
+    done = subprocess.run([tools.path("helm"), "template", release.NAME, CHART, "--namespace", NAMESPACE, "--values=-"],
+                          input=json.dumps(values), stdout=subprocess.PIPE, text=True, timeout=120, check=True)
+    return manifests.describe([one for one in yaml.safe_load_all(done.stdout) if one], secrets)
+
+
+class Agreement(unittest.TestCase):
+    maxDiff = None
+
+    def test_the_suite_describes_the_release_as_the_chart_does(self):
+        changed = release.Values(image="next", nodes=5, wanted_nodes=4, grace_seconds=17, pre_stop_seconds=2,
+                                 lease_ms=2500, request_timeout_ms=20000, copy_rate=1000, repair_after_ms=100,
+                                 routers_drain_ms=500, on_delete=True, readmit=True)
+        for values in (release.Values(), changed):
+            with self.subTest(values):
+                suite, chart = release.describe(values), render(chart_values(values), release.SECRETS)
+                self.assertEqual(dataclasses.asdict(suite), dataclasses.asdict(chart))
+                self.assertEqual(suite, chart)  # which also compares the kinds of the volumes
+
+
+class FromTheChart:
+    """Makes a scene use the chart, with the chart's own timing."""
+
+    def describe(self, values):
+        return render({**chart_values(values), "timing": {}}, release.SECRETS)
+
+
+class WithTlsAndLogs:
+    """Makes a scene use the chart with appendonly, and with TLS as the only way to connect."""
+
+    def setUp(self):
+        authority = Authority(self.cluster.folder / "certificates")
+        # Clients of the model connect to the pod that the Service has chosen, so they expect its address.
+        names = [f"{release.NAME}.{NAMESPACE}.svc", *(f"{SUBNET}{number}" for number in range(1, 254))]
+        server = authority.issue("server", names)
+        files = {"tls.crt": server.cert, "tls.key": server.key, "ca.crt": authority.cert}
+        self.secrets = release.SECRETS | {"tls": {key: pathlib.Path(path).read_text() for key, path in files.items()}}
+        self.tls = authority.context()
+
+    def describe(self, values):
+        return render({**chart_values(values), "timing": {}, "appendonly": True, "tls": {"existingSecret": "tls"}},
+                      self.secrets)
+
+
+class Restart(FromTheChart, rollouts_test.Restart):
+    pass
+
+
+class Scaling(FromTheChart, rollouts_test.Scaling):
+    pass
+
+
+class Reinstall(FromTheChart, rollouts_test.Reinstall):
+    last_grace_seconds, kill_delay_seconds = 10, 0  # unlike in the suite, the node is killed on time
+
+
+class Upgrade(FromTheChart, rollouts_test.Upgrade):
+    pass
+
+
+class RestartWithTlsAndLogs(WithTlsAndLogs, Restart):
+    pass
+
+
+class ScalingWithTlsAndLogs(WithTlsAndLogs, Scaling):
+    pass
+
+
+class ReinstallWithTlsAndLogs(WithTlsAndLogs, Reinstall):
+    pass
+
+
+class UpgradeWithTlsAndLogs(WithTlsAndLogs, Upgrade):
+    pass
+
+
+if __name__ == "__main__":
+    if os.getpid() != 1:
+        tools.path("helm")  # it may have to be installed, and the namespaces have no network
+        in_namespaces = tools.ROOT / "tests" / "torture" / "in_namespaces.sh"
+        os.execv(in_namespaces, [in_namespaces, sys.executable, "-B", *sys.argv])
+    unittest.main(verbosity=2)
