@@ -110,6 +110,7 @@ struct StatusSummary {
     std::optional<int64_t> workers = {};          // how many that node runs
     std::optional<std::string> log = {};          // starting, counts, behind; none: it writes no append-only log
     std::optional<std::string> log_trouble = {};  // why its log is behind
+    std::optional<std::string> outside = {};      // why it has no place despite `join yes`, and what gives it one
   };
   struct Router {
     std::string name, host;
@@ -162,6 +163,18 @@ struct StatusSummary {
     bool older = false;       // a log was used only because an operator said so [serve-older]
     std::string text;         // one line
   };
+  // The nodes of the ring, and those that enter or leave it by themselves. The workers of a node count as one.
+  struct Scaling {
+    std::optional<int64_t> wanted;              // by the leader's count file
+    int64_t nodes = 0;                          // in the ring
+    int64_t running = 0;                        // in the ring or not, but not beyond the count
+    int64_t missing = 0;                        // how far `running` is below `wanted`
+    std::vector<std::string> joining, leaving;  // nodes that the leader has yet to add and to remove
+    std::string unsettled;      // why the nodes of the ring may still change, in one line; empty: they are final
+    std::string count_trouble;  // why the count file gives no count
+    std::optional<int64_t> count_age_ms;  // since the leader began its last reading of that file
+    int64_t heard_age_ms = 0;             // since the oldest of the last lease renewals in the ring
+  };
   struct Quarantined {
     std::string command, digest, process;
     int64_t left_ms = 0;
@@ -189,6 +202,7 @@ struct StatusSummary {
   Figures load;
   std::vector<HotSlot> hot_slots;
   ReshardReport reshard;
+  std::optional<Scaling> scaling;  // earlier releases do not have it
   Locks locks;
   uint64_t users = 1;             // how many there are, with `default`; nothing else is told of them [page-is-public]
   std::vector<Setting> settings;  // that were set for all processes [shared-settings]
@@ -211,7 +225,7 @@ BOOST_DESCRIBE_STRUCT(StatusSummary::MemberLoad, (Figures),
 BOOST_DESCRIBE_STRUCT(StatusSummary::Latency, (), (count, mean_us, p99_us))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Member, (),
                       (id, name, incarnation, host, port, state, lease_ms, renewed, head_slots, slots, weight, placed,
-                       failure_host, zone, load, reads, writes, worker_of, workers, log, log_trouble))
+                       failure_host, zone, load, reads, writes, worker_of, workers, log, log_trouble, outside))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Router, (), (name, host, port, version, last_heard_ms, worker_of, incarnation))
 BOOST_DESCRIBE_STRUCT(StatusSummary::SlotCounts, (), (assigned, served, changing, lost, standing, short_of))
 BOOST_DESCRIBE_STRUCT(StatusSummary::HotSlot, (), (slot, busy_us_per_s, head))
@@ -220,13 +234,16 @@ BOOST_DESCRIBE_STRUCT(StatusSummary::Setting, (), (name, value))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Stop, (), (state, sealed, saved, on_one_disk, missing, keys, bytes, text))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Loss, (), (version, slots, last_member))
 BOOST_DESCRIBE_STRUCT(StatusSummary::WentBack, (), (version, slots, moment_ms, last_reader, doubtful, older, text))
+BOOST_DESCRIBE_STRUCT(StatusSummary::Scaling, (),
+                      (wanted, nodes, running, missing, joining, leaving, unsettled, count_trouble, count_age_ms,
+                       heard_age_ms))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Quarantined, (), (command, digest, process, left_ms))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Problem, (), (kind, what, next))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Suggestion, (), (kind, what, next, rules))
 BOOST_DESCRIBE_STRUCT(StatusSummary, (),
                       (cluster_id, generation, version, leader, term, copies, wire_version, coordinators, members,
-                       routers, slots, load, hot_slots, reshard, locks, users, settings, stop, last_loss, log_wait,
-                       went_back, pause_ms, expiry_held, quarantine, problems, warnings, suggestions))
+                       routers, slots, load, hot_slots, reshard, scaling, locks, users, settings, stop, last_loss,
+                       log_wait, went_back, pause_ms, expiry_held, quarantine, problems, warnings, suggestions))
 
 // The reply to RING STATUS.
 struct StatusReport : StatusSummary {

@@ -83,6 +83,7 @@ std::string members_text(const StatusReport& report) {
 // Explains the state of a member that is not "up".
 std::string explain_state(const StatusReport::Member& member) {
   if (member.state == "joining") {
+    if (member.outside) return printable(*member.outside);
     if (member.slots == 0 && member.placed) return "has a place in the ring, and waits for its slots";
     return member.slots == 0 ? "has registered and is not in the ring; `chainring reshard add` gives it slots"
                              : "is receiving slots";
@@ -221,6 +222,15 @@ std::string settings_text(const StatusReport& report) {
   return out;
 }
 
+std::string wanted_nodes_text(const StatusReport& report) {
+  if (!report.scaling) return "";
+  const StatusReport::Scaling& scaling = *report.scaling;
+  if (!scaling.wanted && scaling.count_trouble.empty()) return "";
+  return concat("nodes: ", scaling.nodes, " in the ring, ",
+                scaling.wanted ? concat(*scaling.wanted, " wanted") : concat("and ", printable(scaling.count_trouble)),
+                '\n');
+}
+
 std::string moves_text(const StatusReport& report) {
   std::string out;
   size_t moves = 0;
@@ -242,7 +252,7 @@ std::string to_text(const StatusReport& report) {
   append_text(out, coordinators_text(report), '\n', members_text(report), workers_text(report),
               explanations_text(report), '\n');
   if (!report.routers.empty()) append_text(out, routers_text(report), '\n');
-  append_text(out, slots_text(report), problems_text(report), logs_text(report),
+  append_text(out, slots_text(report), problems_text(report), logs_text(report), wanted_nodes_text(report),
               "reshard: ", reshard_text(report.reshard), '\n', moves_text(report), locks_text(report),
               report.users > 1 ? concat("users: ", report.users, '\n') : "", settings_text(report));
   if (report.wire_version >= 0) append_text(out, "wire version: ", report.wire_version, '\n');

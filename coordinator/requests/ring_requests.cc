@@ -204,11 +204,17 @@ void RingRequests::run(const LockRequest& request, Millis lock_time) {
       if (!change) return replies_.error(request.origin, protocol::errors::kSyntax);
       env_.log.info(concat("received RING", joined(args)));
       change->tag = request.tag;
-      propose(request.origin, for_workers(*change, ring_.members(), reporter_.workers_of(change->name)));
-      return;
+      return reshard(request, for_workers(*change, ring_.members(), reporter_.workers_of(change->name)));
     }
   }
   replies_.done(request.origin, body);
+}
+
+// The count is not replicated, so the leader checks it before it proposes. A retry still gets its first answer.
+void RingRequests::reshard(const LockRequest& request, const ReshardEntry& change) {
+  const Status allowed = state_.answered_before(request.tag) ? Status() : leader_.scaler().check(ring_, change);
+  if (!allowed.ok()) return replies_.error(request.origin, concat("ERR ", allowed.message()));
+  propose(request.origin, change);
 }
 
 void RingRequests::shut_down(const Origin& origin, std::span<const std::string_view> args) {

@@ -38,6 +38,7 @@ void RingLeader::begin() {
   log_book_.begin(env_.now.mono);
   log_planner_.begin();
   mover_.begin(ring_.members().last_id());
+  scaler_.begin();
   change_meter_.begin();
   suspects_.begin();
   rules_check_.begin(env_.now.mono);
@@ -169,7 +170,8 @@ void RingLeader::advance(Millis lock_time) {
 }
 
 Micros RingLeader::next_plan() const {
-  return std::min({planner_.next_check(), seal_planner_.next_check(), holds_moves() ? kNever : mover_.next_check()});
+  const Micros moves = holds_moves() ? kNever : std::min(mover_.next_check(), scaler_.next_check());
+  return std::min({planner_.next_check(), seal_planner_.next_check(), moves});
 }
 
 Micros RingLeader::next_tick() const {
@@ -206,7 +208,8 @@ void RingLeader::propose_plan(Millis lock_time) {
   propose_part(seal_planner_.news());
   if (last) deny_leases(plan.gone, *last);
   if (last) log_plan(plan);
-  if (!plan.states && !plan.intention && !holds_moves()) {  // moves are planned only when nothing is urgent
+  // Moves are planned only when nothing is urgent, and when it is settled which nodes are in the ring.
+  if (!plan.states && !plan.intention && !holds_moves() && !propose_scaling()) {
     const Mover::Plan moves = mover_.plan(ring_, leases_, env_.now.mono);
     propose_part(moves.target);
     propose_part(moves.goals);
@@ -215,6 +218,32 @@ void RingLeader::propose_plan(Millis lock_time) {
   }
   if (!plan.states) log_lost_slots();  // absent members may be gone when the states are applied
   if (last) proposed_.plan = *last;
+}
+
+// Returns whether nodes are to be added or removed.
+bool RingLeader::propose_scaling() {
+  const std::optional<ScaleEntry> entry = scaler_.plan(ring_, leases_, env_.now.mono);
+  if (!entry) return false;
+  plan_due_ = true;  // an entry that was not accepted or changed nothing is planned again
+  const auto index = group_.propose(*entry);
+  if (!index) return true;
+  proposed_.plan = proposed_.scale = *index;
+  for (const ScaleEntry::Step& step : entry->steps) {
+    const bool adds = step.verb == ReshardVerb::add || step.verb == ReshardVerb::add_workers;
+    env_.log.info(adds ? concat("adding node ", step.name, " to the ring, because it has join yes")
+                       : concat("removing node ", step.name,
+                                " from the ring, because it is beyond the wanted count of ", scaler_.count().nodes));
+  }
+  return true;
+}
+
+void RingLeader::on_count_file(const Result<std::string>& contents, Micros read_at) {
+  if (!scaler_.on_count(parse_node_count(env_.settings.text(Setting::node_count_file), contents), read_at)) return;
+  plan_due_ = true;
+  const NodeCount& count = scaler_.count();
+  if (count.wanted()) return env_.log.info(concat("the count file asks for ", quantity_text(count.nodes, "node")));
+  env_.log.warning(concat(
+      count.trouble, count.is_in_doubt() ? ", so no node joins or leaves by itself" : ", so no node leaves by itself"));
 }
 
 std::optional<raft::Index> RingLeader::propose_stop() {
@@ -416,6 +445,7 @@ bool RingLeader::grant_lease(const Member& member, TableVersion applied) {
   if (leases_.is_excluded(id, env_.now.mono) && is_being_left(ring_, id)) return false;
   if (!begin_time(id)) return false;
   if (leases_.lapsed(id, env_.now.mono)) schedule_checks();
+  if (!leases_.was_granted(id) && scaler_.has_joiners()) schedule_checks();  // only now does it count as running
   leases_.grant(id, env_.now.mono);
   ++lease_grants_;
   return true;

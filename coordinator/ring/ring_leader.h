@@ -33,6 +33,11 @@ class RingLeader {
   // A member's statement about itself. Frames of other types are ignored: a later version may say more.
   void on_statement(const Peer& peer, const protocol::Frame& frame);
   void on_room_report(MemberId member, protocol::CopyRoom room) { plan_due_ |= mover_.on_room_report(member, room); }
+  void on_join_report(const Member& member, bool joins, uint32_t workers) {
+    plan_due_ |= scaler_.on_report(member, joins, workers);
+  }
+  // The count file has been read, beginning at this time. Call it also while another coordinator leads.
+  void on_count_file(const Result<std::string>& contents, Micros read_at);
   void on_workers_report(MemberId member, uint32_t workers) {
     if (ring_.ranges().empty()) plan_due_ |= planner_.note_workers(member, workers);
   }
@@ -73,9 +78,9 @@ class RingLeader {
   [[nodiscard]] const SealPlanner& seal_planner() const { return seal_planner_; }
   [[nodiscard]] const LogBook& log_book() const { return log_book_; }
   [[nodiscard]] const LogPlanner& log_planner() const { return log_planner_; }
-    [[nodiscard]] const Mover& mover() const { return mover_; }
+  [[nodiscard]] const Mover& mover() const { return mover_; }
   [[nodiscard]] const Scaler& scaler() const { return scaler_; }
-
+  [[nodiscard]] bool is_scaling_proposed() const { return group_.is_pending(proposed_.scale); }
   [[nodiscard]] const ChangeMeter& change_meter() const { return change_meter_; }
   // When this coordinator last let slots begin again without an operator; kNever: it has not.
   struct BeganEmpty {
@@ -96,6 +101,7 @@ class RingLeader {
     raft::Index lease = 0;  // the longest lease
     raft::Index rules = 0;  // the outcome of a change of the rules
     raft::Index logs = 0;   // the state of an append-only log
+    raft::Index scale = 0;  // also counts as a plan
   };
 
   template <class Statement>
@@ -109,6 +115,7 @@ class RingLeader {
   [[nodiscard]] Micros next_plan() const;
   [[nodiscard]] std::optional<raft::Index> propose_stop();
   void propose_plan(Millis lock_time);
+  [[nodiscard]] bool propose_scaling();
   void advance_barrier();
   void renew(const std::vector<IntendedRun>& runs);
   void check_rules_change();
@@ -129,9 +136,9 @@ class RingLeader {
   SealPlanner seal_planner_{ring_, leases_};
   LogBook log_book_{ring_};
   LogPlanner log_planner_{ring_, leases_, seal_planner_, env_.settings.text(Setting::on_loss) == "empty"};
-    Mover mover_;
-  Scaler scaler_;
-
+  Mover mover_;
+  Scaler scaler_{{.has_count_file = !env_.settings.text(Setting::node_count_file).empty(),
+                  .has_initial_nodes = env_.settings.number(Setting::initial_nodes) != 0}};
   ChangeMeter change_meter_;
   SuspectTracker suspects_{leases_.lease_us()};
   OrderlyStop orderly_stop_;

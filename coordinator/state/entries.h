@@ -70,6 +70,7 @@ enum class EntryType : uint8_t {
   serve_older = 62,
   users = 63,
   recover_with_users = 64,
+  scale = 65,
 };
 
 // Settings that an operator changes by restarting the coordinators with other values; the leader proposes its own.
@@ -217,6 +218,24 @@ struct ReshardEntry {
   uint32_t value = 0;  // the weight, or the copies
   RequestTag tag = {};
   void fields(auto& a) { a(verb, name, value, tag); }
+};
+
+// Nodes that the leader adds and removes without an operator [join-together, count-removes]. Each step has the effect
+// of an operator's request, except that a removal is not remembered.
+struct ScaleEntry {
+  static constexpr EntryType kType = EntryType::scale;
+  struct Step {
+    ReshardVerb verb = ReshardVerb::add;  // add, remove, add_workers or remove_workers
+    std::string name;
+    uint32_t workers = 0;  // for the last two
+    [[nodiscard]] ReshardEntry request() const { return {verb, name, workers}; }
+    void fields(auto& a) { a(verb, name, workers); }
+  };
+  // The RingState::version() that it was planned for. With any other one it changes nothing, so it never overrides a
+  // request of an operator that the leader did not know yet.
+  TableVersion planned_on = 0;
+  std::vector<Step> steps;
+  void fields(auto& a) { a(planned_on, steps); }
 };
 
 // The target: the chain that every slot should have after all requests so far. Computed once, by the leader

@@ -1,6 +1,7 @@
 #include "coordinator/state/reshard.h"
 
 #include <set>
+#include <utility>
 
 #include "base/settings/worker_name.h"
 #include "base/text.h"
@@ -170,17 +171,8 @@ bool Reshard::apply(const ReshardEntry& entry, Members& members, uint32_t& copie
     case ReshardVerb::add_workers:
     case ReshardVerb::remove_workers:
     case ReshardVerb::weight_workers:
-      for (const ReshardEntry& part : parts_of(entry, members)) {
-        if (!check(part, members).ok()) continue;
-        Member* const member = members.newest(part.name);
-        remember_for_undo(*member);
-        if (part.verb == ReshardVerb::weight) {
-          member->listed.weight = part.value;
-          member->weight_overridden = true;
-        } else {
-          member->placed = part.verb == ReshardVerb::add;
-        }
-      }
+      note_decision(entry, members);
+      change_members(entry, members);
       break;
     case ReshardVerb::copies:
       copies = entry.value;
@@ -194,6 +186,54 @@ bool Reshard::apply(const ReshardEntry& entry, Members& members, uint32_t& copie
       break;
   }
   return true;
+}
+
+bool Reshard::apply(const ScaleEntry& entry, Members& members, uint32_t copies) {
+  bool changed = false;
+  for (const ScaleEntry::Step& step : entry.steps) {
+    const ReshardEntry request = step.request();
+    if (!check(request, members).ok()) continue;
+    begin_change(request, copies);
+    change_members(request, members);
+    changed = true;
+  }
+  return changed;
+}
+
+void Reshard::change_members(const ReshardEntry& entry, Members& members) {
+  for (const ReshardEntry& part : parts_of(entry, members)) {
+    if (!check(part, members).ok()) continue;
+    Member* const member = members.newest(part.name);
+    remember_for_undo(*member);
+    if (part.verb == ReshardVerb::weight) {
+      member->listed.weight = part.value;
+      member->weight_overridden = true;
+    } else {
+      member->placed = part.verb == ReshardVerb::add;
+    }
+  }
+}
+
+// [removal-stands]. The member that a node's workers replace is not held out, because the node stays in the ring.
+void Reshard::note_decision(const ReshardEntry& entry, const Members& members) {
+  const bool adds = entry.verb == ReshardVerb::add || entry.verb == ReshardVerb::add_workers;
+  const bool removes = entry.verb == ReshardVerb::remove || entry.verb == ReshardVerb::remove_workers;
+  for (const ReshardEntry& part : parts_of(entry, members)) {
+    if (adds) holdouts_.release(part.name);
+    if (removes) holdouts_.hold(part.name, Holdouts::Reason::removed, members);
+  }
+  if (entry.verb == ReshardVerb::remove_workers)
+    holdouts_.hold(entry.name, Holdouts::Reason::removed_with_workers, members);
+}
+
+// A cancellation has just given the member its place back, or has taken it away [removal-stands].
+void Reshard::note_undone(const Member& member, const Members& members) {
+  const std::string& name = member.listed.name;
+  if (!member.placed) return holdouts_.hold(name, Holdouts::Reason::cancelled, members);
+  holdouts_.release(name);
+  const std::optional<WorkerName> worker = parse_worker_name(name);
+  if (worker && holdouts_.reason_of(worker->parent) == Holdouts::Reason::removed_with_workers)
+    holdouts_.release(worker->parent);
 }
 
 // Requests that arrive during a change become a part of it, and are undone with it.
@@ -217,7 +257,7 @@ void Reshard::undo_change(Members& members, uint32_t& copies) {
   for (const RingChange::Undo& before : change_.undo) {
     Member* const member = members.newest(before.name);
     if (member == nullptr) continue;
-    member->placed = before.placed;
+    if (std::exchange(member->placed, before.placed) != before.placed) note_undone(*member, members);
     member->weight_overridden = before.weight_overridden;
     member->listed.weight = before.weight;
   }

@@ -1,9 +1,10 @@
-// Operators' requests to change the ring: which are allowed, and how the unfinished change is undone.
+// Requests to change the ring: which are allowed, how the unfinished change is undone, and whom operators have removed.
 //
 // Replicated, pure and deterministic. Thread-safety: none; one owner.
 #pragma once
 
 #include "base/result.h"
+#include "coordinator/state/holdouts.h"
 #include "coordinator/state/members.h"
 
 namespace chainring::coordinator {
@@ -35,20 +36,29 @@ class Reshard {
   [[nodiscard]] Status check(const ReshardEntry& entry, const Members& members) const;
   // Returns whether the target is affected. REQUIRES: check() allows it.
   [[nodiscard]] bool apply(const ReshardEntry& entry, Members& members, uint32_t& copies);
+  // The same for the steps of the leader's own entry. Steps that are not allowed are skipped.
+  [[nodiscard]] bool apply(const ScaleEntry& entry, Members& members, uint32_t copies);
   void finish() { change_ = {}; }  // all slots are at their target
 
   [[nodiscard]] bool paused() const { return paused_; }
   [[nodiscard]] const RingChange& change() const { return change_; }
+  [[nodiscard]] const Holdouts& holdouts() const { return holdouts_; }
+  [[nodiscard]] Holdouts& holdouts() { return holdouts_; }
+  // Without the holdouts, which snapshots have at their end.
   void fields(auto& a) { a(paused_, change_); }
 
  private:
   [[nodiscard]] Status check_workers(const ReshardEntry& entry, const Members& members) const;
+  void change_members(const ReshardEntry& entry, Members& members);
+  void note_decision(const ReshardEntry& entry, const Members& members);
+  void note_undone(const Member& member, const Members& members);
   void remember_for_undo(const Member& member);
   void begin_change(const ReshardEntry& entry, uint32_t copies);
   void undo_change(Members& members, uint32_t& copies);
 
   bool paused_ = false;
   RingChange change_;
+  Holdouts holdouts_;
 };
 
 }  // namespace chainring::coordinator

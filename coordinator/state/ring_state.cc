@@ -77,6 +77,7 @@ void RingState::apply(const RecoverEntry& entry) {
   // Above all versions and epochs of the last generation, including those that no stated node has seen.
   version_ = epochs_ = generation_ << kGenerationShift;
   members_.recover(entry.table);
+  reshard_.holdouts().begin_with_outsiders(members_);  // the table does not tell who was removed [removal-stands]
   next_member_ = std::max(next_member_, members_.last_id() + 1);
   ranges_ = entry.table.ranges;
   std::vector<IntendedRun> runs;
@@ -192,7 +193,9 @@ void RingState::note_loss(uint32_t slots) {
 // because each name has one place.
 void RingState::give_place(MemberId beginner) {
   Member* const member = members_.newest(members_.by_id(beginner)->listed.name);
-  if (member != nullptr && !std::exchange(member->placed, true)) ++placement_revision_;
+  if (member == nullptr || std::exchange(member->placed, true)) return;
+  ++placement_revision_;
+  reshard_.holdouts().release(member->listed.name);
 }
 
 // The first table after an orderly stop: members from before the stop are gone [orderly-stop].
@@ -349,6 +352,13 @@ void RingState::apply(const StopLapsedEntry&) {
 void RingState::apply(const ReshardEntry& entry) {
   if (!check(entry).ok()) return;
   if (reshard_.apply(entry, members_, copies_)) ++placement_revision_;
+  refresh_states();
+  ++version_;
+}
+
+void RingState::apply(const ScaleEntry& entry) {
+  if (entry.planned_on != version_ || !reshard_.apply(entry, members_, copies_)) return;
+  ++placement_revision_;
   refresh_states();
   ++version_;
 }

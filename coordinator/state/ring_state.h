@@ -60,11 +60,19 @@ class RingState {
   void apply(const CoordinatorsEntry& entry);
   void apply(const StopLapsedEntry& entry);
   void apply(const ReshardEntry& entry);
+  void apply(const ScaleEntry& entry);
   void apply(const TargetEntry& entry);
   void apply(const GoalsEntry& entry);
   void apply(const ServeEmptyEntry& entry);
   void apply(const RulesEntry& entry);
   void apply(const RulesOutcomeEntry& entry);
+
+  // Call it before each entry of a release that remembers removals. Earlier snapshots do not tell whom an operator has
+  // removed, so the first call holds out all nodes that have no place. That happens at the same entry at every
+  // coordinator, whichever snapshot it has started from [removal-stands].
+  void begin_holdouts() {
+    if (!reshard_.holdouts().has_begun()) reshard_.holdouts().begin_with_outsiders(members_);
+  }
 
   // Whether the request is allowed; the error says why not, and what to do.
   [[nodiscard]] Status check(const ReshardEntry& entry) const { return reshard_.check(entry, members_); }
@@ -140,6 +148,7 @@ class RingState {
   void write_newest_fields(ByteWriter& writer) const { writer(longest_lease_, last_loss_, stop_.logs); }
   void read_newest_fields(ByteReader& reader) { reader(longest_lease_, last_loss_, stop_.logs); }
   void read_append_logs(ByteReader& reader) { reader(stop_.append_logs); }  // from format 13 on
+  void read_holdouts(ByteReader& reader) { reader(reshard_.holdouts()); }   // from format 15 on
   [[nodiscard]] const LastLoss& last_loss() const { return last_loss_; }
   [[nodiscard]] const StopNote& stop() const { return stop_; }
   [[nodiscard]] const PlaceSizes& place_sizes() const { return place_sizes_; }

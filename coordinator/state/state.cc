@@ -8,7 +8,8 @@
 namespace chainring::coordinator {
 namespace {
 
-constexpr uint32_t kSnapshotFormat = 14;
+constexpr uint32_t kSnapshotFormat = 15;
+constexpr uint32_t kFormatWithoutHoldouts = 14;    // removals were not remembered
 constexpr uint32_t kFormatWithoutUsers = 13;       // there was only the user `default`
 constexpr uint32_t kFormatWithoutAppendLogs = 12;  // nodes wrote no append-only logs
 constexpr uint32_t kFormatWithoutHold = 11;        // no import could hold expiry
@@ -19,6 +20,8 @@ constexpr uint32_t kFormatWithoutShared = 7;       // each process had settings 
 constexpr uint32_t kFormatWithoutParts = 6;        // transactions over several slots had no locks
 constexpr uint32_t kFormatOfStrings = 5;           // locks had no elements yet
 constexpr uint32_t kFormatWithoutScripts = 4;      // nor were there scripts
+
+constexpr uint8_t kLastCommandSetWithoutHoldouts = 27;
 
 // About a millisecond of work.
 constexpr size_t kLocksPerPiece = 1024;
@@ -71,6 +74,7 @@ Result<Applied> State::apply(uint64_t index, std::string_view entry) {
     return corrupt(index, concat("it is of command set ", version, ", this program runs ", kCommandSetVersion,
                                  "; start a newer program"));
   }
+  if (version > kLastCommandSetWithoutHoldouts) ring_.begin_holdouts();
   Applied applied;
   const TableVersion table_before = ring_.version();
   if (type == EntryType::digest) {
@@ -82,7 +86,7 @@ Result<Applied> State::apply(uint64_t index, std::string_view entry) {
                         CoordinatorsEntry, StopLapsedEntry, RulesEntry, RulesOutcomeEntry, StopEntry, SealEntry,
                         SavedEntry, LogsFoundEntry, CrashSealEntry, QuarantineEntry, FoundWithRulesEntry,
                         ExpiryHoldEntry, RaiseTokensEntry, LogStateEntry, LogLengthsEntry, LogStartEntry,
-                        ServeOlderEntry, UsersEntry, RecoverWithUsersEntry>(
+                        ServeOlderEntry, UsersEntry, RecoverWithUsersEntry, ScaleEntry>(
                  type, reader, [&](const auto& decoded) { return run(index, decoded, applied); })) {
     return corrupt(index, "it is malformed, or of a type that this program does not know");
   }
@@ -299,6 +303,7 @@ void State::write_tail(ByteWriter& out) const {
   out(ring_.place_sizes(), ring_.stop());
   ring_.write_newest_fields(out);
   out(last_member_at_pause_, crashes_, quarantine_time_, expiry_hold_, ring_.stop().append_logs, users_);
+  out(ring_.reshard().holdouts());
 }
 
 std::string State::snapshot() const {
@@ -375,6 +380,7 @@ Status State::restore(std::string_view snapshot) {
   if (format > kFormatWithoutHold) reader(restored.expiry_hold_);
   if (format > kFormatWithoutAppendLogs) restored.ring_.read_append_logs(reader);
   if (format > kFormatWithoutUsers) reader(restored.users_);
+  if (format > kFormatWithoutHoldouts) restored.ring_.read_holdouts(reader);
   if (!reader.complete()) return corrupt_snapshot("is malformed");
   *this = std::move(restored);
   return {};

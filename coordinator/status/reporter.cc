@@ -269,6 +269,8 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
     if (!report.trouble.empty()) facts.log_troubles[id] = printable(report.trouble);
   }
   if (const Micros at = log_events_.went_back_at(); at != kNever) facts.went_back_ms = age_ms(at);
+  facts.scaling =
+      scaling_status(ring_, leader_.scaler(), leader_.leases(), env_.now.mono, leader_.is_scaling_proposed());
   facts.moves = leader_.mover().progress();
   facts.copied = leader_.change_meter().copied(leader_.mover().copied());
   facts.change_ms = leader_.change_meter().running(env_.now.mono) / kMicrosPerMilli;

@@ -108,6 +108,7 @@ std::vector<StatusReport::Member> member_reports(const RingState& ring, const St
     if (log != protocol::LogState::off) out.log = protocol::log_state_name(log);
     if (const auto known = facts.log_troubles.find(listed.id); known != facts.log_troubles.end())
       out.log_trouble = known->second;
+    if (facts.scaling && facts.scaling->outside.contains(listed.id)) out.outside = facts.scaling->outside.at(listed.id);
   }
   return members;
 }
@@ -144,6 +145,7 @@ StatusSummary status_summary(const RingState& ring, const StatusFacts& facts) {
   status.load = cluster_figures(ring, facts);
   status.hot_slots = hot_slots(ring, facts);
   status.reshard = reshard_report(ring, facts);
+  if (facts.scaling) status.scaling = facts.scaling->report;
   status.locks = facts.locks;
   status.locks.protected_keys = protected_keys(ring, facts);
   status.users = facts.users;

@@ -20,6 +20,7 @@
 #include "coordinator/ring/change_meter.h"
 #include "coordinator/ring/mover.h"
 #include "coordinator/state/ring_state.h"
+#include "coordinator/status/scaling_status.h"
 #include "coordinator/status/stop_status.h"
 
 namespace chainring::coordinator {
@@ -68,6 +69,7 @@ struct StatusFacts {
   std::optional<LogWaitReport> log_wait;
   std::map<MemberId, std::string> log_troubles;  // why append-only logs are behind, as their nodes have said
   std::optional<int64_t> went_back_ms;           // since this leader let slots start from append-only logs
+  std::optional<ScalingStatus> scaling;
   Mover::Progress moves;
   Mover::Copied copied;   // since the moving began
   int64_t change_ms = 0;  // how long the change of the ring has been under way, as far as this leader has seen

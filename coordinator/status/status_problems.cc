@@ -325,6 +325,7 @@ std::vector<StatusProblem> find_problems(const RingState& ring, const StatusFact
   find_mixed_logs(ring, problems);
   find_bad_start(ring, facts, problems);
   find_missing_room(ring, facts, problems);
+  if (facts.scaling) problems.insert(problems.end(), facts.scaling->problems.begin(), facts.scaling->problems.end());
   find_unfitting_limits(ring, facts, problems);
   find_lock_problems(ring, facts, problems);
   find_missing_coordinators(facts, problems);

@@ -1,0 +1,139 @@
+#include "cli/commands/wait.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/ids.h"
+#include "base/quantity.h"
+#include "base/text.h"
+#include "base/utf8.h"
+#include "cli/cluster/ring_connection.h"
+#include "cli/command_error.h"
+#include "cli/console/interrupt.h"
+#include "cli/console/print.h"
+#include "cli/console/progress_display.h"
+#include "coordinator/report/progress.h"
+#include "io/real_clock.h"
+
+namespace chainring::cli {
+namespace {
+
+constexpr Micros kWaitAsksEvery = kMicrosPerSecond / 4;
+
+std::string settled_text(const StatusReport& status, const StatusReport::Scaling& scaling) {
+  size_t copies = SIZE_MAX;
+  for (const StatusReport::Range& range : status.ranges) copies = std::min(copies, range.chain.size());
+  return concat("the ring has ", quantity_text(scaling.nodes, "node"), ", every slot has ",
+                quantity_text(copies, "copy", "copies"), ", and no move is due\n");
+}
+
+class Wait {
+ public:
+  explicit Wait(const WaitCommand& command) : command_(command) {}
+
+  int run() {
+    const Micros end = command_.timeout_seconds == 0 ? kNever : began_at_ + command_.timeout_seconds * kMicrosPerSecond;
+    do {
+      if (const std::optional<int> exit_status = look(end)) return *exit_status;
+      const Micros now = io::read_mono();
+      if (now >= end) return fail(concat("gave up after ", command_.timeout_seconds, " s: ", reason_));
+      display_.show(concat("waiting: ", reason_), now);
+    } while (interrupts_.wait(kWaitAsksEvery));
+    return fail(concat("interrupted: ", reason_));
+  }
+
+ private:
+  // Asks the cluster once. Returns the exit status, or sets reason_.
+  std::optional<int> look(Micros end) {
+    if (!ring_) {
+      Result<FoundCluster> found = find_cluster(command_);
+      if (!found) {
+        reason_ = found.status().message();
+        return std::nullopt;
+      }
+      ring_.emplace(std::move(found->endpoint), std::move(found->origin));
+    }
+    // The status can have megabytes, so it is not asked for while slots are moving.
+    const Result<ReshardReport> moves = ask(*ring_, {"RING", "RESHARD"}, end, parse_reshard);
+    if (!moves) return on_error(*ring_, moves.status());
+    const Micros asked_at = io::read_mono();
+    meter_.add(*moves, asked_at);
+    if (moves->state == "moving") {
+      reason_ = progress_line(moves->change.empty() ? "repair" : printable(moves->change), *moves, meter_);
+      return std::nullopt;
+    }
+    const Result<StatusReport> status = ask(*ring_, {"RING", "STATUS", "JSON"}, end, parse_status);
+    if (!status) return on_error(*ring_, status.status());
+    if (!status->scaling) return fail("the coordinators are of an earlier release; use `chainring reshard status`");
+    reason_ = reason_to_wait(*status, command_.nodes, asked_at - began_at_);
+    if (!reason_.empty()) return std::nullopt;
+    display_.end();
+    if (const std::string& trouble = status->scaling->count_trouble; !trouble.empty())
+      print_error("wait", printable(trouble));
+    print_now(settled_text(*status, *status->scaling));
+    return kDone;
+  }
+
+  template <class Report>
+  static Result<Report> ask(RingConnection& ring, const std::vector<std::string>& words, Micros end,
+                            Result<Report> (*parse)(std::string_view)) {
+    const Millis left = (end - io::read_mono()) / kMicrosPerMilli;
+    const Result<RedisReply> reply =
+        ring.command(words, std::clamp(left, Millis{kMillisPerSecond}, RingConnection::kReplyTimeout));
+    return reply ? parse(reply->text) : Result<Report>(reply.status());
+  }
+
+  // A refusal, such as for a wrong password, does not go away by itself. After any other error the cluster is looked
+  // for again, because it may start at another address.
+  std::optional<int> on_error(const RingConnection& ring, const Status& error) {
+    const std::string explanation = ring.explain(error);
+    if (error.code() == ErrorCode::invalid_argument) return fail(explanation);
+    reason_ = explanation.substr(0, explanation.find('\n'));
+    ring_.reset();
+    return std::nullopt;
+  }
+
+  int fail(std::string_view text) {
+    display_.end();
+    return fail_command("wait", text);
+  }
+
+  const WaitCommand& command_;
+  const Micros began_at_ = io::read_mono();
+  Interrupts interrupts_;
+  ProgressDisplay display_{ProgressDisplay::Start::delayed};
+  coordinator::RateMeter meter_;
+  std::optional<RingConnection> ring_;
+  std::string reason_;
+};
+
+}  // namespace
+
+std::string reason_to_wait(const StatusReport& status, int nodes, Micros waited) {
+  if (!status.scaling) return "the status does not say whether nodes are to join or to leave";
+  const StatusReport::Scaling& scaling = *status.scaling;
+  for (const StatusReport::Problem& problem : status.problems) {
+    if (problem.kind == "copies_without_room" || problem.kind == "slots_lost")
+      return printable(concat(problem.what, ". Next: ", problem.next));
+  }
+  if (!scaling.unsettled.empty()) return printable(scaling.unsettled);
+  if (status.reshard.state == "paused") return "resharding is paused until `chainring reshard resume`";
+  if (!status.reshard.idle()) return printable(coordinator::reshard_text(status.reshard));
+  if (status.slots.served < kSlotCount) return concat(status.slots.served, " of ", kSlotCount, " slots are served");
+  if (nodes != 0 && scaling.nodes != nodes) {
+    return concat("the ring has ", quantity_text(scaling.nodes, "node"), " instead of ", nodes,
+                  scaling.wanted ? concat(", and the leader's count file says ", *scaling.wanted) : "",
+                  scaling.count_trouble.empty() ? "" : concat(", and ", printable(scaling.count_trouble)));
+  }
+  // The leader has made the status after the request was sent, so what is younger than `waited` is from after the
+  // start.
+  const Millis waited_ms = waited / kMicrosPerMilli;
+  if (scaling.count_age_ms.value_or(0) > waited_ms) return "the leader has not read the count file again yet";
+  if (scaling.heard_age_ms > waited_ms) return "the leader has not heard from all nodes again yet";
+  return {};
+}
+
+int run_wait(const WaitCommand& command) { return Wait(command).run(); }
+
+}  // namespace chainring::cli

@@ -1,0 +1,19 @@
+// `chainring wait`: returns when every slot has its copies and no move is due [wait-not-early].
+// Thread-safety: none; run_wait() blocks the signals that end a process.
+#pragma once
+
+#include <string>
+
+#include "cli/cluster/status_report.h"
+#include "cli/command_line.h"
+
+namespace chainring::cli {
+
+// What is still to be waited for, in one line, or an empty text if nothing is.
+// `nodes` is the number that the ring must have; 0: any. `waited` is the time from the start of the command to the
+// moment at which it sent the request for this status. What the leader learned earlier than that does not count.
+[[nodiscard]] std::string reason_to_wait(const StatusReport& status, int nodes, Micros waited);
+
+[[nodiscard]] int run_wait(const WaitCommand& command);
+
+}  // namespace chainring::cli
