@@ -61,6 +61,7 @@ struct Parser {
     add_cluster_options(CommandBuilder(*status), status_command);
     status->add_flag("--json", status_command.json, "Print JSON instead of tables (see docs/status.md).");
     status->add_flag("--watch", status_command.watch, "Refresh every second, until Ctrl-C.");
+    add_wait();
     add_rules();
     add_serve_empty();
     add_serve_older();
@@ -84,6 +85,22 @@ struct Parser {
     up->footer(
         "The first router listens at --port. The ports of the nodes begin 22 above it, and those of the coordinators\n"
         "78 below it. Each process also serves HTTP at its own port plus 1000.");
+  }
+
+  void add_wait() {
+    add_cluster_options(CommandBuilder(*wait), wait_command);
+    wait->add_option("--nodes", wait_command.nodes, "Also wait until the ring has exactly this number of nodes.")
+        ->type_name("N")
+        ->check(CLI::Range(1, INT32_MAX));
+    wait->add_option("--timeout", wait_command.timeout_seconds, "Give up after this time. [no limit]")
+        ->type_name("SECONDS")
+        ->check(CLI::Range(1, INT32_MAX));
+    wait->footer(
+        "It also waits for a cluster that is not running yet, for absent nodes of the ring, and for nodes that are to\n"
+        "join or to leave by themselves. After lowering the count in node-count-file, give the new count with "
+        "--nodes,\n"
+        "because the file may reach the coordinators late. See docs/operations/resharding.md.\n"
+        "Exit status: 0 when all copies are there, 1 after a timeout, a signal or a refusal, 2 for a usage error.");
   }
 
   void add_rules() {
@@ -176,6 +193,7 @@ struct Parser {
   CLI::App* status = app.add_subcommand("status", "Show the state of the processes and slots, and any problems.");
   CLI::App* health = app.add_subcommand("health", "Ask a process whether it is alive, ready or serving.");
   CLI::App* reshard = app.add_subcommand("reshard", "Add or remove nodes, or change weights or the number of copies.");
+  CLI::App* wait = app.add_subcommand("wait", "Wait until every slot has all its copies and no move is due.");
   CLI::App* rules = app.add_subcommand("rules", "List, add and remove the rules that keep related keys in one slot.");
   CLI::App* lock =
       app.add_subcommand("lock", "List and break locks, run a command under one, and manage lock patterns.");
@@ -199,6 +217,7 @@ struct Parser {
   SettingOptions up_options, node_options, router_options, coordinator_options;
   UpCommand up_command{Settings(kUpCommand), {}, {}, {}, {}, {}, {}};
   StatusCommand status_command;
+  WaitCommand wait_command;
   RulesCommand rules_command;
   ServeLostCommand serve_empty_command, serve_older_command;
   SecretCommand password_command, secret_command;
@@ -312,6 +331,7 @@ Result<Invocation> invocation(Parser& parser) {
   if (parser.router->parsed()) return role_invocation(kRouterRole, parser.router_options);
   if (parser.coordinator->parsed()) return role_invocation(kCoordinatorRole, parser.coordinator_options);
   if (parser.status->parsed()) return Invocation(parser.status_command);
+  if (parser.wait->parsed()) return Invocation(parser.wait_command);
   if (parser.rules->parsed()) return Invocation(parser.rules_command);
   if (parser.lock->parsed()) return parser.lock_arguments.invocation();
   if (parser.health->parsed()) return parser.health_parser.invocation();

@@ -53,6 +53,11 @@ struct ReshardCommand : ClusterOptions {
   bool no_wait = false;
 };
 
+struct WaitCommand : ClusterOptions {
+  int nodes = 0;                // that the ring must have; 0: any number
+  int64_t timeout_seconds = 0;  // 0: no limit
+};
+
 struct RulesCommand : ClusterOptions {
   enum class Verb { list, add, remove };
   Verb verb = Verb::list;
@@ -142,9 +147,10 @@ struct ShowText {  // --help, --version
   std::string text;
 };
 
-using Invocation = std::variant<ShowText, RoleCommand, UpCommand, StatusCommand, ReshardCommand, RulesCommand,
-                                ServeLostCommand, SecretCommand, RestartCommand, RecoverCommand, ImportCommand,
-                                ExportCommand, LockCommand, LockRunCommand, AskCommand, HealthCommand, UsersCommand>;
+using Invocation =
+    std::variant<ShowText, RoleCommand, UpCommand, StatusCommand, ReshardCommand, RulesCommand, ServeLostCommand,
+                 SecretCommand, RestartCommand, RecoverCommand, ImportCommand, ExportCommand, LockCommand,
+                 LockRunCommand, AskCommand, HealthCommand, UsersCommand, WaitCommand>;
 
 // `arguments` does not include the program's name. An error says what is wrong and what would be right; the program
 // then exits with kUsedWrongly.

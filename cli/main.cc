@@ -9,6 +9,7 @@
 #include "cli/commands/serve_lost.h"
 #include "cli/commands/status.h"
 #include "cli/commands/users.h"
+#include "cli/commands/wait.h"
 #include "cli/config/error_format.h"
 #include "cli/config/secret_arguments.h"
 #include "cli/console/print.h"
@@ -43,6 +44,7 @@ struct Runner {
   int operator()(const RestartCommand& restart) const { return run_restart(restart); }
   int operator()(const RecoverCommand& recover) const { return run_recover(recover); }
   int operator()(const ReshardCommand& reshard) const { return run_reshard(reshard); }
+  int operator()(const WaitCommand& command) const { return run_wait(command); }
   int operator()(const ImportCommand& command) const { return run_import(command); }
   int operator()(const ExportCommand& command) const { return run_export(command); }
   int operator()(const LockCommand& command) const { return run_lock(command); }

@@ -32,6 +32,8 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   [[nodiscard]] Status readiness(Now now) const override;
 
   void ask_status(StatusKind kind) override;
+  // Takes a reading of node-count-file that began at this monotonic time. Call it right before a turn.
+  void on_count_file(const Result<std::string>& contents, Micros read_at) { leader_.on_count_file(contents, read_at); }
 
   // For checkers in tests. REQUIRES: start() has succeeded.
   [[nodiscard]] const State& state() const { return state_; }

@@ -1,15 +1,21 @@
 #include "cli/role/roles.h"
 
+#include <optional>
+#include <system_error>
+
 #include "base/text.h"
 #include "cli/host/allocator.h"
 #include "coordinator/coordinator.h"
 #include "io/disk_thread.h"
+#include "io/file_watch.h"
 #include "io/real_disk.h"
 #include "node/node.h"
 #include "router/router.h"
 
 namespace chainring::cli {
 namespace {
+
+constexpr Micros kCountFileInterval = kMicrosPerSecond / 4;
 
 // A node or a router also serves when it cannot open its directory.
 template <class NodeOrRouter>
@@ -24,18 +30,31 @@ Result<std::unique_ptr<Process>> make_server(RoleParts parts) {
       new NodeOrRouter(parts.settings, parts.transport, parts.random, parts.log, std::move(parts.facts)));
 }
 
-// A coordinator together with its directory, and the two threads that write there.
+// A coordinator together with its directory, the two threads that write there, and one that reads the count file.
 class DurableCoordinator final : public Process {
  public:
   DurableCoordinator(RoleParts parts, std::unique_ptr<io::RealDisk> disk)
-      : disk_(std::move(disk)),
+      : count_file_(parts.settings.text(Setting::node_count_file)),
+        disk_(std::move(disk)),
         log_thread_(disk_, parts.make_waker()),
         snapshot_thread_(disk_, parts.make_waker()),
         coordinator_(parts.settings, parts.transport, {*disk_, log_thread_, snapshot_thread_}, parts.random, parts.log,
                      std::move(parts.facts)) {}
 
-  Status start(Now now) override { return coordinator_.start(now); }
-  void turn(Now now, std::span<const NetEvent> events) override { coordinator_.turn(now, events); }
+  Status start(Now now) override {
+    try {
+      if (!count_file_.empty()) count_watch_.emplace(count_file_, coordinator::kCountFileBytesMax, kCountFileInterval);
+    } catch (const std::system_error& error) {
+      return {ErrorCode::resource_exhausted, concat("cannot start a thread: ", error.what())};
+    }
+    return coordinator_.start(now);
+  }
+  // A reading needs no turn of its own: it matters only while there are nodes, whose heartbeats cause turns.
+  void turn(Now now, std::span<const NetEvent> events) override {
+    const std::optional<io::FileWatch::Reading> count = count_watch_ ? count_watch_->take() : std::nullopt;
+    if (count) coordinator_.on_count_file(count->contents, count->began_at);
+    coordinator_.turn(now, events);
+  }
   Micros next_wake() const override { return coordinator_.next_wake(); }
   void request_stop(Now now) override { coordinator_.request_stop(now); }
   uint64_t stop_progress() const override { return coordinator_.stop_progress(); }
@@ -51,6 +70,8 @@ class DurableCoordinator final : public Process {
   void ask_status(StatusKind kind) override { coordinator_.ask_status(kind); }
 
  private:
+  const std::string count_file_;
+  std::optional<io::FileWatch> count_watch_;
   std::shared_ptr<io::RealDisk> disk_;
   io::DiskThread log_thread_;
   io::DiskThread snapshot_thread_;

@@ -120,6 +120,8 @@ Status Takeover::step(const Result<StatusReport>& report) {
 Status Takeover::start_former(const std::string& name) {
   const int position = workers_ + static_cast<int>(std::ranges::find(members_.former, name) - members_.former.begin());
   PlannedWorker plan = plan_former_worker(pool_.settings(), name, position);
+  // To the leader it looks like a node of its own, which must not be added again when it has been removed.
+  plan.settings["join"] = "no";
   if (!pool_.add(plan).ok()) {
     plan.port = 0;
     if (Status added = pool_.add(std::move(plan)); !added.ok()) return added;

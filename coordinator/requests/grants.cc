@@ -49,6 +49,7 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, std::string_view payload) {
   leader_.accuse({false, member->listed.id}, heartbeat->silent_members);
   leader_.on_room_report(member->listed.id, heartbeat->room);
   leader_.on_workers_report(member->listed.id, heartbeat->load.workers);
+  leader_.on_join_report(*member, heartbeat->joins, heartbeat->load.workers);
   leader_.on_disk_report(member->listed.id, heartbeat->disk);
   leader_.on_log_report(member->listed.id, heartbeat->log);
   peer.load = heartbeat->load;

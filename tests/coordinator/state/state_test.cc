@@ -354,7 +354,8 @@ TEST_CASE("State.restore: takes snapshots of format 7, and learns the sizes of t
                        encode(ring.stop()).size() + sizeof(Micros) + sizeof(MemberId) +
                        encode(ring.last_loss()).size() + encode(ring.stop().logs).size() +
                        encode(twin.state.crashes()).size() + sizeof(Millis) + encode(twin.state.expiry_hold()).size() +
-                       encode(ring.stop().append_logs).size() + encode(twin.state.users()).size() + sizeof(uint64_t);
+                       encode(ring.stop().append_logs).size() + encode(twin.state.users()).size() +
+                       encode(ring.reshard().holdouts()).size() + sizeof(uint64_t);
   std::string before;
   ByteWriter{before}(uint32_t{7});
   before.append(now, before.size(), now.size() - before.size() - added);
