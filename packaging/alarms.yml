@@ -4,19 +4,44 @@
 # The rules expect scrape jobs named chainring-coordinator, chainring-node and chainring-router, each with all processes
 # of its role as targets. If one Prometheus watches several clusters, give their targets a label `cluster`.
 #
-# A dead process has no metrics, and a comparison with a missing value is never true. Where that matters, a rule falls
-# back on the metric `up`, which Prometheus itself keeps for every target.
+# A dead process has no metrics, and a comparison with a missing value is never true. For a static target, a rule falls
+# back on the metric `up`, which Prometheus itself keeps. With service discovery, the target vanishes with its process,
+# so further rules use what the leading coordinator knows. Targets with a label `pod` are expected to come and go.
 #
-# Expected states fire no alert: a full cache that evicts keys, fewer nodes than copies, a node that was removed, and a
-# graceful shutdown (RING SHUTDOWN). The two recording rules keep their last value after a process has exited.
+# Only you know how many routers there should be. With service discovery, record that number as cluster:routers_wanted,
+# with each worker counted, and with the label `cluster`. The Helm chart does so.
+#
+# Expected states fire no alert: a full cache that evicts keys, fewer nodes than copies, a node that was removed, a
+# rolling restart or scaling of pods, and a graceful shutdown (RING SHUTDOWN).
 groups:
   - name: chainring
     rules:
+      # This rule and the next one keep their last value after a process has exited.
       - record: cluster:stopped_in_order
         expr: max by (cluster) (chainring_coordinator_stopped) or cluster:stopped_in_order
 
       - record: instance:slots
-        expr: sum by (cluster, instance) (chainring_node_slots) or instance:slots
+        expr: sum by (cluster, instance) (chainring_node_slots) or (instance:slots and on (cluster, instance) up)
+
+      - record: cluster:coordinator_pods
+        expr: count by (cluster) (up{job="chainring-coordinator", pod!=""})
+
+      # It has a sample while copying makes progress. `resets` counts how often a value has fallen.
+      - record: cluster:copying
+        expr: >-
+          sum by (cluster) (resets(chainring_coordinator_slots{state="short"}[5m])) > 0
+          or sum by (cluster) (resets(chainring_coordinator_reshard_slots{state="left"}[5m])) > 0
+
+      - alert: ChainringClusterVanished
+        expr: >-
+          (max_over_time(cluster:coordinator_pods[6h]) or max by (cluster) (cluster:routers_wanted))
+          unless on (cluster) up{job="chainring-coordinator"}
+          unless on (cluster) cluster:stopped_in_order == 1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: Prometheus finds no coordinator of the cluster
+          description: The pods are deleted, cannot be scheduled, or are not discovered. Without coordinators, nothing is served.
 
       - alert: ChainringNoLeader
         expr: >-
@@ -67,13 +92,24 @@ groups:
 
       - alert: ChainringRouterNotServing
         expr: >-
-          (chainring_router_slots_served or 0 * up{job="chainring-router"}) < 16384
+          (chainring_router_slots_served or 0 * up{job="chainring-router", pod=""}) < 16384
+          unless on (cluster, instance) chainring_uptime_seconds{pod!=""} < 60
           unless on (cluster) cluster:stopped_in_order == 1
         for: 10s
         labels: { severity: critical }
         annotations:
           summary: Router {{ $labels.instance }} serves {{ $value }} of 16384 slots
           description: Requests for the other slots wait or fail. At 0, the router is down or cut off from the coordinators.
+
+      - alert: ChainringNoRouter
+        expr: >-
+          max by (cluster) (chainring_coordinator_routers) == 0 and on (cluster) cluster:routers_wanted > 0
+          unless on (cluster) cluster:stopped_in_order == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: No router is in contact with the leader
+          description: Only clients that connect to the nodes are served. Start the routers again.
 
       - alert: ChainringRequestsGivenUp
         expr: increase(chainring_router_timeouts_total[5m]) > 0 unless on (cluster) cluster:stopped_in_order == 1
@@ -83,7 +119,7 @@ groups:
           description: Slots were not served for longer than request-timeout-ms. `chainring status` shows which and why.
 
       - alert: ChainringCoordinatorDown
-        expr: up{job="chainring-coordinator"} == 0 unless on (cluster) cluster:stopped_in_order == 1
+        expr: up{job="chainring-coordinator", pod=""} == 0 unless on (cluster) cluster:stopped_in_order == 1
         for: 1m
         labels: { severity: warning }
         annotations:
@@ -92,7 +128,7 @@ groups:
 
       - alert: ChainringNodeNotServing
         expr: >-
-          (chainring_node_lease_left_seconds or 0 * up{job="chainring-node"}) == 0
+          (chainring_node_lease_left_seconds or 0 * up{job="chainring-node", pod=""}) == 0
           unless on (cluster, instance) instance:slots == 0
           unless on (cluster) cluster:stopped_in_order == 1
         for: 30s
@@ -101,11 +137,85 @@ groups:
           summary: Node {{ $labels.instance }} is dead, or has no lease
           description: Other nodes serve its slots. If it is running, it is cut off from the coordinators.
 
+      # The next two are silent while a static target is down, because the two above report that.
+      - alert: ChainringCoordinatorMissing
+        expr: >-
+          max by (cluster, coordinator) (chainring_coordinator_voter_up) == 0
+          unless on (cluster) up{job="chainring-coordinator", pod=""} == 0
+          unless on (cluster) cluster:stopped_in_order == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The leader has no contact with coordinator {{ $labels.coordinator }}
+          description: The cluster serves while a majority of the coordinators runs. Restart this one before another fails.
+
+      - alert: ChainringNodeMissing
+        expr: >-
+          max by (cluster, node) (chainring_coordinator_node_missing)
+          unless on (cluster) (up{job="chainring-node", pod=""} == 0 unless on (cluster, instance) instance:slots == 0)
+          unless on (cluster) cluster:stopped_in_order == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Node {{ $labels.node }} is not running, or is cut off from the coordinators
+          description: Start it again, or add another node. `chainring status` shows whether copies are missing meanwhile.
+
+      - alert: ChainringTooFewNodes
+        expr: >-
+          max by (cluster) (chainring_coordinator_nodes_wanted - chainring_coordinator_nodes) > 0
+          unless on (cluster) chainring_coordinator_node_missing
+          unless on (cluster) cluster:stopped_in_order == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The ring lacks {{ $value }} of the wanted nodes
+          description: A new node has not started, or has not joined. Look for pending pods, and at `chainring status`.
+
+      - alert: ChainringTooFewRouters
+        expr: >-
+          max by (cluster) (cluster:routers_wanted) - max by (cluster) (chainring_coordinator_routers) > 0
+          unless on (cluster) cluster:stopped_in_order == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The cluster lacks {{ $value }} of the wanted routers
+          description: The other routers have to serve all clients. Look for pods that are pending or keep failing.
+
+      - alert: ChainringPodDown
+        expr: >-
+          up{job=~"chainring-(coordinator|node|router)", pod!=""} == 0
+          unless on (cluster) cluster:stopped_in_order == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} does not answer"
+          description: The process keeps failing, its machine is down, or Prometheus may not connect to it.
+
+      - alert: ChainringPodRestarting
+        expr: resets(chainring_uptime_seconds{pod!=""}[30m]) > 3
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has restarted {{ $value }} times in half an hour"
+          description: See whether it was killed for its memory or by its liveness probe, and read its previous log.
+
+      - alert: ChainringNotReady
+        expr: >-
+          chainring_ready == 0
+          unless (chainring_ready{job="chainring-node"} and on (cluster) cluster:copying)
+          unless on (cluster) cluster:stopped_in_order == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is not ready"
+          description: A rollout or a drain of machines waits for it. Its /readyz and `chainring health` say why.
+
+      # In a rolling restart, some node is copying all the time.
       - alert: ChainringCopiesMissing
         expr: >-
           max by (cluster) (chainring_coordinator_slots{state="short"}) > 0
           and on (cluster) max by (cluster) (chainring_coordinator_members{state="up"})
           >= on (cluster) max by (cluster) (chainring_coordinator_copies)
+          unless on (cluster) (cluster:copying and on (cluster) chainring_ready{job="chainring-node"} == 0)
           unless on (cluster) cluster:stopped_in_order == 1
         for: 10m
         labels: { severity: warning }
@@ -241,8 +351,9 @@ groups:
 
       - alert: ChainringNotWatched
         expr: >-
-          absent(up{job="chainring-coordinator"}) or absent(up{job="chainring-node"})
-          or (absent(up{job="chainring-router"}) and on () max(chainring_coordinator_routers) > 0)
+          (absent(up{job="chainring-coordinator"}) or absent(up{job="chainring-node"})
+          or (absent(up{job="chainring-router"}) and on () max(chainring_coordinator_routers) > 0))
+          unless on () min(cluster:stopped_in_order) == 1
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -5,10 +5,10 @@ import subprocess
 import tempfile
 
 
-def play(tests, rule_files=()):
+def play(tests, rule_files=(), interval="15s"):
     """Runs tests in the form of `promtool test rules`; raises AssertionError with what it says of those that fail."""
     with tempfile.NamedTemporaryFile("w", suffix=".yml") as file:
-        json.dump({"rule_files": rule_files, "evaluation_interval": "15s", "tests": tests}, file)  # JSON is YAML, too
+        json.dump({"rule_files": rule_files, "evaluation_interval": interval, "tests": tests}, file)  # JSON is YAML
         file.flush()
         run = subprocess.run(["promtool", "test", "rules", file.name], capture_output=True, text=True, check=False)
     if run.returncode != 0:

@@ -4,6 +4,7 @@ import os
 import re
 import unittest
 
+import pod_stories
 import promtool
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..")
@@ -30,6 +31,7 @@ def healthy():
 
     for instance in COORDINATORS + NODES + ROUTERS:
         tell(instance, "up", "1")
+        tell(instance, "chainring_ready", "1")
         tell(instance, "chainring_clients", "100")
         tell(instance, "chainring_clients_max", "10000")
         tell(instance, "chainring_clients_closed_total", f"5+1{ALWAYS}", reason="idle")
@@ -109,6 +111,12 @@ def ended(*instances, of=None):
 ONE_DEAD_LEADER = {**dead("c1"),
                    'chainring_coordinator_leads{job="chainring-coordinator",instance="c2"}': f"1+0{ALWAYS}"}
 
+# What the leader says of a dead process must not ring a second alarm beside that of its static target.
+VOTER_DOWN = {'chainring_coordinator_voter_up{job="chainring-coordinator",instance="c1",coordinator="c2"}':
+              f"0+0{ALWAYS}"}
+NODE_MISSING = {'chainring_coordinator_node_missing{job="chainring-coordinator",instance="c1",node="n3"}':
+                f"1+0{ALWAYS}"}
+
 ALL = COORDINATORS + NODES + ROUTERS
 STOPPED = changed("1", "chainring_coordinator_stopped")
 REMOVED = changed("0", "chainring_node_slots", '"n3"')
@@ -121,6 +129,8 @@ QUARANTINE = ('chainring_coordinator_quarantine_left_seconds'
 CASES = [
     ("all is well", healthy(), []),
     ("one coordinator is dead", ONE_DEAD_LEADER, ["ChainringCoordinatorDown"]),
+    ("a follower is dead", {**dead("c2"), **VOTER_DOWN}, ["ChainringCoordinatorDown"]),
+    ("a follower is cut off", {**healthy(), **VOTER_DOWN}, ["ChainringCoordinatorMissing"]),
     ("all coordinators are dead", dead(*COORDINATORS), ["ChainringCoordinatorDown", "ChainringNoLeader"]),
     ("nobody leads", changed("0", "chainring_coordinator_leads"), ["ChainringNoLeader"]),
     ("two lead", changed("1", "chainring_coordinator_leads", '"c2"'), ["ChainringNoLeader"]),
@@ -142,7 +152,7 @@ CASES = [
     ("nodes are full and give up keys, as a cache does", changed("1", "node_evicts", of=FULL), []),
     ("writes are refused", changed(f"0+1{ALWAYS}", "writes_refused", '"chain_memory"', '"n2"'),
      ["ChainringWritesRefused"]),
-    ("a node ends", ended("n3"), ["ChainringNodeNotServing"]),
+    ("a node ends", {**ended("n3"), **NODE_MISSING}, ["ChainringNodeNotServing"]),
     ("a node was removed, and ends", ended("n3", of=REMOVED), []),
     ("two nodes, and three copies wanted", TWO_NODES, []),
     ("all ends", ended(*ALL), ["ChainringCoordinatorDown", "ChainringNoLeader", "ChainringNodeNotServing",
@@ -179,11 +189,18 @@ class Alarms(unittest.TestCase):
     def test_each_rings_in_its_case_and_none_while_all_is_well(self):
         promtool.play([promtool_test(*case) for case in CASES], [RULES])
 
+    def test_pods_that_stay_away_ring(self):
+        promtool.play([story.promtool_test() for story in pod_stories.failures()], [RULES], "2m")
+
+    def test_planned_changes_of_pods_never_ring(self):
+        promtool.play([story.promtool_test() for story in pod_stories.planned_changes()], [RULES], pod_stories.INTERVAL)
+
     def test_there_is_a_case_for_every_alarm(self):
         with open(RULES, encoding="utf-8") as file:
             alarms = re.findall(r"^ *- alert: (\w+)$", file.read(), re.MULTILINE)
         self.assertGreater(len(alarms), 10)
-        self.assertEqual(sorted(alarms), sorted({alarm for _, _, expected in CASES for alarm in expected}))
+        rung = [expected for _, _, expected in CASES] + [story.alarms for story in pod_stories.failures()]
+        self.assertEqual(sorted(alarms), sorted(set().union(*rung)))
 
     def test_the_rules_ask_for_metrics_that_there_are(self):
         with open(RULES, encoding="utf-8") as rules, open(METRICS, encoding="utf-8") as page:
