@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "coordinator/report/json.h"
+#include "coordinator/status/presence.h"
 #include "peer/coordinator_list.h"
 #include "raft/configuration.h"
 #include "raft/raft.h"
@@ -108,6 +109,7 @@ void Reporter::metrics(Now now, Millis lock_time, MetricsWriter& out) const {
     slots_by_state(ring_, facts, out);
     log_slots_by_state(ring_, facts, out);
     out.value(Metric::coordinator_routers, facts.routers.size());
+    write_presence(ring_, facts, leader_.scaler().count().wanted(), out);
     reshard(ring_, facts, out);
     out.value(Metric::coordinator_lock_waiters, facts.locks.waiters);
     quarantine_metrics(facts, out);
