@@ -1,19 +1,20 @@
 #include "cli/parse/health_parser.h"
 
 #include <charconv>
-#include <cstdlib>
-#include <string_view>
+
 
 #include "base/text.h"
 #include "base/utf8.h"
+#include "cli/config/environment.h"
+
 
 namespace chainring::cli {
 namespace {
 
-// The variable may also be `auto`, `none`, or the address of a Kubernetes Service.
+// The variable may also be `auto` or `none`.
 std::optional<uint16_t> http_port_of_environment() {
-  const char* const variable = std::getenv("CHAINRING_HTTP_PORT");
-  const std::string_view text = variable == nullptr ? "" : variable;
+    const std::string text = read_variable("CHAINRING_HTTP_PORT").value_or("");
+
   uint16_t port = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), port);
   return error == std::errc() && end == text.data() + text.size() && port != 0 ? std::optional(port) : std::nullopt;
