@@ -64,6 +64,8 @@ class Agreement(unittest.TestCase):
 class FromTheChart:
     """Makes a scene use the chart, with the chart's own timing."""
 
+    short_grace_seconds = 10  # the least that the chart allows
+
     def describe(self, values):
         return render({**chart_values(values), "timing": {}}, release.SECRETS)
 
@@ -94,7 +96,7 @@ class Scaling(FromTheChart, rollouts_test.Scaling):
 
 
 class Reinstall(FromTheChart, rollouts_test.Reinstall):
-    last_grace_seconds, kill_delay_seconds = 10, 0  # unlike in the suite, the node is killed on time
+    kill_delay_seconds = 0  # unlike in the suite, the node is killed on time
 
 
 class Upgrade(FromTheChart, rollouts_test.Upgrade):

@@ -144,7 +144,7 @@ class Orchestrator:
         with self._lock:
             if not self._installed:
                 return not self.pods()
-            return self._endpoints.has_arrived() and all(
+            return self._endpoints.late() == self.pods(self.release.routers) and all(
                 len(pods := self.pods(workload)) == workload.replicas
                 and all(pod.available and pod.template == workload.template for pod in pods)
                 for workload in self.release.workloads)

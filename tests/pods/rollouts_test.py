@@ -10,14 +10,13 @@ import unittest
 import release
 from scene import KEYS, VALUE_BYTES, Scene
 
-SHORT_GRACE_SECONDS = 3
-# A node copies from at most two others. At this rate, that takes longer than the short grace period.
-SLOW_COPY_RATE = KEYS * VALUE_BYTES // 2 // (SHORT_GRACE_SECONDS + 1)
 # When the whole cluster stops, routers hold their clients' requests for as long as they may drain.
 WITH_OUTAGE = release.Values(routers_drain_ms=500)
 
 
 class Restart(Scene):
+    short_grace_seconds = 3
+
     def restart_everything(self):
         """Returns the pods that were replaced."""
         old = self.cluster.pods()
@@ -37,7 +36,8 @@ class Restart(Scene):
         self.assertTrue(all(len(writer.routers) > 1 for writer in self.writers))
 
     def test_copying_takes_longer_than_the_grace_period(self):
-        self.install(grace_seconds=SHORT_GRACE_SECONDS, copy_rate=SLOW_COPY_RATE)
+        grace, sources = self.short_grace_seconds, 2
+        self.install(grace_seconds=grace, copy_rate=KEYS * VALUE_BYTES // sources // (grace + 1))
         self.restart_everything()
         for node in self.nodes:
             self.assertGreater(node.ready_at - node.started_at, node.template.grace_seconds)
@@ -82,7 +82,7 @@ class Scaling(Scene):
 class Reinstall(Scene):
     values = WITH_OUTAGE
     # The node has to end its copying by itself. A busy machine may then need longer than planned for the save.
-    last_grace_seconds, kill_delay_seconds = 3, 30
+    short_grace_seconds, kill_delay_seconds = 3, 30
 
     def reinstall(self, **changes):
         """Returns the pods that were deleted."""
@@ -102,7 +102,7 @@ class Reinstall(Scene):
 
     def test_the_node_with_the_last_copy_saves_before_it_is_killed(self):
         self.cluster.kill_delay_seconds = self.kill_delay_seconds
-        self.install(grace_seconds=self.last_grace_seconds, copy_rate=KEYS * VALUE_BYTES // 600)
+        self.install(grace_seconds=self.short_grace_seconds, copy_rate=KEYS * VALUE_BYTES // 600)
         self.start_writers()
         last, others = self.node(0), [self.node(1), self.node(2)]
         self.cluster.delete(others)
