@@ -21,7 +21,9 @@ namespace chainring::io {
 
 class HostCache {
  public:
-  static constexpr Micros kFreshFor = 5 * kMicrosPerSecond;
+  // It is short because a name can still have its old address at the first look-up, as after a pod was replaced. Only a
+  // new connection causes a look-up, so a healthy cluster makes none.
+  static constexpr Micros kFreshFor = kMicrosPerSecond;
   static constexpr size_t kHostsMax = 256;  // beyond it the host is forgotten that was asked for least recently
 
   struct Found {
