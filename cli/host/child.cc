@@ -80,9 +80,9 @@ Result<pid_t> start_child(const ChildCommand& command) {
   }
   const io::Fd reading(ends[0]);
   io::Fd writing(ends[1]);
-  const Prepared prepared{
-      command.executable.c_str(), arguments.data(), environment.data(), input.number(),   output.number(),
-      writing.number(),           ::getpid(),       command.inherited,  command.own_group};
+  const int output_fd = redirects ? output.number() : command.output;
+  const Prepared prepared{command.executable.c_str(), arguments.data(), environment.data(), input.number(),   output_fd,
+                          writing.number(),           ::getpid(),       command.inherited,  command.own_group};
   const pid_t pid = ::fork();
   if (pid == 0) exec_child(prepared);
   if (pid < 0) return Status(ErrorCode::resource_exhausted, concat("cannot start a process: ", std::strerror(errno)));
@@ -105,6 +105,12 @@ std::optional<ChildExit> reap_child(pid_t pid) {
   int status = 0;
   if (::waitpid(pid, &status, WNOHANG) != pid) return std::nullopt;
   return child_exit_of(status);
+}
+
+std::optional<pid_t> exited_child() {
+  siginfo_t info{};
+  if (::waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid == 0) return std::nullopt;
+  return info.si_pid;
 }
 
 ChildExit await_child(pid_t pid) {

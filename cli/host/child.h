@@ -21,6 +21,7 @@ struct ChildCommand {
   // With a process group of its own, a Ctrl-C in the terminal reaches only this process, which then stops its children
   // in order. Without one, what is sent to the group of this process reaches the child too.
   bool own_group = true;
+  int output = -1;  // a descriptor for standard output and error, if there is no output_file
 };
 
 // The null-terminated list of pointers that exec() takes. The strings must outlive it.
@@ -39,5 +40,7 @@ struct ChildExit {
 [[nodiscard]] std::optional<ChildExit> reap_child(pid_t pid);
 // Blocks until the child has exited.
 [[nodiscard]] ChildExit await_child(pid_t pid);
+// A child that has exited and is not reaped yet. The first process of a container also inherits all orphans.
+[[nodiscard]] std::optional<pid_t> exited_child();
 
 }  // namespace chainring::cli

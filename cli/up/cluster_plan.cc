@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <numeric>
 
+#include "base/settings/loopback.h"
 #include "base/settings/worker_name.h"
 #include "base/text.h"
 #include "base/utf8.h"
@@ -16,6 +17,7 @@ namespace {
 
 constexpr int kNodePortOffset = 21;  // for a node with the number 0
 constexpr int kCoordinatorPortOffset = -78;
+constexpr int kStopSteps = 5;  // of stop-within
 
 // The other entries of cluster.toml, beside the nodes. They have the names of the options.
 struct ShapeField {
@@ -110,7 +112,33 @@ bool add_process(ClusterPlan& plan, std::set<int>& taken, Role role, const std::
 bool is_planned(Setting id) {
   return id == Setting::name || id == Setting::port || id == Setting::dir || id == Setting::logfile ||
          id == Setting::coordinators || id == Setting::initial_nodes || id == Setting::copies || id == Setting::bind ||
-         id == Setting::workers || id == Setting::sentinel_port || id == Setting::tls_port;
+         id == Setting::workers || id == Setting::sentinel_port || id == Setting::tls_port ||
+         id == Setting::announce_port || id == Setting::stop_within;
+}
+
+// `up` does not use the announced host in a container, because that may be an address outside of it.
+void choose_addresses(ClusterPlan& plan, const Settings& up) {
+  const std::string bind(up.text(Setting::bind));
+  if (!up.flag(Setting::container)) {
+    plan.routers = plan.others = {bind, std::string(up.announced_host())};
+    return;
+  }
+  plan.others = {"127.0.0.1", "127.0.0.1"};
+  plan.routers = {bind, is_wildcard_host(bind) ? plan.others.host : bind};
+}
+
+// A port mapping moves the ports of all routers by the same distance.
+Status add_announced_ports(ClusterPlan& plan, int64_t first) {
+  for (PlannedProcess& process : plan.processes) {
+    if (first == 0 || process.role != kRouterRole) continue;
+    const int64_t port = first - (plan.shape.port - process.port);
+    if (port <= 0) {
+      return {ErrorCode::invalid_argument,
+              concat("announce-port: router ", process.name, " would announce port ", port, "; choose a higher port")};
+    }
+    process.announce_port = static_cast<uint16_t>(port);
+  }
+  return {};
 }
 
 // Gives the routers the ports from `first` on, and adds these to `taken`.
@@ -227,14 +255,13 @@ std::string_view role_name(Role role) {
 std::string data_directory(const PlannedProcess& process) { return concat(process.directory, "/data"); }
 
 std::string endpoint_line(const ClusterPlan& plan, const PlannedProcess& process) {
-  return concat(role_name(process.role), ' ', process.name, ' ', plan.host, ':', process.port);
+  return concat(role_name(process.role), ' ', process.name, ' ', plan.address(process.role).host, ':', process.port);
 }
 
 Result<ClusterPlan> plan_cluster(const ClusterShape& shape, const Settings& up, const std::string& directory) {
   ClusterPlan plan;
   plan.shape = shape;
-  plan.bind = up.text(Setting::bind);
-  plan.host = up.announced_host();
+  choose_addresses(plan, up);
   plan.workers = worker_count(up, static_cast<int>(shape.nodes.size()));
   std::set<int> taken;
   bool fits = true;
@@ -260,6 +287,7 @@ Result<ClusterPlan> plan_cluster(const ClusterShape& shape, const Settings& up, 
   if (added.ok() && !up.is_tls_only()) {
     added = add_router_ports(plan, taken, "tls-port", up.number(Setting::tls_port), &PlannedProcess::tls_port);
   }
+  if (added.ok()) added = add_announced_ports(plan, up.number(Setting::announce_port));
   if (!added.ok()) return added;
   const auto offset = static_cast<int>(up.number(Setting::replica_port_offset));
   for (const PlannedProcess& process : plan.processes) {
@@ -286,13 +314,18 @@ int64_t memory_share(const ClusterPlan& plan, Role role, const Settings& setting
   return std::clamp<int64_t>(role == kRouterRole ? router : node, 1, 100);
 }
 
+Micros stop_step(const Settings& up) {
+  const int64_t seconds = up.number(Setting::stop_within);
+  return seconds == 0 ? kNever : seconds * kMicrosPerSecond / kStopSteps;
+}
+
 std::string coordinator_list(const ClusterPlan& plan) {
-  const bool v6 = plan.host.find(':') != std::string::npos;
+  const std::string& host = plan.others.host;
+  const bool v6 = host.find(':') != std::string::npos;
   std::string list;
   for (const PlannedProcess& process : plan.processes) {
     if (process.role != kCoordinatorRole) continue;
-    append_text(list, list.empty() ? "" : ",", process.name, '=', v6 ? "[" : "", plan.host, v6 ? "]:" : ":",
-                process.port);
+    append_text(list, list.empty() ? "" : ",", process.name, '=', v6 ? "[" : "", host, v6 ? "]:" : ":", process.port);
   }
   return list;
 }
@@ -312,19 +345,26 @@ ChildSettings child_settings(const ClusterPlan& plan, const PlannedProcess& proc
     }
   };
   add(Setting::name, process.name);
-  add(Setting::bind, plan.bind);
+  add(Setting::bind, plan.address(process.role).bind);
   add(Setting::port, std::to_string(process.port));
   if (process.sentinel_port != 0) add(Setting::sentinel_port, std::to_string(process.sentinel_port));
   const uint16_t tls_port = up.settings.is_tls_only() ? process.port : process.tls_port;
   if (tls_port != 0) add(Setting::tls_port, std::to_string(tls_port));
+  if (process.announce_port != 0) add(Setting::announce_port, std::to_string(process.announce_port));
   if (process.workers > 1) add(Setting::workers, std::to_string(process.workers));
   add(Setting::coordinators, coordinator_list(plan));
   add(Setting::dir, data_directory(process));
-  add(Setting::logfile, concat(process.directory, "/log"));
+  const bool in_container = up.settings.flag(Setting::container);
+  if (!in_container) add(Setting::logfile, concat(process.directory, "/log"));
   add(Setting::initial_nodes, std::to_string(plan.shape.nodes.size()));
   add(Setting::copies, std::to_string(plan.shape.copies));
   add(Setting::memory_share, std::to_string(memory_share(plan, process.role, up.settings)));
+  if (const Micros step = stop_step(up.settings); step != kNever) {
+    const Micros time = process.role == kRouterRole ? step : (kStopSteps - 2) * step;
+    add(Setting::stop_within, std::to_string(std::max<int64_t>(time / kMicrosPerSecond, 1)));
+  }
   for (const Setting id : up.given) {
+    if (in_container && id == Setting::announce_host && process.role != kRouterRole) continue;
     if (!is_planned(id)) add(id, up.settings.text(id));
   }
   return child;

@@ -3,7 +3,10 @@
 // Ports (P is the first router's): routers P, P-1, P-2 ...; node nK P+21+K; coordinators from P-78. Each process
 // answers HTTP at its port + 1000. With N workers, each node and router takes N times as many ports. The routers'
 // Sentinel ports count up from sentinel-port, and their TLS ports from tls-port. If tls-port is P, every process
-// accepts only TLS at its own port instead. Thread-safety: pure functions.
+// accepts only TLS at its own port instead. The ports that the routers announce count down from announce-port.
+//
+// In a container, `bind` and `announce-host` are only for the routers, and all other processes stay on the loopback
+// address [only-routers-are-open]. Thread-safety: pure functions.
 #pragma once
 
 #include <optional>
@@ -11,6 +14,7 @@
 #include <vector>
 
 #include "base/settings/settings.h"
+#include "base/time.h"
 #include "cli/command_line.h"
 
 namespace chainring::cli {
@@ -47,6 +51,7 @@ struct PlannedProcess {
   int workers = 1;
   uint16_t sentinel_port = 0;  // of a router; 0: it has none
   uint16_t tls_port = 0;       // of a router, beside `port`; 0: it has none
+  uint16_t announce_port = 0;  // of a router behind a port mapping; 0: it announces `port`
 };
 [[nodiscard]] std::vector<int> ports_of(const PlannedProcess& process);  // with those for HTTP; they may exceed 65535
 // The name of the process of `up` that runs this member of the ring: "n1" for n1, and for its worker n1-2.
@@ -58,9 +63,16 @@ struct PlannedProcess {
 [[nodiscard]] PlannedProcess planned_node(int number, const ClusterShape& shape, const std::string& directory,
                                           int workers = 1);
 
-struct ClusterPlan {
+struct ListenAddress {
   std::string bind;
-  std::string host;  // the address at which the processes reach each other
+  std::string host;  // at which `up` and its other processes reach that listener
+};
+
+struct ClusterPlan {
+  ListenAddress routers;
+  ListenAddress others;  // of nodes and coordinators
+  [[nodiscard]] const ListenAddress& address(Role role) const { return role == kRouterRole ? routers : others; }
+
   // In starting order: coordinators, nodes, routers.
   std::vector<PlannedProcess> processes;
   ClusterShape shape;
@@ -85,6 +97,10 @@ struct ChildSettings {
   std::vector<std::string> environment;  // secrets, which `ps` must not show: "CHAINRING_REQUIREPASS=..."
 };
 [[nodiscard]] ChildSettings child_settings(const ClusterPlan& plan, const PlannedProcess& process, const UpCommand& up);
+
+// With stop-within, the routers may drain for this long. The coordinators then have as long again to begin the
+// shutdown, and the rest of the time is for saving. Without stop-within it is kNever.
+[[nodiscard]] Micros stop_step(const Settings& up);
 
 // The setting memory-share of a node or router, so that all processes of the plan fit the memory together [auto-fits].
 [[nodiscard]] int64_t memory_share(const ClusterPlan& plan, Role role, const Settings& settings);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "cli/config/environment.h"
 #include "cli/host/system.h"
 #include "io/directory_lock.h"
 #include "io/net/socket.h"
@@ -17,11 +18,12 @@ namespace {
 
 constexpr Micros kNodeStopTimeout = 10 * kMicrosPerSecond;
 constexpr size_t kOutputTailBytesMax = 2000;
+constexpr char kSeeAbove[] = "see its log above";
+constexpr std::string_view kStopAtOption = "--appendonly-stop-at ";
 
 std::string config_path(const PlannedProcess& process) { return process.directory + "/config.toml"; }
 std::string output_path(const PlannedProcess& process) { return process.directory + "/output"; }
 std::string pid_path(const PlannedProcess& process) { return process.directory + "/pid"; }
-void remove_pid_file(const PlannedProcess& process) { ::unlink(pid_path(process).c_str()); }
 
 // The end of the child's output.
 std::string output_tail(const PlannedProcess& process) {
@@ -33,29 +35,20 @@ std::string output_tail(const PlannedProcess& process) {
   return words;
 }
 
-// The configuration file has the secrets that count. An inherited variable would override it.
-std::vector<std::string> environment_without_secrets() {
+// The configuration file has the settings that count. An inherited variable would override it.
+std::vector<std::string> environment_without_settings() {
   std::vector<std::string> kept;
   for (char** variable = environ; *variable != nullptr; ++variable) {
     const std::string_view text = *variable;
-    const std::string_view name = text.substr(0, text.find('='));
-    const auto table = setting_table();
-    const bool secret = std::any_of(table.begin(), table.end(), [&](const SettingSpec& spec) {
-      return spec.type == SettingType::secret && name == environment_name(spec);
-    });
-    if (!secret) kept.emplace_back(text);
+    if (!is_setting_variable(text.substr(0, text.find('=')))) kept.emplace_back(text);
   }
   return kept;
 }
 
 }  // namespace
 
-LocalCluster::LocalCluster(ClusterPlan plan, const Settings& settings, bool restart, LinePrinter print)
-    : plan_(std::move(plan)),
-      settings_(settings),
-      print_(std::move(print)),
-      executable_(own_executable()),
-      restart_(restart) {
+LocalCluster::LocalCluster(ClusterPlan plan, const Settings& settings, bool restart, UpOutput output)
+    : plan_(std::move(plan)), settings_(settings), output_(output), executable_(own_executable()), restart_(restart) {
   for (const PlannedProcess& process : plan_.processes) members_.push_back({process});
 }
 
@@ -68,7 +61,7 @@ Status LocalCluster::check_ports(const PlannedProcess& process) const {
   if (process.sentinel_port != 0) ports.push_back(process.sentinel_port);
   if (process.tls_port != 0) ports.push_back(process.tls_port);
   for (const int port : ports) {
-    const auto listener = io::open_listener({plan_.bind, static_cast<uint16_t>(port)});
+    const auto listener = io::open_listener({plan_.address(process.role).bind, static_cast<uint16_t>(port)});
     if (listener) continue;
     const char* const option = port == process.sentinel_port ? "--sentinel-port"
                                : port == process.tls_port    ? "--tls-port"
@@ -95,9 +88,13 @@ Status LocalCluster::prepare(Member& member, const UpCommand& up) const {
   ChildSettings settings = child_settings(plan_, process, up);
   if (Status written = write_file(config_path(process), settings.config); !written.ok()) return written;
   member.options = std::move(settings.options);
-  member.environment = environment_without_secrets();
+  member.environment = environment_without_settings();
   for (std::string& variable : settings.environment) member.environment.push_back(std::move(variable));
-  return write_file(output_path(process), "");
+  if (!settings_.flag(Setting::container)) return write_file(output_path(process), "");
+  Result<OutputPipe> pipe = OutputPipe::open();
+  if (!pipe) return pipe.status();
+  member.pipe = *std::move(pipe);
+  return {};
 }
 
 Status LocalCluster::add_node(const PlannedProcess& node, const UpCommand& up, Micros now) {
@@ -114,7 +111,7 @@ Status LocalCluster::add_node(const PlannedProcess& node, const UpCommand& up, M
     if (other.process.role != kNodeRole) continue;
     const Status written = write_file(config_path(other.process), child_settings(plan_, other.process, up).config);
     if (!written.ok())
-      print_(concat(other.process.name, " would restart with too large a memory-share: ", written.message()));
+      output_.trouble(concat(other.process.name, " would restart with too large a memory-share: ", written.message()));
   }
   members_.push_back(std::move(member));
   return {};
@@ -155,7 +152,12 @@ Status LocalCluster::start(Member& member, Micros now) {
                                      config_path(process)};
   arguments.insert(arguments.end(), member.options.begin(), member.options.end());
   if (process.role == kNodeRole) member.incarnation = choose_child_incarnation(member.environment);
-  return member.child.start({executable_, std::move(arguments), member.environment, output_path(process)}, now);
+  return member.child.start({.executable = executable_,
+                             .arguments = std::move(arguments),
+                             .environment = member.environment,
+                             .output_file = member.pipe ? "" : output_path(process),
+                             .output = member.pipe ? member.pipe->writing_end() : -1},
+                            now);
 }
 
 // The program may be missing while it is built again, and the system may lack processes or space on the disk. The
@@ -172,35 +174,75 @@ bool LocalCluster::start_or_wait(Member& member, Micros now) {
 
 void LocalCluster::start_later(Member& member, std::string_view why, Micros now) {
   const Micros delay = member.child.schedule_restart(now);
-  print_(concat(role_name(member.process.role), ' ', member.process.name, " will be started again in ",
-                delay / kMicrosPerMilli, " ms; ", why));
+  output_.trouble(concat(role_name(member.process.role), ' ', member.process.name, " will be started again in ",
+                         delay / kMicrosPerMilli, " ms; ", why));
 }
 
 // The file is for the operator. While it cannot be written, check_child() tries again.
 void LocalCluster::note_pid(Member& member) {
   const Status noted = write_file(pid_path(member.process), concat(member.child.pid(), '\n'));
   const bool was_told = std::exchange(member.lacks_pid_file, !noted.ok());
-  if (!noted.ok() && !was_told) print_(concat(noted.message(), "; retrying"));
+  if (!noted.ok() && !was_told) output_.trouble(concat(noted.message(), "; retrying"));
+}
+
+std::string LocalCluster::take_crash_line(Member& member) {
+  if (member.pipe) return std::exchange(member.crash_line, {});
+  const Result<std::string> output = read_file(output_path(member.process));
+  if (!output) return {};
+  const size_t found = output->find(kStopAtOption, member.output_seen);
+  const size_t end = output->find('\n', found);
+  if (end == std::string::npos) return {};
+  member.output_seen = end;
+  const size_t begin = output->rfind('\n', found) + 1;  // 0 in the first line
+  return output->substr(begin, end - begin);
 }
 
 // Returns what the operator has to know if the node, or one of its workers, has crashed at a record of its append-only
 // log since the last call. Otherwise it returns an empty text.
 std::string LocalCluster::take_crash_at_record(Member& member) const {
-  constexpr std::string_view kOption = "--appendonly-stop-at ";
-  if (member.process.role != kNodeRole) return {};
-  const Result<std::string> output = read_file(output_path(member.process));
-  if (!output) return {};
-  const size_t found = output->find(kOption, member.output_seen);
-  const size_t end = output->find('\n', found);
-  if (end == std::string::npos) return {};
-  member.output_seen = end;
-  const size_t begin = output->rfind('\n', found) + 1;  // 0 in the first line
-  const size_t place = found + kOption.size();
+  const std::string line = member.process.role == kNodeRole ? take_crash_line(member) : "";
+  if (line.empty()) return {};
+  const size_t place = line.find(kStopAtOption) + kStopAtOption.size();
   const std::string_view earlier = settings_.text(Setting::appendonly_stop_at);
-  return concat(member.process.name, " could not load its append-only log: ", output->substr(begin, end - begin),
+  return concat(member.process.name, " could not load its append-only log: ", line,
                 "\nto load the slot of that record up to it, and all other slots in full, start `chainring up` with ",
-                kOption, earlier, earlier.empty() ? "" : ",",
-                output->substr(place, output->find_first_of(";\n", place) - place));
+                kStopAtOption, earlier, earlier.empty() ? "" : ",",
+                line.substr(place, line.find_first_of(";\"", place) - place));
+}
+
+std::vector<pollfd> LocalCluster::poll_fds() const {
+  std::vector<pollfd> fds;
+  for (const Member& member : members_) {
+    if (member.pipe) fds.push_back({member.pipe->reading_end(), POLLIN, 0});
+  }
+  return fds;
+}
+
+OutputPipe::OnLine LocalCluster::relay_of(Member& member) const {
+  return [this, &member](std::string_view line) {
+    output_.relay(member.process.name, line);
+    if (member.crash_line.empty() && line.find(kStopAtOption) != std::string_view::npos) member.crash_line = line;
+  };
+}
+
+void LocalCluster::relay_output() {
+  for (Member& member : members_) {
+    if (member.pipe) member.pipe->read_lines(relay_of(member));
+  }
+}
+
+// The last lines of a child come before what `up` says about its exit.
+void LocalCluster::clean_up_after(Member& member) const {
+  if (member.pipe) member.pipe->read_rest(relay_of(member));
+  ::unlink(pid_path(member.process).c_str());
+}
+
+// The exit of a member is left to check_child() or count_running(). Orphans behind it wait for the next call.
+void LocalCluster::reap_orphans() const {
+  while (const std::optional<pid_t> pid = exited_child()) {
+    const auto has_pid = [&](const Member& member) { return member.child.pid() == *pid; };
+    if (std::ranges::any_of(members_, has_pid) || !reap_child(*pid)) return;
+  }
 }
 
 Status LocalCluster::check_children(Micros now) {
@@ -225,27 +267,28 @@ Status LocalCluster::check_child(Member& member, Micros now) {
       return {};
     }
     tell_of_exit(member);
-    remove_pid_file(process);
+    clean_up_after(member);
     if (member.is_leaving()) return {};
     if (process.role == kNodeRole) ++node_exits_;
-    print_(concat(role_name(process.role), ' ', process.name, " (pid ", pid, ") ", end->text()));
+    output_.trouble(concat(role_name(process.role), ' ', process.name, " (pid ", pid, ") ", end->text()));
     return on_child_exit(member, *end, now);
   }
   if (member.child.restart_at() > now) return {};
   if (start_or_wait(member, now)) {
-    print_(concat(role_name(process.role), ' ', process.name, " was started again, pid ", member.child.pid()));
+    output_.trouble(concat(role_name(process.role), ' ', process.name, " was started again, pid ", member.child.pid()));
   }
   return {};
 }
 
 Status LocalCluster::on_child_exit(Member& member, const ChildExit& end, Micros now) {
   if (!was_ready_ && !end.by_signal) {
-    return Status(ErrorCode::unavailable,
-                  concat(member.process.name, " could not start: ", output_tail(member.process)));
+    return Status(
+        ErrorCode::unavailable,
+        concat(member.process.name, " could not start: ", member.pipe ? kSeeAbove : output_tail(member.process)));
   }
-  if (const std::string crash = was_ready_ ? take_crash_at_record(member) : ""; !crash.empty()) print_(crash);
+  if (const std::string crash = was_ready_ ? take_crash_at_record(member) : ""; !crash.empty()) output_.trouble(crash);
   if (!restart_) return {};
-  start_later(member, concat("its log is ", member.process.directory, "/log"), now);
+  start_later(member, member.pipe ? kSeeAbove : concat("its log is ", member.process.directory, "/log"), now);
   return {};
 }
 
@@ -272,7 +315,7 @@ int LocalCluster::count_running(Role role) {
     if (!member.child.runs() || member.process.role != role) continue;
     if (member.child.poll()) {
       tell_of_exit(member);
-      remove_pid_file(member.process);
+      clean_up_after(member);
     } else {
       ++running;
     }
@@ -285,7 +328,7 @@ void LocalCluster::kill_all(Role role) {
   for (Member& member : members_) {
     if (!member.child.runs() || member.process.role != role) continue;
     member.child.kill();
-    remove_pid_file(member.process);
+    clean_up_after(member);
   }
 }
 

@@ -4,7 +4,8 @@
 // the remaining children.
 #pragma once
 
-#include <functional>
+#include <poll.h>
+
 #include <map>
 #include <optional>
 #include <set>
@@ -15,15 +16,15 @@
 #include "cli/cluster/exit_notices.h"
 #include "cli/host/supervised_child.h"
 #include "cli/up/cluster_plan.h"
+#include "cli/up/output_pipe.h"
+#include "cli/up/up_output.h"
 
 namespace chainring::cli {
-
-using LinePrinter = std::function<void(const std::string& line)>;  // prints a line for the operator
 
 class LocalCluster {
  public:
   // `settings` are those of `up`, and outlive it.
-  LocalCluster(ClusterPlan plan, const Settings& settings, bool restart, LinePrinter print);
+  LocalCluster(ClusterPlan plan, const Settings& settings, bool restart, UpOutput output);
   ~LocalCluster();
   LocalCluster(const LocalCluster&) = delete;
   LocalCluster& operator=(const LocalCluster&) = delete;
@@ -48,6 +49,13 @@ class LocalCluster {
   [[nodiscard]] Status check_children(Micros now);
   void set_ready() { was_ready_ = true; }
 
+  // In a container, the children write to pipes. Call relay_output() when one of these is readable, because a child
+  // blocks while its pipe is full.
+  [[nodiscard]] std::vector<pollfd> poll_fds() const;
+  void relay_output();
+  // Reaps exited processes that this one has inherited, such as the workers of a node that was killed.
+  void reap_orphans() const;
+
   // For those whose end count_running() has noticed.
   void start_again(Role role, Micros now);
   void signal_all(int number, Role role);
@@ -71,10 +79,12 @@ class LocalCluster {
     std::vector<std::string> options = {};
     std::vector<std::string> environment = {};
     SupervisedChild child{kRestarts};
-    Incarnation incarnation = 0;  // of a node's last process; if it has workers, no member has this incarnation
-    Micros kill_at = kNever;      // set while stop_node() waits for its end
-    bool lacks_pid_file = false;  // it could not be written, and the operator was told
-    size_t output_seen = 0;       // the bytes of its output that were searched for a crash at a record
+    Incarnation incarnation = 0;          // of a node's last process; if it has workers, no member has this incarnation
+    Micros kill_at = kNever;              // set while stop_node() waits for its end
+    bool lacks_pid_file = false;          // it could not be written, and the operator was told
+    std::optional<OutputPipe> pipe = {};  // in a container, in place of the output file
+    std::string crash_line = {};          // from the pipe: the report of a crash at a record that was not taken yet
+    size_t output_seen = 0;               // the bytes of its output that were searched for a crash at a record
     [[nodiscard]] bool is_leaving() const { return kill_at != kNever; }
   };
 
@@ -84,7 +94,10 @@ class LocalCluster {
   void start_later(Member& member, std::string_view why, Micros now);
   void note_pid(Member& member);
   [[nodiscard]] Status check_child(Member& member, Micros now);
+  [[nodiscard]] static std::string take_crash_line(Member& member);
   [[nodiscard]] std::string take_crash_at_record(Member& member) const;
+  [[nodiscard]] OutputPipe::OnLine relay_of(Member& member) const;
+  void clean_up_after(Member& member) const;
   void remove_stopped_members();
   void tell_of_exit(const Member& member);  // [early-failover]
   [[nodiscard]] Status on_child_exit(Member& member, const ChildExit& end, Micros now);
@@ -92,7 +105,7 @@ class LocalCluster {
   ClusterPlan plan_;
   const Settings& settings_;  // the secrets in it may change
   ExitNotices exit_notices_;
-  const LinePrinter print_;
+  const UpOutput output_;
   // Where the program lies. After it was built again, or upgraded, the new one is there.
   const std::string executable_;
   const bool restart_;

@@ -138,7 +138,7 @@ Status NodeManager::set_secrets(std::span<const std::string_view> pairs) {
 
 std::string NodeManager::describe() const {
   UpReport report;
-  report.host = cluster_.plan().host;
+  report.host = cluster_.plan().routers.host;
   for (const PlannedProcess& process : cluster_.plan().processes) {
     if (process.role == kRouterRole) report.routers.push_back(process.port);
     if (process.role == kCoordinatorRole) report.coordinators.push_back(process.port);

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "cli/cluster/redis_client.h"
 #include "io/entropy.h"
+#include "io/real_clock.h"
 #include "ring/table.h"
 
 namespace chainring::cli {
@@ -16,7 +17,7 @@ constexpr Millis kShutdownTimeout = 2000;
 constexpr char kProbeLifeMs[] = "60000";  // in case the probe does not reach its DEL
 
 RedisEndpoint endpoint(const ClusterPlan& plan, const PlannedProcess& process, const RedisEndpoint& login) {
-  return login.at(plan.host, process.port);
+  return login.at(plan.address(process.role).host, process.port);
 }
 
 // Sends one command over a connection of its own.
@@ -156,18 +157,22 @@ std::vector<protocol::TableStatement> node_statements(const ClusterPlan& plan, c
   return statements;
 }
 
-Shutdown announce_shutdown(const ClusterPlan& plan, const RedisEndpoint& login) {
+Shutdown announce_shutdown(const ClusterPlan& plan, const RedisEndpoint& login, Micros give_up_at) {
   using enum Shutdown::State;
-  Status last(ErrorCode::unavailable, "there is no coordinator to notify");
+  Status last(ErrorCode::unavailable, "stop-within leaves no time to ask one");
   for (const PlannedProcess& process : plan.processes) {
     if (process.role != kCoordinatorRole) continue;
-    Result<RedisClient> client = RedisClient::connect(endpoint(plan, process, login), kShutdownTimeout);
+    const Millis time_left = (give_up_at - io::read_mono()) / kMicrosPerMilli;
+    if (time_left <= 0) break;
+    Result<RedisClient> client =
+        RedisClient::connect(endpoint(plan, process, login), std::min(kShutdownTimeout, time_left));
     last = client ? client->command({"RING", "SHUTDOWN"}).status() : client.status();
     if (last.ok()) return {};
     if (client && last.message().starts_with("ERR ")) {  // a follower answers NOTLEADER
       const size_t reasons = std::min(last.message().find(": "), last.message().size());
       return {refused, concat("some slots are NOT saved", last.message().substr(reasons))};
     }
+    if (!client && io::read_mono() >= give_up_at) break;
     const Result<StatusReport> report = ring_status(plan, login, kCoordinatorRole);
     if (report && report->leader == process.name && report->stop.state.starts_with("sav"))
       return {saving, report->stop.text};

@@ -51,6 +51,7 @@ struct Shutdown {
   State state = State::confirmed;
   std::string text;  // for the operator; may be empty
 };
-[[nodiscard]] Shutdown announce_shutdown(const ClusterPlan& plan, const RedisEndpoint& login);
+// It asks no further coordinator after `give_up_at`, a time of io::read_mono().
+[[nodiscard]] Shutdown announce_shutdown(const ClusterPlan& plan, const RedisEndpoint& login, Micros give_up_at);
 
 }  // namespace chainring::cli

@@ -2,17 +2,15 @@
 
 #include <algorithm>
 #include <csignal>
-#include <cstdio>
 #include <filesystem>
+#include <iterator>
 #include <utility>
 
 #include "base/settings/loopback.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/cluster/control_socket.h"
-#include "cli/command_error.h"
 #include "cli/console/phrases.h"
-#include "cli/console/print.h"
 #include "cli/console/secret_input.h"
 #include "cli/host/service_manager.h"
 #include "cli/host/signals.h"
@@ -22,6 +20,7 @@
 #include "cli/up/node_manager.h"
 #include "cli/up/probe.h"
 #include "cli/up/stop_outcome.h"
+#include "cli/up/up_output.h"
 #include "io/directory_lock.h"
 #include "io/real_clock.h"
 #include "io/stop_signal.h"
@@ -39,13 +38,16 @@ constexpr Micros kStopTimeout = 5 * kMicrosPerSecond;  // for processes that hav
 // `up` and all its children hold this lock, so it is free only when the last of them has exited.
 constexpr char kChildrenLockName[] = ".children.lock";
 
-// Prints progress to standard error, so that standard output has only the endpoints.
-void print_progress(const std::string& line) { std::fprintf(stderr, "%s\n", line.c_str()); }
-
-void print_line(const std::string& line) { print_now(concat(line, '\n')); }
-
-int usage(const Status& status) { return fail_command("up", status.message(), kUsedWrongly); }
-int fail(const Status& status) { return fail_command("up", status.message()); }
+// In a container, the routers listen on all addresses unless `bind` is given.
+Status open_routers_of_container(UpCommand& up) {
+  if (!up.settings.flag(Setting::container)) return {};
+  if (up.settings.text(Setting::requirepass).empty()) {
+    return {ErrorCode::invalid_argument,
+            "a password is required, because a container accepts clients from other machines. Set "
+            "CHAINRING_REQUIREPASS to the password, or CHAINRING_REQUIREPASS_FILE to a file that contains it."};
+  }
+  return up.given.contains(Setting::bind) ? Status() : up.settings.set(Setting::bind, "0.0.0.0");
+}
 
 Result<std::optional<ClusterShape>> load_shape(const std::string& path) {
   const Result<std::string> text = read_file(path);
@@ -58,13 +60,15 @@ Result<std::optional<ClusterShape>> load_shape(const std::string& path) {
 
 // Gives the cluster a peer secret of its own when the operator has set neither a secret nor a password. It stays in
 // the cluster's directory, for later starts and for processes that are started by hand beside these. It also counts at
-// a later start with a password, because the cluster may have users by then [secret-first].
+// a later start with a password, because the cluster may have users by then [secret-first]. A container always gets
+// one, because its routers are open to the network, where a client's password must not be enough to pose as a peer.
 Status choose_peer_secret(UpCommand& up, const std::string& directory) {
   if (!up.settings.text(Setting::peer_secret).empty()) return {};
   const std::string path = peer_secret_path(directory);
   const Result<std::string> stored = read_file(path);
   if (!stored && stored.status().code() != ErrorCode::not_found) return stored.status();
-  if (!stored && !up.settings.text(Setting::requirepass).empty()) return {};
+  const bool has_password = !up.settings.text(Setting::requirepass).empty();
+  if (!stored && has_password && !up.settings.flag(Setting::container)) return {};
   std::string secret = stored ? stored->substr(0, stored->find('\n')) : std::string();
   if (secret.empty()) {
     secret = draw_secret();
@@ -92,11 +96,11 @@ Status apply_port(const ClusterShape& shape, Settings& settings) {
 }
 
 // Words in capitals stand for what `up` cannot know.
-std::string try_it_line(const ClusterPlan& plan, const Settings& settings, const Result<ClientLogin>& needs) {
-  std::string line =
-      concat("redis-cli", plan.host == "127.0.0.1" ? "" : concat(" -h ", plan.host), " -p ", plan.shape.port);
+std::string try_it_line(const std::string& host, int64_t port, const Settings& settings,
+                        const Result<ClientLogin>& needs) {
+  std::string line = concat("redis-cli", host == "127.0.0.1" ? "" : concat(" -h ", host), " -p ", port);
   const bool needs_certificate = settings.demands_client_certificates();
-  if (settings.is_tls_only() || (needs_certificate && !is_loopback(plan.host))) {
+  if (settings.is_tls_only() || (needs_certificate && (!is_loopback(host) || settings.flag(Setting::container)))) {
     append_text(line, " --tls --cacert CA_FILE", needs_certificate ? " --cert CERT_FILE --key KEY_FILE" : "");
   }
   if (needs && *needs == ClientLogin::user) line += " --user USER";
@@ -104,23 +108,25 @@ std::string try_it_line(const ClusterPlan& plan, const Settings& settings, const
   return concat(line, " set hello world");
 }
 
-void print_endpoints(const ClusterPlan& plan, const Settings& settings) {
+void print_endpoints(const ClusterPlan& plan, const Settings& settings, const UpOutput& output) {
   const Result<ClientLogin> needs = client_login(plan, parent_login(settings));
   for (const Role role : {kRouterRole, kNodeRole, kCoordinatorRole}) {
     for (const PlannedProcess& process : plan.processes) {
-      if (process.role == role) print_line(endpoint_line(plan, process));
+      if (process.role == role) output.announce(endpoint_line(plan, process));
     }
   }
-  const std::string host = plan.host.find(':') == std::string::npos ? plan.host : concat('[', plan.host, ']');
-  print_progress(concat("dashboard: ", settings.is_tls_only() ? "https://" : "http://", host, ':',
-                        plan.shape.port + kHttpPortOffset, '/'));
+  const std::string& host = plan.routers.host;
+  const std::string in_url = host.find(':') == std::string::npos ? host : concat('[', host, ']');
+  output.progress(concat("dashboard: ", settings.is_tls_only() ? "https://" : "http://", in_url, ':',
+                         plan.shape.port + kHttpPortOffset, '/'));
   if (needs && *needs == ClientLogin::nothing && !settings.text(Setting::requirepass).empty()) {
-    print_progress(
+    output.trouble(
         "WARNING: requirepass has no effect, because the user default was changed and has `nopass`. "
         "Clients need no password. `chainring password` gives default one.");
   }
-  print_line(try_it_line(plan, settings, needs));
-  print_line("ready");
+  const int64_t mapped_port = settings.number(Setting::announce_port);
+  output.announce(try_it_line(host, mapped_port != 0 ? mapped_port : plan.shape.port, settings, needs));
+  output.announce("ready");
 }
 
 // Runs the child processes from their start to their exit. It answers at the control socket whenever it waits.
@@ -135,7 +141,8 @@ class ClusterRun {
         directory_(std::move(directory)),
         settings_(settings),
         service_socket_(std::move(service_socket)),
-        losses_(cluster, settings, directory_, print_progress) {}
+        output_(settings),
+        losses_(cluster, settings, directory_, [this](const std::string& line) { output_.trouble(line); }) {}
 
   // The children of an `up` that was killed may still be saving [one-shutdown]. They bound that time themselves.
   // Returns no lock when a signal ends the wait.
@@ -160,13 +167,17 @@ class ClusterRun {
     if (!stop.refusal.empty() && signals_.only_interrupted() && is_worth_refusing()) {
       signals_.forget_interrupts();
       phase_ = UpPhase::serving;
-      print_progress("not stopped: fix that first; the next Ctrl-C stops the cluster in any case");
+      output_.trouble("not stopped: fix that first; the next Ctrl-C stops the cluster in any case");
       cluster_.start_again(kRouterRole, io::read_mono());
       status = serve();
       stop = begin_stop(status);
     }
     const Status kept = finish_stop(std::move(stop));
-    print_progress(kept.ok() ? "stopped" : std::string(kept.message()));
+    if (kept.ok()) {
+      output_.progress("stopped");
+    } else {
+      output_.trouble(kept.message());
+    }
     return status.ok() && kept.ok() ? kDone : kFailed;
   }
 
@@ -187,17 +198,18 @@ class ClusterRun {
         phase_ = UpPhase::serving;
         losses_.check_start(*report);
         warn_of_ignored_prefixes();
-        if (!refusal.empty()) print_progress(concat("writes are refused: ", refusal));
-        print_endpoints(cluster_.plan(), settings_);
+        if (!refusal.empty()) output_.trouble(concat("writes are refused: ", refusal));
+        print_endpoints(cluster_.plan(), settings_, output_);
         service_knows_ = tell_service_manager(service_socket_, kServesNotice);
         return {};
       }
       tell(concat("waiting: ", reason.what), reason.has_no_limit);
       if (reason.has_no_limit) give_up_at = io::read_mono() + kReadyTimeout;
       if (io::read_mono() > give_up_at) {
-        return Status(ErrorCode::unavailable,
-                      concat("the cluster did not become ready within ", kReadyTimeout / kMicrosPerSecond, " s (",
-                             reason.what, "); the logs are in its directory"));
+        return Status(
+            ErrorCode::unavailable,
+            concat("the cluster did not become ready within ", kReadyTimeout / kMicrosPerSecond, " s (", reason.what,
+                   settings_.flag(Setting::container) ? ")" : "); the logs are in its directory"));
       }
       wait(kProbeEvery);
     }
@@ -207,8 +219,8 @@ class ClusterRun {
   void warn_of_ignored_prefixes() const {
     const Result<std::string> in_force = lock_prefixes_in_force(cluster_.plan(), login());
     if (!in_force || *in_force == settings_.text(Setting::lock_prefixes)) return;
-    print_progress(concat("the cluster was bootstrapped with the lock-prefixes '", printable(*in_force),
-                          "', which stay in force"));
+    output_.trouble(concat("the cluster was bootstrapped with the lock-prefixes '", printable(*in_force),
+                           "', which stay in force"));
   }
 
   Status serve() {
@@ -226,9 +238,11 @@ class ClusterRun {
 
   // Stops the routers and lets the nodes save. The cluster can still serve again afterwards.
   StopFacts begin_stop(const Status& served) {
-    if (!served.ok()) fail(served);
-    print_progress("stopping");
+    if (!served.ok()) output_.error(served.message());
+    output_.progress("stopping");
     const bool was_ready = std::exchange(phase_, UpPhase::stopping) == UpPhase::serving;
+    const Micros step = stop_step(settings_);
+    Micros give_up_at = step == kNever ? kNever : io::read_mono() + 2 * step;
     has_warned_ = false;
     warn_of_second_interrupt();
     StopFacts stop{.save_on_stop = settings_.flag(Setting::save_on_stop),
@@ -236,14 +250,15 @@ class ClusterRun {
                    .may_hold_data = may_hold_data_};
     stop.before = leader_status();
     if (was_ready) nodes_.save_for_next_start();
-    end(kRouterRole, kStopTimeout);  // first, so that the requests in flight are answered
+    end(kRouterRole, std::min(kStopTimeout, step));  // first, so that the requests in flight are answered
     while (was_ready && !signals_.forced()) {
-      const Shutdown shutdown = announce_shutdown(cluster_.plan(), login());
+      const Shutdown shutdown = announce_shutdown(cluster_.plan(), login(), give_up_at);
       if (!shutdown.text.empty()) tell(shutdown.text, false);
       stop.confirmed = shutdown.state == Shutdown::State::confirmed;
       if (shutdown.state == Shutdown::State::refused) stop.refusal = shutdown.text;
       wait(shutdown.state == Shutdown::State::saving ? kStopPoll : 0);
       if (shutdown.state != Shutdown::State::saving) break;
+      give_up_at = kNever;  // a save is never abandoned
     }
     return stop;
   }
@@ -276,8 +291,8 @@ class ClusterRun {
     Micros ask_at = role == kNodeRole ? began_at + kProgressEvery : kNever;
     while (cluster_.count_running(role) > 0 && !signals_.forced()) {
       if (io::read_mono() - began_at >= timeout) {
-        print_progress(concat("killing ", join_with(", ", cluster_.running(role)), ": still running after ",
-                              timeout / kMicrosPerSecond, " s"));
+        output_.trouble(concat("killing ", join_with(", ", cluster_.running(role)), ": still running after ",
+                               timeout / kMicrosPerSecond, " s"));
         break;
       }
       if (io::read_mono() >= ask_at) {
@@ -297,7 +312,11 @@ class ClusterRun {
   }
 
   void wait(Micros at_most) {
-    signals_.wait(at_most, control_.poll_fds());
+    std::vector<pollfd> fds = control_.poll_fds();
+    std::ranges::copy(cluster_.poll_fds(), std::back_inserter(fds));
+    signals_.wait(at_most, std::move(fds));
+    cluster_.relay_output();
+    cluster_.reap_orphans();
     if (phase_ == UpPhase::stopping) warn_of_second_interrupt();
     const Micros now = io::read_mono();
     control_.turn(now, [&](std::span<const std::string_view> words) { return nodes_.answer(words, phase_, now); });
@@ -305,7 +324,7 @@ class ClusterRun {
 
   void warn_of_second_interrupt() {
     if (!signals_.interrupted() || std::exchange(has_warned_, true)) return;
-    print_progress("a second Ctrl-C would kill the nodes at once, and lose every key that they have not saved yet");
+    output_.progress("a second Ctrl-C would kill the nodes at once, and lose every key that they have not saved yet");
   }
 
   // Each line once, and not too often those that change all the time.
@@ -313,7 +332,7 @@ class ClusterRun {
     if (line == told_ || (changes && io::read_mono() < told_at_ + kProgressEvery)) return;
     told_ = line;
     told_at_ = io::read_mono();
-    print_progress(line);
+    output_.progress(line);
   }
 
   [[nodiscard]] std::optional<StatusReport> leader_status() const {
@@ -330,6 +349,7 @@ class ClusterRun {
   const std::string directory_;
   const Settings& settings_;          // the secrets in it may change
   const std::string service_socket_;  // where systemd waits for the cluster; may be empty
+  const UpOutput output_;
   LossNotice losses_;
   UpPhase phase_ = UpPhase::starting;
   std::string told_;
@@ -343,6 +363,15 @@ class ClusterRun {
 
 int run_up(UpCommand command) {
   std::string service_socket = take_service_socket();  // first, for the child processes get what is in the environment
+  // The first process of a container never receives a signal that arrives before this.
+  Signals signals(Signals::ClosedTerminal::asks_to_stop);
+  const UpOutput output(command.settings);
+  const auto fail = [&](const Status& status, int exit_status = kFailed) {
+    output.error(status.message());
+    return exit_status;
+  };
+  const auto usage = [&](const Status& status) { return fail(status, kUsedWrongly); };
+  if (Status opened = open_routers_of_container(command); !opened.ok()) return usage(opened);
   const std::string directory =
       std::filesystem::absolute(std::string(command.settings.text(Setting::dir))).lexically_normal().string();
   const std::string shape_file = shape_path(directory);
@@ -357,19 +386,20 @@ int run_up(UpCommand command) {
   auto plan = plan_cluster(*shape, command.settings, directory);
   if (!plan) return usage(plan.status());
 
-  for (const std::string& warning : command.warnings) print_error("up", warning);
+  for (const std::string& warning : command.warnings) output.warning(warning);
   if (Status chosen = choose_peer_secret(command, directory); !chosen.ok()) return fail(chosen);
 
-  Signals signals(Signals::ClosedTerminal::asks_to_stop);
   Result<ControlSocket> control = ControlSocket::open(directory);
   if (!control) return fail(control.status());
-  LocalCluster cluster(*std::move(plan), command.settings, !command.no_restart, print_progress);
-  NodeManager nodes(cluster, command, directory, *shape, print_progress, print_line);
+  LocalCluster cluster(*std::move(plan), command.settings, !command.no_restart, output);
+  NodeManager nodes(
+      cluster, command, directory, *shape, [&](const std::string& line) { output.progress(line); },
+      [&](const std::string& line) { output.announce(line); });
   ClusterRun run(cluster, nodes, signals, *control, command.settings, directory, std::move(service_socket));
   auto children_lock = run.await_earlier_children();
   if (!children_lock) return fail(children_lock.status());
   if (!*children_lock) {
-    print_progress("not started; the earlier shutdown continues");
+    output.progress("not started; the earlier shutdown continues");
     return kDone;
   }
   (*children_lock)->share_with_children();

@@ -29,6 +29,12 @@ chainring_test_needs("cluster: tls" PACKAGES python3-cryptography openssl)
 set_tests_properties("cluster: tls" PROPERTIES TIMEOUT 900 COST 20
   ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
 
+add_test(NAME "cluster: container" COMMAND ${PROJECT_SOURCE_DIR}/tests/torture/in_namespaces.sh
+  ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/container_test.py)
+chainring_test_needs("cluster: container" PACKAGES iproute2)
+set_tests_properties("cluster: container" PROPERTIES TIMEOUT 900 COST 15
+  ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
+
 # The program with commands that crash on purpose. The linker puts crashing_commands.cc between the product's own
 # objects, so the product has no such code.
 add_executable(chainring_crashing crashing_commands.cc

@@ -28,6 +28,13 @@ ClusterPlan planned(const ClusterShape& shape, const UpCommand& up) {
   return *std::move(plan);
 }
 
+Settings settings_of(const ClusterPlan& plan, const PlannedProcess& process, const UpCommand& up) {
+  Settings settings(process.role);
+  std::set<Setting> given;
+  REQUIRE(apply_config(child_settings(plan, process, up).config, "f", settings, given).ok());
+  return settings;
+}
+
 }  // namespace
 
 TEST_CASE("plan_cluster: ports are counted from the router's") {
@@ -125,6 +132,36 @@ TEST_CASE("child_settings: processes find each other at the announced host, in b
   CHECK(contains(text, "bind = \"0.0.0.0\""));
   CHECK(contains(text, "announce-host = \"10.1.1.1\""));
   CHECK(contains(text, "coordinators = \"c1=10.1.1.1:7301\""));
+}
+
+TEST_CASE("child_settings: in a container, only routers are open and announce the mapping", "[only-routers-are-open]") {
+  const UpCommand up = up_command({"--container", "yes", "--requirepass", "p", "--bind", "0.0.0.0", "--port", "7379",
+                                   "--announce-host", "10.1.1.1", "--announce-port", "6379"});
+  const ClusterPlan plan = planned({.routers = 2}, up);
+  for (const PlannedProcess& process : plan.processes) {
+    INFO(process.name);
+    const Settings settings = settings_of(plan, process, up);
+    const bool router = process.role == kRouterRole;
+    CHECK(plan.address(process.role).host == "127.0.0.1");
+    CHECK(settings.text(Setting::bind) == (router ? "0.0.0.0" : "127.0.0.1"));
+    CHECK(settings.announced_host() == (router ? "10.1.1.1" : "127.0.0.1"));
+    CHECK(settings.number(Setting::announce_port) == (router ? process.port - 1000 : 0));
+    CHECK(settings.addresses(Setting::coordinators).at(0).host == "127.0.0.1");
+    CHECK(settings.text(Setting::logfile).empty());
+  }
+  const UpCommand low = up_command({"--port", "7379", "--announce-port", "1"});
+  CHECK(contains(plan_cluster({.routers = 2}, low.settings, "/d").status().message(), "router r2 would announce"));
+}
+
+TEST_CASE("child_settings: routers drain within a fifth of stop-within, and nodes get what is left for certain") {
+  const auto [given, of_router, of_others] =
+      GENERATE(table<std::string, int, int>({{"0", 0, 0}, {"1", 1, 1}, {"10", 2, 6}, {"60", 12, 36}}));
+  const UpCommand up = up_command({"--stop-within", given});
+  const ClusterPlan plan = planned(ClusterShape{}, up);
+  for (const PlannedProcess& process : plan.processes) {
+    CHECK(settings_of(plan, process, up).number(Setting::stop_within) ==
+          (process.role == kRouterRole ? of_router : of_others));
+  }
 }
 
 TEST_CASE("child_settings: what is not UTF-8 goes beside the file, and no secret into the command line") {

@@ -1,0 +1,58 @@
+#include "cli/up/up_output.h"
+
+#include <algorithm>
+#include <cstdio>
+
+#include "base/text.h"
+#include "cli/command_error.h"
+#include "cli/console/print.h"
+#include "io/logger.h"
+
+namespace chainring::cli {
+namespace {
+
+constexpr std::string_view kOwnLogName = "up";
+
+bool begins_with_date(std::string_view line) {
+  constexpr std::string_view kForm = "0000-00-00T";
+  const auto fits = [](char form, char c) { return form == '0' ? c >= '0' && c <= '9' : c == form; };
+  return std::ranges::equal(kForm, line.substr(0, kForm.size()), fits);
+}
+
+}  // namespace
+
+UpOutput::UpOutput(const Settings& up)
+    : is_log_(up.flag(Setting::container)), format_(io::log_format(up.text(Setting::log_format))) {}
+
+void UpOutput::announce(std::string_view line) const {
+  if (is_log_) return log(LogLevel::info, kOwnLogName, line);
+  print_now(concat(line, '\n'));
+}
+
+void UpOutput::progress(std::string_view line) const { tell(LogLevel::info, line); }
+void UpOutput::trouble(std::string_view line) const { tell(LogLevel::warning, line); }
+void UpOutput::warning(std::string_view text) const { complain(LogLevel::warning, text); }
+void UpOutput::error(std::string_view text) const { complain(LogLevel::error, text); }
+
+void UpOutput::relay(std::string_view name, std::string_view line) const {
+  const bool is_entry =
+      format_ == io::LogFormat::json ? line.starts_with("{\"") && line.ends_with('}') : begins_with_date(line);
+  if (!is_entry) return log(LogLevel::error, name, line);
+  print_now(concat(line, '\n'));
+}
+
+void UpOutput::log(LogLevel level, std::string_view name, std::string_view text) const {
+  print_now(io::log_line(format_, level, name, text));
+}
+
+void UpOutput::tell(LogLevel level, std::string_view line) const {
+  if (is_log_) return log(level, kOwnLogName, line);
+  std::fputs(concat(line, '\n').c_str(), stderr);
+}
+
+void UpOutput::complain(LogLevel level, std::string_view text) const {
+  if (is_log_) return log(level, kOwnLogName, without_error_code(text));
+  print_error("up", text);
+}
+
+}  // namespace chainring::cli
