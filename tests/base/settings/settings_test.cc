@@ -315,6 +315,30 @@ TEST_CASE("Settings.validate: a process has a name, and a coordinator knows thos
   CHECK(mentions(settings.validate(), "every one needs its name"));
 }
 
+TEST_CASE("Settings.addresses: a host name gives the name, if no other address has it") {
+  Settings settings(kCoordinatorRole);
+  const auto names = [&](std::string_view list) {
+    REQUIRE(settings.set(Setting::coordinators, list).ok());
+    std::string text;
+    for (const auto& one : settings.addresses(Setting::coordinators)) text += one.name + ";";
+    return text;
+  };
+  CHECK(names("C0.svc:1,x=c1.svc:1,c2:1,a+b.svc:1") == "c0;x;c2;a-b;");
+  CHECK(names("10.0.0.1:1,[fd00::1]:1,localhost:1") == ";;;");
+  CHECK(names("a.east:1,a.west:1,b.east:1,b=c:1") == ";;;b;");
+}
+
+TEST_CASE("Settings.announced_port: announce-port replaces a fixed port") {
+  Settings settings(kNodeRole);
+  CHECK(settings.announced_port(7401) == 7401);
+  REQUIRE(settings.set(Setting::announce_port, "65500").ok());
+  CHECK(settings.announced_port(7401) == 65500);
+  REQUIRE(settings.set(Setting::replica_port_offset, "100").ok());
+  CHECK(mentions(settings.validate(), "announce-port: 65500 plus replica-port-offset exceeds 65535"));
+  REQUIRE(settings.set(Setting::port, "0").ok());
+  CHECK(mentions(settings.validate(), "announce-port: requires a port other than 0"));
+}
+
 TEST_CASE("Settings.http_port: port + 1000 unless told, or none") {
   Settings settings(kRouterRole);
   CHECK(settings.http_port() == 8379);

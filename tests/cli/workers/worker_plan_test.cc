@@ -24,4 +24,15 @@ TEST_CASE("plan_workers: nodes count ports up, and routers share theirs") {
   }
 }
 
+TEST_CASE("worker_announce_port: the announced ports keep their distances") {
+  Settings settings(kNodeRole);
+  REQUIRE(settings.set(Setting::name, "a").ok());
+  CHECK(worker_announce_port(settings, 7402) == 0);
+  REQUIRE(settings.set(Setting::announce_port, "65534").ok());
+  CHECK(worker_announce_port(settings, 7402) == 65535);
+  CHECK(worker_announce_port(settings, 0) == 0);
+  CHECK(plan_workers(settings, 2).ok());
+  CHECK(contains(plan_workers(settings, 3).status().message(), "would announce ports above 65535"));
+}
+
 }  // namespace chainring::cli
