@@ -24,6 +24,11 @@ foreach(name connecting transfer_rights)
   set_tests_properties("cluster: ${name}" PROPERTIES TIMEOUT 900 COST 15
     ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
 endforeach()
+add_test(NAME "cluster: environment" COMMAND ${PROJECT_SOURCE_DIR}/tests/torture/in_namespaces.sh
+  ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/environment_test.py)
+chainring_test_needs("cluster: environment" PACKAGES iproute2)
+set_tests_properties("cluster: environment" PROPERTIES TIMEOUT 900 COST 10
+  ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
 add_test(NAME "cluster: tls" COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/tls_test.py)
 chainring_test_needs("cluster: tls" PACKAGES python3-cryptography openssl)
 set_tests_properties("cluster: tls" PROPERTIES TIMEOUT 900 COST 20

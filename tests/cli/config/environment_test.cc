@@ -76,8 +76,10 @@ TEST_CASE("environment: an empty variable is a value only for text") {
   CHECK(settings.text(Setting::name) == default_process_name());
 }
 
-TEST_CASE("environment: the variables of Kubernetes' Services are ignored by roles and commands", "[service-links-ignored]") {
-  const EnvironmentVariable port("CHAINRING_PORT", "tcp://10.0.0.1:6379"), tls("CHAINRING_TLS_PORT", "tcp://[fd00::1]:1");
+TEST_CASE("environment: the variables of Kubernetes' Services are ignored by roles and commands",
+          "[service-links-ignored]") {
+  const EnvironmentVariable port("CHAINRING_PORT", "tcp://10.0.0.1:6379"),
+      tls("CHAINRING_TLS_PORT", "tcp://[fd00::1]:1");
   const EnvironmentVariable http("CHAINRING_HTTP_PORT", "tcp://10.0.0.2:80");
   const EnvironmentVariable announce("CHAINRING_ANNOUNCE_PORT", "udp://10.0.0.3:1");
   const EnvironmentVariable sentinel("CHAINRING_SENTINEL_PORT", "sctp://10.0.0.4:1");
