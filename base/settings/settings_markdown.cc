@@ -61,8 +61,8 @@ not resolve yet, or if there is no route to it.
 
 Behind a port mapping such as `docker run -p 17401:7401`, set `announce-host` and `announce-port` to the outer address.
 All processes of the cluster and all clients must be able to reach that address. Map the ports of a node's further
-workers, and those of `replica-port-offset`, at the same distance from the first port. `sentinel-port` is announced as it
-is, so map it to the same number. List the coordinators in `coordinators` with their outer addresses.
+workers, and those of `replica-port-offset`, at the same distance from the first port. `sentinel-port` is announced as
+it is, so map it to the same number. List the coordinators in `coordinators` with their outer addresses.
 
 ## All settings
 
