@@ -1,4 +1,7 @@
-"""The leader's metrics about missing processes have the values that tests/package/pod_stories.py assumes."""
+"""The leader's metrics about missing processes have the values that tests/package/pod_stories.py assumes.
+
+[missing-reported]
+"""
 
 import contextlib
 import os

@@ -48,7 +48,7 @@ TEST_CASE("write_presence: each voter has one sample, and a learner has none") {
         R"(voter_up{coordinator="c1"} 1 voter_up{coordinator="c2"} 0 voter_up{coordinator="c3"} 1 nodes 0 )");
 }
 
-TEST_CASE("write_presence: a node is missing from the end of its lease until it is back") {
+TEST_CASE("write_presence: a node is missing from the end of its lease until it is back", "[missing-reported]") {
   PresenceFixture f({"n0", "n1", "n2"});
   CHECK(f.samples(3) == "nodes 3 nodes_wanted 3 ");
   f.facts.lease_ms[1] = 0;
