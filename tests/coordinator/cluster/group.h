@@ -69,6 +69,7 @@ class FakeNode final : public Process {
   // The holder of its name, when it was refused because of that.
   [[nodiscard]] const std::optional<Address>& name_holder() const { return name_holder_; }
   bool mute = false;     // neither applies tables nor states stops
+  bool joins = false;    // the setting `join`
   bool unaware = false;  // never says that it knows what all processes share
   [[nodiscard]] const protocol::Shared& shared() const { return shared_; }
   void forward(const protocol::CrashReport& report) { link_.link().send(protocol::FrameType::crashed, report); }
