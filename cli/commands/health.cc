@@ -32,7 +32,8 @@ Result<std::string> fetch_probe(const Address& address, std::string_view path,
   std::string_view unsent = request;
   std::string response;
   const Micros deadline = io::read_mono() + kProbeTimeout * kMicrosPerMilli;
-  while (response.size() < kProbeResponseBytesMax) {
+  // A Redis port answers with an error, and keeps the connection open.
+  while (response.size() < kProbeResponseBytesMax && (response.empty() || response.starts_with('H'))) {
     const Millis left = (deadline - io::read_mono()) / kMicrosPerMilli;
     if (left <= 0) return Status(ErrorCode::outcome_unknown, std::string(kNoAnswerInTime));
     if (!connection->exchange(unsent, response, left)) break;  // the server closes the connection after its response

@@ -54,8 +54,7 @@ class Probes(unittest.TestCase):
     def test_a_slot_that_nobody_serves_leaves_the_routers_in_service(self):
         with Cluster(*TIMES, "--copies", 1, "--routers", 2, "--no-restart") as cluster:
             os.kill(cluster.pid("n2"), signal.SIGKILL)
-                        wait_for("the failover", lambda: (status := cluster.status()) and status["slots"]["served"] < 16384)
-
+            wait_for("the failover", lambda: (status := cluster.status()) and status["slots"]["served"] < 16384)
             wait_until_says(cluster, "r1", "slots are not served", which="serving")
             wait_until_ready(cluster, "r1", "r2", "n1", "n3")
 
