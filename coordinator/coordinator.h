@@ -30,7 +30,6 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   void metrics(Now now, MetricsWriter& out) const override;
   [[nodiscard]] Status health(Now now) const override;
   [[nodiscard]] Status readiness(Now now) const override;
-
   void ask_status(StatusKind kind) override;
   // Takes a reading of node-count-file that began at this monotonic time. Call it right before a turn.
   void on_count_file(const Result<std::string>& contents, Micros read_at) { leader_.on_count_file(contents, read_at); }

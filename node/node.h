@@ -34,7 +34,6 @@ class Node final : public Process, private PeerFrameHandler {
   void metrics(Now now, MetricsWriter& out) const override { metrics_.write(now, out); }
   [[nodiscard]] Status health(Now now) const override;
   [[nodiscard]] Status readiness(Now now) const override;
-
   void ask_status(StatusKind kind) override {
     coordinator_link_.link().send(protocol::FrameType::status_wanted, protocol::StatusHead{kind});
   }

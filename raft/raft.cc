@@ -361,7 +361,6 @@ void Core::on_append(const Message& m) {
   const Index last = m.index + m.entries.size();
   commit_to(std::min(m.commit, last));
   if (m.commit <= last) up_to_date_in_ = term();
-
   acknowledge(m, last);
 }
 

@@ -12,7 +12,6 @@
 #include "router/requests.h"
 #include "router/route/leader_link.h"
 #include "router/route/router_readiness.h"
-
 #include "router/sentinel/hand_over.h"
 #include "router/sentinel/sentinel_port.h"
 
@@ -33,7 +32,6 @@ class Router final : public Process, private Links::Handler {
   void metrics(Now now, MetricsWriter& out) const override;
   [[nodiscard]] Status health(Now now) const override;
   [[nodiscard]] Status readiness(Now now) const override;
-
   void ask_status(StatusKind kind) override {
     links_.tell_leader(protocol::FrameType::status_wanted, protocol::StatusHead{kind});
   }

@@ -40,7 +40,6 @@ read-only and contain no secrets:
 | `/healthz` | 200 if the process is healthy, otherwise 503 with the reason in one line |
 | `/livez`, `/readyz` | the [probes](operations/monitoring.md#health-checks) for orchestrators and load balancers |
 
-
 A node is healthy while it has a lease and a cluster map. A router is healthy while it is connected to the leading
 coordinator and to the head of every slot. A coordinator is healthy while it is the leader or knows the leader.
 

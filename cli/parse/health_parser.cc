@@ -2,19 +2,16 @@
 
 #include <charconv>
 
-
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/config/environment.h"
-
 
 namespace chainring::cli {
 namespace {
 
 // The variable may also be `auto` or `none`.
 std::optional<uint16_t> http_port_of_environment() {
-    const std::string text = read_variable("CHAINRING_HTTP_PORT").value_or("");
-
+  const std::string text = read_variable("CHAINRING_HTTP_PORT").value_or("");
   uint16_t port = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), port);
   return error == std::errc() && end == text.data() + text.size() && port != 0 ? std::optional(port) : std::nullopt;

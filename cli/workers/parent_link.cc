@@ -53,7 +53,6 @@ void ParentLink::report(const Status& health, const Status& readiness, uint64_t 
       is_due_ || health.message() != trouble_ || readiness.message() != not_ready_ || stop_progress != stop_progress_;
   trouble_ = health.message();
   not_ready_ = readiness.message();
-
   stop_progress_ = stop_progress;
   flush();
 }

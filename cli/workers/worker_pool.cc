@@ -114,7 +114,6 @@ Status WorkerPool::start(Worker& worker, Micros now) {
   worker.owes_acknowledgement = false;
   worker.is_told_readiness = false;
   worker.trouble = worker.not_ready = "it is starting";
-
   log_.info(concat("started worker ", worker.plan.name, " on port ", worker.plan.port, ", pid ", worker.child.pid()));
   return {};
 }
@@ -205,7 +204,6 @@ std::vector<pollfd> WorkerPool::poll_fds() const {
   std::vector<pollfd> fds;
   for (const Worker& worker : workers_) {
     if (!worker.channel.is_open()) continue;
-
     fds.push_back({worker.channel.fd(), static_cast<short>(worker.has_message_due() ? POLLIN | POLLOUT : POLLIN), 0});
   }
   return fds;

@@ -74,7 +74,6 @@ class WorkerPool {
     std::string not_ready = "it is starting";  // empty: it is ready
     bool is_told_readiness = false;            // it has the pool's not_ready_
     uint64_t stop_progress = 0;
-
     bool is_new = true;  // no start was attempted yet
     bool has_served = false;
     bool is_stopping = false;

@@ -77,7 +77,6 @@ void Grants::on_subscribe(ConnId conn, Peer& peer, std::string_view payload) {
   protocol::Readiness readiness{protocol::Readiness::State::undecided};
   if (peers_.may_subscribe(conn, peer, subscribe->version)) {
     readiness = readiness_.judge_router(conn, *subscribe, env_.now.mono);
-
     if (!peer.tables.wanted()) new_routers_.push_back(conn);
     peers_.on_table_version(conn, peer, subscribe->version);
     routers_.on_report(conn, {peer.host, peer.port, subscribe->sentinel_port}, subscribe->serves, env_.now.mono);
@@ -247,7 +246,6 @@ void Grants::resign() {
   pending_grants_.clear();
   routers_.clear();
   readiness_.resign();
-
   new_routers_.clear();
   registering_.clear();
   draining_requests_.clear();

@@ -53,7 +53,6 @@ struct NodeView {
   // From the coordinators.
   NodeLease lease;
   NodeReadiness readiness;
-
   ring::Table table;
   MemberId self = kNoMember;
   uint64_t shared_revision = 0;    // of the cluster-wide settings [shared-settings]
