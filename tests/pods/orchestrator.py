@@ -89,10 +89,12 @@ class Orchestrator:
         with self._lock:
             self._ending.set()
         self.delete(self.history)
-        while any(thread.is_alive() for thread in self._threads):
+
+        def has_ended():
             for pod in self.pods():
-                pod.kill()
-            time.sleep(RECONCILE_EVERY_SECONDS)
+                pod.kill()  # again and again, because a container may be just starting
+            return not any(thread.is_alive() for thread in self._threads)
+        wait_for("the pods and the clients to end", has_ended, 2 * PATIENCE_SECONDS)
         shutil.rmtree(self.folder)
 
     # ---- what a user does

@@ -1,6 +1,6 @@
 """What the probes say when a link, a node or a volume fails.
 
-[ready-router] [ready-stays] [ready-coordinator]
+[ready-router] [ready-stays] [ready-coordinator] [readmit-one]
 """
 
 import dataclasses

@@ -2,7 +2,7 @@
 
 containers/chart_pods_test.py plays the same scenes with the chart's own manifests.
 
-[writes-stay] [ready-with-copies] [ready-coordinator] [join-together] [count-removes] [orderly-stop]
+[writes-stay] [ready-with-copies] [ready-coordinator] [join-together] [count-removes] [orderly-stop] [stop-in-time]
 """
 
 import unittest
@@ -60,9 +60,8 @@ class Scaling(Scene):
         self.start_writers()
 
         self.scale_up()
-        change = self.status()["reshard"]["last"]["change"]
-        self.assertIn(self.node(3).name, change, "both nodes join in one resharding")
-        self.assertIn(self.node(4).name, change, "both nodes join in one resharding")
+        logs = "".join(pod.log() for pod in self.cluster.pods(self.cluster.release.coordinators))
+        self.assertRegex(logs, f"adding node {self.node(3).name} .*\n.*adding node {self.node(4).name} ", "in one step")
 
         self.upgrade(wanted_nodes=3)
         self.wait_for_ring_of(3)
