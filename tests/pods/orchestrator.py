@@ -168,12 +168,12 @@ class Orchestrator:
 
     def report(self, lines=25):
         """The life of each pod and the end of its log, for a test that has failed."""
-        began = min(pod.started_at for pod in self.history if pod.started_at)
-        for pod in self.history:
+        started = [pod for pod in self.history if pod.started_at]
+        for pod in started:
             moments = {"started": pod.started_at, "ready": pod.ready_at, "deleted": pod.deleted_at,
                        "ended": pod.ended_at}
-            life = ", ".join(f"{event} at {moment - began:.1f} s" for event, moment in moments.items() if moment)
-            state = f"exit status {pod.exit_status}" if pod.gone else pod.ask(pod.template.readiness.path)
+            life = ", ".join(f"{event} at {moment - started[0].started_at:.1f} s" for event, moment in moments.items() if moment)
+            state = f"exit status {pod.exit_status}" if pod.ended_at else pod.ask(pod.template.readiness.path)
             yield f"---- {pod.name} at {pod.address}: {life}; {state}"
             yield from pod.log().splitlines()[-lines:]
 
@@ -215,7 +215,7 @@ class Orchestrator:
     def _control(self):
         while not self._ending.wait(RECONCILE_EVERY_SECONDS):
             with self._lock:
-                if self._installed and not self._ending.is_set():
+                if self._installed and not self._ending.is_set() and not self._faults:
                     self._reconcile_stateful_set(self.release.coordinators)
                     self._reconcile_stateful_set(self.release.nodes)
                     self._reconcile_deployment(self.release.routers)
