@@ -23,7 +23,8 @@ std::optional<uint64_t> parse_digits(std::string_view digits) {
 NodeCount parse_node_count(std::string_view path, const Result<std::string>& contents) {
   using enum NodeCount::State;
   const std::string file = concat("the count file ", printable(path));
-  if (contents.status().code() == ErrorCode::not_found) return {missing, 0, concat(file, " does not exist")};
+  if (!contents && contents.status().code() == ErrorCode::not_found)
+    return {missing, 0, concat(file, " does not exist")};
   if (!contents) return {unusable, 0, concat(file, " cannot be read: ", printable(contents.status().message()))};
   constexpr std::string_view kBlanks = " \t\r\n";
   std::string text = decode_file(*contents);
