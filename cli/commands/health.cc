@@ -8,7 +8,10 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/cluster/redis_client.h"
+#include "cli/cluster/up_report.h"
+#include "cli/config/environment.h"
 #include "cli/console/print.h"
+#include "cli/host/system.h"
 #include "cli/up/cluster_plan.h"
 #include "io/real_clock.h"
 
@@ -85,11 +88,23 @@ int ask_default_ports(const std::string& host, std::string_view path) {
   return answered > 0 && all_ok ? kDone : kFailed;
 }
 
+// The clients of `up` need its router, so the answers of the other processes must not stand in for that one.
+std::optional<uint16_t> http_port_of_up() {
+  const Result<std::string> directory = setting_in_environment(Setting::dir);
+  if (!directory || directory->empty()) return std::nullopt;
+  const std::string file = shape_path(*directory);
+  const Result<std::string> text = read_file(file);
+  if (!text) return std::nullopt;
+  const Result<ClusterShape> shape = shape_from_toml(*text, file);
+  return shape ? std::optional(static_cast<uint16_t>(shape->port + kHttpPortOffset)) : std::nullopt;
+}
+
 }  // namespace
 
 int run_health(const HealthCommand& command) {
   std::signal(SIGPIPE, SIG_IGN);
-  if (command.http_port) return ask_one_port({command.host, *command.http_port}, command.path);
+  const std::optional<uint16_t> port = command.http_port ? command.http_port : http_port_of_up();
+  if (port) return ask_one_port({command.host, *port}, command.path);
   return ask_default_ports(command.host, command.path);
 }
 

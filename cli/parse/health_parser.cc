@@ -26,6 +26,7 @@ HealthParser::HealthParser(CommandBuilder app) {
   app.add_option("--http-port", command_.http_port, "Its HTTP port. [$CHAINRING_HTTP_PORT]").type_name("N");
   app.footer(
       "Without a port, the command asks every process that listens on a default HTTP port (8379, 8401 and 8301).\n"
+      "If $CHAINRING_DIR is the directory of a `chainring up`, it asks the first router of that cluster instead.\n"
       "The exit status is 0 if the answer is ok, and otherwise 1. No password is needed.");
 }
 

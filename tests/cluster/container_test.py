@@ -149,8 +149,9 @@ class UpInAContainer(unittest.TestCase):
         self.assertEqual((self.data / "peer-secret").read_text(), secret)
 
     def test_it_works_behind_a_port_mapping_and_logs_only_json_when_processes_die(self):
-        container = Container(self, "--workers", 2, CHAINRING_REQUIREPASS=PASSWORD, CHAINRING_LOG_FORMAT="json",
-                              CHAINRING_ANNOUNCE_HOST="198.18.9.9", CHAINRING_ANNOUNCE_PORT="6379").await_ready()
+        container = Container(self, "--workers", 2, "--no-restart", CHAINRING_REQUIREPASS=PASSWORD,
+                              CHAINRING_LOG_FORMAT="json", CHAINRING_ANNOUNCE_HOST="198.18.9.9",
+                              CHAINRING_ANNOUNCE_PORT="6379").await_ready()
         with Client(PORT, host="198.18.0.2", password=PASSWORD) as client:
             self.assertEqual(client.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "any"), [b"198.18.9.9", b"6379"])
 
@@ -160,6 +161,8 @@ class UpInAContainer(unittest.TestCase):
         os.kill(parent, signal.SIGKILL)
         container.await_output("router r1 .* was killed by signal 9")
         wait_for("the orphans to be reaped", lambda: not any(os.path.exists(f"/proc/{pid}") for pid in orphans), 60)
+        health = container.execute("health", "serving")
+        self.assertEqual(health.returncode, 1, "a container without its router is not healthy: " + health.stdout)
 
         with open(f"/proc/{container.child('c1')}/fd/2", "w", encoding="ascii") as errors:
             errors.write('a "library" complains\n')

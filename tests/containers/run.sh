@@ -32,8 +32,8 @@ run_part() {
   local test=(/usr/bin/python3 "$HERE/$1_test.py" "${@:2}")
   if [[ $1 == image ]]; then
     run_as_root /usr/bin/python3 "$HERE/image.py" ${package:+--package "$package"} || return
+    test=("$ROOT/tests/torture/in_namespaces.sh" "${test[@]}")
   fi
-  if [[ $1 == image || $1 == chart_pods ]]; then test=("$ROOT/tests/torture/in_namespaces.sh" "${test[@]}"); fi
   run_as_root "${test[@]}"
 }
 
