@@ -132,6 +132,11 @@ bool answers(const FoundCluster& found) {
   return RedisClient::connect({found.endpoint.host, found.endpoint.port, ""}, kTryTimeout).ok();
 }
 
+bool speaks_resp(const FoundCluster& found) {
+  Result<RedisClient> client = RedisClient::connect({found.endpoint.host, found.endpoint.port, ""}, kTryTimeout);
+  return client && client->command({"PING"}).status().code() != ErrorCode::outcome_unknown;
+}
+
 // Whether the options mean a process of this `up`.
 bool fits(const ClusterOptions& options, const FoundCluster& found) {
   if (options.host && *options.host != found.up->host) return false;
@@ -159,18 +164,21 @@ Result<FoundCluster> find_by_place(const ClusterOptions& options) {
     return unlisted;
   }
   if (up.status().code() != ErrorCode::not_found) return up;  // it runs, so it is the one that is meant
-  const Result<std::vector<FoundCluster>> coordinators = coordinators_in_environment();
-  const bool has_files = !possible.empty();
-  std::error_code missing;
-  if (!std::filesystem::exists(shape_path(options.directory), missing)) {
-    possible.push_back({{kDefaultHost, kDefaultPort, ""}, "the default", std::nullopt, ""});
-  }
   if (const auto first = std::ranges::find_if(possible, answers); first != possible.end()) return *first;
+  const Result<std::vector<FoundCluster>> coordinators = coordinators_in_environment();
+  const bool has_coordinators = coordinators && !coordinators->empty();
+  const FoundCluster by_default{{kDefaultHost, kDefaultPort, ""}, "the default", std::nullopt, ""};
+  std::error_code missing;
+  const bool has_default = !std::filesystem::exists(shape_path(options.directory), missing);
+  // A router at Redis' port 6379 serves HTTP at the default port, and that must not hide the coordinators.
+  if (has_default && (has_coordinators ? speaks_resp(by_default) : answers(by_default))) return by_default;
   if (!coordinators) return coordinators.status();
   if (const auto first = std::ranges::find_if(*coordinators, answers); first != coordinators->end()) return *first;
   // Nothing answers. The command fails or waits at the address that is most likely meant.
-  if (!has_files && !coordinators->empty()) return coordinators->front();
-  return possible.empty() ? up : possible.front();
+  if (!possible.empty()) return possible.front();
+  if (has_coordinators) return coordinators->front();
+  if (has_default) return by_default;
+  return up;
 }
 
 }  // namespace

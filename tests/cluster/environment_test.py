@@ -120,7 +120,13 @@ class Environment(unittest.TestCase):
             status = json.loads(run.stdout) if run.returncode == 0 else None
             return status and status["slots"]["served"] == 16384 and status["routers"] and len(
                 [one for one in status["members"] if one["renewed"] and "keys" in one]) == members and status
-        return wait_for("a cluster that serves", served, 60, 0.1)
+        try:
+            return wait_for("a cluster that serves", served, 60, 0.1)
+        except AssertionError:
+            print(self.command(variables, "status"))
+            for log in self.folder.glob("*/stderr"):
+                print(*self.log(log.parent.name)[-15:], sep="\n")
+            raise
 
     def test_one_environment_serves_all_roles_and_commands(self):
         self.hosts.write_text(f"127.0.0.1 localhost\n{ADDRESS} c0.svc\n")
@@ -132,7 +138,7 @@ class Environment(unittest.TestCase):
         self.start("Node-0", "node", {**shared, "CHAINRING_FAILURE_HOST": "a"})
         self.start("node-1", "node", {**shared, "CHAINRING_FAILURE_HOST": "b", "CHAINRING_WORKERS": "2"},
                    "--port", 7411)
-        self.start("router", "router", shared, "--port", 6379)
+        self.start("router", "router", shared, "--port", 6379)  # its HTTP port is the commands' default port
         status = self.served_status(shared, 3)
         self.assertEqual({one["name"]: one["host"] for role in ("coordinators", "members", "routers")
                           for one in status[role]},
