@@ -52,7 +52,7 @@ class Agreement(unittest.TestCase):
 
     def test_the_suite_describes_the_release_as_the_chart_does(self):
         changed = release.Values(image="next", nodes=5, wanted_nodes=4, grace_seconds=17, pre_stop_seconds=2,
-                                 lease_ms=2500, request_timeout_ms=20000, copy_rate=1000, repair_after_ms=100,
+                                 lease_ms=2500, request_timeout_ms=20000, copy_rate=1000, repair_after_ms=5000,
                                  routers_drain_ms=500, on_delete=True, readmit=True)
         for values in (release.Values(), changed):
             with self.subTest(values):

@@ -173,6 +173,7 @@ class Pod:
             run(*self._host.inside("ip", "route", "add", "default", "via", GATEWAY))  # which forwards nothing
             self.address = self._host.address
             self._start_container(self._make_root())
+            self._await_start()
             self._watch_container()
             if not self.terminating and not self.was_killed:  # a kubelet would start it again, and hide the fault
                 raise AssertionError(f"{self.name} has ended by itself, with the status {self._process.returncode}")
@@ -256,17 +257,16 @@ class Pod:
             self._names = names
             replace_file(self._root / "etc/hosts", "".join(f"{address} {name}\n" for name, address in names.items()))
 
-    def _watch_container(self):
-        """Returns when the container has ended, or the pod is deleted.
+    def _await_start(self):
+        """The startup probe. A deletion waits for it, because PID 1 ignores SIGTERM until it has a handler."""
+        while self._process.poll() is None and not self.was_killed and self._probe(self.template.liveness)[0] != 200:
+            self._run_until(time.monotonic() + PROBE_EVERY_SECONDS)
 
-        The liveness probe serves as the startup probe. It restarts nothing, because no scene lasts as long as it waits.
-        """
-        has_started, failures = False, 0
-        while not self._deleted.wait(PROBE_EVERY_SECONDS) and self._process.poll() is None:
+    def _watch_container(self):
+        """Returns when the container has ended, or the pod is deleted."""
+        failures = 0
+        while not self.terminating and self._process.poll() is None:
             self._update_files()
-            has_started = has_started or self._probe(self.template.liveness)[0] == 200
-            if not has_started:
-                continue
             answer = self._probe(self.template.readiness)
             failures = 0 if answer[0] == 200 else failures + 1
             if failures == 0:
@@ -275,6 +275,7 @@ class Pod:
             elif self.ready:
                 self.unready_answers.add(answer)
                 self.ready = failures < PROBE_FAILURES_MAX
+            self._deleted.wait(PROBE_EVERY_SECONDS)
         self.ready = False
 
     def _stop_container(self):

@@ -8,7 +8,7 @@ import shutil
 import unittest
 
 import release
-from scene import KEYS, SLOTS, VALUE_BYTES, Scene
+from scene import COPY_BYTES, SLOTS, Scene
 
 
 class Probes(Scene):
@@ -39,9 +39,9 @@ class Probes(Scene):
         self.assert_were_always_ready([other])
 
     def test_lost_nodes_make_no_other_pod_unready(self):
-        self.install(nodes=4, repair_after_ms=100)
+        self.install(nodes=4, repair_after_ms=self.values.lease_ms)
         with self.client() as client:
-            client.call("CONFIG", "SET", "copy-rate", KEYS * VALUE_BYTES // 100)
+            client.call("CONFIG", "SET", "copy-rate", COPY_BYTES // 600)
 
         self.cluster.lose([self.node(3)])
         survivors = [self.node(ordinal) for ordinal in range(3)]

@@ -8,14 +8,14 @@ containers/chart_pods_test.py plays the same scenes with the chart's own manifes
 import unittest
 
 import release
-from scene import KEYS, VALUE_BYTES, Scene
+from scene import COPY_BYTES, Scene
 
 # When the whole cluster stops, routers hold their clients' requests for as long as they may drain.
 WITH_OUTAGE = release.Values(routers_drain_ms=500)
 
 
 class Restart(Scene):
-    short_grace_seconds = 3
+    short_grace_seconds = 2
 
     def restart_everything(self):
         """Returns the pods that were replaced."""
@@ -37,7 +37,7 @@ class Restart(Scene):
 
     def test_copying_takes_longer_than_the_grace_period(self):
         grace, sources = self.short_grace_seconds, 2
-        self.install(grace_seconds=grace, copy_rate=KEYS * VALUE_BYTES // sources // (grace + 1))
+        self.install(grace_seconds=grace, copy_rate=COPY_BYTES // sources // grace)
         self.restart_everything()
         for node in self.nodes:
             self.assertGreater(node.ready_at - node.started_at, node.template.grace_seconds)
@@ -101,7 +101,7 @@ class Reinstall(Scene):
 
     def test_the_node_with_the_last_copy_saves_before_it_is_killed(self):
         self.cluster.kill_delay_seconds = self.kill_delay_seconds
-        self.install(grace_seconds=self.short_grace_seconds, copy_rate=KEYS * VALUE_BYTES // 600)
+        self.install(grace_seconds=self.short_grace_seconds, copy_rate=COPY_BYTES // 600)
         self.start_writers()
         last, others = self.node(0), [self.node(1), self.node(2)]
         self.cluster.delete(others)

@@ -15,6 +15,7 @@ from orchestrator import Orchestrator
 SLOTS = 16384
 KEYS = 2000
 VALUE_BYTES = 500
+COPY_BYTES = KEYS * VALUE_BYTES + SLOTS * 50  # a little less than a node receives when it copies all slots
 WRITERS = 2
 HELD_LOCK = ("lock:held", "scene")
 
