@@ -177,7 +177,7 @@ TEST_CASE("Settings.addresses: names, hosts and ports come apart") {
   CHECK(addresses[0].name == "c1");
   CHECK(addresses[0].host == "10.0.0.1");
   CHECK(addresses[0].port == 7301);
-  CHECK(addresses[1].name.empty());
+  CHECK(addresses[1].name == "host-2");
   CHECK(addresses[1].host == "host-2");
   CHECK(addresses[2].host == "fe80::1");
   CHECK(addresses[2].port == 7303);
