@@ -43,7 +43,8 @@ def chart_values(values):
 
 def render(values, secrets):
     done = subprocess.run([tools.path("helm"), "template", release.NAME, CHART, "--namespace", NAMESPACE, "--values=-"],
-                          input=json.dumps(values), stdout=subprocess.PIPE, text=True, timeout=120, check=True)
+                          input=json.dumps(values), capture_output=True, text=True, timeout=120, check=False)
+    assert done.returncode == 0, done.stderr
     return manifests.describe([one for one in yaml.safe_load_all(done.stdout) if one], secrets)
 
 

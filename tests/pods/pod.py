@@ -82,6 +82,7 @@ class Pod:
         self.cluster, self.workload, self.template, self.name = cluster, workload, workload.template, name
         self.address = None
         self.ready = False  # the verdict of the readiness probe
+        self.probes = 0  # how often that probe has been asked
         self.unready_answers = set()  # to that probe, after the pod had been ready and before it was deleted
         self.gone = False
         self.started_at = self.ready_at = self.deleted_at = self.ended_at = None
@@ -268,6 +269,7 @@ class Pod:
         while not self.terminating and self._process.poll() is None:
             self._update_files()
             answer = self._probe(self.template.readiness)
+            self.probes += 1
             failures = 0 if answer[0] == 200 else failures + 1
             if failures == 0:
                 self.ready_at = self.ready_at or time.monotonic()

@@ -81,15 +81,11 @@ class Scene(unittest.TestCase):
         return self.connector.connect(router)[0]
 
     def status(self):
-        return self.ask_leader("RING", "STATUS", "JSON")
-
-    def ask_leader(self, *words):
-        """Sends a command whose reply is JSON, until a leader answers it."""
         def ask():
             with contextlib.suppress(OSError, RedisError), self.client() as client:
-                return json.loads(client.call(*words))
+                return json.loads(client.call("RING", "STATUS", "JSON"))
             return None
-        return self.cluster.wait(f"a reply to {words}", ask)
+        return self.cluster.wait("the status", ask)
 
     @property
     def nodes(self):
