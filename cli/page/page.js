@@ -67,7 +67,8 @@ function findProblems(down) {
     },
     idle.length > 0 && stop.state === 'none' && status.slots.assigned > 0 &&
       {what: ['Running, but not in the ring: ', namesOf(idle)],
-        next: 'stop a node that was removed, or add a new one with chainring reshard add'},
+        next: idle.some(member => member.outside) ? 'chainring status says why, and what adds them' :
+          'stop a node that was removed, or add a new one with chainring reshard add'},
     ...(status.log_wait?.logs ?? []).filter(log => log.ends_at_ms).map(({node, ends_at_ms, text}) =>
       ({what: ['The log of ', named(node), ` ends at ${utc(ends_at_ms)}`, text ? `: ${text}` : ', and counts']})),
     routers.length === 0 && {what: 'No router is running', next: 'start one, unless all clients connect to nodes'},

@@ -211,7 +211,9 @@ void RingRequests::run(const LockRequest& request, Millis lock_time) {
 }
 
 // The count is not replicated, so the leader checks it before it proposes. A retry still gets its first answer.
-void RingRequests::reshard(const LockRequest& request, const ReshardEntry& change) {
+void RingRequests::reshard(const LockRequest& request, ReshardEntry change) {
+  if (change.verb == ReshardVerb::remove && leader_.scaler().is_former_worker(ring_, change.name))
+    change.verb = ReshardVerb::remove_former;
   const Status allowed = state_.answered_before(request.tag) ? Status() : leader_.scaler().check(ring_, change);
   if (!allowed.ok()) return replies_.error(request.origin, concat("ERR ", allowed.message()));
   propose(request.origin, change);

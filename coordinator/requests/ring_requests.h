@@ -53,7 +53,7 @@ class RingRequests {
     bool restarts = false;
   };
 
-  void reshard(const LockRequest& request, const ReshardEntry& change);
+  void reshard(const LockRequest& request, ReshardEntry change);
   void shut_down(const Origin& origin, std::span<const std::string_view> args);
   void answer_stoppers();
   [[nodiscard]] bool may_plan_loss(const LockRequest& request);

@@ -89,6 +89,19 @@ Status Scaler::check(const RingState& ring, const ReshardEntry& request) const {
   return {};
 }
 
+bool Scaler::is_former_worker(const RingState& ring, std::string_view name) const {
+  const std::optional<WorkerName> worker = parse_worker_name(name);
+  if (!worker) return false;
+  uint32_t workers = 0;
+  for (const auto& [id, report] : reports_) {
+    const Member* const member = ring.member(id);
+    if (member == nullptr || ring.members().superseded(*member)) continue;
+    if (report.node == name && report.joins) return false;  // a node of its own
+    if (report.node == worker->parent && member->is_there()) workers = std::max(workers, report.workers);
+  }
+  return workers == 1 || (workers > 1 && static_cast<uint32_t>(worker->number) > workers);
+}
+
 // A member that does not run belongs to a node with workers if its name says so, and one of those workers has reported.
 std::map<std::string, Scaler::Node, std::less<>> Scaler::nodes_of(const RingState& ring, const LeaseBook& leases,
                                                                   Micros now) const {
@@ -179,7 +192,8 @@ bool Scaler::has_gathered(const Survey& survey, Micros now) {
   if (gathered_.empty()) return false;
   // The parent of new workers adds them itself, with the weight of the former ones. It gets the time to do so.
   if (count_.state == NodeCount::State::known && survey.missing() == 0 && !takes_over) return true;
-  const Micros due = std::min(last_came_at_ + kGatherFor, first_came_at_ + kGatherForMax);
+  const Micros latest = first_came_at_ + kGatherForMax;
+  const Micros due = survey.missing() > 0 ? latest : std::min(last_came_at_ + kGatherFor, latest);
   if (now < due) next_check_ = due;
   return now >= due;
 }

@@ -19,7 +19,8 @@ namespace chainring::coordinator {
 
 class Scaler {
  public:
-  // Nodes are added when no further one has come for kGatherFor, or when the first one has waited for kGatherForMax.
+  // Without a count, nodes are added when no further one has come for kGatherFor. No node waits for others longer than
+  // kGatherForMax.
   static constexpr Micros kGatherFor = 3 * kMicrosPerSecond;
   static constexpr Micros kGatherForMax = 30 * kMicrosPerSecond;
 
@@ -79,6 +80,9 @@ class Scaler {
   [[nodiscard]] bool will_add(const RingState& ring, const Member& member) const;
   // Refuses an operator's request that would put a node into the ring which the count would take out again.
   [[nodiscard]] Status check(const RingState& ring, const ReshardEntry& request) const;
+  // Whether this is the name of a worker that a running node no longer has. The node's parent removes such members
+  // [workers-take-over], which is no decision of an operator about the node.
+  [[nodiscard]] bool is_former_worker(const RingState& ring, std::string_view name) const;
 
   [[nodiscard]] Survey survey(const RingState& ring, const LeaseBook& leases, Micros now) const;
   [[nodiscard]] const NodeCount& count() const { return count_; }

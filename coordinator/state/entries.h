@@ -210,6 +210,8 @@ enum class ReshardVerb : uint8_t {
   add_workers = 8,
   remove_workers = 9,
   weight_workers = 10,
+  // Removes a former worker of a node that has fewer workers now. Unlike `remove`, it is not remembered.
+  remove_former = 11,
 };
 struct ReshardEntry {
   static constexpr EntryType kType = EntryType::reshard;

@@ -17,6 +17,7 @@ std::string text_of(const ReshardEntry& entry) {
     case ReshardVerb::add_workers:
       return concat("add ", entry.name);
     case ReshardVerb::remove:
+    case ReshardVerb::remove_former:
     case ReshardVerb::remove_workers:
       return concat("remove ", entry.name);
     case ReshardVerb::weight:
@@ -133,6 +134,7 @@ Status Reshard::check(const ReshardEntry& entry, const Members& members) const {
       if (member->placed) return refused(concat("node '", entry.name, "' is in the ring already"));
       return {};
     case ReshardVerb::remove:
+    case ReshardVerb::remove_former:
       if (member == nullptr) return unknown_node(entry.name);
       if (!member->placed) return refused(concat("node '", entry.name, "' is not in the ring"));
       if (!member->dropped_from_target && members.placed_count() == 1) return last_of_ring(entry.name);
@@ -167,6 +169,7 @@ bool Reshard::apply(const ReshardEntry& entry, Members& members, uint32_t& copie
   switch (entry.verb) {
     case ReshardVerb::add:
     case ReshardVerb::remove:
+    case ReshardVerb::remove_former:
     case ReshardVerb::weight:
     case ReshardVerb::add_workers:
     case ReshardVerb::remove_workers:

@@ -62,9 +62,10 @@ std::string outside_text(const Scaler::Node& node, const RingState& ring, const 
 
 // A member whose lease this leader only assumes may be dead, or may be about to join.
 std::string awaited_members_text(const RingState& ring, const LeaseBook& leases, Micros now) {
-  std::vector<std::string> absent, stopping, unheard;
+  std::vector<std::string> absent, stopping, unheard, gone;
   for (const Member& member : ring.members()) {
     const MemberId id = member.listed.id;
+    if (member.gone() && member.placed) gone.push_back(member.listed.name);
     if (member.gone() || ring.members().superseded(member)) continue;
     if (member.is_there() && !leases.was_granted(id)) {
       unheard.push_back(member.listed.name);
@@ -79,6 +80,11 @@ std::string awaited_members_text(const RingState& ring, const LeaseBook& leases,
                   "; unless they return, their copies are replaced after repair-after-ms");
   }
   if (!stopping.empty()) return concat("these nodes of the ring are stopping: ", listed_nodes(stopping));
+  // A member that is gone keeps its place for a later process. It is awaited only while no other can take its copies.
+  if (!gone.empty() && ring.members().placed_count() < ring.copies()) {
+    return concat("too few nodes are left for ", ring.copies(),
+                  " copies, because these are gone: ", listed_nodes(gone));
+  }
   return unheard.empty() ? "" : concat("the leader has not heard from these nodes yet: ", listed_nodes(unheard));
 }
 

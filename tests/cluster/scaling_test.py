@@ -43,9 +43,12 @@ class Pods:
         with open(self.path(name + ".log"), "a", encoding="utf-8") as log:
             self.processes[name] = subprocess.Popen([BINARY, *map(str, words)], stderr=log)
 
-    def start_base(self):
+    def start_coordinator(self):
         self.start("coordinator", "c", self.port - 78, "--node-count-file", self.path("count"), "--lease-ms", 3000,
-                   *self.coordinator_options)
+                   "--request-timeout-ms", 10000, *self.coordinator_options)
+
+    def start_base(self):
+        self.start_coordinator()
         self.start("router", "r", self.port, "--request-timeout-ms", 10000)
 
     def start_nodes(self, ordinals, *options):
@@ -157,7 +160,7 @@ class Scaling(unittest.TestCase):
             self.assertEqual(pods.run("reshard", "remove", "p-1", "--no-wait").returncode, 0)
             pods.wait()
             pods.stop("p-1", "c")
-            pods.start("coordinator", "c", pods.port - 78, "--node-count-file", pods.path("count"), "--lease-ms", 3000)
+            pods.start_coordinator()
             pods.start_nodes([1])
             pods.wait()
             self.assertEqual((pods.holders(), pods.keys()), (["p-0"], KEYS))

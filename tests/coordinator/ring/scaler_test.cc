@@ -38,7 +38,7 @@ TEST_CASE("ordinal_of: is the number at the end of a name") {
 
 TEST_CASE("Scaler: nodes that come together are added in one entry", "[join-together]") {
   ScalingFixture f;
-  f.set_count("9");
+  f.set_count(Status(ErrorCode::not_found, ""));
   f.start("p-3");
   f.start("manual-4", 1, false);
   CHECK(f.scale().empty());
@@ -61,14 +61,14 @@ TEST_CASE("Scaler: nodes are added at once when the count is reached", "[join-to
   ScalingFixture f;
   f.set_count("5");
   f.start("p-4");
-  CHECK(f.scale().empty());
+  CHECK(f.scale_patiently(Scaler::kGatherForMax - 1).empty());
   f.start("p-3");
   CHECK(f.scale() == "+p-3 +p-4");
 }
 
 TEST_CASE("Scaler: nodes that keep coming do not hold up the first one for ever", "[join-together]") {
   ScalingFixture f;
-  f.set_count("100");
+  GENERATE(false, true) ? f.set_count("100") : f.set_count(Status(ErrorCode::not_found, ""));
   const Micros began = f.now;
   for (int ordinal = 3; ordinal < 99 && f.ring.members().placed_count() == 3; ++ordinal) {
     f.pass(kMicrosPerSecond);
@@ -290,6 +290,25 @@ TEST_CASE("Scaler: a node whose removal was cancelled, or whose workers replaced
   CHECK(f.scale() == "-p-4");
   f.set_count("5");
   CHECK(f.scale() == "+p-4");
+}
+
+TEST_CASE("Scaler: the removal of former workers does not hold the node out") {
+  ScalingFixture f;
+  f.set_count("4");
+  f.start_with_workers("p-3", 3);
+  REQUIRE(f.scale() == "+p-3");
+  CHECK_FALSE(f.scaler.is_former_worker(f.ring, "p-3-3"));
+  CHECK_FALSE(f.scaler.is_former_worker(f.ring, "p-3"));
+  f.start_with_workers("p-3", 2);
+  f.start("p-3-3", 1, false);
+  CHECK(f.scaler.is_former_worker(f.ring, "p-3-3"));
+  CHECK_FALSE(f.scaler.is_former_worker(f.ring, "p-3-2"));
+  f.request(ReshardVerb::remove_former, "p-3-3");
+  CHECK_FALSE(f.is_placed("p-3-3"));
+  f.start_with_workers("p-3", 3);
+  CHECK(f.will_add("p-3-3"));
+  f.start("p-0-1");  // a node of its own, whose name begins with that of another
+  CHECK_FALSE(f.scaler.is_former_worker(f.ring, "p-0-1"));
 }
 
 }  // namespace chainring::coordinator

@@ -67,9 +67,9 @@ struct ScalingFixture : RingFixture {
     return text;
   }
   // The same, but it also waits for as long as nodes are gathered.
-  std::string scale_patiently() {
+  std::string scale_patiently(Micros patience = Scaler::kGatherForMax) {
     if (std::string steps = scale(); !steps.empty()) return steps;
-    pass(Scaler::kGatherFor);
+    pass(patience);
     return scale();
   }
   void grow_to_five() {

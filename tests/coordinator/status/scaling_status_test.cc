@@ -52,6 +52,8 @@ TEST_CASE("scaling_status: is unsettled while a node of the ring is absent or un
   CHECK(f.status().report.count_trouble == "the count file F does not exist");
   f.stop("p-1");
   CHECK_THAT(f.unsettled(), Catch::StartsWith("these nodes of the ring are absent: p-1;"));
+  f.set_state(2, protocol::MemberState::gone);
+  CHECK(f.unsettled() == "too few nodes are left for 3 copies, because these are gone: p-1");
   f.start("p-1");
   CHECK(f.unsettled().empty());
   f.change_leader("3");
