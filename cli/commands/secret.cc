@@ -18,6 +18,7 @@
 #include "cli/console/print.h"
 #include "cli/console/secret_input.h"
 #include "cli/host/system.h"
+#include "cli/up/cluster_plan.h"
 #include "cli/up/node_manager.h"
 #include "protocol/users/user.h"
 #include "protocol/users/users.h"
@@ -34,6 +35,17 @@ struct Process {
   uint16_t port = 0;
   [[nodiscard]] std::string where() const { return concat(name, " at ", host, ':', port); }
 };
+
+// The routers of `up` may announce a port mapping that leads to them only from outside of their container.
+void use_addresses_of_up(const UpReport& up, StatusReport& report) {
+  for (StatusReport::Router& router : report.routers) {
+    for (size_t i = 0; i < up.routers.size(); ++i) {
+      if (node_of_member(router.name) != concat('r', i + 1)) continue;
+      router.host = up.host;
+      router.port = up.routers[i];
+    }
+  }
+}
 
 // Returns the processes always in the same order. After an interrupted change, the first ones are therefore the
 // furthest ahead, and a value that they refuse is refused before any process has changed.
@@ -86,8 +98,9 @@ class SecretChange {
         new_(std::move(value)) {}
 
   int run() {
-    const Result<StatusReport> report = ask_status();
+    Result<StatusReport> report = ask_status();
     if (!report) return fail(RingConnection(found_.endpoint, found_.origin).explain(report.status()));
+    if (found_.up) use_addresses_of_up(*found_.up, *report);
     processes_ = processes_of(*report);
     const bool is_first = !command_.of_peers && present_.empty();
     const bool asks = is_at_terminal() && !command_.yes;

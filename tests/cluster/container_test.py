@@ -154,6 +154,8 @@ class UpInAContainer(unittest.TestCase):
                               CHAINRING_ANNOUNCE_PORT="6379").await_ready()
         with Client(PORT, host="198.18.0.2", password=PASSWORD) as client:
             self.assertEqual(client.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "any"), [b"198.18.9.9", b"6379"])
+        changed = container.execute("secret", "--generate")
+        self.assertEqual(changed.returncode, 0, changed.stderr)
 
         parent = container.child("r1")
         orphans = children_of(parent)
