@@ -69,6 +69,7 @@ class WorkerParent {
 
   Status serve() {
     for (bool has_served = false; !signals_.stop_asked();) {
+      pool_.set_taking_over(takeover_ && takeover_->next_step() != kNever);
       if (Status checked = pool_.check(io::read_mono()); !checked.ok()) return checked;
       if (pool_.is_stopping()) break;
       if (takeover_) takeover_->advance(io::read_mono());

@@ -143,7 +143,8 @@ void WorkerPool::update_readiness() {
   const auto first = std::ranges::find_if(workers_, [this](const Worker& worker) {
     return !worker.not_ready.empty() && (!worker.is_stopping || is_stopping_);
   });
-  const std::string why = first == workers_.end() ? "" : concat("worker ", first->plan.name, ": ", first->not_ready);
+  std::string why = is_taking_over_ ? "the workers have not yet taken over from the node's former members" : "";
+  if (first != workers_.end()) why = concat("worker ", first->plan.name, ": ", first->not_ready);
   if (std::exchange(not_ready_, why) == why) return;
   for (Worker& worker : workers_) worker.is_told_readiness = false;
 }

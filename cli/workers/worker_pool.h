@@ -46,6 +46,9 @@ class WorkerPool {
   [[nodiscard]] std::vector<pollfd> poll_fds() const;
   [[nodiscard]] Micros next_restart() const;
 
+  // While this is set, no worker says that the node is ready, because new workers may not have their places yet.
+  void set_taking_over(bool is_taking_over) { is_taking_over_ = is_taking_over; }
+
   // Asks all workers for a graceful shutdown. None is started afterwards.
   void stop();
   // Whether stop() was called. check() calls it when a worker exits for a restart of the cluster [restart-in-order].
@@ -97,6 +100,7 @@ class WorkerPool {
   ExitNotices exit_notices_;
   SettingValues changed_;  // by CONFIG SET at any worker; workers that start later get these
   std::string not_ready_;  // why some worker is not ready; empty: all are
+  bool is_taking_over_ = false;
   bool is_stopping_ = false;
 };
 

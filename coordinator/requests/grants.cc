@@ -166,7 +166,8 @@ void Grants::grant(ConnId conn, const protocol::Heartbeat& heartbeat) {
   if (!heartbeat.wanted_scripts.empty() || heartbeat.shared_revision != state_.shared_revision()) {
     shared_.send(conn, heartbeat.sent_at, heartbeat.wanted_scripts);
   }
-  const ReadinessJudge::NodeFacts facts{heartbeat.joins && !member->placed && leader_.scaler().will_add(ring_, *member),
+  const ReadinessJudge::NodeFacts facts{heartbeat.joins,
+                                        heartbeat.joins && !member->placed && leader_.scaler().will_add(ring_, *member),
                                         leader_.mover().progress().without_room.contains(member->listed.id)};
   send_grant(conn, member->listed.id, heartbeat.sent_at, readiness_.judge_node(*member, facts, env_.now.mono));
 }

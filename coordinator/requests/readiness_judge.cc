@@ -10,12 +10,13 @@ namespace chainring::coordinator {
 protocol::Readiness ReadinessJudge::judge_node(const Member& member, NodeFacts facts, Micros now) {
   using Verdict = protocol::Readiness::State;
   const MemberId id = member.listed.id;
-  if (!member.placed) return {facts.is_about_to_join ? Verdict::awaits_place : Verdict::outside};
+  if (!member.placed) return judge_outsider(facts);
   if (member.listed.state == protocol::MemberState::absent) return {Verdict::was_absent};
   if (leases_.is_excluded(id, now)) return {Verdict::excluded};
   // An older target would give a restarted node no slots at all.
   if (ring_.ranges().empty() || ring_.target_revision() != ring_.placement_revision()) return {Verdict::undecided};
-  const Share share = share_of(id);
+  count_slots();
+  const Share share = shares_[id];
   Verdict verdict = Verdict::copies;
   if (share.missing == 0) {
     verdict = share.slots > 0 && is_out_of_routers_reach(member, now) ? Verdict::no_router_link : Verdict::ready;
@@ -27,22 +28,34 @@ protocol::Readiness ReadinessJudge::judge_node(const Member& member, NodeFacts f
   return {verdict, share.missing, share.slots};
 }
 
-ReadinessJudge::Share ReadinessJudge::share_of(MemberId member) {
-  const std::pair versions(ring_.ranges_version(), ring_.target_revision());
-  if (std::exchange(counted_for_, versions) != versions) {
-    shares_.clear();
-    for_each_part(ring_.ranges(), ring_.target(),
-                  [&](Slot first, Slot last, const protocol::TableRange& range, const IntendedRun& run) {
-                    const auto slots = static_cast<uint16_t>(last - first + 1);
-                    for (const MemberId id : run.chain) {
-                      Share& share = shares_[id];
-                      share.slots += slots;
-                      if (!ring::contains(range.chain, id)) share.missing += slots;
-                    }
-                  });
-  }
-  const auto found = shares_.find(member);
-  return found == shares_.end() ? Share() : found->second;
+// The last process of this node may have been handing its slots over, and their copies have ended with it.
+protocol::Readiness ReadinessJudge::judge_outsider(NodeFacts facts) {
+  using Verdict = protocol::Readiness::State;
+  if (facts.is_about_to_join) return {Verdict::awaits_place};
+  if (!facts.joins) return {Verdict::outside};
+  count_slots();
+  return {Verdict::outside, short_slots_};
+}
+
+void ReadinessJudge::count_slots() {
+  const std::pair versions(ring_.version(), ring_.target_revision());
+  if (std::exchange(counted_for_, versions) == versions) return;
+  shares_.clear();
+  short_slots_ = 0;
+  const auto runs = [this](MemberId id) {
+    const Member* const member = ring_.member(id);
+    return member != nullptr && member->is_there() && !ring_.members().superseded(*member);
+  };
+  for_each_part(ring_.ranges(), ring_.target(),
+                [&](Slot first, Slot last, const protocol::TableRange& range, const IntendedRun& run) {
+                  const auto slots = static_cast<uint16_t>(last - first + 1);
+                  if (std::ranges::count_if(range.chain, runs) < std::ssize(run.chain)) short_slots_ += slots;
+                  for (const MemberId id : run.chain) {
+                    Share& share = shares_[id];
+                    share.slots += slots;
+                    if (!ring::contains(range.chain, id)) share.missing += slots;
+                  }
+                });
 }
 
 bool ReadinessJudge::is_fresh(const RouterReport& report, Micros now) const {

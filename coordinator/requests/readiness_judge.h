@@ -20,13 +20,14 @@ class ReadinessJudge {
  public:
   // What the leader knows about a node, apart from the ring and the leases.
   struct NodeFacts {
+    bool joins = false;  // it has `join yes`
     bool is_about_to_join = false;
     bool lacks_room = false;  // some slots wait until it has free memory
   };
 
   ReadinessJudge(const RingState& ring, const LeaseBook& leases) : ring_(ring), leases_(leases) {}
 
-  // It walks the ranges once after each change of the chains or of the target. Other calls do not grow with them.
+  // It walks the ranges once after each change of the cluster map or of the target. Other calls do not grow with them.
   [[nodiscard]] protocol::Readiness judge_node(const Member& member, NodeFacts facts, Micros now);
   // Keeps the report for a lease, or until on_closed().
   [[nodiscard]] protocol::Readiness judge_router(ConnId link, const protocol::Subscribe& report, Micros now);
@@ -45,7 +46,8 @@ class ReadinessJudge {
     Micros heard_at = 0;
   };
 
-  [[nodiscard]] Share share_of(MemberId member);
+  [[nodiscard]] protocol::Readiness judge_outsider(NodeFacts facts);
+  void count_slots();
   [[nodiscard]] bool is_fresh(const RouterReport& report, Micros now) const;
   [[nodiscard]] bool is_out_of_routers_reach(const Member& member, Micros now) const;
   [[nodiscard]] std::vector<MemberId> missed_by(const RouterReport& report, Micros now) const;
@@ -54,7 +56,8 @@ class ReadinessJudge {
   const LeaseBook& leases_;
   std::map<ConnId, RouterReport> routers_;
   std::unordered_map<MemberId, Share> shares_;
-  std::optional<std::pair<TableVersion, uint64_t>> counted_for_;  // the versions of the chains and of the target
+  uint16_t short_slots_ = 0;  // that have fewer running copies than the target gives them
+  std::optional<std::pair<TableVersion, uint64_t>> counted_for_;  // the versions of the cluster map and of the target
 };
 
 }  // namespace chainring::coordinator

@@ -12,10 +12,13 @@ using Verdict = protocol::Readiness::State;
 std::string reason_of(const protocol::Readiness& verdict) {
   const auto lacks = [&] { return concat("this node lacks ", verdict.missing, " of its ", verdict.slots, " slots"); };
   switch (verdict.state) {
+    case Verdict::outside:
+      return concat("this node is not in the ring, but ", verdict.missing,
+                    " slots are short of copies, and it may have held these before its restart");
     case Verdict::awaits_place:
       return "this node is waiting to join the ring";
     case Verdict::copies:
-      return concat(lacks(), "; chainring status shows the progress of the copying");
+      return concat(lacks(), "; chainring status shows whether they are being copied, or what they wait for");
     case Verdict::copies_paused:
       return concat(lacks(), ", and copying is paused; run chainring reshard resume");
     case Verdict::lacks_room:
@@ -34,8 +37,13 @@ std::string reason_of(const protocol::Readiness& verdict) {
 }  // namespace
 
 void NodeReadiness::on_verdict(const protocol::Readiness& verdict) {
+  const bool was_ready = status().ok();
   verdict_ = verdict;
   switch (verdict.state) {
+    case Verdict::outside:
+      has_had_copies_ = false;
+      if (was_ready) verdict_.missing = 0;
+      break;
     case Verdict::ready:
       has_had_copies_ = true;
       break;
@@ -53,7 +61,7 @@ void NodeReadiness::on_verdict(const protocol::Readiness& verdict) {
 }
 
 Status NodeReadiness::status() const {
-  if (has_had_copies_ || verdict_.state == Verdict::outside) return {};
+  if (has_had_copies_ || (verdict_.state == Verdict::outside && verdict_.missing == 0)) return {};
   return {ErrorCode::unavailable, reason_of(verdict_)};
 }
 

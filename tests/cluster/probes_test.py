@@ -6,12 +6,14 @@
 import os
 import signal
 import subprocess
+import time
 import unittest
 
 import harness
 from harness import BINARY, Cluster, wait_for
 
-TIMES = ("--lease-ms", 1500, "--request-timeout-ms", 20000)
+LEASE_MS = 1500
+TIMES = ("--lease-ms", LEASE_MS, "--request-timeout-ms", 20000)
 HTTP_OFFSET = 1000
 
 
@@ -56,7 +58,11 @@ class Probes(unittest.TestCase):
             os.kill(cluster.pid("n2"), signal.SIGKILL)
             wait_for("the failover", lambda: (status := cluster.status()) and status["slots"]["served"] < 16384)
             wait_until_says(cluster, "r1", "slots are not served", which="serving")
-            wait_until_ready(cluster, "r1", "r2", "n1", "n3")
+            # A router falls back only after two leases, so the probes are asked until those have passed.
+            end = time.monotonic() + 3 * LEASE_MS / 1000
+            while time.monotonic() < end:
+                wait_until_ready(cluster, "r1", "r2", "n1", "n3")
+            wait_until_ready(cluster, "r1", "r2")
 
     def test_a_coordinator_without_a_majority_is_alive_but_not_ready(self):
         with Cluster(*TIMES, "--no-restart", "--save-on-stop", "no") as cluster:

@@ -60,6 +60,18 @@ TEST_CASE("ReadinessJudge: a node outside the ring waits only if it is about to 
   CHECK(f.node(spare, {.is_about_to_join = true}).state == Verdict::awaits_place);
 }
 
+TEST_CASE("ReadinessJudge: a node that is restarted during a scale-down waits for the copies that ended with it") {
+  JudgedRing f;
+  const MemberId leaving = f.add("n4");
+  f.change(99, {1, 2, leaving});
+  CHECK(f.node(leaving, {.joins = true}) == protocol::Readiness{Verdict::outside});
+  const MemberId again = f.add("n4");
+  CHECK(f.node(again, {.joins = true}) == protocol::Readiness{Verdict::outside, 100});
+  CHECK(f.node(again) == protocol::Readiness{Verdict::outside});
+  f.change(99, {1, 2, 3});
+  CHECK(f.node(again, {.joins = true}) == protocol::Readiness{Verdict::outside});
+}
+
 TEST_CASE("ReadinessJudge: a node that was absent or is excluded is not ready") {
   JudgedRing f;
   f.set_state(2, protocol::MemberState::absent);

@@ -14,7 +14,11 @@ TEST_CASE("NodeReadiness: a node says what it waits for") {
   CHECK_FALSE(readiness.status().ok());
   readiness.on_verdict({ReadinessState::lacks_room, 7, 9});
   CHECK_THAT(std::string(readiness.status().message()), Catch::Contains("7 of its 9") && Catch::Contains("maxmemory"));
+  readiness.on_verdict({ReadinessState::outside, 5});
+  CHECK_THAT(std::string(readiness.status().message()), Catch::Contains("5 slots are short of copies"));
   readiness.on_verdict({ReadinessState::outside});
+  CHECK(readiness.status().ok());
+  readiness.on_verdict({ReadinessState::outside, 5});  // another node has failed
   CHECK(readiness.status().ok());
   readiness.on_verdict({ReadinessState::undecided});  // an operator has added it
   CHECK_FALSE(readiness.status().ok());
