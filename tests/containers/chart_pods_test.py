@@ -23,6 +23,7 @@ import rollouts_test  # noqa: E402
 from certificates import Authority  # noqa: E402
 from description import NAMESPACE  # noqa: E402
 from network import SUBNET  # noqa: E402
+from scene import COPY_BYTES, Scene  # noqa: E402
 
 CHART = tools.ROOT / "packaging" / "chart"
 
@@ -36,7 +37,7 @@ def chart_values(values):
             "updateStrategy": "OnDelete" if values.on_delete else "RollingUpdate",
             "timing": {"leaseMs": values.lease_ms, "requestTimeoutMs": values.request_timeout_ms},
             "coordinators": role("coordinator", readmit=values.readmit),
-            "nodes": role("node", replicas=values.nodes, wanted=values.wanted_nodes,
+            "nodes": role("node", replicas=values.nodes, wanted=values.wanted_nodes, workers=values.workers,
                           terminationGracePeriodSeconds=values.grace_seconds),
             "routers": role("router", preStopSeconds=values.pre_stop_seconds)}
 
@@ -54,7 +55,7 @@ class Agreement(unittest.TestCase):
     def test_the_suite_describes_the_release_as_the_chart_does(self):
         changed = release.Values(image="next", nodes=5, wanted_nodes=4, grace_seconds=17, pre_stop_seconds=2,
                                  lease_ms=2500, request_timeout_ms=20000, copy_rate=1000, repair_after_ms=5000,
-                                 routers_drain_ms=500, on_delete=True, readmit=True)
+                                 routers_drain_ms=500, on_delete=True, readmit=True, workers=2)
         for values in (release.Values(), changed):
             with self.subTest(values):
                 suite, chart = release.describe(values), render(chart_values(values), release.SECRETS)
@@ -101,7 +102,43 @@ class Reinstall(FromTheChart, rollouts_test.Reinstall):
 
 
 class Upgrade(FromTheChart, rollouts_test.Upgrade):
-    pass
+    def test_a_rolling_update_by_mistake_stops_and_can_be_completed(self):
+        self.add_incompatible_image("next")
+        self.install()
+        self.start_writers()
+        self.upgrade(image="next")
+
+        def refused_pods():
+            return [pod for pod in self.cluster.pods() if pod.template.image == "next" and pod.probes > 25]
+        self.cluster.wait("one new pod of each role", lambda: len(refused_pods()) == 3)
+        self.assertFalse(any(pod.ready_at for pod in refused_pods()))
+        self.wait_for_writes()
+        self.assert_no_client_saw_an_error()
+
+        self.upgrade(on_delete=True)
+        self.replace_all_pods()
+
+
+class RareChanges(FromTheChart, Scene):
+    """The suite has no time for these."""
+
+    def test_the_number_of_workers_goes_down_and_up_again(self):
+        self.install(workers=2, copy_rate=COPY_BYTES // 4)
+        self.start_writers()
+        for workers in (1, 2):
+            self.upgrade(workers=workers)
+            self.cluster.wait_for_rollout()
+            self.assertEqual(self.status()["slots"]["short"], 0)
+        self.assert_nobody_has_noticed()
+
+    def test_one_upgrade_scales_down_and_restarts_all_pods(self):
+        self.install(nodes=5, grace_seconds=self.short_grace_seconds, copy_rate=COPY_BYTES // 12)
+        self.start_writers()
+        self.upgrade(wanted_nodes=3)
+        self.cluster.restart()
+        self.cluster.wait_for_rollout()
+        self.command("wait", "--nodes", 3, "--timeout", 120)
+        self.assert_nobody_has_noticed()
 
 
 class RestartWithTlsAndLogs(WithTlsAndLogs, Restart):

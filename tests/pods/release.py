@@ -21,6 +21,7 @@ class Values:
     image: str = "current"
     nodes: int = 3
     wanted_nodes: int | None = None
+    workers: int = 1  # of each node
     grace_seconds: int = 60  # of nodes and coordinators
     pre_stop_seconds: int = 1
     lease_ms: int = 2000
@@ -87,5 +88,5 @@ def _settings(role, values):
     return common | {
         "coordinator": {"initial-nodes": 3, "copies": 3, "node-count-file": "/etc/chainring-size/nodes",
                         "readmit-coordinator": "yes" if values.readmit else "no"},
-        "node": {"workers": 1, "join": "yes", "failure-host": Field("spec.nodeName")},
+        "node": {"workers": values.workers, "join": "yes", "failure-host": Field("spec.nodeName")},
         "router": {"workers": 1}}[role]

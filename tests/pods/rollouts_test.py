@@ -23,9 +23,7 @@ class Restart(Scene):
         self.start_writers()
         self.cluster.restart()
         self.cluster.wait_for_rollout()
-        self.assert_nothing_is_lost()
-        self.assert_no_client_saw_an_error()
-        self.assert_no_pod_crashed()
+        self.assert_nobody_has_noticed()
         self.assertTrue(all(pod.gone for pod in old))
         return old
 
@@ -49,7 +47,7 @@ class Scaling(Scene):
         self.wait_for_ring_of(5)
 
     def wait_for_ring_of(self, count):
-        self.command("wait", "--nodes", count, "--timeout", 150)
+        self.command("wait", "--nodes", count, "--timeout", 120)
         holders = {member["name"] for member in self.status()["members"] if member.get("slots")}
         self.assertEqual(holders, {self.node(ordinal).name for ordinal in range(count)})
         self.cluster.wait_for_rollout()
@@ -72,9 +70,7 @@ class Scaling(Scene):
         self.assertEqual(self.status()["slots"].get("short", 0), 0)
 
         self.scale_up()
-        self.assert_nothing_is_lost()
-        self.assert_no_client_saw_an_error()
-        self.assert_no_pod_crashed()
+        self.assert_nobody_has_noticed()
         self.assertEqual([pod.name for pod in first if pod.terminating], [], "scaling restarts no pod")
 
 
@@ -120,10 +116,11 @@ class Reinstall(Scene):
 
 
 class Upgrade(Scene):
+    """The steps are those of docs/operations/kubernetes.md."""
+
     values = WITH_OUTAGE
 
     def test_to_another_wire_version(self):
-        """The steps are those of docs/operations/kubernetes.md."""
         self.add_incompatible_image("next")
         self.install()
         self.start_writers()
@@ -135,18 +132,23 @@ class Upgrade(Scene):
         self.assert_no_client_saw_an_error()
         self.assertEqual([pod.name for pod in old if pod.terminating], [])
 
+        self.replace_all_pods()
+        self.assert_ended_in_time(old)
+
+    def replace_all_pods(self):
+        """The steps after `helm upgrade` with updateStrategy=OnDelete."""
         self.assertEqual(self.command("ask", "RING", "SHUTDOWN"), "OK\n")
         self.cluster.delete(self.cluster.pods())
         self.cluster.wait_for_rollout()
-        self.command("wait", "--timeout", 150)
+        self.command("wait", "--nodes", 3, "--timeout", 120)
 
-        new = self.cluster.pods()
         self.upgrade(on_delete=False)
-        self.assertTrue(self.cluster.is_rolled_out(), "the last step restarts no pod")
+        for workload in self.cluster.release.workloads:
+            self.assertTrue(all(pod.template == workload.template for pod in self.cluster.pods(workload)),
+                            "the last step restarts no pod")
         self.assert_nothing_is_lost()
         self.assert_no_pod_crashed()
-        self.assert_ended_in_time(old)
-        self.assertEqual({pod.template.image for pod in new}, {"next"})
+        self.assertEqual({pod.template.image for pod in self.cluster.pods()}, {"next"})
 
     def is_a_new_router_refused(self):
         return any("peer refused" in pod.log() for pod in self.routers if pod.template.image == "next")

@@ -139,6 +139,11 @@ class Scene(unittest.TestCase):
     def has_settled(slots):
         return slots.get("served") == SLOTS or slots.get("lost")
 
+    def assert_nobody_has_noticed(self):
+        self.assert_nothing_is_lost()
+        self.assert_no_client_saw_an_error()
+        self.assert_no_pod_crashed()
+
     def assert_no_client_saw_an_error(self):
         self.assertEqual([error for writer in self.writers for error in writer.errors], [])
 
