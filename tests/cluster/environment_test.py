@@ -2,6 +2,7 @@
 port mappings, and with JSON logs. It runs in network and mount namespaces of its own, so its ports are always free."""
 
 import contextlib
+import ctypes
 import json
 import os
 import pathlib
@@ -18,6 +19,7 @@ from harness import BINARY, Client, Cluster, RedisError, wait_for
 ADDRESS, OTHER_ADDRESS, IPV6_ADDRESS = "198.18.0.2", "198.19.0.2", "fd00:18::2"
 SERVICE_LINKS = {f"CHAINRING_{service}PORT": "tcp://198.18.0.9:6379"
                  for service in ("", "HTTP_", "TLS_", "SENTINEL_", "ANNOUNCE_")}
+CLONE_NEWNET = 0x40000000
 PATIENT = {"CHAINRING_LEASE_MS": "3000", "CHAINRING_REQUEST_TIMEOUT_MS": "10000"}
 
 
@@ -25,8 +27,10 @@ def ip(words):
     subprocess.run(["ip", *words.split()], check=True)
 
 
-def setUpModule():
+def enter_new_network():
+    """The killed processes of an earlier test may hold their ports for a moment longer."""
     assert os.getpid() == 1, "run this test by tests/torture/in_namespaces.sh"
+    assert ctypes.CDLL(None).unshare(CLONE_NEWNET) == 0
     ip("link set lo up")
     ip("link add eth0 type veth peer name other")
     ip(f"address add {ADDRESS}/24 dev eth0")
@@ -70,6 +74,7 @@ class Forwarder:
 
 class Environment(unittest.TestCase):
     def setUp(self):
+        enter_new_network()
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="chainring-test-")))
         self.hosts = self.folder / "hosts"
         self.hosts.write_text("127.0.0.1 localhost\n")
@@ -214,9 +219,8 @@ class Environment(unittest.TestCase):
                              {"127.0.0.1:17402"})
 
     def test_of_several_addresses_the_one_towards_a_coordinator_is_announced(self):
-        for address in (f"{OTHER_ADDRESS}/24", f"{IPV6_ADDRESS}/64"):
-            ip(f"address add {address} dev eth0" + (" nodad" if ":" in address else ""))
-            self.addCleanup(ip, f"address del {address} dev eth0")
+        ip(f"address add {OTHER_ADDRESS}/24 dev eth0")
+        ip(f"address add {IPV6_ADDRESS}/64 dev eth0 nodad")
         shared = {**self.secrets, "CHAINRING_BIND": "::", "CHAINRING_COORDINATORS": "late.svc:7301"}
         self.start("n0", "node", shared)
         stopped = self.start("n1", "node", shared, "--port", 7411)
