@@ -45,8 +45,6 @@ coordinators:
     size: 1Gi
     # Empty means the default class.
     className: ""
-  # Coordinators that are stopped together with the nodes wait until these have saved their data. So they get the grace
-  # period of the nodes, and have none of their own.
   # Further settings of this role; see `settings` below.
   settings: {}
   podAnnotations: {}
@@ -68,11 +66,13 @@ nodes:
   cpu: 500m
   cpuLimit: ""
   storage:
-    # A node needs room for its uncompressed data, and four times as much with appendonly.
-    size: 4Gi
+    # A node needs room for its uncompressed data, and four times as much with appendonly. A full cache compresses
+    # values, so that its data may be four times as large on disk as in memory.
+    size: 10Gi
     className: ""
   # A node that is stopped hands its slots over, or saves them, within this time. It must be enough to write all data
-  # of a node to its volume.
+  # of a node to its volume: allow 100 s for each GB.
+  # Coordinators get the same time, because they stay while the nodes save.
   terminationGracePeriodSeconds: 120
   # Whether the copies of a slot go to different zones. The zone is read from the pod's label
   # topology.kubernetes.io/zone, so switch this on only if your Kubernetes gives that label to pods.

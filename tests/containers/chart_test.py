@@ -1,6 +1,7 @@
 """The Helm chart against Helm and a real kube-apiserver. chart_pods_test.py runs the pods that it describes."""
 
 import copy
+import itertools
 import json
 import pathlib
 import shutil
@@ -43,10 +44,12 @@ REFUSED = [
     ({"nodes": {"memory": "64Mi"}}, "memory"),
     ({"coordinators": {"replicas": 2}}, "replicas"),
     ({"maxmemoryPolicy": "lru"}, "maxmemoryPolicy"),
-    ({"settings": {"LOGLEVEL": "debug"}}, "LOGLEVEL"),
+    ({"settings": {"log-level": "debug"}}, "log-level"),
     ({"nodes": {"replicas": 2}}, "2 nodes cannot hold 3 copies"),
     ({"nodes": {"wanted": 2}}, "2 nodes cannot hold 3 copies"),
     ({"nodes": {"wanted": 4}}, "must not be more than nodes.replicas"),
+    ({"nodes": {"memory": "17Gi"}}, "storage.size must be at least 10951M"),
+    ({"nodes": {"memory": "4.5Gi"}, "appendonly": True}, "storage.size must be at least 11592M"),
     ({"routers": {"preStopSeconds": 38}}, "so that a router can drain"),
     ({"timing": {"leaseMs": 1220}}, "leaseMs must be more than 1220"),
     ({"timing": {"requestTimeoutMs": 3020}}, "requestTimeoutMs must be more than 3020"),
@@ -200,8 +203,10 @@ class Admission(unittest.TestCase):
 
 
 class Upgrades(unittest.TestCase):
+    numbers = itertools.count()
+
     def setUp(self):
-        self.namespace = ("--namespace", restricted_namespace(self.id().split(".test_")[1][:20].replace("_", "") + "0"))
+        self.namespace = ("--namespace", restricted_namespace(f"upgrades-{next(self.numbers)}"))
         succeeded(kubectl("create", "secret", "generic", "secrets", *self.namespace, "--from-literal=password=one",
                           "--from-literal=peer-secret=two"))
         succeeded(self.upgrade({}))
@@ -256,6 +261,18 @@ class Upgrades(unittest.TestCase):
             templates = self.templates()
             succeeded(self.upgrade({}, chart))
             self.assertEqual(self.templates(), templates)
+
+    def test_a_grace_period_that_is_too_short_for_the_memory_is_reported(self):
+        self.assertNotIn("WARNING", succeeded(self.upgrade({})))
+        self.assertIn("A full node needs 154 s", succeeded(self.upgrade({"nodes": {"memory": "8Gi"}})))
+
+    def test_larger_volumes_need_a_new_stateful_set(self):
+        larger, templates = {"nodes": {"storage": {"size": "20Gi"}}}, self.templates()
+        self.assert_refused(self.upgrade(larger), "Forbidden")
+        # No garbage collector runs that would release the orphans, so this is a plain deletion.
+        succeeded(kubectl("delete", "statefulset", "cache-chainring-node", *self.namespace))
+        succeeded(self.upgrade(larger))
+        self.assertEqual(self.templates(), templates)
 
     def test_what_is_fixed_at_the_installation_cannot_be_changed(self):
         self.assert_refused(self.upgrade({"copies": 2}), "copies cannot be changed")

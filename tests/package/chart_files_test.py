@@ -7,6 +7,7 @@ import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 CHART = ROOT / "packaging/chart"
+SCHEMA = json.loads((CHART / "values.schema.json").read_text(encoding="utf-8"))
 
 
 def found(pattern, path):
@@ -37,10 +38,13 @@ class ChartFiles(unittest.TestCase):
         self.assertEqual(found(r'chainring/wire-version: "(.*)"', CHART / "Chart.yaml"),
                          found(r"kWireVersion = (\d+)", "protocol/wire/frame.h"))
 
+    def test_the_schema_lists_all_settings(self):
+        """The program ignores a variable with a mistyped name, so the schema has to refuse it."""
+        self.assertCountEqual(SCHEMA["definitions"]["settings"]["propertyNames"]["enum"], list(settings()))
+
     def test_the_schema_offers_the_eviction_policies_of_the_program(self):
         choices = re.search(r'\.choices = ((?:"[^"]*"\s*)+)', settings()["maxmemory-policy"]).group(1)
-        schema = json.loads((CHART / "values.schema.json").read_text(encoding="utf-8"))
-        self.assertEqual(schema["properties"]["maxmemoryPolicy"]["enum"], re.findall(r"[a-z-]+", choices))
+        self.assertEqual(SCHEMA["properties"]["maxmemoryPolicy"]["enum"], re.findall(r"[a-z-]+", choices))
 
     def test_the_chart_has_no_copy_of_the_alarms(self):
         self.assertEqual((CHART / "alarms.yml").resolve(), ROOT / "packaging/alarms.yml")

@@ -1,3 +1,14 @@
+{{/* The megabytes of a quantity such as 512Mi or 10G. */}}
+{{- define "chainring.megabytes" -}}
+{{- $units := dict "M" 1 "Mi" 1.048576 "G" 1000 "Gi" 1073.741824 "T" 1000000 "Ti" 1099511.627776 -}}
+{{- mulf (regexFind "^[0-9.]+" .) (get $units (regexFind "[A-Za-z]+$" .)) | int64 -}}
+{{- end -}}
+
+{{/* About how many megabytes of data a node holds with maxmemory auto. */}}
+{{- define "chainring.dataMegabytes" -}}
+{{- div (mul 3 (include "chainring.megabytes" .Values.nodes.memory)) 5 -}}
+{{- end -}}
+
 {{/* Refuses combinations of values that cannot work. values.schema.json checks each value by itself. */}}
 {{- define "chainring.checkValues" -}}
 {{- $name := include "chainring.name" . -}}
@@ -24,6 +35,12 @@
 {{- end -}}
 {{- if lt $wanted (int .Values.copies) -}}
   {{- fail (printf "%d nodes cannot hold %d copies. Raise nodes.replicas or nodes.wanted." $wanted (int .Values.copies)) -}}
+{{- end -}}
+
+{{- /* All nodes fill up together, so volumes that are too small would fail for all copies at once. */ -}}
+{{- $disk := mul (include "chainring.dataMegabytes" .) (ternary 4 1 .Values.appendonly) -}}
+{{- if lt (int64 (include "chainring.megabytes" .Values.nodes.storage.size)) $disk -}}
+  {{- fail (printf "nodes.storage.size must be at least %dM with this nodes.memory and appendonly, or full nodes cannot write their data to disk." $disk) -}}
 {{- end -}}
 
 {{- if lt (sub .Values.routers.terminationGracePeriodSeconds .Values.routers.preStopSeconds) 5 -}}
