@@ -46,6 +46,20 @@ bool is_searched_for(const RingState& ring, const SealPlanner::Reports& reports,
          });
 }
 
+// The sealed slots of nodes that were asked to exit and still have their leases.
+uint32_t slots_of_stopping_nodes(const RingState& ring, const SealPlanner::Reports& reports) {
+  const auto is_stopping = [&](MemberId id) {
+    const auto report = reports.find(id);
+    return ring.member(id)->is_there() && report != reports.end() && report->second.ending != protocol::Ending::no;
+  };
+  uint32_t slots = 0;
+  for (const protocol::TableRange& range : ring.ranges()) {
+    if (ring.stop().seal_of(range) != nullptr && std::ranges::any_of(range.chain, is_stopping))
+      slots += slot_count(range);
+  }
+  return slots;
+}
+
 void add_unsealed_slots(const RingState& ring, const Slots& from_logs, StopStatus& status) {
   std::set<std::string_view> awaited;
   for (const protocol::TableRange& range : ring.ranges()) {
@@ -147,6 +161,10 @@ StopStatus status_of_files(const RingState& ring, const SealPlanner::Reports& re
     status.text = concat(status.saved, " of ", kSlotCount, " slots are saved: ", quantity_text(status.keys, "key"),
                          ", ", status.bytes, " bytes in all copies");
     if (!on_one_disk.empty()) append_text(status.text, "; saved on only one disk: ", ranges_text(on_one_disk));
+  } else if (const uint32_t stopping = slots_of_stopping_nodes(ring, reports); stopping > 0 && missing.empty()) {
+    status.state = "waiting";
+    status.text = concat(stopping, " slots are unavailable until their stopping nodes are back");
+    if (!status.reasons.empty()) append_text(status.text, ": ", status.reasons);
   } else {
     status.state = "waiting";
     status.text = missing.empty() ? concat(status.sealed, " saved slots wait for their other copies, for ",

@@ -10,7 +10,7 @@ namespace {
 
 class DeadlineScene : public StopScene {
  public:
-  static constexpr int64_t kGraceSeconds = 8;
+  static constexpr int64_t kGraceSeconds = 12;
   static constexpr Micros kGrace = kGraceSeconds * kMicrosPerSecond;
 
   // A node's slots take much longer to copy than the grace period.
@@ -65,6 +65,8 @@ TEST_CASE("Deadline: a node hands over some of its last copies, and saves the re
   CHECK(scene.slots_of(member) > 0);
   CHECK(scene.slots_of(member) < before);
   CHECK(scene.has_recorded_save(member));
+  CHECK_THAT(scene.say({"RING", "STATUS"}),
+             Catch::Contains("slots are unavailable until their stopping nodes are back"));
   scene.disk(0).crash_keeping(0);
   CHECK(scene.keys_after_start() == StopScene::kKeys);
 }

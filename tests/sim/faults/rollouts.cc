@@ -21,6 +21,11 @@ constexpr std::array kRolloutFaults = {Fault::leader_killed, Fault::leader_kille
 
 void Rollouts::adapt(Shape& shape) {
   shape.founders = shape.nodes;
+  // A rollout takes many seconds, so few clients are enough.
+  shape.clients = 2;
+  shape.node_clients = shape.spanning_clients = 1;
+  shape.expiry_clients = shape.queue_clients = shape.listening_clients = shape.waiting_clients = 0;
+  shape.eager_clients = false;
   shape.saves = true;
   shape.stop_within = kGraceSeconds;
   shape.copy_rate = kSlowCopyRate;
