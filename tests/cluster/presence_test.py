@@ -27,9 +27,9 @@ class Presence(unittest.TestCase):
 
     def start(self, name):
         options = {"c": ["coordinator", "--initial-nodes", 3, "--node-count-file", f"{self.home}/count",
-                         "--repair-after-ms", 1500],
+                         "--repair-after-ms", 3000],
                    "n": ["node", "--join", "yes"], "r": ["router"]}[name[0]]
-        options += ["--name", name, "--port", self.ports[name], "--dir", f"{self.home}/{name}", "--lease-ms", 1500,
+        options += ["--name", name, "--port", self.ports[name], "--dir", f"{self.home}/{name}", "--lease-ms", 3000,
                     "--request-timeout-ms", 30000, "--loglevel", "warning",
                     "--coordinators", ",".join(f"{one}=127.0.0.1:{self.ports[one]}" for one in COORDINATORS)]
         self.processes[name] = subprocess.Popen([BINARY, *map(str, options)])
@@ -75,6 +75,7 @@ class Presence(unittest.TestCase):
         self.expect(nodes=2, nodes_wanted=3, node_missing={"n2": 1})
         leader = wait_for("a leader", self.of_leader)["name"]
         self.processes[leader].kill()
+        self.processes[leader].wait()
         self.processes["r0"].kill()
         self.expect(voter_up={**ALL_VOTERS, leader: 0}, node_missing={"n2": 1}, routers=0)
 
