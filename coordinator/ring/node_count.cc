@@ -26,8 +26,9 @@ NodeCount parse_node_count(std::string_view path, const Result<std::string>& con
   if (!contents && contents.status().code() == ErrorCode::not_found)
     return {missing, 0, concat(file, " does not exist")};
   if (!contents) return {unusable, 0, concat(file, " cannot be read: ", printable(contents.status().message()))};
-  constexpr std::string_view kBlanks = " \t\r\n";
+  constexpr std::string_view kBlanks = " \t\r\n", kUtf8Mark = "\xef\xbb\xbf";
   std::string text = decode_file(*contents);
+  if (text.starts_with(kUtf8Mark)) text.erase(0, kUtf8Mark.size());
   text.erase(text.find_last_not_of(kBlanks) + 1);
   text.erase(0, text.find_first_not_of(kBlanks));
   const std::optional<uint64_t> nodes = parse_digits(text);

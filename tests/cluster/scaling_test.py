@@ -39,17 +39,17 @@ class Pods:
     def start(self, role, name, port, *options):
         os.makedirs(self.path(name), exist_ok=True)
         words = [role, "--name", name, "--port", port, "--http-port", "none", "--dir", self.path(name),
-                 "--coordinators", f"c=127.0.0.1:{self.port - 78}", *options]
+                 "--coordinators", f"c=127.0.0.1:{self.port - 78}", "--lease-ms", 3000, "--request-timeout-ms", 10000,
+                 *options]
         with open(self.path(name + ".log"), "a", encoding="utf-8") as log:
             self.processes[name] = subprocess.Popen([BINARY, *map(str, words)], stderr=log)
 
     def start_coordinator(self):
-        self.start("coordinator", "c", self.port - 78, "--node-count-file", self.path("count"), "--lease-ms", 3000,
-                   "--request-timeout-ms", 10000, *self.coordinator_options)
+        self.start("coordinator", "c", self.port - 78, "--node-count-file", self.path("count"), *self.coordinator_options)
 
     def start_base(self):
         self.start_coordinator()
-        self.start("router", "r", self.port, "--request-timeout-ms", 10000)
+        self.start("router", "r", self.port)
 
     def start_nodes(self, ordinals, *options):
         for ordinal in ordinals:
@@ -72,7 +72,7 @@ class Pods:
                               timeout=120, check=False)
 
     def wait(self, *options):
-        done = self.run("wait", "--timeout", 100, *options)
+        done = self.run("wait", "--timeout", 60, *options)
         assert done.returncode == 0, done.stderr
         return done.stdout
 
@@ -112,7 +112,7 @@ class Scaling(unittest.TestCase):
     def test_from_3_to_5_to_3_to_5_with_the_same_names_and_directories(self):
         five = [f"p-{ordinal}" for ordinal in range(5)]
         with Pods("--initial-nodes", 3) as pods:
-            with pods.begin("wait", "--timeout", 100) as early:  # there is no cluster yet
+            with pods.begin("wait", "--timeout", 60) as early:  # there is no cluster yet
                 pods.set_count(3)
                 pods.start_base()
                 pods.start_nodes(range(3))
@@ -182,7 +182,7 @@ class Scaling(unittest.TestCase):
                 stays.call("CONFIG", "SET", "maxmemory", 1)
                 wait_for("the node to be full", lambda: "writes_refused" in pods.problems())
                 pods.set_count(1)
-                patient = pods.begin("wait", "--timeout", 100)
+                patient = pods.begin("wait", "--timeout", 60)
                 wait_for("the lack of room", lambda: "copies_without_room" in pods.problems())
                 refused = pods.run("wait", "--timeout", 1)
                 self.assertEqual(refused.returncode, 1)
