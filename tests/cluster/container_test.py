@@ -96,7 +96,8 @@ class Container:
 
     def stop(self, how=signal.SIGTERM):
         if self.process.poll() is None:
-            os.kill(self.first_process(), how)
+            for pid in children_of(self.process.pid):  # none, if it has just exited
+                os.kill(pid, how)
         return self.process.wait(120)
 
 
