@@ -109,7 +109,7 @@ class Upgrade(FromTheChart, rollouts_test.Upgrade):
         self.upgrade(image="next")
 
         def refused_pods():
-            return [pod for pod in self.cluster.pods() if pod.template.image == "next" and pod.probes > 25]
+            return [pod for pod in self.cluster.pods() if pod.template.image == "next" and len(pod.answers) > 25]
         self.cluster.wait("one new pod of each role", lambda: len(refused_pods()) == 3)
         self.assertFalse(any(pod.ready_at for pod in refused_pods()))
         self.wait_for_writes()

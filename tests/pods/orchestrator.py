@@ -169,10 +169,11 @@ class Orchestrator:
     def report(self, lines=25):
         """The life of each pod and the end of its log, for a test that has failed."""
         started = [pod for pod in self.history if pod.started_at]
+        began = min((pod.started_at for pod in started), default=0)
         for pod in started:
             moments = {"started": pod.started_at, "ready": pod.ready_at, "deleted": pod.deleted_at,
                        "ended": pod.ended_at}
-            life = ", ".join(f"{event} at {moment - started[0].started_at:.1f} s" for event, moment in moments.items() if moment)
+            life = ", ".join(f"{event} at {moment - began:.1f} s" for event, moment in moments.items() if moment)
             state = f"exit status {pod.exit_status}" if pod.ended_at else pod.ask(pod.template.readiness.path)
             yield f"---- {pod.name} at {pod.address}: {life}; {state}"
             yield from pod.log().splitlines()[-lines:]

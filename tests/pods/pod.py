@@ -82,8 +82,7 @@ class Pod:
         self.cluster, self.workload, self.template, self.name = cluster, workload, workload.template, name
         self.address = None
         self.ready = False  # the verdict of the readiness probe
-        self.probes = 0  # how often that probe has been asked
-        self.unready_answers = set()  # to that probe, after the pod had been ready and before it was deleted
+        self.answers = []  # to that probe, until the pod was deleted: (time, status, text)
         self.gone = False
         self.started_at = self.ready_at = self.deleted_at = self.ended_at = None
         self.exit_status = None
@@ -268,15 +267,14 @@ class Pod:
         failures = 0
         while not self.terminating and self._process.poll() is None:
             self._update_files()
-            answer = self._probe(self.template.readiness)
-            self.probes += 1
-            failures = 0 if answer[0] == 200 else failures + 1
+            status, text = self._probe(self.template.readiness)
+            self.answers.append((time.monotonic(), status, text))
+            failures = 0 if status == 200 else failures + 1
             if failures == 0:
                 self.ready_at = self.ready_at or time.monotonic()
                 self.ready = True
-            elif self.ready:
-                self.unready_answers.add(answer)
-                self.ready = failures < PROBE_FAILURES_MAX
+            elif failures == PROBE_FAILURES_MAX:
+                self.ready = False
             self._deleted.wait(PROBE_EVERY_SECONDS)
         self.ready = False
 

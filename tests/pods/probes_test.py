@@ -24,12 +24,13 @@ class Probes(Scene):
 
     def assert_stay_ready(self, pods, seconds=0):
         """Each probe has succeeded so far, and so do those of the next seconds."""
-        due = {pod: pod.probes + seconds / PROBE_EVERY_SECONDS for pod in pods}
-        self.cluster.wait("further probes", lambda: all(pod.probes > due[pod] for pod in pods))
+        due = {pod: len(pod.answers) + seconds / PROBE_EVERY_SECONDS for pod in pods}
+        self.cluster.wait("further probes", lambda: all(len(pod.answers) > due[pod] for pod in pods))
         for pod in pods:
+            reasons = {text for moment, status, text in list(pod.answers) if status != 200 and moment > pod.ready_at}
             # On a busy machine, a node can lose its lease. It is then unready for a reason of its own.
-            if (503, "this node has no lease") not in pod.unready_answers:
-                self.assertEqual(pod.unready_answers, set(), pod.name)
+            if "this node has no lease" not in reasons:
+                self.assertEqual(reasons, set(), pod.name)
 
     def test_a_router_is_ready_as_long_as_it_reaches_the_nodes_in_some_way(self):
         self.install()

@@ -34,11 +34,13 @@ class Restart(Scene):
         self.assertTrue(all(len(writer.routers) > 1 for writer in self.writers))
 
     def test_copying_takes_longer_than_the_grace_period(self):
-        grace, sources = self.short_grace_seconds, 2
-        self.install(grace_seconds=grace, copy_rate=COPY_BYTES // sources // grace)
+        grace = self.short_grace_seconds
+        self.install(grace_seconds=grace, copy_rate=COPY_BYTES // (2 * grace))
         self.restart_everything()
         for node in self.nodes:
-            self.assertGreater(node.ready_at - node.started_at, node.template.grace_seconds)
+            copying = [moment for moment, _, text in node.answers if text.startswith("this node lacks")]
+            self.assertTrue(copying, f"{node.name} was never unready for lack of its copies")
+            self.assertGreater(node.ready_at - copying[0], grace, node.name)
 
 
 class Scaling(Scene):
