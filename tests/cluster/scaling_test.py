@@ -9,7 +9,7 @@ import unittest
 
 from harness import BINARY, Client, free_base_port, wait_for
 
-KEYS = 2000
+KEYS, VALUE = 2000, "v" * 200
 
 
 class Pods:
@@ -86,9 +86,9 @@ class Pods:
     def problems(self):
         return [problem["kind"] for problem in self.status()["problems"]]
 
-    def fill(self, value="v"):
+    def fill(self):
         with Client(self.port) as client:
-            assert client.pipeline([("SET", f"k{i}", value) for i in range(KEYS)]) == ["OK"] * KEYS
+            assert client.pipeline([("SET", f"k{i}", VALUE) for i in range(KEYS)]) == ["OK"] * KEYS
 
     def keys(self):
         with Client(self.port) as client:
@@ -179,7 +179,7 @@ class Scaling(unittest.TestCase):
             self.assertEqual(pods.status()["scaling"]["nodes"], 2)
 
             with Client(pods.port + 22) as stays:
-                stays.call("CONFIG", "SET", "maxmemory", 1)
+                stays.call("CONFIG", "SET", "maxmemory", KEYS * len(VALUE) // 4)  # half of what it has
                 wait_for("the node to be full", lambda: "writes_refused" in pods.problems())
                 pods.set_count(1)
                 patient = pods.begin("wait", "--timeout", 60)
