@@ -1,11 +1,7 @@
-"""Plays the scenes of tests/pods with the chart's rendered manifests, and compares the suite's release with them.
-
-It starts itself again in namespaces of its own, after it has found Helm.
-"""
+"""Plays the scenes of tests/pods with the chart's rendered manifests, and compares the suite's release with them."""
 
 import dataclasses
 import json
-import os
 import pathlib
 import subprocess
 import sys
@@ -20,6 +16,7 @@ sys.path += [str(tools.ROOT / "tests" / folder) for folder in ("pods", "cluster"
 import manifests  # noqa: E402
 import release  # noqa: E402
 import rollouts_test  # noqa: E402
+import side_by_side  # noqa: E402
 from certificates import Authority  # noqa: E402
 from description import NAMESPACE  # noqa: E402
 from network import SUBNET  # noqa: E402
@@ -158,8 +155,5 @@ class UpgradeWithTlsAndLogs(WithTlsAndLogs, Upgrade):
 
 
 if __name__ == "__main__":
-    if os.getpid() != 1:
-        tools.path("helm")  # it may have to be installed, and the namespaces have no network
-        in_namespaces = tools.ROOT / "tests" / "torture" / "in_namespaces.sh"
-        os.execv(in_namespaces, [in_namespaces, sys.executable, "-B", *sys.argv])
-    unittest.main(verbosity=2)
+    tools.path("helm")  # it may have to be installed, and the scenes have no network
+    side_by_side.main()

@@ -5,9 +5,9 @@
 
 import dataclasses
 import shutil
-import unittest
 
 import release
+import side_by_side
 from pod import PROBE_EVERY_SECONDS
 from scene import COPY_BYTES, SLOTS, Scene
 
@@ -80,4 +80,4 @@ class Probes(Scene):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    side_by_side.main()

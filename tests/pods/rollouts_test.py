@@ -5,9 +5,8 @@ containers/chart_pods_test.py plays the same scenes with the chart's own manifes
 [writes-stay] [ready-with-copies] [ready-coordinator] [join-together] [count-removes] [orderly-stop] [stop-in-time]
 """
 
-import unittest
-
 import release
+import side_by_side
 from scene import COPY_BYTES, Scene
 
 # When the whole cluster stops, routers hold their clients' requests for as long as they may drain.
@@ -157,4 +156,4 @@ class Upgrade(Scene):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    side_by_side.main()
