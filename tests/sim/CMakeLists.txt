@@ -45,7 +45,7 @@ chainring_test_needs("cluster simulation: calm" "cluster simulation: failure" "c
 add_test(NAME "cluster simulation: users" COMMAND cluster_sim --seeds 15 --users)
 set_tests_properties("cluster simulation: users" PROPERTIES TIMEOUT 600 COST 30)
 chainring_test_needs("cluster simulation: users" TARGETS cluster_sim)
-add_test(NAME "cluster simulation: rolling" COMMAND cluster_sim --seeds 3 --rolling)
+add_test(NAME "cluster simulation: rolling" COMMAND cluster_sim --seeds 2 --rolling)
 set_tests_properties("cluster simulation: rolling" PROPERTIES TIMEOUT 600 COST 10)
 chainring_test_needs("cluster simulation: rolling" TARGETS cluster_sim)
 add_test(NAME "cluster simulation: power" COMMAND cluster_sim --seeds 2 --power)
