@@ -45,7 +45,8 @@ class Pods:
             self.processes[name] = subprocess.Popen([BINARY, *map(str, words)], stderr=log)
 
     def start_coordinator(self):
-        self.start("coordinator", "c", self.port - 78, "--node-count-file", self.path("count"), *self.coordinator_options)
+        self.start("coordinator", "c", self.port - 78, "--node-count-file", self.path("count"),
+                   *self.coordinator_options)
 
     def start_base(self):
         self.start_coordinator()
