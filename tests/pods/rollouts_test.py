@@ -106,9 +106,9 @@ class Reinstall(Scene):
 
         self.cluster.delete([last])
         self.cluster.wait("the last copy to end", lambda: last.gone)
-        self.reinstall(copy_rate=0)
         self.assert_ended_in_time([last])
         self.assertRegex(last.log(), r"(?s)handing the slots over.*saved \d+ slots")
+        self.reinstall(copy_rate=0)
 
     def are_copying(self, *ordinals):
         nodes = [self.node(ordinal) for ordinal in ordinals]
