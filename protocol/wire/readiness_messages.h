@@ -13,7 +13,7 @@ struct Readiness {
   enum class State : uint8_t {
     ready,
     undecided,       // the leader has not placed the node's slots yet, or the router has had no cluster map
-    outside,         // the node is not in the ring, and is not about to join
+    outside,         // the node is not about to be in the ring; with `join yes`, `missing` slots lack copies
     awaits_place,    // the node has `join yes`, and is not in the ring yet
     copies,          // the node lacks `missing` of its slots
     copies_paused,   // the same, and an operator has paused all moves

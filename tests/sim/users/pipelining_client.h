@@ -1,4 +1,4 @@
-// A simulated client that may have many requests under way. What it asks and concludes is in the derived classes.
+// A simulated client that may have many requests in flight. What it asks and concludes is in the derived classes.
 //
 // Thread-safety: none. What the constructor takes is not owned and outlives it.
 #pragma once
