@@ -48,7 +48,7 @@ class Process {
   // For monitoring; called between turns. While the process cannot serve, health() is an error that says why.
   virtual void metrics(Now, MetricsWriter&) const {}
   [[nodiscard]] virtual Status health(Now) const { return {}; }
-    // Whether a rollout may go on, and a router may get clients (docs/design/probes.md). The error says why not.
+  // Whether a rollout may go on, and a router may get clients (docs/design/probes.md). The error says why not.
   [[nodiscard]] virtual Status readiness(Now now) const { return health(now); }
   // Asks the leading coordinator, right after turn(). An answer, if one comes, goes to RoleFacts::on_status.
   virtual void ask_status(StatusKind) {}

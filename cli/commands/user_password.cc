@@ -18,7 +18,7 @@ int password_failed(std::string_view why) { return fail_command("password", why)
 
 }  // namespace
 
-// Each call connects anew, because the operator may take hours between the steps.
+// Each call opens a new connection, because the operator may take hours between the steps.
 Result<RedisReply> ask_with_either_password(const SecretCommand& command, const FoundCluster& found,
                                             const std::string& password, const std::vector<std::string>& words,
                                             Millis timeout) {

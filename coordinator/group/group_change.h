@@ -60,7 +60,7 @@ struct Returner {
   bool is_blank = false;         // its directory has never held a log
   Micros holder_silent_for = 0;  // how long this leader has not heard the listed coordinator of that name
 };
-// A coordinator that merely restarts, or whose link is dialled anew, is heard again within this time.
+// A coordinator that merely restarts, or that reconnects, is heard again within this time.
 inline constexpr Micros kReadmitAfter = 5 * kMicrosPerSecond;
 
 // Whether the leader may add it without an operator [readmit-one]. The error says why not, as a clause. Its text does

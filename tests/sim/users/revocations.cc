@@ -140,7 +140,7 @@ void Revocations::start(const std::string& name, World::Factory factory) {
   world_.start(own_hosts_.back());
 }
 
-// Half of the faults come before the revocation, and the others while it is in flight.
+// Half of the faults come before the revocation, and the others while it is in progress.
 void Revocations::aim_faults(Micros revocation_at) {
   Random& random = world_.random();
   for (uint64_t left = random.below(3); left > 0; --left) {
