@@ -141,7 +141,7 @@ class Upgrade(Scene):
         self.assertEqual(self.command("ask", "RING", "SHUTDOWN"), "OK\n")
         self.cluster.delete(self.cluster.pods())
         self.cluster.wait_for_rollout()
-        self.command("wait", "--nodes", 3, "--timeout", 120)
+        self.command("wait", "--timeout", 120)
 
         self.upgrade(on_delete=False)
         for workload in self.cluster.release.workloads:
