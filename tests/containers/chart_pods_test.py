@@ -156,4 +156,4 @@ class UpgradeWithTlsAndLogs(WithTlsAndLogs, Upgrade):
 
 if __name__ == "__main__":
     tools.path("helm")  # it may have to be installed, and the scenes have no network
-    side_by_side.main()
+    side_by_side.main(at_once=1)  # with TLS, the probes of one scene take much of a core

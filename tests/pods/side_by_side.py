@@ -9,7 +9,6 @@ import unittest
 
 IN_NAMESPACES = pathlib.Path(__file__).resolve().parents[1] / "torture" / "in_namespaces.sh"
 INSIDE = "CHAINRING_TEST_HAS_NAMESPACES"
-AT_ONCE_MAX = 3
 
 
 def names_in(tests):
@@ -27,15 +26,18 @@ def passes(name):
 
 
 class Runner:
+    def __init__(self, at_once):
+        self._at_once = at_once
+
     def run(self, tests):
         names = names_in(tests)
-        with concurrent.futures.ThreadPoolExecutor(AT_ONCE_MAX) as pool:
+        with concurrent.futures.ThreadPoolExecutor(self._at_once) as pool:
             failed = [name for name, passed in zip(names, pool.map(passes, names)) if not passed]
         print(f"{len(names) - len(failed)} of {len(names)} tests have passed.", *(f"Failed: {name}" for name in failed),
               sep="\n")
         sys.exit(0 if names and not failed else 1)
 
 
-def main():
+def main(at_once=3):
     """Takes the place of unittest.main(), and selects tests in the same way."""
-    unittest.main(verbosity=2, testRunner=None if INSIDE in os.environ else Runner())
+    unittest.main(verbosity=2, testRunner=None if INSIDE in os.environ else Runner(at_once))
