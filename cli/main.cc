@@ -12,6 +12,7 @@
 #include "cli/commands/wait.h"
 #include "cli/config/error_format.h"
 #include "cli/config/secret_arguments.h"
+#include "cli/console/phrases.h"
 #include "cli/console/print.h"
 #include "cli/lock/inspect.h"
 #include "cli/lock/run.h"
@@ -59,8 +60,10 @@ int run(const std::vector<std::string>& arguments) {
   const Result<Invocation> invocation = parse_command_line(arguments);
   if (invocation) return std::visit(Runner{arguments}, *invocation);
   const Settings settings = settings_for_errors(arguments);
-  io::print_fatal_error(settings.text(Setting::name), io::log_format(settings.text(Setting::log_format)),
-                        invocation.status().message());
+  const io::LogFormat format = io::log_format(settings.text(Setting::log_format));
+  const std::string text(invocation.status().message());
+  io::print_fatal_error(settings.text(Setting::name), format,
+                        format == io::LogFormat::json ? join_with("; ", split(text, '\n')) : text);
   return kUsedWrongly;
 }
 

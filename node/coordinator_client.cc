@@ -4,6 +4,7 @@
 
 #include "base/beat.h"
 #include "base/text.h"
+#include "base/utf8.h"
 #include "session/diagnostics/slow_log.h"
 
 namespace chainring::node {
@@ -184,11 +185,15 @@ void CoordinatorClient::log_outage() {
     case Outage::Change::began:
       break;
   }
+  log_.warning(concat("no coordinator has granted a lease for ", lease_outage_.length(),
+                      ": until one does, this node serves none of its slots. ", last_attempt(),
+                      "; `chainring status` shows which coordinators run"));
+}
+
+std::string CoordinatorClient::last_attempt() const {
   const Address& asked = link_.link().address();
   const std::string_view trouble = link_.link().trouble();
-  log_.warning(concat("no coordinator has granted a lease for ", lease_outage_.length(),
-                      ": until one does, this node serves none of its slots. Asked last: ", asked.host, ":", asked.port,
-                      trouble.empty() ? "" : ", ", trouble, "; `chainring status` shows which coordinators run"));
+  return concat("Asked last: ", asked.host, ":", asked.port, trouble.empty() ? "" : ", ", printable(trouble));
 }
 
 // Counting walks the slots that this node heads, so it is done only once for each cluster map.

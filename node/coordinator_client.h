@@ -4,6 +4,8 @@
 // Thread-safety: none; one owner. The arguments of the constructor are not owned and outlive it.
 #pragma once
 
+#include <string>
+
 #include "base/outage.h"
 #include "node/disk/append_log.h"
 #include "node/disk/drain.h"
@@ -53,6 +55,9 @@ class CoordinatorClient {
   // Puts a cluster map into the view. Returns false if it is outdated, malformed or from another cluster.
   [[nodiscard]] bool adopt_table(const protocol::TableMessage& message);
   void confirm_table();  // when all components have applied that map
+
+  // Names the coordinator that was asked last, and what went wrong with the link to it.
+  [[nodiscard]] std::string last_attempt() const;
 
  private:
   struct KeyCount {

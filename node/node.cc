@@ -173,7 +173,9 @@ Status Node::why_not_serving(Now now) const {
   if (map_file_.is_refused())
     return Status(ErrorCode::unavailable, "this node has a newer cluster map on its disk than the coordinators");
   if (view_.table.version() == 0)
-    return Status(ErrorCode::unavailable, "this node has no cluster map yet: the coordinators have no leader");
+    return Status(
+        ErrorCode::unavailable,
+        concat("this node has no cluster map yet: no leading coordinator has answered. ", coordinator_.last_attempt()));
   if (files_.is_loading() || old_logs_.is_loading())
     return Status(ErrorCode::unavailable, "this node is loading its slots");
   if (!view_.lease.valid(now.mono)) return Status(ErrorCode::unavailable, "this node has no lease");

@@ -31,6 +31,8 @@ The name of a variable is `CHAINRING_` and the name of the setting in upper case
 - An empty variable makes a setting of the type text empty. For any other setting it counts as not set.
 - Kubernetes sets variables such as `CHAINRING_HTTP_PORT=tcp://10.0.0.1:80` for the Services of a namespace. Chainring
   ignores them.
+- A process ignores a variable that names no setting. It logs a warning if the name is close to that of a setting, such
+  as `CHAINRING_MAXMEMROY`.
 - `CONFIG REWRITE` does not write a setting that came from the environment, because the variable would override the file
   at the next start. `INFO server` lists these settings as `chainring_from_environment`.
 

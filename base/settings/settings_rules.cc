@@ -1,5 +1,6 @@
 // The rules between settings: what validate() demands of them together.
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -72,6 +73,13 @@ void check_exposure(const Settings& settings, Violations& violations) {
   violations.require(!settings.text(S::peer_secret).empty(), "bind: refusing to listen on ", bind,
                      ", which others can reach, without a peer secret: set peer-secret to the same text at "
                      "every process of the cluster, or bind to 127.0.0.1");
+}
+
+// An IPv6 address has at least two colons.
+void check_announced_host(const Settings& settings, Violations& violations) {
+  const std::string_view host = settings.text(S::announce_host);
+  violations.require(std::ranges::count(host, ':') != 1, "announce-host: '", host,
+                     "' must not include a port; give the port in announce-port");
 }
 
 void check_announced_port(const Settings& settings, Violations& violations) {
@@ -149,6 +157,7 @@ Status Settings::validate() const {
   Violations violations;
   check_secrets(*this, violations);
   check_exposure(*this, violations);
+  check_announced_host(*this, violations);
   check_announced_port(*this, violations);
   if (role_ != kUpCommand) check_identity(*this, violations);
   if (role_ == kRouterRole || role_ == kUpCommand) check_sentinel(*this, violations);

@@ -49,6 +49,7 @@ class Wait {
     if (!ring_) {
       Result<FoundCluster> found = find_cluster(command_);
       if (!found) {
+        if (found.status().code() == ErrorCode::invalid_argument) return fail(found.status().message());
         reason_ = found.status().message();
         return std::nullopt;
       }

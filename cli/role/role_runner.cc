@@ -16,6 +16,7 @@
 #include "cli/cluster/tls_settings.h"
 #include "cli/config/config_rewrite.h"
 #include "cli/config/environment.h"
+#include "cli/config/mistyped_variables.h"
 #include "cli/host/machine.h"
 #include "cli/host/own_address.h"
 #include "cli/host/process_log.h"
@@ -330,6 +331,9 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   loop.watch_hangup([&] { reopen_log(log, settings); });
   log.info(introduction(settings));
   for (const std::string& warning : command.warnings) log.warning(warning);
+  if (!parent) {  // the parent of a worker has logged these
+    for (const std::string& warning : mistyped_variable_warnings()) log.warning(warning);
+  }
   explain_port_variable(command, log);
   if (io::is_private_name(bind)) log.warning(concat("bind: '", bind, kPrivateName));
   if (Status fits = fit_clients(settings, files, log); !fits.ok()) return fail(settings, fits, &log);

@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "cli/config/environment.h"
+#include "cli/config/mistyped_variables.h"
 #include "cli/host/system.h"
 #include "io/directory_lock.h"
 #include "io/net/socket.h"
@@ -36,11 +37,13 @@ std::string output_tail(const PlannedProcess& process) {
 }
 
 // The configuration file has the settings that count. An inherited variable would override it.
+// Mistyped variables are left out too, because `up` has warned of them.
 std::vector<std::string> environment_without_settings() {
   std::vector<std::string> kept;
   for (char** variable = environ; *variable != nullptr; ++variable) {
     const std::string_view text = *variable;
-    if (!is_setting_variable(text.substr(0, text.find('=')))) kept.emplace_back(text);
+    const std::string_view name = text.substr(0, text.find('='));
+    if (!is_setting_variable(name) && !is_mistyped_variable(name)) kept.emplace_back(text);
   }
   return kept;
 }

@@ -10,6 +10,8 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/cluster/control_socket.h"
+#include "cli/config/environment.h"
+#include "cli/config/mistyped_variables.h"
 #include "cli/console/phrases.h"
 #include "cli/console/secret_input.h"
 #include "cli/host/service_manager.h"
@@ -42,6 +44,11 @@ constexpr char kChildrenLockName[] = ".children.lock";
 Status open_routers_of_container(UpCommand& up) {
   if (!up.settings.flag(Setting::container)) return {};
   if (up.settings.text(Setting::requirepass).empty()) {
+    const std::string variable = secret_file_variable(setting_table()[static_cast<size_t>(Setting::requirepass)]);
+    if (const std::string file = read_variable(variable).value_or(""); !file.empty()) {
+      return {ErrorCode::invalid_argument,
+              concat("a password is required, but the file ", printable(file), " in ", variable, " is empty")};
+    }
     return {ErrorCode::invalid_argument,
             "a password is required, because a container accepts clients from other machines. Set "
             "CHAINRING_REQUIREPASS to the password, or CHAINRING_REQUIREPASS_FILE to a file that contains it."};
@@ -371,6 +378,7 @@ int run_up(UpCommand command) {
     return exit_status;
   };
   const auto usage = [&](const Status& status) { return fail(status, kUsedWrongly); };
+  for (const std::string& warning : mistyped_variable_warnings()) output.warning(warning);
   if (Status opened = open_routers_of_container(command); !opened.ok()) return usage(opened);
   const std::string directory =
       std::filesystem::absolute(std::string(command.settings.text(Setting::dir))).lexically_normal().string();

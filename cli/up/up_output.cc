@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "cli/command_error.h"
+#include "cli/console/phrases.h"
 #include "cli/console/print.h"
 #include "io/logger.h"
 
@@ -51,7 +52,7 @@ void UpOutput::tell(LogLevel level, std::string_view line) const {
 }
 
 void UpOutput::complain(LogLevel level, std::string_view text) const {
-  if (is_log_) return log(level, kOwnLogName, without_error_code(text));
+  if (is_log_) return log(level, kOwnLogName, join_with("; ", split(without_error_code(text), '\n')));
   print_error("up", text);
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/quantity.h"
 #include "base/text.h"
+#include "cli/config/mistyped_variables.h"
 #include "cli/host/core_count.h"
 #include "cli/host/own_address.h"
 #include "cli/host/process_log.h"
@@ -145,6 +146,7 @@ int run_workers(const RoleCommand& command, const std::vector<std::string>& argu
   io::Logger& log = **logger;
   log.info(concat("chainring ", session::kChainringVersion, ": ", role_name(settings.role()), ' ', name, " with ",
                   quantity_text(plan->size(), "worker")));
+  for (const std::string& warning : mistyped_variable_warnings()) log.warning(warning);
   if (Status found = complete_announced_host(settings, log); !found.ok()) return parent_failed(settings, found, &log);
   const Status outcome = WorkerParent(settings, arguments, log).run(*std::move(plan));
   if (outcome.ok()) {

@@ -226,9 +226,15 @@ std::string wanted_nodes_text(const StatusReport& report) {
   if (!report.scaling) return "";
   const StatusReport::Scaling& scaling = *report.scaling;
   if (!scaling.wanted && scaling.count_trouble.empty()) return "";
+  std::set<std::string> leaving;
+  for (const auto& member : report.members) {
+    if (member.state == "leaving" && member.slots > 0) leaving.insert(member.worker_of.value_or(member.name));
+  }
+  const std::string_view still =
+      leaving.size() == 1 ? " more is leaving and still holds slots" : " more are leaving and still hold slots";
   return concat("nodes: ", scaling.nodes, " in the ring, ",
                 scaling.wanted ? concat(*scaling.wanted, " wanted") : concat("and ", printable(scaling.count_trouble)),
-                '\n');
+                leaving.empty() ? "" : concat("; ", leaving.size(), still), '\n');
 }
 
 std::string moves_text(const StatusReport& report) {

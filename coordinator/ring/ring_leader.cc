@@ -354,12 +354,13 @@ void RingLeader::check_suspects() {
   leases_.exclude(exclusion->member, exclusion->until);
   schedule_checks();
   const auto name_of_node = [&](uint64_t id) { return ring_.member(static_cast<MemberId>(id))->listed.name; };
-  const std::string who = name_of_node(exclusion->member);
+  const auto& listed = ring_.member(exclusion->member)->listed;
+  const std::string& who = listed.name;
   const std::string other =
       exclusion->other.is_router ? "a router" : concat("node ", name_of_node(exclusion->other.id));
   env_.log.warning(concat("node ", who, " and ", other, " cannot reach each other: ", who,
                           " is excluded from its chains for ", (exclusion->until - env_.now.mono) / kMicrosPerSecond,
-                          " s"));
+                          " s; it announces ", listed.host, ':', listed.port, " (announce-host, announce-port)"));
 }
 
 void RingLeader::advance_barrier() {

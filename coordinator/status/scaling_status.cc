@@ -22,7 +22,7 @@ std::string obstacle_text(Obstacle obstacle, const RingState& ring, const Scaler
     case Obstacle::none:
       break;
     case Obstacle::stopped:
-      return "the cluster is shut down";
+      return "the cluster is shut down or starting";
     case Obstacle::paused:
       return "resharding is paused until `chainring reshard resume`";
     case Obstacle::count_in_doubt:

@@ -142,6 +142,7 @@ void find_lock_problems(const RingState& ring, const StatusFacts& facts, std::ve
 }
 
 void find_missing_room(const RingState& ring, const StatusFacts& facts, std::vector<StatusProblem>& problems) {
+  const bool has_count = facts.scaling && facts.scaling->report.wanted.has_value();
   for (const auto& [id, slots] : facts.moves.without_room) {
     const Member* const member = ring.member(id);
     if (member == nullptr) continue;
@@ -153,7 +154,8 @@ void find_missing_room(const RingState& ring, const StatusFacts& facts, std::vec
                         concat("node ", member->listed.name, " has no free memory for its copies of ",
                                quantity_text(slots, "slot"), used),
                         concat("raise maxmemory at ", member->listed.name, " (CONFIG SET maxmemory), delete keys, or ",
-                               "add a node (chainring reshard add)")});
+                               has_count ? "raise the count in node-count-file (again, after a scale-down)"
+                                         : "add a node (chainring reshard add)")});
   }
   if (!facts.stop.without_room_for_log.empty()) {
     problems.push_back({"disk_without_room",

@@ -26,9 +26,10 @@ std::string reason_of(const protocol::Readiness& verdict) {
     case Verdict::was_absent:
       return "this node has been absent, and may have lost its slots";
     case Verdict::excluded:
-      return "this node is excluded from its chains, because another process cannot reach it";
+      return "this node is excluded from its chains, because another process cannot reach it; check the network, and "
+             "the address that it announces (announce-host, announce-port)";
     case Verdict::no_router_link:
-      return "no router reaches this node; check the address that it announces";
+      return "no router reaches this node; check the address that it announces (announce-host, announce-port)";
     default:
       return "the leading coordinator has not placed the slots of this node yet";
   }

@@ -188,7 +188,10 @@ class Scaling(unittest.TestCase):
                 refused = pods.run("wait", "--timeout", 1)
                 self.assertEqual(refused.returncode, 1)
                 self.assertIn("gave up after 1 s: ", refused.stderr)
-                self.assertTrue(any("node p-0 has no free memory" in line for line in patient.stderr))
+                status = pods.run("status").stdout
+                self.assertIn("nodes: 1 in the ring, 1 wanted; 1 more is leaving and still holds slots\n", status)
+                self.assertTrue(any("node p-0 has no free memory" in line and "raise the count" in line
+                                    for line in patient.stderr))
                 self.assertEqual((pods.holders(), pods.keys()), (["p-0", "p-1"], KEYS))
                 stays.call("CONFIG", "SET", "maxmemory", 0)
             _, errors = patient.communicate()

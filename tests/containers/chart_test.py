@@ -46,6 +46,7 @@ REFUSED = [
     ({"maxmemoryPolicy": "lru"}, "maxmemoryPolicy"),
     ({"settings": {"log-level": "debug"}}, "log-level"),
     ({"nodes": {"replicas": 2}}, "2 nodes cannot hold 3 copies"),
+    ({"nodes": {"replicas": 1}}, "1 node cannot hold 3 copies. Raise nodes.replicas or nodes.wanted, or lower copies."),
     ({"nodes": {"wanted": 2}}, "2 nodes cannot hold 3 copies"),
     ({"nodes": {"wanted": 4}}, "must not be more than nodes.replicas"),
     ({"nodes": {"memory": "17Gi"}}, "storage.size must be at least 10951M"),

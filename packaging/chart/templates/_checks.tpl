@@ -34,7 +34,7 @@
   {{- fail (printf "nodes.wanted (%d) must not be more than nodes.replicas (%d)." $wanted $replicas) -}}
 {{- end -}}
 {{- if lt $wanted (int .Values.copies) -}}
-  {{- fail (printf "%d nodes cannot hold %d copies. Raise nodes.replicas or nodes.wanted." $wanted (int .Values.copies)) -}}
+  {{- fail (printf "%d %s cannot hold %d copies. Raise nodes.replicas or nodes.wanted, or lower copies." $wanted (ternary "node" "nodes" (eq $wanted 1)) (int .Values.copies)) -}}
 {{- end -}}
 
 {{- /* All nodes fill up together, so volumes that are too small would fail for all copies at once. */ -}}

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "cli/command_line.h"
 #include "cli/config/error_format.h"
+#include "cli/config/mistyped_variables.h"
 #include "cli/host/machine.h"
 #include "tests/cli/program.h"
 
@@ -42,6 +43,39 @@ TEST_CASE("environment: options override variables, and variables override the f
   CHECK(command.from_environment.contains(Setting::lease_ms));
   CHECK_FALSE(command.from_environment.contains(Setting::weight));
   CHECK(std::get<UpCommand>(*parse_command_line({"up"})).given.contains(Setting::lease_ms));
+}
+
+TEST_CASE("environment: a mistyped variable is named with what was meant, and without its value") {
+  for (const auto& [name, meant] : {std::pair{"CHAINRING_APPEND_ONLY", "'CHAINRING_APPENDONLY'"},
+                                    {"CHAINRING_MAXMEMROY", "'CHAINRING_MAXMEMORY'"},
+                                    {"CHAINRING_REQUIRE_PASS", "'CHAINRING_REQUIREPASS'"},
+                                    {"CHAINRING_PEERSECRET_FILE", "'CHAINRING_PEER_SECRET_FILE'"},
+                                    {"CHAINRING_NODES", "the option --nodes of `up`"}}) {
+    const EnvironmentVariable variable(name, "value");
+    CHECK(mistyped_variable_warnings() ==
+          std::vector{
+              concat("the variable ", name, " is ignored, because it names no setting; did you mean ", meant, '?')});
+    CHECK(parse_node().ok());
+  }
+}
+
+TEST_CASE("environment: variables that are known, unlike any setting, or from Kubernetes cause no warning") {
+  for (const char* name : {"CHAINRING_MAXMEMORY", "CHAINRING_REQUIREPASS_FILE", "CHAINRING_PORT", "CHAINRING_HOST",
+                           "CHAINRING_WORKER", "CHAINRING_BINARY", "CHAINRING_SERVICE_HOST", "CHAINRING_SERVICE_PORT",
+                           "CHAINRING_SENTINEL_PORT_1_TCP", "MAXMEMROY"}) {
+    INFO(name);
+    CHECK_FALSE(is_mistyped_variable(name));
+  }
+  const EnvironmentVariable link("CHAINRING_HTTPS_PORT", "tcp://10.0.0.1:443");
+  CHECK(mistyped_variable_warnings().empty());
+}
+
+TEST_CASE("environment: the announced host has no port, but may be an IPv6 address") {
+  for (const char* host : {"10.0.0.1:7401", "cache.example:7401"}) {
+    const EnvironmentVariable variable("CHAINRING_ANNOUNCE_HOST", host);
+    CHECK(node_refusal().ends_with("must not include a port; give the port in announce-port"));
+  }
+  CHECK(parse_node({"--announce-host", "fd00::1"}).ok());
 }
 
 TEST_CASE("environment: every setting but port has a variable that means nothing else") {
