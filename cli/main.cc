@@ -23,6 +23,7 @@
 #include "cli/up/up.h"
 #include "cli/workers/parent.h"
 #include "io/fatal_log.h"
+#include "protocol/command/words.h"
 
 namespace chainring::cli {
 namespace {
@@ -63,7 +64,7 @@ int run(const std::vector<std::string>& arguments) {
   const io::LogFormat format = io::log_format(settings.text(Setting::log_format));
   const std::string text(invocation.status().message());
   io::print_fatal_error(settings.text(Setting::name), format,
-                        format == io::LogFormat::json ? join_with("; ", split(text, '\n')) : text);
+                        format == io::LogFormat::json ? join_with("; ", protocol::split_words(text, '\n')) : text);
   return kUsedWrongly;
 }
 

@@ -8,6 +8,7 @@
 #include "cli/console/phrases.h"
 #include "cli/console/print.h"
 #include "io/logger.h"
+#include "protocol/command/words.h"
 
 namespace chainring::cli {
 namespace {
@@ -52,7 +53,7 @@ void UpOutput::tell(LogLevel level, std::string_view line) const {
 }
 
 void UpOutput::complain(LogLevel level, std::string_view text) const {
-  if (is_log_) return log(level, kOwnLogName, join_with("; ", split(without_error_code(text), '\n')));
+  if (is_log_) return log(level, kOwnLogName, join_with("; ", protocol::split_words(without_error_code(text), '\n')));
   print_error("up", text);
 }
 

@@ -241,7 +241,7 @@ class Environment(unittest.TestCase):
         shared = {"CHAINRING_LOG_FORMAT": "json", "CHAINRING_COORDINATORS": "127.0.0.1:7301"}
         self.enterContext(socket.create_server(("127.0.0.1", 7401)))
         for status, words, options in ((2, "\"\\\\xff", ("--weight", os.fsdecode(b'"\\\xff'))),
-                                       (2, "--nonsense", ("--nonsense",)),
+                                       (2, "--nonsense; try: ", ("--nonsense",)),
                                        (1, "cannot write the log", ("--logfile", "/proc/no/log")),
                                        (1, "the port is in use", ()),
                                        (1, "the port is in use", ("--workers", 2))):
