@@ -12,9 +12,8 @@ namespace {
 // Takes leading zeros, as in node-007, but no sign.
 std::optional<uint64_t> parse_digits(std::string_view digits) {
   uint64_t number = 0;
-  const char* const end = digits.data() + digits.size();
-  const auto parsed = std::from_chars(digits.data(), end, number);
-  return parsed.ec == std::errc() && parsed.ptr == end ? std::optional(number) : std::nullopt;
+  const auto parsed = std::from_chars(digits.data(), digits.data() + digits.size(), number);
+  return parsed.ec == std::errc() && parsed.ptr == digits.data() + digits.size() ? std::optional(number) : std::nullopt;
 }
 
 }  // namespace
