@@ -42,7 +42,9 @@ TEST_CASE("reason_to_wait: names what is left to do", "[wait-not-early]") {
   CHECK_THAT(reason(), Catch::EndsWith("waiting for node n1"));
   status.reshard.state = "paused";
   CHECK(reason() == "resharding is paused until `chainring reshard resume`");
-  status.scaling.emplace().unsettled = "a node is to join";
+  StatusReport::Scaling joining;
+  joining.unsettled = "a node is to join";
+  status.scaling = joining;
   CHECK(reason() == "a node is to join");
   status.problems.push_back({"copies_without_room", "n1 is full", "raise maxmemory"});
   CHECK(reason() == "n1 is full. Next: raise maxmemory");
