@@ -175,7 +175,7 @@ Status Coordinator::health(Now now) const {
 Status Coordinator::readiness(Now now) const {
   const auto unready = [](const char* why) { return Status(ErrorCode::unavailable, why); };
   if (asked_to_end_at_ != kNever) return unready("this coordinator is stopping");
-  if (stopping() || !group_.replica().founded()) return health(now);
+  if (!group_.replica().founded()) return health(now);
   if (group_.role() != GroupRole::voter)
     return unready("this coordinator does not vote; its log and chainring status say how to add it to the group");
   if (group_.replica().leader() == raft::kNobody) return unready("this coordinator knows no leader");

@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "peer/coordinator_list.h"
 #include "ring/explain.h"
+#include "router/route/router_readiness.h"
 #include "session/client/limits.h"
 #include "session/diagnostics/slow_log.h"
 
@@ -64,8 +65,7 @@ void Diagnostics::metrics(MetricsWriter& out) const {
 
 Status Diagnostics::health(Now now) const {
   const auto unhealthy = [](std::string why) { return Status(ErrorCode::unavailable, std::move(why)); };
-  if (!table_.has_ranges())
-    return unhealthy("this router has no cluster map yet: no leading coordinator has answered, or nodes are missing");
+  if (!table_.has_ranges()) return unhealthy(kNoClusterMapYet);
   if (!links_.leader().open()) return unhealthy("this router has no link to a leading coordinator");
   const uint64_t served = served_slots(links_);
   if (served < kSlotCount) return unhealthy(concat(kSlotCount - served, " of ", kSlotCount, " slots are not served"));

@@ -18,8 +18,7 @@ void RouterReadiness::on_grant(const protocol::Grant& grant, Micros now) {
 
 Status RouterReadiness::status(const ring::Table& table, bool reaches_a_node, Micros now) const {
   const auto unready = [](std::string why) { return Status(ErrorCode::unavailable, std::move(why)); };
-  if (!table.has_ranges())
-    return unready("this router has no cluster map yet: no leading coordinator has answered, or nodes are missing");
+  if (!table.has_ranges()) return unready(kNoClusterMapYet);
   if (judged_at_ == kNever) return unready("this router has not yet told the leading coordinator about its links");
   if (now - judged_at_ > patience_)
     return reaches_a_node ? Status() : unready("this router reaches neither a leading coordinator nor a node");

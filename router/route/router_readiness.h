@@ -10,6 +10,10 @@
 
 namespace chainring::router {
 
+// The answer of /readyz and of /healthz while the cluster map has no slots.
+inline constexpr char kNoClusterMapYet[] =
+    "this router has no cluster map yet: no leading coordinator has answered, or nodes are missing";
+
 class RouterReadiness {
  public:
   void on_grant(const protocol::Grant& grant, Micros now);
