@@ -258,7 +258,7 @@ TEST_CASE("Router.request_stop: closes its clients and is finished") {
   CHECK(rig.transport.state(late) == test::FakeTransport::State::closed);
 }
 
-TEST_CASE("Router.request_stop: gives up the requests in flight before stop-within has passed", "[stop-in-time]") {
+TEST_CASE("Router.request_stop: abandons the requests in flight before stop-within has passed", "[stop-in-time]") {
   Rig rig({.settings = {{Setting::stop_within, "1"}}});
   rig.publish(rig.table({1}));
   rig.send(rig.connect(), "GET a\r\n");
