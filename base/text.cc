@@ -20,6 +20,27 @@ inline bool parse_digits(std::string_view digits, uint64_t& value) {
 
 }  // namespace
 
+std::string text_detail::Part::join(std::initializer_list<Part> parts) {
+  std::string out;
+  for (const Part& part : parts) {
+    switch (part.kind_) {
+      case Kind::text:
+        out.append(part.text_, part.value_);
+        break;
+      case Kind::character:
+        append_one(out, static_cast<char>(part.value_));
+        break;
+      case Kind::integer:
+        append_one(out, static_cast<int64_t>(part.value_));
+        break;
+      case Kind::unsigned_integer:
+        append_one(out, part.value_);
+        break;
+    }
+  }
+  return out;
+}
+
 std::string hex(uint64_t value) {
   char digits[16];
   return {digits, std::to_chars(digits, digits + sizeof digits, value, 16).ptr};

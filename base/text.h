@@ -4,6 +4,7 @@
 
 #include <charconv>
 #include <cstdint>
+#include <initializer_list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,15 +13,40 @@
 namespace chainring {
 
 namespace text_detail {
+template <class T>
+concept Integer = std::is_integral_v<T> && !std::is_same_v<T, char> && !std::is_same_v<T, bool>;
+
 inline void append_one(std::string& out, std::string_view part) { out.append(part); }
 inline void append_one(std::string& out, char part) { out.push_back(part); }
-template <class Int>
-  requires(std::is_integral_v<Int> && !std::is_same_v<Int, char> && !std::is_same_v<Int, bool>)
+template <Integer Int>
 void append_one(std::string& out, Int part) {
   char digits[24];
   const auto end = std::to_chars(digits, digits + sizeof digits, part).ptr;
   out.append(digits, static_cast<size_t>(end - digits));
 }
+
+// One argument of concat(). It borrows a string, and copies a character or an integer.
+//
+// Almost every call of concat() has argument types of its own. The template only makes a list of parts, so that the
+// code which formats them is compiled once and not a thousand times.
+class Part {
+ public:
+  explicit Part(std::string_view text) : text_(text.data()), value_(text.size()), kind_(Kind::text) {}
+  explicit Part(char character) : value_(static_cast<unsigned char>(character)), kind_(Kind::character) {}
+  template <Integer Int>
+  explicit Part(Int number)
+      : value_(static_cast<uint64_t>(number)), kind_(std::is_signed_v<Int> ? Kind::integer : Kind::unsigned_integer) {}
+
+  [[nodiscard]] static std::string join(std::initializer_list<Part> parts);
+
+ private:
+  enum class Kind : uint8_t { text, character, integer, unsigned_integer };
+
+  const char* text_ = nullptr;
+  uint64_t value_;  // the size of the text, the character or the integer
+  Kind kind_;
+};
+
 [[nodiscard]] bool parse_signed(std::string_view text, int64_t& value);
 }  // namespace text_detail
 
@@ -33,9 +59,7 @@ void append_text(std::string& out, const Parts&... parts) {
 // It is not inlined, because most callers make an error text with it, and their usual path should stay short.
 template <class... Parts>
 [[nodiscard, gnu::noinline]] std::string concat(const Parts&... parts) {
-  std::string out;
-  append_text(out, parts...);
-  return out;
+  return text_detail::Part::join({text_detail::Part(parts)...});
 }
 
 // Lower-case hexadecimal without leading zeros.
