@@ -30,14 +30,16 @@ namespace {
 
 constexpr std::chrono::milliseconds kPurgeWaitMax{50};
 
+LargePages heap_pages(system_page_sizes());
+
 // jemalloc "decommits" free memory that has not been used for a while, and "commits" it before it is used again. These
 // functions return true when nothing was done.
 bool decommit(extent_hooks_t*, void* extent, size_t, size_t offset, size_t length, unsigned) {
-  return !release_memory(static_cast<char*>(extent) + offset, length);
+  return !heap_pages.release(static_cast<char*>(extent) + offset, length);
 }
 
 bool commit(extent_hooks_t*, void* extent, size_t, size_t offset, size_t length, unsigned) {
-  reuse_memory(static_cast<char*>(extent) + offset, length);
+  heap_pages.reuse(static_cast<char*>(extent) + offset, length);
   return false;
 }
 

@@ -19,14 +19,19 @@ namespace {
 constexpr size_t kPagedBytesMax = CHAINRING_CHECKS_ADDRESSES ? 0 : kSmallBlockBytesMax;
 
 // This is the alignment too, so that a block's address tells its page. jemalloc pads blocks with a greater alignment.
+// The size is that of the largest pages that the processor's kernels use, so that an empty page can be given back.
+#if defined(__x86_64__)
 constexpr size_t kBlockPageBytes = 4 << 10;
+#else
+constexpr size_t kBlockPageBytes = 64 << 10;
+#endif
 
 struct BlockPage {
   // Pages with free blocks form a ring for each size.
   BlockPage* next;
   BlockPage* previous;
   void* freed;        // a list through the blocks that were freed
-  uint16_t fresh_at;  // the offset of the first block that has never been used
+  uint16_t fresh_at;  // the offset of the first block that has never been used, as long as there is one
   uint16_t used;
   uint16_t capacity;
 

@@ -62,7 +62,7 @@ void* Interpreter::allocate(void* self, void* block, size_t old_size, size_t new
 
 // Lua fills the block at once, which is several times faster when its pages are there. nullptr: the activity has ended.
 void* Interpreter::grow_in_parts(void* block, size_t old_size, size_t new_size) {
-  constexpr size_t kPageBytes = 4096;
+  constexpr size_t kPageBytes = 4096;  // no system has smaller pages, so each page is touched
   auto* const grown = static_cast<char*>(std::malloc(new_size));
   if (grown == nullptr) return nullptr;
   for (size_t at = 0; at < new_size; at += kPageBytes) {

@@ -32,7 +32,7 @@ TEST_CASE("small blocks: they keep their bytes, and one pass frees most sparse p
   SeededRandom random(1);
   const uint64_t unused_at_first = unused_block_bytes();
   std::vector<std::pair<char*, std::string>> kept, freed;
-  for (int i = 0; i < 100'000; ++i) {
+  for (int i = 0; i < 400'000; ++i) {  // so many that each size fills many pages, even of 64 KiB
     const std::string text(9 + random.below(300), static_cast<char>(i));
     auto* const block = static_cast<char*>(allocate_block(text.size()));
     text.copy(block, text.size());

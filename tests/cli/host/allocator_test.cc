@@ -1,15 +1,18 @@
 // How the program's allocator gives memory back (cli/host/allocator.cc). The test links it as the program does.
 #include <jemalloc/jemalloc.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <memory>
 #include <vector>
 
 #include "base/random.h"
 #include "cli/host/allocator.h"
+#include "cli/host/large_pages.h"
 
 #include <catch2/catch.hpp>
 
@@ -115,6 +118,57 @@ TEST_CASE("the allocator: blocks keep their bytes, and cleared ones have zeros, 
     REQUIRE(block.is_intact());
     std::free(block.memory);
   }
+}
+
+TEST_CASE("LargePages: tracks the holes with pages of the system's size, of 16 KiB and of 64 KiB") {
+  const PageSizes sizes = GENERATE(system_page_sizes(), PageSizes{16 << 10, 32 * kMegabyte},
+                                   PageSizes{64 << 10, 512 * kMegabyte}, PageSizes{64 << 10, 2 * kMegabyte});
+  const size_t small = std::max(sizes.small_bytes, system_page_sizes().small_bytes);
+  const size_t large = sizes.large_bytes;
+  CAPTURE(small, large);
+  size_t space = 3 * large;
+  void* const mapped =
+      ::mmap(nullptr, space, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+  REQUIRE(mapped != MAP_FAILED);
+  void* aligned = mapped;
+  auto* const first = static_cast<unsigned char*>(std::align(large, 2 * large, aligned, space));
+  unsigned char* const second = first + large;
+  const auto fill = [small](unsigned char* page) {
+    return Block{static_cast<unsigned char*>(std::memset(page, 7, small)), small, 7};
+  };
+  LargePages pages({small, large});
+
+  SECTION("a hole across a boundary excludes both large pages until it is filled") {
+    const Block before = fill(second - 2 * small), after = fill(second + small);
+    fill(second);
+    REQUIRE(pages.release(second - small, 2 * small));
+    CHECK(Block{second - small, 2 * small, 0}.is_intact());
+    CHECK(before.is_intact());
+    CHECK(after.is_intact());
+    CHECK(pages.excluded_count() == 2);
+    pages.reuse(second - small, 2 * small);
+    CHECK(pages.excluded_count() == 0);
+  }
+  SECTION("a large page is mapped again only when its last small page is free") {
+    const Block last = fill(second - small), neighbour = fill(second);
+    REQUIRE(pages.release(first, small));
+    REQUIRE(pages.release(first, large - small));
+    CHECK(last.is_intact());
+    CHECK(pages.excluded_count() == 1);
+    REQUIRE(pages.release(last.memory, small));
+    CHECK(neighbour.is_intact());
+    CHECK(pages.excluded_count() == 0);
+  }
+  SECTION("older holes are released again, up to the end of the large page") {
+    REQUIRE(pages.release(first, large));
+    pages.reuse(first, 2 * small);
+    const Block used = fill(first);
+    fill(second - small);  // it is resident now, as after a fault that brings in the whole large page
+    REQUIRE(pages.release(first + small, small));
+    CHECK(used.is_intact());
+    CHECK(Block{second - small, small, 0}.is_intact());
+  }
+  ::munmap(mapped, 3 * large);
 }
 
 }  // namespace chainring::cli::test
