@@ -10,7 +10,7 @@ add_custom_target(chainring_pages DEPENDS chainring.1.gz completion.bash)
 add_dependencies(chainring chainring_pages)  # so that building the program is all that an installation needs
 
 # The notices of what is linked in, as the packages that it comes from have them.
-set(linked_in libcli11-dev libjemalloc-dev liblua5.1-0-dev libtomlplusplus-dev libzstd-dev lua-bitop-dev)
+set(linked_in libcli11-dev libjemalloc-dev liblua5.1-0-dev libtomlplusplus-dev libxxhash-dev libzstd-dev lua-bitop-dev)
 configure_file(debian/copyright.in copyright @ONLY)
 foreach(package ${linked_in})
   if(EXISTS /usr/share/doc/${package}/copyright)
@@ -35,3 +35,4 @@ install(CODE "set(source \"${CMAKE_CURRENT_SOURCE_DIR}\")\nset(made \"${CMAKE_CU
 install(SCRIPT service_files.cmake)
 
 include(package.cmake)
+include(portable.cmake)

@@ -18,6 +18,7 @@ BUNDLE = FOLDER / "bundle"  # for runc: rootfs and config.json
 CONFIGURATION = BUNDLE / "image.json"  # what the Containerfile says about running the image
 BASE = "chainring-test-base"
 IMAGE = "chainring-test"
+OWN_CODENAME = platform.freedesktop_os_release()["VERSION_CODENAME"]
 # As in Debian's slim images.
 LEFT_OUT = ("doc", "info", "locale", "man")
 
@@ -31,21 +32,20 @@ def buildah(*words):
     return ["buildah", "--root", FOLDER / "storage", "--runroot", FOLDER / "run", "--storage-driver", "vfs", *words]
 
 
-def base_archive():
-    """The system reaches Debian's packages in the same way as this machine."""
-    archive = FOLDER / "base.tar"
+def base_archive(codename=OWN_CODENAME):
+    """A minimal system of that release. It reaches Debian's packages in the same way as this machine."""
+    archive = FOLDER / f"{codename}.tar"
     if archive.exists():
         return archive
     FOLDER.mkdir(parents=True, exist_ok=True)
     sources = [path for path in map(pathlib.Path, ("/etc/apt/sources.list", "/etc/apt/sources.list.d/debian.sources"))
-               if path.exists() and path.stat().st_size > 0]
+               if codename == OWN_CODENAME and path.exists() and path.stat().st_size > 0]
     options = [f"--aptopt={line}" for line in output_of("apt-config", "dump").splitlines()
                if line.startswith(("Acquire::Check-", "Acquire::http"))]
     options += [f"--dpkgopt=path-exclude=/usr/share/{folder}/*" for folder in LEFT_OUT]
-    unfinished = FOLDER / "unfinished.tar"
+    unfinished = FOLDER / f"unfinished-{codename}.tar"
     subprocess.run(["mmdebstrap", "--quiet", "--variant=minbase", "--dpkgopt=force-unsafe-io", *options,
-                    "--dpkgopt=path-include=/usr/share/doc/*/copyright",
-                    platform.freedesktop_os_release()["VERSION_CODENAME"], unfinished, *sources], check=True)
+                    "--dpkgopt=path-include=/usr/share/doc/*/copyright", codename, unfinished, *sources], check=True)
     return unfinished.rename(archive)
 
 
@@ -80,8 +80,13 @@ def unpack():
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--package", metavar="FOLDER", help="use the Debian package in this folder; compile nothing")
-    package = parser.parse_args().package
-    build(*(["--build-context", f"package={package}"] if package else []))
+    parser.add_argument("--bases", metavar="CODENAME", nargs="+", help="only install these minimal systems")
+    arguments = parser.parse_args()
+    if arguments.bases:
+        for codename in arguments.bases:
+            base_archive(codename)
+        return
+    build(*(["--build-context", f"package={arguments.package}"] if arguments.package else []))
     unpack()
 
 

@@ -5,19 +5,22 @@ set -euo pipefail
 HERE=$(cd -- "$(dirname -- "$(readlink -f -- "${BASH_SOURCE[0]}")")" && pwd -P)
 ROOT=$(dirname -- "$(dirname -- "$HERE")")
 readonly HERE ROOT
-readonly PARTS=(compose image chart chart_pods)
+readonly PARTS=(workflows compose archive image chart chart_pods)
 
 usage() {
   cat <<'HELP'
 usage: ./dev test containers [PART] [--package FOLDER] [ARGUMENTS OF unittest]
 
+  workflows    checks the GitHub workflows with actionlint
   compose      checks compose.yaml
+  archive      makes a release, and runs its archive on bare Debian 12 and 13; this machine must have Debian 12
   image        builds the image from the sources, and runs it
   chart        checks the Helm chart, also against an API server
   chart_pods   runs the rendered chart in simulated pods
 
-Without PART, all parts run. With --package, the image is made from the Debian package in FOLDER, such as
-build/package, and nothing is compiled for it. The tests need root or sudo, and micromamba.
+Without PART, all parts run. With --package, the Debian package for the image comes from FOLDER, such as build/package
+or build/dist, and nothing is compiled for it. So does the archive, if FOLDER has one.
+The tests need root or sudo, and micromamba.
 HELP
 }
 
@@ -28,13 +31,29 @@ run_as_root() {
   "${command[@]}"
 }
 
+path_of_tools() {
+  /usr/bin/python3 -B "$HERE/tools.py" "$@" | sed 's,/[^/]*$,,' | tr '\n' :
+}
+
 run_part() {
   local test=(/usr/bin/python3 "$HERE/$1_test.py" "${@:2}")
-  if [[ $1 == image ]]; then
-    run_as_root /usr/bin/python3 "$HERE/image.py" ${package:+--package "$package"} || return
-    test=("$ROOT/tests/torture/in_namespaces.sh" "${test[@]}")
-  fi
-  run_as_root "${test[@]}"
+  local isolated=("$ROOT/tests/torture/in_namespaces.sh" "${test[@]}") release=$package
+  case $1 in
+    workflows) PATH=$tools$PATH actionlint "$ROOT"/.github/workflows/*.yml ;;
+    archive)
+      if [[ ! -f $release/SHA256SUMS ]]; then
+        release=$ROOT/build/archive-test
+        rm -rf "$release"
+        "$ROOT/packaging/release.sh" "$ROOT/build/release" "$release" || return
+      fi
+      run_as_root /usr/bin/python3 "$HERE/image.py" --bases bookworm trixie &&
+        run_as_root "CHAINRING_RELEASE=$release" "${isolated[@]}"
+      ;;
+    image)
+      run_as_root /usr/bin/python3 "$HERE/image.py" ${package:+--package "$package"} && run_as_root "${isolated[@]}"
+      ;;
+    *) run_as_root "${test[@]}" ;;
+  esac
 }
 
 parts=("${PARTS[@]}")
@@ -57,10 +76,12 @@ if [[ ${1:-} == --package ]]; then
 fi
 
 # The tools are installed here, because root may not have micromamba, and a namespace has no network.
-tools=
-if [[ ${parts[*]} != image ]]; then
-  tools=$(/usr/bin/python3 -B "$HERE/tools.py" | sed 's,/[^/]*$,,' | tr '\n' :)
-fi
+case ${parts[*]} in
+  image) tools= ;;
+  workflows) tools=$(path_of_tools actionlint) ;;
+  archive) tools=$(path_of_tools helm) ;;
+  *) tools=$(path_of_tools) ;;
+esac
 
 failed=()
 for part in "${parts[@]}"; do

@@ -1,6 +1,6 @@
 """Finds the programs from conda-forge that the tests of containers use. It installs them in build/peers on first use.
 
-`python3 tests/containers/tools.py` installs all of them and prints their paths.
+`python3 tests/containers/tools.py [PROGRAM...]` installs these programs, or all of them, and prints their paths.
 """
 
 import pathlib
@@ -18,6 +18,7 @@ PACKAGES = {
     "kube-apiserver": ("kubernetes-server", "1.34"),
     "etcd": ("etcd", "3.4"),
     "docker-compose": ("docker-compose", "5.5"),
+    "actionlint": ("actionlint", "1.7"),
 }
 
 
@@ -31,4 +32,4 @@ def path(program: str) -> str:
 
 
 if __name__ == "__main__":
-    print("\n".join(map(path, PACKAGES)))
+    print("\n".join(map(path, sys.argv[1:] or PACKAGES)))

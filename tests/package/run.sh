@@ -30,6 +30,8 @@ make_bare_debian() {
 # In a mount namespace of its own, so that nothing stays mounted.
 install_package() {
   cpack --config "$CHAINRING_BUILD/CPackConfig.cmake" -B "$FOLDER/package"
+  # These would belong to root, and keep the owner of the build from making a package.
+  rm -rf "$CHAINRING_BUILD/install_manifest.txt" "$CHAINRING_BUILD/packaging/units"
   cp "$FOLDER"/package/chainring_*.deb "$FOLDER/debian/root/"
   # shellcheck disable=SC2016  # the inner shell expands $1
   unshare --mount sh -euc 'mount -t proc proc "$1/proc"

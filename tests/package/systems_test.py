@@ -1,0 +1,82 @@
+"""Which packages ./dev installs on each system. A copy of the script runs with a fake os-release and a fake apt-get."""
+
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+REAL_PROGRAMS = ("bash", "sh", "env", "dirname", "readlink", "chmod", "rm")
+
+
+class Systems(unittest.TestCase):
+    def dev(self, system, call="main prepare", installed="git", apt_status=0):
+        """Runs a function of the script. Its result has `calls`, the words that apt-get and cmake were given."""
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="chainring-test-")))
+        script = (ROOT / "dev").read_text()
+        for real, fake in (("/etc/os-release", f"{folder}/os-release"), ("/usr/sbin/policy-rc.d", f"{folder}/policy"),
+                           ('\nmain "$@"', f"\n{call}")):
+            self.assertIn(real, script)
+            script = script.replace(real, fake)
+        (folder / "dev").write_text(script)
+        (folder / "os-release").write_text('ID={}\nVERSION_ID="{}"\n'.format(*system.split()))
+        (folder / "calls").touch()
+        record = f'echo "$@" >>{folder}/calls'
+        fakes = {"id": "echo 0", "apt-get": f"{record}; exit {apt_status}", "cmake": record,
+                 "dpkg-query": f"case $3 in {installed}) echo installed; esac"}
+        for name, text in fakes.items():
+            (folder / name).write_text(f"#!/bin/sh\n{text}\n")
+            (folder / name).chmod(0o755)
+        for name in REAL_PROGRAMS:
+            (folder / name).symlink_to(shutil.which(name))
+        result = subprocess.run(["bash", folder / "dev"], env={"PATH": str(folder)}, stdin=subprocess.DEVNULL,
+                                capture_output=True, text=True, check=False)
+        self.assertFalse((folder / "policy").exists())
+        result.calls = set((folder / "calls").read_text().split())
+        return result
+
+    def test_each_system_gets_the_missing_packages_under_its_own_names(self):
+        for system, wanted in (("debian 12", {"libboost1.81-dev", "catch2"}), ("debian 13", {"libboost-dev", "catch2"}),
+                               ("ubuntu 24.04", {"libboost-dev", "catch2"}),
+                               ("ubuntu 26.04", {"libboost-dev", "libcatch2-dev"})):
+            with self.subTest(system):
+                result = self.dev(system)
+                self.assertEqual(result.returncode, 0, result.stderr)
+                self.assertLessEqual({"install", "cmake", *wanted}, result.calls)
+                self.assertNotIn("git", result.calls)
+
+    def test_a_package_that_is_installed_under_its_ubuntu_name_is_not_missing(self):
+        result = self.dev("ubuntu 24.04", "ensure_packages linux-perf", installed="linux-tools-generic")
+        self.assertEqual((result.returncode, result.calls), (0, set()))
+
+    def test_apt_is_not_asked_for_what_ubuntu_lacks(self):
+        result = self.dev("ubuntu 24.04", "ensure_packages chromium chromium-driver ruby-redis-clustering")
+        self.assertEqual((result.returncode, result.calls), (0, set()))
+        self.assertIn("only as a snap", result.stderr)
+
+    def test_other_systems_get_advice_and_no_installation(self):
+        for system, advice in (("ubuntu 22.04", "22.04 is too old: .*CMake 3.25, Boost 1.81"),
+                               ("fedora 42", "equivalents of .* libssl-dev")):
+            with self.subTest(system):
+                result = self.dev(system)
+                self.assertEqual((result.returncode, result.calls), (0, set()))
+                self.assertRegex(result.stderr, advice)
+
+    def test_a_failure_on_ubuntu_names_the_usual_cause(self):
+        result = self.dev("ubuntu 24.04", apt_status=100)
+        self.assertEqual(result.returncode, 1)
+        self.assertIn("universe", result.stderr)
+
+    def test_warnings_are_errors_only_on_systems_that_were_tried(self):
+        self.assertIn("-DCHAINRING_WERROR=OFF", self.dev("ubuntu 24.04", "configure release").calls)
+        self.assertNotIn("-DCHAINRING_WERROR=OFF", self.dev("debian 13", "configure release").calls)
+
+    def test_a_mistyped_option_starts_no_build(self):
+        for verb in ("package", "release"):
+            result = self.dev("debian 12", f"main {verb} --noprofile")
+            self.assertEqual((result.returncode, result.calls), (2, set()))
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
