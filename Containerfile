@@ -11,12 +11,17 @@ COPY dev ./
 RUN ./dev prepare
 
 # Another processor may bring new compiler warnings, which must not stop the build.
-FROM tools AS configured
+FROM tools AS built
+# `release` compiles once. `profiled` compiles twice, for profile-guided optimization.
+ARG PRESET=release
 COPY . ./
-RUN cmake --preset profiled -DCHAINRING_WERROR=OFF
-
-FROM configured AS built
-RUN ./dev package
+RUN case "$PRESET" in \
+      release) option=--no-profile ;; \
+      profiled) option= ;; \
+      *) echo "PRESET must be release or profiled" >&2; exit 2 ;; \
+    esac && \
+    cmake --preset "$PRESET" -DCHAINRING_WERROR=OFF -DBUILD_TESTING=OFF && \
+    ./dev package $option
 
 # `--build-context package=FOLDER` replaces this stage with a folder that has a package, and nothing is compiled.
 FROM scratch AS package
