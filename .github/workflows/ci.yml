@@ -19,12 +19,15 @@ jobs:
       # --privileged: the torture and package tests create namespaces, mount file systems and set firewall rules.
       # --init: some tests leave orphaned processes on purpose, and an init process has to reap them.
       options: --privileged --init
+    env:
+      CCACHE_MAXSIZE: 2G
     steps:
-      # Without git, the checkout would download an archive that has no history. ./dev installs all other packages.
+      # Without git, the checkout would download an archive that has no history. zstd compresses the cache.
+      # ./dev installs all other packages.
       - name: Install git
         run: |
           apt-get update -q
-          DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends ca-certificates git
+          DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends ca-certificates git zstd
 
       - uses: actions/checkout@v4
         with:
@@ -35,5 +38,21 @@ jobs:
       - name: Let root use the checkout
         run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
 
+      # A saved cache never changes. So each run saves its own, and starts from the newest one.
+      - name: Restore the compiler cache
+        id: ccache
+        uses: actions/cache/restore@v4
+        with:
+          path: ~/.cache/ccache
+          key: ccache-ci-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: ccache-ci-
+
       - name: Run the checks
         run: bash .ci/run
+
+      - name: Save the compiler cache, also after a failure
+        if: ${{ !cancelled() && steps.ccache.outcome == 'success' }}
+        uses: actions/cache/save@v4
+        with:
+          path: ~/.cache/ccache
+          key: ${{ steps.ccache.outputs.cache-primary-key }}
