@@ -25,6 +25,7 @@ endif()
 add_executable(chainring main.cc role/roles.cc)
 target_link_libraries(chainring
   PRIVATE chainring_cli chainring_node chainring_router chainring_coordinator chainring_allocator)
+chainring_link_hot_units_first(chainring io)
 
 # Writes the man page and the completion for bash while the program is built (packaging/CMakeLists.txt).
 add_executable(chainring_manual write_manual.cc)

@@ -1,54 +1,111 @@
 # chainring_library(<folder> LINK <libraries> [EXCEPT <files>]): the library chainring_<folder>, of all its sources.
 # Its headers are included as "<folder>/<file>.h". Link only folders below it (docs/architecture.md).
 #
-# Several files are compiled as one, since most of a file's time goes into the headers that all of them include: the
-# files of a subfolder together, and the others in groups of eight. So names in the anonymous namespaces of a folder
-# differ. The same holds for the files of a test program. Without CHAINRING_UNITY each file is compiled alone, which
-# shows whether it includes all that it uses.
-option(CHAINRING_UNITY "compile several files of a folder as one" ON)
+# Most of the compiler's time goes into headers and into templates of the standard library, which neighbouring files
+# share. Therefore the standard headers are precompiled, and several files are compiled as one unit (cmake/units.cmake).
+# The names in the anonymous namespaces of a unit must differ. Without CHAINRING_UNITY each file is compiled alone,
+# which shows whether it includes all that it uses.
+option(CHAINRING_UNITY "compile several files as one" ON)
+option(CHAINRING_PRECOMPILE "precompile the standard headers, if the compiler is g++ and CHAINRING_UNITY is on" ON)
+set(CHAINRING_ALONE "" CACHE STRING "sources that are being edited, and are therefore taken out of their units")
 
-# Gives the target its sources: with CHAINRING_UNITY one file for each group, which includes them. It names them from
+# A debug build optimizes nothing, and the profiled build optimizes everything.
+if(NOT CMAKE_BUILD_TYPE STREQUAL Debug AND NOT CHAINRING_PROFILE)
+  set(CHAINRING_OPTIONS_warm -O1)
+  set(CHAINRING_OPTIONS_cold -Og $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)  # it guesses wrong at this level
+  set(CHAINRING_OPTIONS_test -O0 $<$<NOT:$<BOOL:${CHAINRING_SANITIZE}>>:-g0>)
+endif()
+
+# chainring_precompile(<level> [<more headers>]). Each level needs its own, because the options have to be the same.
+function(chainring_precompile level)
+  if(NOT CHAINRING_PRECOMPILE OR NOT CHAINRING_UNITY OR CHAINRING_PROFILE OR NOT CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+    return()
+  endif()
+  set(target precompiled_${level})
+  file(CONFIGURE OUTPUT ${target}.cc CONTENT "")
+  add_library(${target} OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/${target}.cc)
+  target_compile_options(${target} PRIVATE ${CHAINRING_OPTIONS_${level}})
+  target_precompile_headers(${target} PRIVATE <algorithm> <array> <atomic> <bit> <bitset> <charconv> <cmath> <cstring>
+    <deque> <functional> <iterator> <list> <map> <memory> <optional> <set> <span> <string> <string_view>
+    <unordered_map> <unordered_set> <utility> <vector> ${ARGN})
+  set(CHAINRING_HEADER_${level} ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/cmake_pch.hxx PARENT_SCOPE)
+endfunction()
+foreach(level hot warm cold)
+  chainring_precompile(${level})
+endforeach()
+
+# chainring_unit(<level> <folders and files>): declares a unit, which is named after the first of them.
+function(chainring_unit level first)
+  foreach(path ${first} ${ARGN})
+    if(NOT EXISTS ${PROJECT_SOURCE_DIR}/${path} AND NOT path MATCHES ^tests/)  # an image is built without the tests
+      message(FATAL_ERROR "cmake/units.cmake names ${path}, which does not exist")
+    endif()
+    set(CHAINRING_UNIT_OF_${path} ${level} ${first} PARENT_SCOPE)
+  endforeach()
+endfunction()
+include(${CMAKE_CURRENT_LIST_DIR}/units.cmake)
+
+# CMake's REUSE_FROM would serve only a whole target, but a library has sources of several levels.
+function(chainring_add_source target level file)
+  target_sources(${target} PRIVATE ${file})
+  set_property(SOURCE ${file} APPEND PROPERTY COMPILE_OPTIONS ${CHAINRING_OPTIONS_${level}})
+  if(CHAINRING_HEADER_${level})
+    set_property(SOURCE ${file} APPEND PROPERTY COMPILE_OPTIONS -include ${CHAINRING_HEADER_${level}})
+    set_property(SOURCE ${file} APPEND PROPERTY OBJECT_DEPENDS ${CHAINRING_HEADER_${level}}.gch)
+    add_dependencies(${target} precompiled_${level})
+  endif()
+endfunction()
+
+# Gives the target its sources: with CHAINRING_UNITY one file for each unit, which includes them. It names them from
 # the top of the tree, so that the compiler cache serves all copies of the tree (CMake's own unity files have absolute
 # paths). Files with definitions of their own, and those that ask for it, are compiled alone.
-function(chainring_add_sources target)
-  set(count 0)
-  set(groups "")
+function(chainring_add_sources target usual_level)
+  set(units "")
   foreach(file ${ARGN})
+    get_filename_component(absolute ${file} ABSOLUTE)
+    file(RELATIVE_PATH path ${PROJECT_SOURCE_DIR} ${absolute})
+    get_filename_component(folder ${path} DIRECTORY)
+    set(choices ${CHAINRING_UNIT_OF_${path}} ${CHAINRING_UNIT_OF_${folder}} ${usual_level} ${folder})
+    list(POP_FRONT choices level unit)
     get_source_file_property(definitions ${file} COMPILE_DEFINITIONS)
     get_source_file_property(alone ${file} SKIP_UNITY_BUILD_INCLUSION)
     if(definitions OR alone OR NOT CHAINRING_UNITY)
-      target_sources(${target} PRIVATE ${file})
+      chainring_add_source(${target} ${level} ${file})
       continue()
+    elseif(path IN_LIST CHAINRING_ALONE)
+      set(unit ${path})
     endif()
-    get_filename_component(absolute ${file} ABSOLUTE)
-    file(RELATIVE_PATH path ${CMAKE_CURRENT_SOURCE_DIR} ${absolute})
-    get_filename_component(group ${path} DIRECTORY)
-    if(NOT group)
-      math(EXPR group "${count} / 8")
-      math(EXPR count "${count} + 1")
-    endif()
-    string(MAKE_C_IDENTIFIER ${group} group)
-    list(APPEND groups ${group})
-    file(RELATIVE_PATH path ${PROJECT_SOURCE_DIR} ${absolute})
-    string(APPEND content_${group} "#include \"${path}\"\n")
+    string(MAKE_C_IDENTIFIER ${unit} unit)
+    list(APPEND units ${unit})
+    set(level_${unit} ${level})
+    string(APPEND content_${unit} "#include \"${path}\"\n")
   endforeach()
-  list(REMOVE_DUPLICATES groups)
-  foreach(group ${groups})
-    set(together ${CMAKE_CURRENT_BINARY_DIR}/together/${target}_${group}.cc)
-    file(CONFIGURE OUTPUT ${together} CONTENT "${content_${group}}" @ONLY)
-    target_sources(${target} PRIVATE ${together})
+  list(REMOVE_DUPLICATES units)
+  foreach(unit ${units})
+    set(together ${CMAKE_CURRENT_BINARY_DIR}/together/${target}/${unit}.${level_${unit}}.cc)
+    file(CONFIGURE OUTPUT ${together} CONTENT "${content_${unit}}" @ONLY)
+    chainring_add_source(${target} ${level_${unit}} ${together})
   endforeach()
 endfunction()
 
-# Once the folder's CMakeLists.txt has been read, and with it what it sets for single files.
-function(chainring_compile_together target)
+# chainring_compile_together(<target> <level> [SOURCES <files> | EXCEPT <files>]). It acts once the folder's
+# CMakeLists.txt has been read, and with it what that sets for single files.
+function(chainring_compile_together target level)
   cmake_parse_arguments(arg "" "" "LINK;PRIVATE;SOURCES;EXCEPT" ${ARGN})
   if(NOT arg_SOURCES)
     file(GLOB_RECURSE arg_SOURCES RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *.cc)
     list(REMOVE_ITEM arg_SOURCES ${arg_EXCEPT})
   endif()
   set_property(TARGET ${target} PROPERTY CHAINRING_SOURCES ${arg_SOURCES})
-  cmake_language(EVAL CODE "cmake_language(DEFER CALL chainring_add_sources ${target} ${arg_SOURCES})")
+  cmake_language(EVAL CODE "cmake_language(DEFER CALL chainring_add_sources ${target} ${level} ${arg_SOURCES})")
+endfunction()
+
+# Many units have a copy of the same template or inline function, and the linker keeps the first one that it sees. This
+# puts the hot units first, so that no request runs a copy from a unit that is optimized less.
+function(chainring_link_hot_units_first program)
+  foreach(folder node router session engine protocol base ring peer coordinator raft ${ARGN})
+    target_sources(${program} PRIVATE "$<FILTER:$<TARGET_OBJECTS:chainring_${folder}>,INCLUDE,[.]hot[.]cc>")
+  endforeach()
 endfunction()
 
 function(chainring_library folder)
@@ -56,7 +113,7 @@ function(chainring_library folder)
   add_library(chainring_${folder} STATIC)
   target_include_directories(chainring_${folder} PUBLIC ${PROJECT_SOURCE_DIR})
   target_link_libraries(chainring_${folder} PUBLIC ${arg_LINK} PRIVATE ${arg_PRIVATE})
-  chainring_compile_together(chainring_${folder} ${ARGN})
+  chainring_compile_together(chainring_${folder} hot ${ARGN})
 endfunction()
 
 # chainring_embed(<folder> <variable> <file> [<parts>]): the text of a file as `extern const std::string_view` in the

@@ -21,11 +21,11 @@ namespace {
 
 constexpr char kDefaultHost[] = "127.0.0.1";
 constexpr uint16_t kDefaultPort = 7379;
-constexpr Millis kUpTimeout = 5000;
+constexpr Millis kFindUpTimeout = 5000;
 constexpr Millis kTryTimeout = 1000;
 constexpr size_t kFilesMax = 100;  // of one host
 
-bool contains(const auto& list, const auto& item) { return std::find(list.begin(), list.end(), item) != list.end(); }
+bool is_listed(const auto& list, const auto& item) { return std::find(list.begin(), list.end(), item) != list.end(); }
 
 // The settings in a file. What is wrong in it is left out: the process that has the file tells that.
 Settings settings_in(const std::string& file, Role role) {
@@ -71,7 +71,7 @@ std::string first_of(std::string_view first, std::string_view second) {
 
 // Appends a secret to those that a login tries.
 void add_secret(std::vector<std::string>& secrets, std::string_view secret) {
-  if (!secret.empty() && !contains(secrets, secret)) secrets.emplace_back(secret);
+  if (!secret.empty() && !is_listed(secrets, secret)) secrets.emplace_back(secret);
 }
 
 // A process whose secrets `secret` returns by their setting.
@@ -108,7 +108,7 @@ std::vector<std::string> secrets_of(const std::vector<FoundCluster>& services) {
 
 // The cluster that `up` runs in the directory; not_found when no `up` runs there. Its router's file has the secrets.
 Result<FoundCluster> find_up(const std::string& directory) {
-  Result<RedisClient> up = ControlSocket::connect(directory, kUpTimeout);
+  Result<RedisClient> up = ControlSocket::connect(directory, kFindUpTimeout);
   if (!up) {
     return Status(ErrorCode::not_found,
                   concat("no `chainring up` runs in ", directory, " (", up.status().message(),
@@ -140,7 +140,8 @@ bool speaks_resp(const FoundCluster& found) {
 // Whether the options mean a process of this `up`.
 bool fits(const ClusterOptions& options, const FoundCluster& found) {
   if (options.host && *options.host != found.up->host) return false;
-  return !options.port || contains(found.up->routers, *options.port) || contains(found.up->coordinators, *options.port);
+  return !options.port || is_listed(found.up->routers, *options.port) ||
+         is_listed(found.up->coordinators, *options.port);
 }
 
 Result<FoundCluster> find_by_place(const ClusterOptions& options) {

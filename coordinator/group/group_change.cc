@@ -84,13 +84,13 @@ GroupStep take_out(const GroupView& view, const ListedCoordinator& leaving) {
   return configure(leaving.disk_id, std::move(to));
 }
 
-Status refused_change(std::string_view why) { return {ErrorCode::invalid_argument, concat("ERR ", why)}; }
+Status refused_group_change(std::string_view why) { return {ErrorCode::invalid_argument, concat("ERR ", why)}; }
 
 // Only one change at a time, because each is checked against the group as it is.
 Status check_no_other_change(const Roster& roster, std::string_view name) {
   for (const ListedCoordinator& listed : roster.coordinators) {
     if (listed.standing == Standing::member || listed.name == name) continue;
-    return refused_change(
+    return refused_group_change(
         concat("coordinator ", listed.name, " is being ", listed.standing == Standing::joining ? "added" : "removed",
                ": wait until RING STATUS shows that this has finished, or undo it with RING COORDINATOR ",
                listed.standing == Standing::joining ? "REMOVE" : "ADD"));
@@ -112,11 +112,11 @@ Status check_rest(const GroupView& view, std::string_view name) {
       append_text(missing, missing.empty() ? "" : ", ", listed.name);
     }
   }
-  if (rest == 0) return refused_change(concat(name, " is the last coordinator, so it cannot be removed"));
+  if (rest == 0) return refused_group_change(concat(name, " is the last coordinator, so it cannot be removed"));
   if (live >= raft::majority_of(rest)) return {};
-  return refused_change(concat("without ", name, " the group would have no majority: of the ", rest,
-                               " that would remain, ", missing,
-                               " do not answer or lag far behind; restart or replace them first"));
+  return refused_group_change(concat("without ", name, " the group would have no majority: of the ", rest,
+                                     " that would remain, ", missing,
+                                     " do not answer or lag far behind; restart or replace them first"));
 }
 
 }  // namespace
@@ -149,7 +149,7 @@ Status check_add(const GroupView& view, std::string_view name) {
   const auto staying = std::count_if(view.roster.coordinators.begin(), view.roster.coordinators.end(),
                                      [](const auto& listed) { return listed.standing != Standing::leaving; });
   if (static_cast<size_t>(staying) < kCoordinatorsMax) return {};
-  return refused_change(
+  return refused_group_change(
       concat("there are ", kCoordinatorsMax, " coordinators already, which is the maximum: remove one first"));
 }
 
@@ -159,12 +159,12 @@ Result<Roster> add_to(const GroupView& view, const ListedCoordinator& wanted) {
                                  [&](const auto& listed) { return listed.disk_id == wanted.disk_id; });
   if (same != roster.coordinators.end()) {
     if (same->name != wanted.name) {
-      return refused_change(concat("the directory of ", wanted.name, " is that of coordinator ", same->name,
-                                   ", or a copy of it: give it an empty one"));
+      return refused_group_change(concat("the directory of ", wanted.name, " is that of coordinator ", same->name,
+                                         ", or a copy of it: give it an empty one"));
     }
     if (same->standing != Standing::leaving) return roster;
     if (find_name(roster, wanted.name)->standing != Standing::leaving) {
-      return refused_change(
+      return refused_group_change(
           concat(wanted.name, " has been added again with another directory; its old entry is being removed"));
     }
     same->standing = Standing::joining;
@@ -180,7 +180,7 @@ Result<Roster> add_to(const GroupView& view, const ListedCoordinator& wanted) {
   std::sort(roster.coordinators.begin(), roster.coordinators.end(),
             [](const auto& a, const auto& b) { return std::tie(a.name, a.disk_id) < std::tie(b.name, b.disk_id); });
   ++roster.version;
-  if (!well_formed(roster)) return refused_change("the list of coordinators is full; remove some first");
+  if (!well_formed(roster)) return refused_group_change("the list of coordinators is full; remove some first");
   return roster;
 }
 
@@ -208,7 +208,7 @@ Status check_readmission(const GroupView& view, const Returner& returner) {
 
 Result<Roster> remove_from(const GroupView& view, std::string_view name) {
   if (find_name(view.roster, name) == nullptr) {
-    return refused_change(concat("there is no coordinator '", name.substr(0, 64), "'; RING STATUS names them"));
+    return refused_group_change(concat("there is no coordinator '", name.substr(0, 64), "'; RING STATUS names them"));
   }
   if (Status free = check_no_other_change(view.roster, name); !free.ok()) return free;
   if (Status rest = check_rest(view, name); !rest.ok()) return rest;

@@ -10,7 +10,7 @@
 namespace chainring::engine {
 namespace {
 
-constexpr std::string_view kMagic = "HYLL";
+constexpr std::string_view kHyperLogLogMagic = "HYLL";
 constexpr size_t kEncodingAt = 4;
 constexpr size_t kCardinalityAt = 8;
 constexpr size_t kHeaderSize = 16;
@@ -128,14 +128,14 @@ double tau(double x) {
 
 }  // namespace
 
-HyperLogLog::HyperLogLog() : text_(kMagic) {
+HyperLogLog::HyperLogLog() : text_(kHyperLogLogMagic) {
   text_.resize(kHeaderSize);
   text_[kEncodingAt] = kSparse;
   append_run(text_, kRegisterCount, 0);
 }
 
 bool HyperLogLog::looks_valid(std::string_view text) {
-  if (text.size() < kHeaderSize || !text.starts_with(kMagic)) return false;
+  if (text.size() < kHeaderSize || !text.starts_with(kHyperLogLogMagic)) return false;
   return text[kEncodingAt] == kSparse || (is_dense(text) && text.size() == kDenseSize);
 }
 

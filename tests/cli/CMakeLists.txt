@@ -1,14 +1,15 @@
 # The real program around roles that are stand-ins: what `up`, the role runner, `status` and `reshard` do needs no real
 # cluster.
-add_executable(chainring_double ${PROJECT_SOURCE_DIR}/cli/main.cc fake_roles.cc fake_ring.cc)
+add_executable(chainring_double)
+chainring_compile_together(chainring_double cold SOURCES ${PROJECT_SOURCE_DIR}/cli/main.cc fake_roles.cc fake_ring.cc)
 target_link_libraries(chainring_double PRIVATE chainring_cli chainring_protocol)
 
 chainring_test(cli_test
   LINK chainring_cli
   EXCEPT fake_roles.cc fake_ring.cc host/allocator_test.cc)
 add_dependencies(cli_test chainring_double)
-set_source_files_properties(program.cc commands/status_test.cc PROPERTIES COMPILE_DEFINITIONS
-  "CHAINRING_DOUBLE=\"$<TARGET_FILE:chainring_double>\";CHAINRING_TESTDATA=\"${CMAKE_CURRENT_SOURCE_DIR}/testdata\"")
+set_source_files_properties(program.cc PROPERTIES COMPILE_DEFINITIONS
+  "CHAINRING_DOUBLE=\"$<TARGET_FILE:chainring_double>\"")
 
 if(NOT CHAINRING_SANITIZE)
   chainring_test(allocator_test LINK chainring_allocator chainring_base SOURCES host/allocator_test.cc

@@ -9,7 +9,7 @@
 namespace chainring::cli {
 namespace {
 
-std::string bulk(std::string_view text) { return concat('$', text.size(), "\r\n", text, "\r\n"); }
+std::string ring_bulk(std::string_view text) { return concat('$', text.size(), "\r\n", text, "\r\n"); }
 
 int number(std::string_view text) { return static_cast<int>(parse_int(text).value_or(0)); }
 
@@ -35,10 +35,10 @@ std::string FakeRing::answer(std::span<const std::string_view> words) {
   if (weights_.empty()) {
     for (const std::string& name : nodes_with("pid")) weights_[name] = 100;
   }
-  if (verb == "STATUS") return bulk(status());
+  if (verb == "STATUS") return ring_bulk(status());
   if (verb == "RESHARD") {
     step();
-    return bulk(reshard());
+    return ring_bulk(reshard());
   }
   if (verb == "PLAN") return plan(words.subspan(2));
   if (verb == "PAUSE" || verb == "RESUME") {
@@ -111,7 +111,7 @@ std::string FakeRing::plan(std::span<const std::string_view> words) const {
   if (words.size() == 2 && words[0] == "ADD" && !registered().contains(std::string(words[1]))) {
     return concat("-ERR no node '", words[1], "' has registered\r\n");
   }
-  return bulk(
+  return ring_bulk(
       R"({"moves":12288,"slots":16384,"heads":4096,"least":12288,"copies_before":3,"copies_after":3,"members":[)"
       R"({"name":"n1","weight":100,"slots_before":16384,"slots_after":12288,"heads_before":5462,"heads_after":4096,)"
       R"("receives":0,"gives":4096},)"

@@ -4,6 +4,7 @@ find_package(Boost 1.81 REQUIRED COMPONENTS json)
 pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
 
 add_executable(router_hiredis router_hiredis.cc)
+target_compile_options(router_hiredis PRIVATE ${CHAINRING_OPTIONS_test})
 target_link_libraries(router_hiredis PRIVATE Boost::json PkgConfig::HIREDIS)
 
 add_test(NAME "clients: libraries" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install_libraries.sh)

@@ -43,7 +43,8 @@ set_tests_properties("cluster: container" PROPERTIES TIMEOUT 900 COST 15
 # The program with commands that crash on purpose. The linker puts crashing_commands.cc between the product's own
 # objects, so the product has no such code.
 add_executable(chainring_crashing crashing_commands.cc
-  ${PROJECT_SOURCE_DIR}/cli/main.cc ${PROJECT_SOURCE_DIR}/cli/role/roles.cc)
+  "$<FILTER:$<TARGET_OBJECTS:chainring>,INCLUDE,/(main|roles)[.]cc>")
+add_dependencies(chainring_crashing chainring)
 target_link_libraries(chainring_crashing
   PRIVATE chainring_cli chainring_node chainring_router chainring_coordinator chainring_allocator)
 target_link_options(chainring_crashing PRIVATE

@@ -1,7 +1,8 @@
 # Chainring beside redis-server: random sequences of commands, and recorded conversations.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-add_executable(engine_server engine_server.cc)
+add_executable(engine_server)
+chainring_compile_together(engine_server cold SOURCES engine_server.cc)
 target_link_libraries(engine_server PRIVATE chainring_engine)
 
 set(environment "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")

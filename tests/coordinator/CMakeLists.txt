@@ -1,8 +1,6 @@
 file(GLOB whole_groups RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS cluster/*.cc)
 
 chainring_test(coordinator_tests LINK chainring_coordinator sim_disk EXCEPT ${whole_groups})
-set_source_files_properties(state/entries_test.cc locks/lock_fixture.cc
-  PROPERTIES COMPILE_DEFINITIONS "CHAINRING_TESTDATA=\"${CMAKE_CURRENT_SOURCE_DIR}/testdata\"")
 
 # Whole groups in the simulated world of tests/sim.
 chainring_test(coordinator_group_tests LINK chainring_coordinator sim_disk

@@ -1,11 +1,9 @@
 chainring_test(engine_test LINK chainring_engine
   SLOW "PieceCutter: short pieces give*" "a long command gives way*" "a list equals a deque*")
-set_source_files_properties(transcript_test.cc rdb/rdb_file_test.cc rdb/rdb_value_test.cc rdb/restore_test.cc
-  rdb/newer_servers_test.cc
-  PROPERTIES COMPILE_DEFINITIONS "CHAINRING_ENGINE_TESTDATA=\"${CMAKE_CURRENT_SOURCE_DIR}/testdata\"")
 
 # For other tests that run commands on a database.
-add_library(engine_session STATIC session.cc)
+add_library(engine_session STATIC)
+chainring_compile_together(engine_session warm SOURCES session.cc)
 target_link_libraries(engine_session PUBLIC chainring_engine)
 
 if(CHAINRING_FUZZ)

@@ -11,12 +11,14 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/support/source_path.h"
+
 namespace chainring::engine {
 namespace {
 
 std::vector<std::filesystem::path> transcripts() {
   std::vector<std::filesystem::path> paths;
-  for (const auto& entry : std::filesystem::directory_iterator(CHAINRING_ENGINE_TESTDATA)) {
+  for (const auto& entry : std::filesystem::directory_iterator(testing::source_path("tests/engine/testdata"))) {
     if (entry.path().extension() == ".txt") paths.push_back(entry.path());
   }
   std::sort(paths.begin(), paths.end());

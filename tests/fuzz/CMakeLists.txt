@@ -1,9 +1,9 @@
-add_library(fuzz_targets STATIC engine_fuzz.cc frame_fuzz.cc reply_fuzz.cc resp_fuzz.cc rules_fuzz.cc script_fuzz.cc)
+add_library(fuzz_targets STATIC)
+chainring_compile_together(fuzz_targets warm
+  SOURCES engine_fuzz.cc frame_fuzz.cc reply_fuzz.cc resp_fuzz.cc rules_fuzz.cc script_fuzz.cc)
 target_link_libraries(fuzz_targets PUBLIC engine_session chainring_protocol)
 
 chainring_test(fuzz_test LINK fuzz_targets SOURCES fuzz_test.cc SLOW "fuzz_commands:*" "fuzz_restore:*" "fuzz_resp:*")
-set_source_files_properties(fuzz_test.cc PROPERTIES COMPILE_DEFINITIONS
-  "CHAINRING_CORPUS=\"${CMAKE_CURRENT_SOURCE_DIR}/corpus\"")
 
 option(CHAINRING_FUZZ "build the fuzz targets for libFuzzer; needs clang and its sanitizers (tests/fuzz/README.md)" OFF)
 if(CHAINRING_FUZZ)

@@ -14,6 +14,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/support/source_path.h"
+
 namespace chainring::fuzz {
 namespace {
 
@@ -25,7 +27,7 @@ constexpr size_t kInputBytesMax = 4096;
 
 std::vector<std::string> corpus(const std::string& name) {
   std::vector<std::filesystem::path> paths;
-  for (const auto& entry : std::filesystem::directory_iterator(std::string(CHAINRING_CORPUS "/") + name)) {
+  for (const auto& entry : std::filesystem::directory_iterator(testing::source_path("tests/fuzz/corpus/") + name)) {
     paths.push_back(entry.path());
   }
   std::sort(paths.begin(), paths.end());

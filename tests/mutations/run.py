@@ -38,6 +38,9 @@ NOT_COPIED = {".git", "build", "chainring-data", "node_modules", "__pycache__"}
 TEST_SECONDS_MAX = 900  # a mutant that hangs is noticed as well
 SIMULATOR = "tests/sim/cluster_sim"
 PASSED_TOLD_EVERY = 20
+# What a mutation leaves unused must not stop the build. A flag would have the same effect, but the compiler cache could
+# then serve nothing from the usual build.
+WITHOUT_WARNINGS = "#pragma GCC system_header\n"
 SEARCHES = 5
 SEARCH_SEEDS_APART = 10_000
 
@@ -171,7 +174,8 @@ def copy_tree(source, target):
             if not os.path.exists(copy) or not same_bytes(path, copy):
                 shutil.copyfile(path, copy)
                 shutil.copymode(path, copy)
-    for folder, _, file_names in os.walk(target):
+    for folder, names, file_names in os.walk(target):
+        names[:] = [name for name in names if name not in NOT_COPIED]
         for name in file_names:
             if os.path.join(folder, name) not in wanted:
                 os.remove(os.path.join(folder, name))
@@ -185,15 +189,11 @@ class Workshop:
 
     def __init__(self, folder, jobs):
         self.tree = os.path.join(folder, "tree")
-        self.build_folder = os.path.join(folder, "build")
+        self.build_folder = os.path.join(self.tree, "build", "release")
         self.jobs = str(jobs)
         copy_tree(ROOT, self.tree)
         self.code = load_code(self.tree)
-        if not os.path.exists(os.path.join(self.build_folder, "build.ninja")):
-            # Without warnings: what a mutation leaves unused is not what it is about.
-            options = ["-G", "Ninja", "-DCMAKE_BUILD_TYPE=RelWithDebInfo", "-DCMAKE_CXX_FLAGS=-w"]
-            configure = ["cmake", "-S", self.tree, "-B", self.build_folder, *options]
-            subprocess.run(configure, check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(["./dev", "build", "release", "build.ninja"], cwd=self.tree, check=True)
 
     def build(self, targets):
         command = ["cmake", "--build", self.build_folder, "--parallel", self.jobs, "--target", *targets]
@@ -239,9 +239,11 @@ class Workshop:
         """Tries one mutation and puts its files back. Says how it went."""
         mutated = self.code.mutate(mutation)
         for file, text in mutated.items():
-            write(os.path.join(self.tree, file), text)
+            write(os.path.join(self.tree, file), WITHOUT_WARNINGS + text)
         try:
-            if self.build(mutation.target.split()).returncode != 0:
+            built = self.build(mutation.target.split())
+            if built.returncode != 0:
+                print(built.stdout[-2000:])
                 return "DOES NOT BUILD"
             if mutation.sim:
                 return self.search(mutation)
@@ -280,6 +282,13 @@ def run(arguments):
         print("\n".join(f"{mutation.name}: {mutation.in_}" for mutation in mutations))
         return 0
 
+    if arguments.record and os.path.exists(arguments.record):
+        caught_before = set(read(arguments.record).split())
+        mutations = [mutation for mutation in mutations if mutation.name not in caught_before]
+        print(f"{len(caught_before)} mutations were caught before")
+        if not mutations:
+            return 0
+
     print(f"building and testing the code as it is, for {len(mutations)} mutations", flush=True)
     workshop = Workshop(os.path.join(ROOT, "build", "mutate"), arguments.jobs)
     require_passing(workshop, mutations)
@@ -290,6 +299,9 @@ def run(arguments):
         results.append(workshop.judge(mutation))
         seconds = time.monotonic() - began
         print(f"{mutation.name:<{width}}  {results[-1]:<14}  {seconds:6.1f} s", flush=True)
+        if arguments.record and results[-1].startswith("caught"):
+            with open(arguments.record, "a", encoding="utf-8") as record:
+                print(mutation.name, file=record)
     caught = sum(result.startswith("caught") for result in results)
     print(f"{caught} of {len(results)} mutations caught")
     return 0 if caught == len(results) else 1
@@ -298,6 +310,7 @@ def main():
     parser = argparse.ArgumentParser(description="Breaks the code on purpose and shows that the tests notice.")
     parser.add_argument("names", nargs="*", metavar="NAME", help="only these mutations")
     parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1, help="compilers at once")
+    parser.add_argument("--record", metavar="FILE", help="note the caught mutations there, and skip those that it has")
     parser.add_argument("--list", action="store_true", help="name the mutations and do nothing")
     try:
         return run(parser.parse_args())

@@ -3,9 +3,6 @@ find_library(RAPIDCHECK rapidcheck REQUIRED)
 chainring_test(protocol_test
   LINK chainring_protocol ${RAPIDCHECK}
   EXCEPT command/write_commands_markdown.cc wire/write_frames.cc)
-set_source_files_properties(command/command_docs_test.cc command/command_table_test.cc wire/messages_test.cc
-  PROPERTIES COMPILE_DEFINITIONS
-  "CHAINRING_TESTDATA=\"${CMAKE_CURRENT_SOURCE_DIR}/testdata\";CHAINRING_DOCS=\"${PROJECT_SOURCE_DIR}/docs\"")
 
 # write_commands_markdown > docs/commands.md, after a change of the command table.
 add_executable(write_commands_markdown EXCLUDE_FROM_ALL command/write_commands_markdown.cc)

@@ -15,7 +15,7 @@ namespace {
 // slot, keys, cpu, in, out
 const std::vector<SlotFigures> kSlots = {{3, 5, 10, 100, 7}, {4, 1, 30, 100, 9}, {9, 2, 20, 50, 8}};
 
-std::string answer(std::string_view words, RespVersion resp = RespVersion::resp2) {
+std::string figures_reply(std::string_view words, RespVersion resp = RespVersion::resp2) {
   std::vector<std::string_view> args = {"CLUSTER", "SLOT-STATS"};
   for (size_t at = 0; at < words.size();) {
     const size_t end = std::min(words.find(' ', at), words.size());
@@ -30,7 +30,7 @@ std::string answer(std::string_view words, RespVersion resp = RespVersion::resp2
 
 // The slots that are named, in their order: "4 9 ".
 std::string slots(std::string_view words) {
-  const std::string text = answer(words);
+  const std::string text = figures_reply(words);
   std::string found;
   for (size_t at = 0; (at = text.find("*2\r\n:", at)) != std::string::npos;) {
     at += 5;
@@ -45,9 +45,9 @@ TEST_CASE("answer_slot_stats: each slot has a map of its figures") {
   constexpr std::string_view kFigures =
       "$9\r\nkey-count\r\n:1\r\n$8\r\ncpu-usec\r\n:30\r\n$16\r\nnetwork-bytes-in\r\n:100\r\n"
       "$17\r\nnetwork-bytes-out\r\n:9\r\n";
-  CHECK(answer("slotsrange 4 8") == concat("*1\r\n*2\r\n:4\r\n*8\r\n", kFigures));
-  CHECK(answer("SLOTSRANGE 4 8", RespVersion::resp3) == concat("*1\r\n*2\r\n:4\r\n%4\r\n", kFigures));
-  CHECK(answer("SLOTSRANGE 5 8") == "*0\r\n");
+  CHECK(figures_reply("slotsrange 4 8") == concat("*1\r\n*2\r\n:4\r\n*8\r\n", kFigures));
+  CHECK(figures_reply("SLOTSRANGE 4 8", RespVersion::resp3) == concat("*1\r\n*2\r\n:4\r\n%4\r\n", kFigures));
+  CHECK(figures_reply("SLOTSRANGE 5 8") == "*0\r\n");
   CHECK(slots("SLOTSRANGE 0 16383") == "3 4 9 ");
 }
 
@@ -66,7 +66,7 @@ TEST_CASE("answer_slot_stats: bad arguments are answered by errors") {
         "ORDERBY cpu-usec LIMIT 0", "ORDERBY cpu-usec LIMIT 16385", "ORDERBY cpu-usec LIMIT", "ORDERBY cpu-usec up",
         "ORDERBY cpu-usec ASC DESC", "ORDERBY cpu-usec LIMIT 1 LIMIT 1", "OTHER 1 2"}) {
     INFO(words);
-    CHECK(answer(words).starts_with("-ERR "));
+    CHECK(figures_reply(words).starts_with("-ERR "));
   }
 }
 

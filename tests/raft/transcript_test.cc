@@ -9,6 +9,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/support/source_path.h"
+
 namespace chainring::raft::testing {
 namespace {
 
@@ -21,7 +23,8 @@ std::string read_file(const std::filesystem::path& path) {
 
 std::vector<std::filesystem::path> transcripts() {
   std::vector<std::filesystem::path> paths;
-  for (const auto& item : std::filesystem::directory_iterator(CHAINRING_RAFT_TESTDATA)) paths.push_back(item.path());
+  for (const auto& item : std::filesystem::directory_iterator(chainring::testing::source_path("tests/raft/testdata")))
+    paths.push_back(item.path());
   std::sort(paths.begin(), paths.end());
   return paths;
 }

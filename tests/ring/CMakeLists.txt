@@ -7,5 +7,3 @@ chainring_test(ring_test
        "target_table: loads stay within*" "target_table: a long history*"
   SOURCES domains_test.cc golden_test.cc moves_test.cc placement_test.cc preference_test.cc quality_test.cc
     table_change_test.cc table_test.cc)
-set_source_files_properties(golden_test.cc PROPERTIES COMPILE_DEFINITIONS
-  "CHAINRING_RING_TESTDATA=\"${CMAKE_CURRENT_SOURCE_DIR}/testdata\"")

@@ -15,6 +15,7 @@
 #include "bench/ring/measures.h"
 #include "ring/placement.h"
 #include "tests/ring/members.h"
+#include "tests/support/source_path.h"
 
 namespace chainring::ring {
 namespace {
@@ -53,7 +54,7 @@ std::string describe(const std::vector<Candidate>& members, const std::vector<Ch
 }
 
 void require_golden(const std::string& name, const std::string& actual) {
-  const std::string path = std::string(CHAINRING_RING_TESTDATA) + "/" + name + ".txt";
+  const std::string path = testing::source_path("tests/ring/testdata") + "/" + name + ".txt";
   if (std::getenv("CHAINRING_REWRITE") != nullptr) {
     std::ofstream(path) << actual;
   }

@@ -23,6 +23,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/support/source_path.h"
+
 namespace chainring::session {
 namespace {
 
@@ -91,7 +93,8 @@ std::string read(const std::filesystem::path& path) {
 
 TEST_CASE("transcripts: what clients send on connect is answered as written down") {
   std::set<std::filesystem::path> paths;
-  for (const auto& entry : std::filesystem::directory_iterator(CHAINRING_TESTDATA)) paths.insert(entry.path());
+  for (const auto& entry : std::filesystem::directory_iterator(testing::source_path("tests/session/testdata")))
+    paths.insert(entry.path());
   REQUIRE(paths.size() >= 9);
   for (const std::filesystem::path& path : paths) {
     INFO(path.filename());

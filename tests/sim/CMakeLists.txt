@@ -1,14 +1,16 @@
 add_library(histories STATIC)
-chainring_compile_together(histories SOURCES history/engine_model.cc history/history.cc history/history_file.cc
+chainring_compile_together(histories warm SOURCES history/engine_model.cc history/history.cc history/history_file.cc
   history/list_history.cc history/lock_history.cc history/long_value.cc history/queue_history.cc)
 target_link_libraries(histories PUBLIC chainring_engine)
-add_executable(judge_histories history/judge_main.cc)
+add_executable(judge_histories)
+chainring_compile_together(judge_histories warm SOURCES history/judge_main.cc)
 target_link_libraries(judge_histories PRIVATE histories)
-add_library(cluster_world STATIC
+add_library(cluster_world STATIC)
+chainring_compile_together(cluster_world warm SOURCES
   clients/calls.cc clients/client.cc clients/container_calls.cc clients/listening_client.cc clients/memory_client.cc
   clients/node_client.cc clients/operator.cc clients/queue_client.cc clients/recovery_operator.cc
-  clients/expiry_client.cc clients/router_client.cc clients/spanning_client.cc clients/waiting_client.cc)
-chainring_compile_together(cluster_world SOURCES cluster.cc hosts.cc invariants.cc lock_invariants.cc world.cc
+  clients/expiry_client.cc clients/router_client.cc clients/spanning_client.cc clients/waiting_client.cc
+  cluster.cc hosts.cc invariants.cc lock_invariants.cc world.cc
   faults/fault_injector.cc faults/last_words.cc faults/parent.cc faults/recovery_duties.cc faults/restarts.cc
   faults/rollouts.cc
   power/ledger.cc power/ledger_client.cc power/load_checker.cc power/power_cuts.cc
@@ -16,10 +18,12 @@ chainring_compile_together(cluster_world SOURCES cluster.cc hosts.cc invariants.
   users/users_operator.cc)
 target_link_libraries(cluster_world PUBLIC histories chainring_node chainring_router chainring_coordinator
   raft_simulation sim_disk)
-add_executable(cluster_sim cluster_sim.cc)
+add_executable(cluster_sim)
+chainring_compile_together(cluster_sim hot SOURCES cluster_sim.cc)
 target_link_libraries(cluster_sim PRIVATE cluster_world chainring_allocator)
+chainring_link_hot_units_first(cluster_sim)
 add_executable(large_sim)
-chainring_compile_together(large_sim SOURCES large/counting_client.cc large/large_cluster.cc large/large_sim.cc
+chainring_compile_together(large_sim warm SOURCES large/counting_client.cc large/large_cluster.cc large/large_sim.cc
   large/leader_meter.cc)
 target_link_libraries(large_sim PRIVATE cluster_world chainring_allocator)
 add_test(NAME "large cluster simulation" COMMAND large_sim --nodes 100 --routers 4)

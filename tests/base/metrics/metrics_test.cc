@@ -8,6 +8,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/support/source_path.h"
+
 namespace chainring {
 namespace {
 
@@ -115,7 +117,7 @@ TEST_CASE("LatencyHistogram: percentiles, sums and differences") {
 }
 
 TEST_CASE("metrics_markdown: docs/metrics.md is what the table says") {
-  std::ifstream file(CHAINRING_SOURCE_DIR "/docs/metrics.md");
+  std::ifstream file(testing::source_path("docs/metrics.md"));
   std::stringstream text;
   text << file.rdbuf();
   INFO("regenerate it from metrics_markdown()");

@@ -6,6 +6,8 @@
 #include <set>
 #include <sstream>
 
+#include "tests/support/source_path.h"
+
 namespace chainring {
 namespace {
 
@@ -358,7 +360,7 @@ TEST_CASE("Settings.http_port: port + 1000 unless told, or none") {
 }
 
 TEST_CASE("settings_markdown: docs/settings.md is what the table says") {
-  std::ifstream file(CHAINRING_SOURCE_DIR "/docs/settings.md");
+  std::ifstream file(testing::source_path("docs/settings.md"));
   std::stringstream text;
   text << file.rdbuf();
   INFO("regenerate it from settings_markdown()");

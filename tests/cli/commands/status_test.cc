@@ -5,12 +5,13 @@
 #include "cli/cluster/status_report.h"
 #include "coordinator/report/json.h"
 #include "tests/cli/program.h"
+#include "tests/support/source_path.h"
 
 namespace chainring::cli {
 namespace {
 
 std::string testdata(const std::string& name) {
-  std::ifstream file(CHAINRING_TESTDATA "/" + name);
+  std::ifstream file(testing::source_path("tests/cli/testdata/") + name);
   std::stringstream text;
   text << file.rdbuf();
   return text.str();

@@ -5,6 +5,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/support/source_path.h"
+
 namespace chainring::coordinator {
 
 std::string transaction_payload(const std::vector<std::string_view>& lines, std::vector<std::string> marks) {
@@ -31,7 +33,7 @@ std::string granted(uint64_t nth, Millis validity) {
 }
 
 std::string read_testdata(std::string_view name) {
-  std::ifstream file(concat(CHAINRING_TESTDATA, "/", name), std::ios::binary);
+  std::ifstream file(concat(testing::source_path("tests/coordinator/testdata"), "/", name), std::ios::binary);
   REQUIRE(file.good());
   return {std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
 }

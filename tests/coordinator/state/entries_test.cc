@@ -12,6 +12,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/support/source_path.h"
+
 namespace chainring::coordinator {
 namespace {
 
@@ -137,7 +139,7 @@ TEST_CASE("entries: golden bytes, others need another kWireVersion, and another 
     const std::string entry = sample(static_cast<EntryType>(type));
     if (!entry.empty()) append_text(text, type, " ", protocol::testing::hex(entry), "\n");
   }
-  const std::string path = CHAINRING_TESTDATA "/entries.txt";
+  const std::string path = testing::source_path("tests/coordinator/testdata/entries.txt");
   if (std::getenv("CHAINRING_REWRITE") != nullptr) std::ofstream(path) << text;
   std::ifstream file(path);
   CHECK(text == std::string(std::istreambuf_iterator<char>(file), {}));

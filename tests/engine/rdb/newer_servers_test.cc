@@ -15,6 +15,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/support/source_path.h"
+
 namespace chainring::engine {
 namespace {
 
@@ -22,7 +24,7 @@ using namespace std::string_literals;
 
 std::string newer_file(std::string_view name) {
   std::ostringstream bytes;
-  bytes << std::ifstream(concat(CHAINRING_ENGINE_TESTDATA "/newer/", name), std::ios::binary).rdbuf();
+  bytes << std::ifstream(concat(testing::source_path("tests/engine/testdata/newer/"), name), std::ios::binary).rdbuf();
   return bytes.str();
 }
 

@@ -11,6 +11,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/support/source_path.h"
+
 namespace chainring::engine {
 namespace {
 
@@ -34,7 +36,7 @@ struct Member : Session {
 
 std::string test_file(std::string_view name) {
   std::ostringstream bytes;
-  bytes << std::ifstream(concat(CHAINRING_ENGINE_TESTDATA "/files/", name), std::ios::binary).rdbuf();
+  bytes << std::ifstream(concat(testing::source_path("tests/engine/testdata/files/"), name), std::ios::binary).rdbuf();
   return bytes.str();
 }
 

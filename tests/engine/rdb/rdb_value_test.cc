@@ -13,6 +13,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/support/source_path.h"
+
 namespace chainring::engine {
 namespace {
 
@@ -35,7 +37,7 @@ struct Recorded {
 
 std::vector<Recorded> recorded_payloads() {
   std::vector<Recorded> all;
-  std::ifstream file(CHAINRING_ENGINE_TESTDATA "/payloads.tsv");
+  std::ifstream file(testing::source_path("tests/engine/testdata/payloads.tsv"));
   for (std::string line; std::getline(file, line);) {
     const size_t tab = line.find('\t');
     all.push_back({unhexed(std::string_view(line).substr(0, tab)), line.substr(tab + 1)});

@@ -12,12 +12,14 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/support/source_path.h"
+
 namespace chainring::engine {
 namespace {
 
 std::vector<std::string> payloads_of_redis() {
   std::vector<std::string> all;
-  std::ifstream file(CHAINRING_ENGINE_TESTDATA "/payloads.tsv");
+  std::ifstream file(testing::source_path("tests/engine/testdata/payloads.tsv"));
   for (std::string line; std::getline(file, line);) {
     std::string& payload = all.emplace_back();
     for (size_t i = 0; line[i] != '\t'; i += 2) {

@@ -9,6 +9,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/support/source_path.h"
+
 namespace chainring::protocol {
 namespace {
 
@@ -183,7 +185,7 @@ TEST_CASE("answer_help: lists every container's subcommands") {
 }
 
 TEST_CASE("docs/commands.md: is what the table says (write_commands_markdown writes it anew)") {
-  std::ifstream file(CHAINRING_DOCS "/commands.md");
+  std::ifstream file(chainring::testing::source_path("docs/commands.md"));
   const std::string text{std::istreambuf_iterator<char>(file), {}};
   CHECK(text == commands_markdown());
 }

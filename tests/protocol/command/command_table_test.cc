@@ -12,6 +12,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/support/source_path.h"
+
 namespace chainring::protocol {
 namespace {
 
@@ -22,7 +24,7 @@ using Lines = std::map<std::string, std::string>;
 
 Lines redis_lines() {
   Lines lines;
-  std::ifstream file(CHAINRING_TESTDATA "/redis-7.0-commands.txt");
+  std::ifstream file(chainring::testing::source_path("tests/protocol/testdata/redis-7.0-commands.txt"));
   for (std::string line; std::getline(file, line);) lines[line.substr(0, line.find(' '))] = line;
   return lines;
 }

@@ -14,6 +14,8 @@
 #include <rapidcheck/catch.h>
 #include <catch2/catch.hpp>
 
+#include "tests/support/source_path.h"
+
 namespace chainring::protocol {
 namespace {
 
@@ -25,7 +27,7 @@ using testing::Randomizing;
 
 TEST_CASE("messages: their bytes are those of testdata/frames.txt (other bytes need another kWireVersion)") {
   std::vector<std::string> recorded;
-  std::ifstream file(CHAINRING_TESTDATA "/frames.txt");
+  std::ifstream file(chainring::testing::source_path("tests/protocol/testdata/frames.txt"));
   for (std::string line; std::getline(file, line);) recorded.push_back(line);
   CHECK(recorded == testing::golden_frames());
 }

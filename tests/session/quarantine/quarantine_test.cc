@@ -13,27 +13,27 @@
 namespace chainring::session {
 namespace {
 
-using Words = std::vector<std::string_view>;
+using WordViews = std::vector<std::string_view>;
 
-std::string bytes_of(const Words& words) {
+std::string bytes_of(const WordViews& words) {
   std::string bytes;
   protocol::append_request(bytes, words);
   return bytes;
 }
 
-std::string payload_of(const std::vector<Words>& commands, protocol::TransactionHead head = {}) {
+std::string payload_of(const std::vector<WordViews>& commands, protocol::TransactionHead head = {}) {
   head.commands = static_cast<uint32_t>(commands.size());
   std::string payload = encode(head);
-  for (const Words& words : commands) payload += bytes_of(words);
+  for (const WordViews& words : commands) payload += bytes_of(words);
   return payload;
 }
 
-protocol::CrashReport report_of(uint64_t id, const Words& words) {
+protocol::CrashReport report_of(uint64_t id, const WordViews& words) {
   const RequestDigest digest = digest_of(words);
   return {id, "node n1", std::string(digest.command), digest.hash, protocol::kQuarantineMs};
 }
 
-bool refuses(const Quarantine& quarantine, const Words& words) {
+bool refuses(const Quarantine& quarantine, const WordViews& words) {
   const std::string bytes = bytes_of(words);
   return quarantine.find(RawRequest{bytes}) != nullptr;
 }
@@ -42,8 +42,8 @@ bool refuses(const Quarantine& quarantine, const Words& words) {
 
 TEST_CASE("digest_of: every form of a request has the same digest", "[crash-once]") {
   static const std::string large(3 * RawRequest::kPaceBytes + 1, 'x');  // the generator keeps views of it
-  const Words words = GENERATE(Words{"DBSIZE"}, Words{"GET", ""}, Words{"OBJECT", "encoding", "k"},
-                               Words{"SET", "k", large}, Words{"EVAL", large, "1", "k"});
+  const WordViews words = GENERATE(WordViews{"DBSIZE"}, WordViews{"GET", ""}, WordViews{"OBJECT", "encoding", "k"},
+                                   WordViews{"SET", "k", large}, WordViews{"EVAL", large, "1", "k"});
   const RequestDigest digest = digest_of(words);
   const std::string bytes = bytes_of(words);
   const std::string payload = payload_of({words}, {{"a mark", "another"}, {{0, 3}}});
@@ -61,15 +61,15 @@ TEST_CASE("digest_of: every form of a request has the same digest", "[crash-once
 TEST_CASE("digest_of: names of commands and scripts may be spelled otherwise, arguments may not", "[crash-once]") {
   const std::string sha1 = engine::sha1_hex("return 1");
   const std::string upper = to_upper(sha1);
-  const RequestDigest script = digest_of(Words{"EVAL", "return 1", "0"});
+  const RequestDigest script = digest_of(WordViews{"EVAL", "return 1", "0"});
   CHECK(script.command == "eval");
-  CHECK(digest_of(Words{"evalsha", sha1, "0"}) == script);
-  CHECK(digest_of(Words{"EVALSHA_RO", upper, "0"}) == script);
-  CHECK(digest_of(Words{"EVAL", "return 2", "0"}) != script);
-  CHECK(digest_of(Words{"EVAL", "return 1", "0", ""}) != script);
-  CHECK(digest_of(Words{"object", "ENCODING", "k"}) == digest_of(Words{"OBJECT", "encoding", "k"}));
-  CHECK(digest_of(Words{"GET", "k"}) != digest_of(Words{"GET", "K"}));
-  CHECK(digest_of(Words{"SET", "ab", "c"}) != digest_of(Words{"SET", "a", "bc"}));
+  CHECK(digest_of(WordViews{"evalsha", sha1, "0"}) == script);
+  CHECK(digest_of(WordViews{"EVALSHA_RO", upper, "0"}) == script);
+  CHECK(digest_of(WordViews{"EVAL", "return 2", "0"}) != script);
+  CHECK(digest_of(WordViews{"EVAL", "return 1", "0", ""}) != script);
+  CHECK(digest_of(WordViews{"object", "ENCODING", "k"}) == digest_of(WordViews{"OBJECT", "encoding", "k"}));
+  CHECK(digest_of(WordViews{"GET", "k"}) != digest_of(WordViews{"GET", "K"}));
+  CHECK(digest_of(WordViews{"SET", "ab", "c"}) != digest_of(WordViews{"SET", "a", "bc"}));
 }
 
 TEST_CASE("RawRequest.digest: stays within bytes that are cut short or malformed") {
@@ -85,7 +85,7 @@ TEST_CASE("RawRequest.digest: stays within bytes that are cut short or malformed
 TEST_CASE("Quarantine: a report takes effect at once, is forwarded until it is confirmed, and expires",
           "[crash-once]") {
   Quarantine quarantine;
-  const Words poison = {"GET", "a"};
+  const WordViews poison = {"GET", "a"};
   const protocol::CrashReport report = report_of(1, poison);
   CHECK(quarantine.add(encode(report)));
   CHECK_FALSE(quarantine.add(encode(report)));
@@ -108,7 +108,7 @@ TEST_CASE("Quarantine: a report takes effect at once, is forwarded until it is c
 
 TEST_CASE("Quarantine: a late copy of a lifted report has no effect, but another crash has") {
   Quarantine quarantine;
-  const Words poison = {"GET", "a"};
+  const WordViews poison = {"GET", "a"};
   std::vector reports = {report_of(1, poison)};
   reports[0].lifted = true;
   quarantine.follow(reports);
@@ -153,7 +153,7 @@ TEST_CASE("RequestSnapshot: keeps the digest when the arguments are overwritten"
   CHECK(of_first.digest() == first);
 
   const std::string large(RequestSnapshot::kBytesMax, 'x');
-  const Words too_large = {"EVAL", large, "0"};
+  const WordViews too_large = {"EVAL", large, "0"};
   CHECK(RequestSnapshot(too_large).digest() == digest_of(too_large));
 }
 

@@ -11,8 +11,6 @@
 namespace chainring::sim {
 namespace {
 
-using Kind = Operation::Kind;
-
 constexpr size_t kLookedBack = 20;  // operations
 constexpr Millis kTtlLeast = 800;
 constexpr Millis kTtlMost = 2500;
@@ -47,7 +45,7 @@ std::vector<std::string> joined(std::initializer_list<const std::vector<std::str
 
 struct Chance {
   uint64_t percent;
-  Kind kind;
+  Operation::Kind kind;
 };
 
 Kind draw_of(Random& random, std::initializer_list<Chance> chances) {
@@ -56,7 +54,7 @@ Kind draw_of(Random& random, std::initializer_list<Chance> chances) {
     if (drawn < chance.percent) return chance.kind;
     drawn -= chance.percent;
   }
-  return Kind::get;
+  return Operation::Kind::get;
 }
 
 }  // namespace
@@ -123,41 +121,51 @@ const std::string& Calls::draw_key() {
 Operation Calls::draw_for(const std::string& key) { return make(draw_kind(key), key); }
 
 Kind Calls::draw_kind(const std::string& key) {
-  if (is_container_group(key)) return Kind::run;
-  if (is_one_of(kCounters, key)) return draw_of(random_, {{60, Kind::incr}, {10, Kind::getdel}});
-  if (is_one_of(kTotals, key)) return draw_of(random_, {{80, Kind::incr}});
+  if (is_container_group(key)) return Operation::Kind::run;
+  if (is_one_of(kCounters, key)) return draw_of(random_, {{60, Operation::Kind::incr}, {10, Operation::Kind::getdel}});
+  if (is_one_of(kTotals, key)) return draw_of(random_, {{80, Operation::Kind::incr}});
   if (is_one_of(kTransient, key)) {
-    return draw_of(random_, {{25, Kind::set_px}, {10, Kind::pexpire}, {8, Kind::set}, {7, Kind::getdel}});
+    return draw_of(random_, {{25, Operation::Kind::set_px},
+                             {10, Operation::Kind::pexpire},
+                             {8, Operation::Kind::set},
+                             {7, Operation::Kind::getdel}});
   }
   // Mostly deletes: the rule can be changed only while no such key exists.
-  if (is_one_of(kRuled, key)) return draw_of(random_, {{15, Kind::set_nx}, {55, Kind::del}});
+  if (is_one_of(kRuled, key)) return draw_of(random_, {{15, Operation::Kind::set_nx}, {55, Operation::Kind::del}});
   if (is_one_of(kLockStrings, key)) {
-    return draw_of(random_, {{40, Kind::set_nx}, {25, Kind::del}, {10, Kind::set_ifeq}});
+    return draw_of(random_,
+                   {{40, Operation::Kind::set_nx}, {25, Operation::Kind::del}, {10, Operation::Kind::set_ifeq}});
   }
   if (is_one_of(kLong, key)) {
-    return draw_of(random_, {{25, Kind::set}, {20, Kind::append}, {20, Kind::set_part}, {5, Kind::getdel}});
+    return draw_of(random_, {{25, Operation::Kind::set},
+                             {20, Operation::Kind::append},
+                             {20, Operation::Kind::set_part},
+                             {5, Operation::Kind::getdel}});
   }
-  return draw_of(random_,
-                 {{35, Kind::set}, {10, Kind::set_nx}, {10, Kind::set_ifeq}, {10, Kind::getdel}, {5, Kind::del}});
+  return draw_of(random_, {{35, Operation::Kind::set},
+                           {10, Operation::Kind::set_nx},
+                           {10, Operation::Kind::set_ifeq},
+                           {10, Operation::Kind::getdel},
+                           {5, Operation::Kind::del}});
 }
 
-Operation Calls::make(Kind kind, std::string key) {
+Operation Calls::make(Operation::Kind kind, std::string key) {
   Operation operation;
   operation.client = client_;
   operation.place = notebook_.calls++;
   operation.kind = kind;
   operation.argument = concat("v", client_, ".", operation.place);
   operation.called = world_time_;
-  if (kind == Kind::run) operation.commands = {draw_container_command(key, operation.argument, random_)};
-  if (kind == Kind::set_ifeq) operation.compare = lately_written(key);
-  if (kind == Kind::set_px || kind == Kind::pexpire) {
+  if (kind == Operation::Kind::run) operation.commands = {draw_container_command(key, operation.argument, random_)};
+  if (kind == Operation::Kind::set_ifeq) operation.compare = lately_written(key);
+  if (kind == Operation::Kind::set_px || kind == Operation::Kind::pexpire) {
     const Millis ttl = kTtlLeast + static_cast<Millis>(random_.below(kTtlMost - kTtlLeast));
     operation.ttl_least = ttl * kMicrosPerMilli - kExpirySkew;
     operation.ttl_most = ttl * kMicrosPerMilli + kExpirySkew;
   }
   if (is_one_of(kLong, key)) {
     operation.part = random_.below(kPartsMost);
-    if (kind == Kind::set) {
+    if (kind == Operation::Kind::set) {
       const size_t parts = kPartsLeast + random_.below(kPartsMost - kPartsLeast + 1);
       operation.argument = joined_parts(std::vector<std::string>(parts, operation.argument));
     }
@@ -182,7 +190,7 @@ std::string Calls::lately_written(const std::string& key) const {
   const std::vector<Operation>& operations = notebook_.operations;
   const auto end = operations.rbegin() + static_cast<std::ptrdiff_t>(std::min(kLookedBack, operations.size()));
   const auto last = std::find_if(operations.rbegin(), end, [&](const Operation& other) {
-    return other.key == key && (other.kind == Kind::set || other.kind == Kind::set_nx);
+    return other.key == key && (other.kind == Operation::Kind::set || other.kind == Operation::Kind::set_nx);
   });
   return last == end ? std::string(kAbsent) : last->argument;
 }
@@ -190,33 +198,33 @@ std::string Calls::lately_written(const std::string& key) const {
 std::vector<std::string> Calls::words(const Operation& operation) {
   const std::string ttl = concat((operation.ttl_most - kExpirySkew) / kMicrosPerMilli);
   switch (operation.kind) {
-    case Kind::set:
+    case Operation::Kind::set:
       return {"SET", operation.key,
               is_one_of(kLong, operation.key) ? spelled_out(operation.argument) : operation.argument};
-    case Kind::get:
+    case Operation::Kind::get:
       return {"GET", operation.key};
-    case Kind::incr:
+    case Operation::Kind::incr:
       return {"INCR", operation.key};
-    case Kind::getdel:
+    case Operation::Kind::getdel:
       return {"GETDEL", operation.key};
-    case Kind::del:
+    case Operation::Kind::del:
       return {"DEL", operation.key};
-    case Kind::set_nx:
+    case Operation::Kind::set_nx:
       return {"SET", operation.key, operation.argument, "NX"};
-    case Kind::set_ifeq:
+    case Operation::Kind::set_ifeq:
       return {"SET", operation.key, operation.argument, "IFEQ", operation.compare};
-    case Kind::set_px:
+    case Operation::Kind::set_px:
       return {"SET", operation.key, operation.argument, "PX", ttl};
-    case Kind::pexpire:
+    case Operation::Kind::pexpire:
       return {"PEXPIRE", operation.key, ttl};
-    case Kind::append:
+    case Operation::Kind::append:
       return {"APPEND", operation.key, spelled_out(operation.argument)};
-    case Kind::set_part:
+    case Operation::Kind::set_part:
       return {"SETRANGE", operation.key, concat(operation.part * kLongPartBytes), spelled_out(operation.argument)};
-    case Kind::run:
+    case Operation::Kind::run:
       return operation.commands[0];
-    case Kind::flush:  // one request for all keys
-    case Kind::loss:   // no command
+    case Operation::Kind::flush:  // one request for all keys
+    case Operation::Kind::loss:   // no command
       break;
   }
   return {};
@@ -242,41 +250,41 @@ bool Calls::take(Operation& operation, const protocol::ReplyValue& reply) {
   using Reply = protocol::ReplyValue::Kind;
   const bool of_the_cluster = std::any_of(std::begin(kErrorsOfTheCluster), std::end(kErrorsOfTheCluster),
                                           [&](std::string_view error) { return reply.text.starts_with(error); });
-  if (operation.kind == Kind::run && says_out_of_memory(reply)) {  // some of its commands may have run
+  if (operation.kind == Operation::Kind::run && says_out_of_memory(reply)) {  // some of its commands may have run
     operation.happened_by = world_time_;
     return true;
   }
-  if (reply.kind == Reply::error && (operation.kind != Kind::run || of_the_cluster)) return false;
+  if (reply.kind == Reply::error && (operation.kind != Operation::Kind::run || of_the_cluster)) return false;
   operation.outcome = Operation::Outcome::returned;
   operation.returned = world_time_;
   const bool null = reply.kind == Reply::null;
   switch (operation.kind) {
-    case Kind::get:
-    case Kind::getdel:
+    case Operation::Kind::get:
+    case Operation::Kind::getdel:
       if (null) break;
       operation.result =
           is_one_of(kLong, operation.key) ? summed_up(reply.text).value_or(std::string(kBroken)) : reply.text;
       break;
-    case Kind::append:
-    case Kind::set_part:
+    case Operation::Kind::append:
+    case Operation::Kind::set_part:
       operation.result = concat(static_cast<size_t>(reply.integer) / kLongPartBytes);
       break;
-    case Kind::incr:
-    case Kind::del:
-    case Kind::pexpire:
+    case Operation::Kind::incr:
+    case Operation::Kind::del:
+    case Operation::Kind::pexpire:
       operation.result = concat(reply.integer);
       break;
-    case Kind::set_nx:
-    case Kind::set_ifeq:
+    case Operation::Kind::set_nx:
+    case Operation::Kind::set_ifeq:
       operation.result = null ? "0" : "1";
       break;
-    case Kind::run:
+    case Operation::Kind::run:
       operation.result = told(operation.commands, reply);
       break;
-    case Kind::set:
-    case Kind::set_px:
-    case Kind::flush:
-    case Kind::loss:
+    case Operation::Kind::set:
+    case Operation::Kind::set_px:
+    case Operation::Kind::flush:
+    case Operation::Kind::loss:
       break;
   }
   return true;

@@ -45,7 +45,7 @@ local rest = string.rep('.', ARGV[3])
 for i = 1, ARGV[2] do redis.call('HSET', KEYS[1], 'f' .. i, ARGV[1] .. ' ' .. i .. rest) end
 return redis.call('HLEN', KEYS[1]))";
 
-bool is_one_of(const std::vector<std::string>& groups, const std::string& group) {
+bool is_in_groups(const std::vector<std::string>& groups, const std::string& group) {
   return std::find(groups.begin(), groups.end(), group) != groups.end();
 }
 
@@ -197,13 +197,15 @@ Command draw_for_long(const Draw& draw, bool list, Random& random) {
 std::vector<std::string> container_groups() { return kGroups; }
 std::vector<std::string> long_container_groups() { return kLongGroups; }
 
-bool is_container_group(const std::string& group) { return is_one_of(kGroups, group) || is_one_of(kLongGroups, group); }
+bool is_container_group(const std::string& group) {
+  return is_in_groups(kGroups, group) || is_in_groups(kLongGroups, group);
+}
 
 Command draw_container_command(const std::string& group, const std::string& value, Random& random) {
   Draw draw = {.a = group + ":a", .b = group + ":b", .value = value, .number = random.below(6)};
   if (random.percent(30)) std::swap(draw.a, draw.b);
   draw.some = concat(draw.number);
-  if (is_one_of(kLongGroups, group)) return draw_for_long(draw, group.ends_with("list"), random);
+  if (is_in_groups(kLongGroups, group)) return draw_for_long(draw, group.ends_with("list"), random);
   if (random.percent(2)) return {"DEL", draw.a};
   if (group.ends_with("list")) return draw_for_list(draw, random);
   if (group.ends_with("hash")) return draw_for_hash(draw, random);
@@ -233,7 +235,7 @@ std::vector<Command> container_reads(const std::string& group) {
 
 bool always_changes(const Command& command) {
   static const std::vector<std::string> names = {"RPUSH", "LPUSH", "HINCRBY", "ZINCRBY", "XADD"};
-  return is_one_of(names, command[0]);
+  return is_in_groups(names, command[0]);
 }
 
 }  // namespace chainring::sim

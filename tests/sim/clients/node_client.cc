@@ -8,7 +8,7 @@
 namespace chainring::sim {
 namespace {
 
-constexpr Micros kDialAgain = 30 * kMicrosPerMilli;
+constexpr Micros kDialNodeAgain = 30 * kMicrosPerMilli;
 
 }  // namespace
 
@@ -61,7 +61,7 @@ void NodeClient::call(Now now) {
   Operation operation = try_again_ ? calls_.draw_for(*try_again_) : calls_.draw();
   const size_t node = choose_node(operation);
   Link& link = links_[node];
-  call_at_ = now.mono + kDialAgain;
+  call_at_ = now.mono + kDialNodeAgain;
   if (link.conn == kNoConn) link.conn = transport_.connect(plan_.nodes[node]);
   if (!link.up) return;
   try_again_.reset();

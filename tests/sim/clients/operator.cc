@@ -7,7 +7,7 @@
 namespace chainring::sim {
 namespace {
 
-constexpr Micros kDialAgain = 50 * kMicrosPerMilli;
+constexpr Micros kDialCoordinatorAgain = 50 * kMicrosPerMilli;
 constexpr Micros kDutyAgain = 200 * kMicrosPerMilli;
 
 }  // namespace
@@ -38,7 +38,7 @@ void Operator::turn(Now now, std::span<const NetEvent> events) {
     if (event.kind == NetEvent::Kind::connected) up_ = true;
     if (event.kind == NetEvent::Kind::closed) {
       conn_ = kNoConn;
-      dial_at_ = now.mono + kDialAgain;
+      dial_at_ = now.mono + kDialCoordinatorAgain;
     }
   }
   if (conn_ == kNoConn) {

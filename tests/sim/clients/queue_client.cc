@@ -9,7 +9,7 @@ namespace {
 
 using Kind = protocol::ReplyValue::Kind;
 
-const std::vector<std::string> kLists = {"queue:a", "queue:b"};
+const std::vector<std::string> kQueueLists = {"queue:a", "queue:b"};
 const std::string kByScore = "queue:scored";
 // Leaves the lists as they were. Meanwhile each lacks an element, and has one that nobody has added.
 constexpr std::string_view kStir =
@@ -20,19 +20,19 @@ constexpr std::string_view kStir =
 
 }  // namespace
 
-std::vector<std::string> queue_keys() { return {kLists[0], kLists[1], kByScore, std::string(kMovedTo)}; }
+std::vector<std::string> queue_keys() { return {kQueueLists[0], kQueueLists[1], kByScore, std::string(kMovedTo)}; }
 
 void QueueClient::call() {
   if (random_.percent(85)) return random_.percent(38) ? add() : take();
   const size_t first = random_.below(2);  // of two that begin at different ends, one is undone
   what_ = Call::add;
   added_ = added_end_;
-  send({"EVAL", std::string(kStir), "1", kLists[first], kLists[first], kLists[1 - first]});
+  send({"EVAL", std::string(kStir), "1", kQueueLists[first], kQueueLists[first], kQueueLists[1 - first]});
 }
 
 void QueueClient::add() {
   const bool scored = random_.percent(30);
-  const std::string& queue = scored ? kByScore : any(kLists);
+  const std::string& queue = scored ? kByScore : any(kQueueLists);
   Command command = {scored ? "ZADD" : "RPUSH", queue};
   added_ = notebook_.queues.added.size();
   for (uint64_t left = random_.percent(30) ? 2 + random_.below(3) : 1; left > 0; --left) {
@@ -52,9 +52,9 @@ void QueueClient::take() {
   const uint64_t choice = random_.below(100);
   what_ = Call::take;
   if (choice < 60) {
-    send({"BLPOP", kLists[0], kLists[1], seconds});
+    send({"BLPOP", kQueueLists[0], kQueueLists[1], seconds});
   } else if (choice < 75) {
-    send({"BLMOVE", any(kLists), std::string(kMovedTo), "LEFT", "RIGHT", seconds});
+    send({"BLMOVE", any(kQueueLists), std::string(kMovedTo), "LEFT", "RIGHT", seconds});
   } else {
     send({"BZPOPMIN", kByScore, seconds});
   }

@@ -7,7 +7,7 @@
 namespace chainring::sim {
 namespace {
 
-constexpr Micros kDialAgain = 30 * kMicrosPerMilli;
+constexpr Micros kDialRouterAgain = 30 * kMicrosPerMilli;
 
 }  // namespace
 
@@ -24,14 +24,14 @@ void RouterClient::end(Micros now) {
   conn_ = kNoConn;
   up_ = false;
   skipped_ = 0;
-  call_at_ = now + kDialAgain;
+  call_at_ = now + kDialRouterAgain;
   lost();
   asked_ = false;
 }
 
 void RouterClient::hang_up(bool dials_at_once) {
   transport_.close_after_flush(conn_);
-  end(dials_at_once ? call_at_ - kDialAgain : call_at_);
+  end(dials_at_once ? call_at_ - kDialRouterAgain : call_at_);
 }
 
 void RouterClient::turn(Now now, std::span<const NetEvent> events) {

@@ -1,0 +1,128 @@
+"""Runs the third tier of tests, which takes hours: ./dev test long [PART...].
+
+  seeds        the simulators and the torture test, with seeds that have not run before
+  threads      the code that has threads, under the thread sanitizer
+  containers   the image, the release archive, compose.yaml and the chart; this needs micromamba
+  mutations    all deliberate bugs of tests/mutations
+
+Without PART, all parts run. A run that was interrupted or has failed is resumed by the same command: build/long records
+the steps that have passed. The run starts again, with new seeds, when it has passed or when the sources have changed.
+"""
+
+import argparse
+import hashlib
+import pathlib
+import random
+import shlex
+import shutil
+import subprocess
+import sys
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+
+# The simulators' options, and as many seeds as take a few minutes. Each round runs all of them with other seeds.
+SIMULATIONS = (("raft", 5000), ("cluster", 200), ("cluster --calm", 100), ("cluster --failure", 100),
+               ("cluster --restart", 60), ("cluster --users", 40), ("cluster --rolling", 10), ("cluster --power", 10))
+ROUNDS = 5
+# Threads write to disks, resolve names, make TLS handshakes, watch files and follow another server.
+TESTS_WITH_THREADS = ("^(base|io)_test", "^cluster: (restart|tls)$", "^disk: (stop|replay)$")
+
+
+def seed_steps(record):
+    first = record.first_seed()
+    steps = [["sim", *options.split(), "--first", str(first + number * seeds), "--seeds", str(seeds)]
+             for number in range(ROUNDS) for options, seeds in SIMULATIONS]
+    return steps + [["torture", *options, "--minutes", "10", "--seed", str(first)] for options in ([], ["--power-cuts"])]
+
+
+# The steps of each part, as arguments of ./dev.
+PARTS = {
+    "seeds": seed_steps,
+    "threads": lambda _: [["test", "tsan", name] for name in TESTS_WITH_THREADS],
+    "containers": lambda _: [["test", "containers"]],
+    "mutations": lambda record: [["mutate", "--record", str(record.folder / "caught")]],
+}
+
+
+def digest_of_sources(root):
+    """Covers all files that git does not ignore, whether they are committed or not."""
+    names = subprocess.run(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], cwd=root,
+                           stdout=subprocess.PIPE, text=True, check=True).stdout.split("\0")
+    digest = hashlib.sha256()
+    for name in sorted(names):
+        if (root / name).is_file():
+            digest.update(name.encode() + hashlib.sha256((root / name).read_bytes()).digest())
+    return digest.hexdigest()
+
+
+class Record:
+    """The folder in which one part notes its progress. What was noted for other sources is discarded."""
+
+    def __init__(self, folder, sources):
+        self.folder = folder
+        if self._read("sources") != sources:
+            self.discard()
+            folder.mkdir(parents=True)
+            (folder / "sources").write_text(sources, encoding="utf-8")
+
+    def _read(self, name):
+        path = self.folder / name
+        return path.read_text(encoding="utf-8") if path.exists() else ""
+
+    def first_seed(self):
+        if not self._read("seed"):
+            (self.folder / "seed").write_text(str(random.randrange(10**6, 10**9)), encoding="utf-8")
+        return int(self._read("seed"))
+
+    def has_passed(self, command):
+        return command in self._read("passed").splitlines()
+
+    def note_passed(self, command):
+        with open(self.folder / "passed", "a", encoding="utf-8") as file:
+            print(command, file=file)
+
+    def discard(self):
+        shutil.rmtree(self.folder, ignore_errors=True)
+
+
+def run(root, parts):
+    """Runs the steps that have not passed yet. Returns the commands of those that fail."""
+    sources = digest_of_sources(root)
+    records = {part: Record(root / "build" / "long" / part, sources) for part in parts}
+    failed = []
+    for part, record in records.items():
+        for step in PARTS[part](record):
+            command = shlex.join(["./dev", *step])
+            if record.has_passed(command):
+                print(f"---- {command} has passed before", flush=True)
+                continue
+            print(f"---- {command}", flush=True)
+            if subprocess.run(["./dev", *step], cwd=root, check=False).returncode == 0:
+                record.note_passed(command)
+            else:
+                failed.append(command)
+    if not failed:
+        for record in records.values():
+            record.discard()
+    return failed
+
+
+def main():
+    parser = argparse.ArgumentParser(prog="./dev test long", description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("parts", nargs="*", metavar="PART")
+    parts = parser.parse_args().parts or list(PARTS)
+    for part in parts:
+        if part not in PARTS:
+            parser.error(f"there is no part '{part}'; the parts are {', '.join(PARTS)}")
+    try:
+        failed = run(ROOT, parts)
+    except KeyboardInterrupt:
+        print("The run was interrupted. The same command resumes it.", file=sys.stderr)
+        return 130
+    print("These steps have failed:" if failed else "All steps have passed.", *failed, sep="\n  ")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
