@@ -34,15 +34,23 @@ namespace {
 
 constexpr int kCoordinatorsMax = 7, kRoutersMax = 32;  // for `up`, on one machine
 
-void add_setting_options(CLI::App& to, Role role, SettingOptions& given) {
+constexpr char kHelpAllOption[] = "--help-all";
+
+void add_config_option(CLI::App& to, SettingOptions& given) {
   to.add_option_function<std::string>(
         "--config", [&given](const std::string& path) { given.set_config_file(path); },
-        "Read settings from this TOML file. Variables such as CHAINRING_LEASE_MS override the file, and options "
-        "override both.")
+        "Read settings from this TOML file or redis.conf. Variables such as CHAINRING_LEASE_MS override the file, and "
+        "options override both.")
       ->type_name("FILE");
+}
+
+// CLI11 knows the settings only for help texts and suggestions. cli/config/setting_arguments.h parses them.
+void list_settings(CLI::App& to, Role role, bool only_everyday) {
   for (const SettingOptions::Option& option : SettingOptions::of(role)) {
-    const auto set = [&given, id = option.id](const std::string& value) { given.set(id, value); };
-    to.add_option_function<std::string>(option.name, set, option.doc)->type_name(option.value_name)->group("Settings");
+    if (only_everyday && !option.everyday) continue;
+    to.add_option(option.name, CLI::callback_t(), option.doc)
+        ->type_name(option.value_name)
+        ->group(only_everyday ? "Everyday settings" : option.heading);
   }
 }
 
@@ -52,11 +60,9 @@ struct Parser {
     app.set_version_flag("--version",
                          concat("chainring ", session::kChainringVersion, "\nwire version ", protocol::kWireVersion));
     app.footer(
-        "Run `chainring COMMAND --help` for the options of a command. Settings are described in docs/settings.md.");
-    add_setting_options(*up, kUpCommand, up_options);
-    add_setting_options(*node, kNodeRole, node_options);
-    add_setting_options(*router, kRouterRole, router_options);
-    add_setting_options(*coordinator, kCoordinatorRole, coordinator_options);
+        "Run `chainring COMMAND --help` for the everyday options of a command, and `--help-all` for all of them.\n"
+        "Settings are described in docs/settings.md.");
+    for (CLI::App* command : {up, node, router, coordinator}) add_config_option(*command, setting_options);
     add_up();
     add_cluster_options(CommandBuilder(*status), status_command);
     status->add_flag("--json", status_command.json, "Print JSON instead of tables (see docs/status.md).");
@@ -71,6 +77,38 @@ struct Parser {
     secret_command.of_peers = true;
     add_restart();
     add_recover();
+    group_commands();
+    add_help_all();
+  }
+
+  // The headings appear in the order in which their first commands are declared below.
+  void group_commands() {
+    const auto group = [](const char* heading, std::initializer_list<CLI::App*> commands) {
+      for (CLI::App* command : commands) command->group(heading);
+    };
+    group("Run a cluster", {up, node, router, coordinator});
+    group("Watch a cluster", {status, health, wait});
+    group("Change a cluster", {reshard, rules, restart});
+    group("Work with keys and locks", {lock, ask, app.get_subcommand("import"), app.get_subcommand("export")});
+    group("Recover from a loss", {serve_empty, serve_older, recover});
+    group("Manage users and secrets", {users, password, secret});
+  }
+
+  // Every command takes the option, but only those mention it whose --help leaves something out.
+  void add_help_all() {
+    app.set_help_all_flag(kHelpAllOption, "Print the options of all commands and exit");
+    for (CLI::App* command : app.get_subcommands([](CLI::App*) { return true; })) {
+      CLI::Option* const option =
+          command->set_help_all_flag(kHelpAllOption, "Print all settings, by subject, and exit");
+      if (command->get_group() != up->get_group()) option->group("");
+    }
+  }
+
+  void list_settings_of_roles(bool only_everyday = false) const {
+    list_settings(*up, kUpCommand, only_everyday);
+    list_settings(*node, kNodeRole, only_everyday);
+    list_settings(*router, kRouterRole, only_everyday);
+    list_settings(*coordinator, kCoordinatorRole, only_everyday);
   }
 
   void add_up() {
@@ -84,7 +122,9 @@ struct Parser {
     up->add_flag("--no-restart", up_command.no_restart, "Do not restart processes that exit or crash.");
     up->footer(
         "The first router listens at --port. The ports of the nodes begin 22 above it, and those of the coordinators\n"
-        "78 below it. Each process also serves HTTP at its own port plus 1000.");
+        "78 below it. Each process also serves HTTP at its own port plus 1000.\n"
+        "The command line of redis-server works too, as in `chainring up redis.conf --save 60 1`. See "
+        "docs/settings.md.");
   }
 
   void add_wait() {
@@ -214,7 +254,7 @@ struct Parser {
   CLI::App* router = app.add_subcommand("router", "Run a router, which looks like a single Redis server to clients.");
   CLI::App* coordinator =
       app.add_subcommand("coordinator", "Run a coordinator, which manages the cluster and stores locks.");
-  SettingOptions up_options, node_options, router_options, coordinator_options;
+  SettingOptions setting_options;
   UpCommand up_command{Settings(kUpCommand), {}, {}, {}, {}, {}, {}};
   StatusCommand status_command;
   WaitCommand wait_command;
@@ -245,6 +285,10 @@ std::string path_of(const CLI::App& app) {
 }
 
 std::string hint_for_unknown(const CLI::App& app, const std::vector<std::string>& arguments) {
+  if (app.get_parent() == nullptr && !arguments.empty() &&
+      (!setting_of_argument(arguments.front()).empty() || arguments.front() == "redis-server")) {
+    return "; to start a cluster, put the settings after `chainring up`";
+  }
   std::vector<std::string> owned;
   for (const CLI::App* place = &app; place != nullptr; place = place->get_parent()) {
     for (const CLI::Option* option : place->get_options()) owned.push_back(option->get_name());
@@ -327,9 +371,9 @@ Result<Invocation> recover_invocation(Parser& parser) {
 }
 
 Result<Invocation> invocation(Parser& parser) {
-  if (parser.node->parsed()) return role_invocation(kNodeRole, parser.node_options);
-  if (parser.router->parsed()) return role_invocation(kRouterRole, parser.router_options);
-  if (parser.coordinator->parsed()) return role_invocation(kCoordinatorRole, parser.coordinator_options);
+  if (parser.node->parsed()) return role_invocation(kNodeRole, parser.setting_options);
+  if (parser.router->parsed()) return role_invocation(kRouterRole, parser.setting_options);
+  if (parser.coordinator->parsed()) return role_invocation(kCoordinatorRole, parser.setting_options);
   if (parser.status->parsed()) return Invocation(parser.status_command);
   if (parser.wait->parsed()) return Invocation(parser.wait_command);
   if (parser.rules->parsed()) return Invocation(parser.rules_command);
@@ -347,9 +391,9 @@ Result<Invocation> invocation(Parser& parser) {
   if (parser.recover->parsed()) return recover_invocation(parser);
   if (parser.reshard->parsed()) return parser.reshard_parser.invocation();
   UpCommand& up = parser.up_command;
-  if (Status resolved = parser.up_options.resolve(up.settings, up.given); !resolved.ok()) return resolved;
+  if (Status resolved = parser.setting_options.resolve(up.settings, up.given); !resolved.ok()) return resolved;
   if (Status found = choose_host_of_up(up); !found.ok()) return found;
-  up.warnings = parser.up_options.warnings();
+  up.warnings = parser.setting_options.warnings();
   return Invocation(std::move(up));
 }
 
@@ -457,20 +501,28 @@ bool CommandBuilder::was_typed(const char* option) const {
 
 Result<Invocation> parse_command_line(const std::vector<std::string>& arguments) {
   Parser parser;
-  const std::vector<std::string> own = parser.ask_parser.take_words(parser.lock_arguments.take_command(arguments));
+  SplitArguments split = split_setting_arguments(arguments);
+  parser.setting_options.set_typed(std::move(split.settings));
+  const std::vector<std::string> own = parser.ask_parser.take_words(parser.lock_arguments.take_command(split.rest));
   std::vector<std::string> reversed(own.rbegin(), own.rend());  // as CLI11 takes them
   try {
     parser.app.parse(std::move(reversed));
-  } catch (const CLI::Success& success) {  // --help and --version
+  } catch (const CLI::Success& success) {  // --help, --help-all and --version
+    parser.list_settings_of_roles(/*only_everyday=*/dynamic_cast<const CLI::CallForAllHelp*>(&success) == nullptr);
     std::ostringstream text;
     parser.app.exit(success, text, text);
     return Invocation(ShowText{text.str()});
   } catch (const CLI::ParseError& error) {
+    parser.list_settings_of_roles();
     return usage_error(parser.app, error, own);
   }
   return invocation(parser);
 }
 
-CommandDoc describe_commands() { return describe(Parser().app); }
+CommandDoc describe_commands() {
+  Parser parser;
+  parser.list_settings_of_roles();
+  return describe(parser.app);
+}
 
 }  // namespace chainring::cli

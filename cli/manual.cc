@@ -45,7 +45,7 @@ void add_command(std::string& out, const CommandDoc& command, const std::string&
   out += concat(".SS ", synopsis, '\n', roff(command.text), '\n');
   for (const OptionDoc& argument : command.arguments) add_entry(out, italic(argument.name), argument.text);
   for (const OptionDoc& option : command.options) {
-    if (option.name == "--help") continue;
+    if (option.name.starts_with("--help")) continue;
     const std::string value = option.value.empty() ? "" : concat(' ', italic(option.value));
     add_entry(out, bold(option.name) + value, option.text);
   }

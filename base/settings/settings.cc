@@ -17,8 +17,7 @@ namespace {
 constexpr uint8_t kNode = kNodeRole;
 constexpr uint8_t kRouter = kRouterRole;
 constexpr uint8_t kCoordinator = kCoordinatorRole;
-constexpr uint8_t kRoles = kNode | kRouter | kCoordinator;
-constexpr uint8_t kDataPath = kNode | kRouter | kUpCommand;  // `up` passes these settings on to nodes and routers
+constexpr uint8_t kDataPath = kNode | kRouter;
 
 constexpr int64_t kHourMs = 3600 * 1000;
 constexpr int64_t kTextBytesMax = 4096;
@@ -33,8 +32,15 @@ constexpr std::string_view kDefaultOutputLimits =
 using enum SettingType;
 using S = Setting;
 
+// `up` takes every setting of its children, except those that it assigns itself.
+constexpr SettingSpec with_role_of_up(SettingSpec spec) {
+  if (spec.under_up.empty()) spec.roles |= kUpCommand;
+  return spec;
+}
+
 constexpr SettingSpec kTable[] = {
-#define SETTING(id_, name_, type_, ...) {.id = S::id_, .name = (name_), .type = (type_), __VA_ARGS__},
+#define SETTING(id_, name_, type_, subject_, ...) \
+  with_role_of_up({.id = S::id_, .name = (name_), .type = (type_), .subject = SettingSubject::subject_, __VA_ARGS__}),
 #include "base/settings/setting_rows.inc"
 #undef SETTING
 };
@@ -107,7 +113,8 @@ std::optional<std::vector<Settings::NamedAddress>> parse_addresses(std::string_v
 
 // Whether other processes, and the operator's commands, show this text. What stays in this process may be any bytes.
 bool is_shown_elsewhere(Setting id) {
-  return id == S::name || id == S::bind || id == S::announce_host || id == S::failure_host || id == S::failure_zone;
+  return id == S::name || id == S::bind || id == S::announce_host || id == S::failure_host || id == S::failure_zone ||
+         id == S::unixsocket;
 }
 
 // A save adds the router's name and ".tmp", and file systems take 255 bytes.
@@ -126,6 +133,16 @@ bool is_log_place(std::string_view text) {
   };
   const std::vector<std::string_view> numbers = split(text, ':');
   return numbers.size() == 2 && std::ranges::all_of(numbers, is_number);
+}
+
+// Parses octal digits, as chmod does. An empty text is 0.
+std::optional<unsigned> parse_permissions(std::string_view digits) {
+  unsigned bits = 0;
+  for (const char digit : digits) {
+    if (digit < '0' || digit > '7' || bits > 077) return std::nullopt;
+    bits = bits * 8 + static_cast<unsigned>(digit - '0');
+  }
+  return bits;
 }
 
 bool is_one_of(std::string_view value, std::string_view choices) {
@@ -191,8 +208,8 @@ std::string_view default_value(const SettingSpec& spec, Role role) {
   return spec.initial;
 }
 
-std::string environment_name(const SettingSpec& spec) {
-  std::string name = concat("CHAINRING_", to_upper(spec.name));
+std::string environment_name(std::string_view setting) {
+  std::string name = concat("CHAINRING_", to_upper(setting));
   std::replace(name.begin(), name.end(), '-', '_');
   return name;
 }
@@ -224,6 +241,9 @@ Status Settings::set(Setting id, std::string_view value) {
       if (id == S::appendonly_stop_at && !std::ranges::all_of(split(value, ','), is_log_place)) {
         return refuse(spec, value, "expected places as a node prints them, such as 51f09c3e7a2b44d8:00000000000186a0, ",
                       "with commas between them");
+      }
+      if (id == S::unixsocketperm && !parse_permissions(value)) {
+        return refuse(spec, value, "expected an octal number from 0 to 777");
       }
       if (id == S::notify_keyspace_events) {
         const auto events = parse_keyspace_events(value);
@@ -351,6 +371,8 @@ std::optional<uint16_t> Settings::http_port() const {
   const int64_t port = number(S::port);
   return port == 0 ? uint16_t{0} : static_cast<uint16_t>(port + kHttpPortOffset);
 }
+
+unsigned Settings::socket_permissions() const { return *parse_permissions(text(S::unixsocketperm)); }
 
 bool Settings::is_tls_only() const { return number(S::tls_port) != 0 && number(S::tls_port) == number(S::port); }
 

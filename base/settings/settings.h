@@ -43,11 +43,27 @@ enum class SettingType : uint8_t {
   secret,            // a text that is never shown
 };
 
+// The headings of --help-all, in their order.
+enum class SettingSubject : uint8_t {
+  cluster,
+  network,
+  access,
+  tls,
+  persistence,
+  memory,
+  clients,
+  timing,
+  logging,
+  tuning
+};
+
 struct SettingSpec {
   Setting id;
   std::string_view name;  // "lease-ms": as an option --lease-ms, in TOML, in CONFIG GET
   SettingType type;
-  uint8_t roles = kNodeRole | kRouterRole | kCoordinatorRole | kUpCommand;  // the roles that have the setting
+  SettingSubject subject;
+  // The roles that have the setting. The table adds kUpCommand to every row without `under_up`.
+  uint8_t roles = kNodeRole | kRouterRole | kCoordinatorRole;
 
   std::string_view initial = {};            // the default value, as text
   int64_t least = 0, greatest = INT64_MAX;  // the range of a number
@@ -56,6 +72,8 @@ struct SettingSpec {
   bool shared = false;                      // CONFIG SET on a router changes it in the whole cluster [shared-settings]
   bool fixed = false;                       // always has its default; exists because clients ask for it with CONFIG GET
   bool idle = false;                        // has no effect; exists because clients set it
+  bool everyday = false;                    // --help shows it, and not only --help-all
+  std::string_view under_up = {};           // what `up` does instead of taking this setting from its user
   std::string_view doc;                     // the description, with the unit
 };
 
@@ -81,7 +99,8 @@ struct SettingAlias {
 [[nodiscard]] std::string settings_markdown();                                     // docs/settings.md
 
 // The environment variable for a setting, such as CHAINRING_PEER_SECRET for peer-secret.
-[[nodiscard]] std::string environment_name(const SettingSpec& spec);
+[[nodiscard]] std::string environment_name(std::string_view setting);
+[[nodiscard]] inline std::string environment_name(const SettingSpec& spec) { return environment_name(spec.name); }
 
 inline constexpr int kWorkersMax = 256;       // of one node or router
 inline constexpr int kHttpPortOffset = 1000;  // http-port "auto" is port plus this
@@ -126,6 +145,9 @@ class Settings {
 
   // The port for HTTP; 0: the system chooses one; nullopt: HTTP is off.
   [[nodiscard]] std::optional<uint16_t> http_port() const;
+
+  // The permission bits that unixsocketperm gives. 0 leaves them to the umask.
+  [[nodiscard]] unsigned socket_permissions() const;
 
   // Whether no port accepts plain TCP [one-port]. Beside a tls-port, number(Setting::port) is that port if port is 0.
   [[nodiscard]] bool is_tls_only() const;

@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "base/settings/redis_settings.h"
 #include "base/settings/settings.h"
 #include "base/text.h"
 
@@ -18,8 +19,12 @@ You can give a setting in three ways. An option overrides the environment, and t
 | an environment variable | `CHAINRING_LEASE_MS=450` |
 | a TOML file that you pass with `--config FILE` | `lease-ms = 450` |
 
-`CONFIG GET` shows the current value. `chainring up` passes its settings on to the processes that it starts. Sizes
-accept the units b, k, kb, m, mb, g and gb, as in Redis, and Ki, Mi and Gi, as in Kubernetes.
+The file may also be [a redis.conf](#settings-of-redis-server). `chainring up --help` lists the everyday options, and
+`--help-all` lists all of them by subject. If you repeat an option, its last value counts.
+
+`CONFIG GET` shows the current value. Sizes accept the units b, k, kb, m, mb, g and gb, as in Redis, and Ki, Mi and Gi,
+as in Kubernetes. `chainring up` takes the settings of all roles, and passes them on to the processes that it starts.
+It [assigns a few](#settings-that-up-assigns) itself.
 
 ## The environment
 
@@ -77,11 +82,51 @@ The column `CONFIG SET` says whether you can change a setting at run time:
 
 A *fixed* setting cannot be changed. It exists because Redis clients ask for it.
 
-This page is generated from `base/settings/setting_rows.inc`.
+This page is generated from `base/settings/setting_rows.inc` and `base/settings/redis_settings.cc`.
 
 | setting | default | allowed values | roles | `CONFIG SET` | description |
 | --- | --- | --- | --- | --- | --- |
 )";
+
+constexpr std::string_view kAssignedIntroduction = R"(
+## Settings that `up` assigns
+
+`chainring up` refuses these settings in options and in TOML. It only warns of their variables, which may be meant for
+other processes. It also only warns of `logfile`, which many command lines of redis-server have.
+
+| setting | what `up` does |
+| --- | --- |
+)";
+
+constexpr std::string_view kRedisIntroduction = R"(
+## Settings of redis-server
+
+`up` and the three roles take the command line of redis-server, as in `chainring up redis.conf --save 60 1`.
+
+- A first argument that ends in `.conf` is the same as `--config FILE`. The contents show whether it is TOML.
+- A role warns of the lines in a redis.conf that belong to other roles. `CONFIG REWRITE` does not write a redis.conf.
+- `bind` uses only the first of several addresses, and warns of the others.
+- Relative paths begin at the working directory of the process. In Redis, they begin at `dir`.
+- `port 0` does not turn TCP off, so it is refused together with `unixsocket`.
+
+The table below holds for options, variables, TOML and redis.conf alike. Only `user` has no variable, because
+`CHAINRING_USER` names the user that commands log in as. A value that the table does not list asks for what Chainring
+does anyway, and is accepted silently. A setting that turns another one on is refused if you have set that one to `no`.
+
+| setting | value | result | explanation |
+| --- | --- | --- | --- |
+)";
+
+std::string redis_setting_row(const RedisSetting& row) {
+  std::string names;
+  for (const std::string_view name : row.names()) append_text(names, names.empty() ? "`" : ", `", name, '`');
+  std::string result = row.treatment == RedisSetting::Treatment::noted ? "a warning" : "refused";
+  if (row.treatment == RedisSetting::Treatment::replaced) {
+    result = concat("turns on `", setting_table()[static_cast<size_t>(row.replacement)].name, '`');
+  }
+  return concat("| ", names, " | ", row.values.doc, " | ", result, " | ",
+                row.advice.empty() ? "they have no effect" : row.advice, " |\n");
+}
 
 std::string role_names(uint8_t roles) {
   std::string names;
@@ -126,6 +171,12 @@ std::string settings_markdown() {
   }
   append_text(out, "\nThe following Redis settings have no effect. ",
               "Clients may set them for the whole cluster and read them back:\n", idle, ".\n");
+  out += kAssignedIntroduction;
+  for (const SettingSpec& spec : setting_table()) {
+    if (!spec.under_up.empty()) append_text(out, "| `", spec.name, "` | ", spec.under_up, " |\n");
+  }
+  out += kRedisIntroduction;
+  for (const RedisSetting& row : redis_setting_table()) out += redis_setting_row(row);
   return out;
 }
 

@@ -66,6 +66,10 @@ void check_exposure(const Settings& settings, Violations& violations) {
   violations.require(
       settings.text(S::http_port) != kDerived || settings.number(S::port) + kHttpPortOffset <= kGreatestPort,
       "http-port: port + ", kHttpPortOffset, " is not a valid port; give a port, or none");
+  // In Redis, this pair of settings leaves the permissions of the socket as the only way in.
+  violations.require(settings.text(S::unixsocket).empty() || settings.number(S::port) != 0,
+                     "port: 0 does not turn TCP off, because a router needs a port beside its unixsocket; give a port, "
+                     "and set requirepass to keep other users of this machine out");
   if (is_loopback(bind)) return;
   violations.require(!settings.text(S::requirepass).empty(), "bind: refusing to listen on ", bind,
                      ", which others can reach, without a password: set requirepass, or bind to 127.0.0.1");

@@ -2,8 +2,6 @@
 
 #include <fcntl.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
-#include <sys/un.h>
 
 #include <cerrno>
 #include <cstring>
@@ -14,7 +12,6 @@ namespace chainring::cli {
 namespace {
 
 constexpr char kFileName[] = "up.sock";
-constexpr int kBacklog = 8;
 
 // A path through the open directory. A socket's path may have at most 107 bytes, and the directory's can be longer.
 std::string path_in(const io::Fd& directory) { return concat("/proc/self/fd/", directory.number(), '/', kFileName); }
@@ -23,39 +20,23 @@ io::Fd open_directory(const std::string& directory) {
   return io::Fd(::open(directory.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
 }
 
-Status socket_error(const std::string& directory) {
-  return Status(ErrorCode::io_error,
-                concat("cannot make the socket ", directory, '/', kFileName, ": ", std::strerror(errno)));
-}
-
-bool bind_privately(int fd, const std::string& path) {
-  sockaddr_un address{};
-  address.sun_family = AF_UNIX;
-  path.copy(address.sun_path, sizeof address.sun_path - 1);
-  const mode_t before = ::umask(0177);
-  const int bound = ::bind(fd, reinterpret_cast<const sockaddr*>(&address), sizeof address);
-  ::umask(before);
-  return bound == 0;
+Status socket_error(const std::string& directory, std::string_view why) {
+  return Status(ErrorCode::io_error, concat("cannot make the socket ", directory, '/', kFileName, ": ", why));
 }
 
 }  // namespace
 
-ControlSocket::ControlSocket(io::Fd directory, io::Fd listener)
-    : directory_(std::move(directory)), listener_(std::move(listener)) {}
-
-ControlSocket::~ControlSocket() {
-  if (directory_.is_open()) ::unlinkat(directory_.number(), kFileName, 0);
-}
+ControlSocket::ControlSocket(io::Fd directory, io::SocketFile file)
+    : directory_(std::move(directory)), file_(std::move(file)) {}
 
 Result<ControlSocket> ControlSocket::open(const std::string& directory) {
   io::Fd held = open_directory(directory);
-  io::Fd listener(::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-  if (!held.is_open() || !listener.is_open()) return socket_error(directory);
-  if (::unlinkat(held.number(), kFileName, 0) != 0 && errno != ENOENT) return socket_error(directory);
-  if (!bind_privately(listener.number(), path_in(held)) || ::listen(listener.number(), kBacklog) != 0) {
-    return socket_error(directory);
+  if (!held.is_open() || (::unlinkat(held.number(), kFileName, 0) != 0 && errno != ENOENT)) {
+    return socket_error(directory, std::strerror(errno));
   }
-  return ControlSocket(std::move(held), std::move(listener));
+  Result<io::SocketFile> file = io::SocketFile::open(path_in(held), 0600);
+  if (!file) return socket_error(directory, file.status().message());
+  return ControlSocket(std::move(held), *std::move(file));
 }
 
 Result<RedisClient> ControlSocket::connect(const std::string& directory, Millis timeout) {
@@ -65,7 +46,7 @@ Result<RedisClient> ControlSocket::connect(const std::string& directory, Millis 
 }
 
 std::vector<pollfd> ControlSocket::poll_fds() const {
-  std::vector<pollfd> fds{{listener_.number(), POLLIN, 0}};
+  std::vector<pollfd> fds{{file_.listener().number(), POLLIN, 0}};
   for (const Client& client : clients_) fds.push_back({client.fd.number(), POLLIN, 0});
   return fds;
 }
@@ -79,7 +60,7 @@ void ControlSocket::turn(Micros now, const Answer& answer) {
 
 void ControlSocket::accept_all(Micros now) {
   for (;;) {
-    io::Fd fd(::accept4(listener_.number(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+    io::Fd fd(::accept4(file_.listener().number(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (!fd.is_open()) return;
     if (clients_.size() >= kClientsMax) continue;  // disconnected at once
     protocol::RequestLimits limits;

@@ -17,6 +17,7 @@
 #include "base/time.h"
 #include "cli/cluster/redis_client.h"
 #include "io/fd.h"
+#include "io/net/socket_file.h"
 #include "protocol/resp.h"
 
 namespace chainring::cli {
@@ -28,9 +29,6 @@ class ControlSocket {
 
   // REQUIRES: the caller holds the directory (io::DirectoryLock), so that an existing socket there is a stale one.
   [[nodiscard]] static Result<ControlSocket> open(const std::string& directory);
-  ControlSocket(ControlSocket&&) = default;
-  ControlSocket& operator=(ControlSocket&&) = delete;
-  ~ControlSocket();  // also removes the file
 
   // Connects to the socket in this directory.
   [[nodiscard]] static Result<RedisClient> connect(const std::string& directory, Millis timeout);
@@ -52,13 +50,13 @@ class ControlSocket {
     Micros last_input_at;
   };
 
-  ControlSocket(io::Fd directory, io::Fd listener);
+  ControlSocket(io::Fd directory, io::SocketFile file);
   void accept_all(Micros now);
   // False when the client must be disconnected.
   [[nodiscard]] static bool serve(Client& client, Micros now, const Answer& answer);
 
-  io::Fd directory_;
-  io::Fd listener_;
+  io::Fd directory_;  // the path of file_ leads through it, so it is closed last
+  io::SocketFile file_;
   std::list<Client> clients_;
 };
 

@@ -3,12 +3,12 @@
 #include <optional>
 #include <vector>
 
+#include "base/settings/redis_settings.h"
 #include "base/text.h"
-#include "base/utf8.h"
 #include "cli/config/config_hint.h"
+#include "cli/config/config_lines.h"
 #include "cli/config/toml_text.h"
 #include "cli/console/phrases.h"
-#include "cli/console/suggest.h"
 #include "cli/host/system.h"
 
 namespace chainring::cli {
@@ -66,43 +66,55 @@ std::optional<std::string> value_text(const TomlEntry::Value& value, SettingType
   return std::nullopt;
 }
 
-std::string unknown_key(std::string_view key, Role role) {
-  if (find_setting(key) != nullptr) return concat("'", key, "' is not a setting of this command; remove the line");
-  std::vector<std::string_view> names;
-  for (const SettingSpec& spec : setting_table()) {
-    if ((spec.roles & role) != 0 && !spec.fixed) names.push_back(spec.name);
-  }
-  return concat("unknown setting '", printable(key), "'", did_you_mean(key, names));
+// The value of a setting whose type does not matter; nullopt for a table, a fraction or a date.
+std::optional<std::string> untyped_value_text(const TomlEntry::Value& value) {
+  if (const auto* list = std::get_if<std::vector<std::string>>(&value)) return join_with(" ", *list);
+  return value_text(value, std::holds_alternative<bool>(value) ? SettingType::boolean : SettingType::bytes);
 }
 
-// Applies one key and its value. Returns the error message, or an empty text.
-std::string apply_one(const TomlEntry& entry, Settings& settings, std::set<Setting>& given) {
-  const SettingSpec* spec = find_setting(entry.key);
-  if (spec == nullptr || (spec->roles & settings.role()) == 0) return unknown_key(entry.key, settings.role());
-  const std::optional<std::string> text = value_text(entry.value, spec->type);
-  if (!text) return concat(spec->name, ": expected ", expected_type(spec->type));
-  given.insert(spec->id);
-  return std::string(settings.set(spec->id, *text).message());
+void read_toml_entry(const TomlEntry& entry, const std::string& file, SettingReader& reader) {
+  const SettingOrigin origin{SettingOrigin::Kind::toml, concat(file, ':', entry.line, ": ")};
+  const SettingSpec* const spec = find_setting(entry.key);
+  const bool is_own = spec != nullptr && (spec->roles & reader.settings().role()) != 0;
+  const std::optional<std::string> text =
+      is_own ? value_text(entry.value, spec->type) : untyped_value_text(entry.value);
+  if (text || !is_setting_name(entry.key)) return reader.apply(origin, entry.key, text.value_or(""));
+  reader.refuse(origin,
+                concat(entry.key, ": expected ", expected_type(spec != nullptr ? spec->type : SettingType::text)));
+}
+
+Status read_config_text(std::string_view text, const std::string& file, SettingReader& reader) {
+  if (is_redis_conf(text)) {
+    for (const ConfigLine& line : config_lines(text)) {
+      reader.apply_quoted({SettingOrigin::Kind::redis_conf, concat(file, ':', line.number, ": ")}, line.key,
+                          line.value);
+    }
+    return {};
+  }
+  const Result<std::vector<TomlEntry>> entries = parse_toml(text, file);
+  if (!entries) {
+    const std::string hint = explain_config(text, file, reader.settings().role());
+    return hint.empty() ? entries.status() : Status(ErrorCode::invalid_argument, hint);
+  }
+  for (const TomlEntry& entry : *entries) read_toml_entry(entry, file, reader);
+  return {};
 }
 
 }  // namespace
 
 Status apply_config(std::string_view text, const std::string& file, Settings& settings, std::set<Setting>& given) {
-  const Result<std::vector<TomlEntry>> entries = parse_toml(text, file);
-  if (!entries) {
-    const std::string hint = explain_config(text, file, settings.role());
-    return hint.empty() ? entries.status() : Status(ErrorCode::invalid_argument, hint);
-  }
-  std::string mistakes;
-  for (const TomlEntry& entry : *entries) {
-    const std::string mistake = apply_one(entry, settings, given);
-    if (mistake.empty()) continue;
-    append_text(mistakes, mistakes.empty() ? "" : "\n", file, ':', entry.line, ": ", mistake);
-  }
-  return mistakes.empty() ? Status() : Status(ErrorCode::invalid_argument, mistakes);
+  SettingReader reader(settings, given);
+  const Status read = read_config_text(text, file, reader);
+  return read.ok() ? reader.finish() : read;
 }
 
 Status apply_config_file(const std::string& file, Settings& settings, std::set<Setting>& given) {
+  SettingReader reader(settings, given);
+  const Status read = read_config_file(file, reader);
+  return read.ok() ? reader.finish() : read;
+}
+
+Status read_config_file(const std::string& file, SettingReader& reader) {
   const Result<std::string> text = read_file(file);
   if (!text) {
     return Status(ErrorCode::invalid_argument, concat(text.status().message(), "; check the name given with --config"));
@@ -111,12 +123,12 @@ Status apply_config_file(const std::string& file, Settings& settings, std::set<S
     return Status(ErrorCode::invalid_argument,
                   concat(file, " is longer than 1 MiB, which is the limit for a configuration file"));
   }
-  return apply_config(config_text(*text), file, settings, given);
+  // A password in a redis.conf needs no quotation marks, so config_text() could change it.
+  return read_config_text(is_redis_conf(*text) ? *text : config_text(*text), file, reader);
 }
 
 std::string toml_value(const SettingSpec& spec, std::string_view value) {
-  const bool digits = !value.empty() && value.find_first_not_of("0123456789") == std::string_view::npos;
-  if (takes_number(spec.type) && digits) return std::string(value);
+  if (takes_number(spec.type) && parse_int(value)) return std::string(value);
   if (spec.type == SettingType::boolean) return value == "yes" ? "true" : "false";
   return toml_quoted(value);
 }

@@ -1,4 +1,4 @@
-// The configuration file: TOML whose keys are the settings of one role (docs/settings.md).
+// The configuration file: TOML whose keys are the settings of one role, or a redis.conf (docs/settings.md).
 // Thread-safety: pure functions over their arguments.
 #pragma once
 
@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/settings/settings.h"
+#include "cli/config/setting_reader.h"
 
 namespace chainring::cli {
 
@@ -16,6 +17,9 @@ namespace chainring::cli {
 
 // The same for the contents of a file.
 [[nodiscard]] Status apply_config_file(const std::string& file, Settings& settings, std::set<Setting>& given);
+
+// Passes the file's settings to `reader`, which collects their mistakes. An error means that the file cannot be read.
+[[nodiscard]] Status read_config_file(const std::string& file, SettingReader& reader);
 
 // The value in TOML's syntax for the setting's type. REQUIRES: is_utf8(value).
 [[nodiscard]] std::string toml_value(const SettingSpec& spec, std::string_view value);

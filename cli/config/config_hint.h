@@ -9,8 +9,7 @@
 
 namespace chainring::cli {
 
-// For a file of Redis the TOML that says the same; for texts without quotation marks the right lines. Empty when the
-// text is neither. No secret is repeated.
+// Returns the right lines for texts that lack their quotation marks, or else an empty text. No secret is repeated.
 [[nodiscard]] std::string explain_config(std::string_view text, const std::string& file, Role role);
 
 }  // namespace chainring::cli

@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/config/config_file.h"
+#include "cli/config/config_lines.h"
 #include "cli/config/toml_text.h"
 #include "cli/host/system.h"
 #include "io/fd.h"
@@ -72,6 +73,10 @@ Status write_changes(const std::string& file, const Settings& before, const Sett
 
 Result<std::string> rewritten_config(std::string_view text, const std::string& file, const Settings& before,
                                      const Settings& now) {
+  if (is_redis_conf(text)) {
+    return Status(ErrorCode::invalid_argument,
+                  concat(file, " is a redis.conf, and only TOML files are rewritten; edit it yourself"));
+  }
   std::string rewritten(text);
   for (const SettingSpec& spec : setting_table()) {
     if (!is_rewritten(spec, before, now)) continue;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "base/settings/redis_settings.h"
 #include "base/text.h"
 #include "cli/host/system.h"
 
@@ -43,7 +44,22 @@ std::optional<std::string> read_variable(const std::string& name) {
 
 std::string secret_file_variable(const SettingSpec& spec) { return concat(environment_name(spec), "_FILE"); }
 
+std::vector<std::string_view> redis_names_with_variables() {
+  std::vector<std::string_view> names;
+  for (const SettingAlias& alias : setting_aliases()) names.push_back(alias.name);
+  for (const RedisSetting& row : redis_setting_table()) {
+    for (const std::string_view name : row.names()) {
+      // CHAINRING_USER names the user that commands log in as.
+      if (name != "user" && find_setting(name) == nullptr) names.push_back(name);
+    }
+  }
+  return names;
+}
+
 bool is_setting_variable(std::string_view name) {
+  if (!name.starts_with("CHAINRING_")) return false;
+  const auto is_named = [&](std::string_view setting) { return name == environment_name(setting); };
+  if (std::ranges::any_of(redis_names_with_variables(), is_named)) return true;
   return name != kCommandPortVariable && std::ranges::any_of(setting_table(), [&](const SettingSpec& spec) {
            return name == environment_name(spec) ||
                   (spec.type == SettingType::secret && name == secret_file_variable(spec));

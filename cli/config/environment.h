@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/result.h"
 #include "base/settings/settings.h"
@@ -22,6 +23,9 @@ inline constexpr char kCommandPortVariable[] = "CHAINRING_PORT";
 
 // "CHAINRING_REQUIREPASS_FILE". REQUIRES: the setting is a secret.
 [[nodiscard]] std::string secret_file_variable(const SettingSpec& spec);
+
+// The names of Redis that have a variable, beside the names in setting_table().
+[[nodiscard]] std::vector<std::string_view> redis_names_with_variables();
 
 // Whether a variable of this name gives a setting to some role, directly or by a file.
 [[nodiscard]] bool is_setting_variable(std::string_view name);

@@ -6,18 +6,11 @@
 #include "base/text.h"
 #include "cli/config/config_file.h"
 #include "cli/config/environment.h"
+#include "cli/config/setting_arguments.h"
 #include "cli/host/machine.h"
 
 namespace chainring::cli {
 namespace {
-
-std::optional<Role> role_of_command(std::string_view command) {
-  if (command == "node") return kNodeRole;
-  if (command == "router") return kRouterRole;
-  if (command == "coordinator") return kCoordinatorRole;
-  if (command == "up") return kUpCommand;
-  return std::nullopt;
-}
 
 std::optional<std::string> typed_option(const std::vector<std::string>& arguments, std::string_view name) {
   const std::string option = concat("--", name);
@@ -31,15 +24,16 @@ std::optional<std::string> typed_option(const std::vector<std::string>& argument
 }  // namespace
 
 Settings settings_for_errors(const std::vector<std::string>& arguments) {
-  const std::optional<Role> role = arguments.empty() ? std::nullopt : role_of_command(arguments.front());
+  const auto [role, typed, rest] = split_setting_arguments(arguments);
   Settings settings(role.value_or(kUpCommand));
   if (!role) return settings;
   std::set<Setting> given;
-  if (const auto file = typed_option(arguments, "config")) static_cast<void>(apply_config_file(*file, settings, given));
+  if (const auto file = typed_option(rest, "config")) static_cast<void>(apply_config_file(*file, settings, given));
   for (const Setting id : {Setting::log_format, Setting::name}) {
     const SettingSpec& spec = setting_table()[static_cast<size_t>(id)];
-    for (const auto& value : {read_variable(environment_name(spec)), typed_option(arguments, spec.name)}) {
-      if (value) static_cast<void>(settings.set(id, *value));
+    if (const auto value = read_variable(environment_name(spec))) static_cast<void>(settings.set(id, *value));
+    for (const SettingArgument& option : typed) {
+      if (option.name == spec.name && option.value) static_cast<void>(settings.set(id, *option.value));
     }
   }
   if (*role == kUpCommand || settings.text(Setting::name).empty()) {

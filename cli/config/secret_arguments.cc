@@ -2,7 +2,8 @@
 
 #include <string_view>
 
-#include "base/settings/settings.h"
+#include "base/settings/redis_settings.h"
+#include "cli/config/setting_arguments.h"
 
 namespace chainring::cli {
 namespace {
@@ -10,7 +11,9 @@ namespace {
 bool is_secret_option(std::string_view option) {
   if (!option.starts_with("--")) return false;
   const SettingSpec* const spec = find_setting(option.substr(2));
-  return option == "--password" || (spec != nullptr && spec->type == SettingType::secret);
+  const RedisSetting* const of_redis = find_redis_setting(option.substr(2));
+  return option == "--password" || (of_redis != nullptr && of_redis->secret) ||
+         (spec != nullptr && spec->type == SettingType::secret);
 }
 
 void blot_out(std::string& argument, size_t begin, size_t end) {
@@ -29,11 +32,11 @@ std::vector<std::string> without_secrets(std::vector<std::string> arguments) {
   const bool is_ask = !arguments.empty() && arguments.front() == "ask";
   for (size_t i = 1; i < arguments.size(); ++i) {
     std::string& argument = arguments[i];
-    const size_t equals = argument.find('=');
+    const size_t name_end = argument.find_first_of(kOptionNameEnds);
     if (is_ask) {
       blot_out(argument, 0, argument.size());
-    } else if (equals != std::string::npos && is_secret_option(std::string_view(argument).substr(0, equals))) {
-      blot_out(argument, equals + 1, argument.size());
+    } else if (name_end != std::string::npos && is_secret_option(std::string_view(argument).substr(0, name_end))) {
+      blot_out(argument, name_end + 1, argument.size());
     } else if (is_secret_option(argument) && i + 1 < arguments.size()) {
       ++i;
       blot_out(arguments[i], 0, arguments[i].size());

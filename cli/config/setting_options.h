@@ -4,30 +4,32 @@
 // Thread-safety: none; one owner.
 #pragma once
 
-#include <map>
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/result.h"
 #include "base/settings/settings.h"
 #include "cli/config/environment.h"
+#include "cli/config/setting_arguments.h"
+#include "cli/config/setting_reader.h"
 
 namespace chainring::cli {
 
 class SettingOptions {
  public:
-  // What --help shows.
+  // What --help-all shows, in the order of the subjects.
   struct Option {
-    Setting id;
-    std::string name, value_name, doc;
+    std::string name, value_name, doc, heading;
+    bool everyday;  // --help shows it, too
   };
   [[nodiscard]] static std::vector<Option> of(Role role);
 
   // The parser calls these for the options that were typed.
   void set_config_file(const std::string& path) { config_file_ = path; }
-  void set(Setting id, const std::string& value) { values_[id] = value; }
+  void set_typed(std::vector<SettingArgument> typed) { typed_ = std::move(typed); }
 
   // A worker gets its secrets from its parent later. So it does not read their files, which may have changed since.
   void set_worker() { is_worker_ = true; }
@@ -42,18 +44,19 @@ class SettingOptions {
   [[nodiscard]] const std::set<Setting>& from_secret_files() const { return from_secret_files_; }
 
   // What the operator should know of the settings that resolve() has read.
-  [[nodiscard]] std::vector<std::string> warnings() const;
+  [[nodiscard]] const std::vector<std::string>& warnings() const { return warnings_; }
 
  private:
-  Status apply_environment(Settings& settings, std::set<Setting>& given);
-  Status apply_variable(const SettingSpec& spec, const SettingVariable& variable, Settings& settings) const;
+  void warn_of_readable_secrets(const std::set<Setting>& in_file);
+  Status apply_environment(SettingReader& reader);
+  Status apply_variable(const SettingSpec& spec, const SettingVariable& variable, SettingReader& reader) const;
 
   bool is_worker_ = false;
   std::string config_file_;
-  std::vector<std::string_view> secrets_in_file_;  // the names of the settings
+  std::vector<std::string> warnings_;
   std::set<Setting> from_environment_;
   std::set<Setting> from_secret_files_;
-  std::map<Setting, std::string> values_;
+  std::vector<SettingArgument> typed_;
 };
 
 }  // namespace chainring::cli

@@ -6,6 +6,7 @@
 
 #include "base/quantity.h"
 #include "base/text.h"
+#include "base/utf8.h"
 
 namespace chainring::cli {
 
@@ -13,6 +14,13 @@ namespace chainring::cli {
   std::string text;
   for (const auto& part : parts) append_text(text, text.empty() ? "" : separator, part);
   return text;
+}
+
+// One word of a command that the operator may copy into a shell.
+[[nodiscard]] inline std::string shell_quoted(std::string_view value) {
+  std::string text = printable(value);
+  for (size_t at = text.find('\''); at != std::string::npos; at = text.find('\'', at + 4)) text.replace(at, 1, "'\\''");
+  return concat('\'', text, '\'');
 }
 
 }  // namespace chainring::cli

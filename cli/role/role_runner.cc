@@ -24,6 +24,8 @@
 #include "cli/host/system.h"
 #include "cli/host/system_memory.h"
 #include "cli/page/pages.h"
+#include "cli/role/client_socket.h"
+#include "cli/transfer/input/redis_leftovers.h"
 #include "cli/up/cluster_plan.h"
 #include "cli/workers/parent_link.h"
 #include "io/crash_handler.h"
@@ -230,6 +232,24 @@ Status serve_tls_port(io::Network& network, const Settings& settings, Log& log) 
   return {};
 }
 
+// Opens unixsocket and keeps it in `file`. A worker gets the socket from its parent, which owns the file.
+Status serve_unix_socket(io::Network& network, const Settings& settings, ParentLink* parent,
+                         std::optional<io::SocketFile>& file, Log& log) {
+  const std::string path(settings.text(Setting::unixsocket));
+  if (path.empty()) return {};
+  if (parent == nullptr) {
+    Result<io::SocketFile> opened = open_client_socket(path, settings);
+    if (!opened) return opened.status();
+    file.emplace(*std::move(opened));
+  }
+  Result<io::Listener> listener =
+      parent != nullptr ? parent->take_listener({path, 0}) : io::Listener{std::move(file->listener())};
+  if (!listener) return listener.status();
+  network.listen_at_file(*std::move(listener), static_cast<uint16_t>(settings.number(Setting::port)), path);
+  log.info(concat("Unix socket at ", path));
+  return {};
+}
+
 // For CONFIG SET. Only another worker's CONFIG SET changes the certificates' settings without having loaded them here.
 void follow_tls_settings(io::TlsCredentials& tls, io::Network& network, const Settings& settings) {
   if (settings.flag(Setting::tls_cluster) && !tls.encrypts_links()) network.close_plain_links();
@@ -333,6 +353,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   for (const std::string& warning : command.warnings) log.warning(warning);
   if (!parent) {  // the parent of a worker has logged these
     for (const std::string& warning : mistyped_variable_warnings()) log.warning(warning);
+    for (const std::string& warning : redis_leftover_warnings(settings)) log.warning(warning);
   }
   explain_port_variable(command, log);
   if (io::is_private_name(bind)) log.warning(concat("bind: '", bind, kPrivateName));
@@ -368,10 +389,12 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
     loop.transport().tls_metrics(out);
     tls.metrics(now.wall, out);
   };
+  std::optional<io::SocketFile> socket_file;
   MeasuredProcess process(
       **role, figures, pages, log, parent.get(),
       [&] {
-        const Status listens = serve_tls_port(loop.transport(), settings, log);
+        Status listens = serve_tls_port(loop.transport(), settings, log);
+        if (listens.ok()) listens = serve_unix_socket(loop.transport(), settings, parent.get(), socket_file, log);
         return listens.ok() ? serve_http(loop, settings, process, pages, log) : listens;
       },
       tls_metrics);

@@ -108,12 +108,11 @@ bool add_process(ClusterPlan& plan, std::set<int>& taken, Role role, const std::
                              [&](int one) { return one <= 65535 && taken.insert(one).second; });
 }
 
-// Settings of a child process that come from the plan and not from the options of `up`.
+// Settings that `up` takes, but from which the plan derives another value for each child process.
 bool is_planned(Setting id) {
-  return id == Setting::name || id == Setting::port || id == Setting::dir || id == Setting::logfile ||
-         id == Setting::coordinators || id == Setting::initial_nodes || id == Setting::copies || id == Setting::bind ||
+  return id == Setting::port || id == Setting::dir || id == Setting::copies || id == Setting::bind ||
          id == Setting::workers || id == Setting::sentinel_port || id == Setting::tls_port ||
-         id == Setting::announce_port || id == Setting::stop_within;
+         id == Setting::announce_port || id == Setting::stop_within || id == Setting::unixsocket;
 }
 
 // `up` does not use the announced host in a container, because that may be an address outside of it.
@@ -139,6 +138,14 @@ Status add_announced_ports(ClusterPlan& plan, int64_t first) {
     process.announce_port = static_cast<uint16_t>(port);
   }
   return {};
+}
+
+// The first router gets the path itself, so that it does not change with the number of routers.
+void add_router_sockets(ClusterPlan& plan, std::string_view path) {
+  for (PlannedProcess& process : plan.processes) {
+    if (path.empty() || process.role != kRouterRole) continue;
+    process.unixsocket = process.port == plan.shape.port ? std::string(path) : concat(path, '.', process.name);
+  }
 }
 
 // Gives the routers the ports from `first` on, and adds these to `taken`.
@@ -289,6 +296,7 @@ Result<ClusterPlan> plan_cluster(const ClusterShape& shape, const Settings& up, 
   }
   if (added.ok()) added = add_announced_ports(plan, up.number(Setting::announce_port));
   if (!added.ok()) return added;
+  add_router_sockets(plan, up.text(Setting::unixsocket));
   const auto offset = static_cast<int>(up.number(Setting::replica_port_offset));
   for (const PlannedProcess& process : plan.processes) {
     for (int i = 0; offset != 0 && process.role == kNodeRole && i < process.workers; ++i) {
@@ -351,6 +359,7 @@ ChildSettings child_settings(const ClusterPlan& plan, const PlannedProcess& proc
   const uint16_t tls_port = up.settings.is_tls_only() ? process.port : process.tls_port;
   if (tls_port != 0) add(Setting::tls_port, std::to_string(tls_port));
   if (process.announce_port != 0) add(Setting::announce_port, std::to_string(process.announce_port));
+  if (!process.unixsocket.empty()) add(Setting::unixsocket, process.unixsocket);
   if (process.workers > 1) add(Setting::workers, std::to_string(process.workers));
   add(Setting::coordinators, coordinator_list(plan));
   add(Setting::dir, data_directory(process));

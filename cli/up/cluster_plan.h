@@ -49,9 +49,10 @@ struct PlannedProcess {
   uint16_t port;
   std::string directory;  // belongs to this process alone
   int workers = 1;
-  uint16_t sentinel_port = 0;  // of a router; 0: it has none
-  uint16_t tls_port = 0;       // of a router, beside `port`; 0: it has none
-  uint16_t announce_port = 0;  // of a router behind a port mapping; 0: it announces `port`
+  uint16_t sentinel_port = 0;   // of a router; 0: it has none
+  uint16_t tls_port = 0;        // of a router, beside `port`; 0: it has none
+  uint16_t announce_port = 0;   // of a router behind a port mapping; 0: it announces `port`
+  std::string unixsocket = {};  // of a router; empty: it has none
 };
 [[nodiscard]] std::vector<int> ports_of(const PlannedProcess& process);  // with those for HTTP; they may exceed 65535
 // The name of the process of `up` that runs this member of the ring: "n1" for n1, and for its worker n1-2.

@@ -10,6 +10,7 @@
 #include "cli/config/environment.h"
 #include "cli/config/mistyped_variables.h"
 #include "cli/host/system.h"
+#include "cli/role/client_socket.h"
 #include "io/directory_lock.h"
 #include "io/net/socket.h"
 #include "io/stop_signal.h"
@@ -72,7 +73,7 @@ Status LocalCluster::check_ports(const PlannedProcess& process) const {
     return Status(listener.status().code(), concat(role_name(process.role), ' ', process.name, ": ",
                                                    listener.status().message(), " with ", option));
   }
-  return {};
+  return process.unixsocket.empty() ? Status() : open_client_socket(process.unixsocket, settings_).status();
 }
 
 Status LocalCluster::prepare(const UpCommand& up) {

@@ -17,6 +17,7 @@
 #include "cli/host/service_manager.h"
 #include "cli/host/signals.h"
 #include "cli/host/system.h"
+#include "cli/transfer/input/redis_leftovers.h"
 #include "cli/up/local_cluster.h"
 #include "cli/up/loss_notice.h"
 #include "cli/up/node_manager.h"
@@ -122,6 +123,9 @@ void print_endpoints(const ClusterPlan& plan, const Settings& settings, const Up
       if (process.role == role) output.announce(endpoint_line(plan, process));
     }
   }
+  for (const PlannedProcess& process : plan.processes) {
+    if (!process.unixsocket.empty()) output.progress(concat("Unix socket of ", process.name, ": ", process.unixsocket));
+  }
   const std::string& host = plan.routers.host;
   const std::string in_url = host.find(':') == std::string::npos ? host : concat('[', host, ']');
   output.progress(concat("dashboard: ", settings.is_tls_only() ? "https://" : "http://", in_url, ':',
@@ -205,6 +209,7 @@ class ClusterRun {
         phase_ = UpPhase::serving;
         losses_.check_start(*report);
         warn_of_ignored_prefixes();
+        for (const std::string& warning : redis_leftover_warnings(settings_)) output_.trouble(warning);
         if (!refusal.empty()) output_.trouble(concat("writes are refused: ", refusal));
         print_endpoints(cluster_.plan(), settings_, output_);
         service_knows_ = tell_service_manager(service_socket_, kServesNotice);

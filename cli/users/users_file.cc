@@ -10,8 +10,8 @@
 #include "base/settings/settings.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "cli/config/config_lines.h"
 #include "cli/console/phrases.h"
-#include "protocol/resp.h"
 #include "protocol/wire/user_messages.h"
 
 namespace chainring::cli {
@@ -56,14 +56,6 @@ Words split_at(std::string_view separators, std::string_view text) {
     at = text.find_first_not_of(separators, end);
   }
   return words;
-}
-
-// A redis.conf is quoted like an inline command. Returns nullopt if the quotation marks do not match.
-std::optional<Words> split_as_configuration(std::string_view text) {
-  protocol::RequestParser parser({.inline_bytes_max = kUsersFileBytesMax});
-  const std::string request = concat(' ', text, '\n');
-  if (parser.parse(request) != protocol::RequestParser::State::ready) return std::nullopt;
-  return Words(parser.args().begin(), parser.args().end());
 }
 
 // Turns `12) "user a on"` into `user a on`.

@@ -11,6 +11,7 @@
 #include "cli/host/process_log.h"
 #include "cli/host/service_manager.h"
 #include "cli/host/signals.h"
+#include "cli/transfer/input/redis_leftovers.h"
 #include "cli/up/cluster_plan.h"
 #include "cli/workers/parent_link.h"
 #include "cli/workers/takeover.h"
@@ -147,6 +148,7 @@ int run_workers(const RoleCommand& command, const std::vector<std::string>& argu
   log.info(concat("chainring ", session::kChainringVersion, ": ", role_name(settings.role()), ' ', name, " with ",
                   quantity_text(plan->size(), "worker")));
   for (const std::string& warning : mistyped_variable_warnings()) log.warning(warning);
+  for (const std::string& warning : redis_leftover_warnings(settings)) log.warning(warning);
   if (Status found = complete_announced_host(settings, log); !found.ok()) return parent_failed(settings, found, &log);
   const Status outcome = WorkerParent(settings, arguments, log).run(*std::move(plan));
   if (outcome.ok()) {

@@ -29,7 +29,7 @@ class ParentLink {
       : channel_(std::move(channel)), listeners_(std::move(listeners)) {}
 
   [[nodiscard]] int fd() const { return channel_.fd(); }
-  // Hands out the parent's socket for this port, once.
+  // Hands out the parent's socket for this port, once. The port 0 stands for unixsocket.
   [[nodiscard]] Result<io::Listener> take_listener(const Address& address);
 
   // Sends what has changed since the last call, and what could not be sent before.

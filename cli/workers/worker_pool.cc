@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "cli/role/client_socket.h"
 #include "io/stop_signal.h"
 
 namespace chainring::cli {
@@ -60,6 +61,11 @@ Status WorkerPool::add(PlannedWorker plan) {
   Result<std::vector<io::Listener>> listeners =
       settings_.role() == kRouterRole ? open_router_listeners(plan) : open_node_listeners(plan);
   if (!listeners) return listeners.status();
+  if (const std::string path(settings_.text(Setting::unixsocket)); !path.empty() && !socket_file_) {
+    Result<io::SocketFile> file = open_client_socket(path, settings_);
+    if (!file) return file.status();
+    socket_file_.emplace(*std::move(file));
+  }
   plan.settings["announce-port"] = concat(worker_announce_port(settings_, plan.port));
   plan.port = listeners->front().port;
   plan.settings["port"] = concat(plan.port);
@@ -70,6 +76,7 @@ Status WorkerPool::add(PlannedWorker plan) {
   plan.settings["dir"] = settings_.text(Setting::dir);
   plan.settings["replica-port-offset"] = settings_.text(Setting::replica_port_offset);
   plan.settings["sentinel-port"] = settings_.text(Setting::sentinel_port);
+  plan.settings["unixsocket"] = settings_.text(Setting::unixsocket);
   workers_.push_back({std::move(plan), *std::move(listeners)});
   return {};
 }
@@ -104,6 +111,7 @@ Status WorkerPool::start(Worker& worker, Micros now) {
                        .own_group = false};
   command.arguments.insert(command.arguments.end(), arguments_.begin(), arguments_.end());
   for (const io::Listener& listener : worker.listeners) command.inherited.push_back(listener.fd.number());
+  if (socket_file_) command.inherited.push_back(socket_file_->listener().number());
   for (char** variable = environ; *variable != nullptr; ++variable) command.environment.emplace_back(*variable);
   std::string& descriptors = command.environment.emplace_back(concat(kWorkerVariable, '='));
   for (const int fd : command.inherited) append_text(descriptors, fd, ' ');
@@ -227,6 +235,7 @@ void WorkerPool::stop(Worker& worker) {
 
 void WorkerPool::stop() {
   is_stopping_ = true;
+  if (socket_file_) socket_file_->listener().reset();
   for (Worker& worker : workers_) stop(worker);
 }
 

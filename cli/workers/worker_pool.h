@@ -16,6 +16,7 @@
 #include "cli/host/supervised_child.h"
 #include "cli/workers/channel.h"
 #include "io/net/socket.h"
+#include "io/net/socket_file.h"
 
 namespace chainring::cli {
 
@@ -96,6 +97,7 @@ class WorkerPool {
   Settings settings_;
   const std::vector<std::string> arguments_;
   Log& log_;
+  std::optional<io::SocketFile> socket_file_;  // unixsocket, from which all workers of a router accept
   std::list<Worker> workers_;
   ExitNotices exit_notices_;
   SettingValues changed_;  // by CONFIG SET at any worker; workers that start later get these

@@ -43,6 +43,8 @@ void write_origin(RdbFileWriter& file, const BackupOrigin& origin) {
   file.aux(kOriginField, concat(origin.cluster_id, ' ', origin.version, ' ', origin.last_loss));
 }
 
+bool has_backup_origin(std::string head) { return origin_in(std::move(head)).has_value(); }
+
 std::string kept_backup_prefix(std::string_view name) {
   return concat(name.substr(0, name.size() - backup_extension(name).size()), ".kept-");
 }

@@ -25,6 +25,9 @@ struct BackupOrigin {
 // REQUIRES: nothing else was written to `file` yet.
 void write_origin(RdbFileWriter& file, const BackupOrigin& origin);
 
+// Whether a file that begins with these bytes is a backup that Chainring has written.
+[[nodiscard]] bool has_backup_origin(std::string head);
+
 // Call it just before the complete backup `fresh` is renamed to `name`. It renames the file `name` if that may hold
 // keys that the cluster has lost: it is an RDB file from before the last loss, from another cluster, or of unknown
 // origin. "dump.rdb" becomes "dump.kept-N-WRITER.rdb", with a number N that is not in use. `writer` must differ between

@@ -23,20 +23,28 @@ void Acceptor::add(Fd listener, uint16_t port) {
   const int fd = listener.number();
   Socket& socket = sockets_.emplace_back();
   socket.fd = std::move(listener);
-  socket.watch.emplace(poller_, fd, [this, fd, port](int) { accept_pending(fd, port); }).set(EV_READ);
+  socket.watch.emplace(poller_, fd, [this, &socket, port](int) { accept_pending(socket, port); }).set(EV_READ);
 }
 
-void Acceptor::accept_pending(int listener, uint16_t port) {
+void Acceptor::add_file(Listener listener, uint16_t port, std::string_view path) {
+  add(std::move(listener.fd), port);
+  sockets_.back().peer = concat(path, ":0");
+  sockets_.back().is_common = listener.shared;
+}
+
+void Acceptor::accept_pending(const Socket& socket, uint16_t port) {
   int surplus = 0;
   for (int i = 0; i < kAcceptedPerTurnMax && surplus < kSurplusPerTurnMax; ++i) {
-    std::optional<Accepted> accepted = accept_one(listener, keepalive_seconds_);
+    std::optional<Accepted> accepted = accept_one(socket.fd.number(), keepalive_seconds_);
     if (!accepted) {
       if (errno == EAGAIN || errno == EWOULDBLOCK) return;
       if (lacks_resources(errno)) return pause(errno);
       continue;  // an error of the new connection, which is gone (accept(2), "Error handling")
     }
     accepted->listener_port = port;
+    if (!socket.peer.empty()) accepted->peer = socket.peer;
     if (take_(*std::move(accepted))) ++surplus;
+    if (socket.is_common) return;  // or else the process that wakes first would take all waiting clients
   }
 }
 

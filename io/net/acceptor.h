@@ -22,6 +22,8 @@ class Acceptor {
       : poller_(poller), log_(log), keepalive_seconds_(keepalive_seconds), take_(std::move(take)) {}
 
   void add(Fd listener, uint16_t port);
+  // The same for a Unix socket at `path`. As in Redis, its clients have the address "path:0".
+  void add_file(Listener listener, uint16_t port, std::string_view path);
   void clear() { sockets_.clear(); }
 
   // Accepting pauses while the system has no room for connections. When resume() is due; kNever without a pause.
@@ -32,9 +34,11 @@ class Acceptor {
   struct Socket {
     Fd fd;
     std::optional<Watch> watch;
+    std::string peer;        // the address of all its clients; empty: each has its own
+    bool is_common = false;  // other processes accept from the same socket
   };
 
-  void accept_pending(int listener, uint16_t port);
+  void accept_pending(const Socket& socket, uint16_t port);
   void pause(int error);
 
   Poller& poller_;

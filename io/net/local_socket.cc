@@ -33,8 +33,6 @@ Name name_of(std::string_view prefix, std::string_view text) {
   return made;
 }
 
-Fd open_socket() { return Fd(::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)); }
-
 SocketAddress every_address_like(const SocketAddress& address) {
   SocketAddress every{};
   every.any.sa_family = address.any.sa_family;
@@ -58,11 +56,13 @@ std::optional<uid_t> user_of_peer(int fd) {
 
 }  // namespace
 
+Fd open_unix_socket() { return Fd(::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)); }
+
 bool is_trusted(uid_t user) { return user == 0 || user == ::geteuid(); }
 
 Fd listen_locally(const SocketAddress& bound) {
   const Name name = name_of(kListens, to_text(bound));
-  Fd fd = open_socket();
+  Fd fd = open_unix_socket();
   const bool listens =
       fd.is_open() && ::bind(fd.number(), name.any(), name.size) == 0 && ::listen(fd.number(), kListenBacklog) == 0;
   return listens ? std::move(fd) : Fd();
@@ -72,7 +72,7 @@ Fd connect_locally(const SocketAddress& to, bool (*trusts)(uid_t)) {
   static std::atomic<uint32_t> last_number = 0;
   if (!is_own(to)) return Fd();
   for (const SocketAddress& bound : {to, every_address_like(to)}) {
-    Fd fd = open_socket();
+    Fd fd = open_unix_socket();
     if (!fd.is_open()) return Fd();
     // The other end learns from this name at which address it was found.
     const std::string own = to_text(with_port(to, 0));

@@ -16,6 +16,9 @@
 
 namespace chainring::io {
 
+// A stream socket that is non-blocking and closed on exec. Not open when the system refuses.
+[[nodiscard]] Fd open_unix_socket();
+
 // `bound`: as the TCP socket got it. Not open when the system refuses; everybody uses TCP then.
 [[nodiscard]] Fd listen_locally(const SocketAddress& bound);
 

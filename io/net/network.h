@@ -74,6 +74,10 @@ class Network final : public Transport {
 
   // Opens a further port, which accepts only TLS. REQUIRES: the options have credentials; called at most once.
   [[nodiscard]] Result<uint16_t> listen_for_tls(const Address& address);
+  // Also accepts clients at the Unix socket `path`, as if they had come to `port`. REQUIRES: port != 0.
+  void listen_at_file(Listener listener, uint16_t port, std::string_view path) {
+    acceptor_.add_file(std::move(listener), port, path);
+  }
   // Closes the dialled TCP connections without TLS at the start of the next turn, so that the process dials them again.
   void close_plain_links();
   void tls_metrics(MetricsWriter& out) const;

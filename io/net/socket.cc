@@ -171,6 +171,7 @@ Result<Listener> inherit_listener(Fd fd) {
       ::getsockopt(fd.number(), SOL_SOCKET, SO_REUSEPORT, &shared, &shared_size) != 0) {
     return Status(ErrorCode::io_error, concat("cannot use an inherited listening socket: ", std::strerror(errno)));
   }
+  if (bound.any.sa_family == AF_UNIX) return Listener{.fd = std::move(fd), .shared = true};
   return Listener{std::move(fd), port_of(bound), bound, shared != 0};
 }
 

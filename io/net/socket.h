@@ -50,7 +50,7 @@ struct Listener {
 [[nodiscard]] Result<Listener> open_listener(const Address& address);
 // The same with SO_REUSEPORT: the system spreads new connections over all such sockets of the port, by a hash.
 [[nodiscard]] Result<Listener> open_shared_listener(const Address& address);
-// For a listening socket that the parent process has opened.
+// For a listening socket that the parent process has opened. A Unix socket has the port 0.
 [[nodiscard]] Result<Listener> inherit_listener(Fd fd);
 
 struct Accepted {

@@ -40,7 +40,13 @@ std::optional<bool> parse_switch(std::string_view text, std::string_view on, std
   return std::nullopt;
 }
 
-std::string local_name(Clients& clients) {
+bool uses_unixsocket(Clients& clients, const Client& client) {
+  const std::string_view path = clients.env().settings.text(Setting::unixsocket);
+  return !path.empty() && clients.env().transport.peer_name(client.conn) == concat(path, ":0");
+}
+
+std::string local_name(Clients& clients, const Client& client) {
+  if (uses_unixsocket(clients, client)) return clients.env().transport.peer_name(client.conn);
   return concat(clients.env().settings.text(Setting::bind), ':', clients.port());
 }
 
@@ -56,6 +62,7 @@ std::string flags_of(Clients& clients, const Client& client) {
     if (clients.tracking().is_broken(*mode)) flags.push_back('R');
     if (mode->broadcasts) flags.push_back('B');
   }
+  if (uses_unixsocket(clients, client)) flags.push_back('U');
   if (client.options.readonly) flags.push_back('r');
   if (client.options.no_evict) flags.push_back('e');
   if (client.options.no_touch) flags.push_back('T');
@@ -86,7 +93,7 @@ void append_description(Clients& clients, const Client& client, std::string& out
   const size_t unsent_bytes = transport.unsent(client.conn);
   const size_t waiting_bytes = client.replies.waiting_bytes();
   const int64_t queued = client.transaction.open() ? static_cast<int64_t>(client.transaction.count()) : -1;
-  append_text(out, "id=", client.id, " addr=", transport.peer_name(client.conn), " laddr=", local_name(clients),
+  append_text(out, "id=", client.id, " addr=", transport.peer_name(client.conn), " laddr=", local_name(clients, client),
               " fd=-1 name=", client.options.name, " age=", age_seconds(clients, client),
               " idle=", (now - client.active_at) / kMicrosPerSecond, " flags=", flags_of(clients, client),
               " db=", client.options.db, " sub=", listens(Kind::channel), " psub=", listens(Kind::pattern),
@@ -216,7 +223,7 @@ bool fits(CommandContext& call, const KillFilter& filter, const Client& client) 
   if (filter.type && *filter.type != type_of(client)) return false;
   if (filter.user && *filter.user != client.login.name()) return false;
   if (filter.address && *filter.address != call.clients.env().transport.peer_name(client.conn)) return false;
-  return !filter.local_address || *filter.local_address == local_name(call.clients);
+  return !filter.local_address || *filter.local_address == local_name(call.clients, client);
 }
 
 int64_t kill_fitting(CommandContext& call, const KillFilter& filter) {

@@ -139,15 +139,27 @@ TEST_CASE("parse_command_line: help and version are texts, for every command") {
 TEST_CASE("parse_command_line: every setting of a role is an option, with its default in the help, and no other") {
   for (const auto& [role, command] : {std::pair{kNodeRole, "node"}, std::pair{kRouterRole, "router"},
                                       std::pair{kCoordinatorRole, "coordinator"}, std::pair{kUpCommand, "up"}}) {
-    const std::string help = parsed<ShowText>({command, "--help"}).text;
+    const std::string help = parsed<ShowText>({command, "--help-all"}).text;
+    const std::string everyday = parsed<ShowText>({command, "--help"}).text;
     for (const SettingSpec& spec : setting_table()) {
       INFO(command << " " << spec.name);
       const bool counted = role == kUpCommand && spec.id == Setting::coordinators;  // there it is how many
       const bool has = counted || ((spec.roles & role) != 0 && !spec.fixed && !spec.idle);
       CHECK(contains(help, "  --" + std::string(spec.name) + " ") == has);
+      CHECK(contains(everyday, concat("  --", spec.name, ' ')) == (has && spec.everyday));
     }
   }
-  CHECK(contains(parsed<ShowText>({"node", "--help"}).text, "[450]"));
+  CHECK(contains(parsed<ShowText>({"node", "--help-all"}).text, "[450]"));
+}
+
+TEST_CASE("parse_command_line: help groups the commands by task, and the settings by subject") {
+  const std::string help = parsed<ShowText>({"--help"}).text;
+  CHECK(contains(help, "Recover from a loss:\n  serve-empty "));
+  CHECK_FALSE(contains(to_lower(help), "subcommands:"));  // the heading of a command without a group
+  CHECK(contains(parsed<ShowText>({"up", "--save", "60", "1", "-h"}).text, "  --help-all "));
+  CHECK(contains(parsed<ShowText>({"up", "--help-all"}).text, "TLS:\n  --tls-port "));
+  CHECK(contains(parsed<ShowText>({"--help-all"}).text, "--lease-ms"));
+  CHECK(contains(parsed<ShowText>({"status", "--help-all"}).text, "--json"));
 }
 
 TEST_CASE("parse_command_line: options set what they name") {

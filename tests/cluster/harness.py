@@ -65,10 +65,16 @@ class Push(list):
 class Client:
     """A blocking client, RESP2 by default. Errors of the server are returned as RedisError values by pipeline() and
     raised by call(). With `tls`, an ssl.SSLContext, it connects by TLS. With `password` it logs in, as `user` if there
-    is one."""
+    is one. A pathlib.Path in place of the port names a Unix socket."""
 
     def __init__(self, port, timeout=20.0, host="127.0.0.1", *, tls=None, user=None, password=None):
-        self.socket = socket.create_connection((host, port), timeout=timeout)
+        if isinstance(port, os.PathLike):
+            with socket.socket(socket.AF_UNIX) as attempt:
+                attempt.settimeout(timeout)
+                attempt.connect(os.fspath(port))
+                self.socket = attempt.dup()
+        else:
+            self.socket = socket.create_connection((host, port), timeout=timeout)
         if tls is not None:
             self.socket = tls.wrap_socket(self.socket, server_hostname=host)
         self.file = self.socket.makefile("rb")

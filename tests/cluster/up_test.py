@@ -1,12 +1,15 @@
 """A cluster from one command: it comes up, goes away without a trace, and is the same one when it comes back."""
 
 import os
+import pathlib
+import shlex
 import shutil
 import signal
+import subprocess
 import tempfile
 import unittest
 
-from harness import Client, Cluster, alive, port_is_free, wait_for
+from harness import BINARY, Client, Cluster, RedisError, alive, port_is_free, wait_for
 
 
 class Up(unittest.TestCase):
@@ -67,6 +70,60 @@ class Up(unittest.TestCase):
                 second.start()
             with cluster.client() as client:
                 self.assertEqual(client.call("PING"), "PONG")
+
+
+class InPlaceOfRedis(unittest.TestCase):
+    SMALL = ("--nodes", 1, "--coordinators", 1, "--lease-ms", 2000)
+
+    def setUp(self):
+        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="chainring test-")))
+
+    def test_takes_its_settings_and_prints_the_command_that_imports_its_dump(self):
+        (self.directory / "dump.rdb").write_bytes(b"REDIS0010\xfe\x00\x00\x01a\x01b\xff" + bytes(8))
+        (self.directory / "redis.conf").write_text("slowlog-log-slower-than -1\nio-threads 4\n")
+        with Cluster(*self.SMALL, "--config", self.directory / "redis.conf", "--save", 60, 1,
+                     directory=str(self.directory), environment={"CHAINRING_NOTIFY_KEYSPACE_EVENTS": "Ex"}) as cluster:
+            self.assertIn("redis.conf:2: io-threads: it has no effect", "\n".join(cluster.lines))
+            with cluster.client("n1") as node:
+                wanted = {"appendonly": b"yes", "slowlog-log-slower-than": b"-1", "notify-keyspace-events": b"xE"}
+                self.assertEqual({name: node.call("CONFIG", "GET", name)[1] for name in wanted}, wanted)
+            (advice,) = [line for line in cluster.lines if "dump.rdb" in line]
+            subprocess.run([BINARY, *shlex.split(advice.split("`")[1])[1:]], check=True, capture_output=True)
+            with cluster.client() as client:
+                self.assertEqual(client.call("GET", "a"), b"b")
+
+    def test_routers_serve_at_unix_sockets_also_after_a_crash(self):
+        first, second = self.directory / "s", self.directory / "s.r2"
+
+        def serving_pid():
+            try:
+                with Client(first, password="pw") as client:
+                    return int(client.call("INFO", "server").split(b"process_id:")[1].split()[0])
+            except OSError:
+                return None
+
+        for workers in (1, 2):
+            with self.subTest(workers=workers):
+                with Cluster(*self.SMALL, "--routers", 2, "--workers", workers, "--requirepass", "pw",
+                             "--unixsocket", first, "--unixsocketperm", 660) as cluster:
+                    self.assertEqual(first.stat().st_mode & 0o777, 0o660)
+                    with Client(second) as client:
+                        self.assertRaisesRegex(RedisError, "NOAUTH", client.call, "GET", "a")
+                        client.call("AUTH", "pw")
+                        client.call("SET", "a", "b")
+                        description = client.call("CLIENT", "INFO").decode()
+                        self.assertIn(f" addr={second}:0 laddr={second}:0 ", description)
+                        self.assertIn(" flags=U ", description)
+                    rival = Cluster(*self.SMALL, "--unixsocket", first, directory=str(self.directory / f"{workers}"))
+                    self.addCleanup(rival.stop)
+                    self.assertRaisesRegex(AssertionError, "in use by another process", rival.start)
+                    before = set()
+                    wait_for("every worker to accept", lambda: before.add(serving_pid()) or len(before) == workers)
+                    os.kill(cluster.pid("r1"), signal.SIGKILL)
+                    wait_for("a new router", lambda: serving_pid() not in {None, *before})
+                    with Client(first, password="pw") as client:
+                        self.assertEqual(client.call("GET", "a"), b"b")
+                self.assertFalse(first.exists() or second.exists())
 
 
 if __name__ == "__main__":

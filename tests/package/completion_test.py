@@ -19,10 +19,10 @@ def complete(*words):
 
 
 def help_of(*command):
-    """(subcommands, options) that --help lists."""
-    text = subprocess.run([BINARY, *command, "--help"], capture_output=True, text=True, check=True).stdout
-    commands = re.search(r"^Subcommands:\n((?:  .*\n)+)", text, re.MULTILINE)
-    names = re.findall(r"^  (\S+)", commands.group(1), re.MULTILINE) if commands else []
+    """(subcommands, options) that the help lists. Only the commands that run a cluster need --help-all for that."""
+    option = "--help-all" if command in [("up",), ("node",), ("router",), ("coordinator",)] else "--help"
+    text = subprocess.run([BINARY, *command, option], capture_output=True, text=True, check=True).stdout
+    names = re.findall(r"^  ([a-z][a-z-]*)  ", text, re.MULTILINE)
     return names, re.findall(r"^  (?:-h,)?(--[a-z-]+)", text, re.MULTILINE)
 
 
@@ -36,6 +36,7 @@ class Completion(unittest.TestCase):
         return len(options)
 
     def test_offers_what_help_lists_for_every_command(self):
+        self.assertIn("serve-older", help_of()[0])
         self.check()
         self.assertIn("--lease-ms", complete("node", "--l"))
 

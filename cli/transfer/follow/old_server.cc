@@ -33,9 +33,7 @@ Status with_tls_advice(const Status& error) {
 
 // " --name 'value'" for a shell, or nothing for an empty value.
 std::string shell_option(std::string_view name, std::string_view value) {
-  std::string text = printable(value);
-  for (size_t at = text.find('\''); at != std::string::npos; at = text.find('\'', at + 4)) text.replace(at, 1, "'\\''");
-  return value.empty() ? "" : concat(' ', name, " '", text, '\'');
+  return value.empty() ? "" : concat(' ', name, ' ', shell_quoted(value));
 }
 
 }  // namespace

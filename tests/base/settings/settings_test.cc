@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <catch2/catch.hpp>
+#include <cstdlib>
 #include <fstream>
 #include <set>
 #include <sstream>
@@ -360,10 +361,12 @@ TEST_CASE("Settings.http_port: port + 1000 unless told, or none") {
 }
 
 TEST_CASE("settings_markdown: docs/settings.md is what the table says") {
-  std::ifstream file(testing::source_path("docs/settings.md"));
+  const std::string path = testing::source_path("docs/settings.md");
+  if (std::getenv("CHAINRING_REWRITE") != nullptr) std::ofstream(path) << settings_markdown();
+  std::ifstream file(path);
   std::stringstream text;
   text << file.rdbuf();
-  INFO("regenerate it from settings_markdown()");
+  INFO("regenerate it with CHAINRING_REWRITE=1");
   CHECK(text.str() == settings_markdown());
 }
 

@@ -117,22 +117,27 @@ TEST_CASE("apply_config: texts without quotation marks, with the lines that are 
   CHECK(contains(apply("name = n1\nport = many\n").mistakes, "n.toml:2: port: 'many' is not allowed"));
 }
 
-TEST_CASE("apply_config: a file of Redis is called that, with the TOML that says the same") {
-  const std::string mistakes =
-      apply(
-          "# Redis configuration\nbind 127.0.0.1 -::1\nport 6379\nsave 900 1\nappendonly yes\nappendfsync always\n"
-          "maxmemory 2gb\nmaxmemory-policy allkeys-lru\ntimeout 0\nrequirepass \"hidden\"\nsave 300 10\n")
-          .mistakes;
-  CHECK(contains(mistakes,
-                 "n.toml is a Redis configuration file, but Chainring reads TOML. The same settings in TOML:\n"));
-  CHECK(contains(mistakes, "\nport = 6379\n"));
-  CHECK(contains(mistakes, "\nmaxmemory = \"2gb\"\n"));
-  CHECK(contains(mistakes, "\nmaxmemory-policy = \"allkeys-lru\""));
-  CHECK(contains(mistakes, "\nrequirepass = \"...\"  # the value from line 10"));
-  CHECK(contains(mistakes, "\nappendonly = true\n"));
-  CHECK(contains(mistakes, "\nNot converted: save, appendfsync"));  // always is refused together with appendonly
-  CHECK_FALSE(contains(mistakes, "timeout"));                       // it is the default
-  CHECK_FALSE(contains(mistakes, "hidden"));
+TEST_CASE("apply_config: a redis.conf is read with its quoting, its repeated lines and the lines of other roles") {
+  const Applied applied = apply(
+      "# Redis configuration\nbind 127.0.0.1 -::1\nPort 6379\r\nsave 900 1\nmaxmemory 2gb\ndbfilename a.rdb\n"
+      "requirepass \"a \\x62\"\nclient-output-buffer-limit normal 1 0 0\nclient-output-buffer-limit pubsub 2 0 0\n"
+      "notify-keyspace-events \"\"\n");
+  CHECK(applied.mistakes.empty());
+  CHECK(applied.settings.text(Setting::bind) == "127.0.0.1");
+  CHECK(applied.settings.number(Setting::port) == 6379);
+  CHECK(applied.settings.number(Setting::maxmemory) == int64_t{2} << 30);
+  CHECK(applied.settings.flag(Setting::appendonly));
+  CHECK(applied.settings.text(Setting::requirepass) == "a b");
+  CHECK(applied.settings.output_limit(ClientClass::normal).hard_bytes == 1);
+  CHECK(applied.settings.output_limit(ClientClass::pubsub).hard_bytes == 2);
+}
+
+TEST_CASE("apply_config: the mistakes of a redis.conf name their lines, and no secret") {
+  CHECK(apply("port 1\nrequirepass \"hidden\nrequirepass hid den\nrequirepas hidden\nrequirepass\n").mistakes ==
+        "n.toml:2: requirepass: the quotation marks do not match\n"
+        "n.toml:3: requirepass: expected one value; put it in quotes if it is empty or has spaces\n"
+        "n.toml:4: unknown setting 'requirepas'; did you mean 'requirepass'?\n"
+        "n.toml:5: requirepass: expected one value; put it in quotes if it is empty or has spaces");
 }
 
 TEST_CASE("apply_config_file: a file that is not there is named") {

@@ -15,6 +15,7 @@ TEST_CASE("without_secrets: asterisks stand for secrets, and other arguments sta
   CHECK(shown({"import", "--from=redis://a:p@w@old", "a@b"}) == "import --from=redis://*****@old a@b");
   CHECK(shown({"ask", "ACL", "SETUSER", "a", ">pw"}) == "ask *** ******* * ***");
   CHECK(shown({"status", "--password"}) == "status --password");
+  CHECK(shown({"up", "--requirepass a=b", "--masterauth", "abc"}) == "up --requirepass *** --masterauth ***");
   CHECK(shown({}).empty());
 }
 

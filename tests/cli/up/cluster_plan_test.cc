@@ -1,5 +1,6 @@
 #include "cli/up/cluster_plan.h"
 
+#include "base/text.h"
 #include "base/utf8.h"
 #include "cli/config/config_file.h"
 #include "tests/cli/program.h"
@@ -230,6 +231,32 @@ TEST_CASE("plan_cluster: a replica port must not be the port of another process"
   CHECK(fits("4"));
   CHECK_FALSE(fits("1000"));  // the HTTP ports
   CHECK_FALSE(fits("60000"));
+}
+
+TEST_CASE("child_settings: every setting that up does not assign reaches the children that have it") {
+  for (const SettingSpec& spec : setting_table()) {
+    const bool is_off_by_default = spec.name.ends_with("-port") || spec.id == Setting::workers ||
+                                   spec.id == Setting::stop_within || spec.id == Setting::unixsocket;
+    if (spec.fixed || !spec.under_up.empty() || is_off_by_default) continue;
+    INFO(spec.name);
+    const UpCommand up = up_command({concat("--", spec.name), std::string(default_value(spec, kUpCommand))});
+    const ClusterPlan plan = planned({.nodes = {1}, .coordinators = 1}, up);
+    for (const PlannedProcess& process : plan.processes) {
+      Settings settings(process.role);
+      std::set<Setting> given;
+      CHECK(apply_config(child_settings(plan, process, up).config, "f", settings, given).message().empty());
+      CHECK(given.contains(spec.id) == ((spec.roles & process.role) != 0));
+    }
+  }
+}
+
+TEST_CASE("child_settings: each router has a Unix socket of its own, and fixed settings are not passed on") {
+  const UpCommand up = up_command({"--unixsocket", "/s", "--cluster-enabled", "no"});
+  const ClusterPlan plan = planned({.nodes = {1}, .coordinators = 1, .routers = 2}, up);
+  std::vector<std::string> paths;
+  for (const PlannedProcess& process : plan.processes)
+    paths.emplace_back(settings_of(plan, process, up).text(Setting::unixsocket));
+  CHECK(paths == std::vector<std::string>{"", "", "/s", "/s.r2"});
 }
 
 }  // namespace chainring::cli

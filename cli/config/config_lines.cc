@@ -1,0 +1,45 @@
+#include "cli/config/config_lines.h"
+
+#include <algorithm>
+
+#include "base/settings/redis_settings.h"
+#include "base/text.h"
+#include "cli/config/toml_text.h"
+#include "protocol/resp.h"
+
+namespace chainring::cli {
+
+std::vector<ConfigLine> config_lines(std::string_view text) {
+  if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
+  std::vector<ConfigLine> lines;
+  size_t number = 0;
+  for (size_t begin = 0; begin < text.size();) {
+    const size_t end = std::min(text.find('\n', begin), text.size());
+    const std::string_view line = trimmed(text.substr(begin, end - begin));
+    begin = end + 1;
+    ++number;
+    if (line.empty() || line.front() == '#') continue;
+    const size_t key_end = std::min(line.find_first_of(" \t="), line.size());
+    const std::string_view rest = trimmed(line.substr(key_end));
+    const bool assigns = rest.starts_with('=');
+    lines.push_back({number, line.substr(0, key_end), assigns ? trimmed(rest.substr(1)) : rest, assigns});
+  }
+  return lines;
+}
+
+bool is_redis_conf(std::string_view text) {
+  const std::vector<ConfigLine> lines = config_lines(text);
+  const auto is_known = [](const ConfigLine& line) { return !line.value.empty() && is_setting_name(line.key); };
+  return std::ranges::none_of(lines, &ConfigLine::assigns) && std::ranges::any_of(lines, is_known);
+}
+
+// A redis.conf is quoted like an inline command. The parser skips an empty one.
+std::optional<std::vector<std::string>> split_as_configuration(std::string_view text) {
+  if (trimmed(text).empty()) return std::vector<std::string>();
+  const std::string request = concat(' ', text, '\n');
+  protocol::RequestParser parser({.inline_bytes_max = request.size()});
+  if (parser.parse(request) != protocol::RequestParser::State::ready) return std::nullopt;
+  return std::vector<std::string>(parser.args().begin(), parser.args().end());
+}
+
+}  // namespace chainring::cli
