@@ -5,8 +5,10 @@
 #   target:<name>    a CMake target
 #   package:<name>   a Debian package that the build does not need
 #   quick            `./dev test quick` runs the test
+#   extended         `./dev test` leaves the test to `./dev test extended`, because it is slow or needs root or npm
 #
 # Tests run side by side, those with the greatest COST first. Give a long test its approximate seconds as its COST.
+# `./dev test` gives ctest two places for each core. A test takes two of them, or one if it mostly waits.
 
 # The tests work with version 2 of Catch2 (Debian 12) and with version 3 (Debian 13).
 if(Catch2_VERSION VERSION_LESS 3)
@@ -17,16 +19,25 @@ else()
 endif()
 chainring_precompile(test <filesystem> <fstream> <sstream> <catch2/catch.hpp>)
 
-# chainring_test_needs(<test>... [TARGETS <targets>] [PACKAGES <packages>] [QUICK]): declares what tests of add_test()
-# need. A target that the test's ENVIRONMENT names as $<TARGET_FILE:...> counts without being listed. Calls add up.
+# chainring_test_needs(<test>... [TARGETS <targets>] [PACKAGES <packages>] [QUICK | EXTENDED] [WAITS]): declares what
+# tests of add_test() need. A target that the test's ENVIRONMENT names as $<TARGET_FILE:...> counts without being
+# listed. WAITS says that a test uses less than half a core. Calls add up.
 function(chainring_test_needs)
-  cmake_parse_arguments(arg "QUICK" "" "TARGETS;PACKAGES" ${ARGN})
+  cmake_parse_arguments(arg "QUICK;EXTENDED;WAITS" "" "TARGETS;PACKAGES" ${ARGN})
   list(TRANSFORM arg_TARGETS PREPEND target:)
   list(TRANSFORM arg_PACKAGES PREPEND package:)
   foreach(test ${arg_UNPARSED_ARGUMENTS})
     set_property(TEST ${test} APPEND PROPERTY LABELS declared ${arg_TARGETS} ${arg_PACKAGES})
     if(arg_QUICK)
       set_property(TEST ${test} APPEND PROPERTY LABELS quick)
+    elseif(arg_EXTENDED)
+      set_property(TEST ${test} APPEND PROPERTY LABELS extended)
+    endif()
+    get_property(places TEST ${test} PROPERTY PROCESSORS)
+    if(arg_WAITS)
+      set_property(TEST ${test} PROPERTY PROCESSORS 1)
+    elseif(NOT places)
+      set_property(TEST ${test} PROPERTY PROCESSORS 2)
     endif()
     cmake_language(EVAL CODE "cmake_language(DEFER CALL chainring_label_targets_of_environment [[${test}]])")
   endforeach()
@@ -74,7 +85,7 @@ function(chainring_add_cases program prefix)
   endforeach()
   # A name that matches no case (CMake splits names at ';') must not pass for a test.
   catch_discover_tests(${program} TEST_PREFIX "${prefix}" TEST_SPEC ${arg_SPEC}
-    EXTRA_ARGS ${CHAINRING_FAIL_WITHOUT_CASES} PROPERTIES TIMEOUT 600 ${arg_PROPERTIES})
+    EXTRA_ARGS ${CHAINRING_FAIL_WITHOUT_CASES} PROPERTIES TIMEOUT 600 PROCESSORS 2 ${arg_PROPERTIES})
 
   get_property(sources TARGET ${program} PROPERTY CHAINRING_SOURCES)
   list(TRANSFORM sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/ REGEX "^[^/]")

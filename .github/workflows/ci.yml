@@ -12,8 +12,8 @@ permissions:
 jobs:
   checks:
     runs-on: ubuntu-latest
-    # The script must finish within 45 minutes on two cores. The rest is a margin for slow downloads.
-    timeout-minutes: 75
+    # The script must finish within 45 minutes on two cores. The rest is for an empty compiler cache.
+    timeout-minutes: 90
     container:
       image: debian:12
       # --privileged: the torture and package tests create namespaces, mount file systems and set firewall rules.

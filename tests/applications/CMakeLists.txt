@@ -4,5 +4,5 @@ set_tests_properties(applications PROPERTIES TIMEOUT 600 COST 60 FIXTURES_REQUIR
   ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;NODE_PATH=${PROJECT_SOURCE_DIR}/build/clients/node_modules;\
 PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster;PYTHONDONTWRITEBYTECODE=1")
 # The Debian release determines the versions of these applications. Those of npm are in tests/clients/package-lock.json.
-chainring_test_needs(applications PACKAGES python3-redis python3-django-redis python3-dogpile.cache python3-celery
-  python3-rq php-cli php-redis php-laravel-framework ruby-sidekiq)
+chainring_test_needs(applications EXTENDED PACKAGES python3-redis python3-django-redis python3-dogpile.cache
+  python3-celery python3-rq php-cli php-redis php-laravel-framework ruby-sidekiq)

@@ -9,7 +9,7 @@ target_link_libraries(router_hiredis PRIVATE Boost::json PkgConfig::HIREDIS)
 
 add_test(NAME "clients: libraries" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install_libraries.sh)
 set_tests_properties("clients: libraries" PROPERTIES TIMEOUT 300 FIXTURES_SETUP client_libraries)
-chainring_test_needs("clients: libraries" PACKAGES nodejs npm)
+chainring_test_needs("clients: libraries" EXTENDED PACKAGES nodejs npm)
 
 foreach(name router nodes tutorial locks sentinel logins)
   set(python ${Python3_EXECUTABLE})
@@ -21,7 +21,7 @@ foreach(name router nodes tutorial locks sentinel logins)
     ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;HIREDIS_BINARY=$<TARGET_FILE:router_hiredis>;\
 NODE_PATH=${PROJECT_SOURCE_DIR}/build/clients/node_modules;\
 PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster;PYTHONDONTWRITEBYTECODE=1")
-  chainring_test_needs("clients: ${name}" PACKAGES python3-redis)
+  chainring_test_needs("clients: ${name}" EXTENDED PACKAGES python3-redis)
 endforeach()
 chainring_test_needs("clients: logins" PACKAGES python3-cryptography)
 chainring_test_needs("clients: nodes" PACKAGES php-cli php-redis ruby-redis)

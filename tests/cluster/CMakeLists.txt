@@ -54,3 +54,13 @@ add_test(NAME "cluster: crash" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOU
 set_tests_properties("cluster: crash" PROPERTIES TIMEOUT 900 COST 40
   ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring_crashing>;PYTHONDONTWRITEBYTECODE=1")
 chainring_test_needs("cluster: crash")
+
+foreach(name coordinators secrets moves recover upgrade long_elements memory protected script_users expiry_hold
+             recover_from_logs recover_users user_commands presence probes scaling connecting transfer_rights
+             environment container crash)
+  chainring_test_needs("cluster: ${name}" EXTENDED)
+endforeach()
+foreach(name up coordinators secrets recover routers upgrade script_users expiry_hold restart recover_from_logs
+             recover_users user_commands presence probes scaling connecting transfer_rights environment container tls)
+  chainring_test_needs("cluster: ${name}" WAITS)
+endforeach()

@@ -16,3 +16,4 @@ add_test(NAME "compare: users" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOU
 set_tests_properties("compare: sequences" "compare: several slots" "compare: conversations" "compare: users"
   PROPERTIES TIMEOUT 600 COST 30 ENVIRONMENT "${environment}")
 chainring_test_needs("compare: sequences" "compare: several slots" "compare: conversations" "compare: users")
+chainring_test_needs("compare: sequences" "compare: several slots" "compare: users" EXTENDED)

@@ -41,6 +41,17 @@ class Needs(unittest.TestCase):
         self.assertLessEqual({"cluster_sim", "engine_test", "node_tests"}, set(targets))
         self.assertEqual(packages, [])
 
+    def test_the_first_tier_needs_neither_npm_nor_the_tools_of_root(self):
+        targets, packages = self.needs("-LE", "^extended$", "-E", "^without a declaration$")
+        self.assertLessEqual({"chainring", "cluster_sim", "raft_sim", "engine_test"}, set(targets))
+        self.assertEqual(packages, ["openssl", "prometheus", "python3-cryptography", "python3-redis"])
+
+    def test_plain_cmake_optimizes_the_path_of_requests(self):
+        commands = subprocess.run(["ninja", "-C", self.build, "-t", "commands", "chainring_router"],
+                                  stdout=subprocess.PIPE, text=True, check=True).stdout
+        (command,) = re.findall(r".* -c .*/router\.hot\.cc", commands)
+        self.assertEqual(re.findall(r" -O\w", command), [" -O2"])
+
     def test_a_test_without_a_declaration_gets_everything(self):
         targets, packages = self.needs("-R", "^without a declaration$")
         self.assertEqual(targets, ["all"])

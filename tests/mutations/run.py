@@ -187,13 +187,15 @@ def same_bytes(a, b):
 class Workshop:
     """A copy of the tree and its build."""
 
-    def __init__(self, folder, jobs):
+    def __init__(self, folder, jobs, files):
+        """`files` will be mutated. Each is compiled alone, which is quicker than with its unit."""
         self.tree = os.path.join(folder, "tree")
         self.build_folder = os.path.join(self.tree, "build", "release")
         self.jobs = str(jobs)
         copy_tree(ROOT, self.tree)
         self.code = load_code(self.tree)
-        subprocess.run(["./dev", "build", "release", "build.ninja"], cwd=self.tree, check=True)
+        subprocess.run(["./dev", "build", "release", "build.ninja"], cwd=self.tree, check=True,
+                       env={**os.environ, "COMPILE_ALONE": ";".join(sorted(files))})
 
     def build(self, targets):
         command = ["cmake", "--build", self.build_folder, "--parallel", self.jobs, "--target", *targets]
@@ -290,7 +292,8 @@ def run(arguments):
             return 0
 
     print(f"building and testing the code as it is, for {len(mutations)} mutations", flush=True)
-    workshop = Workshop(os.path.join(ROOT, "build", "mutate"), arguments.jobs)
+    workshop = Workshop(os.path.join(ROOT, "build", "mutate"), arguments.jobs,
+                        {file for mutation in mutations for file in code.mutate(mutation)})
     require_passing(workshop, mutations)
     results = []
     width = max(len(mutation.name) for mutation in mutations)

@@ -13,7 +13,7 @@ set_tests_properties("package: install" PROPERTIES TIMEOUT 1200 COST 120
 chainring_test_needs("package: alarms" PACKAGES prometheus)
 chainring_test_needs("package: chart")
 chainring_test_needs("package: completion")
-chainring_test_needs("package: install" TARGETS chainring PACKAGES mmdebstrap dpkg-dev file iproute2)
+chainring_test_needs("package: install" EXTENDED TARGETS chainring PACKAGES mmdebstrap dpkg-dev file iproute2)
 
 add_test(NAME "package: systems" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/systems_test.py)
 chainring_test_needs("package: systems")
@@ -21,7 +21,7 @@ chainring_test_needs("package: systems")
 if(NOT CHAINRING_SANITIZE)  # the sanitizers are shared libraries
   add_test(NAME "package: release" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/release_test.py)
   set_tests_properties("package: release" PROPERTIES COST 15 ENVIRONMENT CHAINRING_BUILD=${PROJECT_BINARY_DIR})
-  chainring_test_needs("package: release" TARGETS chainring_portable PACKAGES dpkg-dev file)
+  chainring_test_needs("package: release" EXTENDED TARGETS chainring_portable PACKAGES dpkg-dev file)
   # An installation writes the units for its prefix into the build directory.
   set_tests_properties("package: install" "package: release" PROPERTIES RESOURCE_LOCK installation)
 endif()

@@ -7,7 +7,7 @@ function(chainring_pods_test name cost file)
   set_tests_properties("pods: ${name}" PROPERTIES TIMEOUT 600 COST ${cost}
     ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1;PYTHONPATH=\
 ${PROJECT_SOURCE_DIR}/tests/cluster:${PROJECT_SOURCE_DIR}/tests/torture")
-  chainring_test_needs("pods: ${name}" PACKAGES iproute2 iptables)
+  chainring_test_needs("pods: ${name}" EXTENDED PACKAGES iproute2 iptables)
 endfunction()
 
 chainring_pods_test("restart" 30 rollouts_test.py Restart)

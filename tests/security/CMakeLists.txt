@@ -11,3 +11,4 @@ set_tests_properties(${tests} PROPERTIES TIMEOUT 600 COST 15
 ${PROJECT_SOURCE_DIR}/tests/cluster:${PROJECT_SOURCE_DIR}/tests/clients:${PROJECT_SOURCE_DIR}/tests/torture")
 chainring_test_needs(${tests})
 chainring_test_needs("security: hosts" PACKAGES iproute2 iptables)
+chainring_test_needs("security: restarts" "security: hosts" EXTENDED WAITS)

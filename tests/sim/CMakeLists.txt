@@ -28,16 +28,16 @@ chainring_compile_together(large_sim warm SOURCES large/counting_client.cc large
 target_link_libraries(large_sim PRIVATE cluster_world chainring_allocator)
 add_test(NAME "large cluster simulation" COMMAND large_sim --nodes 100 --routers 4)
 set_tests_properties("large cluster simulation" PROPERTIES TIMEOUT 600 COST 10)
-chainring_test_needs("large cluster simulation" TARGETS large_sim)
+chainring_test_needs("large cluster simulation" TARGETS large_sim EXTENDED)
 # For `./dev bench hops`. The C++ library is linked statically, so that its copies are counted as well.
 add_executable(write_hops EXCLUDE_FROM_ALL write_hops.cc)
 target_link_libraries(write_hops PRIVATE cluster_world)
 target_link_options(write_hops PRIVATE -static-libstdc++ -static-libgcc -Wl,--wrap=malloc,--wrap=memcpy,--wrap=memmove)
-# Few seeds, side by side. `./dev sim cluster --seeds 5000` is for the night.
+# Few seeds, side by side. `./dev test long seeds` runs many more.
 foreach(FIRST 1 101)
   add_test(NAME "cluster simulation from ${FIRST}" COMMAND cluster_sim --seeds 100 --first ${FIRST})
   set_tests_properties("cluster simulation from ${FIRST}" PROPERTIES TIMEOUT 600 COST 100)
-  chainring_test_needs("cluster simulation from ${FIRST}" TARGETS cluster_sim)
+  chainring_test_needs("cluster simulation from ${FIRST}" TARGETS cluster_sim EXTENDED)
 endforeach()
 add_test(NAME "cluster simulation: calm" COMMAND cluster_sim --seeds 60 --calm)
 add_test(NAME "cluster simulation: failure" COMMAND cluster_sim --seeds 60 --failure)
@@ -45,16 +45,16 @@ add_test(NAME "cluster simulation: restart" COMMAND cluster_sim --seeds 30 --res
 set_tests_properties("cluster simulation: calm" "cluster simulation: failure" "cluster simulation: restart"
   PROPERTIES TIMEOUT 600 COST 30)
 chainring_test_needs("cluster simulation: calm" "cluster simulation: failure" "cluster simulation: restart"
-  TARGETS cluster_sim)
+  TARGETS cluster_sim EXTENDED)
 add_test(NAME "cluster simulation: users" COMMAND cluster_sim --seeds 15 --users)
 set_tests_properties("cluster simulation: users" PROPERTIES TIMEOUT 600 COST 30)
-chainring_test_needs("cluster simulation: users" TARGETS cluster_sim)
+chainring_test_needs("cluster simulation: users" TARGETS cluster_sim EXTENDED)
 add_test(NAME "cluster simulation: rolling" COMMAND cluster_sim --seeds 2 --rolling)
 set_tests_properties("cluster simulation: rolling" PROPERTIES TIMEOUT 600 COST 10)
 chainring_test_needs("cluster simulation: rolling" TARGETS cluster_sim)
 add_test(NAME "cluster simulation: power" COMMAND cluster_sim --seeds 2 --power)
 set_tests_properties("cluster simulation: power" PROPERTIES TIMEOUT 600 COST 30)
-chainring_test_needs("cluster simulation: power" TARGETS cluster_sim)
+chainring_test_needs("cluster simulation: power" TARGETS cluster_sim EXTENDED)
 # Each episode of power/episode.h once, with the number of nodes after the colon.
 foreach(SCENE cut:3 cut:7 cut-in-start:5 cut-in-pass:3 cut-in-move:5 cut-in-shutdown:5 frozen-member:3 chain-lost:7
     bad-disk:3 spoilt-disk:5 left-behind:3 logs-behind:3 old-disks:3 switched-on:3)
@@ -62,7 +62,7 @@ foreach(SCENE cut:3 cut:7 cut-in-start:5 cut-in-pass:3 cut-in-move:5 cut-in-shut
   string(REPLACE ":" " with " NAME "cluster simulation of the episode ${SCENE} nodes")
   add_test(NAME "${NAME}" COMMAND cluster_sim --seed 1 --power --episode ${OPTIONS})
   set_tests_properties("${NAME}" PROPERTIES TIMEOUT 600 COST 5)
-  chainring_test_needs("${NAME}" TARGETS cluster_sim)
+  chainring_test_needs("${NAME}" TARGETS cluster_sim EXTENDED)
 endforeach()
 add_test(NAME "cluster simulation: a few seeds" COMMAND cluster_sim --seeds 6 --first 201)
 set_tests_properties("cluster simulation: a few seeds" PROPERTIES TIMEOUT 600 COST 10)

@@ -13,6 +13,6 @@ set_tests_properties("torture: power cuts" PROPERTIES TIMEOUT 600 RUN_SERIAL ON 
 add_test(NAME "torture: the checks" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/self_test.py)
 set_tests_properties("torture: the checks" PROPERTIES
   ENVIRONMENT "${environment};PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster")
-chainring_test_needs("torture" PACKAGES iproute2 iptables)
-chainring_test_needs("torture: power cuts" PACKAGES iproute2 iptables)
-chainring_test_needs("torture: the checks")
+chainring_test_needs("torture" EXTENDED PACKAGES iproute2 iptables)
+chainring_test_needs("torture: power cuts" EXTENDED PACKAGES iproute2 iptables)
+chainring_test_needs("torture: the checks" EXTENDED)

@@ -12,7 +12,10 @@ namespace {
 class Jobs {
  public:
   Jobs() { sigprocmask(SIG_BLOCK, nullptr, &mask_); }
-  ~Jobs() { sigprocmask(SIG_SETMASK, &mask_, nullptr); }
+  ~Jobs() {
+    if (child_ != 0 && !child_is_dead()) ::kill(child_, SIGKILL);  // after a failure, ctest would wait for its output
+    sigprocmask(SIG_SETMASK, &mask_, nullptr);
+  }
 
   Job start(const std::vector<std::string>& command, Micros deadline = kNever) {
     sigprocmask(SIG_SETMASK, &mask_, nullptr);
