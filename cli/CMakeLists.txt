@@ -3,6 +3,8 @@ find_package(Boost 1.81 REQUIRED COMPONENTS json)
 find_path(TOMLPLUSPLUS toml++/toml.h REQUIRED)
 find_package(ZLIB REQUIRED)
 pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
+# Its -D_FILE_OFFSET_BITS=64 changes nothing on a 64-bit system, but g++ would ignore the precompiled headers for it.
+set_property(TARGET PkgConfig::HIREDIS PROPERTY INTERFACE_COMPILE_OPTIONS "")
 
 # Everything but the roles and main(), so that tests need not link them. Of the coordinator it uses only report/,
 # and the limits on locks.

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "base/text.h"
-#include "cli/role/client_socket.h"
+#include "cli/host/client_socket.h"
 #include "io/stop_signal.h"
 
 namespace chainring::cli {

@@ -10,7 +10,6 @@
 namespace chainring::router {
 namespace {
 
-using Kind = ExportRead::Kind;
 using protocol::take_number;
 
 constexpr size_t kTakenBytesMax = size_t{256} << 10;
@@ -35,19 +34,19 @@ std::string request_of(std::initializer_list<std::string_view> args) {
 
 std::string ExportRead::request() const {
   switch (kind) {
-    case Kind::functions:
+    case ExportRead::Kind::functions:
       return request_of({"FUNCTION", "DUMP"});
-    case Kind::tokens:
+    case ExportRead::Kind::tokens:
       return request_of({"RING", "TOKENS"});
-    case Kind::settle:
+    case ExportRead::Kind::settle:
       return request_of({"RING", "EXPORT", concat(place), "SETTLED"});
-    case Kind::keys:
+    case ExportRead::Kind::keys:
       return request_of({"RING", "EXPORT", concat(place), text});
-    case Kind::count_locks:
+    case ExportRead::Kind::count_locks:
       return request_of({"DBSIZE"});
-    case Kind::list_locks:
+    case ExportRead::Kind::list_locks:
       return request_of({"SCAN", text, "COUNT", "256"});
-    case Kind::lock:
+    case ExportRead::Kind::lock:
       break;
   }
   return request_of({"EVAL_RO", kReadLock, "1", text});
@@ -59,15 +58,15 @@ void ExportWalk::set_origin(const engine::BackupOrigin& origin) {
 
 // Each kind of read ends before the next begins: no slot is read while a transaction of another may still change it.
 void ExportWalk::plan_round(size_t reads_max) {
-  const auto add_slots = [&](Kind kind, Place& next) {
+  const auto add_slots = [&](ExportRead::Kind kind, Place& next) {
     if (!due_.empty() && due_.front().kind != kind) return;
     for (; next < kSlotCount && due_.size() < reads_max; ++next) due_.push_back({kind, next, 0, "0"});
   };
-  if (options_.still) add_slots(Kind::settle, next_unsettled_);
-  add_slots(Kind::keys, next_slot_);
+  if (options_.still) add_slots(ExportRead::Kind::settle, next_unsettled_);
+  add_slots(ExportRead::Kind::keys, next_slot_);
   if (!due_.empty() || next_db_ == engine::kDatabaseCount) return;
   listed_locks_.clear();
-  due_.push_back({Kind::count_locks, kLockPlace, next_db_++});
+  due_.push_back({ExportRead::Kind::count_locks, kLockPlace, next_db_++});
 }
 
 std::vector<ExportRead> ExportWalk::next_round(size_t reads_max) {
@@ -79,22 +78,23 @@ std::vector<ExportRead> ExportWalk::next_round(size_t reads_max) {
 
 bool ExportWalk::take(const ExportRead& read, std::string_view reply) {
   switch (read.kind) {
-    case Kind::functions:
+    case ExportRead::Kind::functions:
       return take_functions(reply);
-    case Kind::tokens:
+    case ExportRead::Kind::tokens:
       return take_token_bound(reply);
-    case Kind::settle:
+    case ExportRead::Kind::settle:
       return reply == "+OK\r\n";
-    case Kind::keys:
+    case ExportRead::Kind::keys:
       return take_keys(read, reply);
-    case Kind::count_locks: {
+    case ExportRead::Kind::count_locks: {
       const std::optional<int64_t> count = take_number(':', reply);
-      if (count > 0) due_.push_back({Kind::list_locks, kLockPlace, read.db, concat(engine::kLockCursorsBegin)});
+      if (count > 0)
+        due_.push_back({ExportRead::Kind::list_locks, kLockPlace, read.db, concat(engine::kLockCursorsBegin)});
       return count.has_value();
     }
-    case Kind::list_locks:
+    case ExportRead::Kind::list_locks:
       return take_lock_names(read, reply);
-    case Kind::lock:
+    case ExportRead::Kind::lock:
       break;
   }
   return take_lock(read, reply);
@@ -105,7 +105,7 @@ bool ExportWalk::take_functions(std::string_view reply) {
   if (!payload || !engine::verify_payload(*payload)) return false;
   records_.emplace_back(engine::without_footer(*payload));  // files have libraries in the same form
   begun_ = true;
-  if (!options_.functions_only) due_.push_back({Kind::tokens});
+  if (!options_.functions_only) due_.push_back({ExportRead::Kind::tokens});
   return true;
 }
 
@@ -129,7 +129,7 @@ bool ExportWalk::take_keys(const ExportRead& read, std::string_view reply) {
   if (!cursor || !records || !keys || !hashes) return false;
   if (*cursor != "0") {
     if (*cursor == read.text) return false;
-    due_.push_back({Kind::keys, read.place, 0, std::string(*cursor)});
+    due_.push_back({ExportRead::Kind::keys, read.place, 0, std::string(*cursor)});
   }
   if (!records->empty()) records_.emplace_back(*records);
   keys_ += *keys;
@@ -145,9 +145,9 @@ bool ExportWalk::take_lock_names(const ExportRead& read, std::string_view reply)
     const std::optional<std::string_view> name = take_bulk(reply);
     if (!name) return false;
     const bool is_new = listed_locks_.insert(engine::hash_key(*name, hash_seed_)).second;
-    if (is_new) due_.push_back({Kind::lock, kLockPlace, read.db, std::string(*name)});
+    if (is_new) due_.push_back({ExportRead::Kind::lock, kLockPlace, read.db, std::string(*name)});
   }
-  if (*cursor != "0") due_.push_back({Kind::list_locks, kLockPlace, read.db, std::string(*cursor)});
+  if (*cursor != "0") due_.push_back({ExportRead::Kind::list_locks, kLockPlace, read.db, std::string(*cursor)});
   return true;
 }
 

@@ -32,7 +32,7 @@ def seed_steps(record):
     first = record.first_seed()
     steps = [["sim", *options.split(), "--first", str(first + number * seeds), "--seeds", str(seeds)]
              for number in range(ROUNDS) for options, seeds in SIMULATIONS]
-    return steps + [["torture", *options, "--minutes", "10", "--seed", str(first)] for options in ([], ["--power-cuts"])]
+    return steps + [["torture", *kind, "--minutes", "10", "--seed", str(first)] for kind in ([], ["--power-cuts"])]
 
 
 # The steps of each part, as arguments of ./dev.

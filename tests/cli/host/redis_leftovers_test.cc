@@ -1,4 +1,4 @@
-#include "cli/transfer/input/redis_leftovers.h"
+#include "cli/host/redis_leftovers.h"
 
 #include <filesystem>
 #include <fstream>
