@@ -218,9 +218,9 @@ TEST_CASE("a value shares the staged text instead of copying it", "[long-element
 }
 
 TEST_CASE("copy_out: long elements go in short pieces while their keys are written", "[long-elements][copy-stream]") {
-  constexpr std::string_view kWrites[] = {"hset h f B g A", "lpush l B",     "lset l 1 A", "srem s A",  "zadd z 0 B",
-                                          "xadd x 3 f B",   "rpop l",        "xdel x 1",   "hdel h f",  "rename z z2",
-                                          "sadd s B",       "rpush l A c d", "swapdb 0 1", "hset h f A"};
+  constexpr std::string_view kLongWrites[] = {
+      "hset h f B g A", "lpush l B", "lset l 1 A",  "srem s A", "zadd z 0 B",    "xadd x 3 f B", "rpop l",
+      "xdel x 1",       "hdel h f",  "rename z z2", "sadd s B", "rpush l A c d", "swapdb 0 1",   "hset h f A"};
   const size_t pieces_between = GENERATE(size_t{1}, size_t{2}, size_t{5}, size_t{11}, size_t{1000});
   LongElements rig;
   rig.replicate("hset h f A;rpush l a A b B;sadd s a A;zadd z 1 A 2 b;xadd x 1 f A;xadd x 2 f v");
@@ -237,7 +237,7 @@ TEST_CASE("copy_out: long elements go in short pieces while their keys are writt
   };
   walk();
   size_t pieces = 0;
-  for (const std::string_view write : kWrites) {
+  for (const std::string_view write : kLongWrites) {
     rig.replicate(write, [&](std::string_view piece) {
       std::string ops;
       rig.member.copy_ops(kElementSlot, cursor, piece, ops);

@@ -23,16 +23,16 @@ std::string request(const Strings& args) {
 }
 
 // What a parser made of a whole input: the requests in it, then an error or nothing.
-struct Outcome {
+struct ParseOutcome {
   std::vector<Strings> requests;
   std::string error;
   size_t consumed = 0;
-  bool operator==(const Outcome&) const = default;
+  bool operator==(const ParseOutcome&) const = default;
 };
 
 // Feeds `input` so that it grows at each of `ends`; the bytes lie elsewhere each time, as in a buffer that grows.
-Outcome feed(const std::string& input, const std::vector<size_t>& ends, RequestLimits limits = {}) {
-  Outcome outcome;
+ParseOutcome feed(const std::string& input, const std::vector<size_t>& ends, RequestLimits limits = {}) {
+  ParseOutcome outcome;
   RequestParser parser(limits);
   for (const size_t end : ends) {
     const std::string copy = input.substr(outcome.consumed, end - outcome.consumed);
@@ -56,10 +56,12 @@ Outcome feed(const std::string& input, const std::vector<size_t>& ends, RequestL
   return outcome;
 }
 
-Outcome feed_whole(const std::string& input, RequestLimits limits = {}) { return feed(input, {input.size()}, limits); }
+ParseOutcome feed_whole(const std::string& input, RequestLimits limits = {}) {
+  return feed(input, {input.size()}, limits);
+}
 
 void check_every_split(const std::string& input, RequestLimits limits = {}) {
-  const Outcome whole = feed_whole(input, limits);
+  const ParseOutcome whole = feed_whole(input, limits);
   for (size_t split = 0; split <= input.size(); ++split) {
     INFO("split at " << split << " of " << input);
     CHECK(feed(input, {split, input.size()}, limits) == whole);
@@ -75,7 +77,7 @@ std::string error_of(const std::string& input, RequestLimits limits = {}) {
 }
 
 Strings inline_args(const std::string& line) {
-  const Outcome outcome = feed_whole(line + "\r\n");
+  const ParseOutcome outcome = feed_whole(line + "\r\n");
   CHECK(outcome.error.empty());
   REQUIRE(outcome.requests.size() == 1);
   return outcome.requests.front();
@@ -97,7 +99,7 @@ TEST_CASE("RequestParser.parse: a request is its arguments, and nothing behind i
 
 TEST_CASE("RequestParser.parse: empty requests") {
   CHECK(feed_whole("*0\r\n*-1\r\n*-7\r\n\r\n\n   \r\n") ==
-        Outcome{{{}, {}, {}, {}, {}, {}}, "", std::string("*0\r\n*-1\r\n*-7\r\n\r\n\n   \r\n").size()});
+        ParseOutcome{{{}, {}, {}, {}, {}, {}}, "", std::string("*0\r\n*-1\r\n*-7\r\n\r\n\n   \r\n").size()});
 }
 
 TEST_CASE("RequestParser.parse: empty arguments and bytes of any value") {
@@ -204,7 +206,7 @@ TEST_CASE("RequestParser.parse: is the same for every way to cut the input") {
   rc::prop("requests", [](const std::vector<Strings>& requests) {
     std::string input;
     for (const Strings& args : requests) input += request(args);
-    const Outcome whole = feed_whole(input);
+    const ParseOutcome whole = feed_whole(input);
     RC_ASSERT(whole.requests == requests);
     const size_t split = *rc::gen::inRange<size_t>(0, input.size() + 1);
     RC_ASSERT(feed(input, {split, input.size()}) == whole);

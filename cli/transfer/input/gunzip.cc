@@ -70,7 +70,7 @@ class Gunzip {
       }
       state_ = result == Z_STREAM_END ? State::after_member : State::in_member;
     }
-    piece.resize(piece.size() - stream_.avail_out);
+    piece.erase(piece.size() - stream_.avail_out);
     return piece;
   }
 
