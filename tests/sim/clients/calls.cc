@@ -48,7 +48,7 @@ struct Chance {
   Operation::Kind kind;
 };
 
-Kind draw_of(Random& random, std::initializer_list<Chance> chances) {
+Operation::Kind draw_of(Random& random, std::initializer_list<Chance> chances) {
   uint64_t drawn = random.below(100);
   for (const Chance& chance : chances) {
     if (drawn < chance.percent) return chance.kind;
@@ -120,7 +120,7 @@ const std::string& Calls::draw_key() {
 
 Operation Calls::draw_for(const std::string& key) { return make(draw_kind(key), key); }
 
-Kind Calls::draw_kind(const std::string& key) {
+Operation::Kind Calls::draw_kind(const std::string& key) {
   if (is_container_group(key)) return Operation::Kind::run;
   if (is_one_of(kCounters, key)) return draw_of(random_, {{60, Operation::Kind::incr}, {10, Operation::Kind::getdel}});
   if (is_one_of(kTotals, key)) return draw_of(random_, {{80, Operation::Kind::incr}});
