@@ -37,7 +37,7 @@ endforeach()
 # chainring_unit(<level> <folders and files>): declares a unit, which is named after the first of them.
 function(chainring_unit level first)
   foreach(path ${first} ${ARGN})
-    if(NOT EXISTS ${PROJECT_SOURCE_DIR}/${path} AND NOT path MATCHES ^tests/)  # an image is built without the tests
+    if(NOT EXISTS ${PROJECT_SOURCE_DIR}/${path})
       message(FATAL_ERROR "cmake/units.cmake names ${path}, which does not exist")
     endif()
     set(CHAINRING_UNIT_OF_${path} ${level} ${first} PARENT_SCOPE)

@@ -60,7 +60,8 @@ foreach(name coordinators secrets moves recover upgrade long_elements memory pro
              environment container crash)
   chainring_test_needs("cluster: ${name}" EXTENDED)
 endforeach()
-foreach(name up coordinators secrets recover routers upgrade script_users expiry_hold restart recover_from_logs
+foreach(name locks workers reshard
+             up coordinators secrets recover routers upgrade script_users expiry_hold restart recover_from_logs
              recover_users user_commands presence probes scaling connecting transfer_rights environment container tls)
   chainring_test_needs("cluster: ${name}" WAITS)
 endforeach()
