@@ -56,6 +56,8 @@ jobs:
     permissions:
       contents: write
       packages: write
+    env:
+      REGISTRY: ${{ vars.IMAGE_REGISTRY }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -72,7 +74,7 @@ jobs:
 
       - name: Build the image from the package
         run: |
-          image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"
+          image="${REGISTRY:?set the variable IMAGE_REGISTRY}/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"
           docker buildx build --load --file Containerfile --build-context package=build/dist --tag "$image" \
             --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" .
           docker run --rm "$image" --version
@@ -83,7 +85,7 @@ jobs:
         env:
           GH_TOKEN: ${{ github.token }}
         run: |
-          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          docker login "$REGISTRY" --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
           docker push "$IMAGE"
           gh release create "$GITHUB_REF_NAME" build/dist/* --verify-tag --title "Chainring ${GITHUB_REF_NAME#v}" \
             --notes "The image is $IMAGE. The package is for Debian 12. Other systems use the archive."
