@@ -15,6 +15,11 @@ if(NOT CMAKE_BUILD_TYPE STREQUAL Debug AND NOT CHAINRING_PROFILE)
   set(CHAINRING_OPTIONS_cold -Og $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)  # it guesses wrong at this level
   set(CHAINRING_OPTIONS_test -O0 $<$<NOT:$<BOOL:${CHAINRING_SANITIZE}>>:-g0>)
 endif()
+if(CHAINRING_TUNE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT CHAINRING_SANITIZE AND NOT CHAINRING_PROFILE)
+  # g++ 12 then sees overflows that cannot happen, where a long std::string is moved.
+  set(CHAINRING_OPTIONS_hottest --param=inline-unit-growth=120 -Wno-array-bounds -Wno-stringop-overflow
+                                -Wno-stringop-overread)
+endif()
 
 # chainring_precompile(<level> [<more headers>]). Each level needs its own, because the options have to be the same.
 function(chainring_precompile level)
@@ -30,7 +35,7 @@ function(chainring_precompile level)
     <unordered_map> <unordered_set> <utility> <vector> ${ARGN})
   set(CHAINRING_HEADER_${level} ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/cmake_pch.hxx PARENT_SCOPE)
 endfunction()
-foreach(level hot warm cold)
+foreach(level hottest hot warm cold)
   chainring_precompile(${level})
 endforeach()
 
@@ -104,7 +109,7 @@ endfunction()
 # puts the hot units first, so that no request runs a copy from a unit that is optimized less.
 function(chainring_link_hot_units_first program)
   foreach(folder node router session engine protocol base ring peer coordinator raft ${ARGN})
-    target_sources(${program} PRIVATE "$<FILTER:$<TARGET_OBJECTS:chainring_${folder}>,INCLUDE,[.]hot[.]cc>")
+    target_sources(${program} PRIVATE "$<FILTER:$<TARGET_OBJECTS:chainring_${folder}>,INCLUDE,[.]hot(test)?[.]cc>")
   endforeach()
 endfunction()
 

@@ -3,25 +3,27 @@
 # Each line makes one translation unit from folders and files. A folder does not include its subfolders. A folder that
 # is not listed is a unit of its own, at the level of its target: hot for the product, and test for a Catch2 program.
 #
-#   hot    -O2   Requests pass this code.
-#   warm   -O1   No request passes it, but it loops over all slots or keys.
-#   cold   -Og   It runs for an operator, or when a process starts.
-#   test   -O0   It runs once.
+#   hottest   -O2   Every request passes this code. g++ may inline more than its usual limit for a large unit.
+#   hot       -O2   Requests pass this code.
+#   warm      -O1   No request passes it, but it loops over all slots or keys.
+#   cold      -Og   It runs for an operator, or when a process starts.
+#   test      -O0   It runs once.
 
 chainring_unit(hot base base/settings base/world)
 chainring_unit(hot protocol protocol/command protocol/users protocol/wire)
-chainring_unit(hot engine engine/change engine/eviction engine/keyspace engine/packed)
+chainring_unit(hottest engine engine/change engine/eviction engine/keyspace engine/packed)
 chainring_unit(hot engine/string engine/generic engine/rdb)
 chainring_unit(hot engine/hash engine/list engine/set)
 chainring_unit(hot engine/script engine/script/libraries)
 chainring_unit(hot raft raft/storage)
 chainring_unit(hot io io/net io/tls)
-chainring_unit(hot session session/client session/diagnostics session/quarantine session/sender session/settings)
+chainring_unit(hottest session session/client session/diagnostics session/quarantine session/sender
+  session/settings)
 chainring_unit(hot session/commands session/pubsub session/users)
 
 chainring_unit(hot node node/member node/serve node/channels node/disk/append_log.cc node/disk/log_format.cc
   node/disk/log_writer.cc)
-chainring_unit(hot node/store node/chain node/deduplication node/execution node/limits)
+chainring_unit(hottest node/store node/chain node/deduplication node/execution node/limits)
 chainring_unit(hot node/transaction node/keys)
 chainring_unit(warm node/disk)
 

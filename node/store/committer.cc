@@ -4,12 +4,6 @@
 #include "engine/change/events.h"
 
 namespace chainring::node {
-namespace {
-
-// It is not inlined, because g++ 12 would warn that the long reply overflows the buffer for short strings.
-[[gnu::noinline]] std::string take_long_reply(std::string& reply) { return std::exchange(reply, {}); }
-
-}  // namespace
 
 // The tail answers a router's write with the record [tail-answers]. The record carries no reply that is too long to be
 // kept.
@@ -140,7 +134,7 @@ void Committer::send_when(Slot slot, Sequence needs, const Destination& to, std:
 
 void Committer::reply_when(Slot slot, Sequence needs, const Destination& to, std::string& reply) {
   if (reply.size() <= kCopiedBytesMax) return send_when(slot, needs, to, reply);
-  send_when(slot, needs, to, *offer(take_long_reply(reply)));
+  send_when(slot, needs, to, *offer(std::exchange(reply, {})));
 }
 
 void Committer::reply_over(std::vector<protocol::SlotRange> slots, protocol::SlotRange looked_at, const Destination& to,
