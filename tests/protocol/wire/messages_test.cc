@@ -67,7 +67,9 @@ TEST_CASE("messages: random bytes and flipped bits decode to something or to not
       message.fields(values);
       std::string bytes = encode(message);
       for (int i = 0; i < 4 && !bytes.empty(); ++i) {
-        bytes[random.below(bytes.size())] ^= static_cast<char>(random.next());
+        const auto bits = static_cast<char>(random.next());
+        char& byte = bytes[random.below(bytes.size())];
+        byte = static_cast<char>(byte ^ bits);
       }
       const auto back = decode<decltype(message)>(bytes);
       if (back) RC_ASSERT(decode<decltype(message)>(encode(*back)).has_value());
