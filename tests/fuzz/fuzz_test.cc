@@ -53,7 +53,7 @@ void mutate(std::string& input, const std::vector<std::string>& seeds, Random& r
       input.insert(at, 1, static_cast<char>(random.next()));
       break;
     case 3:
-      if (at < input.size()) input[at] ^= static_cast<char>(1u << random.below(8));
+      if (at < input.size()) input[at] = static_cast<char>(input[at] ^ (1 << random.below(8)));
       break;
     case 4:
       if (at < input.size()) input[at] = "*$:\r\n-019\"\\ \xff"[random.below(14)];
