@@ -13,7 +13,10 @@ set(CHAINRING_ALONE "" CACHE STRING "sources that are being edited, and are ther
 if(NOT CMAKE_BUILD_TYPE STREQUAL Debug AND NOT CHAINRING_PROFILE)
   set(CHAINRING_OPTIONS_warm -O1)
   set(CHAINRING_OPTIONS_cold -Og $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)  # it guesses wrong at this level
-  set(CHAINRING_OPTIONS_test -O0 $<$<NOT:$<BOOL:${CHAINRING_SANITIZE}>>:-g0>)
+  set(CHAINRING_OPTIONS_test -O0)
+  if(NOT CHAINRING_SANITIZE)  # the reports of sanitizers need line numbers
+    list(APPEND CHAINRING_OPTIONS_test -g0)
+  endif()
 endif()
 if(CHAINRING_TUNE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT CHAINRING_SANITIZE AND NOT CHAINRING_PROFILE)
   # g++ 12 then sees overflows that cannot happen, where a long std::string is moved.
