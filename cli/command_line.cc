@@ -319,13 +319,24 @@ std::string without_credentials(std::string text, const std::vector<std::string>
   return text;
 }
 
+// The value of a mistyped option may be a password, so this names only the option.
+std::string describe_parse_error(const CLI::App& app, const CLI::ParseError& error) {
+  if (dynamic_cast<const CLI::ExtrasError*>(&error) != nullptr) {
+    for (const std::string& argument : app.remaining(true)) {
+      if (argument.size() <= 2 || !argument.starts_with("--")) continue;
+      return concat("The following argument was not expected: ", argument.substr(0, argument.find_first_of("= ")));
+    }
+  }
+  return error.what();
+}
+
 Status usage_error(const CLI::App& app, const CLI::ParseError& error, const std::vector<std::string>& arguments) {
   const CLI::App& place = chosen(app);
   const bool unknown = dynamic_cast<const CLI::ExtrasError*>(&error) != nullptr ||
                        dynamic_cast<const CLI::RequiredError*>(&error) != nullptr;
   return Status(ErrorCode::invalid_argument,
-                concat(without_credentials(error.what(), arguments), unknown ? hint_for_unknown(place, arguments) : "",
-                       "\ntry: ", path_of(place), " --help"));
+                concat(without_credentials(describe_parse_error(app, error), arguments),
+                       unknown ? hint_for_unknown(place, arguments) : "", "\ntry: ", path_of(place), " --help"));
 }
 
 Result<Invocation> role_invocation(Role role, SettingOptions& options) {

@@ -33,6 +33,11 @@ bool is_named_like_service_link(std::string_view name) {
 
 // What was probably meant, as the end of a sentence. It is empty if the variable is not mistyped.
 std::string hint_for_variable(std::string_view name) {
+  // Images of Redis and Valkey take the password from such variables.
+  if (name == "REDIS_PASSWORD" || name == "VALKEY_PASSWORD" || name == "CHAINRING_PASSWORD") {
+    const bool has_own = read_variable("CHAINRING_REQUIREPASS") || read_variable("CHAINRING_REQUIREPASS_FILE");
+    return has_own ? "" : "; did you mean 'CHAINRING_REQUIREPASS'?";
+  }
   if (!name.starts_with(kVariablePrefix) || is_setting_variable(name) || is_named_like_service_link(name)) return {};
   name.remove_prefix(kVariablePrefix.size());
   if (std::ranges::count(kOtherVariables, name) > 0) return {};

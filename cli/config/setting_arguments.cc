@@ -21,12 +21,12 @@ SettingArgument take_setting_argument(const std::vector<std::string>& arguments,
   if (attached.size() > 1) return {name, attached.substr(1), attached.front() == ' '};
   if (!attached.empty()) return {name};  // `--requirepass=$UNSET` must not start a server without a password
   const bool takes_several = takes_several_words(name);
-  // A password or a path may begin with dashes.
+  // A password or a path may begin with dashes, unless it looks like the next setting.
   const bool takes_anything = !takes_several && find_redis_setting(name) == nullptr;
   std::vector<std::string_view> words;
   while (at + 1 < arguments.size() && (takes_several || words.empty())) {
     const std::string& next = arguments[at + 1];
-    if (!takes_anything && (next.starts_with("--") || next == "-h")) break;
+    if (takes_anything ? !setting_of_argument(next).empty() : next.starts_with("--") || next == "-h") break;
     words.emplace_back(next);
     ++at;
   }

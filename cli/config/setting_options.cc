@@ -146,8 +146,7 @@ Status SettingOptions::apply_environment(SettingReader& reader) {
   return {};
 }
 
-Status SettingOptions::apply_variable(const SettingSpec& spec, const SettingVariable& variable,
-                                      SettingReader& reader) const {
+Status SettingOptions::apply_variable(const SettingSpec& spec, const SettingVariable& variable, SettingReader& reader) {
   if (variable.names_file && is_worker_) {
     // These two only have to exist for validate().
     const bool is_required = spec.id == Setting::requirepass || spec.id == Setting::peer_secret;
@@ -161,6 +160,9 @@ Status SettingOptions::apply_variable(const SettingSpec& spec, const SettingVari
         ErrorCode::invalid_argument,
         concat(variable.name, variable.names_file ? ": names an empty file" : ": is empty", ", and would remove the ",
                spec.name, " that is set in ", config_file_, "; unset the variable, or remove the line from the file"));
+  }
+  if (variable.names_file && value->empty() && spec.id == Setting::requirepass) {
+    warnings_.push_back(concat(variable.name, " names an empty file, so no password is set"));
   }
   reader.apply(origin_of_variable(variable.name), spec.name, *value);
   return {};

@@ -49,7 +49,7 @@ class SettingOptions {
  private:
   void warn_of_readable_secrets(const std::set<Setting>& in_file);
   Status apply_environment(SettingReader& reader);
-  Status apply_variable(const SettingSpec& spec, const SettingVariable& variable, SettingReader& reader) const;
+  Status apply_variable(const SettingSpec& spec, const SettingVariable& variable, SettingReader& reader);
 
   bool is_worker_ = false;
   std::string config_file_;

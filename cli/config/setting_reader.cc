@@ -41,7 +41,14 @@ void SettingReader::apply(const SettingOrigin& origin, std::string_view name, st
   given_.insert(spec->id);
   // `up` passes its settings on in TOML, and its children should not all repeat its note.
   const bool may_come_from_up = origin.kind == SettingOrigin::Kind::toml && settings_.role() != kUpCommand;
-  if (spec->idle && !may_come_from_up) without_effect_.emplace(spec->name);
+  if (!spec->idle || may_come_from_up) return;
+  if (spec->id == Setting::stop_writes_on_bgsave_error && settings_.flag(spec->id)) {
+    notes_.push_back(concat(origin.prefix, spec->name,
+                            ": it has no effect; a node whose disk fails keeps accepting "
+                            "writes, and `chainring status` reports the failure"));
+  } else {
+    without_effect_.emplace(spec->name);
+  }
 }
 
 void SettingReader::apply_quoted(const SettingOrigin& origin, std::string_view name, std::string_view quoted) {

@@ -193,6 +193,20 @@ TEST_CASE("parse_command_line: an empty variable does not remove the password of
   CHECK(parsed<RoleCommand>(kNode).settings.text(Setting::requirepass).empty());  // there is nothing to remove
 }
 
+TEST_CASE("parse_command_line: an empty password file is a warning") {
+  const EnvironmentVariable file("CHAINRING_REQUIREPASS_FILE", "/dev/null");
+  CHECK(parsed<RoleCommand>(kNode).warnings ==
+        std::vector<std::string>{"CHAINRING_REQUIREPASS_FILE names an empty file, so no password is set"});
+}
+
+TEST_CASE("parse_command_line: the value of a mistyped option is not repeated") {
+  for (const std::string& refusal :
+       {refused({"up", "--requirpass", "sesame"}), refused({"up", "--requirpass=sesame"})}) {
+    CHECK(contains(refusal, "--requirpass; did you mean '--requirepass'?"));
+    CHECK_FALSE(contains(refusal, "sesame"));
+  }
+}
+
 TEST_CASE("parse_command_line: a secret in a file that every user can read is a warning") {
   const TempDirectory directory;
   const std::string file = directory.path() + "/n.toml";

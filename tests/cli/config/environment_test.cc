@@ -50,6 +50,7 @@ TEST_CASE("environment: a mistyped variable is named with what was meant, and wi
                                     {"CHAINRING_MAXMEMROY", "'CHAINRING_MAXMEMORY'"},
                                     {"CHAINRING_REQUIRE_PASS", "'CHAINRING_REQUIREPASS'"},
                                     {"CHAINRING_PEERSECRET_FILE", "'CHAINRING_PEER_SECRET_FILE'"},
+                                    {"REDIS_PASSWORD", "'CHAINRING_REQUIREPASS'"},
                                     {"CHAINRING_NODES", "the option --nodes of `up`"}}) {
     const EnvironmentVariable variable(name, "value");
     CHECK(mistyped_variable_warnings() ==

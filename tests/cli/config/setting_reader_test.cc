@@ -118,6 +118,7 @@ TEST_CASE("SettingReader: options have the syntax of redis-server, and none swal
   CHECK(read.settings.number(Setting::slowlog_log_slower_than) == -1);
   CHECK(read.settings.text(Setting::peer_secret) == "--x");
   CHECK(read_by_up({"--requirepass="}).refusal == "--requirepass: the value is missing");
+  CHECK(read_by_up({"--requirepass", "--appendonly=yes"}).refusal == "--requirepass: the value is missing");
   CHECK(read_by_up({"--io-threads", "--requirepass=a"}).refusal == "--io-threads: the value is missing");
   CHECK(contains(read_by_up({"--bind 127.0.0.1 --requirepass a"}).refusal, "another option"));
   CHECK(contains(parse_command_line({"--appendonly", "yes"}).status().message(), "after `chainring up`"));
