@@ -112,8 +112,12 @@ endfunction()
 # puts the hot units first, so that no request runs a copy from a unit that is optimized less.
 function(chainring_link_hot_units_first program)
   foreach(folder node router session engine protocol base ring peer coordinator raft ${ARGN})
-    target_sources(${program} PRIVATE "$<FILTER:$<TARGET_OBJECTS:chainring_${folder}>,INCLUDE,[.]hot(test)?[.]cc>")
+    chainring_link_hot_units_of(${program} chainring_${folder})
   endforeach()
+endfunction()
+
+function(chainring_link_hot_units_of program library)
+  target_sources(${program} PRIVATE "$<FILTER:$<TARGET_OBJECTS:${library}>,INCLUDE,[.]hot(test)?[.]cc>")
 endfunction()
 
 function(chainring_library folder)

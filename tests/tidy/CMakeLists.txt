@@ -13,9 +13,14 @@ set(flags -std=c++20)
 if(Catch2_VERSION VERSION_GREATER_EQUAL 3)
   list(APPEND flags -isystem${PROJECT_SOURCE_DIR}/tests/support/catch3)
 endif()
+# The results are kept beside the compiler cache, so that they serve all checkouts.
+set(results ${CMAKE_CURRENT_BINARY_DIR})
+if(CCACHE)
+  execute_process(COMMAND ${CCACHE} --get-config cache_dir OUTPUT_VARIABLE results OUTPUT_STRIP_TRAILING_WHITESPACE)
+endif()
 add_test(NAME "tidy: headers compile alone"
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/headers.py --root ${PROJECT_SOURCE_DIR}
-    --compiler ${CMAKE_CXX_COMPILER} --cache ${CMAKE_CURRENT_BINARY_DIR}/headers_that_compile.txt -- ${flags})
+    --compiler ${CMAKE_CXX_COMPILER} --cache ${results}/chainring_headers_that_compile.txt -- ${flags})
 add_test(NAME "tidy: the rules themselves"
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/self_test.py)
 add_test(NAME "tidy: every rule is a test"

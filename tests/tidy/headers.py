@@ -75,6 +75,7 @@ def main():
             if errors:
                 failed.add(path)
                 print(f"{path} does not compile alone:\n{errors}")
+    os.makedirs(os.path.dirname(arguments.cache), exist_ok=True)
     with open(arguments.cache, "w", encoding="utf-8") as file:
         file.write("".join(value + "\n" for path, value in sorted(digests.items()) if path not in failed))
     print(f"{len(digests)} headers without a source of their own, {len(left)} compiled, {len(failed)} failed")
