@@ -24,10 +24,12 @@ else()
   target_sources(chainring_allocator INTERFACE host/no_allocator.cc)
 endif()
 
-add_executable(chainring main.cc role/roles.cc)
+add_executable(chainring)
 target_link_libraries(chainring
   PRIVATE chainring_cli chainring_node chainring_router chainring_coordinator chainring_allocator)
 chainring_link_hot_units_first(chainring io)
+chainring_add_source(chainring cold main.cc)
+chainring_add_source(chainring cold role/roles.cc)
 
 # Writes the man page and the completion for bash while the program is built (packaging/CMakeLists.txt).
 add_executable(chainring_manual write_manual.cc)
