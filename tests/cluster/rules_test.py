@@ -22,7 +22,8 @@ class Rules(SharedCluster):
         self.client = self.cluster.client()
         self.client.call("FLUSHALL")
         for rule in self.rules():
-            self.assertEqual(self.change("REMOVE", rule), 1)
+            self.change("REMOVE", rule)  # it is sent twice if the coordinators are still starting, and then returns 0
+        self.assertEqual(self.rules(), [])
 
     def tearDown(self):
         self.client.close()
