@@ -171,7 +171,8 @@ struct Parser {
         "After a crash, slots come back from the append-only logs when all their nodes run again and a log counts.\n"
         "Use this command when a node cannot be started, or when no log counts. It shows when each log ends, and\n"
         "then loads the latest ones. Later writes are lost, and it cannot be undone.\n"
-        "See docs/operations/persistence.md.");
+        "It also serves the copies that running nodes have kept since they dropped out of their chains.\n"
+        "See docs/operations/persistence.md and docs/operations/recovery.md.");
   }
 
   void add_serve_empty() {
@@ -242,7 +243,7 @@ struct Parser {
   CLI::App* serve_empty =
       app.add_subcommand("serve-empty", "Accept the loss of slots that have no copy left, and serve them empty.");
   CLI::App* serve_older =
-      app.add_subcommand("serve-older", "Load slots from older append-only logs, when the latest ones are lost.");
+      app.add_subcommand("serve-older", "Serve slots from older copies or logs, when the latest ones are lost.");
   CLI::App* users = app.add_subcommand("users", "Save the users to a file, or load them from one.");
   CLI::App* password =
       app.add_subcommand("password", "Change the clients' password, or that of one user, without a restart.");

@@ -32,6 +32,7 @@ void CoordinatorClient::start() {
 void CoordinatorClient::on_event(const NetEvent& event) {
   if (link_.on_event(event, view_.now.mono, view_.identity) != peer::PeerLink::Change::up) return;
   heard();
+  has_grant_on_link_ = false;
   send_soon();
   send_cut();
   // A new node takes the cluster id from the first coordinator that it reaches [cluster-identity].
@@ -42,6 +43,9 @@ void CoordinatorClient::on_grant(std::string_view payload) {
   const auto grant = decode<protocol::Grant>(payload);
   if (!grant || grant->member != view_.self) return;
   view_.lease.grant(*grant, view_.now);
+  grants_.asked(grant->sent_at);
+  grants_.answered(view_.now.mono);
+  has_grant_on_link_ = true;
   view_.readiness.on_verdict(grant->readiness);
   old_logs_.set_wanted(grant->wants_logs);
 }
@@ -104,7 +108,8 @@ void CoordinatorClient::tick(bool stopping) {
   // A coordinator that has not answered for so long does not lead, or does not receive the heartbeats. Without another
   // one this node would lose its lease.
   const Micros patience = std::max(2 * interval, view_.lease_length() / 2);
-  if (link_.up() && view_.now.mono - heard_at_ > patience) {
+  // On a slow network, the first grant of a link takes about as long as the dial did.
+  if (link_.up() && view_.now.mono - heard_at_ > patience + (has_grant_on_link_ ? 0 : link_.link().dial_took())) {
     link_.suspect(view_.now.mono);
     heard_at_ = view_.now.mono;
   }
@@ -113,6 +118,7 @@ void CoordinatorClient::tick(bool stopping) {
     heartbeat_at_ = next_beat(view_.now.mono, interval);
     if (!files_.is_final()) log_outage();
     accepted_links_.confirm_alive();
+    member_links_.ping_watched();
   }
   // The first heartbeat registers this process, and has to name the logs of earlier ones [log-noted-first].
   if (!link_.up() || !files_.has_listed() || !map_file_.has_read() || files_.is_final()) return;
@@ -164,6 +170,9 @@ void CoordinatorClient::send_heartbeat() {
   heartbeat.log = append_log_.report();
   heartbeat.room = store_.memory.copy_room();
   heartbeat.silent_members = member_links_.silent_members();
+  heartbeat.witness = {member_links_.watched(), grants_.lateness()};
+  grants_.asked(view_.now.mono);
+  heartbeat.kept = store_.chains().learner().kept();
   heartbeat.load = load();
   heartbeat.time_ms = view_.key_time();
   heartbeat.shared_revision = view_.shared_revision;

@@ -20,7 +20,7 @@ namespace chainring::node {
 
 class CoordinatorClient {
  public:
-  CoordinatorClient(NodeView& view, Store& store, peer::CoordinatorLink& link, const MemberLinks& member_links,
+  CoordinatorClient(NodeView& view, Store& store, peer::CoordinatorLink& link, MemberLinks& member_links,
                     AcceptedLinks& accepted_links, SlotFiles& files, AppendLog& append_log, OldLogs& old_logs,
                     const MapFile& map_file, const Drain& drain, MovedKeysCheck& moved_keys_check,
                     const TransactionLeader& transactions, const Transport& transport, Log& log)
@@ -75,7 +75,7 @@ class CoordinatorClient {
   NodeView& view_;
   Store& store_;
   peer::CoordinatorLink& link_;
-  const MemberLinks& member_links_;
+  MemberLinks& member_links_;
   AcceptedLinks& accepted_links_;
   SlotFiles& files_;
   AppendLog& append_log_;
@@ -90,6 +90,8 @@ class CoordinatorClient {
   bool heartbeat_due_ = false;
   bool chains_change_ = false;  // the cluster map intends new chains
   Micros heard_at_ = 0;
+  bool has_grant_on_link_ = false;
+  RoundTrips grants_;
   protocol::NodeLoad load_;  // cached until load_until_
   Micros load_until_ = 0;
   KeyCount key_count_;

@@ -321,6 +321,7 @@ void Node::apply_table(const protocol::TableMessage& message) {
   if (Status applied = store_.apply_table(view_.table, view_.self, view_.lease.number(view_.now.mono)); !applied.ok())
     return end(std::move(applied));
   append_log_.follow_table();
+  member_links_.follow_table();
   direct_clients_.forget_keys_elsewhere();
   sessions_.overrides().adopt_lock_prefixes(message.lock_prefixes, view_.settings, log_);
   moved_keys_check_.follow(view_.table);
@@ -381,11 +382,12 @@ void Node::copy_to_learners() {
   if (!copy_pace_.may_copy(view_.now.mono)) return;
   Chains& chains = store_.chains();
   const uint64_t before = chains.copies().bytes_sent();
+  const uint64_t rated_before = chains.copies().rated_bytes_sent();
   const auto rate = static_cast<uint64_t>(view_.settings.number(Setting::copy_rate));
   const uint64_t allowed = copy_rate_.allowed(rate, view_.now.mono);
   chains.copy([&](MemberId member) { return std::min<uint64_t>(member_links_.room(member), allowed); });
   const uint64_t sent = chains.copies().bytes_sent() - before;
-  copy_rate_.consume(sent);
+  copy_rate_.consume(chains.copies().rated_bytes_sent() - rated_before);
   copying_goes_on_ = chains.copies().has_work() && (sent != 0 || allowed == 0);
   const bool at_once = copying_goes_on_ && copy_rate_.next(view_.now.mono) <= view_.now.mono;
   copy_pace_.copied(view_.now.mono, at_once);

@@ -147,6 +147,10 @@ void NodeMetrics::write(Now now, MetricsWriter& out) const {
   out.value(Metric::node_held_replies, store_.committer.outbox().count());
   out.value(Metric::node_held_bytes, store_.committer.outbox().bytes());
   out.value(Metric::node_remembered, chains.remembered_bytes());
+  out.value(Metric::node_backlog, chains.backlog().bytes());
+  out.value(Metric::node_copy_sent, chains.copies().bytes_sent());
+  out.value(Metric::node_slots_received, chains.learner().slots_caught_up(), {"backlog"});
+  out.value(Metric::node_slots_received, chains.learner().slots_copied(), {"copy"});
   out.value(Metric::node_backpressure, store_.memory.backpressure() ? 1 : 0);
   const TransactionLeader& leader = transactions_.leader();
   out.value(Metric::node_transactions, leader.counts().committed);

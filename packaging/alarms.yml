@@ -209,6 +209,25 @@ groups:
           summary: "{{ $labels.instance }} is not ready"
           description: A rollout or a drain of machines waits for it. Its /readyz and `chainring health` say why.
 
+      - alert: ChainringSickHost
+        expr: max by (cluster, kind, name) (max_over_time(chainring_coordinator_sick[1m])) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.kind }}: {{ $labels.name }}"
+          description: "`chainring status` shows the measured times, and whether the host is out of its chains."
+
+      # With two copies, every restart of a node leaves one.
+      - alert: ChainringOneCopyLeft
+        expr: >-
+          max by (cluster) (chainring_coordinator_slots{state="single"}) > 0
+          unless on (cluster) (cluster:copying and on (cluster) chainring_coordinator_copies == 2)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} slots have only one copy left"
+          description: One more failure loses their keys. `chainring status` names the nodes that still have them.
+
       # In a rolling restart, some node is copying all the time.
       - alert: ChainringCopiesMissing
         expr: >-

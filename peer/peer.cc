@@ -32,6 +32,8 @@ Micros silence_limit(Micros heard_at, Micros pinged_at, Micros timeout) {
   return std::max(heard_at + timeout, pinged_at + timeout - timeout / 3 - timeout / kPingBeatsPerTimeout);
 }
 
+Micros handshake_timeout(Micros last_took) { return std::clamp(2 * last_took, kHandshakeFirst, kHandshakeMax); }
+
 std::string host_of(const std::string& address) { return address.substr(0, address.rfind(':')); }
 
 }  // namespace
@@ -75,9 +77,9 @@ std::optional<PeerIdentity> answer_peer(Transport& transport, Log& log, LoggedRe
   return std::nullopt;
 }
 
-void send_pong(Transport& transport, ConnId conn) {
+void send_pong(Transport& transport, ConnId conn, protocol::FrameType type) {
   if (std::string* out = transport.output(conn)) {
-    protocol::append_frame(*out, protocol::FrameType::pong, protocol::Ping{}, {});
+    protocol::append_frame(*out, type, protocol::Ping{}, {});
   }
 }
 
@@ -129,7 +131,7 @@ void PeerLink::set_address(Address address, Micros now) {
 
 void PeerLink::dial_anew(Micros now) {
   back_off_.reset();
-  handshake_within_ = kHandshakeFirst;
+  handshake_within_ = handshake_timeout(dial_took_);
   redial(std::move(address_), now);
 }
 
@@ -152,6 +154,7 @@ void PeerLink::tick(Micros now, const PeerIdentity& ours) {
   if (now >= direct_at_) redial(address_, now);
   if (conn_ == kNoConn) {
     if (now < dial_at_) return;
+    dial_at_ = now;
     conn_ = transport_.connect(is_relayed() ? via_ : address_);
     give_up_at_ = now + handshake_within_;
   } else if (!up_ && now >= give_up_at_) {
@@ -257,7 +260,8 @@ void PeerLink::finish_handshake(Micros now) {
   up_ = true;
   trouble_.clear();
   back_off_.reset();
-  handshake_within_ = kHandshakeFirst;
+  dial_took_ = now - dial_at_;
+  handshake_within_ = handshake_timeout(dial_took_);
   give_up_at_ = kNever;
   update_relay_history(now);
 }

@@ -43,7 +43,7 @@ class LoggedRefusals {
                                                       std::string_view objection = {});
 
 // Answers a ping on `conn`, so that the dialler knows that this process is alive.
-void send_pong(Transport& transport, ConnId conn);
+void send_pong(Transport& transport, ConnId conn, protocol::FrameType type = protocol::FrameType::pong);
 
 // Takes the complete frames from the connection's input and gives them to `on_frame`, which may close the connection.
 // Returns false when the stream is broken (a malformed frame): then the caller must close it. `pieces` puts large
@@ -108,11 +108,14 @@ class PeerLink {
 
   // When the other end was last heard, or first dialled. -1 before the first tick() of a watched link.
   [[nodiscard]] Micros heard_at() const { return heard_at_; }
+  // How long the last successful dial took, which is about three round trips.
+  [[nodiscard]] Micros dial_took() const { return dial_took_; }
   // Dials directly and at once, with the first timeout and without a wait: earlier failures do not count any more.
   void dial_anew(Micros now);
 
-  // Dials when it is time to. Gives up a handshake after 200 ms, and later ones after up to 1 s. When the first packet
-  // of a connection is lost, the system sends it again only after a second, and a lease would be over by then.
+  // Dials when it is time to. Gives up a handshake after 200 ms or twice dial_took(), and later ones after up to 1 s.
+  // When the first packet of a connection is lost, the system sends it again only after a second, and a lease would be
+  // over by then.
   void tick(Micros now, const PeerIdentity& ours);
   [[nodiscard]] Micros next_tick() const;
 
@@ -165,8 +168,9 @@ class PeerLink {
     Micros lasts = 0;
   } relay_history_;
   BackOff back_off_;
-  Micros dial_at_ = 0;            // used while down and not dialling
-  Micros handshake_within_;       // the timeout of the next handshake
+  Micros dial_at_ = 0;       // of the next dial, or of the one that is under way
+  Micros handshake_within_;  // the timeout of the next handshake
+  Micros dial_took_ = 0;
   Micros give_up_at_ = kNever;    // while dialling or shaking hands
   Micros keepalive_timeout_ = 0;  // 0: the link is not watched
   Micros heard_at_ = -1;          // when bytes last came from the other end, or when it was first dialled

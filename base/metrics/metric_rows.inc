@@ -115,6 +115,12 @@ METRIC(node_held_bytes, "chainring_node_held_bytes", gauge, kNode,
     .doc = "Memory used by replies that wait for a commit.")
 METRIC(node_remembered, "chainring_node_remembered_bytes", gauge, kNode,
     .doc = "Memory used to deduplicate retried writes, and by records that joining replicas have not acknowledged.")
+METRIC(node_backlog, "chainring_node_backlog_bytes", gauge, kNode,
+    .doc = "The part of the remembered bytes that holds the records which absent nodes have missed.")
+METRIC(node_copy_sent, "chainring_node_copy_sent_bytes_total", counter, kNode,
+    .doc = "Bytes sent to nodes that join chains, as copies of slots or from the backlog.")
+METRIC(node_slots_received, "chainring_node_slots_received_total", counter, kNode, .labels = "source",
+    .doc = "Slots that this node has fetched, by source: backlog (only the missed records), copy (all keys).")
 METRIC(node_backpressure, "chainring_node_door_closed", gauge, kNode,
     .doc = "1 while the node accepts no requests because its replication backlog is too large, or because its "
            "append-only log waits for the disk.")
@@ -198,8 +204,10 @@ METRIC(coordinator_nodes_wanted, "chainring_coordinator_nodes_wanted", gauge, kC
     .doc = "The number in node-count-file, without the nodes below it that an operator has removed. It has no "
            "sample if there is no such number. Leader only.")
 METRIC(coordinator_slots, "chainring_coordinator_slots", gauge, kCoordinator, .labels = "state",
-    .doc = "Slots by state: served, changing, short (too few copies), lost, standing (unavailable, because no replica "
-           "has a lease), unassigned. Leader only.")
+    .doc = "Slots by state: served, changing, short (too few copies), single (only one copy is left), lost, standing "
+           "(unavailable, because no replica has a lease), unassigned. Leader only.")
+METRIC(coordinator_sick, "chainring_coordinator_sick", gauge, kCoordinator, .labels = "kind name",
+    .doc = "1 for each slow host, flapping host, slow link, and slow disk of a coordinator. Leader only.")
 METRIC(coordinator_copies, "chainring_coordinator_copies", gauge, kCoordinator,
     .doc = "The configured number of copies of each slot.")
 METRIC(coordinator_stopped, "chainring_coordinator_stopped", gauge, kCoordinator,

@@ -153,6 +153,10 @@ SETTING(maxmemory_transactions, "maxmemory-transactions", bytes, memory, .roles 
 SETTING(repair_after_ms, "repair-after-ms", milliseconds, timing, .roles = kCoordinator, .initial = "60000",
     .least = 100, .greatest = 24 * kHourMs,
     .doc = "How long a node may be absent, in milliseconds, before its slots are copied to other nodes.")
+SETTING(slow_host_ms, "slow-host-ms", milliseconds, timing, .roles = kCoordinator, .initial = "25",
+    .greatest = kHourMs,
+    .doc = "A host is taken out of its chains while it takes longer than this to answer, in milliseconds, and five "
+           "times as long as the others. With 0, slow and flapping hosts are left alone.")
 SETTING(drain_timeout_ms, "drain-timeout-ms", milliseconds, timing, .roles = kDataPath, .initial = "25000",
     .greatest = kHourMs, .live = true, .shared = true,
     .doc = "The time limit for draining in a graceful shutdown, in milliseconds. A node serves until others have taken "

@@ -1,5 +1,9 @@
 #include "cli/commands/serve_lost.h"
 
+#include <algorithm>
+#include <map>
+#include <set>
+
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/cluster/lost_report.h"
@@ -33,7 +37,9 @@ std::string consequences_of_emptying(const LostReport& report, const SlotsToEmpt
                 " will be loaded from append-only logs, if these count. They may lose their last writes.\n");
   }
   if (given.emptied() == 0) return text;
-  if (report.log_wait && report.log_wait->oldest_ms) {
+  if (report.kept) {
+    append_text(text, "\nTry `chainring serve-older` first. Other nodes have kept older copies of these slots.\n");
+  } else if (report.log_wait && report.log_wait->oldest_ms) {
     append_text(text, "\nTry `chainring serve-older` first. It loads slots from the append-only logs above.\n");
   }
   return concat(text, "\n", quantity_text(given.emptied(), "slot"),
@@ -66,9 +72,38 @@ Result<LossProposal> propose_empty(const LostReport& report, const std::vector<s
   return proposal;
 }
 
+Result<LossProposal> propose_kept(const LostReport& report, const std::vector<LostReport::Kept>& kept,
+                                  const std::vector<std::string>& gone) {
+  std::map<std::string, int64_t> by_node;
+  for (const LostReport::Kept& run : kept) by_node[printable(run.node)] += run.last - run.first + 1;
+  std::set<int64_t> holders;
+  for (const LostReport::Chain& chain : report.chains) {
+    const auto run = std::ranges::lower_bound(kept, chain.first, {}, &LostReport::Kept::last);
+    if (run != kept.end() && run->first <= chain.last) holders.insert(chain.members.begin(), chain.members.end());
+  }
+  for (const LostReport::Member& member : report.members) {
+    if (!holders.contains(member.id) || member.state == "gone" || std::ranges::count(gone, member.name) > 0) continue;
+    return no_proposal(printable(concat("the latest data may be at ", member.name,
+                                        ". Wait for that node. If it will never run again, add --gone ", member.name)));
+  }
+  std::string text = "\n";
+  int64_t others = report.slots;
+  for (const auto& [node, slots] : by_node) {
+    append_text(text, quantity_text(slots, "slot"), " will be served from the copies that ", node,
+                " kept when it dropped out of their chains.\n");
+    others -= slots;
+  }
+  append_text(text, "Later writes are then lost permanently, and a transaction may be partly applied.\n");
+  if (others > 0) append_text(text, "No node has kept the other ", quantity_text(others, "slot"), ".\n");
+  return LossProposal{std::move(text), "Serve them from these copies?", {"SERVE-OLDER"}, "the older copies take over"};
+}
+
 Result<LossProposal> propose_older(const LostReport& report, const std::vector<std::string>& gone) {
+  if (report.kept) return propose_kept(report, *report.kept, gone);
   const std::optional<coordinator::LogWaitReport>& wait = report.log_wait;
-  if (logged_slots(report) == 0) return no_proposal("these slots have no append-only logs; see chainring serve-empty");
+  if (logged_slots(report) == 0)
+    return no_proposal(
+        "these slots have no append-only logs, and no running node has kept a copy; see chainring serve-empty");
   if (wait && wait->next.empty()) return no_proposal(concat(printable(wait->text), "; try again afterwards"));
   if (const std::vector<std::string> awaited = awaited_nodes(report, gone); !awaited.empty()) {
     return no_proposal(concat("the latest data may be at ", join_with(", ", awaited),

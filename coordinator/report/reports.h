@@ -301,14 +301,20 @@ struct LostReport {
     std::string state;  // gone, absent
     int64_t slots = 0, lapsed_ms = 0;
   };
+  struct Kept {
+    int64_t first = 0, last = 0;
+    std::string node;
+  };
   std::vector<Chain> chains;
   int64_t slots = 0, lost = 0;
   std::vector<Member> members;
   std::optional<LogWaitReport> log_wait;
+  std::optional<std::vector<Kept>> kept = {};  // outdated copies that RING SERVE-OLDER would serve
 };
 BOOST_DESCRIBE_STRUCT(LostReport::Chain, (), (first, last, epoch, lost, saved, members, logged))
 BOOST_DESCRIBE_STRUCT(LostReport::Member, (), (id, name, host, port, state, slots, lapsed_ms))
-BOOST_DESCRIBE_STRUCT(LostReport, (), (chains, slots, lost, members, log_wait))
+BOOST_DESCRIBE_STRUCT(LostReport::Kept, (), (first, last, node))
+BOOST_DESCRIBE_STRUCT(LostReport, (), (chains, slots, lost, members, log_wait, kept))
 
 // The reply to RING RECOVER PLAN.
 struct RecoveryReport {

@@ -46,7 +46,7 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, std::string_view payload) {
   const Member* const member = ring_.members().find(heartbeat->incarnation);
   if (member == nullptr) return register_member(conn, *heartbeat);
   if (heartbeat->leaving) start_draining(*member);
-  leader_.accuse({false, member->listed.id}, heartbeat->silent_members);
+  leader_.on_health_report(member->listed.id, *heartbeat);
   leader_.on_room_report(member->listed.id, heartbeat->room);
   leader_.on_workers_report(member->listed.id, heartbeat->load.workers);
   leader_.on_join_report(*member, heartbeat->joins, heartbeat->load.workers);
@@ -221,6 +221,7 @@ bool Grants::may_register(ConnId conn, const protocol::Heartbeat& newcomer) {
   if (holder == nullptr && !is_registering(newcomer)) return true;
   peer::send_pong(env_.transport, conn);  // the leader is here: the newcomer need not look for another one
   if (holder == nullptr) return false;
+  leader_.on_name_claimed(holder->listed.id);
   // The last heartbeats of a dead process may arrive late. Its link ends behind them.
   const bool is_linked = peers_.link_of(holder->listed.incarnation) != kNoConn;
   const Micros renewed_at = is_linked ? leases_.renewed_at(holder->listed.id) : 0;

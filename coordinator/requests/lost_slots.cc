@@ -130,6 +130,20 @@ Result<std::vector<MemberId>> members_to_give_up(const RingState& ring, const Le
   return std::vector<MemberId>(given_up.begin(), given_up.end());
 }
 
+// Refuses unless the operator has named every node that does not run and may have a log of these parts.
+Status check_awaited_logs(const RingState& ring, const LeaseBook& leases, Micros now,
+                          const std::vector<TableRange>& parts, const NodeNames& gone) {
+  std::set<MemberId> members;
+  for (const TableRange& part : parts) members.insert(part.chain.begin(), part.chain.end());
+  for (const MemberId id : members) {
+    const Member& holder = *ring.member(id);
+    if (gone.contains(holder.listed.name) || !is_log_awaited(ring, leases, now, holder)) continue;
+    return refused(concat(holder.listed.name, " does not run, and may have the latest log. Start it. If it will never ",
+                          "run again, add GONE ", holder.listed.name));
+  }
+  return {};
+}
+
 bool no_log_counts(const std::optional<LogWaitReport>& logs) { return logs && logs->state == "stuck"; }
 
 // Whether the range is loaded by itself once its members are gone [crash-seal, logs-together].
@@ -143,8 +157,12 @@ bool is_on_disk(const RingState& ring, const TableRange& range, const std::optio
 }  // namespace
 
 std::string lost_json(const RingState& ring, const LeaseBook& leases, Micros now,
-                      const std::optional<LogWaitReport>& logs) {
+                      const std::optional<LogWaitReport>& logs, const KeptBook& kept) {
   LostReport report;
+  for (const IntendedRun& run : kept_offers(ring, leases, now, logs, kept)) {
+    if (!report.kept) report.kept.emplace();
+    report.kept->push_back({run.first, run.last, ring.member(run.chain.front())->listed.name});
+  }
   report.log_wait = logs;
   std::map<MemberId, uint32_t> holders;  // with the number of these slots that each held
   for (const TableRange& range : ring.ranges()) {
@@ -221,18 +239,45 @@ Result<ServeOlderEntry> plan_serve_older(const RingState& ring, const LeaseBook&
   if (parts.empty()) return refused("no slot waits for an append-only log; RING LOST lists the slots that stand still");
   Result<std::vector<MemberId>> given_up = members_to_give_up(ring, leases, now, parts, *gone);
   if (!given_up.ok()) return given_up.status();
-  for (const MemberId id : members) {
-    const Member& holder = *ring.member(id);
-    if (gone->contains(holder.listed.name) || !is_log_awaited(ring, leases, now, holder)) continue;
-    return refused(concat(holder.listed.name, " does not run, and may have the latest log. Start it. If it will never ",
-                          "run again, add GONE ", holder.listed.name));
-  }
+  if (Status named = check_awaited_logs(ring, leases, now, parts, *gone); !named.ok()) return named;
   if (given_up->empty()) {
     if (!logs || !no_log_counts(logs)) return refused("these slots need no older log: they are about to be loaded");
     if (logs->in_no_log == logs->slots)
       return refused("no running node has a log of these slots; RING SERVE-EMPTY serves them without their keys");
   }
   return ServeOlderEntry{{members.begin(), members.end()}, *std::move(given_up)};
+}
+
+std::vector<IntendedRun> kept_offers(const RingState& ring, const LeaseBook& leases, Micros now,
+                                     const std::optional<LogWaitReport>& logs, const KeptBook& kept) {
+  const auto runs_again = [&](MemberId id) { return node_has_lease(ring, leases, now, ring.member(id)->listed.name); };
+  const bool has_older_logs = logs && no_log_counts(logs) && logs->in_no_log < logs->slots;
+  std::vector<IntendedRun> offers;
+  for (const TableRange& range : ring.ranges()) {
+    if (range.chain.empty() || !stands_still(ring, leases, range, now)) continue;
+    if ((has_older_logs || is_on_disk(ring, range, logs)) && std::ranges::any_of(range.chain, runs_again)) continue;
+    for (const IntendedRun& run : kept.latest(range, leases, now)) append_run(offers, run.first, run.last, run.chain);
+  }
+  return offers;
+}
+
+Result<ServeKeptEntry> plan_serve_kept(const RingState& ring, const LeaseBook& leases, Micros now,
+                                       std::span<const std::string_view> args, std::vector<IntendedRun> offers) {
+  const Result<NodeNames> gone = parse_gone(args);
+  if (!gone.ok()) return gone.status();
+  Slots slots;
+  for (const IntendedRun& run : offers) {
+    for (uint32_t slot = run.first; slot <= run.last; ++slot) slots.set(slot);
+  }
+  const std::vector<TableRange> parts = parts_of(ring, slots);
+  Result<std::vector<MemberId>> given_up = members_to_give_up(ring, leases, now, parts, *gone);
+  if (!given_up.ok()) return given_up.status();
+  if (Status named = check_awaited_logs(ring, leases, now, parts, *gone); !named.ok()) return named;
+  ServeKeptEntry entry;
+  entry.planned_at = ring.last_epoch();
+  entry.gone = *std::move(given_up);
+  entry.runs = std::move(offers);
+  return entry;
 }
 
 }  // namespace chainring::coordinator

@@ -1,5 +1,5 @@
 // Slots without any live member: which members held them, and under which conditions an operator may let them begin
-// again, empty or from older logs [last-copy, serve-older].
+// again, empty, from older logs or from kept copies [last-copy, serve-older].
 //
 // A chain whose members have all lapsed stands still. A member that is *gone* never comes back, because a later process
 // has registered under its name. A member that is *absent* may be frozen or cut off; when it returns, it continues with
@@ -16,6 +16,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "coordinator/report/reports.h"
+#include "coordinator/ring/kept_book.h"
 #include "coordinator/ring/lease.h"
 #include "coordinator/state/entries.h"
 #include "coordinator/state/ring_state.h"
@@ -24,7 +25,7 @@ namespace chainring::coordinator {
 
 // The reply to RING LOST: the chains that stand still and their members, as JSON (docs/status.md).
 [[nodiscard]] std::string lost_json(const RingState& ring, const LeaseBook& leases, Micros now,
-                                    const std::optional<LogWaitReport>& logs = std::nullopt);
+                                    const std::optional<LogWaitReport>& logs = std::nullopt, const KeptBook& kept = {});
 
 // The entry for `RING SERVE-EMPTY first-last ... [GONE node ...]`, from the arguments behind SERVE-EMPTY. The error
 // says why these slots are not lost, which node has to be declared gone, or that no node can serve them. Until the
@@ -40,5 +41,14 @@ namespace chainring::coordinator {
 [[nodiscard]] Result<ServeOlderEntry> plan_serve_older(const RingState& ring, const LeaseBook& leases, Micros now,
                                                        std::span<const std::string_view> args,
                                                        const std::optional<LogWaitReport>& logs);
+
+// The slots that stand still and can go on from kept copies, each with the member that has the latest one. The disk of
+// a running node goes first, because it has later writes [kept-copy].
+[[nodiscard]] std::vector<IntendedRun> kept_offers(const RingState& ring, const LeaseBook& leases, Micros now,
+                                                   const std::optional<LogWaitReport>& logs, const KeptBook& kept);
+// The entry for the same command when there are such `offers`.
+[[nodiscard]] Result<ServeKeptEntry> plan_serve_kept(const RingState& ring, const LeaseBook& leases, Micros now,
+                                                     std::span<const std::string_view> args,
+                                                     std::vector<IntendedRun> offers);
 
 }  // namespace chainring::coordinator

@@ -55,7 +55,7 @@ constexpr std::string_view kRingHelp[] = {
     "SERVE-EMPTY <first>-<last> [...] [GONE <node> [...]]",
     "    Serve lost slots again, without their keys. GONE declares that absent nodes will never return.",
     "SERVE-OLDER [GONE <node> [...]]",
-    "    Load slots that no node can serve from the latest append-only logs, even if these do not count.",
+    "    Serve lost slots from copies that nodes have kept, or from the latest append-only logs, even if outdated.",
     "LIFT <digest> | ALL",
     "    Lift the quarantine of a request that crashed a process. STATUS lists the digests.",
     "TABLE",
@@ -188,7 +188,7 @@ void RingRequests::run(const LockRequest& request, Millis lock_time) {
                                                   .users = state_.user_list()}));
       break;
     case CommandId::ring_lost:
-      writer.bulk(lost_json(ring_, leader_.leases(), env_.now.mono, reporter_.waits_for_logs()));
+      writer.bulk(lost_json(ring_, leader_.leases(), env_.now.mono, reporter_.waits_for_logs(), leader_.kept()));
       break;
     case CommandId::ring_serve_empty:
       return serve_empty(request, args.subspan(1));
@@ -281,6 +281,15 @@ void RingRequests::propose_loss(const LockRequest& request, auto entry) {
 
 void RingRequests::serve_older(const LockRequest& request, std::span<const std::string_view> args) {
   if (!may_plan_loss(request)) return;
+  if (auto offers = kept_offers(ring_, leader_.leases(), env_.now.mono, reporter_.waits_for_logs(), leader_.kept());
+      !offers.empty()) {
+    Result<ServeKeptEntry> kept = plan_serve_kept(ring_, leader_.leases(), env_.now.mono, args, std::move(offers));
+    if (!kept.ok()) return replies_.error(request.origin, concat("ERR ", kept.status().message()));
+    kept->random = static_cast<uint32_t>(env_.random.next());
+    kept->time = group_.clock().at(env_.now);
+    env_.log.warning(concat("an operator lets slots go on from outdated copies: RING SERVE-OLDER", joined(args)));
+    return propose_loss(request, *std::move(kept));
+  }
   Result<ServeOlderEntry> planned =
       plan_serve_older(ring_, leader_.leases(), env_.now.mono, args, reporter_.waits_for_logs());
   if (!planned.ok()) return replies_.error(request.origin, concat("ERR ", planned.status().message()));

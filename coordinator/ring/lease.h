@@ -47,6 +47,8 @@ class LeaseBook {
   // The member's process has exited, so its lease ends at this time [early-failover]. Returns false when the lease ends
   // by then anyway, or when the member has never had one.
   bool end_early(MemberId member, Micros at);
+  // For the LapseJudge. REQUIRES: no lease of the member is valid from `at` on.
+  void move_end(MemberId member, Micros at) { ends_[member] = at; }
   void forget(MemberId member) { ends_.erase(member); }
   void exclude(MemberId member, Micros until) { excluded_until_[member] = until; }
 

@@ -249,14 +249,14 @@ std::optional<Chain> Planner::chain_to_intend(const protocol::TableRange& range,
     if (range.next_epoch != 0 && range.next_chain != holders) return holders;
     return std::nullopt;
   }
-  if (still_settling(range, live.size() == holders.size(), now)) return std::nullopt;
+  if (still_settling(range, live.size(), now)) return std::nullopt;
   if (range.next_epoch == 0) return live == holders ? std::nullopt : std::optional(live);
   return can_finish ? std::nullopt : std::optional(live);
 }
 
 // Whether a chain that stood still waits for its other members. Members that were cut off together return within
-// moments of each other, and a member that is left out has to copy everything again.
-bool Planner::still_settling(const protocol::TableRange& range, bool complete, Micros now) {
+// moments of each other, and the first one to return may be on a sick host.
+bool Planner::still_settling(const protocol::TableRange& range, size_t live, Micros now) {
   Micros until = kSettled;
   for (uint32_t slot = range.first; slot <= range.last; ++slot) {
     Micros& settled_at = settled_at_[slot];
@@ -264,7 +264,8 @@ bool Planner::still_settling(const protocol::TableRange& range, bool complete, M
     until = std::max(until, settled_at);
   }
   if (until == kSettled) return false;
-  if (complete || now >= until) {
+  if (live == 1) until += options_.second_copy_us;
+  if (live == basis(range).size() || now >= until) {
     settle_at(range, kSettled);
     return false;
   }
@@ -285,6 +286,7 @@ void Planner::plan_refounding(const RingState& ring, const LeaseBook& leases, Mi
     for (uint32_t slot = range.first; slot <= range.last; ++slot) lost.set(slot);
   }
   if (lost.none() || (!lost.all() && !options_.empty_on_loss)) return;
+  if (!options_.empty_on_loss && kept_ != nullptr && kept_->may_have_any(ring)) return;  // [kept-copy]
   for (const Member& member : ring.members()) {  // all begin together, so that little has to move afterwards
     const MemberId id = member.listed.id;
     if (lost.all() && member.in_target() && leases.ends(id) == 0 && is_expected(id, now)) return;

@@ -14,6 +14,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "coordinator/ring/kept_book.h"
 #include "coordinator/ring/lease.h"
 #include "coordinator/state/entries.h"
 #include "coordinator/state/ring_state.h"
@@ -26,6 +27,7 @@ struct PlannerOptions {
   bool empty_on_loss = false;  // chains whose every member is gone begin again, empty, also when others are not lost
   Micros settle_us = 0;        // how long the members of a chain that stood still may take to return together
   Micros repair_after_us = 0;  // how long a member may be absent before it is struck from the target, or forgotten
+  Micros second_copy_us = 0;   // added to settle_us while only one of them has returned [second-copy]
 };
 
 struct Plan {
@@ -56,6 +58,8 @@ class Planner {
   [[nodiscard]] bool note_workers(MemberId member, uint32_t workers) {
     return workers > 1 && workers_.try_emplace(member, workers).second;
   }
+  // Without `on-loss = "empty"`, lost slots wait for an operator while this book may have older copies. Not owned.
+  void consult(const KeptBook& kept) { kept_ = &kept; }
   // The next proposals, at this lock time. REQUIRES: everything proposed from earlier plans has been applied or lost.
   [[nodiscard]] Plan plan(const RingState& ring, const LeaseBook& leases, Micros now, Millis lock_time);
   // When plan() may return something else although neither state nor leases have changed; kNever: not by time alone.
@@ -76,13 +80,14 @@ class Planner {
   [[nodiscard]] bool may_drop_from_target(const RingState& ring, const LeaseBook& leases, Micros now);
   [[nodiscard]] std::optional<Chain> chain_to_intend(const protocol::TableRange& range, const Chain& live,
                                                      bool can_finish, Micros now);
-  [[nodiscard]] bool still_settling(const protocol::TableRange& range, bool complete, Micros now);
+  [[nodiscard]] bool still_settling(const protocol::TableRange& range, size_t live, Micros now);
   void settle_at(const protocol::TableRange& range, Micros when);
   void check_at(Micros when) { next_check_ = std::min(next_check_, when); }
 
   static constexpr Micros kSettled = 0;
 
   PlannerOptions options_;
+  const KeptBook* kept_ = nullptr;
   // By slot: kNever while its chain stands still. When a member is back: until when the chain waits for the others.
   // Else kSettled. Each slot has its own time, because chains stand still at different times, and some for good.
   std::vector<Micros> settled_at_ = std::vector<Micros>(kSlotCount, kSettled);

@@ -23,7 +23,10 @@ RingLeader::RingLeader(const Environment& env, const RingState& ring, RaftGroup&
       planner_({.initial_nodes = static_cast<size_t>(env.settings.number(Setting::initial_nodes)),
                 .empty_on_loss = env.settings.text(Setting::on_loss) == "empty",
                 .settle_us = leases_.lease_us(),
-                .repair_after_us = env.micros(Setting::repair_after_ms)}) {}
+                .repair_after_us = env.micros(Setting::repair_after_ms),
+                .second_copy_us = kDoubtFor}) {
+  planner_.consult(kept_);
+}
 
 void RingLeader::begin() {
   ++leaderships_;
@@ -40,6 +43,11 @@ void RingLeader::begin() {
   mover_.begin(ring_.members().last_id());
   scaler_.begin();
   change_meter_.begin();
+  kept_.begin();
+  witnesses_.begin();
+  witnesses_.follow(ring_);
+  lapses_.begin(env_.now.mono);
+  sick_hosts_.begin();
   suspects_.begin();
   rules_check_.begin(env_.now.mono);
   barrier_.begin(ring_.stop().for_barrier(ring_.ranges()));
@@ -66,6 +74,7 @@ void RingLeader::schedule_checks() {
 
 void RingLeader::table_changed() {
   schedule_checks();
+  witnesses_.follow(ring_);
   change_meter_.follow(ring_, mover_.copied(), env_.now.mono);
   orderly_stop_.follow(ring_, env_.now.mono);
   seal_planner_.table_changed(env_.now.mono);
@@ -115,6 +124,14 @@ void RingLeader::accuse(SuspectTracker::Accuser by, const std::vector<MemberId>&
   suspects_due_ |= suspects_.accused(by, silent, env_.now.mono);
 }
 
+void RingLeader::on_health_report(MemberId member, const protocol::Heartbeat& heartbeat) {
+  witnesses_.on_report(member, heartbeat.witness);
+  suspects_.on_report(member, heartbeat.witness, leases_, env_.now.mono);
+  sick_hosts_.on_load(member, heartbeat.load);
+  accuse({false, member}, heartbeat.silent_members);
+  plan_due_ |= kept_.on_report(ring_, member, heartbeat.applied, heartbeat.kept) && lost_slots_ > 0;
+}
+
 bool RingLeader::note_exit(Incarnation exited) {
   const bool is_news = exits_.add(exited);
   exits_due_ |= is_news;
@@ -160,6 +177,8 @@ void RingLeader::note_log_reports() {
 void RingLeader::advance(Millis lock_time) {
   replicate_lease_length();
   note_log_reports();
+  check_lapses();
+  check_sick_hosts();
   check_suspects();
   const bool majority_ends = group_.majority_ends();
   plan_due_ |= std::exchange(majority_ends_, majority_ends) != majority_ends;
@@ -177,7 +196,7 @@ Micros RingLeader::next_plan() const {
 Micros RingLeader::next_tick() const {
   const Micros plan = group_.is_pending(proposed_.plan) ? kNever : next_plan();
   const Micros rules = group_.is_pending(proposed_.rules) ? kNever : rules_check_.next_check();
-  return std::min({plan, rules, barrier_.next_repeat(), orderly_stop_.next_check()});
+  return std::min({plan, rules, lapses_.next_check(), barrier_.next_repeat(), orderly_stop_.next_check()});
 }
 
 void RingLeader::propose_plan(Millis lock_time) {
@@ -338,12 +357,42 @@ void RingLeader::log_lost_slots() {
         "no node is available for ", quantity_text(standing, "slot"),
         ": service resumes when one of their nodes returns with its data; chainring serve-empty lists these nodes"));
   }
-  // When all are lost, the cluster begins again by itself.
-  if (lost != std::exchange(lost_slots_, lost) && lost > 0 && lost < kSlotCount) {
+  if (lost == std::exchange(lost_slots_, lost) || lost == 0) return;
+  if (kept_.may_have_any(ring_) && lost == kSlotCount) {
+    env_.log.error(
+        "every current copy of all slots is lost, but other nodes may have kept older copies: run chainring "
+        "serve-older, or chainring serve-empty");
+  } else if (lost < kSlotCount) {  // otherwise the cluster begins again by itself
     env_.log.error(concat(
         "every copy of ", quantity_text(lost, "slot"),
         " is lost: to serve them again without their keys, run chainring serve-empty, or set on-loss = \"empty\""));
   }
+}
+
+void RingLeader::check_lapses() {
+  if (env_.now.mono < lapses_.next_check()) return;
+  const auto presence_of = [this](const Member& member) {
+    if (has_exited(member)) return LapseJudge::Presence::exited;
+    const bool is_linked = peers_.link_of(member.listed.incarnation) != kNoConn;
+    return is_linked ? LapseJudge::Presence::linked : LapseJudge::Presence::unlinked;
+  };
+  if (lapses_.judge(env_.now.mono, presence_of)) schedule_checks();
+  const std::string_view reason = lapses_.take_reason_to_hand_over(env_.now.mono);
+  if (reason.empty() || !group_.hand_over()) return;
+  env_.log.warning(concat("this coordinator hands its leadership over, because ", reason,
+                          "; check the network and the load of its own host"));
+}
+
+void RingLeader::check_sick_hosts() {
+  if (!sick_hosts_.is_due(env_.now.mono) && (!plan_due_ || sick_hosts_.hosts().empty())) return;
+  SickHosts::Hosts before = sick_hosts_.hosts();
+  if (sick_hosts_.judge(env_.now.mono)) schedule_checks();
+  for (const auto& [host, sick] : sick_hosts_.hosts()) {
+    const auto known = before.extract(host);
+    if (!known || known.mapped().measure != sick.measure) env_.log.warning(sickness_text(host, sick));
+  }
+  for (const auto& [host, sick] : before)
+    env_.log.info(concat("node ", sick.node, " no longer counts as slow or flapping"));
 }
 
 // A member that others cannot reach holds up all writes of its chains, although its lease is valid [gray-failure].
@@ -445,7 +494,11 @@ bool RingLeader::grant_lease(const Member& member, TableVersion applied) {
   // lease has lapsed, the barrier no longer waits for it, and the member does not consider its records saved.
   if (leases_.is_excluded(id, env_.now.mono) && is_being_left(ring_, id)) return false;
   if (!begin_time(id)) return false;
-  if (leases_.lapsed(id, env_.now.mono)) schedule_checks();
+  lapses_.on_renewal(id, env_.now.mono);
+  if (leases_.lapsed(id, env_.now.mono)) {
+    schedule_checks();
+    if (member.placed && member.absent_since && !ring_.in_any_chain(id)) sick_hosts_.on_return(member, env_.now.mono);
+  }
   if (!leases_.was_granted(id) && scaler_.has_joiners()) schedule_checks();  // only now does it count as running
   leases_.grant(id, env_.now.mono);
   ++lease_grants_;

@@ -11,6 +11,7 @@
 #include "coordinator/ring/barrier.h"
 #include "coordinator/ring/change_meter.h"
 #include "coordinator/ring/exit_list.h"
+#include "coordinator/ring/lapse_judge.h"
 #include "coordinator/ring/log_book.h"
 #include "coordinator/ring/log_planner.h"
 #include "coordinator/ring/orderly_stop.h"
@@ -18,6 +19,7 @@
 #include "coordinator/ring/rules_check.h"
 #include "coordinator/ring/scaler.h"
 #include "coordinator/ring/seal_planner.h"
+#include "coordinator/ring/sick_hosts.h"
 #include "coordinator/ring/suspect_tracker.h"
 
 namespace chainring::coordinator {
@@ -49,6 +51,9 @@ class RingLeader {
   // be registered then [log-noted-first].
   [[nodiscard]] bool note_logs(const protocol::Heartbeat& newcomer);
   void accuse(SuspectTracker::Accuser by, const std::vector<MemberId>& silent);
+  // The parts of a heartbeat that tell of other members, and of kept copies.
+  void on_health_report(MemberId member, const protocol::Heartbeat& heartbeat);
+  void on_name_claimed(MemberId holder) { lapses_.on_name_claimed(holder); }
 
   // Notes that this incarnation will never serve again, also while another coordinator leads [early-failover]. Returns
   // whether that is news.
@@ -78,6 +83,8 @@ class RingLeader {
   [[nodiscard]] const SealPlanner& seal_planner() const { return seal_planner_; }
   [[nodiscard]] const LogBook& log_book() const { return log_book_; }
   [[nodiscard]] const LogPlanner& log_planner() const { return log_planner_; }
+  [[nodiscard]] const KeptBook& kept() const { return kept_; }
+  [[nodiscard]] const SickHosts& sick_hosts() const { return sick_hosts_; }
   [[nodiscard]] const Mover& mover() const { return mover_; }
   [[nodiscard]] const Scaler& scaler() const { return scaler_; }
   [[nodiscard]] bool is_scaling_proposed() const { return group_.is_pending(proposed_.scale); }
@@ -110,6 +117,8 @@ class RingLeader {
   [[nodiscard]] Micros lease_length_due_at() const;
   void replicate_lease_length();
   void note_log_reports();
+  void check_lapses();
+  void check_sick_hosts();
   void check_suspects();
   [[nodiscard]] bool holds_moves() const { return seal_planner_.holds_moves() || log_planner_.holds_moves(); }
   [[nodiscard]] Micros next_plan() const;
@@ -140,7 +149,11 @@ class RingLeader {
   Scaler scaler_{{.has_count_file = !env_.settings.text(Setting::node_count_file).empty(),
                   .has_initial_nodes = env_.settings.number(Setting::initial_nodes) != 0}};
   ChangeMeter change_meter_;
-  SuspectTracker suspects_{leases_.lease_us()};
+  KeptBook kept_;
+  WitnessBook witnesses_;
+  LapseJudge lapses_{ring_, leases_, witnesses_};
+  SickHosts sick_hosts_{ring_, leases_, witnesses_, env_.micros(Setting::slow_host_ms)};
+  SuspectTracker suspects_{witnesses_, leases_.lease_us()};
   OrderlyStop orderly_stop_;
   RulesCheck rules_check_;
   PatternVerdict pattern_verdict_;

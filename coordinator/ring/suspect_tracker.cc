@@ -1,7 +1,6 @@
 #include "coordinator/ring/suspect_tracker.h"
 
 #include <algorithm>
-#include <set>
 
 #include "ring/table.h"
 
@@ -11,8 +10,6 @@ namespace {
 using Accuser = SuspectTracker::Accuser;
 
 constexpr Micros kSettledAfterPatience = 3;  // a member counts after it has held leases for so many patiences
-// After so many times its last exclusion without a new one, a member starts from kFirstWait again.
-constexpr Micros kForgivenAfterWaits = 10;
 
 // Whether there are slots that both hold or are about to hold. Only then can one owe the other an acknowledgement.
 bool share_a_chain(const RingState& ring, MemberId a, MemberId b) {
@@ -22,21 +19,66 @@ bool share_a_chain(const RingState& ring, MemberId a, MemberId b) {
   });
 }
 
-}  // namespace
-
-void SuspectTracker::begin() {
-  accusations_.clear();
-  waits_.clear();
+// [second-copy]
+bool is_second_copy(const RingState& ring, MemberId member) {
+  return ring.copies() > 2 && std::ranges::any_of(ring.ranges(), [&](const protocol::TableRange& range) {
+           return range.chain.size() == 2 && ring::contains(range.chain, member);
+         });
 }
 
-bool SuspectTracker::accused(Accuser by, std::vector<MemberId> whom, Micros now) {
+}  // namespace
+
+void SuspectTracker::begin() { accusations_.clear(); }
+
+bool SuspectTracker::accused(Accuser by, const std::vector<MemberId>& whom, Micros now) {
   if (whom.empty()) {
     accusations_.erase(by);
     return false;
   }
   if (accusations_.size() >= kAccusersMax && !accusations_.contains(by)) return false;
-  accusations_[by] = {std::move(whom), now};
+  const Accusation before = std::exchange(accusations_[by], {{}, now});
+  for (const MemberId id : whom) {
+    const bool goes_on = before.since.contains(id) && now - before.said_at < patience_us_;
+    accusations_[by].since[id] = goes_on ? before.since.at(id) : now;
+  }
   return true;
+}
+
+void SuspectTracker::on_report(MemberId witness, const protocol::WitnessReport& report, const LeaseBook& leases,
+                               Micros now) {
+  for (const protocol::WatchedMember& one : report.watched) {
+    const bool is_silent = one.contact != protocol::Contact::heard;
+    if ((is_silent || one.pings.worst > patience_us_ / 3) && !leases.lapsed(one.member, now)) {
+      note_trouble({false, witness}, {false, one.member}, is_silent, now);
+    }
+  }
+}
+
+SuspectTracker::Place SuspectTracker::place_of(Accuser end) const {
+  return end.is_router ? Place({}, end.id) : Place(book_.host_of(static_cast<MemberId>(end.id)), 0);
+}
+
+void SuspectTracker::note_trouble(Accuser one, Accuser other, bool is_silent, Micros now) {
+  if (now - troubles_swept_at_ >= kTroubleCountsFor) {
+    troubles_swept_at_ = now;
+    std::erase_if(troubles_, [&](const auto& link) { return now - link.second.at >= kTroubleCountsFor; });
+  }
+  for (const auto& [from, to] : {std::pair(one, other), std::pair(other, one)}) {
+    Trouble& trouble = troubles_[{place_of(from), place_of(to)}];
+    trouble.at = now;
+    if (is_silent) trouble.silent_until = now + patience_us_;
+  }
+}
+
+SuspectTracker::Score SuspectTracker::score_of(Accuser end, Micros now) const {
+  const Place place = place_of(end);
+  Score score;
+  for (auto at = troubles_.lower_bound({place, {}}); at != troubles_.end() && at->first.first == place; ++at) {
+    const bool is_router = at->first.second.second != 0;
+    if (now < at->second.silent_until) ++(is_router ? score.silent_routers : score.silent_hosts);
+    if (!is_router && now - at->second.at < kTroubleCountsFor) ++score.troubled_hosts;
+  }
+  return score;
 }
 
 // The accused links between members that have held leases for long enough to be dialled by all others.
@@ -49,9 +91,10 @@ std::vector<SuspectTracker::Link> SuspectTracker::links(const RingState& ring, c
   for (const auto& [by, accusation] : accusations_) {
     const auto accuser = static_cast<MemberId>(by.id);
     if (!by.is_router && !counts(accuser)) continue;
-    for (const MemberId whom : accusation.whom) {
+    for (const auto& [whom, since] : accusation.since) {
       if (!counts(whom)) continue;
-      if (by.is_router ? ring.in_any_chain(whom) : share_a_chain(ring, accuser, whom)) links.push_back({by, whom});
+      if (by.is_router ? ring.in_any_chain(whom) : share_a_chain(ring, accuser, whom))
+        links.push_back({by, whom, since});
     }
   }
   return links;
@@ -66,22 +109,18 @@ bool SuspectTracker::one_is_being_excluded(const RingState& ring, const LeaseBoo
   });
 }
 
-// Of each accused link, the end with more accused links is taken as guilty. Returns the guilty member with the most
-// links.
-std::optional<SuspectTracker::Blame> SuspectTracker::most_accused(const std::vector<Link>& accused) {
-  // By end: the other ends of its accused links.
-  std::map<Accuser, std::set<Accuser>> others;
-  for (const Link& link : accused) {
-    others[link.by].insert(end_of(link));
-    others[end_of(link)].insert(link.by);
-  }
+// Of each accused link, the end with the worse score is taken as guilty. Returns the guilty member with the worst one.
+std::optional<SuspectTracker::Blame> SuspectTracker::most_accused(const std::vector<Link>& accused, Micros now) const {
   std::optional<Blame> found;
   for (const Link& link : accused) {
-    const Accuser whom = end_of(link);
-    const Accuser to_blame = others[link.by].size() > others[whom].size() ? link.by : whom;
-    if (to_blame.is_router) continue;  // the router itself is cut off
-    if (found && others[to_blame].size() <= others[found->end].size()) continue;
-    found = Blame{to_blame, to_blame == whom ? link.by : whom};
+    const Score of_accuser = score_of(link.by, now), of_accused = score_of(end_of(link), now);
+    const auto order = link.by.is_router
+                           ? of_accuser.troubled_hosts <=> of_accused.silent_hosts + of_accused.silent_routers
+                           : of_accuser <=> of_accused;
+    Blame blame{end_of(link), link.by, link.since, std::is_eq(order)};
+    if (std::is_gt(order)) std::swap(blame.end, blame.other);
+    if (blame.end.is_router) continue;  // the router itself is cut off
+    if (!found || score_of(blame.end, now) > score_of(found->end, now)) found = blame;
   }
   return found;
 }
@@ -103,18 +142,13 @@ std::optional<SuspectTracker::Exclusion> SuspectTracker::decide(const RingState&
                                                                 Micros now) {
   if (accusations_.empty() || one_is_being_excluded(ring, leases, now)) return std::nullopt;
   const std::vector<Link> accused = links(ring, leases, now);
-  const std::optional<Blame> blame = most_accused(accused);
+  for (const Link& link : accused) note_trouble(link.by, end_of(link), true, now);
+  const std::optional<Blame> blame = most_accused(accused, now);
   if (!blame || no_member_explains(ring, leases, now, accused, blame->end)) return std::nullopt;
   const auto member = static_cast<MemberId>(blame->end.id);
-  return Exclusion{member, blame->other, now + wait_for(ring.member(member)->listed.name, now)};
-}
-
-Micros SuspectTracker::wait_for(const std::string& name, Micros now) {
-  Wait& wait = waits_[name];
-  const bool again = wait.length != 0 && now - wait.ends < kForgivenAfterWaits * wait.length;
-  wait.length = again ? std::min(2 * wait.length, kWaitMax) : kFirstWait;
-  wait.ends = now + wait.length;
-  return wait.length;
+  const Micros patience = is_second_copy(ring, member) ? kDoubtFor : blame->is_tie ? patience_us_ : 0;
+  if (now - blame->since < patience) return std::nullopt;
+  return Exclusion{member, blame->other, waits_.begin(ring.member(member)->listed.name, now)};
 }
 
 }  // namespace chainring::coordinator

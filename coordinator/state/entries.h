@@ -71,6 +71,7 @@ enum class EntryType : uint8_t {
   users = 63,
   recover_with_users = 64,
   scale = 65,
+  serve_kept = 66,
 };
 
 // Settings that an operator changes by restarting the coordinators with other values; the leader proposes its own.
@@ -370,6 +371,18 @@ struct ServeOlderEntry {
   std::vector<MemberId> gone;     // members without a lease whose nodes are not waited for, and never serve again
   RequestTag tag = {};
   void fields(auto& a) { a(members, gone, tag); }
+};
+
+// An operator lets lost slots go on from the copies that former members have kept [serve-older]. The conditions are
+// those for serving them empty. Each run has the member that has kept its slots.
+struct ServeKeptEntry : ServeEmptyEntry {
+  static constexpr EntryType kType = EntryType::serve_kept;
+  uint32_t random = 0;  // these two as in SealEntry
+  Millis time = 0;
+  void fields(auto& a) {
+    ServeEmptyEntry::fields(a);
+    a(random, time);
+  }
 };
 
 // The recorded orderly stop is over: nodes went on, or were started again [orderly-stop].

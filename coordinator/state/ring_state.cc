@@ -286,16 +286,20 @@ void RingState::apply(const LogsFoundEntry& entry) {
   }
 }
 
-// The slots get an epoch of their own, since they may share their present one with slots that are still served.
 void RingState::apply(const CrashSealEntry& entry) {
   std::vector<IntendedRun> runs;
   for (const protocol::TableRange& range : ranges_) {
     if (needs_crash_seal(range)) append_run(runs, range.first, range.last, range.chain);
   }
+  seal_after_crash(runs, entry.random, entry.time);
+}
+
+// The slots get an epoch of their own, since they may share their present one with slots that are still served.
+void RingState::seal_after_crash(const std::vector<IntendedRun>& runs, uint32_t random, Millis time) {
   if (runs.empty()) return;
   intend(runs, false, false);
   const Epoch epoch = epochs_;
-  apply(SealEntry{epoch, entry.random, entry.time});
+  apply(SealEntry{epoch, random, time});
   stop_.logs.add_crash_seal(epoch);
 }
 
@@ -416,6 +420,18 @@ void RingState::apply(const ServeEmptyEntry& entry) {
   if (!entry.runs.empty()) return intend(entry.runs, true, false);
   refresh_states();
   ++version_;
+}
+
+// A kept copy joins its first chain as a slot does that was loaded after a crash.
+void RingState::apply(const ServeKeptEntry& entry) {
+  if (!check(entry).ok() || entry.runs.empty()) return;
+  declare_gone(entry.gone);
+  std::vector<IntendedRun> unsealed;
+  for_each_part(ranges_, entry.runs, [&](Slot first, Slot last, const protocol::TableRange& range, const IntendedRun&) {
+    if (stop_.seal_of(range) == nullptr) append_run(unsealed, first, last, basis(range));
+  });
+  seal_after_crash(unsealed, entry.random, entry.time);
+  intend(entry.runs, false, false);
 }
 
 std::vector<std::string> RingState::rules_after(const RulesEntry& entry) const {

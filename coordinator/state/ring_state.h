@@ -64,6 +64,7 @@ class RingState {
   void apply(const TargetEntry& entry);
   void apply(const GoalsEntry& entry);
   void apply(const ServeEmptyEntry& entry);
+  void apply(const ServeKeptEntry& entry);
   void apply(const RulesEntry& entry);
   void apply(const RulesOutcomeEntry& entry);
 
@@ -155,6 +156,7 @@ class RingState {
 
  private:
   void intend(const std::vector<IntendedRun>& runs, bool from_empty, bool planned);
+  void seal_after_crash(const std::vector<IntendedRun>& runs, uint32_t random, Millis time);
   void note_loss(uint32_t slots);
   void declare_gone(const std::vector<MemberId>& members);
   void give_place(MemberId beginner);

@@ -33,6 +33,7 @@ Status corrupt(uint64_t index, std::string_view why) {
 // The reply to a request that was applied.
 std::string success_reply(const ReshardEntry&) { return "+OK\r\n"; }
 std::string success_reply(const ServeOlderEntry&) { return "+OK\r\n"; }
+std::string success_reply(const ServeKeptEntry&) { return "+OK\r\n"; }
 std::string success_reply(const ServeEmptyEntry& entry) { return concat(":", slot_count(entry.runs), "\r\n"); }
 
 // Decodes the one of `Entries` that has this type, and returns what `run` says of it. False when it is malformed, or
@@ -86,7 +87,7 @@ Result<Applied> State::apply(uint64_t index, std::string_view entry) {
                         CoordinatorsEntry, StopLapsedEntry, RulesEntry, RulesOutcomeEntry, StopEntry, SealEntry,
                         SavedEntry, LogsFoundEntry, CrashSealEntry, QuarantineEntry, FoundWithRulesEntry,
                         ExpiryHoldEntry, RaiseTokensEntry, LogStateEntry, LogLengthsEntry, LogStartEntry,
-                        ServeOlderEntry, UsersEntry, RecoverWithUsersEntry, ScaleEntry>(
+                        ServeOlderEntry, UsersEntry, RecoverWithUsersEntry, ScaleEntry, ServeKeptEntry>(
                  type, reader, [&](const auto& decoded) { return run(index, decoded, applied); })) {
     return corrupt(index, "it is malformed, or of a type that this program does not know");
   }

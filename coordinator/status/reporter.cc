@@ -9,6 +9,7 @@
 #include "base/utf8.h"
 #include "coordinator/report/json.h"
 #include "coordinator/status/presence.h"
+#include "coordinator/status/sickness_status.h"
 #include "peer/coordinator_list.h"
 #include "raft/configuration.h"
 #include "raft/raft.h"
@@ -29,6 +30,7 @@ void slots_by_state(const RingState& ring, const StatusFacts& facts, MetricsWrit
   out.value(Metric::coordinator_slots, counts.served, {"served"});
   out.value(Metric::coordinator_slots, counts.changing, {"changing"});
   out.value(Metric::coordinator_slots, counts.short_of, {"short"});
+  out.value(Metric::coordinator_slots, slots_with_one_copy(ring), {"single"});
   out.value(Metric::coordinator_slots, counts.lost, {"lost"});
   out.value(Metric::coordinator_slots, counts.standing, {"standing"});
   out.value(Metric::coordinator_slots, kSlotCount - counts.assigned, {"unassigned"});
@@ -113,6 +115,7 @@ void Reporter::metrics(Now now, Millis lock_time, MetricsWriter& out) const {
     reshard(ring_, facts, out);
     out.value(Metric::coordinator_lock_waiters, facts.locks.waiters);
     quarantine_metrics(facts, out);
+    write_sickness(ring_, facts, out);
   }
   out.value(Metric::coordinator_lease_grants, leader_.lease_grants());
   out.value(Metric::coordinator_users, user_count(state_.users()));
@@ -228,6 +231,16 @@ void Reporter::add_credentials(StatusFacts& facts) const {
   }
 }
 
+void Reporter::add_health(StatusFacts& facts) const {
+  const Micros now = env_.now.mono;
+  facts.sick_hosts = leader_.sick_hosts().hosts();
+  facts.slow_links = leader_.sick_hosts().slow_links(now);
+  for (const protocol::TableRange& range : ring_.ranges()) {
+    if (!stands_still(ring_, leader_.leases(), range, now)) continue;
+    facts.kept_slots += slot_count(leader_.kept().latest(range, leader_.leases(), now));
+  }
+}
+
 StatusFacts Reporter::status_facts(Millis lock_time) const {
   StatusFacts facts;
   facts.leader = group_.self().id;
@@ -255,6 +268,7 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
   std::ranges::sort(facts.routers, {}, &StatusReport::Router::name);
   mark_router_workers(facts.routers);
   add_credentials(facts);
+  add_health(facts);
   facts.locks.count = state_.locks().count();
   facts.locks.without_ttl = state_.locks().count_without_ttl();
   facts.locks.waiters = locks_.waiters();

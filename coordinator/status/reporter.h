@@ -31,8 +31,9 @@ class Reporter {
   void tick(Millis lock_time);  // in each turn of the leader
 
  private:
-  void log_stop();                                 // how saving and loading get on
-  void add_credentials(StatusFacts& facts) const;  // users, secrets and certificates
+  void log_stop();  // how saving and loading get on
+  void add_credentials(StatusFacts& facts) const;
+  void add_health(StatusFacts& facts) const;  // users, secrets and certificates
   [[nodiscard]] CoordinatorStatus status_of(const ListedCoordinator& listed) const;
 
   const Environment& env_;

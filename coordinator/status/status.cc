@@ -9,6 +9,7 @@
 #include "coordinator/status/load.h"
 #include "coordinator/status/rule_suggestions.h"
 #include "coordinator/status/shared_machines.h"
+#include "coordinator/status/sickness_status.h"
 #include "coordinator/status/status_problems.h"
 #include "protocol/wire/frame.h"
 #include "protocol/wire/log_state_names.h"
@@ -163,6 +164,7 @@ StatusSummary status_summary(const RingState& ring, const StatusFacts& facts) {
   }
   status.problems = find_problems(ring, facts);
   status.warnings = warn_of_shared_machines(ring, facts);
+  add_sickness(ring, facts, status.problems, status.warnings);
   status.suggestions = suggest_rules(ring.rules(), facts);
   status.shut_down = ring.stopped();
   return status;

@@ -19,6 +19,7 @@
 #include "coordinator/report/reports.h"
 #include "coordinator/ring/change_meter.h"
 #include "coordinator/ring/mover.h"
+#include "coordinator/ring/sick_hosts.h"
 #include "coordinator/state/ring_state.h"
 #include "coordinator/status/scaling_status.h"
 #include "coordinator/status/stop_status.h"
@@ -70,6 +71,10 @@ struct StatusFacts {
   std::map<MemberId, std::string> log_troubles;  // why append-only logs are behind, as their nodes have said
   std::optional<int64_t> went_back_ms;           // since this leader let slots start from append-only logs
   std::optional<ScalingStatus> scaling;
+  SickHosts::Hosts sick_hosts;
+  std::vector<SlowLink> slow_links;
+  std::map<std::string, Micros> slow_disks;  // how long syncs take, by the names of coordinators
+  uint32_t kept_slots = 0;                   // that stand still, and of which a running node has an older copy
   Mover::Progress moves;
   Mover::Copied copied;   // since the moving began
   int64_t change_ms = 0;  // how long the change of the ring has been under way, as far as this leader has seen

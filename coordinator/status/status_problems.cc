@@ -71,6 +71,12 @@ void find_unserved_slots(const RingState& ring, const StatusFacts& facts, std::v
                 names.empty() ? "" : ": they wait for ", names),
          concat("restart their nodes; if these will never run again, run chainring serve-empty", words)});
   }
+  if (facts.kept_slots > 0) {
+    problems.push_back(
+        {"older_copies_kept",
+         concat("running nodes have kept older copies of ", quantity_text(facts.kept_slots, "unavailable slot")),
+         "if the current copies do not come back, run chainring serve-older instead of serve-empty"});
+  }
   if (facts.began_empty_ms && *facts.began_empty_ms < kLossToldForMs) {
     const std::string why =
         facts.began_empty_slots == kSlotCount

@@ -14,6 +14,7 @@ bool Applier::apply(SlotState& state, const protocol::RecordHead& head, const Re
   }
   if (head.sender != 0) senders_.record_all(head, body.earlier, body.reply);
   if (ChainLog* const log = writing_log()) log->applied(head, body);
+  if (backlog_.records(head.slot)) backlog_.add(head, body.bytes);
   ++applied_;
   state.applied = head.sequence;
   state.last_time = head.time;
@@ -29,6 +30,7 @@ bool Applier::apply_copy(Slot slot, std::string_view ops) {
 
 void Applier::drop(Slot slot, bool outlived) {
   if (ChainLog* const log = writing_log()) log->dropped(slot);
+  backlog_.forget(slot);
   observer_.dropped(slot, outlived);
 }
 

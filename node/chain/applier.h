@@ -1,10 +1,11 @@
 // Applies the records of other members, and keeps those that are not acknowledged yet.
 //
-// Thread-safety: none; one owner. Observer, deduplication tables and the slots' state are not owned and outlive it.
+// Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once
 
 #include <string_view>
 
+#include "node/chain/backlog.h"
 #include "node/chain/chain_log.h"
 #include "node/chain/chain_observer.h"
 #include "node/chain/record.h"
@@ -15,7 +16,8 @@ namespace chainring::node {
 
 class Applier {
  public:
-  Applier(ChainObserver& observer, DeduplicationTables& senders) : observer_(observer), senders_(senders) {}
+  Applier(ChainObserver& observer, DeduplicationTables& senders, Backlog& backlog)
+      : observer_(observer), senders_(senders), backlog_(backlog) {}
 
   // Applies the slot's next record: its ops, the answers in it and its time. Returns false when the ops cannot be
   // applied [ops-never-fail]: then this member is broken(). REQUIRES: head.sequence == state.applied + 1.
@@ -34,6 +36,8 @@ class Applier {
   [[nodiscard]] AnswerSink& answers() { return *answers_; }
   void answer_as_head(const RecordQueue::Record& record, bool committed);  // see AnswerSink
 
+  [[nodiscard]] Backlog& backlog() { return backlog_; }
+
   // The node's append-only log. Not owned.
   void use_log(ChainLog& log) { log_ = &log; }
   [[nodiscard]] const ChainLog* log() const { return log_; }  // nullptr for none
@@ -49,6 +53,7 @@ class Applier {
  private:
   ChainObserver& observer_;
   DeduplicationTables& senders_;
+  Backlog& backlog_;
   AnswerSink* answers_ = nullptr;
   ChainLog* log_ = nullptr;
   Status broken_;

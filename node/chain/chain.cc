@@ -17,12 +17,6 @@ constexpr size_t kAroundOpsBytesMax = protocol::kRequestArgsMax * sizeof(uint64_
                                       1024;
 static_assert(Outgoing::kBatchBytes + kOpsBytesMax + kAroundOpsBytesMax <= protocol::kFramePayloadMax);
 
-bool read_record(ByteReader& reader, protocol::RecordHead& head, RecordBody& body) {
-  reader(head);
-  if (!read_body(reader, body) || head.slot >= kSlotCount || head.sequence == 0) return false;
-  return (head.sender == 0) == (head.number == 0);
-}
-
 }  // namespace
 
 // ---- at the head ----------------------------------------------------------------------------------------------------
@@ -81,13 +75,15 @@ Sequence Chains::append(const LocalRecord& record) {
   if (state.successor != kNoMember) {
     write_body(out_.begin_record(state.successor, state.position, head), record.key_hashes, body);
     applier_.keep(state, head, body).came_at = record.came_at;
+    if (backlog_.records(record.slot)) backlog_.add(head, body.bytes);
     out_.end_record();
     remember_answer();
     return head.sequence;
   }
-  if (copies_.copies(record.slot)) {
+  if (copies_.copies(record.slot) || backlog_.records(record.slot)) {
     scratch_.clear();
     write_body(scratch_, record.key_hashes, body);
+    if (backlog_.records(record.slot)) backlog_.add(head, body.bytes);
   }
   remember_answer();
   commit_as_tail(state, head, body, kNoBatch);
@@ -127,6 +123,7 @@ bool Chains::handles(protocol::FrameType type) {
     case protocol::FrameType::learn:
     case protocol::FrameType::copy_part:
     case protocol::FrameType::copy_end:
+    case protocol::FrameType::catch_up:
       return true;
     default:
       return false;
@@ -149,6 +146,8 @@ Status Chains::on_frame(MemberId from, protocol::FrameType type, std::string_vie
       return learner_.on_copy_part(from, payload);
     case protocol::FrameType::copy_end:
       return learner_.on_copy_end(from, payload);
+    case protocol::FrameType::catch_up:
+      return learner_.on_catch_up(from, payload);
     default:
       break;
   }
@@ -383,7 +382,10 @@ Status Chains::on_learn(MemberId from, std::string_view payload) {
   if (!learn) return Status(ErrorCode::corrupt, "malformed request for a copy");
   for (const protocol::LearnRun& run : learn->runs) {
     for (uint32_t slot = run.first; slot <= run.last && slot < kSlotCount; ++slot) {
-      copies_.on_learn(static_cast<Slot>(slot), run.epoch, from, run.since);
+      const auto kept = std::ranges::lower_bound(learn->kept, slot, {}, &protocol::KeptSlot::slot);
+      const bool is_kept = kept != learn->kept.end() && kept->slot == slot;
+      copies_.on_learn(static_cast<Slot>(slot), run.epoch, from, run.since,
+                       is_kept ? std::optional(kept->position) : std::nullopt);
     }
   }
   return Status();

@@ -104,6 +104,8 @@ class Chains {
     return slots_[slot].member || (slots_[slot].learning && slots_[slot].learning->copied);
   }
 
+  [[nodiscard]] bool has_kept(Slot slot) const { return slots_[slot].kept; }
+
   // Handles a frame of member `from` that concerns chains. `from` is kNoMember while the table does not list the peer:
   // then nothing is accepted. An error means that the bytes are malformed. REQUIRES: handles(type).
   [[nodiscard]] Status on_frame(MemberId from, protocol::FrameType type, std::string_view payload);
@@ -137,14 +139,16 @@ class Chains {
   [[nodiscard]] Acknowledgements& acknowledgements() { return acknowledgements_; }
   [[nodiscard]] const Acknowledgements& acknowledgements() const { return acknowledgements_; }
   [[nodiscard]] const CopySource& copies() const { return copies_; }
+  [[nodiscard]] Backlog& backlog() { return backlog_; }
+  [[nodiscard]] const Backlog& backlog() const { return backlog_; }
   [[nodiscard]] ChainObserver& content() { return observer_; }  // for copies of slots
 
   // Ok while every record could be applied [ops-never-fail].
   [[nodiscard]] const Status& broken() const { return applier_.broken(); }
   // Bytes of uncommitted records, for backpressure [memory-backpressure].
   [[nodiscard]] size_t uncommitted_bytes() const { return applier_.pending_bytes(); }
-  // Bytes of all slots' deduplication tables [run-once], and of the records that are kept for learners.
-  [[nodiscard]] size_t remembered_bytes() const { return senders_.bytes() + copies_.kept_bytes(); }
+  // Bytes of all slots' deduplication tables [run-once], and of the records that are kept for other members.
+  [[nodiscard]] size_t remembered_bytes() const { return senders_.bytes() + copies_.kept_bytes() + backlog_.bytes(); }
 
   [[nodiscard]] uint64_t records_sent() const { return out_.records(); }                 // those sent again included
   [[nodiscard]] uint64_t records_applied() const { return applier_.records_applied(); }  // of other members
@@ -181,9 +185,10 @@ class Chains {
   ChainObserver& observer_;
   std::vector<SlotState> slots_;
   DeduplicationTables senders_;
-  Applier applier_{observer_, senders_};
+  Backlog backlog_{slots_};
+  Applier applier_{observer_, senders_, backlog_};
   Acknowledgements acknowledgements_{slots_};
-  CopySource copies_{observer_};
+  CopySource copies_{observer_, backlog_};
   Learner learner_{slots_, senders_, applier_};
   Outgoing out_;
   Membership membership_{observer_, slots_, senders_, applier_, acknowledgements_, copies_, learner_, out_};

@@ -50,6 +50,8 @@ class ChainObserver : public CopyContent {
   // chain has everything that this member executed, so what rests on it may be sent. Without it, those requests are
   // unsettled.
   virtual void dropped(Slot slot, bool outlived) = 0;
+  // The same, but the keys stay [kept-copy].
+  virtual void left(Slot /*slot*/, bool /*outlived*/) {}
 
   // Whether the slot's keys are as its records say, and can be copied now.
   [[nodiscard]] virtual bool may_copy(Slot) const { return true; }

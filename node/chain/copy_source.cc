@@ -20,6 +20,7 @@ void CopySource::begin(Stream& stream) {
   stream.next_part = 0;
   stream.follows = false;
   stream.cursor = {};
+  stream.caught_up.reset();
 }
 
 void CopySource::forget_kept(Stream& stream) {
@@ -61,9 +62,12 @@ std::vector<MemberId> CopySource::learners() const {
   return learners;
 }
 
-void CopySource::on_learn(Slot slot, Epoch epoch, MemberId learner, TableVersion since) {
+void CopySource::on_learn(Slot slot, Epoch epoch, MemberId learner, TableVersion since,
+                          std::optional<protocol::SlotPosition> offered) {
   const auto at = streams_.find({slot, learner});
   if (at == streams_.end() || at->second.epoch != epoch) return;
+  at->second.offered = offered;
+  if (!offered && at->second.caught_up) begin(at->second);  // the learner no longer has what the records continue
   if (since != 0 && at->second.requested_since >= since) return;
   if (std::exchange(at->second.requested_since, since) != 0) begin(at->second);
 }
@@ -148,6 +152,7 @@ void CopySource::work(size_t bytes_max, const std::function<size_t(MemberId)>& r
       continue;
     }
     while (stream.requested_since != 0 && !stream.follows && bytes_sent_ < enough && has_room(key.second)) {
+      if (stream.next_part == 0 && send_missed(key, stream)) continue;
       ops.clear();
       const uint32_t keys = content_.copy_out(key.first, stream.cursor, kPartBytes, ops);
       send_parts(key, stream, ops, keys);
@@ -159,6 +164,31 @@ void CopySource::work(size_t bytes_max, const std::function<size_t(MemberId)>& r
   }
   has_work_ = has_work_ || (unfinished_ != 0 && bytes_sent_ >= enough);  // among the streams that were not looked at
   next_ = at == streams_.end() ? Key{} : at->first;
+}
+
+// Sends the next records from the backlog. Returns false when the slot has to be copied instead.
+bool CopySource::send_missed(const Key& key, Stream& stream) {
+  const std::optional<protocol::SlotPosition> from = stream.caught_up ? stream.caught_up : stream.offered;
+  if (!from || !backlog_.continues(key.first, *from)) {
+    if (stream.caught_up) begin(stream);
+    stream.offered.reset();
+    return false;
+  }
+  std::span<const StoredRecord> missed = backlog_.after(key.first, *from);
+  stream.caught_up = from;
+  std::string records;
+  for (; !missed.empty() && records.size() < kPartBytes; missed = missed.subspan(1)) {
+    ByteWriter{records}(missed.front().head);
+    records.append(missed.front().body);
+    stream.caught_up = protocol::position_of(missed.front().head);
+  }
+  const std::string front = encode(protocol::CatchUp{key.first, stream.epoch, stream.id, *from, missed.empty()});
+  messages_.push_back({key.second, ChainMessage::Way::dialled, protocol::FrameType::catch_up, front + records});
+  bytes_sent_ += front.size() + records.size();
+  unrated_bytes_ += front.size();
+  stream.follows = missed.empty();
+  if (stream.follows) --unfinished_;
+  return true;
 }
 
 void CopySource::send_parts(const Key& key, Stream& stream, std::string_view ops, uint32_t keys) {
@@ -185,6 +215,7 @@ void CopySource::send_end(const Key& key, Stream& stream, SlotSummary summary) {
   end.stream = stream.id;
   end.part = stream.next_part++;
   end.summary = std::move(summary);
+  end.written_in = backlog_.position(key.first).epoch;
   messages_.push_back({key.second, ChainMessage::Way::dialled, protocol::FrameType::copy_end, encode(end)});
   bytes_sent_ += messages_.back().payload.size();
   stream.follows = true;

@@ -8,12 +8,16 @@
 // begins again when its link broke, or when the kept or waiting bytes would exceed the limits. The owner ends it when
 // the epoch or the tail changes.
 //
-// Pure: the keys are behind CopyContent, messages come out. Thread-safety: none; one owner. The content is not owned
-// and outlives it.
+// A learner may have a copy already [kept-copy]. If the backlog continues that copy, the stream consists of the records
+// that the learner has missed.
+//
+// Pure: the keys are behind CopyContent, messages come out. Thread-safety: none; one owner. What the constructor takes
+// is not owned and outlives it.
 #pragma once
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -23,6 +27,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "engine/copying_cursor.h"
+#include "node/chain/backlog.h"
 #include "node/chain/outgoing.h"
 #include "node/chain/record.h"
 
@@ -49,7 +54,7 @@ class CopySource {
 
   using SlotSummary = protocol::SlotSummary;
 
-  explicit CopySource(CopyContent& content) : content_(content) {}
+  CopySource(CopyContent& content, const Backlog& backlog) : content_(content), backlog_(backlog) {}
 
   // Sets the learners of the slot, of which this member is the tail under `epoch`. Streams to other learners end, and
   // streams to new ones begin.
@@ -61,8 +66,10 @@ class CopySource {
 
   // A learner asks for the slot. `since` is the table that made it a learner. When this table is later than at the last
   // call, the learner has deleted what it was sent, so the stream begins again. With 0 the learner has no memory for
-  // the copy: it has deleted what it was sent, and is sent nothing until it asks again.
-  void on_learn(Slot slot, Epoch epoch, MemberId learner, TableVersion since);
+  // the copy: it has deleted what it was sent, and is sent nothing until it asks again. `offered` is the position of
+  // the copy that it has.
+  void on_learn(Slot slot, Epoch epoch, MemberId learner, TableVersion since,
+                std::optional<protocol::SlotPosition> offered = std::nullopt);
 
   // A record was applied to the content. Calls `follower(member)` for each learner that follows: it has to be sent the
   // record.
@@ -88,6 +95,8 @@ class CopySource {
   [[nodiscard]] std::vector<ChainMessage> take_messages();
 
   [[nodiscard]] uint64_t bytes_sent() const { return bytes_sent_; }
+  // The part that counts for copy-rate. Telling a learner that its copy is still good does not count.
+  [[nodiscard]] uint64_t rated_bytes_sent() const { return bytes_sent_ - unrated_bytes_; }
   [[nodiscard]] size_t kept_bytes() const { return kept_bytes_; }
 
  private:
@@ -98,6 +107,8 @@ class CopySource {
     uint64_t next_part = 0;
     bool follows = false;  // its end has been sent
     engine::CopyCursor cursor;
+    std::optional<protocol::SlotPosition> offered;    // by the learner's last request
+    std::optional<protocol::SlotPosition> caught_up;  // by the records that were sent from the backlog
     Fifo<StoredRecord> kept;  // records since the end of the copy that the learner has not acknowledged
     size_t kept_bytes = 0;
   };
@@ -107,12 +118,14 @@ class CopySource {
   void begin(Stream& stream);
   void forget_kept(Stream& stream);
   Streams::iterator erase(Streams::iterator at);
+  [[nodiscard]] bool send_missed(const Key& key, Stream& stream);
   void send_ops(const Key& key, Stream& stream, std::string_view ops);
   void send_parts(const Key& key, Stream& stream, std::string_view ops, uint32_t keys);
   void send_end(const Key& key, Stream& stream, SlotSummary summary);
   [[nodiscard]] Streams::const_iterator first_of(Slot slot) const { return streams_.lower_bound({slot, 0}); }
 
   CopyContent& content_;
+  const Backlog& backlog_;
   Streams streams_;
   std::vector<ChainMessage> messages_;
   std::map<MemberId, size_t> unpaced_bytes_;  // bytes of records' ops, since the learner's link last had room
@@ -122,6 +135,7 @@ class CopySource {
   uint64_t last_stream_ = 0;
   size_t kept_bytes_ = 0;
   uint64_t bytes_sent_ = 0;
+  uint64_t unrated_bytes_ = 0;
 };
 
 }  // namespace chainring::node

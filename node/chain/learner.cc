@@ -25,8 +25,8 @@ void Learner::follow(const ring::Table& table, MemberId self) {
 void Learner::learn(Slot slot, MemberId source, Epoch epoch) {
   SlotState& state = slots_[slot];
   if (state.learning && state.learning->source == source && state.learning->epoch == epoch) return;
-  reset(slot);
-  if (!state.learning) ++learning_slots_;
+  pause(slot);
+  ++learning_slots_;
   state.learning = std::make_unique<Learning>();
   state.learning->source = source;
   state.learning->epoch = epoch;
@@ -37,9 +37,53 @@ void Learner::learn(Slot slot, MemberId source, Epoch epoch) {
 }
 
 void Learner::stop(SlotState& state) {
-  if (!state.learning) return;
-  state.learning.reset();
-  --learning_slots_;
+  if (std::exchange(state.learning, nullptr)) --learning_slots_;
+  if (std::exchange(state.left_in, 0) != 0) --returning_slots_;
+  state.kept = false;
+}
+
+// A head also remembers answers that are in no record. The next head may have given other ones [run-once].
+void Learner::keep(Slot slot, Epoch left_in) {
+  slots_[slot].left_in = left_in;
+  slots_[slot].kept = true;
+  ++returning_slots_;
+  const std::vector<protocol::SenderRecord> recorded = senders_.records(slot);
+  const Micros forgotten_for = senders_.forgotten_for(slot);
+  senders_.clear(slot);
+  senders_.restore(slot, recorded, forgotten_for);
+}
+
+void Learner::pause(Slot slot) {
+  SlotState& state = slots_[slot];
+  if (!state.kept) reset(slot);
+  applier_.forget_pending(state);
+  state.committed = state.applied;
+  state.predecessor = kNoMember;
+  if (std::exchange(state.learning, nullptr)) --learning_slots_;
+}
+
+void Learner::take_kept(Slot slot, Epoch sealed) {
+  learn(slot, kNoMember, sealed);
+  complete(slot);
+}
+
+std::vector<protocol::LearnedRun> Learner::kept() const {
+  std::vector<protocol::LearnedRun> runs;
+  for (uint32_t number = 0; number < kSlotCount && returns(); ++number) {
+    const auto slot = static_cast<Slot>(number);
+    if (slots_[slot].kept) protocol::append_run(runs, {slot, slot, slots_[slot].left_in});
+  }
+  return runs;
+}
+
+// The leader repairs the lowest slots first.
+bool Learner::drop_one_kept() {
+  for (uint32_t slot = kSlotCount; returns() && slot-- > 0;) {
+    if (slots_[slot].left_in == 0 || slots_[slot].learning) continue;
+    drop_loaded(static_cast<Slot>(slot));
+    return true;
+  }
+  return false;
 }
 
 // Calls visit(slot, state) for the slots of which the newest table makes this member a learner.
@@ -62,6 +106,7 @@ void Learner::send(Outgoing& out) {
     if (at == asking.end()) at = asking.insert(at, {learning.source, {}});
     const TableVersion since = has_room() || learning.copied ? learning.since : 0;
     protocol::append_run(at->second.runs, protocol::LearnRun{slot, slot, learning.epoch, since});
+    if (state.kept) at->second.kept.push_back({slot, state.last_position()});
   });
   for (const auto& [source, learn] : asking) {
     out.add(source, ChainMessage::Way::accepted, protocol::FrameType::learn, learn);
@@ -72,10 +117,11 @@ void Learner::send(Outgoing& out) {
 void Learner::reset(Slot slot) {
   SlotState& state = slots_[slot];
   const bool has_begun = state.learning && state.learning->stream != 0;
-  if (!has_begun && state.applied == 0) return;
+  if (!std::exchange(state.kept, false) && !has_begun && state.applied == 0) return;
   applier_.forget_pending(state);
   senders_.clear(slot);
   state.applied = state.committed = state.whole_slot = 0;
+  state.began = {};
   state.last_time = 0;
   state.gap_requested = false;
   applier_.drop(slot, false);
@@ -88,7 +134,7 @@ void Learner::set_room(Room room) {
   if (room == Room::enough) return;
   for_each_slot([this](Slot slot, const SlotState&) {
     SlotState& state = slots_[slot];
-    if (!state.follows() || (state.learning->copied && room_ == Room::for_complete)) return;
+    if (!state.follows() || state.kept || (state.learning->copied && room_ == Room::for_complete)) return;
     reset(slot);
     state.learning->stream = state.learning->next_part = 0;
     if (std::exchange(state.learning->copied, false)) learned_due_ = true;
@@ -132,25 +178,64 @@ Status Learner::on_copy_end(MemberId from, std::string_view payload) {
     return Status();
   }
   ++state->learning->next_part;
-  complete(end->slot, end->summary);
+  restore(end->slot, end->summary, end->written_in);
+  complete(end->slot);
+  ++slots_copied_;
   learned_due_ = true;
   return Status();
 }
 
-void Learner::complete(Slot slot, const protocol::SlotSummary& summary) {
+// After a broken link, the source may begin again with records that are applied already.
+Status Learner::on_catch_up(MemberId from, std::string_view payload) {
+  ByteReader reader(payload);
+  protocol::CatchUp front;
+  reader(front);
+  if (reader.failed()) return Status(ErrorCode::corrupt, "malformed catch-up");
+  SlotState* const state = state_for(from, front);
+  if (state == nullptr || !state->kept || front.stream < state->learning->stream) return Status();
+  state->learning->stream = front.stream;
+  if (std::exchange(state->learning->copied, false)) learned_due_ = true;
+  learned_bytes_ += reader.rest().size();
+  protocol::SlotPosition reached = front.after;
+  protocol::RecordHead head;
+  for (RecordBody body; !reader.complete(); reached = protocol::position_of(head)) {
+    if (!read_record(reader, head, body) || head.slot != front.slot || head.sequence != reached.sequence + 1) {
+      return Status(ErrorCode::corrupt, "malformed record in a catch-up");
+    }
+    if (state->last_position() != reached) continue;
+    if (!applier_.apply(*state, head, body)) return Status();  // the owner asks whether this member is broken
+    state->began = protocol::position_of(head);
+    state->committed = state->applied;
+  }
+  if (!front.ends || state->last_position() != reached) return Status();
+  complete(front.slot);
+  ++slots_caught_up_;
+  learned_due_ = true;
+  return Status();
+}
+
+void Learner::restore(Slot slot, const protocol::SlotSummary& summary, Epoch written_in) {
   SlotState& state = slots_[slot];
-  state.learning->copied = true;
+  state.began = {written_in, summary.sequence};
   state.applied = state.committed = summary.sequence;
   state.last_time = summary.time;
   senders_.restore(slot, summary.senders, summary.forgotten_us);
+}
+
+void Learner::complete(Slot slot) {
+  SlotState& state = slots_[slot];
+  state.learning->copied = true;
+  state.kept = state.left_in != 0;
+  if (state.kept) state.left_in = state.learning->epoch;
   if (ChainLog* const log = applier_.writing_log()) log->arrived(slot);
 }
 
 void Learner::take_loaded(Slot slot, Epoch epoch, const protocol::SlotSummary& summary) {
-  ASSERT(!slots_[slot].member && !slots_[slot].learning, "nobody copies a sealed slot");
+  ASSERT(!slots_[slot].member && !slots_[slot].learning && !slots_[slot].kept, "nobody copies a sealed slot");
   learn(slot, kNoMember, epoch);
   slots_[slot].learning->stream = 1;  // so that reset() deletes it
-  complete(slot, summary);
+  restore(slot, summary, epoch);      // no record is made in a sealed epoch, so no kept copy has this position
+  complete(slot);
 }
 
 void Learner::drop_loaded(Slot slot) {

@@ -1,5 +1,5 @@
 // The receiving side of joining [copy-stream]: the slots of which the table makes this member a learner, and their
-// copies.
+// copies. That includes the copies that it keeps while it is to return to their chains [kept-copy].
 //
 // Pure: messages come out. Thread-safety: none; one owner. All that the constructor takes outlives it.
 #pragma once
@@ -45,8 +45,18 @@ class Learner {
 
   // The database has the slot from a file. It stays while the table has this sealed epoch.
   void take_loaded(Slot slot, Epoch epoch, const protocol::SlotSummary& summary);
-  // Deletes what this node has of a sealed slot, so that it can be loaded from another file.
+  // Deletes what this node has of a sealed slot, so that it can be loaded from a file.
   void drop_loaded(Slot slot);
+
+  // Whether this member is to return to some chains.
+  [[nodiscard]] bool returns() const { return returning_slots_ > 0; }
+  // The kept copies, for the coordinators. Looks at all slots while returns().
+  [[nodiscard]] std::vector<protocol::LearnedRun> kept() const;
+  // Deletes one kept copy that is not being brought up to date, to free its memory. Returns false when there is none.
+  bool drop_one_kept();
+  // How many slots have caught up from a backlog, and how many were copied, since the start.
+  [[nodiscard]] uint64_t slots_caught_up() const { return slots_caught_up_; }
+  [[nodiscard]] uint64_t slots_copied() const { return slots_copied_; }
 
   // ---- for Chains
 
@@ -54,7 +64,15 @@ class Learner {
   void follow(const ring::Table& table, MemberId self);
   // Begins to learn the slot from this source, or goes on.
   void learn(Slot slot, MemberId source, Epoch epoch);
+  // This member has joined the chain, or is not going to.
   void stop(SlotState& state);
+  // The chain of `left_in` goes on without this member, which keeps its copy.
+  void keep(Slot slot, Epoch left_in);
+  // Stops learning the slot for now. Only a kept copy stays.
+  void pause(Slot slot);
+  // An operator has chosen the kept copy of a sealed slot, so it counts as loaded [serve-older].
+  void take_kept(Slot slot, Epoch sealed);
+  [[nodiscard]] Status on_catch_up(MemberId from, std::string_view payload);
   [[nodiscard]] Status on_copy_part(MemberId from, std::string_view payload);
   [[nodiscard]] Status on_copy_end(MemberId from, std::string_view payload);
   void send(Outgoing& out);
@@ -65,7 +83,8 @@ class Learner {
   template <class Message>
   [[nodiscard]] SlotState* state_for(MemberId from, const Message& message);
   void reset(Slot slot);
-  void complete(Slot slot, const protocol::SlotSummary& summary);
+  void restore(Slot slot, const protocol::SlotSummary& summary, Epoch written_in);
+  void complete(Slot slot);
 
   std::vector<SlotState>& slots_;
   DeduplicationTables& senders_;
@@ -73,6 +92,9 @@ class Learner {
   std::vector<protocol::SlotRange> ranges_;  // that the newest table gives to this member as a learner
   TableVersion table_version_ = 0;
   size_t learning_slots_ = 0;
+  size_t returning_slots_ = 0;
+  uint64_t slots_caught_up_ = 0;
+  uint64_t slots_copied_ = 0;
   uint64_t learned_keys_ = 0;  // since the start
   uint64_t learned_bytes_ = 0;
   bool learned_due_ = false;

@@ -33,6 +33,8 @@ Status Membership::apply_table(const ring::Table& table, MemberId self, uint64_t
   lease_number_ = lease_number;
   if (self != self_) ranges_.clear();
   self_ = self;
+  applier_.backlog().follow(ranges_, table, self);
+  follow_keeping(table);
   std::vector<protocol::TableRange> changed = changed_parts(ranges_, table.message().ranges);
   for (const protocol::TableRange& part : changed) {
     if (!ring::contains(part.chain, self)) continue;
@@ -46,13 +48,27 @@ Status Membership::apply_table(const ring::Table& table, MemberId self, uint64_t
   if (!changed.empty()) acknowledgements_.split_batches();
   learner_.follow(table, self);
   for (const protocol::TableRange& part : changed) {
-    for (uint32_t slot = part.first; slot <= part.last; ++slot) apply_to_slot(static_cast<Slot>(slot), part, self);
+    const bool is_sealed = protocol::seal_of(table.message().seals, part) != nullptr;
+    for (uint32_t slot = part.first; slot <= part.last; ++slot)
+      apply_to_slot(static_cast<Slot>(slot), part, self, is_sealed);
   }
   out_.sent().forget_settled(slots_);
   ranges_ = table.message().ranges;
   table_version_ = table.version();
   refresh_wanted_links();
   return Status();
+}
+
+// A member that leaves the ring is not going to return. Under other placement rules, a kept copy may have keys that
+// belong to another slot.
+void Membership::follow_keeping(const ring::Table& table) {
+  const protocol::TableMember* const listed = table.member(self_);
+  const bool was_leaving =
+      std::exchange(is_leaving_, listed != nullptr && listed->state == protocol::MemberState::leaving);
+  const bool has_other_rules = std::exchange(rules_, table.message().rules) != rules_;
+  const bool keeps = listed != nullptr && !was_leaving && !is_leaving_ && !has_other_rules;
+  const uint32_t before = std::exchange(keeps_below_, keeps ? table.message().copies : 0);
+  if (keeps_below_ < before && learner_.returns()) ranges_.clear();  // so that all slots are looked at
 }
 
 void Membership::stop_for_good() {
@@ -69,7 +85,7 @@ Status Membership::check_promise(const SlotState& state, const protocol::TableRa
   return Status();
 }
 
-void Membership::apply_to_slot(Slot slot, const protocol::TableRange& range, MemberId self) {
+void Membership::apply_to_slot(Slot slot, const protocol::TableRange& range, MemberId self, bool is_sealed) {
   SlotState& state = slots_[slot];
   const bool in_chain = ring::contains(range.chain, self);
   const bool in_next = range.next_epoch != 0 && ring::contains(range.next_chain, self);
@@ -83,15 +99,19 @@ void Membership::apply_to_slot(Slot slot, const protocol::TableRange& range, Mem
   } else if (!range.chain.empty() && state.learning && state.learning->source == kNoMember &&
              state.learning->epoch == range.epoch) {
     // What was loaded waits for its first chain.
+  } else if (is_sealed && in_next && state.kept) {
+    learner_.take_kept(slot, range.epoch);
   } else if (!range.chain.empty() && (in_next || ring::contains(range.goal, self))) {
-    if (state.member) drop(slot, range.epoch);
+    if (state.member) leave(slot, range.epoch, keeps_below_ != 0);
     learner_.learn(slot, range.chain.back(), range.epoch);
-  } else if (state.member || state.applied != 0 || state.learning) {
-    drop(slot, range.epoch);
+  } else if (state.left_in != 0 && protocol::lacks_copies(range, keeps_below_)) {
+    learner_.pause(slot);
+  } else if (state.member || state.applied != 0 || state.learning || state.left_in != 0) {
+    leave(slot, range.epoch, state.member && protocol::lacks_copies(range, keeps_below_));
   }
   set_learners(slot, range);
   state.promised = std::max(state.promised, range.epoch);
-  if (!state.member) state.epoch = std::max(state.epoch, range.epoch);
+  if (!state.member) state.enter(range.epoch);
   acknowledgements_.forget_before(slot, state.epoch);
 }
 
@@ -100,7 +120,7 @@ void Membership::activate(Slot slot, const protocol::TableRange& range, MemberId
   const bool was_head = state.member && state.predecessor == kNoMember;
   const auto place = std::find(range.chain.begin(), range.chain.end(), self);
   learner_.stop(state);
-  state.epoch = range.epoch;
+  state.enter(range.epoch);
   state.member = true;
   state.head = range.chain.front();
   state.position = static_cast<uint8_t>(place - range.chain.begin());
@@ -130,23 +150,29 @@ void Membership::answer_pending(Slot slot, bool committed) {
 
 // The new chain has everything that this member executed when this member stated its number under an unbroken lease.
 // The change had to wait for that statement, and brought the new chain to this number.
-void Membership::drop(Slot slot, Epoch in_force) {
+void Membership::leave(Slot slot, Epoch in_force, bool keeps) {
   SlotState& state = slots_[slot];
   const bool outlived =
       state.member && state.promised == in_force && lease_number_ != 0 && state.promise_lease == lease_number_;
-  const Epoch promised = state.promised;  // a promise is never taken back
+  const Epoch left_in = state.epoch;
   const bool was_head = state.member && state.predecessor == kNoMember;
-  state.epoch = in_force;  // replies that are sent from now on name the epoch in force
+  state.enter(in_force);  // replies that are sent from now on name the epoch in force
   if (was_head) answer_pending(slot, outlived);
   applier_.forget_pending(state);
   learner_.stop(state);
-  senders_.clear(slot);
-  const uint32_t ack_place = state.ack_place;
-  state = SlotState{};
-  state.ack_place = ack_place;
-  state.promised = promised;
+  const SlotState before = std::exchange(state, {});
+  state.ack_place = before.ack_place;
+  state.promised = before.promised;  // a promise is never taken back
   state.epoch = in_force;
-  applier_.drop(slot, outlived);
+  if (!keeps) {
+    senders_.clear(slot);
+    return applier_.drop(slot, outlived);
+  }
+  state.began = before.last_position();
+  state.applied = state.committed = before.applied;
+  state.last_time = before.last_time;
+  learner_.keep(slot, left_in);
+  observer_.left(slot, outlived);
 }
 
 // An epoch that is promised and not in force is one that the newest table intends.

@@ -54,9 +54,10 @@ class Membership {
 
  private:
   [[nodiscard]] static Status check_promise(const SlotState& state, const protocol::TableRange& range);
-  void apply_to_slot(Slot slot, const protocol::TableRange& range, MemberId self);
+  void follow_keeping(const ring::Table& table);
+  void apply_to_slot(Slot slot, const protocol::TableRange& range, MemberId self, bool is_sealed);
   void activate(Slot slot, const protocol::TableRange& range, MemberId self);
-  void drop(Slot slot, Epoch in_force);
+  void leave(Slot slot, Epoch in_force, bool keeps);
   void answer_pending(Slot slot, bool committed);
   void add_statement(Slot slot, std::vector<protocol::Stopped>& statements) const;
   void set_learners(Slot slot, const protocol::TableRange& range);
@@ -73,7 +74,10 @@ class Membership {
   TableVersion table_version_ = 0;
   std::vector<protocol::TableRange> ranges_;  // of that table, as `self_` applied it
   MemberId self_ = kNoMember;
-  uint64_t lease_number_ = 0;  // when the newest table came
+  uint64_t lease_number_ = 0;       // when the newest table came
+  uint32_t keeps_below_ = 0;        // this member keeps its copy when a chain goes on with fewer members [kept-copy]
+  std::vector<std::string> rules_;  // of that table, like the next one
+  bool is_leaving_ = false;
   Levelling levelling_{slots_, copies_};
   std::vector<MemberId> wanted_links_;
   bool stopped_due_ = false;

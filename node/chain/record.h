@@ -35,6 +35,13 @@ struct RecordBody {
   return !reader.failed();
 }
 
+// The same for a whole record.
+[[nodiscard]] inline bool read_record(ByteReader& reader, protocol::RecordHead& head, RecordBody& body) {
+  reader(head);
+  if (!read_body(reader, body) || head.slot >= kSlotCount || head.sequence == 0) return false;
+  return (head.sender == 0) == (head.number == 0);
+}
+
 // Appends a body of these keys, and of the answers and ops in `body`; then `body` has its bytes.
 inline void write_body(std::string& out, std::span<const uint64_t> key_hashes, RecordBody& body) {
   const size_t from = out.size();

@@ -44,6 +44,22 @@ struct alignas(64) SlotState {
   Epoch heads_since = 0;               // this member has headed the slot since that epoch, without another head
   std::unique_ptr<Learning> learning;  // while this member is a learner of the slot
 
+  protocol::SlotPosition began;  // all later records were made in `epoch`
+  // While this member is to return to the chain: the last epoch in which its copy was up to date. Otherwise 0.
+  Epoch left_in = 0;
+  bool kept = false;  // it is to return, and has a complete copy, which may be outdated [kept-copy]
+
+  // REQUIRES: sequence >= began.sequence.
+  [[nodiscard]] protocol::SlotPosition position_at(Sequence sequence) const {
+    return sequence > began.sequence ? protocol::SlotPosition{epoch, sequence} : began;
+  }
+  [[nodiscard]] protocol::SlotPosition last_position() const { return position_at(applied); }
+  void enter(Epoch next) {
+    if (next <= epoch) return;
+    began = last_position();
+    epoch = next;
+  }
+
   // Up to this record, all that the members behind this one know is known here. `committed` may be ahead of it, when a
   // router's request has told so (Chains::learn_answered).
   [[nodiscard]] Sequence acknowledged() const {

@@ -35,11 +35,20 @@ void AppendLog::applied(const protocol::RecordHead& head, const RecordBody& body
   copier_->write_record(head, body, age);
   has_unmarked_records_ = true;
   // A reader takes the log of a learner for complete up to the mark before the last one [one-cut].
-  if (is_learning_ && age > mark_.number - earlier_mark_ && !store_.chains().view(head.slot).member) await_sync();
+  if (is_learning_ && age > mark_.number - earlier_mark_ && !store_.chains().view(head.slot).member) {
+    copier_->require_sync(head.slot);
+    await_sync();
+  }
   const size_t bytes = writer_->position() - before;
   owed_bytes_ += bytes;
   longest_record_bytes_ = std::max(longest_record_bytes_, bytes);
   if (writer_->unflushed_bytes() >= kBatchBytes) writer_->flush(time_);
+}
+
+void AppendLog::arrived(Slot slot) {
+  const bool was_outdated = copier_->is_outdated(slot);
+  copier_->add(slot);
+  if (was_outdated) await_sync();
 }
 
 // A log that is about to count again holds new slots back too. Otherwise it would never have them all.
@@ -50,7 +59,7 @@ bool AppendLog::may_join(Slot slot, bool is_served) const {
   if (report_.state != LogState::counts && !catches_up) return true;
   const LogCopier::End* const end = is_writing() ? copier_->first_end(slot) : nullptr;
   if (end == nullptr) return false;
-  return is_served ? is_settled(end->marks) && awaited_ == 0 : end->position <= writer_->synced();
+  return (!is_served || is_settled(end->marks)) && end->position <= writer_->synced();
 }
 
 // Whether every possible cut lies after what was written when there had been so many marks [one-cut].
@@ -93,6 +102,8 @@ void AppendLog::follow_slots() {
       const auto slot = static_cast<Slot>(number);
       if (begins_here || store_.chains().has_whole(slot)) {
         copier_->add(slot);
+      } else if (store_.chains().has_kept(slot)) {
+        copier_->outdate(slot, time_);
       } else {
         copier_->remove(slot);
       }

@@ -77,7 +77,7 @@ class AppendLog final : private ChainLog {
   };
 
   void applied(const protocol::RecordHead& head, const RecordBody& body) override;
-  void arrived(Slot slot) override { copier_->add(slot); }
+  void arrived(Slot slot) override;
   void dropped(Slot slot) override { copier_->remove(slot); }
   [[nodiscard]] bool may_join(Slot slot, bool is_served) const override;
 

@@ -4,6 +4,10 @@ namespace chainring::node {
 
 // A chain waits for first copies, so they go before those of a pass.
 void LogCopier::add(Slot slot) {
+  if (outdated_since_.erase(slot) != 0) {
+    append_item(writer_.items(), LogItemType::outdated, slot, Millis{0});
+    require_sync(slot);
+  }
   if (is_logged_[slot] || is_due_[slot]) return;
   is_due_[slot] = true;
   ++first_copies_left_;
@@ -18,7 +22,13 @@ void LogCopier::remove(Slot slot) {
   if (is_logged_[slot] || is_open_[slot]) append_item(writer_.items(), LogItemType::left, slot);
   if (is_due_[slot]) end_work_on(slot);
   is_logged_[slot] = false;
+  outdated_since_.erase(slot);
   base_bytes_ -= std::exchange(copy_bytes_[slot], 0);
+}
+
+void LogCopier::outdate(Slot slot, Millis since) {
+  if (!is_logged_[slot]) return remove(slot);
+  if (outdated_since_.try_emplace(slot, since).second) append_item(writer_.items(), LogItemType::outdated, slot, since);
 }
 
 void LogCopier::end_work_on(Slot slot) {
@@ -74,6 +84,7 @@ bool LogCopier::copy_piece(Slot slot, uint64_t marks) {
   if (ends) append_item(writer_.items(), LogItemType::copy_end, slot, encode(chains_.summary(slot)));
   at->second.bytes += writer_.position() - begin;
   if (!ends) return false;
+  if (is_outdated(slot)) append_item(writer_.items(), LogItemType::outdated, slot, outdated_since_.at(slot));
   base_bytes_ += at->second.bytes - std::exchange(copy_bytes_[slot], at->second.bytes);
   if (!is_logged_[slot]) first_ends_[slot] = {writer_.position(), marks};
   end_work_on(slot);

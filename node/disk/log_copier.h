@@ -20,8 +20,8 @@ class LogCopier {
  public:
   // Where a first copy has ended.
   struct End {
-    LogPosition position = 0;
-    uint64_t marks = 0;  // the number of marks before it
+    LogPosition position = 0;  // or the later one of require_sync()
+    uint64_t marks = 0;        // the number of marks before it
   };
 
   LogCopier(Chains& chains, LogWriter& writer)
@@ -30,6 +30,11 @@ class LogCopier {
   // The node has the whole slot. It gets a first copy, unless it is logged or about to be.
   void add(Slot slot);
   void remove(Slot slot);
+  // The node keeps the slot, but its chain has gone on since this time of keys [kept-copy]. add() ends that.
+  void outdate(Slot slot, Millis since);
+  [[nodiscard]] bool is_outdated(Slot slot) const { return outdated_since_.contains(slot); }
+  // The node may join the slot's chain only when all that was written so far is synced.
+  void require_sync(Slot slot) { first_ends_[slot].position = writer_.position(); }
   void write_record(const protocol::RecordHead& head, const RecordBody& body, uint64_t age) {
     if (is_logged_[head.slot]) append_record_item(writer_.items(), head, body, age);
     if (is_open_[head.slot]) update_copy(head.slot, body.ops);
@@ -65,6 +70,7 @@ class LogCopier {
   std::bitset<kSlotCount> is_open_;  // it is in open_
   std::deque<Slot> due_;             // may also have slots that are due no more
   std::map<Slot, OpenCopy> open_;
+  std::map<Slot, Millis> outdated_since_;
   size_t first_copies_left_ = 0;
   size_t pass_copies_left_ = 0;
   std::vector<End> first_ends_;

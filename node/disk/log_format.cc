@@ -88,6 +88,9 @@ bool read_item(ByteReader& reader, LogItem& item) {
     case LogItemType::mark:
       reader(item.mark);
       break;
+    case LogItemType::outdated:
+      reader(item.head.time);
+      break;
     case LogItemType::copy_ops:
     case LogItemType::copy_end:
     case LogItemType::rules:

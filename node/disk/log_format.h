@@ -17,6 +17,7 @@
 //   6 left        nothing; the node no longer has the slot
 //   7 rules       the placement rules, a vector of strings, as a string
 //   8 closed      nothing; the process applies no more records
+//   9 outdated    the time of keys (i64) at which the slot's chain went on without the node; 0: it has caught up
 //
 // A *position* counts the bytes of all items since the process began, across files. Bytes that were dropped count too,
 // so a reader sees a gap wherever a file does not begin at the end of the one before. Each file begins with the latest
@@ -70,6 +71,7 @@ enum class LogItemType : uint8_t {
   left = 6,
   rules = 7,
   closed = 8,
+  outdated = 9,
 };
 
 struct LogMark {

@@ -33,6 +33,8 @@ bool LogSurvey::on_item(const LogItem& item, LogPosition position, Millis time) 
     const Copy copy{std::exchange(history.copying_since, kNowhere), position};
     if (history.ends_at != kNowhere) history = {};
     history.copies.push_back(copy);
+  } else if (item.type == LogItemType::outdated && history.ends_at == kNowhere) {
+    history.until = item.head.time == 0 ? protocol::LoggedRun::kToTheEnd : item.head.time;
   } else if (item.type == LogItemType::left) {
     end_history(history, position);
   } else if (item.type == LogItemType::mark && (marks_.empty() || item.mark.number > marks_.back().first.number)) {
@@ -56,7 +58,7 @@ void LogSurvey::end_history(History& history, LogPosition position) const {
   history.copying_since = kNowhere;
   if (history.ends_at != kNowhere) return;
   history.ends_at = position;
-  history.until = report_.ends_at;
+  history.until = std::min(history.until, report_.ends_at);
 }
 
 // A learner's log may lack records that were committed just before its last mark, so that mark does not count.

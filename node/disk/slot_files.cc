@@ -417,6 +417,7 @@ Status SlotFiles::load_file(const std::string& name, const File& wanted,
     fiber_.pacer().pace(cost_of(encoded.size()));
     auto summary = decode<protocol::SlotSummary>(encoded);
     if (!summary || !std::ranges::binary_search(wanted.slots, slot)) return false;
+    store_.chains().learner().drop_loaded(slot);  // a kept copy is older
     unverified_.push_back(slot);
     summaries.push_back(*std::move(summary));
     store_.memory.choose_compression(slots_done_++, slots_total_);

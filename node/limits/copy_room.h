@@ -5,7 +5,8 @@
 // grows when the memory was used up soon after the last one.
 //
 // A full cluster holds a little more than that, so a node that is back may lack some slots. When their only holder
-// leaves, too, they may use all of `maxmemory`: refused writes are better than lost slots.
+// leaves, too, they may use all of `maxmemory`: refused writes are better than lost slots. So may the slots that a
+// member has kept, because they are in its memory already.
 //
 // Pure: time is an argument. Thread-safety: none; one owner.
 #pragma once

@@ -1,14 +1,17 @@
 // Limits how many bytes of copies are on their way to a learner. What clients wait for goes by the same link and stands
 // behind them, and a learner may need microseconds for each element of a large sorted set.
 //
-// Pings among the copies tell when those before them have been taken. When one takes much longer than with few copies
-// before it, the window shrinks, else it grows: fast at first, and slowly near the size that was too much.
+// Pings among the copies tell when those before them have been taken. A ping is late when the copies have added 3 ms
+// to its time, and have more than tripled it. The second condition leaves room for the jitter of a slow network. The
+// window shrinks when two pings in a row are late, because one may have met a lost packet. It grows with each ping that
+// is in time: fast at first, and slowly near the size that was too much.
 //
 // Pure. Thread-safety: none; one for each link.
 #pragma once
 
 #include <algorithm>
 #include <cstddef>
+#include <utility>
 
 #include "base/time.h"
 
@@ -30,11 +33,12 @@ class CopyWindow {
   [[nodiscard]] bool answered(Micros now) {
     if (pinged_at_ == kNever) return false;  // the link's own ping
     const Micros took = now - pinged_at_;
-    least_ = window_ == kLeast ? took : std::min(took, least_);
-    if (took > least_ + kDelayMax) {
+    usual_ = window_ == kLeast ? took : std::min(2 * took, usual_);
+    const bool was_late = std::exchange(is_late_, took > usual_ + std::max(kDelayMax, 2 * usual_));
+    if (is_late_ && was_late) {
       has_shrunk_ = true;
       window_ = std::max(window_ / 2, kLeast);
-    } else {
+    } else if (!is_late_) {
       window_ = std::min(window_ + (has_shrunk_ ? window_ / 8 : window_), kMost);
     }
     on_their_way_ -= pinged_;
@@ -51,10 +55,11 @@ class CopyWindow {
 
   size_t window_ = kLeast;
   bool has_shrunk_ = false;
+  bool is_late_ = false;  // the last ping
   size_t on_their_way_ = 0;
   size_t pinged_ = 0;  // those of them that stand before the ping
   Micros pinged_at_ = kNever;
-  Micros least_ = kNever;  // how long a ping takes by itself
+  Micros usual_ = kNever;  // how long a ping takes by itself
 };
 
 }  // namespace chainring::node

@@ -22,13 +22,14 @@ Micros MemberLinks::next_tick() const {
 }
 
 void MemberLinks::update() {
-  std::vector<MemberId> wanted = store_.chains().membership().wanted_links();
-  if (!asked_for_.empty()) {
-    std::erase_if(asked_for_, [this](const auto& one) { return one.second <= view_.now.mono; });
-    for (const auto& [member, until] : asked_for_) wanted.push_back(member);
-    std::sort(wanted.begin(), wanted.end());
-    wanted.erase(std::unique(wanted.begin(), wanted.end()), wanted.end());
-  }
+  std::vector<MemberId>& wanted = wanted_ = store_.chains().membership().wanted_links();
+  const auto want = [&](MemberId member) {
+    const auto at = std::ranges::lower_bound(wanted, member);
+    if (at == wanted.end() || *at != member) wanted.insert(at, member);
+  };
+  std::erase_if(asked_for_, [this](const auto& one) { return one.second <= view_.now.mono; });
+  for (const auto& [member, until] : asked_for_) want(member);
+  for (const auto& [member, trips] : watched_) want(member);
   std::erase_if(wanted, [this](MemberId member) { return is_gone(member); });
   std::erase_if(links_, [&](const auto& link) {
     const bool over = !std::binary_search(wanted.begin(), wanted.end(), link.first);
@@ -106,6 +107,43 @@ std::vector<MemberId> MemberLinks::silent_members() const {
   return accused;
 }
 
+void MemberLinks::follow_table() {
+  std::vector<const protocol::TableMember*> members;
+  members.reserve(view_.table.message().members.size());
+  for (const protocol::TableMember& member : view_.table.message().members) members.push_back(&member);
+  if (!witnesses_.follow(members)) return;
+  const std::vector<MemberId> watched = witnesses_.watched_by(view_.self);
+  std::erase_if(watched_, [&](const auto& one) { return !std::ranges::binary_search(watched, one.first); });
+  for (const MemberId member : watched) watched_.try_emplace(member);
+}
+
+// A ping waits behind the records on its link, as a write does.
+void MemberLinks::ping_watched() {
+  for (auto& [member, trips] : watched_) {
+    const auto link = links_.find(member);
+    if (trips.is_waiting() || link == links_.end()) continue;
+    trips.asked(view_.now.mono);
+    link->second->send(protocol::FrameType::timed_ping, protocol::Ping{});
+  }
+}
+
+std::vector<protocol::WatchedMember> MemberLinks::watched() const {
+  const Micros patience = view_.lease_length() / 2;
+  std::vector<protocol::WatchedMember> reports;
+  for (const auto& [member, trips] : watched_) {
+    const auto found = links_.find(member);
+    if (found == links_.end()) continue;
+    const peer::PeerLink& link = *found->second;
+    const bool is_refused = !link.up() && !link.trouble().empty() && !link.timed_out() && trips.is_waiting();
+    reports.push_back({member,
+                       is_refused                              ? protocol::Contact::refused
+                       : link.silent(view_.now.mono, patience) ? protocol::Contact::silent
+                                                               : protocol::Contact::heard,
+                       trips.lateness()});
+  }
+  return reports;
+}
+
 bool MemberLinks::on_event(const NetEvent& event) {
   const auto at =
       std::find_if(links_.begin(), links_.end(), [&](const auto& link) { return link.second->conn() == event.conn; });
@@ -122,10 +160,17 @@ bool MemberLinks::on_event(const NetEvent& event) {
     send_cut(link.conn());
     copies_.erase(member);
     store_.chains().link_up(member);
+    const auto trips = watched_.find(member);
+    if (trips != watched_.end() && trips->second.is_waiting())
+      link.send(protocol::FrameType::timed_ping, protocol::Ping{});
   }
   link.frames(view_.now.mono, [&](const protocol::Frame& frame) {
     if (frame.type == protocol::FrameType::pong) {
       if (copies_[member].answered(view_.now.mono)) link.send(protocol::FrameType::ping, protocol::Ping{});
+      return;
+    }
+    if (frame.type == protocol::FrameType::timed_pong) {
+      if (const auto trips = watched_.find(member); trips != watched_.end()) trips->second.answered(view_.now.mono);
       return;
     }
     handler_.on_peer_frame(link.theirs(), member, event.conn, frame);
@@ -158,7 +203,7 @@ void MemberLinks::send_messages() {
     // Without a link the message is dropped. Its content is sent again when the link comes up.
     if (out == nullptr) continue;
     protocol::append_frame(*out, message.type, [&](std::string& body) { body.append(message.payload); });
-    const bool copies = message.type == protocol::FrameType::copy_part;
+    const bool copies = message.type == protocol::FrameType::copy_part || message.type == protocol::FrameType::catch_up;
     if (copies && copies_[message.to].sent(message.payload.size(), view_.now.mono)) {
       protocol::append_frame(*out, protocol::FrameType::ping, protocol::Ping{}, {});
     }

@@ -1,4 +1,5 @@
 // The links between this node and other nodes. It dials those that the chains need, and sends the chains' messages.
+// It also pings the members whose witness this node is [second-opinion].
 //
 // Thread-safety: none; one owner. It owns the links that it dials. The arguments of the constructor outlive it.
 #pragma once
@@ -13,7 +14,9 @@
 #include "node/chain/outgoing.h"
 #include "node/limits/copy_window.h"
 #include "node/member/node_view.h"
+#include "node/member/round_trips.h"
 #include "node/store/store.h"
+#include "ring/witnesses.h"
 
 namespace chainring::node {
 
@@ -59,6 +62,10 @@ class MemberLinks {
   [[nodiscard]] std::vector<MemberId> silent_members() const;
   [[nodiscard]] size_t count_up() const;
 
+  void follow_table();
+  void ping_watched();  // call it in every heartbeat interval
+  [[nodiscard]] std::vector<protocol::WatchedMember> watched() const;
+
  private:
   [[nodiscard]] std::string* output_for(const ChainMessage& message);  // nullptr without a link
   [[nodiscard]] bool is_gone(MemberId member) const;
@@ -76,6 +83,9 @@ class MemberLinks {
   std::map<MemberId, ConnId> open_;        // links that were up at the last update()
   std::map<MemberId, Micros> asked_for_;   // by link_to(), and until when
   std::vector<ConnId> closed_;
+  ring::Witnesses witnesses_;
+  std::map<MemberId, RoundTrips> watched_;
+  std::vector<MemberId> wanted_;  // scratch memory
 };
 
 }  // namespace chainring::node

@@ -216,6 +216,8 @@ void AcceptedLinks::resume(const std::vector<ConnId>& links) {
 void AcceptedLinks::on_frame(ConnId conn, Peer& peer, const protocol::Frame& frame) {
   const MemberId from = peer.who.role == peer::PeerRole::node ? view_.member_of(peer.who.incarnation) : kNoMember;
   switch (frame.type) {
+    case FrameType::timed_ping:
+      return peer::send_pong(transport_, conn, FrameType::timed_pong);
     case FrameType::ping:
       return peer::send_pong(transport_, conn);
     case FrameType::piece:  // not the last one

@@ -23,6 +23,9 @@ constexpr uint64_t kRoundParts = 32;
 constexpr uint64_t kAheadParts = 1024, kAheadBytesMax = 256 << 10;
 // When less than one part in so many is free, new strings are compressed at once.
 constexpr uint64_t kFreePartsUncompressed = 8;
+// The backlog takes at most one part in so many.
+constexpr uint64_t kBacklogParts = 32;
+constexpr size_t kKeptSlotsDroppedPerTurnMax = 64;
 // A dictionary takes 0.1 MiB, which a small cache has a better use for.
 constexpr uint64_t kCompressedCacheMin = 4 << 20;
 // Freeing a very large value has pauses, which leave processor time to other processes on the host.
@@ -132,13 +135,32 @@ void MemoryLimit::choose_compression(uint32_t slots_here, uint32_t slots_total) 
                              compresses || !nearly_full);
 }
 
+// Keys are evicted for the backlog, but no write is refused for it [missed-records].
+void MemoryLimit::limit_backlog() {
+  uint64_t most = max_ == 0 ? Backlog::kUsualBytesMax : max_ / kBacklogParts;
+  if (max_ != 0 && !(evicts() && database_->has_evictable_keys())) {
+    most = std::min(most, target() - std::min(target(), needed_bytes()));
+  }
+  chains_.backlog().set_bytes_max(most);
+}
+
+// Nothing can be evicted from a kept copy. So such copies go when they would keep current ones out [kept-copy].
+void MemoryLimit::limit_kept_copies() {
+  const uint64_t most = room_ == protocol::CopyRoom::none ? target() : max_;
+  for (size_t dropped = 0; dropped < kKeptSlotsDroppedPerTurnMax && level() > most; ++dropped) {
+    if (!chains_.learner().drop_one_kept()) return;
+  }
+}
+
 void MemoryLimit::check(Micros now) {
+  if (chains_.backlog().is_needed()) limit_backlog();
+  if (chains_.learner().returns() && max_ != 0) limit_kept_copies();
   if (evicts()) return check_evicting(now);
   need_ = MemoryNeed::none;
-  const uint64_t bytes = used_bytes();
+  const uint64_t bytes = needed_bytes();
   Acknowledgements& told = chains_.acknowledgements();
   told.set_near_limit(is_near_limit(bytes, max_, told.near_limit()));
-  const bool rescues = chains_.learner().rescues();
+  const bool rescues = chains_.learner().rescues() || chains_.learner().returns();
   room_ = copy_room_.update(bytes, max_, now, rescues);
   if (room_ != protocol::CopyRoom::none) return chains_.learner().set_room(Learner::Room::enough);
   // What is deleted now is free a little later.

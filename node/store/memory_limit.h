@@ -102,7 +102,9 @@ class MemoryLimit {
   [[nodiscard]] Micros next_freeing(Micros now) const { return freeing_goes_on_ ? std::max(now, free_at_) : kNever; }
 
  private:
-  [[nodiscard]] bool is_full() const { return max_ != 0 && used_bytes() > max_; }
+  // Under `noeviction`, the backlog gives way to everything else.
+  [[nodiscard]] uint64_t needed_bytes() const { return used_bytes() - chains_.backlog().bytes(); }
+  [[nodiscard]] bool is_full() const { return max_ != 0 && needed_bytes() > max_; }
   [[nodiscard]] bool is_short(Slot slot) const { return is_full() || chains_.acknowledgements().pressure_behind(slot); }
   [[nodiscard]] bool fits(Slot slot, uint64_t bytes) const;
   [[nodiscard]] bool may_compress() const;
@@ -110,6 +112,8 @@ class MemoryLimit {
   [[nodiscard]] uint64_t capacity() const;
   [[nodiscard]] protocol::MemoryNeed need() const;
   void check_evicting(Micros now);
+  void limit_backlog();
+  void limit_kept_copies();
 
   DatabaseRef database_;
   Chains& chains_;

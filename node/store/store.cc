@@ -538,9 +538,14 @@ void Store::dropped(Slot slot, bool outlived) {
   const uint64_t keys = database_->counts().keys;
   database_->clear_slot(slot);
   keys_by_others_ += database_->counts().keys - keys;
+  left(slot, outlived);
+}
+
+void Store::left(Slot slot, bool outlived) {
   locks_.forget(slot);
   blocking.waiters().forget_slot(slot);
   prepared.forget(slot);
+  if (chains_.has_kept(slot)) prepared.read_notes_of(slot);
   committer.outbox().dropped(slot, outlived);
 }
 

@@ -111,6 +111,7 @@ class Store final : private ChainObserver {
 
   void committed(Slot slot, Sequence sequence) override { committer.outbox().committed(slot, sequence); }
   void dropped(Slot slot, bool outlived) override;
+  void left(Slot slot, bool outlived) override;
   [[nodiscard]] bool may_copy(Slot slot) const override {
     return !busy.contains(slot) && provisional->large({slot, slot}).empty();
   }

@@ -34,6 +34,16 @@ struct RecordHead {
   Millis time = 0;  // wall time of the execution; within a slot it never goes back [head-expires]
   void fields(auto& a) { a(slot, kind, cut, epoch, sequence, sender, number, answered_below, request, time); }
 };
+// Names the content of a slot by its last record. An epoch has one head and is never used again, so two copies with
+// the same position are equal. Sequence numbers alone can repeat [kept-copy].
+struct SlotPosition {
+  Epoch epoch = 0;  // in which the record was made
+  Sequence sequence = 0;
+  void fields(auto& a) { a(epoch, sequence); }
+  friend bool operator==(const SlotPosition&, const SlotPosition&) = default;
+};
+[[nodiscard]] inline SlotPosition position_of(const RecordHead& head) { return {head.epoch, head.sequence}; }
+
 // The answer to an earlier write of the same sender that changed nothing and so had no record of its own.
 struct EarlierAnswer {
   uint64_t number = 0;
@@ -115,9 +125,26 @@ struct LearnRun {
                            // learner has no room, has dropped its copy, and will ask again
   void fields(auto& a) { a(first, last, epoch, since); }
 };
+struct KeptSlot {
+  Slot slot = 0;
+  SlotPosition position;
+  void fields(auto& a) { a(slot, position); }
+};
 struct Learn {
   std::vector<LearnRun> runs;
-  void fields(auto& a) { a(runs); }
+  std::vector<KeptSlot> kept = {};  // those of these slots of which the learner has a copy already; ascending
+  void fields(auto& a) { a(runs, kept); }
+};
+
+// Takes the place of a copy when the tail's backlog continues what the learner has kept [missed-records]. The records
+// after `after` follow up to the end of the frame, each with the epoch in which it was made.
+struct CatchUp {
+  Slot slot = 0;
+  Epoch epoch = 0;  // of the chain whose tail sends it
+  uint64_t stream = 0;
+  SlotPosition after;
+  bool ends = false;  // as with CopyEnd, all later records follow in `records` frames
+  void fields(auto& a) { a(slot, epoch, stream, after, ends); }
 };
 
 // The copy of a slot, from its tail to a learner [copy-stream]: parts 0, 1, 2 ... of a stream, then a CopyEnd. Each
@@ -161,7 +188,8 @@ struct CopyEnd {
   uint64_t stream = 0;
   uint64_t part = 0;
   SlotSummary summary;
-  void fields(auto& a) { a(slot, epoch, stream, part, summary); }
+  Epoch written_in = 0;  // SlotPosition::epoch
+  void fields(auto& a) { a(slot, epoch, stream, part, summary, written_in); }
 };
 
 }  // namespace chainring::protocol

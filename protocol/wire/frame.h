@@ -17,7 +17,7 @@ namespace chainring::protocol {
 
 // Both ends of a link must have the same one. A change of the messages, or of the entries of the coordinators' log,
 // takes the next number; tests compare recorded bytes of both.
-inline constexpr uint32_t kWireVersion = 28;
+inline constexpr uint32_t kWireVersion = 29;
 
 // Pinned: a number on the wire never changes its meaning.
 enum class FrameType : uint16_t {
@@ -57,6 +57,7 @@ enum class FrameType : uint16_t {
   copy_end = 34,       // tail -> learner: CopyEnd
   learn = 35,          // learner -> tail: Learn
   ack_wanted = 36,     // member -> successor: AckWanted
+  catch_up = 40,       // tail -> learner: CatchUp, then records
   // Eviction: protocol/wire/eviction_messages.h.
   memory_level = 37,    // member -> head: MemoryLevel
   eviction_offer = 38,  // the other way: EvictionOffer
@@ -90,6 +91,9 @@ enum class FrameType : uint16_t {
   users = 67,        // coordinator or node -> any process: UserList
   users_query = 68,  // router, coordinator -> coordinator: UsersQuery
   users_valid = 69,  // the other way: UsersValid
+  // Like ping and pong, but a witness measures their time.
+  timed_ping = 70,  // node -> node: Ping
+  timed_pong = 71,  // the other way: Ping
 };
 
 // Header: payload length u32, type u16, zero u16; little-endian.

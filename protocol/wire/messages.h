@@ -19,6 +19,7 @@
 #include "protocol/resp.h"
 #include "protocol/wire/crash_messages.h"
 #include "protocol/wire/eviction_messages.h"
+#include "protocol/wire/health_messages.h"
 #include "protocol/wire/load_messages.h"
 #include "protocol/wire/readiness_messages.h"
 #include "protocol/wire/status_messages.h"
@@ -61,6 +62,11 @@ struct TableRange {
   void fields(auto& a) { a(first, last, epoch, chain, next_epoch, next_chain, goal); }
   friend bool operator==(const TableRange&, const TableRange&) = default;
 };
+
+// Whether the range has data, and fewer members than it should.
+[[nodiscard]] inline bool lacks_copies(const TableRange& range, uint32_t copies) {
+  return !range.chain.empty() && range.chain.size() < copies;
+}
 
 struct CoordinatorAddress {
   std::string name;
@@ -166,10 +172,12 @@ struct Heartbeat {
 
   bool joins = false;    // the setting `join`
   uint64_t machine = 0;  // equal for all processes under one running kernel; 0: not known
+  WitnessReport witness = {};
+  std::vector<LearnedRun> kept = {};  // each with the last epoch in which it was up to date [kept-copy]
   void fields(auto& a) {
     a(name, incarnation, host, port, failure_host, failure_zone, weight, sent_at, applied, leaving, room,
       silent_members, load, shared_revision, wanted_scripts, functions, time_ms, secrets, disk, log,
-      certificate_ends_ms, joins, machine);
+      certificate_ends_ms, joins, machine, witness, kept);
   }
 };
 
@@ -558,9 +566,10 @@ struct Probe {
   bool ending = false;             // it was asked to end
   Millis certificate_ends_ms = 0;  // as in Heartbeat
   bool is_blank = false;           // its directory has never held an entry of a Raft log [readmit-one]
+  Micros sync_time = 0;            // how long its disk has taken of late
   void fields(auto& a) {
     a(name, disk_id, founded, cluster_id, host, port, list, wall_ms, time_ms, secrets, ending, certificate_ends_ms);
-    a(is_blank);
+    a(is_blank, sync_time);
   }
 };
 

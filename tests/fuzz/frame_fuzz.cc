@@ -36,6 +36,8 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       break;  // tests/raft
     case ping:
     case pong:
+    case timed_ping:
+    case timed_pong:
       return check_message<protocol::Ping>(payload);
     case probe:
       return check_message<protocol::Probe>(payload);
@@ -105,6 +107,8 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       return check_message<protocol::AckWanted>(payload);
     case copy_part:
       return check_message<protocol::CopyPart>(payload);
+    case catch_up:
+      return check_message<protocol::CatchUp>(payload);
     case copy_end:
       return check_message<protocol::CopyEnd>(payload);
     case learn:

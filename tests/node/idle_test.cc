@@ -30,6 +30,7 @@ protocol::Heartbeat heartbeat_after_idling(Scene& scene) {
 
 TEST_CASE("Node.next_wake: an idle node wakes only for its heartbeats, and still removes expired keys") {
   Scene scene;
+  scene.other_state = scene.third_state = protocol::MemberState::gone;  // or the node would keep dialling them
   scene.serve({kSelf});
   const ConnId client = scene.client();
   scene.advance(130'000);

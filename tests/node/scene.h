@@ -126,8 +126,8 @@ class Scene {
 
   // Waits until the node has given up its coordinator and dialled one again, and establishes the new link.
   void relink() {
-    while (net.state(net.dials().back().conn) != FakeTransport::State::dialling) advance(50'000);
-    coordinator = net.dials().back().conn;
+    while (net.state(last_dial_to(7301)) != FakeTransport::State::dialling) advance(50'000);
+    coordinator = last_dial_to(7301);
     net.establish(coordinator);
     accept(coordinator, kCoordinatorPeer);
   }
@@ -175,12 +175,13 @@ class Scene {
   }
 
   std::vector<Frame> frames(ConnId conn) { return frames_in(net.take_output(conn)); }
+  // Leaves out the pings of a witness, which may come at any time.
   static std::vector<Frame> frames_in(std::string_view bytes) {
     std::vector<Frame> found;
     std::string_view rest = bytes;
     protocol::Frame frame;
     while (protocol::parse_frame(rest, frame) == protocol::FrameState::ready) {
-      found.push_back({frame.type, std::string(frame.payload)});
+      if (frame.type != protocol::FrameType::timed_ping) found.push_back({frame.type, std::string(frame.payload)});
       rest.remove_prefix(frame.size);
     }
     REQUIRE(rest.empty());
@@ -251,11 +252,18 @@ class Scene {
     return found;
   }
 
+  // The node dials the other members in any case, because it is their witness.
+  ConnId last_dial_to(uint32_t port) const {
+    const auto dial = std::find_if(net.dials().rbegin(), net.dials().rend(),
+                                   [&](const auto& one) { return one.address.port == port; });
+    REQUIRE(dial != net.dials().rend());
+    return dial->conn;
+  }
   // Establishes the link that the node dials to its successor.
   ConnId successor(MemberId id = kOther) {
     turn();
-    const ConnId conn = net.dials().back().conn;
-    REQUIRE(net.dials().back().address.port == 7400 + id);
+    while (net.state(last_dial_to(7400 + id)) != FakeTransport::State::dialling) advance(10'000);
+    const ConnId conn = last_dial_to(7400 + id);
     net.establish(conn);
     accept(conn, {kCluster, peer::PeerRole::node, concat('n', id), 0x50 + Incarnation{id}});
     return conn;

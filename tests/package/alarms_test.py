@@ -54,7 +54,7 @@ def healthy():
         tell(instance, "chainring_coordinator_disk_free_bytes", "5000000000")
         for upper_bound in ("0.002048", "0.065536", "+Inf"):
             tell(instance, "chainring_coordinator_disk_sync_duration_seconds_bucket", f"0+10{ALWAYS}", le=upper_bound)
-    for state in ("lost", "standing", "short"):  # known to the leader alone
+    for state in ("lost", "standing", "short", "single"):  # known to the leader alone
         tell("c1", "chainring_coordinator_slots", "0", state=state)
     for state in ("behind", "waiting", "stuck"):
         tell("c1", "chainring_coordinator_log_slots", "0", state=state)
@@ -141,6 +141,9 @@ CASES = [
     ("a log is behind", changed("1", "log_state", '"behind"', '"n2"'), ["ChainringLogBehind"]),
     ("a log keeps falling behind", changed(f"0+1{ALWAYS}", "log_behind_total", '"n2"'), ["ChainringLogOftenBehind"]),
     ("slots have too few copies", changed("512", '"short"'), ["ChainringCopiesMissing"]),
+    ("slots have one copy", changed("512", '"single"'), ["ChainringOneCopyLeft"]),
+    ("a host is slow", {**healthy(), 'chainring_coordinator_sick{kind="slow host",name="h2"}': f"1+0{ALWAYS}"},
+     ["ChainringSickHost"]),
     ("a router misses slots", changed("16383", "slots_served", '"r1"'), ["ChainringRouterNotServing"]),
     ("a router is dead", dead("r1"), ["ChainringRouterNotServing"]),
     ("all routers are dead", dead(*ROUTERS), ["ChainringRouterNotServing"]),

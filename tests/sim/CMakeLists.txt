@@ -12,7 +12,7 @@ chainring_compile_together(cluster_world warm SOURCES
   clients/expiry_client.cc clients/router_client.cc clients/spanning_client.cc clients/waiting_client.cc
   cluster.cc hosts.cc invariants.cc lock_invariants.cc world.cc
   faults/fault_injector.cc faults/last_words.cc faults/parent.cc faults/recovery_duties.cc faults/restarts.cc
-  faults/rollouts.cc
+  faults/rollouts.cc faults/sickness.cc
   power/ledger.cc power/ledger_client.cc power/load_checker.cc power/power_cuts.cc
   users/limited_client.cc users/pipelining_client.cc users/revocations.cc users/rights_history.cc
   users/users_operator.cc)
@@ -52,6 +52,9 @@ chainring_test_needs("cluster simulation: users" TARGETS cluster_sim EXTENDED)
 add_test(NAME "cluster simulation: rolling" COMMAND cluster_sim --seeds 2 --rolling)
 set_tests_properties("cluster simulation: rolling" PROPERTIES TIMEOUT 600 COST 10)
 chainring_test_needs("cluster simulation: rolling" TARGETS cluster_sim)
+add_test(NAME "cluster simulation: sick" COMMAND cluster_sim --seeds 24 --sick)
+set_tests_properties("cluster simulation: sick" PROPERTIES TIMEOUT 600 COST 30)
+chainring_test_needs("cluster simulation: sick" TARGETS cluster_sim EXTENDED)
 add_test(NAME "cluster simulation: power" COMMAND cluster_sim --seeds 2 --power)
 set_tests_properties("cluster simulation: power" PROPERTIES TIMEOUT 600 COST 30)
 chainring_test_needs("cluster simulation: power" TARGETS cluster_sim EXTENDED)
@@ -73,5 +76,5 @@ chainring_test(sim_tests LINK cluster_world
   SOURCES commands_test.cc deaths_test.cc eviction_test.cc expiry_hold_test.cc history/history_test.cc
   history/history_file_test.cc leases_test.cc history/list_history_test.cc memory_test.cc steps_test.cc
   history/lock_history_test.cc history/queue_history_test.cc final_save_test.cc stop_test.cc world_test.cc
-  deadline_test.cc users/rights_history_test.cc)
+  deadline_test.cc kept_copies_test.cc users/rights_history_test.cc)
 chainring_test(extremes_test LINK cluster_world SLOW "Every role survives*" SOURCES extremes_test.cc)

@@ -7,6 +7,7 @@
 #include "tests/sim/clients/expiry_client.h"
 #include "tests/sim/clients/waiting_client.h"
 #include "tests/sim/faults/rollouts.h"
+#include "tests/sim/faults/sickness.h"
 #include "tests/sim/power/power_cuts.h"
 #include "tests/sim/users/revocations.h"
 
@@ -72,6 +73,7 @@ Shape draw_shape(Random& random, const ClusterPlan& plan) {
   if (plan.scenario == Scenario::power) PowerCuts::adapt(shape, plan.nodes, random);
   if (plan.scenario == Scenario::users) Revocations::adapt(shape);
   if (plan.scenario == Scenario::rolling) Rollouts::adapt(shape);
+  if (plan.scenario == Scenario::sick) Sickness::adapt(shape, random);
   return shape;
 }
 
@@ -193,6 +195,8 @@ RunReport Cluster::run() {
     Revocations(*this).run(report);
   } else if (plan_.scenario == Scenario::rolling) {
     Rollouts(*this).run();
+  } else if (plan_.scenario == Scenario::sick) {
+    Sickness(*this).run();
   } else {
     go_through(plan_.scenario);
   }
@@ -211,7 +215,7 @@ RunReport Cluster::run() {
        [this] { return hosts_.group_is_whole(); });
   hosts_.the_operator()->retire();
   wait(kInPlaceWithin, "faults stopped, and the slots do not come to where they belong",
-       [this] { return all_in_place(); });
+       [this] { return hosts_.the_operator()->has_retired() && all_in_place(); });
   finish_with_clients();
   wait(kInPlaceWithin, "all is quiet, and copies differ", [this] { return all_in_place() && difference().empty(); });
   if (!violation_.empty() && !all_in_place()) append_text(violation_, "; ", misplaced());
@@ -220,8 +224,8 @@ RunReport Cluster::run() {
   if (violation_.empty()) violation_ = invariants_.violation();
   duties_.update_losses();
   // Transactions and queues are not judged after a loss.
-  const bool keeps_all =
-      plan_.scenario == Scenario::calm || plan_.scenario == Scenario::restart || plan_.scenario == Scenario::rolling;
+  const bool keeps_all = plan_.scenario == Scenario::calm || plan_.scenario == Scenario::restart ||
+                         plan_.scenario == Scenario::rolling || plan_.scenario == Scenario::sick;
   if (keeps_all && !notebook_.lost_slots.empty()) violate("nothing failed, and slots count as lost");
   if (violation_.empty() && !notebook_.complaints.empty()) violate(notebook_.complaints.front());
   if (violation_.empty()) judge_waits(report);
@@ -308,6 +312,17 @@ void Cluster::restart_twice() {
   }
 }
 
+// The operator may change the number of copies until the node's lease ends.
+void Cluster::fail_a_node() {
+  wait(plan_.faults_for, "no node could be made to fail", [this] { return fault_injector_.fail_a_node(); });
+  for (const Micros failed_at = world_.now(); world_.now() < failed_at + kFailureWaitMost; run_for(kLookEvery)) {
+    if (hosts_.leader() == nullptr || invariants_.lapsed_between(failed_at, world_.now()) > 0) break;
+    const coordinator::RingState& ring = hosts_.leader()->state().ring();
+    const auto has_two = [](const protocol::TableRange& range) { return range.chain.size() == 2; };
+    failed_with_two_copies_ = ring.copies() > 2 && std::ranges::any_of(ring.ranges(), has_two);
+  }
+}
+
 void Cluster::go_through(Scenario scenario) {
   if (scenario == Scenario::all_faults) {
     fault_injector_.begin();
@@ -318,16 +333,16 @@ void Cluster::go_through(Scenario scenario) {
     restart_twice();
   } else {
     run_for(plan_.faults_for / 2);
-    if (scenario == Scenario::failure) {
-      wait(plan_.faults_for, "no node could be made to fail", [this] { return fault_injector_.fail_a_node(); });
-    }
+    if (scenario == Scenario::failure) fail_a_node();
     run_for(plan_.faults_for / 2);
   }
   fault_injector_.end();
 }
 
 void Cluster::judge_waits(RunReport& report) {
-  const Micros most = plan_.scenario == Scenario::calm ? kCalmWaitMost : kFailureWaitMost;
+  const Micros most = plan_.scenario == Scenario::calm
+                          ? kCalmWaitMost
+                          : kFailureWaitMost + (failed_with_two_copies_ ? coordinator::kDoubtFor : 0);
   std::map<size_t, Micros> flushed_at;  // by client
   for (const Operation& operation : notebook_.operations) {
     const bool at_a_router = operation.client <= hosts_.clients().size();

@@ -31,6 +31,7 @@ enum class Scenario {
   power,       // nodes have append-only logs, and meet power cuts and bad disks (power/power_cuts.h)
   users,       // operators take rights away, while faults are aimed at these moments (users/revocations.h)
   rolling,     // the nodes are restarted one by one, within a grace period, while copying is slow (faults/rollouts.h)
+  sick,        // one machine is sick for long, and then recovers or dies (faults/sickness.h)
 };
 
 struct ClusterPlan {
@@ -78,6 +79,7 @@ class Cluster {
   friend class PowerCuts;    // it directs the run in Scenario::power
   friend class Revocations;  // it directs the faults in Scenario::users
   friend class Rollouts;     // it directs the restarts in Scenario::rolling
+  friend class Sickness;     // it directs the faults in Scenario::sick
 
   // Runs until `done()`. It is a violation when that takes longer than `most`.
   void wait(Micros most, std::string_view violation, const std::function<bool()>& done);
@@ -86,6 +88,7 @@ class Cluster {
   void go_through(Scenario scenario);
   void stop_and_start(bool with_faults);
   void restart_twice();
+  void fail_a_node();
   void finish_with_clients();
   void make_last_calls(HostId router_client);
 
@@ -110,7 +113,8 @@ class Cluster {
   World world_;
   Notebook notebook_;
   Micros world_time_ = 0;
-  Micros everybody_knows_at_ = 0;  // when all processes knew the first table
+  Micros everybody_knows_at_ = 0;        // when all processes knew the first table
+  bool failed_with_two_copies_ = false;  // a chain had only two of its three copies [second-copy]
   Hosts hosts_;
   Invariants invariants_;
   LockInvariants lock_invariants_{hosts_, invariants_, notebook_};

@@ -6,6 +6,7 @@
 // logs, and meet power cuts and bad disks; --episode NAME and --nodes N fix what the seed decides otherwise.
 // With --users operators take rights away from users, and give them back.
 // With --rolling the nodes are restarted one by one, and are killed when their grace period ends.
+// With --sick one machine is slow, lossy or stuttering for long, and then recovers or dies.
 // In the other courses, the nodes have logs in every hundredth seed, or in all seeds with --logs.
 // Exit status: 0 all held, 1 a violation (its seed is printed), 2 used wrongly.
 //
@@ -58,6 +59,7 @@ std::optional<sim::Scenario> scenario_named(std::string_view option) {
   if (option == "--power") return sim::Scenario::power;
   if (option == "--users") return sim::Scenario::users;
   if (option == "--rolling") return sim::Scenario::rolling;
+  if (option == "--sick") return sim::Scenario::sick;
   return std::nullopt;
 }
 
@@ -168,7 +170,8 @@ int main(int argc, char** argv) {
   if (!options) {
     std::fprintf(stderr,
                  "usage: cluster_sim --seeds N [--first S] | --seed S [--verbose] [--logs]\n"
-                 "  [--calm | --failure | --restart | --rolling | --users | --power [--episode NAME] [--nodes N]]\n");
+                 "  [--calm | --failure | --restart | --rolling | --sick | --users |\n"
+                 "   --power [--episode NAME] [--nodes N]]\n");
     return 2;
   }
   Total total;

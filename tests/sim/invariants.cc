@@ -94,6 +94,7 @@ void Invariants::check_node(HostId host) {
     if (!new_life) {
       check_promise(host, watched_[i], before, view);
       check_write(host, watched_[i], before, view);
+      if (view.active && !before.member) check_joined(host, watched_[i], view);
     }
     check_slot(host, watched_[i], view);
   }
@@ -168,6 +169,21 @@ void Invariants::check_pair(HostId host, HostId other, Slot slot, const node::Ch
                    " applied ", behind.applied));
   }
   if (view.applied == their_view.applied) check_settled(host, other, slot);
+}
+
+void Invariants::check_joined(HostId host, Slot slot, const node::Chains::View& view) {
+  const auto has_open_changes = [&](const node::Store& store) { return store.busy.any() || store.open_bytes() > 0; };
+  const node::Store& ours = hosts_.node(host)->store();
+  for (const HostId other : hosts_.nodes()) {
+    if (other == host || hosts_.node(other) == nullptr) continue;
+    const node::Store& theirs = hosts_.node(other)->store();
+    const node::Chains::View their_view = theirs.chains().view(slot);
+    if (!their_view.active || their_view.epoch != view.epoch || their_view.applied != view.applied) continue;
+    if (has_open_changes(ours) || has_open_changes(theirs)) continue;
+    if (ours.database()->digest(slot) == theirs.database()->digest(slot)) continue;
+    violate(concat("slot ", slot, ": ", world_.name(host), " has joined with other keys than ", world_.name(other),
+                   " has"));
+  }
 }
 
 // Members that have applied the same records know the same requests as executed, so that no member executes a retry

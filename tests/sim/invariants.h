@@ -10,6 +10,7 @@
 //   turns in which its lease is valid by the clock that was read for them [lease-check];
 // - lease: no node holds a lease that the coordinators' leader counts as lapsed [lease-grant];
 // - requests: members of a chain that have applied the same records know the same requests as executed [run-once];
+// - copies: a member that joins a chain has the same digest as those that have applied as much [kept-copy];
 // - disk: a coordinator whose disk fails to sync ends in that turn [cluster-identity];
 // - Raft's own invariants, by the checker of tests/raft; and coordinators that have applied the same entries have the
 //   same state [deterministic-apply].
@@ -72,6 +73,7 @@ class Invariants {
   void check_write(HostId host, Slot slot, const node::Chains::View& before, const node::Chains::View& view);
   void check_slot(HostId host, Slot slot, const node::Chains::View& view);
   void check_pair(HostId host, HostId other, Slot slot, const node::Chains::View& view);
+  void check_joined(HostId host, Slot slot, const node::Chains::View& view);
   void check_settled(HostId host, HostId other, Slot slot);
   void check_table(const protocol::TableMessage& table);
   void note_losses(const coordinator::RingState& ring);

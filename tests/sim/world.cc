@@ -39,7 +39,9 @@ ConnId SimTransport::connect(const Address& address) {
   made.ends[0].life = life_;
   made.ends[0].open = true;
   const uint16_t port = address.port;
-  world_.at(world_.now_ + world_.delay(),
+  const HostId to = world_.extra_delay ? world_.host_at(port) : 0;
+  const Micros extra = world_.extra_delay ? world_.extra_delay(host_, to, 0) + world_.extra_delay(to, host_, 0) : 0;
+  world_.at(world_.now_ + world_.delay() + extra,
             [&world = world_, stream, host = host_, life = life_, port] { world.dial(stream, host, life, port); });
   return World::conn_of(stream, 0);
 }
@@ -268,11 +270,16 @@ World::End* World::end_of(ConnId conn, HostId host, uint64_t life) {
   return end.open && end.host == host && end.life == life ? &end : nullptr;
 }
 
+HostId World::host_at(uint16_t port) const {
+  const auto found = std::ranges::find(hosts_, port, &Host::port);
+  ASSERT(found != hosts_.end(), "every address of a simulated world has a host");
+  return static_cast<HostId>(found - hosts_.begin());
+}
+
 void World::dial(uint64_t stream, HostId from, uint64_t life, uint16_t port) {
   if (end_of(conn_of(stream, 0), from, life) == nullptr) return;  // the process has closed the connection meanwhile
-  const auto target = std::find_if(hosts_.begin(), hosts_.end(), [&](const Host& host) { return host.port == port; });
-  ASSERT(target != hosts_.end(), "every address of a simulated world has a host");
-  const HostId to = static_cast<HostId>(target - hosts_.begin());
+  const HostId to = host_at(port);
+  const Host* const target = &hosts_[to];
   if (is_cut(from, to) || is_cut(to, from)) {
     return at(now_ + kDialAgain, [=, this] { dial(stream, from, life, port); });
   }
@@ -309,7 +316,8 @@ void World::send_segment(uint64_t stream, int from_side, std::string bytes, Micr
   const int side = 1 - from_side;
   const Micros left = pass_link(stream, from_side, bytes.size(), leaves);
   End& to = streams_[stream].ends[side];
-  to.last_arrival = std::max(to.last_arrival + 1, left + delay());
+  const Micros extra = extra_delay ? extra_delay(streams_[stream].ends[from_side].host, to.host, bytes.size()) : 0;
+  to.last_arrival = std::max(to.last_arrival + 1, left + delay() + extra);
   at(to.last_arrival,
      [this, stream, side, bytes = std::move(bytes)]() mutable { deliver(stream, side, std::move(bytes)); });
 }

@@ -121,6 +121,8 @@ class World {
   std::function<void(HostId)> code_begins, code_ended;
   // The time that its last turn took in addition, for disks and slow commands; may be empty.
   std::function<Micros(HostId)> turn_cost;
+  // How much later than usual a message of so many bytes arrives; may be empty.
+  std::function<Micros(HostId from, HostId to, size_t bytes)> extra_delay;
   std::function<void(HostId)> on_end;  // called when a process ended by itself
   std::function<void(HostId)> after_start, before_kill;
   // Called with all that a turn has written to one stream; may be empty.
@@ -207,6 +209,7 @@ class World {
   void sweep();                                            // removes streams that both ends have closed
   [[nodiscard]] std::vector<uint64_t> stream_ids() const;  // ascending
   [[nodiscard]] Micros delay();
+  [[nodiscard]] HostId host_at(uint16_t port) const;
   [[nodiscard]] bool is_cut(HostId from, HostId to) const;
 
   SeededRandom random_;

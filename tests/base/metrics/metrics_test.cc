@@ -117,10 +117,12 @@ TEST_CASE("LatencyHistogram: percentiles, sums and differences") {
 }
 
 TEST_CASE("metrics_markdown: docs/metrics.md is what the table says") {
-  std::ifstream file(testing::source_path("docs/metrics.md"));
+  const std::string path = testing::source_path("docs/metrics.md");
+  if (std::getenv("CHAINRING_REWRITE") != nullptr) std::ofstream(path) << metrics_markdown();
+  std::ifstream file(path);
   std::stringstream text;
   text << file.rdbuf();
-  INFO("regenerate it from metrics_markdown()");
+  INFO("regenerate it with CHAINRING_REWRITE=1");
   CHECK(text.str() == metrics_markdown());
 }
 

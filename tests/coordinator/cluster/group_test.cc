@@ -184,8 +184,8 @@ TEST_CASE("Group: two in a row, and the last one stays", "[last-copy]") {
   Serving group;
   group.kill_node("n1");
   REQUIRE(group.within(kMicrosPerSecond, [&] { return group.all_served(); }));
-  group.kill_node("n3");
-  REQUIRE(group.within(kMicrosPerSecond, [&] { return group.all_served(); }));
+  group.kill_node("n3");  // these nodes are no witnesses, so nobody can tell that it has ended [second-copy]
+  REQUIRE(group.within(kMicrosPerSecond + kDoubtFor, [&] { return group.all_served(); }));
   REQUIRE(group.chain_of(0) == std::vector<std::string>{"n2"});
   group.world.pause(group.node_host("n2"), kMicrosPerSecond);
   group.pass(kMicrosPerSecond / 2);

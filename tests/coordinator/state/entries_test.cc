@@ -121,6 +121,8 @@ std::string sample(EntryType type) {
       return numbered_entry<LogStartEntry>();
     case EntryType::serve_older:
       return numbered_entry<ServeOlderEntry>();
+    case EntryType::serve_kept:
+      return numbered_entry<ServeKeptEntry>();
     case EntryType::users:
       return numbered_entry<UsersEntry>();
     case EntryType::recover_with_users:

@@ -99,7 +99,7 @@ TEST_CASE("status_report: follows a start from logs, and then names its moment",
   const std::string line =
       "16384 slots were loaded from append-only logs, and the data went back to 1970-01-01 00:00:52.000 UTC";
   f.facts.went_back_ms = 0;
-  CHECK(f.problem_kinds().empty());
+  CHECK(f.problem_kinds() == Texts{"one_copy_left"});
   CHECK_FALSE(f.status().log_wait);
   CHECK_THAT(to_text(f.status()), Catch::Contains(line + "\n"));
   CHECK(f.new_lines() == Texts{line});
@@ -141,7 +141,7 @@ TEST_CASE("log_wait: says why a log does not count", "[log-behind][log-lengths][
   expected.emplace_back("n2 missing");
   CHECK(f.verdicts() == expected);
   const StatusReport stuck = f.status();
-  REQUIRE(f.problem_kinds() == Texts{"no_log_counts"});
+  REQUIRE(f.problem_kinds() == Texts{"no_log_counts", "one_copy_left"});
   CHECK_THAT(stuck.problems[0].what,
              Catch::StartsWith("no append-only log counts for 10 slots; n1: ") && !Catch::Contains("\n"));
   CHECK_THAT(stuck.problems[0].next, Catch::StartsWith("chainring serve-older") && Catch::EndsWith("00:00:50.500 UTC"));
@@ -149,9 +149,9 @@ TEST_CASE("log_wait: says why a log does not count", "[log-behind][log-lengths][
   f.ring.apply(ServeOlderEntry{{1, 2}, {}});
   f.activate(f.load());
   f.facts.went_back_ms = 0;
-  CHECK(f.problem_kinds() == Texts{"started_older"});
+  CHECK(f.problem_kinds() == Texts{"started_older", "one_copy_left"});
   f.facts.went_back_ms = int64_t{25} * 3600 * 1000;
-  CHECK(f.problem_kinds().empty());
+  CHECK(f.problem_kinds() == Texts{"one_copy_left"});
   CHECK_THAT(to_text(f.status()), Catch::Contains("went back to 1970-01-01 00:00:50.500 UTC; an operator"));
 }
 
@@ -179,7 +179,7 @@ TEST_CASE("status_report: warns of a start from a log that was shorter than its 
   f.restart_all({f.log_of(1, 50), f.log_of(2, 50), f.log_of(3, 50), f.log_of(4, 50)});
   f.activate(f.load());
   f.facts.went_back_ms = 0;
-  CHECK(f.problem_kinds() == Texts{"started_doubtful"});
+  CHECK(f.problem_kinds() == Texts{"started_doubtful", "one_copy_left"});
 }
 
 TEST_CASE("went_back: is not claimed for slots that have restarted empty instead") {

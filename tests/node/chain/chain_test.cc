@@ -217,8 +217,9 @@ TEST_CASE("Chains: what a broken link lost is sent again when it comes up, and d
   CHECK(world.member(1).chains.committed(kSlot) == 1);
 }
 
-TEST_CASE("Chains: a member that is not in the new chain drops the slot and keeps its promise") {
-  ChainWorld world(3);
+TEST_CASE("Chains: a member that is not in the new chain drops the slot once it is replaced, and keeps its promise",
+          "[kept-copy]") {
+  ChainWorld world(4);
   world.found({1, 2, 3});
   world.execute(1, kSlot, "x");
   world.deliver_all();
@@ -226,10 +227,13 @@ TEST_CASE("Chains: a member that is not in the new chain drops the slot and keep
   world.show_all();
   world.publish(2, {2, 3});
   world.show_all();
-  CHECK(world.member(1).log.applied.count(kSlot) == 0);
-  CHECK(world.member(1).chains.applied(kSlot) == 0);
+  CHECK(world.member(1).log.applied.count(kSlot) == 1);
   CHECK_FALSE(world.member(1).chains.heads(kSlot, 0));
   CHECK(world.member(1).chains.view(kSlot).promised == 2);
+  world.publish(3, {2, 3, 4});
+  world.show(1);
+  CHECK(world.member(1).log.applied.count(kSlot) == 0);
+  CHECK(world.member(1).chains.applied(kSlot) == 0);
 }
 
 TEST_CASE("Chains: an op that cannot be applied ends the member's part in its chains", "[ops-never-fail]") {
@@ -415,6 +419,7 @@ TEST_CASE("LongReplies.add: what a slot has forgotten by itself takes no place o
 
 TEST_CASE("Chains.remembered_bytes: nothing of slots that have left", "[memory-backpressure]") {
   ChainWorld world(2);
+  world.copies = 1;
   world.found({1, 2});
   world.execute(1, kSlot, "a", {1}, 77, 1, 1);
   world.execute(1, kSlot, "b", {1}, 78, 1, 1);

@@ -93,7 +93,7 @@ class ChainWorld {
   void publish(Epoch epoch, std::vector<MemberId> chain, Epoch next_epoch = 0, std::vector<MemberId> next = {},
                std::vector<MemberId> goal = {}) {
     message_.cluster_id = 1;
-    message_.copies = 3;
+    message_.copies = copies;
     ++message_.version;
     message_.members.clear();
     for (const auto& known : members_) {
@@ -203,6 +203,8 @@ class ChainWorld {
     pump(other);
   }
   void clear_links() { links_.clear(); }
+
+  uint32_t copies = 3;  // in later tables
 
  private:
   std::vector<std::unique_ptr<Member>> members_;

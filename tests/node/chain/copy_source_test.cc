@@ -60,7 +60,9 @@ struct Source {
   }
 
   LongSlot content;
-  CopySource source{content};
+  std::vector<SlotState> slots{kSlotCount};
+  Backlog backlog{slots};
+  CopySource source{content, backlog};
   std::string piece;
   size_t bytes = 0;
 };
@@ -80,7 +82,9 @@ class ShortSlot final : public CopyContent {
 
 TEST_CASE("CopySource.has_work: also when what is left comes behind a slot that ended with the turn") {
   ShortSlot content;
-  CopySource source(content);
+  const std::vector<SlotState> slots(kSlotCount);
+  const Backlog backlog(slots);
+  CopySource source(content, backlog);
   const MemberId learners[] = {kLearner};
   for (const Slot slot : {Slot{5}, Slot{6}}) {
     source.set_learners(slot, 1, learners);

@@ -26,9 +26,11 @@ TEST_CASE("CopyWindow: it grows with a learner that keeps up, and shrinks when c
   };
   for (int i = 0; i < 10; ++i) fill(20'000);  // a distant learner is no slow one
   CHECK(window.room() == CopyWindow::kMost);
-  for (int i = 0; i < 9; ++i) fill(50'000);
+  for (const Micros takes : {45'000, 15'000, 220'000, 50'000}) fill(takes);  // jitter, and a lost packet
+  CHECK(window.room() == CopyWindow::kMost);
+  for (int i = 0; i < 10; ++i) fill(70'000);
   CHECK(window.room() == CopyWindow::kLeast);
-  fill(50'000);  // so it takes that long by itself, too
+  fill(70'000);  // so it takes that long by itself, too
   CHECK(window.room() > CopyWindow::kLeast);
 }
 

@@ -58,6 +58,7 @@ void for_each_message(Visit visit) {
   visit("CopyPart", FrameType::copy_part, CopyPart{});
   visit("CopyEnd", FrameType::copy_end, CopyEnd{});
   visit("Learn", FrameType::learn, Learn{});
+  visit("CatchUp", FrameType::catch_up, CatchUp{});
   visit("Steps", FrameType::steps, Steps{});
   visit("Step", FrameType::steps, Step{});
   visit("StepResults", FrameType::step_results, StepResults{});

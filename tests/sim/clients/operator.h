@@ -50,6 +50,7 @@ class Operator final : public Process {
   void follow(Duties& duties) { duties_ = &duties; }
   // From now on it sends only its duties, and resumes paused moves.
   void retire() { retired_ = true; }
+  [[nodiscard]] bool has_retired() const { return retired_ && !waits_; }  // its last change may still be on its way
   // It changes no placement rules from now on. While rules change, requests for the affected keys wait until all
   // routers and nodes know the new rules.
   void leave_the_rules() { leaves_the_rules_ = true; }

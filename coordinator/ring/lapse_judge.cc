@@ -1,0 +1,137 @@
+#include "coordinator/ring/lapse_judge.h"
+
+#include <algorithm>
+
+namespace chainring::coordinator {
+namespace {
+
+constexpr Micros kDoubtsJudgedEvery = 10 * kMicrosPerMilli;
+constexpr Micros kDoubtForMax = 3 * kDoubtFor;
+
+}  // namespace
+
+void LapseJudge::begin(Micros now) {
+  doubts_.clear();
+  missed_hosts_.clear();
+  began_at_ = checked_at_ = next_check_ = now;
+}
+
+bool LapseJudge::judge(Micros now, const PresenceOf& presence_of) {
+  std::set<MemberId> over;
+  for (const Member& member : ring_.members()) {
+    const MemberId id = member.listed.id;
+    const Micros ends = leases_.ends(id);
+    if (ends <= checked_at_ || ends > now) continue;
+    if (doubts_.try_emplace(id, Doubt{ends}).second) leases_.move_end(id, now + kDoubtFor);
+  }
+  const Stakes at_stake = doubts_.empty() ? Stakes() : stakes(now);
+  for (const auto& [id, doubt] : doubts_) {
+    const Member* const member = ring_.member(id);
+    if (member == nullptr || !stays_in_doubt(*member, presence_of(*member), at_stake, now)) over.insert(id);
+  }
+  for (const MemberId id : over) leases_.move_end(id, doubts_.extract(id).mapped().expired_at);
+  checked_at_ = now;
+  next_check_ = std::min(leases_.next_end(now), now + (doubts_.empty() ? leases_.length() : kDoubtsJudgedEvery));
+  return !over.empty();
+}
+
+bool LapseJudge::stays_in_doubt(const Member& member, Presence presence, const Stakes& stakes, Micros now) {
+  const MemberId id = member.listed.id;
+  if (leases_.lapsed(id, now) || !stakes.shortens.contains(id) || !member.is_there()) return false;
+  if (ring_.stopped() || member.draining || leases_.is_excluded(id, now)) return false;  // it is meant to go
+  Doubt& doubt = doubts_.at(id);
+  const Opinions opinions = opinions_on(id, now);
+  const bool has_ended = presence == Presence::unlinked && (doubt.is_claimed || opinions.refused > 0);
+  if (has_ended || presence == Presence::exited || ring_.members().superseded(member)) return false;
+  doubt.is_confirmed = opinions.silent >= std::min<size_t>(2, opinions.possible);
+  return !doubt.is_confirmed || stakes.second_copy.contains(id);
+}
+
+// A witness that the leader cannot hear either might have spoken for the member, so it counts as possible.
+LapseJudge::Opinions LapseJudge::opinions_on(MemberId member, Micros now) const {
+  Opinions opinions;
+  for (const MemberId witness : book_.witnesses_of(member)) {
+    const protocol::WatchedMember* const report = book_.report_on(member, witness);
+    if (leases_.lapsed(witness, now) || !ring_.member(witness)->is_there()) continue;
+    if (report == nullptr && book_.reports().contains(witness)) continue;
+    ++opinions.possible;
+    if (report == nullptr || !is_current(witness, now)) continue;
+    if (report->contact != protocol::Contact::heard) ++opinions.silent;
+    if (report->contact == protocol::Contact::refused) ++opinions.refused;
+  }
+  return opinions;
+}
+
+LapseJudge::Stakes LapseJudge::stakes(Micros now) const {
+  Stakes stakes;
+  const auto stays = [&](MemberId id) { return !leases_.lapsed(id, now) && !doubts_.contains(id); };
+  for (const protocol::TableRange& range : ring_.ranges()) {
+    for (const MemberId id : range.chain) {
+      if (range.chain.size() < 2 || !doubts_.contains(id)) continue;
+      stakes.shortens.insert(id);
+      // With two copies, every failover leaves one.
+      if (ring_.copies() > 2 && std::ranges::count_if(range.chain, stays) < 2) stakes.second_copy.insert(id);
+    }
+  }
+  return stakes;
+}
+
+// The leader was wrong about this member, so it may be wrong about the others too.
+void LapseJudge::on_renewal(MemberId member, Micros now) {
+  const auto doubt = doubts_.extract(member);
+  if (!doubt) return;
+  leases_.move_end(member, now + 1);
+  if (!doubt.mapped().is_confirmed) missed_hosts_[std::string(book_.host_of(member))] = now;
+  for (const auto& [id, other] : doubts_) {
+    leases_.move_end(id, std::max(leases_.ends(id), std::min(now + kDoubtFor, other.expired_at + kDoubtForMax)));
+  }
+}
+
+void LapseJudge::on_name_claimed(MemberId member) {
+  if (const auto doubt = doubts_.find(member); doubt != doubts_.end()) doubt->second.is_claimed = true;
+}
+
+// Members that this leader has never heard do not count, or every next leader would hand over because of them too.
+bool LapseJudge::loses_several_hosts(Micros now) const {
+  std::set<std::string_view> hosts;
+  for (const auto& [host, at] : missed_hosts_) {
+    if (now - at < kTroubleCountsFor) hosts.insert(host);
+  }
+  const bool hears_one = std::ranges::any_of(book_.reports(), [&](const auto& one) {
+    return is_current(one.first, now) && now - leases_.renewed_at(one.first) < leases_.lease_us() / 2;
+  });
+  for (const auto& [id, doubt] : doubts_) {
+    if (hears_one && !doubt.is_confirmed && leases_.was_granted(id)) hosts.insert(book_.host_of(id));
+  }
+  return hosts.size() >= 2;
+}
+
+// Whether most hosts wait long for their grants, although they reach some other node quickly.
+bool LapseJudge::grants_are_late(Micros now) const {
+  if (now - began_at_ < protocol::kLatenessSeconds * kMicrosPerSecond / 2) return false;  // that was another leader
+  std::set<std::string_view> hosts, waiting;
+  for (const auto& [id, report] : book_.reports()) {
+    if (leases_.lapsed(id, now)) continue;
+    hosts.insert(book_.host_of(id));
+    const Micros usual = report.grants.usual;
+    const auto is_quick = [&](const protocol::WatchedMember& one) {
+      return one.contact == protocol::Contact::heard && one.pings.usual != 0 && usual > kSlowFactor * one.pings.usual;
+    };
+    if (usual > leases_.lease_us() / 4 && std::ranges::any_of(report.watched, is_quick))
+      waiting.insert(book_.host_of(id));
+  }
+  return waiting.size() >= 2 && 2 * waiting.size() > hosts.size();
+}
+
+std::string_view LapseJudge::take_reason_to_hand_over(Micros now) {
+  if (now < may_hand_over_at_) return {};
+  const std::string_view reason = loses_several_hosts(now) ? "it has missed the heartbeats of several hosts"
+                                  : grants_are_late(now)   ? "most nodes wait long for its answers"
+                                                           : "";
+  if (reason.empty()) return {};
+  may_hand_over_at_ = handovers_.begin({}, now);
+  missed_hosts_.clear();
+  return reason;
+}
+
+}  // namespace chainring::coordinator

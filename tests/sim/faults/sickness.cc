@@ -1,0 +1,185 @@
+#include "tests/sim/faults/sickness.h"
+
+#include "base/text.h"
+
+namespace chainring::sim {
+namespace {
+
+constexpr uint64_t kSickCopyRate = 60'000;  // at which a node's copies take about ten seconds
+constexpr Micros kTakenOutWithin = 14 * kMicrosPerSecond;
+constexpr Micros kServedAfterDeathWithin = 8 * kMicrosPerSecond;
+constexpr Micros kRetransmitAfter = 200 * kMicrosPerMilli;  // as in Linux; it doubles each time
+constexpr Micros kNarrowMicrosPerByte = 4;
+
+}  // namespace
+
+void Sickness::adapt(Shape& shape, Random& random) {
+  shape.nodes_per_host = random.percent(20) ? 2 : 1;
+  shape.founders = shape.nodes = shape.nodes_per_host == 2 ? 6 : random.percent(20) ? 5 : 3;
+  shape.coordinators = 3;
+  // A run takes many seconds, so few clients are enough.
+  shape.clients = 2;
+  shape.node_clients = 1;
+  shape.expiry_clients = shape.queue_clients = shape.listening_clients = shape.waiting_clients = 0;
+  shape.eager_clients = shape.slow_commands = shape.flushes = false;
+  shape.long_per_mille = 0;
+  shape.copy_rate = kSickCopyRate;
+  shape.repair_after = Shape().repair_after;
+}
+
+Sickness::Sickness(Cluster& cluster)
+    : cluster_(cluster),
+      world_(cluster.world_),
+      hosts_(cluster.hosts_),
+      kind_(static_cast<Kind>(cluster.plan_.seed % static_cast<uint64_t>(Kind::count_))) {}
+
+Sickness::~Sickness() { world_.extra_delay = nullptr; }
+
+size_t Sickness::machine_of(HostId host) const {
+  if (hosts_.is_coordinator(host)) return host;
+  if (hosts_.is_node(host)) return (host - hosts_.nodes().front()) / hosts_.shape().nodes_per_host;
+  return host <= hosts_.routers().back() ? host - hosts_.routers().front() : kNoMachine;
+}
+
+std::vector<HostId> Sickness::hosts_on(size_t machine) const {
+  std::vector<HostId> hosts;
+  for (HostId host = 0; host < hosts_.end(); ++host) {
+    if (machine_of(host) == machine) hosts.push_back(host);
+  }
+  return hosts;
+}
+
+Micros Sickness::between(Millis least, Millis most) {
+  const auto spread = static_cast<uint64_t>((most - least) * kMicrosPerMilli);
+  return least * kMicrosPerMilli + static_cast<Micros>(world_.random().below(spread));
+}
+
+void Sickness::run() {
+  hosts_.the_operator()->retire();
+  cluster_.duties_.leave_lost_slots(true);
+  cluster_.fault_injector_.begin(FaultInjector::Mix::none);
+  cluster_.notebook_.memory_is_short = hosts_.shape().evicts;
+  watch_for(2 * kMicrosPerSecond);
+  sick_ = world_.random().below(hosts_.coordinators().size());
+  for (const HostId host : hosts_.coordinators()) {
+    if (hosts_.coordinator(host)->leads() && (kind_ == Kind::all_disks_slow || world_.random().percent(50)))
+      sick_ = host;
+  }
+  delay_ = kind_ == Kind::distance ? between(1, 4) : between(50, 90);
+  world_.extra_delay = [this](HostId from, HostId to, size_t bytes) { return lateness(from, to, bytes); };
+  world_.say("sickness", concat("kind ", static_cast<int>(kind_), " begins at machine ", sick_ + 1));
+  suffer();
+  if (kind_ >= Kind::two_pauses || world_.random().percent(50)) die();
+  world_.extra_delay = nullptr;
+  for (const HostId host : hosts_.nodes()) hosts_.set_disk_time(host);
+  cluster_.fault_injector_.end();
+  cluster_.notebook_.memory_is_short = false;
+  is_dead_ = true;  // what was in flight may still have effects
+  cluster_.wait(90 * kMicrosPerSecond, "the sickness is over, and some copies do not come back", [this] {
+    check_data();
+    return cluster_.all_in_place();
+  });
+}
+
+Micros Sickness::lateness(HostId from, HostId to, size_t bytes) {
+  const size_t one = machine_of(from), other = machine_of(to);
+  if (one == other || one == kNoMachine || other == kNoMachine) return 0;
+  if (kind_ == Kind::all_slow) return delay_ / 2 + between(0, 10);
+  if (one != sick_ && other != sick_) return 0;
+  if (kind_ == Kind::delay || kind_ == Kind::distance) return delay_;
+  if (kind_ == Kind::jitter) return between(0, 120);
+  if (kind_ == Kind::bandwidth) {
+    link_free_at_ = std::max(link_free_at_, world_.now()) + static_cast<Micros>(bytes) * kNarrowMicrosPerByte;
+    return link_free_at_ - world_.now();
+  }
+  const uint32_t lost_percent = kind_ == Kind::loss ? 10 : kind_ == Kind::heavy_loss ? 30 : 0;
+  Micros late = 0;
+  while (late < 3 * kMicrosPerSecond && world_.random().percent(lost_percent)) late = 2 * late + kRetransmitAfter;
+  return late;
+}
+
+void Sickness::suffer() {
+  if (kind_ == Kind::two_pauses) {
+    for (const size_t step : {size_t{1}, size_t{2}}) {
+      pause((sick_ + step) % hosts_.coordinators().size(), between(1000, 2000));
+      watch_for(4 * kMicrosPerSecond);
+    }
+    return;
+  }
+  for (HostId host = 0; host <= hosts_.nodes().back(); ++host) {
+    if (kind_ == Kind::slow_disk && machine_of(host) == sick_) hosts_.set_disk_time(host, between(100, 500));
+    if (kind_ == Kind::all_disks_slow && hosts_.is_coordinator(host)) hosts_.set_disk_time(host, between(200, 400));
+  }
+  const bool lasts = world_.random().percent(50);
+  const Micros until = world_.now() + (lasts ? kTakenOutWithin : between(500, 10'000));
+  while (cluster_.violation_.empty() && world_.now() < until) {
+    const Micros paused = kind_ == Kind::stutter ? between(100, 300) : kind_ == Kind::flapping ? between(500, 1500) : 0;
+    if (paused != 0) pause(sick_, paused);
+    watch_for(paused + between(100, kind_ == Kind::flapping ? 1500 : 300));
+  }
+  const bool is_slow = kind_ <= Kind::stutter && kind_ != Kind::bandwidth;
+  if (lasts && is_slow && !was_taken_out_) cluster_.violate("a machine has been slow for long, and is still in chains");
+}
+
+void Sickness::pause(size_t machine, Micros length) {
+  for (const HostId host : hosts_on(machine)) world_.pause(host, length);
+}
+
+// Nobody gets a reset from a machine without power.
+void Sickness::die() {
+  if (!cluster_.violation_.empty()) return;
+  is_dead_ = true;
+  for (const HostId host : hosts_on(sick_)) {
+    for (HostId other = 0; other <= hosts_.routers().back(); ++other) world_.cut(host, other, true);
+    world_.kill(host);
+    hosts_.disk_of(host).crash(world_.random());
+  }
+  watch_for(kMicrosPerSecond);
+  cluster_.wait(kServedAfterDeathWithin, "one machine has died, and some slot is not served",
+                [this] { return cluster_.all_served(); });
+}
+
+void Sickness::watch_for(Micros length) {
+  const Micros until = world_.now() + length;
+  cluster_.wait(length + kMicrosPerSecond, "time stands still", [&] {
+    if (hosts_.leader() != nullptr && !is_dead_) check_chains();
+    check_data();
+    return world_.now() >= until;
+  });
+}
+
+void Sickness::check_chains() {
+  const coordinator::RingState& ring = hosts_.leader()->state().ring();
+  const std::string sick_host = concat("host", sick_);
+  const auto is_sick = [&](MemberId id) { return ring.member(id)->listed.failure_host == sick_host; };
+  const bool all_are_well = kind_ == Kind::distance || kind_ > Kind::two_pauses;
+  const bool may_lose_healthy = kind_ == Kind::two_pauses || kind_ == Kind::heavy_loss;
+  bool is_in_a_chain = false;
+  for (const protocol::TableRange& range : ring.ranges()) {
+    const auto sick = static_cast<size_t>(std::ranges::count_if(range.chain, is_sick));
+    is_in_a_chain = is_in_a_chain || sick > 0;
+    if (range.chain.size() - sick < (may_lose_healthy ? 1u : 2u) || (all_are_well && range.chain.size() < 3)) {
+      return cluster_.violate(
+          concat("slot ", range.first, " has lost a healthy node; copies left: ", range.chain.size()));
+    }
+  }
+  was_taken_out_ = was_taken_out_ || !is_in_a_chain;
+}
+
+// A former head may have to replace a few slots.
+void Sickness::check_data() {
+  static const std::vector<Slot> kSlots = slots_in_use();
+  for (const HostId host : hosts_.nodes()) {
+    if (machine_of(host) == sick_ || hosts_.node(host) == nullptr) continue;
+    const node::Chains& chains = hosts_.node(host)->store().chains();
+    const auto slots =
+        static_cast<size_t>(std::ranges::count_if(kSlots, [&](Slot slot) { return chains.applied(slot) > 0; }));
+    size_t& most = slots_with_data_[host];
+    most = std::max(most, slots);
+    // Nodes that are short of memory give their kept copies up.
+    if (2 * slots < most && !hosts_.shape().evicts)
+      cluster_.violate(concat(world_.name(host), " is healthy, and has deleted its data"));
+  }
+}
+
+}  // namespace chainring::sim
