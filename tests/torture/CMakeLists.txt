@@ -10,9 +10,17 @@ add_test(NAME "torture: power cuts"
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh --power-cuts --kinds start --rounds 1 --seed 1 --keys 5000)
 # It runs alone because it judges how many seconds of writes are lost.
 set_tests_properties("torture: power cuts" PROPERTIES TIMEOUT 600 RUN_SERIAL ON ENVIRONMENT "${environment}")
+# A full copy would take two minutes, so the keys survive only if the paused nodes keep their slots.
+add_test(NAME "torture: two pauses and a death" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh
+  --sick --kinds "two pauses" --ending die --rounds 1 --seed 1 --keys 2000 --seconds 40 --copy-seconds 120)
+# It runs alone because its cluster has the default lease.
+set_tests_properties("torture: two pauses and a death" PROPERTIES
+  TIMEOUT 600 RUN_SERIAL ON ENVIRONMENT "${environment}")
 add_test(NAME "torture: the checks" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/self_test.py)
 set_tests_properties("torture: the checks" PROPERTIES
   ENVIRONMENT "${environment};PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster")
-chainring_test_needs("torture" EXTENDED PACKAGES iproute2 iptables)
+# ./dev torture and ./dev bench failover install the packages of this test. They need strace for slow syncs.
+chainring_test_needs("torture" EXTENDED PACKAGES iproute2 iptables strace)
+chainring_test_needs("torture: two pauses and a death" EXTENDED PACKAGES iproute2 iptables)
 chainring_test_needs("torture: power cuts" EXTENDED PACKAGES iproute2 iptables)
 chainring_test_needs("torture: the checks" EXTENDED)

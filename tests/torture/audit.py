@@ -54,8 +54,8 @@ def base_keys(count):
     return {**{f"base:{i}": b"%d-" % i + b"x" * (i % BASE_BYTES_MOST) for i in range(count)}, **long_strings()}
 
 
-def fill(cluster, count):
-    wanted = list(base_keys(count).items())
+def fill(cluster, count, ballast=None):
+    wanted = list((base_keys(count) | (ballast or {})).items())
     for at in range(0, len(wanted), BATCH):
         commands = [("SET", key, value) for key, value in wanted[at:at + BATCH]]
         wait_for("keys to be written", lambda: set(pipeline(cluster, commands) or ["none"]) == {"OK"}, PATIENCE_SECONDS)
@@ -64,7 +64,7 @@ def fill(cluster, count):
 def told_by_nodes(cluster, section, field):
     """The number that INFO has there, of each node."""
     numbers = []
-    for node in cluster.role("node"):
+    for node in cluster.workers():
         with node.client() as client:
             numbers += [int(line.split(b":")[1]) for line in client.call("INFO", section).splitlines()
                         if line.startswith(field.encode() + b":")]
@@ -73,7 +73,7 @@ def told_by_nodes(cluster, section, field):
 
 def limit_memory(cluster, more_bytes):
     """Each node may use so much more than the fullest one does, and then gives up keys that have a deadline."""
-    most = max(told_by_nodes(cluster, "memory", "used_memory"))
+    most = max(told_by_nodes(cluster, "memory", "used_memory")) * cluster.workers_each
     commands = [("CONFIG", "SET", "maxmemory-policy", "volatile-lru", "maxmemory", most + more_bytes)]
     wait_for("a limit for memory", lambda: pipeline(cluster, commands) == ["OK"], PATIENCE_SECONDS)
 
@@ -162,14 +162,14 @@ class Auditor(threading.Thread):
 
     # ---- when all is over
 
-    def check_everything(self, ledgers, base_count):
+    def check_everything(self, ledgers, base_count, ballast=None):
         """Everything acknowledged is there, and nothing else; all copies are the same."""
-        base = base_keys(base_count)
+        base = base_keys(base_count) | (ballast or {})
         certain = {**self.settled, **base}
         values = {key: value for key, value, *_ in read_all(self.cluster, [*certain, *self.unsettled])}
         for key, value in certain.items():
             if values[key] != value:
-                self.lost(f"{key} was {value} when nobody wrote it any more, and is {values[key]}")
+                self.lost(f"{key} was {value!r:.100} when nobody wrote it any more, and is {values[key]!r:.100}")
         for ledger in ledgers:
             values.update(self.check_ledger(ledger))
         values.update(self.check_accounts())
@@ -276,7 +276,7 @@ class Auditor(threading.Thread):
         keys = sorted(values.keys() - base.keys())
         keys += self.random.sample(unchanged, min(len(unchanged), BASE_COPIES_COMPARED))
         copies = dict.fromkeys(keys, 0)
-        for node in self.cluster.role("node"):
+        for node in self.cluster.workers():
             for at in range(0, len(keys), BATCH):
                 part = keys[at:at + BATCH]
                 with node.client(timeout=15) as client:
@@ -285,7 +285,8 @@ class Auditor(threading.Thread):
                             continue
                         copies[key] += 1
                         if reply != values[key]:
-                            self.board.violate(f"{key} is {reply} at {node.name}, and {values[key]} to routers")
+                            self.board.violate(f"{key} is {reply!r:.100} at {node.name}, "
+                                               f"and {values[key]!r:.100} to routers")
         wanted = self.cluster.status()["copies"]
         short = [key for key in keys if copies[key] != wanted]
         if short:

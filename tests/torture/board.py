@@ -40,8 +40,9 @@ def examples_of(errors):
 class Board:
     """Used by the threads that read the clients, and by the one that judges."""
 
-    def __init__(self, origin):
-        self.origin = origin
+    def __init__(self, origin, kinds=faults.ALL, apart=faults.APART):
+        """Clients of routers may see errors in the kinds of incident that are `apart`."""
+        self.origin, self.kinds, self.apart = origin, kinds, apart
         self.lock = threading.Lock()
         self.windows = [Window("none", "before the first incident", 0)]
         self.operations = 0
@@ -123,14 +124,14 @@ class Board:
     def count_errors(self, single):
         with self.lock:
             return sum(len(errors) for window, errors in zip(self.windows, self.errors_by_window())
-                       if (window.kind not in faults.APART) == single)
+                       if (window.kind not in self.apart) == single)
 
     def late_errors(self):
         """Of single incidents: those that came in after the incident's own line, and were not told since."""
         lines = []
         with self.lock:
             for window, errors in zip(self.windows[:-1], self.errors_by_window()):
-                if window.kind in faults.APART or len(errors) <= window.told:
+                if window.kind in self.apart or len(errors) <= window.told:
                     continue
                 more = len(errors) - window.told
                 lines.append(f"[{self.clock()}] {more} more errors in {window.kind} ({window.what}), "
@@ -152,7 +153,7 @@ class Board:
         with self.lock:
             errors, node_errors = self.errors_by_window(), self.by_window(self.node_errors)
             waits = self.longest_waits_ms()
-        for kind in faults.ALL:
+        for kind in self.kinds:
             places = [at for at, window in enumerate(self.windows) if window.kind == kind]
             if places:
                 yield Sum(kind, [waits[at] for at in places], [self.windows[at].whole_after for at in places],
@@ -163,7 +164,7 @@ class Board:
         lines = [f"{'incident':22s} {'count':>5s} {'longest wait, ms':>18s}   {'whole again, s':>16s}   errors",
                  f"{'':22s} {'':5s} {'median':>9s} {'worst':>8s}   {'median':>8s} {'worst':>7s}"]
         for one in self.sums():
-            apart = one.kind in faults.APART
+            apart = one.kind in self.apart
             lines.append(f"{one.kind:22s} {len(one.waits):5d} {statistics.median(one.waits):9.0f} "
                          f"{max(one.waits):8.0f}   {statistics.median(one.wholes):8.1f} {max(one.wholes):7.1f}   "
                          f"{len(one.errors)}{' (apart)' if apart else ''}")
@@ -178,7 +179,7 @@ class Board:
                  "| incident | errors allowed | times | longest wait, ms | whole again, s | errors at routers "
                  "| errors at nodes |", "| --- | --- | --- | --- | --- | --- | --- |"]
         for one in self.sums():
-            lines.append(f"| {one.kind} | {'yes' if one.kind in faults.APART else 'no'} | {len(one.waits):,} "
+            lines.append(f"| {one.kind} | {'yes' if one.kind in self.apart else 'no'} | {len(one.waits):,} "
                          f"| {statistics.median(one.waits):,.0f} ({max(one.waits):,.0f}) "
                          f"| {statistics.median(one.wholes):.1f} ({max(one.wholes):.1f}) "
                          f"| {len(one.errors):,} | {len(one.node_errors):,} |")

@@ -86,6 +86,7 @@ class Plan:
     routers: list    # [host, port] of each client
     nodes: list      # [host, port] of each node, for one client that goes there itself
     lockers: int = 1  # how many of the routers' clients lock, instead of reading and writing
+    fills: bool = True  # whether waiters.py fills the cache
 
 
 def micros(origin):

@@ -1,4 +1,5 @@
-"""delay.py QUEUE DELAY-MS JITTER-MS: holds each packet of a netfilter queue for DELAY-MS and up to JITTER-MS more.
+"""delay.py QUEUE DELAY-MS JITTER-MS IN-ORDER: holds each packet of a netfilter queue for DELAY-MS and up to JITTER-MS
+more. If IN-ORDER is 1, no packet overtakes another.
 
 Says "ready" when packets are taken. SIGTERM lets go what is held and ends it. Speaks the kernel's netlink messages
 (<linux/netfilter/nfnetlink_queue.h>) itself: numbers of the payload are big endian, those of netlink the machine's.
@@ -18,7 +19,8 @@ SUBSYSTEM_QUEUE = 3
 MESSAGE_PACKET, MESSAGE_VERDICT, MESSAGE_CONFIG = (SUBSYSTEM_QUEUE << 8 | kind for kind in range(3))
 NLMSG_ERROR = 2
 FLAG_REQUEST, FLAG_ACK = 1, 4
-CONFIG_COMMAND, CONFIG_PARAMS, CONFIG_LENGTH_MAX = 1, 2, 3
+CONFIG_COMMAND, CONFIG_PARAMS, CONFIG_LENGTH_MAX, CONFIG_MASK, CONFIG_FLAGS = 1, 2, 3, 4, 5
+UNSEGMENTED = struct.pack("!I", 4)  # NFQA_CFG_F_GSO: large packets stay whole, so that Python can keep up with a copy
 COMMAND_BIND = 1
 COPY_META = 1  # the packets themselves stay in the kernel
 ATTRIBUTE_PACKET_HEADER, ATTRIBUTE_VERDICT = 1, 2
@@ -68,9 +70,10 @@ class Queue:
         self.configure(CONFIG_COMMAND, struct.pack("!BBH", COMMAND_BIND, 0, socket.AF_INET))
         self.configure(CONFIG_PARAMS, struct.pack("!IB", 0, COPY_META))
         self.configure(CONFIG_LENGTH_MAX, struct.pack("!I", HELD_MAX))
+        self.configure(CONFIG_FLAGS, UNSEGMENTED, attribute(CONFIG_MASK, UNSEGMENTED))
 
-    def configure(self, kind, payload):
-        self.socket.send(message(MESSAGE_CONFIG, self.number, attribute(kind, payload), FLAG_REQUEST | FLAG_ACK))
+    def configure(self, kind, payload, more=b""):
+        self.socket.send(message(MESSAGE_CONFIG, self.number, attribute(kind, payload) + more, FLAG_REQUEST | FLAG_ACK))
         for answer, body in messages(self.socket.recv(65536)):
             error = struct.unpack_from("=i", body)[0] if answer == NLMSG_ERROR else 0
             if error:
@@ -89,18 +92,20 @@ class Queue:
 
 
 def main():
-    number, delay_ms, jitter_ms = (int(word) for word in sys.argv[1:])
+    number, delay_ms, jitter_ms, in_order = (int(word) for word in sys.argv[1:])
     ending = []
     signal.signal(signal.SIGTERM, lambda *_: ending.append(True))
     queue = Queue(number)
     print("ready", flush=True)
     held = []  # (when it goes, its id)
+    due = 0.0
     while not ending:
         wait = max(0.0, held[0][0] - time.monotonic()) if held else 0.1
         if select.select([queue.socket], [], [], wait)[0]:
             now = time.monotonic()
             for packet in queue.receive():
-                heapq.heappush(held, (now + (delay_ms + random.uniform(0, jitter_ms)) / 1000, packet))
+                due = max(due if in_order else 0.0, now + (delay_ms + random.uniform(0, jitter_ms)) / 1000)
+                heapq.heappush(held, (due, packet))
         while held and held[0][0] <= time.monotonic():
             queue.accept(heapq.heappop(held)[1])
     for _, packet in sorted(held):

@@ -64,16 +64,16 @@ class World:
                 member.signal(signal.SIGCONT)
         return Incident(f"{what} {' '.join(member.name for member in members)}", seconds, thaw)
 
-    def slow_down(self, member, seconds):
-        """It runs for a hundredth of the time."""
+    def slow_down(self, member, seconds, rhythm=((ASLEEP_SECONDS, AWAKE_SECONDS),)):
+        """Repeats the pairs of seconds asleep and awake. By default the member runs for a hundredth of the time."""
         over = threading.Event()
 
         def alternate():
-            while not over.is_set():
+            for asleep, awake in itertools.takewhile(lambda _: not over.is_set(), itertools.cycle(rhythm)):
                 member.signal(signal.SIGSTOP)
-                over.wait(ASLEEP_SECONDS)
+                over.wait(asleep)
                 member.signal(signal.SIGCONT)
-                over.wait(AWAKE_SECONDS)
+                over.wait(awake)
         alternating = threading.Thread(target=alternate, daemon=True)
         alternating.start()
 

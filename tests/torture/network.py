@@ -5,10 +5,12 @@ GATEWAY and is never cut from anybody. Everything is made in the namespaces that
 (of mounts, the network and processes), so the kernel removes it all when the run ends, however it ends.
 
 A fault is in one direction: what `receiver` gets from `sender`. Loss, cuts and resets are rules of the packet filter;
-delay is a queue of packets that delay.py holds, because not every kernel can delay by itself (netem).
+delay is a queue of packets that delay.py holds, because not every kernel can delay by itself (netem). A limit on
+bandwidth is the exception: it applies to all that a host sends and receives, also to and from GATEWAY.
 """
 
 import dataclasses
+import json
 import os
 import re
 import signal
@@ -58,6 +60,15 @@ class Host:
         """The command that runs `words` on this host; it is one process, not a child of another."""
         return ["ip", "netns", "exec", self.name, *words]
 
+    def received_bytes(self):
+        """All that was sent to this host so far, including the headers of packets."""
+        return json.loads(run("ip", "-json", "-stats", "link", "show", self.bridge_port))[0]["stats64"]["tx"]["bytes"]
+
+    def shape(self, verb, *discipline):
+        """Adds or deletes a queueing discipline at both ends of the host's link."""
+        run("tc", "qdisc", verb, "dev", self.bridge_port, "root", *discipline)
+        run(*self.inside("tc", "qdisc", verb, "dev", "eth0", "root", *discipline))
+
     def remove(self):
         """Nothing answers at its address any more, not even with a reset."""
         run("ip", "link", "delete", self.bridge_port)
@@ -72,6 +83,7 @@ class Wire:
     loss: float = 0.0  # the share of packets that are lost
     delay_ms: int = 0
     jitter_ms: int = 0  # more delay, at most, drawn for each packet
+    in_order: bool = False  # whether packets keep their order despite the jitter
 
     def rules(self, sender):
         match = f"-A INPUT -s {sender.address}"
@@ -102,6 +114,7 @@ class Network:
         self.wires = {}  # (receiver, sender) -> Wire
         self.everywhere = []  # rules of all hosts
         self.delayers = {}  # receiver -> process
+        self.throttled = []  # hosts
 
     def set(self, wires):
         """{(receiver, sender): Wire}"""
@@ -114,6 +127,10 @@ class Network:
         others = [other for other in others or self.hosts if other is not host]
         self.set({(host, other): wire for other in others if inward} |
                  {(other, host): wire for other in others if outward})
+
+    def throttle(self, host, kilobits_per_second):
+        host.shape("add", "tbf", "rate", f"{kilobits_per_second}kbit", "burst", "16kb", "latency", "200ms")
+        self.throttled.append(host)
 
     def cut_from_port(self, port, processes):
         """Cuts these processes from all who listen on `port`. Others keep their connections to it, and nobody makes a
@@ -130,6 +147,8 @@ class Network:
             self.apply(host)
 
     def heal(self):
+        while self.throttled:
+            self.throttled.pop().shape("delete")
         broken = set(self.hosts) if self.everywhere else {receiver for receiver, _ in self.wires}
         self.wires.clear()
         self.everywhere = []
@@ -139,7 +158,7 @@ class Network:
     def apply(self, receiver):
         """All rules of one host at once. Packets that are held are let go before the queue ends."""
         mine = [(sender, wire) for (to, sender), wire in self.wires.items() if to is receiver]
-        delays = {(wire.delay_ms, wire.jitter_ms) for _, wire in mine if wire.delay_ms}
+        delays = {(wire.delay_ms, wire.jitter_ms, int(wire.in_order)) for _, wire in mine if wire.delay_ms}
         assert len(delays) <= 1, "one delay for each host"
         if delays and receiver not in self.delayers:
             self.start_delayer(receiver, *delays.pop())
@@ -149,8 +168,8 @@ class Network:
         if not any(wire.delay_ms for _, wire in mine):
             self.stop_delayer(receiver)
 
-    def start_delayer(self, receiver, delay_ms, jitter_ms):
-        command = [sys.executable, os.path.join(HERE, "delay.py"), str(DELAY_QUEUE), str(delay_ms), str(jitter_ms)]
+    def start_delayer(self, receiver, *arguments):
+        command = [sys.executable, os.path.join(HERE, "delay.py"), str(DELAY_QUEUE), *map(str, arguments)]
         process = subprocess.Popen(receiver.inside(*command), stdout=subprocess.PIPE)
         if process.stdout.readline() != b"ready\n":
             raise RuntimeError(f"packets to {receiver.name} cannot be delayed: the kernel has no packet queue")

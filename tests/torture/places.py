@@ -13,7 +13,7 @@ WATCH_SECONDS = 0.2
 
 
 def placed_in(status):
-    return {one["name"] for one in status["members"] if one["placed"]}
+    return {one.get("worker_of", one["name"]) for one in status["members"] if one["placed"]}
 
 
 class Places:

@@ -1,13 +1,16 @@
 """The cluster's processes on the hosts of network.py: started, killed, frozen, and started again as systemd would."""
 
+import contextlib
+import copy
 import json
 import os
+import pathlib
 import shutil
 import signal
 import subprocess
 import time
 
-from harness import BINARY, Client, RedisError
+from harness import BINARY, Client, RedisError, wait_for
 from network import run
 
 PASSWORD = "torture-password"
@@ -29,6 +32,7 @@ class Server:
         self.directory = os.path.join(directory, name)
         self.log = os.path.join(directory, name + ".log")
         self.command = host.inside(*command(self.directory))
+        self.log_pipe = None  # a LogPipe, if the process does not write to the file itself
         self.process = None
         self.lives = 0
         self.log_bytes = 0  # before its present life
@@ -41,7 +45,8 @@ class Server:
         """`more` is for Popen."""
         with open(self.log, "ab") as log:
             self.log_bytes = log.tell()
-            self.process = subprocess.Popen(self.command, stdout=log, stderr=log, **more)
+            output = self.log_pipe.reader.stdin if self.log_pipe else log
+            self.process = subprocess.Popen(self.command, stdout=output, stderr=output, **more)
         self.start_at = None
         self.lives += 1
 
@@ -59,9 +64,19 @@ class Server:
     def is_running(self):
         return self.start_at is None and self.process is not None and self.process.poll() is None
 
-    def signal(self, number):
+    def pids(self):
+        """The ids of the process and of its workers."""
+        pid = self.process.pid
         if self.process.poll() is None:
-            self.process.send_signal(number)
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                return [pid, *map(int, pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_bytes().split())]
+        return []
+
+    def signal(self, number):
+        """The workers get it too, because a fault of a host affects them all."""
+        for pid in self.pids():
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, number)
 
     def kill(self, down_seconds):
         """Ends it now; it comes back after so long."""
@@ -114,6 +129,47 @@ class Member(Server):
         return client
 
 
+class LogPipe:
+    """A pipe whose reader appends to a file, as a log collector does."""
+
+    def __init__(self, path):
+        with open(path, "ab") as log:
+            self.reader = subprocess.Popen(["grep", "--text", "--line-buffered", "."], stdin=subprocess.PIPE,
+                                           stdout=log)
+
+    @contextlib.contextmanager
+    def blocked(self):
+        """Stops the reader, and fills the pipe with empty lines, which the reader later drops."""
+        self.reader.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.reader.pid, os.WSTOPPED)
+        # The pipe is opened again, because O_NONBLOCK on the shared descriptor would also apply to the server.
+        filler = os.open(f"/proc/self/fd/{self.reader.stdin.fileno()}", os.O_WRONLY | os.O_NONBLOCK)
+        with open(filler, "wb", buffering=0) as pipe:
+            while pipe.write(b"\n" * 4096) or pipe.write(b"\n"):
+                pass
+        try:
+            yield
+        finally:
+            self.reader.send_signal(signal.SIGCONT)
+
+
+@contextlib.contextmanager
+def slow_syncs(servers, delay_ms):
+    """Delays each fsync and fdatasync of these running servers. strace also slows their other system calls a little."""
+    def is_traced(pid):
+        return b"TracerPid:\t0\n" not in pathlib.Path(f"/proc/{pid}/status").read_bytes()
+    with contextlib.ExitStack() as tracers:
+        for server in servers:
+            pids = server.pids()
+            command = ["strace", "-f", "-qq", "-o", os.devnull, "--trace=fsync,fdatasync",
+                       f"--inject=fsync,fdatasync:delay_enter={delay_ms}ms", *(f"--attach={pid}" for pid in pids)]
+            with open(server.log, "ab") as log:
+                tracer = tracers.enter_context(subprocess.Popen(command, stderr=log))
+            tracers.callback(tracer.kill)
+            wait_for(f"strace to attach ({server.log})", lambda: all(map(is_traced, pids)))
+        yield
+
+
 class Disk:
     """A small file system of its own for one directory, which can be filled."""
 
@@ -150,8 +206,9 @@ class Cluster:
     `settings` are options of all processes. With four `initial_nodes`, the spare node is in the ring too.
     """
 
-    def __init__(self, hosts, directory, routers, group=(), small_disks=False, initial_nodes=3, settings=()):
-        self.directory = directory
+    def __init__(self, hosts, directory, routers, group=(), small_disks=False, initial_nodes=3, settings=(),
+                 workers_each=1):
+        self.directory, self.workers_each = directory, workers_each
         coordinators = ",".join(f"c{i}={hosts[i - 1].address}:{PORTS['coordinator']}" for i in (1, 2, 3))
         # Faults part processes by their ports, also those of one host.
         common = ["--coordinators", coordinators, "--http-port", "none", "--local-sockets", "no", *settings]
@@ -166,7 +223,7 @@ class Cluster:
                 self.disks[f"c{number}"] = Disk(os.path.join(directory, f"c{number}"))
             add(f"c{number}", "coordinator", host, *group)
         for number, host in enumerate(hosts[:4], start=1):
-            add(f"n{number}", "node", host)
+            add(f"n{number}", "node", host, "--workers", str(workers_each))
         for number, host in enumerate(routers, start=1):
             add(f"r{number}", "router", host)
 
@@ -184,6 +241,19 @@ class Cluster:
 
     def role(self, role):
         return [member for member in self.members.values() if member.role == role]
+
+    def workers(self, nodes=None):
+        """The processes that hold the data of these nodes, or of all. They serve only to be named and connected to."""
+        def worker(node, number):
+            one = copy.copy(node)
+            one.name, one.port = f"{node.name}-{number + 1}", node.port + number
+            return one
+        return [worker(node, number) if self.workers_each > 1 else node
+                for node in nodes or self.role("node") for number in range(self.workers_each)]
+
+    def serves(self):
+        """Whether a router can read all slots."""
+        return isinstance(self.ask("DBSIZE"), int)
 
     def ask(self, *words):
         """What the first router that answers says; None when none does."""
@@ -205,7 +275,7 @@ class Cluster:
         """Its status when everything that was started is as it should be, else None."""
         if not all(member.is_running() for member in self.members.values() if member.lives):
             return None
-        lives = {node.name: node.lives for node in self.role("node") if node.lives}
+        lives = {node.name: node.lives for node in self.workers() if node.lives}
         status = self.status()
         if not status or status["reshard"]["state"] != "idle":
             return None

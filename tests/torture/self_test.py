@@ -69,6 +69,9 @@ class Cluster:
     def role(self, role):
         return self.nodes if role == "node" else [Member("r1", self.data, self.locks)]
 
+    def workers(self):
+        return self.nodes
+
     def status(self):
         return {"copies": 3}
 

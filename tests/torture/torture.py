@@ -21,22 +21,23 @@ import time
 
 import faults
 import power_cuts
-from audit import Auditor, fill, limit_memory
+import sickness
+from audit import Auditor, fill, limit_memory, told_by_nodes
 from board import SETTLED_SECONDS, Board
 from clients import Plan
 from harness import wait_for
 from network import HERE, Network
 from places import REPAIR_AFTER_MS, Places
-from processes import Cluster
+from processes import Cluster, LogPipe
 
 HOSTS = 4
-CLIENT_PROCESSES = 3
 CLIENTS_EACH = 4  # on routers; one more goes to nodes itself
 WAITING_CLIENTS_MOST = 10  # of waiters.py
 MEMORY_LEFT = 16 << 20  # for what may be given up; and in each minute clients write so much that stays:
 MEMORY_A_MINUTE = 2 << 20
 MINUTES_A_ROUND = 5
 WHOLE_SECONDS = 90
+FULL_SECONDS = 900
 PROGRESS_SECONDS = 60
 TEND_SECONDS = 0.05
 ENDING_SECONDS = 60
@@ -80,21 +81,30 @@ class ClientProcess:
 
 
 class Torture:
+    CLIENT_PROCESSES = 3
+    KINDS, APART = faults.ALL, faults.APART
+
     def __init__(self, options, directory):
         self.options, self.directory = options, directory
         self.random = random.Random(options.seed)
         self.network = Network(HOSTS)
-        hosts = self.network.hosts
-        self.cluster = Cluster(hosts, directory, routers=(hosts[0], hosts[3]), small_disks=True,
-                               group=("--repair-after-ms", str(REPAIR_AFTER_MS)))
+        self.cluster = self.make_cluster(self.network.hosts)
+        self.ballast = {}
         self.clients = []
         self.world = faults.World(self.network, self.cluster, self.random, self.clients)
-        self.board = Board(time.monotonic())
+        self.board = Board(time.monotonic(), self.KINDS, self.APART)
         self.places = Places(self.cluster, self.board, faults.BASE_NODES)
         self.auditor = None
         self.stopping = threading.Event()
         self.tender = threading.Thread(target=self.tend, daemon=True)
         self.watcher = threading.Thread(target=self.places.watch, args=(self.stopping,), daemon=True)
+
+    def make_cluster(self, hosts):
+        return Cluster(hosts, self.directory, routers=(hosts[0], hosts[3]), small_disks=True,
+                       group=("--repair-after-ms", str(REPAIR_AFTER_MS)))
+
+    def begin(self, kind):
+        return faults.ALL[kind](self.world)
 
     def tend(self):
         while not self.stopping.wait(TEND_SECONDS):
@@ -135,22 +145,24 @@ class Torture:
         self.tender.start()
         wait_for("a table", lambda: (self.cluster.status() or {"slots": {}})["slots"].get("served") == 16384,
                  WHOLE_SECONDS)
-        self.cluster.start([faults.SPARE])
+        self.cluster.start(self.cluster.members.keys() & {faults.SPARE})
         self.places.remember(wait_for("a whole cluster", self.cluster.is_whole, WHOLE_SECONDS))
-        fill(self.cluster, self.options.keys)
+        fill(self.cluster, self.options.keys, self.ballast)
         minutes = self.options.minutes if self.options.rounds is None else MINUTES_A_ROUND * self.options.rounds
-        limit_memory(self.cluster, MEMORY_LEFT + int(minutes * MEMORY_A_MINUTE))
+        if self.options.full_cache:
+            limit_memory(self.cluster, MEMORY_LEFT + int(minutes * MEMORY_A_MINUTE))
         histories = os.path.join(self.directory, "histories")
         os.makedirs(histories)
         routers = [[router.host.address, router.port] for router in self.cluster.role("router")]
-        nodes = [[node.host.address, node.port] for node in self.cluster.role("node")]
+        nodes = [[node.host.address, node.port] for node in self.cluster.workers()]
         self.board.origin = time.monotonic()
-        for number in range(CLIENT_PROCESSES):
+        for number in range(self.CLIENT_PROCESSES):
             plan = Plan(number=number, seed=self.options.seed, origin=self.board.origin, directory=histories,
                         routers=[routers[client % len(routers)] for client in range(CLIENTS_EACH)], nodes=nodes)
             self.clients.append(ClientProcess(plan, self.board))
-        plan = Plan(number=CLIENT_PROCESSES, seed=self.options.seed, origin=self.board.origin, directory=histories,
-                    routers=[routers[client % len(routers)] for client in range(WAITING_CLIENTS_MOST)], nodes=nodes)
+        plan = Plan(number=len(self.clients), seed=self.options.seed, origin=self.board.origin, directory=histories,
+                    routers=[routers[client % len(routers)] for client in range(WAITING_CLIENTS_MOST)], nodes=nodes,
+                    fills=self.options.full_cache)
         self.clients.append(ClientProcess(plan, self.board, "waiters.py"))
         self.auditor = Auditor(self.cluster, self.board, histories,
                                lambda: min(client.complete_below for client in self.clients), self.options.seed)
@@ -164,7 +176,7 @@ class Torture:
         self.board.open(kind, kind, self.board.now())
         window = self.board.windows[-1]
         self.places.open({faults.SPARE} if kind in faults.RESHAPING else ())
-        incident = faults.ALL[kind](self.world)
+        incident = self.begin(kind)
         window.what = incident.what
         self.stopping.wait(incident.seconds)
         incident.undo()
@@ -219,12 +231,54 @@ class Torture:
             raise RuntimeError(self.auditor.trouble)
         self.auditor.check_queues([ledger for client in self.clients for ledger in client.queue_ledgers])
         self.auditor.check_everything([ledger for client in self.clients for ledger in client.ledgers],
-                                      self.options.keys)
+                                      self.options.keys, self.ballast)
 
     def generations(self):
         """How many there were: a history of each is on disk until it is judged."""
         left = [int(name.split(".")[0]) for name in os.listdir(self.auditor.directory)]
         return max(left, default=-1) + 1 if any(number >= self.auditor.next for number in left) else 0
+
+
+class SickHosts(Torture):
+    """The incidents of sickness.py, in a cluster with default timing and without the spare node."""
+
+    CLIENT_PROCESSES = 1  # More would overload a small machine, and then no host would be healthy.
+    KINDS = APART = sickness.KINDS
+
+    def __init__(self, options, directory):
+        super().__init__(options, directory)
+        self.ballast = sickness.make_ballast(options.ballast_mb)
+        self.course = None
+
+    def make_cluster(self, hosts):
+        """The checks ask the first router, so it is on the host that never gets sick."""
+        cluster = Cluster(hosts, self.directory, routers=(hosts[3], hosts[0]), small_disks=True,
+                          settings=("--appendonly", "yes") * self.options.appendonly, workers_each=self.options.workers)
+        del cluster.members[faults.SPARE]
+        for member in cluster.members.values():
+            member.log_pipe = LogPipe(member.log)
+        return cluster
+
+    def start(self):
+        super().start()
+        if self.options.full_cache:
+            wait_for("a full cache", lambda: any(told_by_nodes(self.cluster, "stats", "evicted_keys")), FULL_SECONDS,
+                     every=0.5)
+
+    def begin(self, kind):
+        self.course = sickness.Course(self.world, self.board, self.options)
+        return self.course.run(kind)
+
+    def wait_until_whole(self, window):
+        self.course.repair()
+        return super().wait_until_whole(window)
+
+    def incident(self, kind):
+        try:
+            return super().incident(kind)
+        except sickness.Fatal as error:
+            self.board.violate(str(error))
+            return False
 
 
 def parse_options():
@@ -233,8 +287,11 @@ def parse_options():
     length.add_argument("--minutes", type=float, default=5, help="how long incidents are made (default: 5)")
     length.add_argument("--rounds", type=int, help="make every kind of incident so many times instead")
     parser.add_argument("--seed", type=int, default=None, help="draws the incidents and what clients call")
-    parser.add_argument("--power-cuts", action="store_true",
-                        help="set appendonly yes, and kill all processes at once in every incident")
+    mode = parser.add_mutually_exclusive_group()
+    mode.add_argument("--power-cuts", action="store_true",
+                      help="set appendonly yes, and kill all processes at once in every incident")
+    mode.add_argument("--sick", action="store_true",
+                      help=f"make hosts sick for a long time; the kinds are: {', '.join(sickness.KINDS)}")
     parser.add_argument("--kinds", help=f"kinds of incidents, separated by commas; all are: {', '.join(faults.ALL)}; "
                                         f"with --power-cuts they say when the cut comes: {', '.join(power_cuts.KINDS)}")
     parser.add_argument("--keys", type=int, default=50_000, help="how many keys are there from the beginning")
@@ -242,10 +299,17 @@ def parse_options():
     parser.add_argument("--markdown", metavar="FILE", type=argparse.FileType("w"),
                         help="write the table to this file as well, for docs/benchmarks.md")
     parser.add_argument("--keep", action="store_true", help="keep logs and histories in any case")
+    of_sick = sickness.add_options(parser.add_argument_group("options of --sick"))
     options = parser.parse_args()
+    for option in of_sick:
+        if not options.sick and getattr(options, option.dest) != option.default:
+            parser.error(f"{option.option_strings[0]} needs --sick")
+    if min(options.workers, options.ballast_mb, options.copy_seconds) < 1:
+        parser.error("--workers, --ballast-mb and --copy-seconds must be at least 1")
+    options.full_cache = options.full_cache or not options.sick
     if options.power_cuts and (options.pause or options.markdown):
         parser.error("--power-cuts cannot be combined with --pause or --markdown")
-    known = power_cuts.KINDS if options.power_cuts else faults.ALL
+    known = power_cuts.KINDS if options.power_cuts else sickness.KINDS if options.sick else faults.ALL
     options.kinds = list(known) if options.kinds is None else options.kinds.split(",")
     unknown = [kind for kind in options.kinds if kind not in known]
     if unknown:
@@ -268,7 +332,8 @@ def main():
     directory = tempfile.mkdtemp(prefix="chainring-torture-")
     length = f"{options.minutes} minutes" if options.rounds is None else f"{options.rounds} rounds"
     print(f"seed {options.seed}, {length}, logs and histories in {directory}", flush=True)
-    torture, status = (power_cuts.PowerCuts if options.power_cuts else Torture)(options, directory), 1
+    mode = power_cuts.PowerCuts if options.power_cuts else SickHosts if options.sick else Torture
+    torture, status = mode(options, directory), 1
     try:
         status = torture.run()
     except KeyboardInterrupt:

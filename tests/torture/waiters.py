@@ -285,7 +285,7 @@ def find_wrong_elements(left, ledgers):
 
 def main():
     plan = Plan(**json.loads(sys.argv[1]))
-    run_clients(plan, [Producer, Taker, Taker, Taker, Speaker, Listener, Cacher, Filler])
+    run_clients(plan, [Producer, Taker, Taker, Taker, Speaker, Listener, Cacher, *[Filler] * plan.fills])
 
 
 if __name__ == "__main__":
