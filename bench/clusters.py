@@ -154,7 +154,8 @@ class RedisCluster:
         self.joined = []  # the same, when they belong to the cluster
 
     def server(self, name, host, port):
-        return RedisNode(self.program, name, host, port, self.directory, self.timeout_ms)
+        return RedisNode(self.program, name, host, port, self.directory,
+                         "--cluster-enabled", "yes", "--cluster-node-timeout", str(self.timeout_ms))
 
     def start(self):
         for server in (*self.masters, *self.replicas):
@@ -285,11 +286,10 @@ class RedisCluster:
 
 
 class RedisNode(Server):
-    def __init__(self, program, name, host, port, directory, timeout_ms):
+    def __init__(self, program, name, host, port, directory, *settings):
         super().__init__(name, host, port, directory, lambda own: [
             "redis-server", "--port", str(port), "--bind", host.address, "--protected-mode", "no", "--save", "",
-            "--appendonly", "no", "--dir", own, "--cluster-enabled", "yes", "--cluster-node-timeout", str(timeout_ms),
-            "--repl-diskless-sync-delay", "0"])
+            "--appendonly", "no", "--dir", own, "--repl-diskless-sync-delay", "0", *settings])
         self.command = host.inside("bash", "-c", 'exec -a redis-server "$0" "$@"', program,
                                    *self.command[self.command.index("redis-server") + 1:])
         self.address = f"{host.address}:{port}"

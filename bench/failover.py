@@ -4,7 +4,7 @@ run.sh.
 
 A run is made of rounds, each of which plays all systems, one after the other. With --json the rounds that are done are
 kept, and the same command goes on behind them: so a long run can be made in parts, which end up in the same tables.
-bench/README.md says what the figures mean.
+bench/README.md says what the figures mean. With --sick as the first option, sick hosts are measured instead.
 """
 
 import argparse
@@ -312,6 +312,14 @@ def environment(directory, peer):
     return f"{machine.describe()}; an fsync takes {fsync_ms(directory):.1f} ms; {peer.name}; {time.strftime('%F')}"
 
 
+def choose_peer(parser, named):
+    program = named or peers.current("valkey") or "debian"
+    try:
+        return Peer(RedisServer.PROGRAM if program == "debian" else program)
+    except ValueError as error:
+        return parser.error(str(error))
+
+
 def parse_options():
     parser = argparse.ArgumentParser(prog="./dev bench failover", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -345,11 +353,7 @@ def parse_options():
     options.systems = options.systems.split(",")
     if not set(options.systems) <= {"chainring", "redis"}:
         parser.error("--systems are chainring and redis")
-    program = options.peer or peers.current("valkey") or "debian"
-    try:
-        options.peer = Peer(RedisServer.PROGRAM if program == "debian" else program)
-    except ValueError as error:
-        parser.error(str(error))
+    options.peer = choose_peer(parser, options.peer)
     options.incidents = options.incidents.split(",") if options.incidents else []
     if options.quick:
         for name in ("rounds", "other_rounds", "slow_rounds", "move_rounds"):

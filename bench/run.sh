@@ -20,6 +20,7 @@
 # ./dev bench ring [ARGS]: how good the placement of slots is; a wrong argument prints the right ones.
 # ./dev bench failover [--rounds N] [--quick]: what clients see when something fails and while slots move; see --help.
 # ./dev bench failover --under-up [--rounds N]: the pause of writes when a node of `chainring up` is killed or frozen.
+# ./dev bench failover --sick [PART...]: paused, slow and lossy hosts and slow syncs, beside Valkey with two replicas.
 # ./dev bench sentinel [--rounds N]: what Sentinel clients see when their router is drained, killed or frozen.
 set -euo pipefail
 cd -- "$(dirname -- "${BASH_SOURCE[0]}")/.."
@@ -38,6 +39,7 @@ if [[ ${1:-} == failover ]]; then
   export PYTHONPATH=$PWD/tests/cluster:$PWD/tests/torture
   # The namespaces have no network, so the peer is installed before.
   if [[ " $* " != *" --peer"* ]]; then PYTHONPATH=bench python3 -c 'import peers; peers.current("valkey")'; fi
+  if [[ ${2:-} == --sick ]]; then exec tests/torture/in_namespaces.sh python3 bench/failover_sick.py "${@:3}"; fi
   exec tests/torture/in_namespaces.sh python3 bench/failover.py "${@:2}"
 fi
 if [[ ${1:-} == sentinel ]]; then
