@@ -168,6 +168,7 @@ void CoordinatorClient::send_heartbeat() {
   old_logs_.add_to(heartbeat.disk.old_logs);
   map_file_.add_to(heartbeat.disk.old_logs);
   heartbeat.log = append_log_.report();
+  heartbeat.sync_time = heartbeat.log.state == protocol::LogState::counts ? append_log_.figures().last_sync_took : 0;
   heartbeat.room = store_.memory.copy_room();
   heartbeat.silent_members = member_links_.silent_members();
   heartbeat.witness = {member_links_.watched(), grants_.lateness()};

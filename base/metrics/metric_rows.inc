@@ -207,7 +207,7 @@ METRIC(coordinator_slots, "chainring_coordinator_slots", gauge, kCoordinator, .l
     .doc = "Slots by state: served, changing, short (too few copies), single (only one copy is left), lost, standing "
            "(unavailable, because no replica has a lease), unassigned. Leader only.")
 METRIC(coordinator_sick, "chainring_coordinator_sick", gauge, kCoordinator, .labels = "kind name",
-    .doc = "1 for each slow host, flapping host, slow link, and slow disk of a coordinator. Leader only.")
+    .doc = "1 for each slow host, flapping host, slow link and slow disk. Leader only.")
 METRIC(coordinator_copies, "chainring_coordinator_copies", gauge, kCoordinator,
     .doc = "The configured number of copies of each slot.")
 METRIC(coordinator_stopped, "chainring_coordinator_stopped", gauge, kCoordinator,

@@ -83,6 +83,7 @@ void Peers::on_coordinator_frame(ConnId conn, Peer& peer, const protocol::Frame&
     peer.port = theirs->port;
     peer.disk_id = theirs->disk_id;
     peer.is_blank = theirs->is_blank;
+    peer.sync_time = theirs->sync_time;
     peer.secrets = theirs->secrets;
     peer.certificate_ends_ms = theirs->certificate_ends_ms;
     group_.on_probe(*theirs);

@@ -54,6 +54,7 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, std::string_view payload) {
   leader_.on_log_report(member->listed.id, heartbeat->log);
   peer.load = heartbeat->load;
   peer.machine = heartbeat->machine;
+  peer.sync_time = heartbeat->sync_time;
   peer.secrets = heartbeat->secrets;
   peer.certificate_ends_ms = heartbeat->certificate_ends_ms;
   peer.shared_revision = known_revision(heartbeat->shared_revision);

@@ -19,6 +19,15 @@ bool is_healthy(const RingState& ring, const LeaseBook& leases, Micros now) {
   });
 }
 
+// Whether some slots are down to one copy, or to none. An absent member may then have kept a copy that is still needed,
+// and it would exit if it were gone [kept-copy].
+bool is_down_to_one_copy(const RingState& ring, const LeaseBook& leases, Micros now) {
+  const auto lives = [&](MemberId id) { return is_live(ring, leases, id, now); };
+  return !ring.stopped() && std::ranges::any_of(ring.ranges(), [&](const protocol::TableRange& range) {
+    return protocol::lacks_copies(range, ring.copies()) && std::ranges::count_if(range.chain, lives) < 2;
+  });
+}
+
 // Members that can begin slots now, by ascending id; only ids above `after`.
 enum class Eligible { all, placed };
 std::vector<ring::Candidate> candidates(const RingState& ring, const LeaseBook& leases, Micros now, MemberId after,
@@ -131,11 +140,10 @@ void Planner::plan_states(const RingState& ring, const LeaseBook& leases, Micros
     } else if (const Micros repair_at = absent_from(member, leases, now, lock_time) + options_.repair_after_us;
                now < repair_at) {
       check_at(repair_at);
-    } else if (!ring.in_any_chain(id)) {
+    } else if (!ring.in_any_chain(id) && (!member.placed || member.draining || !is_down_to_one_copy(ring, leases, now))) {
       entry.changes.push_back({id, MemberState::gone});
     } else if (member.placed && !member.dropped_from_target) {
-      entry.dropped_from_target.push_back(
-          id);  // it holds slots that no other member can serve, and may return with them [last-copy]
+      entry.dropped_from_target.push_back(id);  // it may return with slots that are needed [last-copy]
     }
   }
   if (!entry.dropped_from_target.empty() && !may_drop_from_target(ring, leases, now)) entry.dropped_from_target.clear();

@@ -235,6 +235,13 @@ void Reporter::add_health(StatusFacts& facts) const {
   const Micros now = env_.now.mono;
   facts.sick_hosts = leader_.sick_hosts().hosts();
   facts.slow_links = leader_.sick_hosts().slow_links(now);
+  // Nothing waits for the sync of a node, as long as it ends well before the next one.
+  const auto add_disk = [&](const peer::PeerIdentity& who, Micros took) {
+    const Micros slow_from = who.role == PeerRole::node ? kMicrosPerSecond / 2 : env_.micros(Setting::election_ms);
+    if (took >= slow_from) facts.slow_disks[concat(peer::role_name(who.role), ' ', who.id)] = took;
+  };
+  add_disk(group_.self(), group_.sync_time());
+  for (const auto& [conn, peer] : peers_.all()) add_disk(peer.who, peer.sync_time);
   for (const protocol::TableRange& range : ring_.ranges()) {
     if (!stands_still(ring_, leader_.leases(), range, now)) continue;
     facts.kept_slots += slot_count(leader_.kept().latest(range, leader_.leases(), now));

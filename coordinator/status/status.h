@@ -73,7 +73,7 @@ struct StatusFacts {
   std::optional<ScalingStatus> scaling;
   SickHosts::Hosts sick_hosts;
   std::vector<SlowLink> slow_links;
-  std::map<std::string, Micros> slow_disks;  // how long syncs take, by the names of coordinators
+  std::map<std::string, Micros> slow_disks;  // how long syncs take, by role and name, as in "node n1"
   uint32_t kept_slots = 0;                   // that stand still, and of which a running node has an older copy
   Mover::Progress moves;
   Mover::Copied copied;   // since the moving began

@@ -58,8 +58,9 @@ def read(path):
 
 
 class Secrets(SharedCluster):
-    # A request to a frozen node waits for its whole lease, and then for the failover.
-    OPTIONS = (*SharedCluster.OPTIONS, "--request-timeout-ms", 15000)
+    # A request to a frozen node waits for its whole lease, and then for the failover. One node is frozen so often that
+    # it would count as flapping.
+    OPTIONS = (*SharedCluster.OPTIONS, "--request-timeout-ms", 15000, "--slow-host-ms", 0)
     ENVIRONMENT = {"CHAINRING_REQUIREPASS": PASSWORD, "CHAINRING_PEER_SECRET": SECRET}
 
     def refused(self, client, *words):

@@ -135,7 +135,7 @@ TEST_CASE("Kept copies: one from before a load from disk is replaced, although i
 
 TEST_CASE("Kept copies: they are served only when an operator says so", "[kept-copy][serve-older]") {
   const auto [restarts, has_logs] = GENERATE(table<bool, bool>({{true, false}, {false, false}, {false, true}}));
-  KeptScene scene({.saves = has_logs, .logs = has_logs});
+  KeptScene scene({.repair_after = 2000, .saves = has_logs, .logs = has_logs});
   const HostId away = scene.drop_out(2);
   REQUIRE(scene.text({"SET", "k", "second"}) == "OK");
   scene.kill_all_but(away, restarts);
