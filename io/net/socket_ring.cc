@@ -74,6 +74,8 @@ int SocketRing::set_up() {
   auto ring = std::make_unique<io_uring>();
   if (const int made = io_uring_queue_init_params(kEntries, ring.get(), &params); made != 0) return -made;
   ring_.reset(ring.release());
+  // A seccomp filter can allow the setup and still refuse io_uring_enter.
+  if (const int entered = io_uring_get_events(ring_.get()); entered < 0 && entered != -EINTR) return -entered;
   static_cast<void>(io_uring_register_ring_fd(ring_.get()));  // waits take less time with it
 
   const size_t bytes = kBlocks * sizeof(io_uring_buf);

@@ -1,10 +1,14 @@
 // What becomes of connections when the system loses completions of io_uring.
+#include <linux/filter.h>
 #include <linux/io_uring.h>
+#include <linux/seccomp.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include <fstream>
 #include <sstream>
+#include <thread>
 
 #include "tests/io/support.h"
 
@@ -31,6 +35,23 @@ void lose_a_completion() {
 }
 
 }  // namespace
+
+TEST_CASE("SocketRing: it is not used where only io_uring_enter is refused") {
+  bool is_filtered = false, has_ring = true;
+  std::thread([&] {  // the filter applies only to this thread
+    sock_filter steps[] = {BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
+                           BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, __NR_io_uring_enter, 0, 1),
+                           BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EPERM),
+                           BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)};
+    const sock_fprog filter{std::size(steps), steps};
+    is_filtered =
+        ::prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 && ::prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter) == 0;
+    has_ring = World({.ring = true}).net().has_ring();
+  })
+      .join();
+  REQUIRE(is_filtered);
+  CHECK_FALSE(has_ring);
+}
 
 TEST_CASE("SocketRing: when completions are lost, connections end with an error, and new ones work") {
   World world({.ring = true});
