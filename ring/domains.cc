@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 
 #include "base/check.h"
+#include "base/settings/worker_name.h"
 
 namespace chainring::ring {
 namespace {
@@ -34,6 +36,24 @@ uint64_t times(uint64_t factor, uint64_t weight, uint64_t most) {
   return product < most ? static_cast<uint64_t>(product) : most;
 }
 
+// The names of the nodes whose workers have to be kept apart. There are none if distinct hosts do that already.
+// Separate nodes can have names like those of workers. But workers share a host, and none has the number 0, which the
+// first pod of a StatefulSet has.
+std::set<std::string_view> parents_of_workers(std::span<const Candidate> members, uint32_t copies) {
+  std::set<std::string_view> hosts, names, parents;
+  std::map<std::string_view, std::set<std::string_view>> hosts_by_parent;
+  for (const Candidate& member : members) {
+    hosts.insert(member.host);
+    names.insert(member.name);
+    if (const auto worker = parse_worker_name(member.name)) hosts_by_parent[worker->parent].insert(member.host);
+  }
+  if (hosts.size() >= copies) return parents;
+  for (const auto& [parent, its_hosts] : hosts_by_parent) {
+    if (its_hosts.size() == 1 && !names.contains(worker_name(parent, 0))) parents.insert(parent);
+  }
+  return parents;
+}
+
 }  // namespace
 
 Domains::Domains(std::span<const Candidate> members, uint32_t copies) : copies_(copies) {
@@ -57,6 +77,8 @@ void Domains::build_tree(std::span<const Candidate> members) {
   std::map<std::string, uint32_t> zones;
   // A host is one machine, so it has one zone, even if its members name several: the zone of its first member.
   std::map<std::string, std::pair<uint32_t, uint32_t>> hosts;  // by name: the node of its zone, and its own node
+  const std::set<std::string_view> with_workers = parents_of_workers(members, copies_);
+  std::map<std::pair<uint32_t, std::string_view>, uint32_t> parents;  // by the node of the host, and by name
   const auto add_child = [&](uint32_t parent) {
     const auto node = static_cast<uint32_t>(nodes_.size());
     nodes_.emplace_back();
@@ -71,22 +93,31 @@ void Domains::build_tree(std::span<const Candidate> members) {
       host = hosts.emplace(member.host, std::pair(zone->second, add_child(zone->second))).first;
     }
     const auto [zone_node, host_node] = host->second;
-    const uint32_t node = add_child(host_node);
+    const std::optional<WorkerName> worker = parse_worker_name(member.name);
+    const bool is_worker = worker && with_workers.contains(worker->parent);
+    const auto [parent, is_new] =
+        parents.try_emplace({host_node, is_worker ? worker->parent : std::string_view(member.name)});
+    if (is_new) parent->second = add_child(host_node);
+    const uint32_t node = add_child(parent->second);
     nodes_[node].weight = member.weight;
-    ancestors_.push_back({0, zone_node, host_node, node});
+    ancestors_.push_back({0, zone_node, host_node, parent->second, node});
   }
-  bound_domains(static_cast<uint32_t>(zones.size()), static_cast<uint32_t>(hosts.size()));
+  bound_domains(static_cast<uint32_t>(zones.size()), static_cast<uint32_t>(hosts.size()),
+                static_cast<uint32_t>(parents.size()));
 }
 
-void Domains::bound_domains(uint32_t zone_count, uint32_t host_count) {
+void Domains::bound_domains(uint32_t zone_count, uint32_t host_count, uint32_t parent_count) {
   distinct_zones_ = zone_count >= copies_;
   distinct_hosts_ = host_count >= copies_;
+  distinct_parents_ = parent_count >= copies_;
   nodes_[0].slot_least = nodes_[0].slot_most = copies_;
-  for (const auto& [root, zone, host, member] : ancestors_) {
+  for (const auto& [root, zone, host, parent, member] : ancestors_) {
     nodes_[zone].slot_least = distinct_zones_ ? 0 : 1;
     nodes_[zone].slot_most = distinct_zones_ ? 1 : copies_;
     nodes_[host].slot_least = distinct_hosts_ ? 0 : 1;
     nodes_[host].slot_most = distinct_hosts_ ? 1 : copies_;
+    nodes_[parent].slot_least = distinct_parents_ ? 0 : 1;
+    nodes_[parent].slot_most = distinct_parents_ ? 1 : copies_;
     nodes_[member].slot_most = 1;
   }
 }
@@ -149,6 +180,7 @@ bool Domains::allows(std::span<const uint32_t> chain) const {
       const auto& b = ancestors_[chain[j]];
       if (distinct_zones_ && a[kZone] == b[kZone]) return false;
       if (distinct_hosts_ && a[kHost] == b[kHost]) return false;
+      if (distinct_parents_ && a[kParent] == b[kParent]) return false;
     }
   }
   return missing_in(0, kRoot, chain) + chain.size() <= copies_;

@@ -6,6 +6,9 @@
 // chain, whatever its members weigh. So the fair share of a member is in proportion to its weight as far as the domains
 // above it allow: the max-min fair point, found level by level by filling up ("water-filling").
 //
+// The workers of one node fail together. So they form one more level below their host, which is named after their
+// parent process. It matters only where there are fewer hosts than copies.
+//
 // Thread-safety: immutable after construction.
 #pragma once
 
@@ -46,7 +49,7 @@ class Domains {
   [[nodiscard]] bool allows(std::span<const uint32_t> chain) const;
 
  private:
-  enum Level { kRoot, kZone, kHost, kMember, kLevelCount };
+  enum Level { kRoot, kZone, kHost, kParent, kMember, kLevelCount };
 
   struct Node {
     std::vector<uint32_t> children;
@@ -59,7 +62,7 @@ class Domains {
   };
 
   void build_tree(std::span<const Candidate> members);
-  void bound_domains(uint32_t zone_count, uint32_t host_count);
+  void bound_domains(uint32_t zone_count, uint32_t host_count, uint32_t parent_count);
   [[nodiscard]] uint64_t wanted(uint32_t node, uint64_t per_weight) const;
   void share_out(uint32_t node, uint64_t share);
   void require_saturated(uint32_t node);
@@ -70,6 +73,7 @@ class Domains {
   std::vector<std::array<uint32_t, kLevelCount>> ancestors_;  // by member: the nodes from the root down to itself
   bool distinct_zones_ = false;
   bool distinct_hosts_ = false;
+  bool distinct_parents_ = false;
   std::vector<Share> shares_;
   std::vector<Share> head_shares_;
 };

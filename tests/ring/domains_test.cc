@@ -73,6 +73,32 @@ TEST_CASE("Domains: a host is one machine, even when its members name different 
   REQUIRE(domains.allows(std::vector<uint32_t>{1, 2}));
 }
 
+TEST_CASE("Domains: copies go to different nodes when workers share a machine", "[copies-apart]") {
+  const uint32_t nodes = GENERATE(2U, 3U, 4U), hosts = GENERATE(1U, 2U);
+  std::vector<Candidate> members;
+  std::vector<Chain> table;
+  for (uint32_t i = 0; i < 3 * nodes; ++i) {
+    members.push_back(placed(i + 1, std::to_string(i / 3 % hosts), ""));
+    members.back().name = "node-" + std::to_string(i / 3) + "-" + std::to_string(i % 3 + 1);
+    if (i % 3 == 2) table = target_table(members, 3, table);
+  }
+  CHECK(std::ranges::all_of(table, [&](const Chain& chain) {
+    std::set<uint32_t> holders;
+    for (const MemberId id : chain) holders.insert((id - 1) / 3);
+    return chain.size() == 3 && holders.size() == std::min(nodes, 3U);
+  }));
+}
+
+TEST_CASE("Domains.shares: numbered nodes without workers share a machine equally") {
+  const uint32_t first = GENERATE(0U, 1U);
+  std::vector<Candidate> members;
+  for (uint32_t i = 0; i < 4; ++i) {
+    members.push_back(placed(i + 1, "machine", ""));
+    members.back().name = "node-" + std::to_string(first + i);
+  }
+  CHECK(fair_floors(members, 3) == std::vector<uint32_t>(4, 12288));
+}
+
 size_t count_distinct(const std::vector<Candidate>& members, const std::vector<uint32_t>& chain,
                       std::string Candidate::* domain) {
   std::set<std::string> names;
