@@ -9,7 +9,7 @@
 namespace chainring::cli {
 namespace {
 
-constexpr Millis kSurveyTimeout = 1000;
+constexpr Millis kSurveyTimeout = 1000;       // for each round trip; INFO waits for no disk
 constexpr Millis kFirstSurveyTimeout = 3000;  // a router may wait for a node that is silent
 
 Result<std::string> info_of(const RedisEndpoint& endpoint, Millis timeout) {

@@ -22,6 +22,7 @@ namespace {
 
 // The value is "<pid of the parent>:<incarnation>". The pid keeps any other process that inherits it from using it.
 constexpr char kIncarnationVariable[] = "CHAINRING_CHILD_INCARNATION";
+// A notice that misses this time only delays the failover until the lease expires.
 constexpr Micros kLastNoticesWithin = 200 * kMicrosPerMilli;
 
 Incarnation draw_incarnation() {

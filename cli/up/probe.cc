@@ -12,7 +12,7 @@
 namespace chainring::cli {
 namespace {
 
-constexpr Millis kProbeTimeout = 500;
+constexpr Millis kProbeTimeout = 500;  // all processes of `up` are on this machine
 constexpr Millis kShutdownTimeout = 2000;
 constexpr char kProbeLifeMs[] = "60000";  // in case the probe does not reach its DEL
 

@@ -17,7 +17,7 @@ namespace {
 
 constexpr Micros kTakeoverStepInterval = kMicrosPerSecond / 4;
 constexpr Micros kTakeoverAnswerPoll = 20 * kMicrosPerMilli;
-constexpr Millis kTakeoverReplyTimeout = 1000;
+constexpr Millis kTakeoverReplyTimeout = 1000;  // a step that times out is repeated
 
 std::string workers_file(const Settings& node) {
   return concat(node.text(Setting::dir), '/', node.text(Setting::name), ".workers");

@@ -133,11 +133,15 @@ void EveryRouter::start(Micros now) {
 void EveryRouter::ask(Micros now) {
   call_ = others_.ask(std::vector<std::string_view>(args_.begin(), args_.end()), *this);
   if (call_ == 0) return finish();
+  asked_at_ = now;
   give_up_at_ = std::min(deadline_, now + kInfoWaitMax);
 }
 
 void EveryRouter::asked(size_t routers) {
   expected_ = routers + 1;
+  // The node's confirmation has taken one round trip, and the answers of the other routers take two.
+  const Micros round_trip = services_.clients.env().now.mono - asked_at_;
+  give_up_at_ = std::min(deadline_, asked_at_ + kInfoWaitMax + 2 * round_trip);
   if (replies_.size() >= expected_) finish();
 }
 

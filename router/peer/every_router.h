@@ -1,6 +1,6 @@
 // A command about the clients of the whole cluster: CLIENT LIST, KILL and UNBLOCK, SLOWLOG and ACL LOG. Every
 // router executes it for its own clients. The answer of one that says nothing for kInfoWaitMax is left out: it may be
-// gone, and its clients with it.
+// gone, and its clients with it. On slow links, the measured round trips are added to that time.
 //
 // Thread-safety: none.
 #pragma once
@@ -34,6 +34,7 @@ class EveryRouter final : public OtherRouters::Caller {
   size_t expected_ = SIZE_MAX;        // replies, once it is known how many
   bool asked_again_ = false;
   uint64_t call_ = 0;
+  Micros asked_at_ = 0;
   Micros give_up_at_ = kNever;
 };
 

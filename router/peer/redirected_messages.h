@@ -25,6 +25,7 @@ class RedirectedMessages {
  public:
   static constexpr size_t kMessagesMax = 10'000;
   static constexpr Micros kAnswerWait = 300 * kMicrosPerMilli;
+  static constexpr Micros kAnswerWaitMax = 2 * kMicrosPerSecond;
   // After so many rounds in which all routers have said that they do not have the client, it is gone,
   static constexpr int kDeniedMax = 3;
   // and so it is when nobody has said anything for so long: its router may stand still.
@@ -59,7 +60,8 @@ class RedirectedMessages {
     return at == routers_.end() ? 0 : at->second;
   }
   void sent(uint64_t call, Message message, Micros now) {
-    message.again_at = now + kAnswerWait;
+    // The answer to an earlier attempt is ignored, so the wait has to grow until it covers two slow round trips.
+    message.again_at = now + std::clamp(now - message.since, kAnswerWait, kAnswerWaitMax);
     message.answers = 0;
     message.asked = UINT32_MAX;
     messages_.emplace(call, std::move(message));

@@ -89,6 +89,13 @@ TEST_CASE("Router: a command about clients is answered when all routers have, or
     rig.answer(call, ":4\r\n");  // too late
     CHECK(rig.read(rig.client).empty());
   }
+  SECTION("the links are slow") {
+    rig.advance(200);
+    rig.pass_to(call, 2);
+    rig.advance(200);
+    rig.answer(call, ":3\r\n");
+    CHECK(rig.read(rig.client) == ":5\r\n+PONG\r\n");
+  }
   SECTION("one is silent") {
     rig.pass_to(call, 2);
     rig.advance(300);
@@ -166,7 +173,12 @@ TEST_CASE("Router: another router's client is told of changed keys, until it has
   change();
   CHECK(next_message().message.to == 0);
   rig.advance(300);  // whoever has passed it on was lost
-  const Rig::Said again = next_message();
+  Rig::Said again = next_message();
+  if (GENERATE(false, true)) {  // on slow links, the wait grows until an answer is in time
+    rig.advance(300);
+    again = next_message();
+    rig.advance(400);
+  }
   rig.pass_to(again, 2);
   rig.answer(again, ":0\r\n");
   rig.answer(again, ":1\r\n");
