@@ -98,11 +98,11 @@ Status Leader::read(uint64_t context) {
   return {};
 }
 
-Status Leader::transfer_leadership(ServerId to) {
+Status Leader::transfer_leadership(ServerId to, Micros timeout) {
   if (to == options_.id) return {ErrorCode::already_exists, "this server leads already"};
   if (!is_voter(configuration(), to)) return {ErrorCode::invalid_argument, "only a voter can lead"};
   if (handing_over()) return {ErrorCode::unavailable, "leadership is being handed over already"};
-  transfer_ = Transfer{to, now_ + options_.election_us};
+  transfer_ = Transfer{to, now_ + timeout};
   continue_transfer();
   return {};
 }
@@ -119,7 +119,8 @@ bool Leader::tick(Micros now) {
   const Micros stall = std::max<Micros>(0, now_ - heartbeat_due_);
   for (auto& [id, peer] : peers_) peer.last_contact += stall;
   // 6.2: a leader that cannot reach a majority must not hold its clients for ever.
-  if (now_ >= quorum_of(&Progress::last_contact, now_) + options_.election_us) return false;
+  if (now_ >= quorum_check_from_ && now_ >= quorum_of(&Progress::last_contact, now_) + options_.election_us)
+    return false;
   if (handing_over() && now_ >= transfer_.deadline) transfer_ = {};
   if (now_ < heartbeat_due_) return true;
   heartbeat_due_ = now_ + options_.heartbeat_us;

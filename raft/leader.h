@@ -95,11 +95,15 @@ class Leader {
   Leader(const CoreOptions& options, Term term, EntryLog& log, Index stable, Index& committed,
          std::vector<Message>& messages, Reads& reads, Micros now);
 
+  // The first answers may take as long as the votes did, so the quorum check begins that much later. After that,
+  // answers arrive as often as heartbeats leave, however long the round trip is [patient-elections].
+  void expect_first_answers_after(Micros delay) { quorum_check_from_ = now_ + delay + options_.election_us; }
+
   // These four REQUIRE that first_index() is committed.
   [[nodiscard]] Result<Index> propose(std::string data);
   [[nodiscard]] Result<Index> propose_configuration(const Configuration& to);
   [[nodiscard]] Status read(uint64_t context);
-  [[nodiscard]] Status transfer_leadership(ServerId to);
+  [[nodiscard]] Status transfer_leadership(ServerId to, Micros timeout);
   // These two return false when the leader has to step down: it hears no majority, or it has been removed.
   [[nodiscard]] bool tick(Micros now);
   [[nodiscard]] bool send_to_peers();
@@ -117,7 +121,7 @@ class Leader {
   [[nodiscard]] bool sending_snapshot() const;
   // Whether a peer answers, and lacks at most lag_entries_max entries.
   [[nodiscard]] bool has_caught_up(ServerId server) const;
-  // Whether a transfer is under way. It ends with the leadership, or after an election timeout.
+  // Whether a transfer is under way. It ends with the leadership, or after its timeout.
   [[nodiscard]] bool handing_over() const { return transfer_.to != kNobody; }
 
  private:
@@ -167,6 +171,7 @@ class Leader {
   std::deque<PendingRead> pending_;  // ascending by round
   uint64_t round_ = 0;               // the newest round that was begun
   Micros heartbeat_due_ = now_ + options_.heartbeat_us;
+  Micros quorum_check_from_ = 0;
   bool heartbeat_now_ = false;
   Micros commit_notice_due_ = kNever;
   uint64_t uncommitted_bytes_ = log_.bytes_after(committed_);

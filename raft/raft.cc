@@ -11,6 +11,11 @@ namespace {
 
 // While the disk hangs, older messages than these are dropped. Raft tolerates the loss of any message.
 constexpr size_t kHeldMessagesMax = 256;
+// [patient-elections]. One split vote is ordinary bad luck, so the first two terms without a leader have the configured
+// timeout. Each further term doubles it.
+constexpr int kQuickTerms = 2;
+constexpr int kDoublingsMax = 4;
+constexpr Micros kSyncRememberedFor = 60 * kMicrosPerSecond;
 
 Status not_leading() { return {ErrorCode::unavailable, "this server does not lead the group"}; }
 
@@ -64,7 +69,9 @@ void Core::tick(Micros now) {
     election_deadline_ = now_ + options_.heartbeat_us;
     return;
   }
-  if (may_campaign()) return begin_pre_vote();
+  // An election cannot have failed while this server's vote is still on its way to the disk [patient-elections].
+  const bool awaits_disk = syncing_ && hard_state_ != stable_hard_state_;
+  if (may_campaign() && !awaits_disk) return begin_pre_vote();
   leader_ = kNobody;
   reset_election_timer();
 }
@@ -131,10 +138,23 @@ Ready Core::take_ready() {
   ready.entries_first = offered_ + 1;
   ready.entries_last = offered_ = log_.last_index();
   if (ready.must_sync()) syncing_ = offered_;
+  sync_.began_at = now_;
   return ready;
 }
 
+Micros Core::sync_time() const {
+  return std::max(syncing_ ? now_ - sync_.began_at : 0, now_ - sync_.finished_at < kSyncRememberedFor ? sync_.took : 0);
+}
+
+// The own disk is the best guess for the disks of the others. The limit keeps one long stall from causing another.
+Micros Core::time_for_syncs(int count) const {
+  return std::min(count * sync_time(), options_.election_us << kDoublingsMax);
+}
+
 void Core::persisted() {
+  if (syncing_) sync_ = {.began_at = now_, .finished_at = now_, .took = now_ - sync_.began_at};
+  // A vote takes two syncs in a row: the candidate's, and then the voter's.
+  if (stable_hard_state_ != offered_hard_state_) election_deadline_ += time_for_syncs(2);
   stable_ = std::exchange(syncing_, std::nullopt).value_or(stable_);
   stable_hard_state_ = offered_hard_state_;
   if (lead_) lead_->persisted(stable_);
@@ -232,7 +252,10 @@ Result<Index> Core::propose_configuration(const Configuration& to) {
 
 Status Core::read(uint64_t context) { return is_settled() ? lead_->read(context) : not_leading(); }
 
-Status Core::transfer_leadership(ServerId to) { return is_settled() ? lead_->transfer_leadership(to) : not_leading(); }
+// The successor may have to sync a batch in flight, the remaining entries and its vote.
+Status Core::transfer_leadership(ServerId to) {
+  return is_settled() ? lead_->transfer_leadership(to, options_.election_us + time_for_syncs(3)) : not_leading();
+}
 
 int64_t Core::quorum_note() const { return lead_ ? lead_->quorum_note(note_.term == term() ? note_.value : 0) : 0; }
 
@@ -255,14 +278,19 @@ bool Core::has_leader_contact() const {
 bool Core::ignores_election(const Message& m) const { return is_blank() || (!m.transfer && has_leader_contact()); }
 
 void Core::reset_election_timer() {
-  const auto spread = static_cast<uint64_t>(options_.election_us);
-  election_deadline_ = now_ + options_.election_us + static_cast<Micros>(random_.below(spread));
+  const Micros timeout = options_.election_us << std::max(0, leaderless_terms_ - kQuickTerms);
+  election_deadline_ = now_ + timeout + static_cast<Micros>(random_.below(static_cast<uint64_t>(timeout)));
+}
+
+void Core::enter_term(Term term, ServerId vote) {
+  incoming_.reset();
+  hard_state_ = HardState{term, vote};
+  leaderless_terms_ = std::min(leaderless_terms_ + 1, kQuickTerms + kDoublingsMax);
 }
 
 void Core::become_follower(Term term, ServerId leader) {
   if (lead_) lead_->fail_reads();
-  if (term > hard_state_.term) incoming_.reset();
-  if (term > hard_state_.term) hard_state_ = HardState{term, kNobody};
+  if (term > hard_state_.term) enter_term(term, kNobody);
   lead_.reset();
   if (role_ != Role::follower) reset_election_timer();
   role_ = Role::follower;
@@ -279,8 +307,8 @@ void Core::begin_pre_vote() {
 void Core::begin_election(bool transfer) {
   role_ = Role::candidate;
   leader_ = kNobody;
-  incoming_.reset();
-  hard_state_ = HardState{term() + 1, options_.id};
+  enter_term(term() + 1, options_.id);
+  campaign_began_at_ = now_;
   reset_election_timer();
   ask_for_votes(MessageType::vote, term(), transfer);
 }
@@ -338,6 +366,8 @@ void Core::count_ballot() {
       role_ = Role::leader;
       leader_ = options_.id;
       lead_.emplace(options_, term(), log_, stable_, committed_, messages_, reads_, now_);
+      lead_->expect_first_answers_after(std::min(now_ - campaign_began_at_, options_.election_us << kDoublingsMax));
+      leaderless_terms_ = 0;
   }
 }
 
@@ -347,6 +377,7 @@ void Core::follow(const Message& m) {
   if (role_ == Role::leader) return set_fault("two servers lead one term");
   if (role_ != Role::follower || leader_ != m.from) become_follower(term(), m.from);
   last_contact_ = now_;
+  leaderless_terms_ = 0;
   reset_election_timer();
 }
 

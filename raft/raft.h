@@ -88,6 +88,9 @@ class Core {
   [[nodiscard]] Index applied() const { return applied_; }
   [[nodiscard]] Index stable() const { return stable_; }
   [[nodiscard]] const HardState& stable_hard_state() const { return stable_hard_state_; }
+  // How long the last sync took, or how long the one in flight has taken if that is longer. A sync that finished more
+  // than a minute ago does not count.
+  [[nodiscard]] Micros sync_time() const;
   [[nodiscard]] const EntryLog& log() const { return log_; }
   [[nodiscard]] const Configuration& configuration() const { return log_.configuration(); }
   [[nodiscard]] int64_t note() const { return note_.value; }
@@ -123,6 +126,8 @@ class Core {
   [[nodiscard]] bool has_leader_contact() const;
   [[nodiscard]] bool ignores_election(const Message& m) const;
   void reset_election_timer();
+  [[nodiscard]] Micros time_for_syncs(int count) const;
+  void enter_term(Term term, ServerId vote);
   void become_follower(Term term, ServerId leader);
   void begin_pre_vote();
   void begin_election(bool transfer);
@@ -151,6 +156,12 @@ class Core {
   Index stable_;                  // the last entry on disk
   Index offered_;                 // the last entry returned by take_ready()
   std::optional<Index> syncing_;  // while a Ready is in flight: its last entry that has not been replaced since
+  struct SyncTimes {
+    Micros began_at = 0;  // of the Ready in flight
+    Micros finished_at = 0;
+    Micros took = 0;
+  };
+  SyncTimes sync_;
   Index committed_;
   Index applied_;
 
@@ -159,6 +170,8 @@ class Core {
   Micros last_contact_ = 0;  // when the last message from that leader arrived
   Term up_to_date_in_ = 0;   // the last term in which the commit index reached the leader's
   Micros election_deadline_ = 0;
+  Micros campaign_began_at_ = 0;
+  int leaderless_terms_ = 0;  // terms that this server has entered since it last knew a leader
   std::vector<ServerId> granted_;
   std::vector<ServerId> refused_;
   std::optional<Leader> lead_;  // set exactly while role_ is leader

@@ -13,6 +13,8 @@ namespace {
 
 // A leader that was silent for so many of its heartbeats is not recommended to nodes and routers.
 constexpr Micros kHeartbeatsHeard = 3;
+// Longer than sync_time() remembers a sync, so that one slow sync is logged once.
+constexpr Micros kSlowSyncWarningInterval = 120 * kMicrosPerSecond;
 
 // The configured coordinators without this one.
 std::vector<Settings::NamedAddress> others(const Settings& settings) {
@@ -167,6 +169,16 @@ void RaftGroup::flush() {
   if (Status flushed = replica_->flush(); !flushed.ok()) return end(std::move(flushed));
   if (ended_) return;  // an entry could not be applied
   for (const raft::Message& message : replica_->take_messages()) links_.send(message, env_.transport);
+  log_slow_sync();
+}
+
+Micros RaftGroup::sync_time() const { return replica_->founded() ? replica_->core()->sync_time() : 0; }
+
+void RaftGroup::log_slow_sync() {
+  if (env_.now.mono < next_slow_sync_warning_ || sync_time() <= env_.micros(Setting::election_ms)) return;
+  next_slow_sync_warning_ = env_.now.mono + kSlowSyncWarningInterval;
+  env_.log.warning(concat("slow disk: a sync of the Raft log took at least ", sync_time() / kMicrosPerMilli,
+                          " ms; locks, elections and failovers are delayed"));
 }
 
 void RaftGroup::set_leader(bool leading, raft::Term term, raft::ServerId leader) {

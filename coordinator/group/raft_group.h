@@ -85,6 +85,9 @@ class RaftGroup {
   [[nodiscard]] bool has_heard_leader() const;
   [[nodiscard]] bool is_heard(const ListedCoordinator& listed) const;
   [[nodiscard]] std::optional<Millis> clock_ahead(raft::ServerId server) const;  // as ClusterClock::ahead()
+  // How long the last sync of the Raft log took, or the one in flight if that is longer. It is 0 after a minute without
+  // a sync. The event loop measures it, so it includes a pause of this process during the sync.
+  [[nodiscard]] Micros sync_time() const;
 
  private:
   [[nodiscard]] Status open_replica(raft::StateMachine& machine);
@@ -93,6 +96,7 @@ class RaftGroup {
   [[nodiscard]] Status adopt_roster(const Roster& roster);
   void check_configured_list();
   void log_group_role();
+  void log_slow_sync();
 
   const Environment& env_;
   const RingState& ring_;
@@ -113,6 +117,7 @@ class RaftGroup {
   std::string logged_missing_;  // the coordinators that the log has named as missing
   std::optional<GroupRole> logged_role_;
   uint64_t compared_roster_ = 0;  // the version that the setting `coordinators` was last compared with
+  Micros next_slow_sync_warning_ = 0;
   std::optional<Status> ended_;
 };
 
